@@ -8,8 +8,8 @@
 #include "ledger/bitcoin/output_form.h"
 #include "ledger/bitcoin/signature.h"
 #include "ledger/bitcoin/signer.h"
-#include "ledger/execute.h"
-#include "ledger/trie_state.h"
+#include "ledger/evm/execute.h"
+#include "ledger/evm/trie_state.h"
 
 using namespace asterism::ledger;
 

@@ -11,7 +11,7 @@
 #include "evm_loops.h"
 #include "gateway/http_message.h"
 #include "ledger/ethereum/rpc_call.h"
-#include "ledger/transaction.h"
+#include "ledger/evm/transaction.h"
 #include "runtime/io.h"
 
 using namespace asterism;

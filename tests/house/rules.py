@@ -21,7 +21,7 @@ PURE = [
     r"messaging/kafka/fetch_sessions\.(h|cc)",
     r"datastore/(type|value|ordered|literal\w*|number|duration|calendar|row|mutation|schema)\.(h|cc)",
     r"filesystem/(names(_records|_quota|_removed)?|piece_places)\.(h|cc)",
-    r"ledger/(bitcoin/(?!node|service|publisher)|"
+    r"ledger/(evm/|bitcoin/(?!node|service|publisher)|"
     r"ethereum/(?!replicated_chain|served_chain|server|source_chain|subscriptions|test_ledger))?"
     r"(?!ledger_service|peer_connections|peer_node|test_peer_network)[a-z_0-9]+\.(h|cc)",
     r"ledger/ethereum/mining/(?!node)[a-z_0-9]+\.(h|cc)",

@@ -7,7 +7,7 @@
 // left out: most of them are for a chain to refuse. Prints each test that fails, then a line for each network.
 #include "official_tests.h"
 
-#include "ledger/execute_block.h"
+#include "ledger/evm/execute_block.h"
 
 namespace asterism::ledger {
 namespace {

@@ -7,8 +7,8 @@
 #include <iostream>
 #include <map>
 
-#include "ledger/revision.h"
-#include "ledger/trie_state.h"
+#include "ledger/evm/revision.h"
+#include "ledger/evm/trie_state.h"
 
 namespace asterism::ledger {
 

@@ -6,9 +6,9 @@
 // Prints each case whose state root or logs differ, then a line for each fork. Ends with 1 where there was one.
 #include "official_tests.h"
 
-#include "ledger/execute.h"
-#include "ledger/fees.h"
-#include "ledger/rlp.h"
+#include "ledger/evm/execute.h"
+#include "ledger/evm/fees.h"
+#include "ledger/evm/rlp.h"
 
 namespace asterism::ledger {
 namespace {

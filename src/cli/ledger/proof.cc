@@ -7,7 +7,7 @@
 #include "cli/run_task.h"
 #include "datastore/calendar.h"
 #include "ledger/bitcoin/hash.h"
-#include "ledger/keccak.h"
+#include "ledger/evm/keccak.h"
 #include "runtime/real/files.h"
 
 namespace asterism {

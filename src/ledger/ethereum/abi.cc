@@ -1,7 +1,7 @@
 #include "ledger/ethereum/abi.h"
 
-#include "ledger/keccak.h"
-#include "ledger/solidity.h"
+#include "ledger/evm/keccak.h"
+#include "ledger/evm/solidity.h"
 
 namespace asterism::ledger {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <set>
 
-#include "ledger/opcode.h"
-#include "ledger/tracer.h"
+#include "ledger/evm/opcode.h"
+#include "ledger/evm/tracer.h"
 
 namespace asterism::ledger {
 

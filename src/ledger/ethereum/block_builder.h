@@ -4,7 +4,7 @@
 #include <functional>
 
 #include "ledger/ethereum/chain_reader.h"
-#include "ledger/execute_block.h"
+#include "ledger/evm/execute_block.h"
 
 namespace asterism::ledger {
 

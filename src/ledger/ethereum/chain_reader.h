@@ -2,7 +2,7 @@
 #pragma once
 
 #include "ledger/ethereum/forked_state.h"
-#include "ledger/trie_state.h"
+#include "ledger/evm/trie_state.h"
 #include "storage/ordered_map.h"
 
 namespace asterism::ledger {

@@ -5,8 +5,8 @@
 #include <span>
 #include <vector>
 
-#include "ledger/signature.h"
-#include "ledger/world_state.h"
+#include "ledger/evm/signature.h"
+#include "ledger/evm/world_state.h"
 
 namespace asterism::ledger {
 

@@ -1,6 +1,6 @@
 #include "ledger/ethereum/flat_tracer.h"
 
-#include "ledger/opcode.h"
+#include "ledger/evm/opcode.h"
 
 namespace asterism::ledger {
 namespace {

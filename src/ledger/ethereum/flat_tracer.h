@@ -3,7 +3,7 @@
 #pragma once
 
 #include "ledger/ethereum/rpc_call.h"
-#include "ledger/tracer.h"
+#include "ledger/evm/tracer.h"
 
 namespace asterism::ledger {
 

@@ -5,7 +5,7 @@
 
 #include "ledger/ethereum/access_tracer.h"
 #include "ledger/ethereum/rpc_call.h"
-#include "ledger/execute.h"
+#include "ledger/evm/execute.h"
 
 namespace asterism::ledger {
 

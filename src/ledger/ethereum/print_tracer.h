@@ -1,8 +1,8 @@
 // Hears what contracts print with console.log.
 #pragma once
 
-#include "ledger/solidity.h"
-#include "ledger/tracer.h"
+#include "ledger/evm/solidity.h"
+#include "ledger/evm/tracer.h"
 
 namespace asterism::ledger {
 

@@ -12,7 +12,7 @@
 
 #include <variant>
 
-#include "ledger/block.h"
+#include "ledger/evm/block.h"
 
 namespace asterism::ledger {
 

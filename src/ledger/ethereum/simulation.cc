@@ -4,7 +4,7 @@
 
 #include "ledger/ethereum/block_builder.h"
 #include "ledger/ethereum/print_tracer.h"
-#include "ledger/solidity.h"
+#include "ledger/evm/solidity.h"
 
 namespace asterism::ledger {
 

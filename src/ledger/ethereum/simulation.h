@@ -2,7 +2,7 @@
 #pragma once
 
 #include "ledger/ethereum/query.h"
-#include "ledger/execute.h"
+#include "ledger/evm/execute.h"
 
 namespace asterism::ledger {
 

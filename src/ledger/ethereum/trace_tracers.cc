@@ -2,8 +2,8 @@
 
 #include <iterator>
 
-#include "ledger/opcode.h"
-#include "ledger/solidity.h"
+#include "ledger/evm/opcode.h"
+#include "ledger/evm/solidity.h"
 
 namespace asterism::ledger {
 namespace {

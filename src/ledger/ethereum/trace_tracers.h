@@ -4,7 +4,7 @@
 #include <map>
 
 #include "ledger/ethereum/rpc_call.h"
-#include "ledger/tracer.h"
+#include "ledger/evm/tracer.h"
 
 namespace asterism::ledger {
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "ledger/ethereum/trace_tracers.h"
-#include "ledger/opcode.h"
+#include "ledger/evm/opcode.h"
 
 namespace asterism::ledger {
 

@@ -5,7 +5,7 @@
 #include <map>
 #include <set>
 
-#include "ledger/keccak.h"
+#include "ledger/evm/keccak.h"
 #include "ledger/shown.h"
 
 namespace asterism::ledger {

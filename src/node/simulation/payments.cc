@@ -2,8 +2,8 @@
 
 #include "gateway/http_client.h"
 #include "ledger/ethereum/development_accounts.h"
-#include "ledger/keccak.h"
-#include "ledger/transaction.h"
+#include "ledger/evm/keccak.h"
+#include "ledger/evm/transaction.h"
 
 namespace asterism::simulation {
 

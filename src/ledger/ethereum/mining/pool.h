@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "ledger/transaction.h"
+#include "ledger/evm/transaction.h"
 
 namespace asterism::ledger::mining {
 

@@ -1,7 +1,7 @@
 // The proof of work of mined chains: a header's hash is low enough for the difficulty that the header names.
 #pragma once
 
-#include "ledger/block.h"
+#include "ledger/evm/block.h"
 
 namespace asterism::ledger::mining {
 

@@ -1,0 +1,23 @@
+#include "ledger/evm/revision.h"
+
+#include <algorithm>
+#include <array>
+
+namespace asterism::ledger {
+
+static constexpr std::array<std::string_view, revision_count> names = {
+    "frontier",        "homestead", "tangerine_whistle",
+    "spurious_dragon", "byzantium", "constantinople",
+    "petersburg",      "istanbul",  "berlin",
+    "london",          "paris",     "shanghai",
+    "cancun",          "prague",    "osaka"};
+
+std::string_view to_string(Revision revision) { return names[static_cast<size_t>(revision)]; }
+
+std::optional<Revision> parse_revision(std::string_view name) {
+  const auto found = std::ranges::find(names, name);
+  if (found == names.end()) return std::nullopt;
+  return static_cast<Revision>(found - names.begin());
+}
+
+}  // namespace asterism::ledger
