@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/text_value.h"
+#include "cli/tables/text_value.h"
 
 namespace asterism {
 namespace {

@@ -1,0 +1,144 @@
+#include "cli/cluster/serve.h"
+
+#include "cli/cluster/own_authority.h"
+#include "cli/cluster_folder.h"
+#include "cli/node_tls.h"
+#include "node/node.h"
+#include "runtime/one_shot.h"
+#include "runtime/real/files.h"
+#include "runtime/real/line_socket.h"
+#include "runtime/real/named_network.h"
+#include "runtime/real/process.h"
+#include "runtime/real/secret.h"
+#include "runtime/task_group.h"
+#include "runtime/timeout.h"
+
+namespace asterism {
+namespace {
+
+constexpr Duration retry_after_failure = 1s;
+
+class ProcessEnvironment final : public NodeEnvironment {
+ public:
+  ProcessEnvironment(RealCore& core, const NodeConfig& config, std::string socket)
+      : core_(core), config_(config), socket_(std::move(socket)) {}
+
+  std::optional<uint64_t> resident_bytes() const override { return asterism::resident_bytes(self_); }
+  Duration processor_time() const override { return asterism::processor_time(); }
+  bool is_supervised() const override { return !socket_.empty(); }
+  Task<Result<std::string>> ask_supervisor(std::string question) override {
+    // Starting a node takes longest.
+    constexpr Duration limit = 30s;
+    co_return co_await async<std::string>(
+        [&](auto done) { ask_line(core_, socket_, std::move(question), limit, std::move(done)); });
+  }
+  const std::string& folder_secret() const override { return secret_; }
+  Result<std::string> authority() const override { return read_authority(config_); }
+  bool can_sign() const override { return has_authority_key(config_); }
+  Result<std::string> sign(const std::string& request, const std::string& name, const std::string& address) override {
+    return sign_for(config_, request, name, address);
+  }
+  Status publish_secret() const { return write_file(secret_path(config_), secret_); }
+
+ private:
+  RealCore& core_;
+  const NodeConfig& config_;
+  std::string socket_;
+  std::string secret_ = to_hex(secret_bytes(32));
+  ProcessName self_ = current_process();
+};
+
+/// A node that is made anew when its disk failed and works again.
+class NodeProcess final : public ServingNode {
+ public:
+  NodeProcess(RealCore& core, Disk& disk, NodeConfig config, std::string supervisor_socket, Log log, Audit audit)
+      : core_(core),
+        config_(std::move(config)),
+        // Faults are for trying out: where a cluster is guarded, no page kills its nodes.
+        environment_(core, config_,
+                     config_.authentication || config_.tls.enabled() ? std::string() : std::move(supervisor_socket)),
+        disk_(disk),
+        log_(std::move(log)),
+        audit_(std::move(audit)),
+        tasks_(core.executor()) {}
+  ~NodeProcess() override { tasks_.cancel(); }
+
+  Task<Status> start() {
+    if (Status published = environment_.publish_secret(); !published)
+      log_.warning("makes no join tokens: {}", published.error().to_string());
+    CO_TRY(clients_, listening_tls(core_, config_));
+    CO_TRY(nodes_, nodes_tls(core_, config_));
+    if (!config_.ethereum_fork_url.empty()) {
+      outside_ = make_named_network(core_);
+      CO_TRY(outside_tls_, outside_tls(core_, *outside_));
+    }
+    node_ = std::make_unique<Node>(config_, ports(), tuning(), log_);
+    CO_TRY_STATUS(co_await node_->start());
+    tasks_.spawn(restart_after_failures());
+    co_return Status{};
+  }
+  Task<void> stop() override {
+    tasks_.cancel();
+    if (node_) co_await node_->stop();
+    node_.reset();
+  }
+
+ private:
+  NodePorts ports() const {
+    Network& plain = core_.network();
+    Network& nodes = nodes_ ? *nodes_ : plain;
+    Network& clients = clients_ ? *clients_ : plain;
+    return {.executor = core_.executor(),
+            .clock = core_.clock(),
+            .random = core_.random(),
+            .network = nodes,
+            .disk = disk_,
+            .client_network = &clients,
+            .plain_network = &plain,
+            .outside = outside_.get(),
+            .outside_tls = outside_tls_.get()};
+  }
+  NodeTuning tuning() {
+    NodeTuning made = NodeTuning::within(uint64_t{config_.memory_mib} << 20);
+    made.environment = &environment_;
+    made.audit = audit_;
+    return made;
+  }
+
+  Task<void> restart_after_failures() {
+    while (true) {
+      const Error why = co_await node_->failed();
+      log_.error("starts again because of {}", why.to_string());
+      Status started;
+      do {
+        node_.reset();
+        co_await sleep_for(retry_after_failure);
+        node_ = std::make_unique<Node>(config_, ports(), tuning(), log_);
+        started = co_await node_->start();
+        if (!started) log_.error("cannot start again: {}", started.error().to_string());
+      } while (!started);
+    }
+  }
+
+  RealCore& core_;
+  NodeConfig config_;
+  ProcessEnvironment environment_;
+  Disk& disk_;
+  std::unique_ptr<Network> clients_, nodes_, outside_, outside_tls_;
+  Log log_;
+  Audit audit_;
+  std::unique_ptr<Node> node_;
+  TaskGroup tasks_;
+};
+
+}  // namespace
+
+Task<Result<std::unique_ptr<ServingNode>>> start_serving(RealCore& core, Disk& disk, NodeConfig config,
+                                                         std::string supervisor_socket, Log log, Audit audit) {
+  auto node = std::make_unique<NodeProcess>(core, disk, std::move(config), std::move(supervisor_socket), std::move(log),
+                                            std::move(audit));
+  CO_TRY_STATUS(co_await node->start());
+  co_return node;
+}
+
+}  // namespace asterism

@@ -1,0 +1,229 @@
+#include "cli/tables/cql_json.h"
+
+#include <bit>
+#include <boost/json.hpp>
+#include <cmath>
+
+#include "datastore/literal.h"
+
+namespace asterism {
+namespace {
+
+using datastore::DataType;
+using datastore::TypeKind;
+
+template <class Float>
+void append_float(const DataType& type, BytesView value, Float number, std::string& out) {
+  if (std::isfinite(number))
+    out += to_text(type, value);
+  else
+    append_json_string(to_text(type, value), out);
+}
+
+void append_collection(const DataType& type, BytesView value, std::string& out) {
+  const bool map = type.kind() == TypeKind::map;
+  out += map ? '{' : '[';
+  ByteReader in(value);
+  const uint32_t count = in.u32_be();
+  std::string key;
+  for (uint32_t i = 0; i < count && !in.at_end(); ++i) {
+    if (i > 0) out += ',';
+    const BytesView element = in.raw(in.u32_be());
+    if (!map) {
+      to_json(type.element(), element, out);
+      continue;
+    }
+    key.clear();
+    to_json(type.key(), element, key);
+    if (key.starts_with('"'))
+      out += key;
+    else
+      append_json_string(key, out);
+    out += ':';
+    to_json(type.value(), in.raw(in.u32_be()), out);
+  }
+  out += map ? '}' : ']';
+}
+
+void append_tuple(const DataType& type, BytesView value, std::string& out) {
+  ByteReader in(value);
+  char before = '[';
+  for (const DataType& part : type.arguments()) {
+    out += std::exchange(before, ',');
+    const int32_t size = in.at_end() ? -1 : static_cast<int32_t>(in.u32_be());
+    if (size < 0)
+      out += "null";
+    else
+      to_json(part, in.raw(static_cast<uint32_t>(size)), out);
+  }
+  out += ']';
+}
+
+std::unexpected<Error> wrong(const DataType& type, std::string_view what) {
+  return fail(ErrorCode::invalid_argument, "{} is no {}", what, type.to_string());
+}
+
+bool is_number(const DataType& type) {
+  using enum TypeKind;
+  switch (type.kind()) {
+    case bigint:
+    case counter:
+    case decimal:
+    case double_:
+    case float_:
+    case int_:
+    case smallint:
+    case timestamp:
+    case tinyint:
+    case varint:
+      return true;
+    default:
+      return false;
+  }
+}
+
+Result<Bytes> from_string(const DataType& type, std::string_view text, const ValueForms& forms) {
+  if (text.empty() && allows_empty(type.kind())) return Bytes();
+  return read_value(type, text, forms);
+}
+
+Result<Bytes> from_number(const DataType& type, std::string_view text, const ValueForms& forms) {
+  if (type.kind() == TypeKind::date || type.kind() == TypeKind::boolean) return read_value(type, text, forms);
+  if (!is_number(type)) return wrong(type, "a number");
+  if (type.kind() != TypeKind::timestamp) return read_number(type, text);
+  const auto whole = read_number(TypeKind::bigint, text);
+  return read_value(type, whole ? to_text(TypeKind::bigint, *whole) : std::string(text), forms);
+}
+
+void append_sized(Bytes& out, BytesView element) {
+  ByteWriter writer(out);
+  writer.u32_be(static_cast<uint32_t>(element.size()));
+  writer.raw(element);
+}
+
+Result<Bytes> element_of(const DataType& type, const boost::json::value& value, const ValueForms& forms) {
+  if (value.is_null()) return wrong(type, "null within a collection");
+  return from_json(type, value, forms);
+}
+
+Result<Bytes> from_array(const DataType& type, const boost::json::array& array, const ValueForms& forms) {
+  Bytes bytes;
+  if (type.kind() == TypeKind::tuple) {
+    if (array.size() > type.arguments().size())
+      return fail(ErrorCode::invalid_argument, "{} has {} fields, and {} are given", type.to_string(),
+                  type.arguments().size(), array.size());
+    for (size_t i = 0; i < array.size(); ++i) {
+      if (array[i].is_null()) {
+        ByteWriter(bytes).u32_be(0xffffffffU);
+        continue;
+      }
+      TRY(const Bytes field, from_json(type.arguments()[i], array[i], forms));
+      append_sized(bytes, field);
+    }
+    return bytes;
+  }
+  if (type.kind() != TypeKind::list && type.kind() != TypeKind::set) return wrong(type, "an array");
+  ByteWriter(bytes).u32_be(static_cast<uint32_t>(array.size()));
+  for (const boost::json::value& value : array) {
+    TRY(const Bytes element, element_of(type.element(), value, forms));
+    append_sized(bytes, element);
+  }
+  return type.kind() == TypeKind::set ? normalize(type, bytes) : bytes;
+}
+
+Result<Bytes> key_from(const DataType& type, std::string_view text, const ValueForms& forms) {
+  if (!type.is_collection() && type.kind() != TypeKind::tuple) return from_string(type, text, forms);
+  JsonParser parser;
+  const boost::json::value* value = parser.parse(text);
+  if (value == nullptr) return wrong(type, "a key that is no JSON");
+  return element_of(type, *value, forms);
+}
+
+Result<Bytes> from_object(const DataType& type, const boost::json::object& object, const ValueForms& forms) {
+  if (type.kind() != TypeKind::map) return wrong(type, "an object");
+  Bytes bytes;
+  ByteWriter(bytes).u32_be(static_cast<uint32_t>(object.size()));
+  for (const auto& member : object) {
+    TRY(const Bytes key, key_from(type.key(), {member.key().data(), member.key().size()}, forms));
+    TRY(const Bytes value, element_of(type.value(), member.value(), forms));
+    append_sized(bytes, key);
+    append_sized(bytes, value);
+  }
+  return normalize(type, bytes);
+}
+
+}  // namespace
+
+void append_json_string(std::string_view text, std::string& out) {
+  out += '"';
+  for (char c : text) {
+    if (c == '"' || c == '\\')
+      (out += '\\') += c;
+    else if (c == '\n')
+      out += "\\n";
+    else if (static_cast<uint8_t>(c) < 0x20)
+      out += fmt::format("\\u{:04x}", static_cast<unsigned>(c));
+    else
+      out += c;
+  }
+  out += '"';
+}
+
+void to_json(const DataType& type, BytesView value, std::string& out) {
+  using enum TypeKind;
+  switch (type.kind()) {
+    case list:
+    case set:
+    case map:
+      return append_collection(type, value, out);
+    case tuple:
+      return append_tuple(type, value, out);
+    default:
+      break;
+  }
+  if (value.empty() && type.kind() != blob) return append_json_string("", out);
+  switch (type.kind()) {
+    case bigint:
+    case counter:
+    case int_:
+    case smallint:
+    case tinyint:
+    case boolean:
+      out += to_text(type, value);
+      return;
+    case float_:
+      return append_float(type, value, std::bit_cast<float>(load_big_endian<uint32_t>(value.data())), out);
+    case double_:
+      return append_float(type, value, std::bit_cast<double>(load_big_endian<uint64_t>(value.data())), out);
+    default:
+      return append_json_string(to_display(type, value), out);
+  }
+}
+
+Result<Bytes> from_json(const DataType& type, const boost::json::value& value, const ValueForms& forms) {
+  switch (value.kind()) {
+    case boost::json::kind::null:
+      return wrong(type, "null");
+    case boost::json::kind::bool_:
+      if (type.kind() != TypeKind::boolean) return wrong(type, value.get_bool() ? "true" : "false");
+      return Bytes(1, value.get_bool() ? '\1' : '\0');
+    case boost::json::kind::int64:
+      return from_number(type, fmt::format("{}", value.get_int64()), forms);
+    case boost::json::kind::uint64:
+      return from_number(type, fmt::format("{}", value.get_uint64()), forms);
+    case boost::json::kind::double_:
+      return from_number(type, fmt::format("{}", value.get_double()), forms);
+    case boost::json::kind::array:
+      return from_array(type, value.get_array(), forms);
+    case boost::json::kind::object:
+      return from_object(type, value.get_object(), forms);
+    case boost::json::kind::string:
+      break;
+  }
+  const std::string_view text(value.get_string().data(), value.get_string().size());
+  if (text.starts_with(JsonParser::number_mark)) return from_number(type, text.substr(1), forms);
+  if (type.is_collection() || type.kind() == TypeKind::tuple) return wrong(type, "a string");
+  return from_string(type, text, forms);
+}
+
+}  // namespace asterism
