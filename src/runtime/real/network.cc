@@ -11,7 +11,7 @@ using boost::system::error_code;
 
 Address address_of(const tcp::endpoint& endpoint) { return {endpoint.address().to_string(), endpoint.port()}; }
 
-std::unexpected<Error> failure(const error_code& error, const std::string& what) {
+std::unexpected<Error> socket_failure(const error_code& error, const std::string& what) {
   if (error == boost::asio::error::operation_aborted) return fail(ErrorCode::closed, "{}: closed", what);
   return std::unexpected(error_from_errno(error.value(), what));
 }
@@ -48,7 +48,7 @@ struct StreamState : std::enable_shared_from_this<StreamState> {
     socket.async_wait(tcp::socket::wait_read, [self = shared_from_this()](const error_code& error) {
       if (!self->read_done) return;
       if (error) {
-        self->outcome = failure(error, "read");
+        self->outcome = socket_failure(error, "read");
       } else if (self->closed) {
         self->outcome = fail(ErrorCode::closed, "read: closed");
       } else if (!self->try_read()) {
@@ -71,7 +71,7 @@ struct StreamState : std::enable_shared_from_this<StreamState> {
     if (error == boost::asio::error::eof)
       outcome = Bytes();
     else if (error)
-      outcome = failure(error, "read");
+      outcome = socket_failure(error, "read");
     else
       outcome = Bytes(core.scratch.get(), got);
     return true;
@@ -93,7 +93,7 @@ struct StreamState : std::enable_shared_from_this<StreamState> {
       auto done = std::exchange(self->write_done, nullptr);
       if (!done) return;
       if (error)
-        done(failure(error, "write"));
+        done(socket_failure(error, "write"));
       else
         done({});
     });
@@ -105,7 +105,7 @@ struct StreamState : std::enable_shared_from_this<StreamState> {
     error_code error;
     const size_t sent = socket.write_some(boost::asio::buffer(bytes), error);
     if (error == boost::asio::error::would_block || error == boost::asio::error::interrupted) return 0;
-    if (error) return failure(error, "write");
+    if (error) return socket_failure(error, "write");
     return sent;
   }
 
@@ -168,7 +168,7 @@ struct ListenerState : std::enable_shared_from_this<ListenerState> {
       // The peer gave up before it was accepted: no concern of the caller's.
       if (error == boost::asio::error::connection_aborted) return self->start();
       auto callback = std::exchange(self->done, nullptr);
-      if (error) return callback(failure(error, "accept"));
+      if (error) return callback(socket_failure(error, "accept"));
       callback(std::make_unique<RealStream>(std::make_shared<StreamState>(self->core, std::move(socket))));
     });
   }
@@ -215,7 +215,7 @@ class RealNetwork final : public Network {
     if (!error) (void)acceptor.listen(boost::asio::socket_base::max_listen_connections, error);
     tcp::endpoint local;
     if (!error) local = acceptor.local_endpoint(error);
-    if (error) return failure(error, what);
+    if (error) return socket_failure(error, what);
     return std::make_unique<RealListener>(std::move(state), address_of(local));
   }
 
@@ -232,7 +232,7 @@ class RealNetwork final : public Network {
     auto state = std::make_shared<StreamState>(core_, tcp::socket(core_.io));
     state->socket.async_connect(*endpoint, [state, callback, what, alive = alive_](const error_code& error) {
       if (!*alive) return;
-      if (error) return (*callback)(failure(error, what));
+      if (error) return (*callback)(socket_failure(error, what));
       error_code ignored;
       // A port of the ephemeral range on which nobody listens can be connected to itself.
       if (state->socket.local_endpoint(ignored) == state->socket.remote_endpoint(ignored))

@@ -194,13 +194,13 @@ struct Gossip : Process {
   TaskGroup group{machine.executor()};
 };
 
-struct Outcome {
+struct GossipOutcome {
   uint64_t hash, events;
   bool converged;
   std::string faults, story;
 };
 
-Outcome gossip(uint64_t seed) {
+GossipOutcome gossip(uint64_t seed) {
   Simulation simulation(seed);
   std::vector<Machine*> machines;
   for (int i = 0; i < 5; ++i) machines.push_back(&simulation.add_machine({}));
@@ -229,7 +229,7 @@ TEST(Simulation, TheSameSeedRunsTheSameAndHealedMachinesGoOn) {
   uint64_t events = 0;
   std::string faults;
   for (uint64_t seed = 0; seed < 40; ++seed) {
-    const Outcome first = gossip(seed), second = gossip(seed);
+    const GossipOutcome first = gossip(seed), second = gossip(seed);
     EXPECT_EQ(first.hash, second.hash) << seed;
     EXPECT_EQ(first.story, second.story) << seed;
     EXPECT_TRUE(first.converged) << first.story;
