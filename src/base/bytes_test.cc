@@ -5,7 +5,7 @@
 #include <limits>
 
 namespace asterism {
-namespace {
+namespace bytes_test {
 
 TEST(ByteReader, ReadsWhatByteWriterWrote) {
   Bytes buffer;
@@ -74,5 +74,5 @@ TEST(Hex, RoundTripsAndRefusesOddInput) {
   EXPECT_FALSE(from_hex("zz", out));
 }
 
-}  // namespace
+}  // namespace bytes_test
 }  // namespace asterism

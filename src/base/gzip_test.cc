@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace gzip_test {
 
 TEST(Gzip, BringsBackWhatWasPacked) {
   for (const size_t size : {size_t{0}, size_t{1}, size_t{256 << 10}, size_t{1'000'000}}) {
@@ -29,5 +29,5 @@ TEST(Gzip, RefusesWhatIsMalformedOrIncomplete) {
     EXPECT_EQ(gunzip(bad, 100).error().code, ErrorCode::corrupt);
 }
 
-}  // namespace
+}  // namespace gzip_test
 }  // namespace asterism

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace hash_test {
 
 // Tokens that Cassandra's Murmur3Partitioner gives (the vectors of the Python driver's tests).
 TEST(Murmur3Token, MatchesCassandra) {
@@ -27,5 +27,5 @@ TEST(Crc32c, MatchesTheStandard) {
   EXPECT_EQ(crc32c("56789", crc32c("1234")), crc32c("123456789"));
 }
 
-}  // namespace
+}  // namespace hash_test
 }  // namespace asterism

@@ -6,7 +6,7 @@
 #include <algorithm>
 
 namespace asterism {
-namespace {
+namespace metrics_test {
 
 using testing::HasSubstr;
 using testing::Not;
@@ -133,5 +133,5 @@ TEST(MetricsDeathTest, NamesFollowTheConvention) {
   EXPECT_DEATH(page.histogram("asterism_x_seconds", "", {}), "type");
 }
 
-}  // namespace
+}  // namespace metrics_test
 }  // namespace asterism

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace pace_test {
 
 TEST(Pace, WorkSideBySideSharesTheRate) {
   Pace pace;
@@ -27,5 +27,5 @@ TEST(Pace, TheRateMayChange) {
   EXPECT_EQ(pace.take(start + 10s, 1000, 10'000), start + 10100ms);
 }
 
-}  // namespace
+}  // namespace pace_test
 }  // namespace asterism

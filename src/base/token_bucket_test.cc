@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace token_bucket_test {
 
 TEST(TokenBucket, ABurstAndThenItsRate) {
   TokenBucket bucket;
@@ -30,5 +30,5 @@ TEST(TokenBucket, SilenceFillsItButNoMore) {
   EXPECT_EQ(taken, 3);
 }
 
-}  // namespace
+}  // namespace token_bucket_test
 }  // namespace asterism

@@ -5,7 +5,7 @@
 #include <string>
 
 namespace asterism {
-namespace {
+namespace utf8_test {
 
 using namespace std::string_literals;
 
@@ -44,5 +44,5 @@ TEST(Utf8, CutsBetweenCharacters) {
   EXPECT_EQ(cut_utf8(std::string(9, '\x80'), 5).size(), 2);
 }
 
-}  // namespace
+}  // namespace utf8_test
 }  // namespace asterism

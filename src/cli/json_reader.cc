@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/tables/text_value.h"
+#include "base/ascii.h"
 
 namespace asterism {
 namespace {

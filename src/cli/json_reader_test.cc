@@ -5,7 +5,7 @@
 #include <vector>
 
 namespace asterism {
-namespace {
+namespace json_reader_test {
 
 /// "line:text" of each record; "!" in front of those that are bad.
 std::vector<std::string> read(const std::string& text, size_t piece = SIZE_MAX) {
@@ -61,5 +61,5 @@ TEST(JsonReader, RecordsAreBounded) {
   EXPECT_EQ(JsonReader(false).take(text, false), JsonReader::Found::bad);
 }
 
-}  // namespace
+}  // namespace json_reader_test
 }  // namespace asterism

@@ -7,6 +7,9 @@
 
 namespace asterism {
 
+/// Between two updates of a progress line.
+inline constexpr Duration show_every = 200ms;
+
 class ProgressBar {
  public:
   /// Draws nothing unless `shown` and standard error is a terminal.

@@ -9,7 +9,7 @@
 #include "cluster/balance.h"
 
 namespace asterism {
-namespace {
+namespace balance_load_test {
 
 constexpr size_t tokens_per_node = 16;
 constexpr size_t cells = 2048;
@@ -290,5 +290,5 @@ TEST(BalanceLoad, WhereBytesCannotBeEvenLoadMakesThemNoWorse) {
   }
 }
 
-}  // namespace
+}  // namespace balance_load_test
 }  // namespace asterism

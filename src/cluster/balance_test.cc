@@ -6,7 +6,7 @@
 #include <random>
 
 namespace asterism {
-namespace {
+namespace balance_test {
 
 constexpr size_t tokens_per_node = 16;
 
@@ -149,5 +149,5 @@ TEST(Balance, DatacentersAreBalancedEachByItself) {
   EXPECT_LE(unevenness(outlook.after), uneven_above);
 }
 
-}  // namespace
+}  // namespace balance_test
 }  // namespace asterism

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace failure_detector_test {
 
 constexpr NodeId node{2};
 
@@ -39,5 +39,5 @@ TEST(FailureDetector, RefusalIsSuspectAtOnceAndOneHeartbeatForgives) {
   EXPECT_TRUE(detector.alive(node, Instant{1}));
 }
 
-}  // namespace
+}  // namespace failure_detector_test
 }  // namespace asterism

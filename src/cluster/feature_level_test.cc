@@ -5,7 +5,7 @@
 #include "cluster/cluster_state.h"
 
 namespace asterism {
-namespace {
+namespace feature_level_test {
 
 TEST(FeatureLevel, ACommandOfALevelThatIsNotActiveChangesNothing) {
   ClusterState state;
@@ -64,5 +64,5 @@ TEST(FeatureLevel, ASnapshotOfALaterLevelIsRefused) {
   EXPECT_FALSE(older.check_level()) << "it remembers why";
 }
 
-}  // namespace
+}  // namespace feature_level_test
 }  // namespace asterism

@@ -9,7 +9,7 @@
 #include "runtime/sim/machine.h"
 
 namespace asterism {
-namespace {
+namespace group_client_test {
 
 constexpr size_t machines = 3;
 
@@ -253,5 +253,5 @@ TEST(GroupClient, AMemberThatLostItsStoreGetsACopy) {
   EXPECT_EQ(cluster.node(1).texts->all(), told);
 }
 
-}  // namespace
+}  // namespace group_client_test
 }  // namespace asterism

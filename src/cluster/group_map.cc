@@ -5,18 +5,11 @@
 #include <tuple>
 
 #include "cluster/metadata.pb.h"
+#include "cluster/node_sets.h"
 
 namespace asterism {
 
 namespace {
-
-bool contains(const std::vector<NodeId>& nodes, NodeId node) { return std::ranges::find(nodes, node) != nodes.end(); }
-
-bool same_set(std::vector<NodeId> a, std::vector<NodeId> b) {
-  std::ranges::sort(a);
-  std::ranges::sort(b);
-  return a == b;
-}
 
 /// The member to hold one more replica; 0 where all hold one.
 NodeId choose(const std::vector<NodeId>& replicas, const GroupMap::Members& members,

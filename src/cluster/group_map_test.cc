@@ -5,7 +5,7 @@
 #include <set>
 
 namespace asterism {
-namespace {
+namespace group_map_test {
 
 GroupMap::Members members(std::initializer_list<uint32_t> ids, uint32_t racks = 1) {
   GroupMap::Members nodes;
@@ -95,5 +95,5 @@ TEST(GroupMap, AMoveThatIsGivenUpGoesBack) {
   EXPECT_EQ(map.find(before.id)->replicas, before.replicas);
 }
 
-}  // namespace
+}  // namespace group_map_test
 }  // namespace asterism

@@ -10,7 +10,7 @@ namespace asterism {
 namespace {
 
 constexpr NodeId joiner{std::numeric_limits<uint32_t>::max()};
-constexpr size_t ranges_tried = 64;
+constexpr size_t joining_ranges_tried = 64;
 constexpr size_t tokens_improved = 256;  // rings beyond it are left as the first pass made them
 constexpr int parts = 8;                 // a range is split at an eighth, two eighths and so on
 
@@ -65,7 +65,7 @@ struct Search {
     for (size_t i = 0; i < tokens.size(); ++i)
       ranges.emplace_back(-width(tokens[i == 0 ? tokens.size() - 1 : i - 1].first, tokens[i].first), i);
     std::ranges::sort(ranges);
-    if (ranges.size() > ranges_tried) ranges.resize(ranges_tried);
+    if (ranges.size() > joining_ranges_tried) ranges.resize(joining_ranges_tried);
     std::vector<int64_t> candidates;
     for (const auto& [size, i] : ranges) {
       const auto after = static_cast<uint64_t>(tokens[i == 0 ? tokens.size() - 1 : i - 1].first);

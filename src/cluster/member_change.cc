@@ -2,18 +2,11 @@
 #include <algorithm>
 
 #include "cluster/cluster_state.h"
+#include "cluster/node_sets.h"
 
 namespace asterism {
 
 namespace {
-
-bool contains(const std::vector<NodeId>& nodes, NodeId node) { return std::ranges::find(nodes, node) != nodes.end(); }
-
-bool same_set(std::vector<NodeId> a, std::vector<NodeId> b) {
-  std::ranges::sort(a);
-  std::ranges::sort(b);
-  return a == b;
-}
 
 std::vector<NodeId> without(const std::vector<NodeId>& nodes, const std::vector<NodeId>& others) {
   std::vector<NodeId> rest;

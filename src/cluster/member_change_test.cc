@@ -5,7 +5,7 @@
 #include "cluster/cluster_state.h"
 
 namespace asterism {
-namespace {
+namespace member_change_test {
 
 constexpr uint32_t tokens_per_node = 16;
 
@@ -322,5 +322,5 @@ TEST(MemberChange, TokensStaySpreadEvenlyWhileNodesJoin) {
   }
 }
 
-}  // namespace
+}  // namespace member_change_test
 }  // namespace asterism

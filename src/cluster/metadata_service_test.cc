@@ -10,7 +10,7 @@
 #include "runtime/sim/machine.h"
 
 namespace asterism {
-namespace {
+namespace metadata_service_test {
 
 /// Appends what is unique; "fail…" fails.
 struct Lines final : MetadataSection {
@@ -283,5 +283,5 @@ TEST(MetadataState, ASecondCommandIsAppliedOnlyBehindOneThatSucceeded) {
   EXPECT_EQ(state.apply(5, "\xff\xff").error().code, ErrorCode::corrupt);
 }
 
-}  // namespace
+}  // namespace metadata_service_test
 }  // namespace asterism

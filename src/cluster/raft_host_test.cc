@@ -11,7 +11,7 @@
 #include "runtime/sim/machine.h"
 
 namespace asterism::raft {
-namespace {
+namespace raft_host_test {
 
 constexpr ShardId foreign{UINT64_MAX};
 
@@ -685,5 +685,5 @@ TEST(RaftHost, RegistersStayLinearizableInStorms) {
   for (uint64_t seed = 1; seed <= seeds && !::testing::Test::HasFailure(); ++seed) storm(seed);
 }
 
-}  // namespace
+}  // namespace raft_host_test
 }  // namespace asterism::raft

@@ -5,7 +5,7 @@
 #include <set>
 
 namespace asterism {
-namespace {
+namespace ring_test {
 
 Ring three_nodes() {
   Ring ring;
@@ -59,5 +59,5 @@ TEST(Ring, RackAwarePlacementUsesEveryRackBeforeRepeatingOne) {
   EXPECT_TRUE(ring.place_by_rack(0, {{"elsewhere", 3}}).empty());
 }
 
-}  // namespace
+}  // namespace ring_test
 }  // namespace asterism

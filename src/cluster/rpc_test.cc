@@ -11,7 +11,7 @@
 #include "runtime/sim/sim_network.h"
 
 namespace asterism {
-namespace {
+namespace rpc_test {
 
 constexpr uint16_t port = 7000;
 constexpr RpcMethod echo = 1, refuse = 2, slow = 3, big = 4, count = 5;
@@ -431,5 +431,5 @@ TEST(RpcFrame, PlainHeadersAreWhatProtocolBuffersWrite) {
   }
 }
 
-}  // namespace
+}  // namespace rpc_test
 }  // namespace asterism

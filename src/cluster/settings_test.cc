@@ -5,7 +5,7 @@
 #include "cluster/cluster_state.h"
 
 namespace asterism {
-namespace {
+namespace settings_test {
 
 TEST(ClusterSettings, NonsenseIsRefusedAndChangesNothing) {
   ClusterSettings settings;
@@ -43,5 +43,5 @@ TEST(ClusterSettings, AreKeptByTheLogAndItsSnapshots) {
   EXPECT_EQ(again.snapshot(), state.snapshot());
 }
 
-}  // namespace
+}  // namespace settings_test
 }  // namespace asterism

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace voters_test {
 
 std::vector<NodeId> ids(std::initializer_list<uint32_t> values) {
   std::vector<NodeId> nodes;
@@ -87,5 +87,5 @@ TEST(Voters, WhatIsOnItsWayIsNotDisturbed) {
   EXPECT_FALSE(group.next());
 }
 
-}  // namespace
+}  // namespace voters_test
 }  // namespace asterism

@@ -2,7 +2,7 @@
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
-namespace {
+namespace admission_test {
 
 TEST(ReplicaService, RequestsOfAnEarlierEpochAreRefusedAndThoseOfALaterOneWait) {
   for (bool planted : {false, true}) {
@@ -53,5 +53,5 @@ TEST(ReplicaService, ARenewedFenceHoldsAfterARestart) {
   ASSERT_TRUE(cluster.node(1).replica.get(fence_key()).value());
 }
 
-}  // namespace
+}  // namespace admission_test
 }  // namespace asterism::datastore

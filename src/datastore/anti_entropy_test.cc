@@ -2,7 +2,7 @@
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
-namespace {
+namespace anti_entropy_test {
 
 TEST(AntiEntropy, MakesReplicasEqualToTheByte) {
   for (bool planted : {false, true}) {
@@ -27,5 +27,5 @@ TEST(AntiEntropy, GoesRoundByItself) {
   EXPECT_TRUE(cluster.equal());
 }
 
-}  // namespace
+}  // namespace anti_entropy_test
 }  // namespace asterism::datastore

@@ -4,7 +4,7 @@
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
-namespace {
+namespace batch_log_test {
 
 constexpr int batch_rows = 20;
 
@@ -148,5 +148,5 @@ TEST(Coordinator, AFailureNamesTheReplicasThatRefused) {
   EXPECT_THAT(written.error().failed, testing::IsSupersetOf({"10.0.0.2", "10.0.0.3"}));
 }
 
-}  // namespace
+}  // namespace batch_log_test
 }  // namespace asterism::datastore

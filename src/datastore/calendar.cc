@@ -4,16 +4,14 @@
 
 #include <array>
 
+#include "base/ascii.h"
 #include "datastore/zones.h"
 
 namespace asterism::datastore {
 
 namespace {
 
-constexpr int64_t day_ms = 86'400'000;
 constexpr int64_t max_year = 6'000'000;  // a date of 32 bits ends in year 5,881,580
-
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
 /// Reads digits off the front; false if there are fewer than `least`, more than `most`.
 bool take_digits(std::string_view& text, size_t least, size_t most, int64_t& out) {

@@ -11,6 +11,8 @@
 
 namespace asterism::datastore {
 
+inline constexpr int64_t day_ms = 86'400'000;
+
 /// [-]yyyy-mm-dd to days since 1970-01-01 and back (proleptic Gregorian).
 std::optional<int64_t> parse_date(std::string_view text);
 std::string print_date(int64_t days);

@@ -2,7 +2,7 @@
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
-namespace {
+namespace coordinator_read_test {
 
 TEST(Coordinator, ReadsGoRoundASlowReplica) {
   SimulatedReplicas cluster;
@@ -70,5 +70,5 @@ TEST(Coordinator, RangeReadsSeeEveryRowOnce) {
   }
 }
 
-}  // namespace
+}  // namespace coordinator_read_test
 }  // namespace asterism::datastore

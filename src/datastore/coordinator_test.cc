@@ -2,7 +2,7 @@
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
-namespace {
+namespace coordinator_test {
 
 using Kind = RequestFailure::Kind;
 
@@ -84,5 +84,5 @@ TEST(Coordinator, WhoWritesAtOneReadsAtOneWhatHeWrote) {
   }
 }
 
-}  // namespace
+}  // namespace coordinator_test
 }  // namespace asterism::datastore

@@ -2,7 +2,7 @@
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
-namespace {
+namespace coordinator_write_test {
 
 using Kind = RequestFailure::Kind;
 
@@ -214,5 +214,5 @@ TEST(Coordinator, KnowsHowLongWritesHaveWaited) {
   EXPECT_EQ(oldest(), 0s);
 }
 
-}  // namespace
+}  // namespace coordinator_write_test
 }  // namespace asterism::datastore

@@ -1,4 +1,5 @@
 #include "datastore/duration.h"
+#include "base/ascii.h"
 
 #include <algorithm>
 #include <array>
@@ -65,9 +66,6 @@ constexpr std::array<Unit, 11> units = {{{"y", months, 12},
                                          {"\xc2\xb5s", nanoseconds, 1'000},
                                          {"ns", nanoseconds, 1}}};
 
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
-char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
-
 class Builder {
  public:
   explicit Builder(std::string_view whole) : whole_(whole) {}
@@ -118,7 +116,7 @@ Status read_standard(std::string_view text, Builder& builder) {
     size_t size = 0;
     while (size < text.size() && !is_digit(text[size])) ++size;
     std::string name(text.substr(0, size));
-    std::transform(name.begin(), name.end(), name.begin(), lower);
+    std::transform(name.begin(), name.end(), name.begin(), to_lower);
     const auto* unit = std::find_if(units.begin(), units.end(), [&](const Unit& u) { return u.name == name; });
     if (unit == units.end()) return builder.malformed();
     auto place = static_cast<size_t>(unit - units.begin());

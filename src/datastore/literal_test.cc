@@ -6,7 +6,7 @@
 #include "datastore/cql/parser.h"
 
 namespace asterism::datastore {
-namespace {
+namespace literal_test {
 
 DataType type_of(std::string_view text) {
   auto type = DataType::parse(text);
@@ -229,5 +229,5 @@ TEST(Calendar, EveryDayOfFourCenturiesRoundTrips) {
   for (int64_t day = -200000; day < 200000; ++day) ASSERT_EQ(parse_date(print_date(day)), day);
 }
 
-}  // namespace
+}  // namespace literal_test
 }  // namespace asterism::datastore

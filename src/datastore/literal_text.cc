@@ -12,7 +12,6 @@ namespace asterism::datastore {
 
 namespace {
 
-constexpr int64_t day_ms = 86'400'000;
 // 0000-01-01 and 9999-12-31: outside, a timestamp prints as a number, which CQL reads as well.
 constexpr int64_t first_printable_day = -719528;
 constexpr int64_t last_printable_day = 2932896;

@@ -2,7 +2,7 @@
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
-namespace {
+namespace long_read_test {
 
 /// A read that takes more than one slice, on the first machine, and short ones beside it.
 struct LongRead : testing::Test {
@@ -113,5 +113,5 @@ TEST_F(LongRead, CanBeCancelledInTheMiddle) {
   ASSERT_TRUE(cluster.simulation.run_until([&] { return done.size() == before + 1; }, 10s));
 }
 
-}  // namespace
+}  // namespace long_read_test
 }  // namespace asterism::datastore

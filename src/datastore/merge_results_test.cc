@@ -9,7 +9,7 @@
 #include "runtime/sim/seeded_random.h"
 
 namespace asterism::datastore {
-namespace {
+namespace merge_results_test {
 
 constexpr uint32_t table = 20;
 
@@ -267,5 +267,5 @@ TEST(MergeResults, DamagedAnswersAreCorrupt) {
   EXPECT_FALSE(live_page(command, a.encode()));
 }
 
-}  // namespace
+}  // namespace merge_results_test
 }  // namespace asterism::datastore

@@ -2,7 +2,7 @@
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
-namespace {
+namespace mover_test {
 
 using Kind = RequestFailure::Kind;
 
@@ -189,5 +189,5 @@ TEST(Mover, ANodeThatLostItsFenceCatchesUpOnceItKnowsItAgain) {
   for (const std::string& key : keys) EXPECT_EQ(cluster.read(0, key, Consistency::all).value(), key);
 }
 
-}  // namespace
+}  // namespace mover_test
 }  // namespace asterism::datastore

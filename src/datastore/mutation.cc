@@ -5,11 +5,11 @@
 
 namespace asterism::datastore {
 
-constexpr size_t usual_row_bytes = 160;  // so that a small row does not grow its buffer
+constexpr size_t usual_written_row_bytes = 160;  // so that a small row does not grow its buffer
 
 Mutation::Mutation(uint32_t table, int64_t token, BytesView partition_key) {
   ASSERT(partition_key.size() <= 65535);
-  bytes_.reserve(partition_key.size() + usual_row_bytes);
+  bytes_.reserve(partition_key.size() + usual_written_row_bytes);
   char header[12];
   store_little_endian(header, table);
   store_little_endian(header + 4, static_cast<uint64_t>(token));

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::datastore {
-namespace {
+namespace mutation_test {
 
 Row row_of(BytesView value) {
   Row row;
@@ -106,5 +106,5 @@ TEST(Mutation, ARowIsAsMergingItAloneLeavesIt) {
   EXPECT_EQ(merged, view->changes[0].value);
 }
 
-}  // namespace
+}  // namespace mutation_test
 }  // namespace asterism::datastore

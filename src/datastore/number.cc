@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "base/ascii.h"
 #include "datastore/type.h"
 
 namespace asterism::datastore {
@@ -14,7 +15,6 @@ namespace {
 constexpr uint64_t chunk_base = 10'000'000'000'000'000'000ULL;  // the greatest power of ten in 64 bits
 constexpr int chunk_digits = 19;
 
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
 bool is_negative(BytesView varint) { return !varint.empty() && (varint[0] & 0x80) != 0; }
 
 /// The magnitude as 64-bit limbs, least significant first.

@@ -23,7 +23,7 @@ namespace {
 constexpr uint64_t sign_bit = 1ULL << 63;
 constexpr uint64_t byte_signs = 0x8080808080808080ULL;
 
-uint64_t time_bits(uint64_t msb) { return (msb << 48) | ((msb << 16) & 0xffff00000000ULL) | (msb >> 32); }
+uint64_t ordered_time_bits(uint64_t msb) { return (msb << 48) | ((msb << 16) & 0xffff00000000ULL) | (msb >> 32); }
 uint64_t uuid_bits(uint64_t time) { return (time << 32) | ((time >> 16) & 0xffff0000ULL) | (time >> 48); }
 
 /// Unsigned order of the result is Java's order of doubles (or floats).
@@ -77,7 +77,7 @@ class Encoder {
         return uuid(value);
       case TypeKind::timeuuid:
         if (!present(value)) return;
-        out_.u64_be(time_bits(in.u64_be()));
+        out_.u64_be(ordered_time_bits(in.u64_be()));
         return out_.u64_be(in.u64_be() ^ byte_signs);
       case TypeKind::varint:
         return varint(value);
@@ -117,7 +117,7 @@ class Encoder {
     unsigned version = static_cast<uint8_t>(value[6]) >> 4;
     out_.u8(static_cast<uint8_t>(1 + version));
     uint64_t first = in.u64_be();
-    out_.u64_be(version == 1 ? time_bits(first) : first);
+    out_.u64_be(version == 1 ? ordered_time_bits(first) : first);
     out_.u64_be(in.u64_be());
   }
 

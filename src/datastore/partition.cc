@@ -7,13 +7,13 @@
 
 namespace asterism::datastore {
 
-constexpr uint64_t sign_bit = uint64_t{1} << 63;
+constexpr uint64_t token_sign_bit = uint64_t{1} << 63;
 
 Bytes token_key(uint32_t table, int64_t token) {
   Bytes key;
   ByteWriter out(key);
   out.u32_be(table);
-  out.u64_be(static_cast<uint64_t>(token) ^ sign_bit);
+  out.u64_be(static_cast<uint64_t>(token) ^ token_sign_bit);
   return key;
 }
 
@@ -28,7 +28,7 @@ void append_partition_prefix(uint32_t table, int64_t token, BytesView partition_
   ASSERT(partition_key.size() <= 65535);
   char header[14];  // in one piece, because every write and every read makes one
   store_big_endian(header, table);
-  store_big_endian(header + 4, static_cast<uint64_t>(token) ^ sign_bit);
+  store_big_endian(header + 4, static_cast<uint64_t>(token) ^ token_sign_bit);
   store_big_endian(header + 12, static_cast<uint16_t>(partition_key.size()));
   out.append(header, sizeof header);
   out.append(partition_key);
@@ -38,7 +38,7 @@ Result<KeyParts> split_key(BytesView key) {
   ByteReader in(key);
   KeyParts parts;
   parts.table = in.u32_be();
-  parts.token = static_cast<int64_t>(in.u64_be() ^ sign_bit);
+  parts.token = static_cast<int64_t>(in.u64_be() ^ token_sign_bit);
   parts.partition_key = in.raw(in.u16_be());
   parts.prefix = key.substr(0, key.size() - in.remaining());
   const uint8_t place = in.u8();

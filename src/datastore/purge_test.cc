@@ -10,7 +10,7 @@
 #include "storage/test_rig.h"
 
 namespace asterism::datastore {
-namespace {
+namespace purge_test {
 
 constexpr uint32_t table = 20;
 
@@ -245,5 +245,5 @@ TEST(Purge, ReplicasThatForgetAtDifferentMomentsAgreeAndShowWhatTheyShould) {
   EXPECT_GT(forgotten, 200u);
 }
 
-}  // namespace
+}  // namespace purge_test
 }  // namespace asterism::datastore

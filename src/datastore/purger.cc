@@ -7,10 +7,10 @@
 
 namespace asterism::datastore {
 
-constexpr Duration rpc_timeout = 10s;
+constexpr Duration purge_rpc_timeout = 10s;
 constexpr size_t keys_at_once = 256, purged_at_once = 64;  // then others get the core
 constexpr int rests_per_work = 3;
-constexpr Duration longest_rest = 50ms;
+constexpr Duration longest_purge_rest = 50ms;
 constexpr size_t max_tables_at_once = 100'000;
 
 Purger::Purger(PurgerOptions options, NodeId self, Executor& executor, Rpc& rpc, MetadataService& metadata,
@@ -104,7 +104,7 @@ Task<void> Purger::compared(Shard shard, Instant began) {
   const int64_t now_us = executor_.clock().wall_now().us;
   const auto before = [now_us](Duration time) { return (now_us - time.count() / 1000) / 1'000'000 - 1; };
   if (due(shard, firsts, before(now - began)).empty()) co_return;
-  const auto oldest = co_await ask_all(shard, now + rpc_timeout);
+  const auto oldest = co_await ask_all(shard, now + purge_rpc_timeout);
   if (!oldest) co_return log_.debug("shard {} is not purged yet: {}", shard.id, oldest.error().to_string());
   permits_[shard.id] = {shard.epoch, now, before(std::max(now - began, *oldest)), false};
   const auto gone = [this](ShardId id) { return cluster_.shard(id) == nullptr; };
@@ -147,7 +147,7 @@ Task<void> Purger::tell(const Shard& shard, const std::vector<std::pair<uint32_t
     // Who does not hear of it is told again, because it has something left.
     if (!liveness_.up(replica)) continue;
     const auto told =
-        co_await rpc_.call(replica, rpc_method::purge, request, executor_.now() + rpc_timeout, RpcPriority::bulk);
+        co_await rpc_.call(replica, rpc_method::purge, request, executor_.now() + purge_rpc_timeout, RpcPriority::bulk);
     if (!told) log_.debug("node {} does not purge: {}", replica, told.error().to_string());
   }
 }
@@ -284,7 +284,7 @@ Task<Status> Purger::sweep(ShardId id, uint32_t table) {
       CO_TRY_STATUS(look(sweep, found));
       counters_.keys += found.size();
       if (!found.empty()) CO_TRY_STATUS(co_await replica_.purge(until_s, found));
-      co_await sleep_for(std::min<Duration>(rests_per_work * (executor_.now() - began), longest_rest));
+      co_await sleep_for(std::min<Duration>(rests_per_work * (executor_.now() - began), longest_purge_rest));
     }
   }
   co_return Status{};

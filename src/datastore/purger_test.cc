@@ -4,7 +4,7 @@
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
-namespace {
+namespace purger_test {
 
 struct PurgingReplicas : SimulatedReplicas {
   int written = 0;
@@ -105,5 +105,5 @@ TEST(Purger, WaitsForFormerReplicas) {
   for (const std::string& key : keys) EXPECT_EQ(cluster.read(0, key, Consistency::all).value(), "v");
 }
 
-}  // namespace
+}  // namespace purger_test
 }  // namespace asterism::datastore

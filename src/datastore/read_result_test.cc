@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::datastore {
-namespace {
+namespace read_result_test {
 
 TEST(ReadResult, RoundTripAndEveryTruncation) {
   ReadResult result;
@@ -32,5 +32,5 @@ TEST(ReadResult, APartitionCanBeTakenBack) {
   EXPECT_EQ(result->partitions[0].key, "a");
 }
 
-}  // namespace
+}  // namespace read_result_test
 }  // namespace asterism::datastore

@@ -5,7 +5,7 @@
 #include "runtime/sim/seeded_random.h"
 
 namespace asterism::datastore {
-namespace {
+namespace replica_read_test {
 
 using namespace replica_test;
 
@@ -196,5 +196,5 @@ TEST(ReplicaRead, WritesBetweenSlicesKeepTheCachesRight) {
   }
 }
 
-}  // namespace
+}  // namespace replica_read_test
 }  // namespace asterism::datastore

@@ -9,7 +9,7 @@
 #include "runtime/sim/seeded_random.h"
 
 namespace asterism::datastore {
-namespace {
+namespace replica_test {
 
 using namespace replica_test;
 
@@ -550,5 +550,5 @@ TEST(Replica, TheSliceCacheChangesNothing) {
   }
 }
 
-}  // namespace
+}  // namespace replica_test
 }  // namespace asterism::datastore

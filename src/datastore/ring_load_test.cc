@@ -6,7 +6,7 @@
 #include <numeric>
 
 namespace asterism::datastore {
-namespace {
+namespace ring_load_test {
 
 constexpr Duration tick = 60s;
 
@@ -113,5 +113,5 @@ TEST(RingLoad, ALongScanIsMoreThanAPointRead) {
   EXPECT_NEAR(scan / point, 8, 1);
 }
 
-}  // namespace
+}  // namespace ring_load_test
 }  // namespace asterism::datastore

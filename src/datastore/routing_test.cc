@@ -6,7 +6,7 @@
 #include <algorithm>
 
 namespace asterism::datastore {
-namespace {
+namespace routing_test {
 
 /// Nodes 1 to 3 in east, 4 and 5 in west.
 ClusterState two_datacenters() {
@@ -63,5 +63,5 @@ TEST(Routing, AShardThatMovesNeedsEachQuorumOfBothSets) {
   EXPECT_EQ(quorums_of(*reading), (Quorums{{{1}, 1}, {{4}, 1}}));
 }
 
-}  // namespace
+}  // namespace routing_test
 }  // namespace asterism::datastore

@@ -9,7 +9,7 @@
 #include "runtime/sim/seeded_random.h"
 
 namespace asterism::datastore {
-namespace {
+namespace row_cache_test {
 
 struct Cache : RowCache {
   Cache(uint64_t max_bytes, uint64_t& uses, uint32_t hashes = UINT32_MAX) : RowCache(max_bytes, uses), mask(hashes) {}
@@ -111,5 +111,5 @@ TEST(RowCache, WhatIsUsedStaysWhileOthersPass) {
   EXPECT_TRUE(cache.find("cold 99999"));
 }
 
-}  // namespace
+}  // namespace row_cache_test
 }  // namespace asterism::datastore

@@ -8,7 +8,7 @@
 #include "datastore/partition.h"
 
 namespace asterism::datastore {
-namespace {
+namespace row_test {
 
 Cell live(uint32_t column, int64_t timestamp_us, BytesView value) {
   Cell cell;
@@ -228,5 +228,5 @@ TEST(Keys, SplitGivesBackWhatWasJoinedAndTokensSort) {
   EXPECT_EQ(after_prefix("\xff"), "");
 }
 
-}  // namespace
+}  // namespace row_test
 }  // namespace asterism::datastore

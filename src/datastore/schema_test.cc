@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::datastore {
-namespace {
+namespace schema_test {
 
 struct Rig {
   ClusterState cluster;
@@ -216,5 +216,5 @@ TEST(Schema, GarbageCommandsAreRefused) {
     EXPECT_FALSE(rig.schema.apply(1, garbage));
 }
 
-}  // namespace
+}  // namespace schema_test
 }  // namespace asterism::datastore

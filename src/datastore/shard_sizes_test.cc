@@ -5,7 +5,7 @@
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
-namespace {
+namespace shard_sizes_test {
 
 /// Three nodes that tell what they store and do.
 struct TellingReplicas : SimulatedReplicas {
@@ -93,5 +93,5 @@ TEST(ShardSizes, OlderNodesTellSizesAndNoLoad) {
   }
 }
 
-}  // namespace
+}  // namespace shard_sizes_test
 }  // namespace asterism::datastore

@@ -6,7 +6,7 @@
 
 namespace asterism::datastore {
 
-namespace {
+namespace simulated_replicas_test {
 
 template <class Options>
 Options of_node(NodeId self) {
@@ -76,7 +76,7 @@ NodeInfo info(uint32_t i) {
   return node;
 }
 
-}  // namespace
+}  // namespace simulated_replicas_test
 
 SimulatedServices::SimulatedServices(sim::Machine& m, KeyValueStore& store, Defects defects)
     : machine(m),

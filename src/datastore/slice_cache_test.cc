@@ -6,7 +6,7 @@
 #include "runtime/sim/seeded_random.h"
 
 namespace asterism::datastore {
-namespace {
+namespace slice_cache_test {
 
 constexpr size_t prefix_bytes = 1;
 
@@ -145,5 +145,5 @@ TEST(SliceCache, SaysWhatIsStored) {
   }
 }
 
-}  // namespace
+}  // namespace slice_cache_test
 }  // namespace asterism::datastore

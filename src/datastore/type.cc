@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 
 namespace asterism::datastore {
@@ -39,8 +40,6 @@ constexpr bool kinds_are_in_order() {
 static_assert(kinds_are_in_order());
 
 bool takes_arguments(TypeKind kind) { return kind >= TypeKind::list; }
-
-char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
 
 /// Reads the CQL spelling of a type.
 class TypeParser {
@@ -124,11 +123,12 @@ class TypeParser {
   std::string word(std::string_view& written) {
     skip_space();
     size_t end = 0;
-    while (end < text_.size() && ((lower(text_[end]) >= 'a' && lower(text_[end]) <= 'z') || text_[end] == '_')) ++end;
+    while (end < text_.size() && ((to_lower(text_[end]) >= 'a' && to_lower(text_[end]) <= 'z') || text_[end] == '_'))
+      ++end;
     written = text_.substr(0, end);
     text_.remove_prefix(end);
     std::string folded(written);
-    std::transform(folded.begin(), folded.end(), folded.begin(), lower);
+    std::transform(folded.begin(), folded.end(), folded.begin(), to_lower);
     return folded;
   }
   bool accept(char c) {

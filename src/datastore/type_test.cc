@@ -8,7 +8,7 @@
 #include "datastore/number.h"
 
 namespace asterism::datastore {
-namespace {
+namespace type_test {
 
 Bytes hex(std::string_view digits) {
   Bytes bytes;
@@ -447,5 +447,5 @@ TEST(Normalize, SortsAndDropsDuplicates) {
             "[{1, 2}]");
 }
 
-}  // namespace
+}  // namespace type_test
 }  // namespace asterism::datastore

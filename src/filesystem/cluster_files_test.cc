@@ -8,7 +8,7 @@
 #include "filesystem/test_cluster.h"
 
 namespace asterism {
-namespace {
+namespace cluster_files_test {
 
 const FileUser ann = FileUser::named("ann");
 
@@ -471,5 +471,5 @@ TEST(ClusterFiles, TheFileOfAVanishedWriterIsFreeAfterAWhile) {
   EXPECT_TRUE(cluster.run(0, cluster.files(0).append(ann, "/f")));
 }
 
-}  // namespace
+}  // namespace cluster_files_test
 }  // namespace asterism

@@ -5,7 +5,7 @@
 #include <random>
 
 namespace asterism {
-namespace {
+namespace content_test {
 
 /// A piece's byte at a place, whatever the piece.
 char byte_of(uint64_t piece, uint64_t at) { return static_cast<char>(piece * 31 + at * 7 + 1); }
@@ -72,5 +72,5 @@ TEST(Content, WhatGoesOnIsOneExtent) {
   EXPECT_EQ(content.extents(), (std::vector<Extent>{{.bytes = 20, .piece = 4}, {.bytes = 2, .data = "ab"}}));
 }
 
-}  // namespace
+}  // namespace content_test
 }  // namespace asterism

@@ -6,7 +6,7 @@ namespace {
 
 constexpr Duration level_poll = 5ms, level_patience = 3s;
 
-Result<files::proto::Answer> decode(const Result<Bytes>& bytes) {
+Result<files::proto::Answer> decode_answer(const Result<Bytes>& bytes) {
   if (!bytes) return fail(bytes.error());
   files::proto::Answer answer;
   if (!answer.ParseFromString(*bytes)) return fail(ErrorCode::corrupt, "a malformed answer about names");
@@ -74,11 +74,12 @@ Task<Result<NamesClient::Answer>> NamesClient::take(FileUser user, Step step) {
   raft::CommandId id{context_.random.next(), context_.random.next()};
   if (user.request != 0) id = {user.request, static_cast<uint64_t>(step.step_case())};
   const Bytes command = encode(user, std::move(step));
-  auto answer = decode(co_await context_.group_client.propose(group, id, command, deadline));
+  auto answer = decode_answer(co_await context_.group_client.propose(group, id, command, deadline));
   for (uint32_t i = 0; answer && answer->counting(); ++i) {
     if (i == countings_max) co_return fail(ErrorCode::overloaded, "there is too much to be counted for a quota");
     id.low += uint64_t{1} << 32;  // the same ones when a client asks again elsewhere
-    answer = decode(co_await context_.group_client.propose(group, id, command, context_.executor.now() + patience));
+    answer =
+        decode_answer(co_await context_.group_client.propose(group, id, command, context_.executor.now() + patience));
   }
   co_return answer;
 }
@@ -86,7 +87,7 @@ Task<Result<NamesClient::Answer>> NamesClient::take(FileUser user, Step step) {
 Task<Result<NamesClient::Answer>> NamesClient::ask(FileUser user, Question question) {
   const Instant deadline = context_.executor.now() + patience;
   CO_TRY(const ShardId group, co_await find_group(deadline));
-  co_return decode(co_await context_.group_client.ask(group, encode(user, std::move(question)), deadline));
+  co_return decode_answer(co_await context_.group_client.ask(group, encode(user, std::move(question)), deadline));
 }
 
 Task<Result<std::vector<uint64_t>>> NamesClient::held_by(NodeId node, uint64_t from, uint32_t max) {

@@ -4,7 +4,7 @@
 #include "storage/test_rig.h"
 
 namespace asterism {
-namespace {
+namespace names_machine_test {
 
 using files::proto::Answer;
 using files::proto::Question;
@@ -222,5 +222,5 @@ TEST_F(NamesMachineTest, TidiesOnlyWhatHasEnded) {
   EXPECT_FALSE(*machine->untidy(now));
 }
 
-}  // namespace
+}  // namespace names_machine_test
 }  // namespace asterism

@@ -10,7 +10,7 @@ namespace asterism {
 
 using namespace names_model;
 
-namespace {
+namespace names_property_test {
 
 const Caller root{.user = "root", .groups = {}, .administrator = true, .now = {}};
 
@@ -281,5 +281,5 @@ TEST(NamesProperty, PlantedBugsAreFound) {
   EXPECT_NE(find_difference<ForgetfulMap>(), "");
 }
 
-}  // namespace
+}  // namespace names_property_test
 }  // namespace asterism

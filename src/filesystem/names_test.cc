@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace names_test {
 
 using Caller = Names::Caller;
 
@@ -466,5 +466,5 @@ TEST_F(NamesTest, MalformedRecordsAreCorrupt) {
   EXPECT_EQ(code_of(names.list(administrator(), "/", "", 10)), ErrorCode::corrupt);
 }
 
-}  // namespace
+}  // namespace names_test
 }  // namespace asterism

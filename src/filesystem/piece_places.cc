@@ -47,7 +47,7 @@ Bytes encode(const PiecePlaces::Place& place) {
   return bytes;
 }
 
-Result<PiecePlaces::Place> decode(uint64_t piece, BytesView bytes) {
+Result<PiecePlaces::Place> decode_place(uint64_t piece, BytesView bytes) {
   ByteReader in(bytes);
   const uint8_t version = in.u8();
   PiecePlaces::Place place;
@@ -75,7 +75,7 @@ Result<uint64_t> PiecePlaces::take_ids(uint64_t count) {
 Result<std::optional<PiecePlaces::Place>> PiecePlaces::find(uint64_t piece) const {
   TRY(const auto stored, map_.get(place_key(piece)));
   if (!stored) return std::nullopt;
-  return decode(piece, *stored);
+  return decode_place(piece, *stored);
 }
 
 Result<std::vector<uint64_t>> PiecePlaces::held_by(NodeId node, uint64_t from, size_t max) const {

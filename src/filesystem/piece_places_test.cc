@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace piece_places_test {
 
 using Nodes = std::vector<NodeId>;
 using Pieces = std::vector<uint64_t>;
@@ -42,5 +42,5 @@ TEST(PiecePlaces, IdsAreNeverGivenTwice) {
   EXPECT_EQ(*PiecePlaces(map).take_ids(1), 106u);
 }
 
-}  // namespace
+}  // namespace piece_places_test
 }  // namespace asterism

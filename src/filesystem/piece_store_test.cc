@@ -4,7 +4,7 @@
 #include "storage/test_rig.h"
 
 namespace asterism {
-namespace {
+namespace piece_store_test {
 
 Bytes some_bytes(size_t size) {
   Bytes bytes(size, '\0');
@@ -98,5 +98,5 @@ TEST(PieceStore, NoDamageGoesUnnoticed) {
   }
 }
 
-}  // namespace
+}  // namespace piece_store_test
 }  // namespace asterism

@@ -5,7 +5,7 @@
 #include <random>
 
 namespace asterism {
-namespace {
+namespace recent_map_test {
 
 TEST(RecentMap, SaysWhatTheMapSays) {
   std::mt19937_64 random(7);
@@ -36,5 +36,5 @@ TEST(RecentMap, ForgetsWhenTheMapIsAnotherOne) {
   EXPECT_EQ(*recent.get("a"), "1");
 }
 
-}  // namespace
+}  // namespace recent_map_test
 }  // namespace asterism

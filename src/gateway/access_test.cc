@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace access_test {
 
 constexpr PermissionSet everything = PermissionSet::from_bits(0xff);
 
@@ -165,5 +165,5 @@ TEST_F(AccessTest, MalformedCommandsChangeNothing) {
   EXPECT_EQ(state.snapshot(), before);
 }
 
-}  // namespace
+}  // namespace access_test
 }  // namespace asterism

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace admission_test {
 
 struct ManualClock final : Clock {
   Instant at{0};
@@ -88,5 +88,5 @@ TEST(Admission, FewRequestsAreNotWatched) {
   EXPECT_FALSE(f.executor.next_deadline());
 }
 
-}  // namespace
+}  // namespace admission_test
 }  // namespace asterism

@@ -8,7 +8,7 @@
 #include "runtime/task_group.h"
 
 namespace asterism {
-namespace {
+namespace authenticator_test {
 
 struct Lines final : LogSink {
   std::vector<std::string> lines;
@@ -131,5 +131,5 @@ TEST_F(AuthenticatorTest, VerifiersHaveSaltsOfTheirOwn) {
   EXPECT_NE(made[2].salt, made[3].salt);
 }
 
-}  // namespace
+}  // namespace authenticator_test
 }  // namespace asterism

@@ -2,24 +2,22 @@
 
 #include <algorithm>
 
+#include "gateway/stream_tasks.h"
 #include "runtime/io.h"
 #include "runtime/timeout.h"
 
 namespace asterism {
 namespace {
 
-constexpr size_t read_size = 16 << 10;
+constexpr size_t head_read_size = 16 << 10;
 // After a refusal the rest of the request is read and dropped for so long: closing with unread bytes would reset the
 // connection before the client has seen why.
 constexpr Duration drain_limit = 1s;
 constexpr size_t drain_bytes_max = 256 << 10;
 
-Task<Result<Bytes>> read_some(Stream& stream) { co_return co_await read(stream, read_size); }
-Task<Status> write_all(Stream& stream, Bytes bytes) { co_return co_await write(stream, std::move(bytes)); }
-
 Task<Status> drain(Stream& stream) {
   for (size_t total = 0; total < drain_bytes_max;) {
-    CO_TRY(Bytes bytes, co_await read(stream, read_size));
+    CO_TRY(Bytes bytes, co_await read(stream, head_read_size));
     if (bytes.empty()) break;
     total += bytes.size();
   }
@@ -179,7 +177,7 @@ Task<bool> HttpServer::serve_one(Connection& connection) {
     connection.idle = true;
     connection.idle_since = executor_.now();
     room_.wake_one();
-    auto bytes = co_await with_timeout(options_.idle_limit, read_some(*connection.stream));
+    auto bytes = co_await with_timeout(options_.idle_limit, read_some(*connection.stream, head_read_size));
     connection.idle = false;
     if (!bytes || bytes->empty()) co_return false;
     counters_.bytes_received += bytes->size();
@@ -239,7 +237,7 @@ Task<Status> HttpServer::receive(Connection& connection, HttpRequestDecoder& dec
           !co_await with_deadline(deadline, write_all(*connection.stream, std::move(go_on))))
         co_return fail(ErrorCode::closed, "the client does not read");
     }
-    CO_TRY(Bytes bytes, co_await with_deadline(deadline, read_some(*connection.stream)));
+    CO_TRY(Bytes bytes, co_await with_deadline(deadline, read_some(*connection.stream, head_read_size)));
     if (bytes.empty()) co_return fail(ErrorCode::closed, "the client went away");
     counters_.bytes_received += bytes.size();
     connection.in += bytes;

@@ -1,12 +1,13 @@
 #include "gateway/http_client.h"
 
+#include "gateway/stream_tasks.h"
 #include "runtime/io.h"
 #include "runtime/timeout.h"
 
 namespace asterism {
 namespace {
 
-constexpr size_t read_size = 64 << 10;
+constexpr size_t response_read_size = 64 << 10;
 
 std::string host_of(const HttpCall& call) { return call.host.empty() ? call.to.to_string() : call.host; }
 
@@ -17,7 +18,7 @@ Task<Result<HttpResponse>> exchange(Network& network, const HttpCall& call) {
   HttpResponseDecoder decoder({.body_bytes_max = call.response_bytes_max}, call.method == HttpMethod::head);
   Bytes in;
   while (!decoder.done()) {
-    CO_TRY(Bytes bytes, co_await read(*stream, read_size));
+    CO_TRY(Bytes bytes, co_await read(*stream, response_read_size));
     if (bytes.empty()) {
       CO_TRY_STATUS(decoder.end());
       break;
@@ -30,10 +31,6 @@ Task<Result<HttpResponse>> exchange(Network& network, const HttpCall& call) {
 
 Task<Result<std::unique_ptr<Stream>>> connected(Network& network, const Address& to) {
   co_return co_await connect(network, to);
-}
-Task<Result<Bytes>> read_some(Stream& stream) { co_return co_await read(stream, read_size); }
-Task<Status> write_all(Stream& stream, std::vector<Bytes> pieces) {
-  co_return co_await write(stream, std::move(pieces));
 }
 
 }  // namespace
@@ -84,7 +81,7 @@ Task<Result<Bytes>> HttpClientExchange::read() {
 }
 
 Task<Status> HttpClientExchange::receive() {
-  CO_TRY(Bytes bytes, co_await with_timeout(limit_, read_some(*stream_)));
+  CO_TRY(Bytes bytes, co_await with_timeout(limit_, read_some(*stream_, response_read_size)));
   if (bytes.empty()) co_return decoder_.end();
   in_ += bytes;
   co_return decoder_.feed(in_);

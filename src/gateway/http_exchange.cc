@@ -1,18 +1,14 @@
 #include "gateway/http_exchange.h"
 
 #include "gateway/http.h"
+#include "gateway/stream_tasks.h"
 #include "runtime/io.h"
 #include "runtime/timeout.h"
 
 namespace asterism {
 namespace {
 
-constexpr size_t read_size = 256 << 10;
-
-Task<Result<Bytes>> read_some(Stream& stream) { co_return co_await asterism::read(stream, read_size); }
-Task<Status> write_all(Stream& stream, std::vector<Bytes> pieces) {
-  co_return co_await asterism::write(stream, std::move(pieces));
-}
+constexpr size_t body_read_size = 256 << 10;
 
 std::vector<Bytes> one(Bytes bytes) {
   std::vector<Bytes> pieces;
@@ -40,7 +36,7 @@ Task<Result<Bytes>> HttpExchange::read() {
     if (wire_.decoder.expects_continue() && !begun_ && !std::exchange(continued_, true))
       CO_TRY_STATUS(co_await send(one("HTTP/1.1 100 Continue\r\n\r\n")));
     unreadable_ = true;
-    CO_TRY(Bytes bytes, co_await with_timeout(wire_.silence_limit, read_some(wire_.stream)));
+    CO_TRY(Bytes bytes, co_await with_timeout(wire_.silence_limit, read_some(wire_.stream, body_read_size)));
     if (bytes.empty()) co_return fail(ErrorCode::closed, "the client went away");
     unreadable_ = false;
     wire_.counters.bytes_received += bytes.size();

@@ -5,7 +5,7 @@
 #include "gateway/base64.h"
 
 namespace asterism {
-namespace {
+namespace http_login_test {
 
 std::string parsed(const std::string& header) {
   HttpRequest request;
@@ -44,5 +44,5 @@ TEST(Base64, Rfc4648_10_Vectors) {
   }
 }
 
-}  // namespace
+}  // namespace http_login_test
 }  // namespace asterism

@@ -1,4 +1,5 @@
 #include "gateway/http_message.h"
+#include "base/ascii.h"
 
 #include <algorithm>
 #include <chrono>
@@ -6,11 +7,9 @@
 namespace asterism {
 namespace {
 
-char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; }
-
 const std::string* find_named(const HttpHeaders& headers, std::string_view name) {
   for (const auto& [key, value] : headers)
-    if (std::ranges::equal(key, name, {}, lower, lower)) return &value;
+    if (std::ranges::equal(key, name, {}, to_lower, to_lower)) return &value;
   return nullptr;
 }
 
@@ -38,7 +37,7 @@ void put_header(Bytes& out, std::string_view name, std::string_view value) {
 
 int hex_digit(char c) {
   if (c >= '0' && c <= '9') return c - '0';
-  const char low = lower(c);
+  const char low = to_lower(c);
   return low >= 'a' && low <= 'f' ? low - 'a' + 10 : -1;
 }
 

@@ -10,7 +10,7 @@
 #include "runtime/timeout.h"
 
 namespace asterism {
-namespace {
+namespace http_test {
 
 using testing::HasSubstr;
 using testing::Not;
@@ -596,5 +596,5 @@ TEST(HttpMessage, TargetsInAbsoluteForm) {
   EXPECT_EQ(*request.parameter("x"), "1");
 }
 
-}  // namespace
+}  // namespace http_test
 }  // namespace asterism

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::string_view prefix = "asterism1";
 constexpr std::string_view plain = "plain";
-constexpr size_t id_digits = 16, hash_bytes = 32;
+constexpr size_t id_digits = 16, token_hash_bytes = 32;
 
 bool is_hex(std::string_view text, size_t digits) {
   return text.size() == digits &&
@@ -21,11 +21,11 @@ bool is_hex(std::string_view text, size_t digits) {
 }
 
 bool is_claim(const JoinToken::Claim& claim) {
-  return claim.claimant.size() == hash_bytes && !claim.name.empty() && claim.name.size() <= 64 &&
+  return claim.claimant.size() == token_hash_bytes && !claim.name.empty() && claim.name.size() <= 64 &&
          !claim.address.empty() && claim.address.size() <= 64;
 }
 
-void to_proto(const std::string& id, const JoinToken& token, access::JoinToken& out) {
+void token_to_proto(const std::string& id, const JoinToken& token, access::JoinToken& out) {
   out.set_id(id);
   out.set_hash(token.hash);
   out.set_expires_us(token.expires.us);
@@ -38,7 +38,7 @@ void to_proto(const std::string& id, const JoinToken& token, access::JoinToken& 
   }
 }
 
-JoinToken from_proto(const access::JoinToken& in) {
+JoinToken token_from_proto(const access::JoinToken& in) {
   JoinToken token{in.hash(), WallTime{in.expires_us()}, in.uses(), {}};
   for (const auto& claim : in.claims()) token.claims.push_back({claim.claimant(), claim.name(), claim.address()});
   return token;
@@ -60,7 +60,7 @@ Result<JoinTokenText> parse_join_token(std::string_view text) {
   }
   JoinTokenText token;
   const bool good = parts[0] == prefix && is_hex(parts[1], id_digits) && is_hex(parts[2], 2 * join_secret_bytes) &&
-                    (parts[3] == plain || is_hex(parts[3], 2 * hash_bytes)) && from_hex(parts[2], token.secret);
+                    (parts[3] == plain || is_hex(parts[3], 2 * token_hash_bytes)) && from_hex(parts[2], token.secret);
   if (!good) return fail(ErrorCode::invalid_argument, "this is no join token");
   token.id = parts[1];
   if (parts[3] != plain) token.authority = parts[3];
@@ -68,7 +68,7 @@ Result<JoinTokenText> parse_join_token(std::string_view text) {
 }
 
 Bytes hash_of_join_secret(BytesView secret) {
-  Bytes out(hash_bytes, '\0');
+  Bytes out(token_hash_bytes, '\0');
   const int done = EVP_Digest(secret.data(), secret.size(), reinterpret_cast<unsigned char*>(out.data()), nullptr,
                               EVP_sha256(), nullptr);
   ASSERT(done == 1);
@@ -84,7 +84,7 @@ const JoinToken::Claim* JoinToken::claim_of(BytesView claimant) const {
 
 Status JoinTokens::check(const std::string& id, BytesView secret, BytesView claimant, WallTime now) const {
   const auto it = tokens_.find(id);
-  const Bytes nobody(hash_bytes, '\0');
+  const Bytes nobody(token_hash_bytes, '\0');
   const bool fits = equal_in_constant_time(hash_of_join_secret(secret), it == tokens_.end() ? nobody : it->second.hash);
   if (it == tokens_.end() || !fits)
     return fail(ErrorCode::unauthorized,
@@ -104,7 +104,7 @@ Status JoinTokens::usable(const JoinToken& token, BytesView claimant, WallTime n
 Status JoinTokens::apply(const access::AccessCommand& command) {
   switch (command.command_case()) {
     case access::AccessCommand::kAddToken:
-      return add_now(command.add_token().token().id(), from_proto(command.add_token().token()),
+      return add_now(command.add_token().token().id(), token_from_proto(command.add_token().token()),
                      WallTime{command.add_token().now_us()});
     case access::AccessCommand::kDropToken:
       if (tokens_.erase(command.drop_token()) > 0) return {};
@@ -121,7 +121,7 @@ Status JoinTokens::apply(const access::AccessCommand& command) {
 
 Status JoinTokens::add_now(const std::string& id, JoinToken token, WallTime now) {
   std::erase_if(tokens_, [&](const auto& entry) { return entry.second.expires <= now; });
-  const bool good = is_hex(id, id_digits) && token.hash.size() == hash_bytes && token.expires > now &&
+  const bool good = is_hex(id, id_digits) && token.hash.size() == token_hash_bytes && token.expires > now &&
                     token.expires.us - now.us <= join_expiry_most_s * 1'000'000 && token.uses >= 1 &&
                     token.uses <= join_uses_max && token.claims.empty();
   if (!good)
@@ -151,17 +151,17 @@ Status JoinTokens::claim_now(const std::string& id, JoinToken::Claim claim, Wall
 }
 
 void JoinTokens::save(access::AccessSnapshot& out) const {
-  for (const auto& [id, token] : tokens_) to_proto(id, token, *out.add_tokens());
+  for (const auto& [id, token] : tokens_) token_to_proto(id, token, *out.add_tokens());
 }
 
 void JoinTokens::load(const access::AccessSnapshot& in) {
   tokens_.clear();
-  for (const auto& token : in.tokens()) tokens_.emplace(token.id(), from_proto(token));
+  for (const auto& token : in.tokens()) tokens_.emplace(token.id(), token_from_proto(token));
 }
 
 Bytes JoinTokens::add(const std::string& id, const JoinToken& token, WallTime now) {
   access::AccessCommand command;
-  to_proto(id, token, *command.mutable_add_token()->mutable_token());
+  token_to_proto(id, token, *command.mutable_add_token()->mutable_token());
   command.mutable_add_token()->set_now_us(now.us);
   return command.SerializeAsString();
 }

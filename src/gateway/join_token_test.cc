@@ -5,7 +5,7 @@
 #include "gateway/access.h"
 
 namespace asterism {
-namespace {
+namespace join_token_test {
 
 const WallTime noon{1'000'000'000'000};
 WallTime after(int64_t seconds) { return {noon.us + seconds * 1'000'000}; }
@@ -110,5 +110,5 @@ TEST_F(JoinTokenTest, ASnapshotHoldsThem) {
   EXPECT_EQ(state.snapshot().find(secret), Bytes::npos);
 }
 
-}  // namespace
+}  // namespace join_token_test
 }  // namespace asterism

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace request_limits_test {
 
 struct RequestLimitsTest : testing::Test {
   AccessState state;
@@ -55,5 +55,5 @@ TEST_F(RequestLimitsTest, OnlyNumbersAreLimits) {
   EXPECT_EQ(make("ada", "1000000"), "");
 }
 
-}  // namespace
+}  // namespace request_limits_test
 }  // namespace asterism

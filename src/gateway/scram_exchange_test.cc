@@ -5,7 +5,7 @@
 #include "gateway/base64.h"
 
 namespace asterism {
-namespace {
+namespace scram_exchange_test {
 
 // The example of RFC 7677, section 3.
 constexpr std::string_view client_first = "n,,n=user,r=rOprNGfwEbeRWgbNEkqO";
@@ -47,5 +47,5 @@ TEST(ScramExchange, ReadsNames) {
     EXPECT_FALSE(ScramExchange::begin(bad)) << bad;
 }
 
-}  // namespace
+}  // namespace scram_exchange_test
 }  // namespace asterism

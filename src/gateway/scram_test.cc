@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace scram_test {
 
 // RFC 7677 section 3: user "user", password "pencil"; the proofs of its exchange were made of these keys.
 constexpr const char* rfc7677_verifier =
@@ -38,5 +38,5 @@ TEST(Scram, EqualInConstantTime) {
   EXPECT_FALSE(equal_in_constant_time("abc", "ab"));
 }
 
-}  // namespace
+}  // namespace scram_test
 }  // namespace asterism

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace url_test {
 
 TEST(Url, HasWhatARequestNeeds) {
   EXPECT_EQ(parse_url("https://rpc.example.org/v3/key?x=%20").value(),
@@ -24,5 +24,5 @@ TEST(Url, RefusesWithoutRepeatingIt) {
   }
 }
 
-}  // namespace
+}  // namespace url_test
 }  // namespace asterism

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/utf8.h"
 #include "gateway/base64.h"
@@ -26,8 +27,6 @@ bool is_key(std::string_view key) {
   return key.size() == 24 && key.ends_with("==") && std::ranges::all_of(key.substr(0, 22), digit);
 }
 
-char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
-
 /// Whether the header's comma-separated list has the token, whatever the case.
 bool lists(const std::string* header, std::string_view token) {
   std::string_view rest = header ? std::string_view(*header) : std::string_view();
@@ -36,7 +35,7 @@ bool lists(const std::string* header, std::string_view token) {
     rest.remove_prefix(std::min(item.size() + 1, rest.size()));
     item.remove_prefix(std::min(item.find_first_not_of(" \t"), item.size()));
     item = item.substr(0, item.find_last_not_of(" \t") + 1);
-    if (std::ranges::equal(item, token, {}, lower, lower)) return true;
+    if (std::ranges::equal(item, token, {}, to_lower, to_lower)) return true;
   }
   return false;
 }

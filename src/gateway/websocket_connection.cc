@@ -5,7 +5,7 @@
 
 namespace asterism {
 
-constexpr size_t read_size = 16 << 10;
+constexpr size_t frame_read_size = 16 << 10;
 
 WebSocketConnection::WebSocketConnection(Stream& stream, Bytes received, WebSocketOptions options)
     : stream_(stream),
@@ -38,7 +38,7 @@ Task<Result<WebSocketMessage>> WebSocketConnection::receive() {
       co_return fail(std::move(message.error()));
     }
     if (!*message) {
-      CO_TRY(Bytes bytes, co_await read(stream_, read_size));
+      CO_TRY(Bytes bytes, co_await read(stream_, frame_read_size));
       if (bytes.empty()) co_return fail(ErrorCode::closed, "the client went away");
       in_ += bytes;
       continue;

@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace websocket_test {
 
 constexpr uint32_t mask = 0x37fa213d;  // of the examples in 5.7
 
@@ -179,5 +179,5 @@ TEST(HttpMessage, PagesFromElsewhereAreNotOfTheSameOrigin) {
   }
 }
 
-}  // namespace
+}  // namespace websocket_test
 }  // namespace asterism

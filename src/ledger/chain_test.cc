@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::ledger {
-namespace {
+namespace chain_test {
 
 struct ToyBlock {
   uint64_t number = 0;
@@ -119,5 +119,5 @@ TEST_F(ChainTest, LeavesABranchThatIsMarkedInvalid) {
   EXPECT_FALSE(chain.invalidate(id_of(77)));
 }
 
-}  // namespace
+}  // namespace chain_test
 }  // namespace asterism::ledger

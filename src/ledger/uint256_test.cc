@@ -5,7 +5,7 @@
 #include <random>
 
 namespace asterism::ledger {
-namespace {
+namespace uint256_test {
 
 /// Numbers of every length, with runs of ones and zeros, where carries and estimates go wrong.
 uint256 any_number(std::mt19937_64& random) {
@@ -85,5 +85,5 @@ TEST(Uint256, PowersWrapAround) {
   EXPECT_EQ(power(~uint256{}, 3), ~uint256{});
 }
 
-}  // namespace
+}  // namespace uint256_test
 }  // namespace asterism::ledger

@@ -9,7 +9,7 @@
 #include "messaging/stored_groups.h"
 
 namespace asterism::messaging {
-namespace {
+namespace consumer_group_test {
 
 using kafka::Error;
 using kafka::JoinGroupResponse;
@@ -447,5 +447,5 @@ TEST(ConsumerGroup, NoTwoMembersDifferAboutAGeneration) {
   EXPECT_GT(shared, 1'000u);
 }
 
-}  // namespace
+}  // namespace consumer_group_test
 }  // namespace asterism::messaging

@@ -10,9 +10,9 @@ using kafka::Error;
 
 namespace {
 
-constexpr Duration catch_up_limit = 5s, leader_poll = 500ms, overload_pause = 2ms;
+constexpr Duration offsets_catch_up_limit = 5s, coordinator_poll = 500ms, commit_retry_pause = 2ms;
 constexpr Duration election_limit = 2s, election_poll = 10ms;
-constexpr Duration tidy_pause = std::chrono::minutes(10);
+constexpr Duration expiry_pause = std::chrono::minutes(10);
 
 template <class Response>
 Response refused(Error error) {
@@ -57,7 +57,7 @@ Task<Error> Coordinator::become_ready(std::string_view id) {
   if (!leads()) co_return Error::not_coordinator;
   const raft::Term term = context_.groups.raft(group_).term();
   if (ready_in_ != term) {
-    const Status applied = co_await with_timeout(catch_up_limit, context_.groups.read_barrier(group_));
+    const Status applied = co_await with_timeout(offsets_catch_up_limit, context_.groups.read_barrier(group_));
     if (!leads() || context_.groups.raft(group_).term() != term) co_return Error::not_coordinator;
     if (!applied) co_return Error::coordinator_load_in_progress;
   }
@@ -68,7 +68,7 @@ Task<Error> Coordinator::become_ready(std::string_view id) {
       if (!group.generation.members.empty()) carry_out(live(name));
   }
   if (now() >= tidy_at_) {
-    tidy_at_ = now() + tidy_pause;
+    tidy_at_ = now() + expiry_pause;
     tasks_.spawn(tidy());
   }
   co_return Error::none;
@@ -85,7 +85,7 @@ void Coordinator::step_down() {
 
 void Coordinator::wait_for_answers() {
   if (leader_check_.armed() || (joins_.empty() && syncs_.empty())) return;
-  leader_check_.arm(now() + leader_poll, [this] {
+  leader_check_.arm(now() + coordinator_poll, [this] {
     if (!leads() || context_.groups.raft(group_).term() != ready_in_) return step_down();
     wait_for_answers();
   });
@@ -98,7 +98,7 @@ Task<Error> Coordinator::propose(GroupChange change) {
     const auto done = co_await context_.groups.propose(group_, bytes);
     if (done) co_return Error::none;
     if (done.error().code != ErrorCode::overloaded && done.error().code != ErrorCode::unavailable) break;
-    co_await sleep_for(overload_pause);
+    co_await sleep_for(commit_retry_pause);
   }
   co_return Error::not_coordinator;
 }
@@ -172,7 +172,7 @@ Task<void> Coordinator::store(std::string id, raft::Term term) {
 /// Forgets groups that expired, and offsets of topics that are gone.
 Task<void> Coordinator::tidy() {
   // A topic of which this node has not heard yet is not gone.
-  if (!co_await context_.metadata.barrier(now() + catch_up_limit)) co_return;
+  if (!co_await context_.metadata.barrier(now() + offsets_catch_up_limit)) co_return;
   std::vector<GroupChange> changes;
   for (const auto& [id, group] : stored_.all()) {
     GroupChange change{id, group.changed_ms, expired(id, group), {}, {}};

@@ -5,7 +5,7 @@
 #include "messaging/kafka/test_broker.h"
 
 namespace asterism::messaging {
-namespace {
+namespace log_report_test {
 
 TEST(LogReport, NamesThatAreNoTextBreakNothing) {
   kafka::TestBroker broker;
@@ -30,5 +30,5 @@ TEST(LogReport, NamesThatAreNoTextBreakNothing) {
   EXPECT_EQ(shown->at("groups").at(0).at("name").as_string(), "caf\xef\xbf\xbd");
 }
 
-}  // namespace
+}  // namespace log_report_test
 }  // namespace asterism::messaging

@@ -8,14 +8,14 @@ namespace {
 
 constexpr uint8_t format_version = 1;
 /// Of the node of a map, beside what it holds.
-constexpr size_t node_bytes = 100;
+constexpr size_t entry_overhead_bytes = 100;
 
 /// Without generation and offsets.
-size_t bytes_of_group(const std::string& id) { return sizeof(StoredGroups::Group) + node_bytes + id.size(); }
+size_t bytes_of_group(const std::string& id) { return sizeof(StoredGroups::Group) + entry_overhead_bytes + id.size(); }
 
 }  // namespace
 
-size_t GroupOffset::bytes() const { return sizeof *this + node_bytes + metadata.size(); }
+size_t GroupOffset::bytes() const { return sizeof *this + entry_overhead_bytes + metadata.size(); }
 
 size_t GroupChange::bytes() const {
   size_t bytes = bytes_of_group(group);

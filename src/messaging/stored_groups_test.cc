@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::messaging {
-namespace {
+namespace stored_groups_test {
 
 constexpr kafka::Uuid topic{1, 2};
 
@@ -84,5 +84,5 @@ TEST(StoredGroups, RefuseWhatIsMalformed) {
   EXPECT_FALSE(groups.restore("\x01\x05xx"));
 }
 
-}  // namespace
+}  // namespace stored_groups_test
 }  // namespace asterism::messaging

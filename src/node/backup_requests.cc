@@ -15,7 +15,7 @@ namespace asterism {
 
 namespace {
 
-constexpr Duration decide_limit = 20s, write_limit = 10s;
+constexpr Duration write_limit = 10s;
 constexpr size_t mutations_in_turn = 256;
 
 Result<std::string> name_in(const HttpRequest& request) {

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace balance_watch_test {
 
 constexpr BalanceWatch::Options options{60s, 300s, 600s};
 constexpr Duration between = 10s;
@@ -80,5 +80,5 @@ TEST(BalanceWatch, BytesGoFirst) {
   EXPECT_EQ(looks.look_for(400s, 1, 3), (Seconds{300})) << "it was load's turn, but bytes are first";
 }
 
-}  // namespace
+}  // namespace balance_watch_test
 }  // namespace asterism

@@ -12,11 +12,10 @@ namespace asterism {
 
 namespace {
 
-constexpr Duration decide_limit = 20s;
-constexpr Duration ask_limit = 2s;
+constexpr Duration signer_ask_limit = 2s;
 constexpr size_t body_bytes_max = 16 << 10, text_bytes_max = 8 << 10;
 
-Result<std::string> text_of(const boost::json::object& object, const char* name, bool must = true) {
+Result<std::string> required_text(const boost::json::object& object, const char* name, bool must = true) {
   const boost::json::value* value = object.if_contains(name);
   if (value == nullptr && !must) return std::string();
   if (value == nullptr || !value->is_string() || value->get_string().size() > text_bytes_max)
@@ -26,13 +25,13 @@ Result<std::string> text_of(const boost::json::object& object, const char* name,
 
 /// Exactly so many bytes.
 Result<Bytes> bytes_of(const boost::json::object& object, const char* name, size_t size) {
-  TRY(const std::string text, text_of(object, name));
+  TRY(const std::string text, required_text(object, name));
   Bytes bytes;
   if (text.size() == 2 * size && from_hex(text, bytes)) return bytes;
   return fail(ErrorCode::corrupt, "{} must be {} bytes in hexadecimal digits", name, size);
 }
 
-Result<int64_t> number_of(const boost::json::object& object, const char* name) {
+Result<int64_t> required_number(const boost::json::object& object, const char* name) {
   const boost::json::value* value = object.if_contains(name);
   if (value != nullptr && value->is_int64()) return value->get_int64();
   return fail(ErrorCode::corrupt, "the request must have a number {}", name);
@@ -47,7 +46,7 @@ Result<boost::json::object> object_of(const HttpRequest& request) {
   return fail(ErrorCode::corrupt, "the body must be a JSON object of {} bytes at most", body_bytes_max);
 }
 
-HttpResponse answer_of(Result<HttpResponse> done) { return done ? std::move(*done) : refusal(done.error()); }
+HttpResponse response_or_refusal(Result<HttpResponse> done) { return done ? std::move(*done) : refusal(done.error()); }
 
 Status status_of(const Result<HttpResponse>& done) { return done ? Status() : Status(fail(done.error())); }
 
@@ -88,11 +87,11 @@ Result<JoinRequests::Joiner> JoinRequests::admit(const HttpRequest& request) {
   if (!may_try(request.from.host)) return fail(ErrorCode::overloaded, "too many attempts to join: try again later");
   TRY(boost::json::object body, object_of(request));
   Joiner joiner;
-  TRY(joiner.token, text_of(body, "id"));
+  TRY(joiner.token, required_text(body, "id"));
   TRY(const Bytes secret, bytes_of(body, "secret", join_secret_bytes));
   TRY(const Bytes claim, bytes_of(body, "claim", join_secret_bytes));
-  TRY(joiner.claim.name, text_of(body, "name"));
-  TRY(joiner.claim.address, text_of(body, "address"));
+  TRY(joiner.claim.name, required_text(body, "name"));
+  TRY(joiner.claim.address, required_text(body, "address"));
   joiner.claim.claimant = hash_of_join_secret(claim);
   TRY_STATUS(node_.access().tokens().check(joiner.token, secret, joiner.claim.claimant, clock_.wall_now()));
   joiner.body = std::move(body);
@@ -117,7 +116,7 @@ Task<HttpResponse> JoinRequests::settings(HttpRequest request) {
     done = fail(joiner.error());
   }
   node_.audit().change("", request.from, what, status_of(done));
-  co_return answer_of(std::move(done));
+  co_return response_or_refusal(std::move(done));
 }
 
 Task<Status> JoinRequests::check_can_sign() {
@@ -125,7 +124,7 @@ Task<Status> JoinRequests::check_can_sign() {
   std::string others;
   for (const auto& [id, member] : node_.cluster().nodes()) {
     if (id == node_.config().id || !node_.liveness().up(id)) continue;
-    auto signs = co_await node_.rpc().call(id, rpc_method::node_signs, {}, executor_.now() + ask_limit);
+    auto signs = co_await node_.rpc().call(id, rpc_method::node_signs, {}, executor_.now() + signer_ask_limit);
     if (!signs || signs->empty()) continue;
     others += (others.empty() ? "" : " or ") +
               fmt::format("{} ({})", member.name, Address{member.host, member.port("http")}.to_string());
@@ -146,7 +145,7 @@ Task<Result<HttpResponse>> JoinRequests::give_settings(Joiner joiner) {
   const NodeConfig& own = node_.config();
   const JoinToken::Claim& claim = joiner.claim;
   CO_TRY(const std::string authority, environment_.authority());
-  CO_TRY(const std::string request, text_of(joiner.body, "request", !authority.empty()));
+  CO_TRY(const std::string request, required_text(joiner.body, "request", !authority.empty()));
   const auto& tokens = node_.access().tokens().all();
   const auto token = tokens.find(joiner.token);
   const bool resumes = token != tokens.end() && token->second.claim_of(claim.claimant) != nullptr;
@@ -239,7 +238,7 @@ Task<Status> JoinRequests::begin_joining(Joiner joiner) {
 Task<HttpResponse> JoinRequests::change_tokens(HttpRequest request, const char* what) {
   auto body = object_of(request);
   if (!body) co_return refusal(body.error());
-  const auto secret = text_of(*body, "secret");
+  const auto secret = required_text(*body, "secret");
   const auto deadline = executor_.now() + decide_limit;
   const std::string_view verb = what;
   std::string said = verb == "add" ? "CREATE JOIN TOKEN" : verb == "drop" ? "DROP JOIN TOKEN" : "LIST JOIN TOKENS";
@@ -252,12 +251,12 @@ Task<HttpResponse> JoinRequests::change_tokens(HttpRequest request, const char* 
     auto list = token_list();
     co_return list ? HttpResponse::json(200, std::move(*list)) : refusal(list.error());
   }
-  const auto id = text_of(*body, "id");
+  const auto id = required_text(*body, "id");
   if (!id) co_return refusal(id.error());
   Bytes command = JoinTokens::drop(*id);
   if (verb == "add") {
     const auto hash = bytes_of(*body, "hash", 32);
-    const auto expires = number_of(*body, "expires_s"), uses = number_of(*body, "uses");
+    const auto expires = required_number(*body, "expires_s"), uses = required_number(*body, "uses");
     if (!hash || !expires || !uses || *expires < 1 || *expires > join_expiry_most_s || *uses < 1 ||
         *uses > join_uses_max)
       co_return refusal({ErrorCode::corrupt, "a token needs a hash, expires_s and uses"});

@@ -8,7 +8,7 @@
 namespace asterism {
 namespace {
 
-constexpr Duration ask_limit = 400ms;
+constexpr Duration load_ask_limit = 400ms;
 /// A node that is thought to be up and has not answered for so long is suspect.
 constexpr Duration silence_max = 1200ms;
 
@@ -155,7 +155,7 @@ void LiveFeed::ask_others() {
 }
 
 Task<void> LiveFeed::ask(NodeId node) {
-  auto answer = co_await node_.rpc().call(node, rpc_method::node_load, {}, executor_.now() + ask_limit);
+  auto answer = co_await node_.rpc().call(node, rpc_method::node_load, {}, executor_.now() + load_ask_limit);
   Peer& peer = peers_[node];
   peer.asking = false;
   if (!answer) co_return;

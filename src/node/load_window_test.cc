@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace load_window_test {
 
 TEST(LoadWindow, RatesAndLatenciesAreOfTheTimeSinceTheLastLook) {
   LoadWindow window;
@@ -38,5 +38,5 @@ TEST(LoadWindow, RatesAndLatenciesAreOfTheTimeSinceTheLastLook) {
   EXPECT_EQ(idle.lag, 0ns);
 }
 
-}  // namespace
+}  // namespace load_window_test
 }  // namespace asterism

@@ -4,12 +4,12 @@
 #include <set>
 
 #include "base/hash.h"
+#include "node/request_parts.h"
 
 namespace asterism {
 
 namespace {
 
-constexpr Duration decide_limit = 20s;
 constexpr size_t longest_text = 64;
 
 const char* const bad_request = "the body must be a JSON object with the settings of the node\n";

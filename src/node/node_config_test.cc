@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace node_config_test {
 
 NodeConfig example() {
   NodeConfig config;
@@ -180,5 +180,5 @@ TEST(NodeConfig, OtherAddressesThanLoopbackSayWhatIsUnprotected) {
   EXPECT_EQ(exposed.error().message.find("authentication = true"), std::string::npos) << exposed.error().message;
 }
 
-}  // namespace
+}  // namespace node_config_test
 }  // namespace asterism

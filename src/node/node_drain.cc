@@ -8,7 +8,7 @@ namespace asterism {
 constexpr Duration steady_least = 5s;      // by then drivers are back on a node that came back
 constexpr Duration steady_patience = 60s;  // for that
 constexpr Duration down_patience = 4s;     // for a node that is down to come back
-constexpr Duration ask_limit = 2s;
+constexpr Duration departure_ask_limit = 2s;
 constexpr Duration announcing = 500ms;     // in which clients that listen to events go elsewhere
 constexpr Duration finish_patience = 12s;  // beyond what any request may take
 constexpr Duration last_words = 200ms;     // in which clients read the last answers
@@ -49,7 +49,7 @@ Task<Node::Parts::Unsteady> Node::Parts::find_unsteady() {
   for (const auto& [id, name] : members) {
     if (id == config.id) continue;
     if (!liveness->up(id)) co_return Unsteady{name, true};
-    auto steady = co_await rpc->call(id, rpc_method::node_steady, {}, ports.executor.now() + ask_limit);
+    auto steady = co_await rpc->call(id, rpc_method::node_steady, {}, ports.executor.now() + departure_ask_limit);
     ByteReader in(steady ? BytesView(*steady) : BytesView());
     const uint64_t ms = in.u64_le();
     if (in.failed() || ms < static_cast<uint64_t>(steady_least / 1ms)) found.name = name;
@@ -63,7 +63,7 @@ Task<void> Node::Parts::tell_departure(uint8_t what) {
     if (id != config.id && liveness->up(id)) others.push_back(id);
   for (NodeId other : others)
     (void)co_await rpc->call(other, rpc_method::node_departure, Bytes(1, static_cast<char>(what)),
-                             ports.executor.now() + ask_limit);
+                             ports.executor.now() + departure_ask_limit);
 }
 
 Task<void> Node::Parts::tell_serving() { return tell_departure(node_serves); }

@@ -3,7 +3,7 @@
 
 namespace asterism {
 
-constexpr Duration look_every = 200ms;
+constexpr Duration level_poll = 200ms;
 constexpr Duration raise_limit = 5s;
 constexpr Duration level_patience = 3s;
 
@@ -40,7 +40,7 @@ Task<void> Node::Parts::tend_level() {
         continue;
       }
     }
-    co_await sleep_for(look_every);
+    co_await sleep_for(level_poll);
   }
 }
 

@@ -7,6 +7,9 @@
 
 namespace asterism {
 
+/// How long a request waits for the metadata log.
+inline constexpr Duration decide_limit = 20s;
+
 /// The answer to a command that failed, with its words.
 inline HttpResponse refusal(const Error& error) {
   int status = 503;

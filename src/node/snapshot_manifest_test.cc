@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace snapshot_manifest_test {
 
 SnapshotManifest example() {
   SnapshotManifest manifest;
@@ -68,5 +68,5 @@ TEST(SnapshotManifest, NamesArePlain) {
   EXPECT_FALSE(is_snapshot_name(std::string(65, 'x')));
 }
 
-}  // namespace
+}  // namespace snapshot_manifest_test
 }  // namespace asterism

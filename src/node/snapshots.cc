@@ -12,7 +12,7 @@ namespace asterism {
 
 namespace {
 
-constexpr Duration barrier_limit = 10s, ask_limit = 30s;
+constexpr Duration barrier_limit = 10s, snapshot_ask_limit = 30s;
 
 /// Set for as long as it lives.
 struct Flag {
@@ -126,7 +126,7 @@ Task<Status> Snapshots::undo(const std::vector<NodeId>& nodes, const std::string
                              Error why) {
   const boost::json::object request{{"do", "drop"}, {"name", name}, {"id", id}};
   std::vector<std::string> left;
-  for (const Asked& asked : co_await ask_all(nodes, request, ports_.executor.now() + ask_limit))
+  for (const Asked& asked : co_await ask_all(nodes, request, ports_.executor.now() + snapshot_ask_limit))
     if (!asked.answer) left.push_back(cluster_.name_of(asked.node));
   if (left.empty()) {
     why.message += "; nothing was kept";
@@ -182,7 +182,7 @@ Task<Result<boost::json::object>> Snapshots::create(std::string name) {
     co_return fail((co_await undo(nodes, name, id, std::move(moved))).error());
   }
   const auto kept =
-      co_await ask_all(nodes, {{"do", "keep"}, {"name", name}, {"id", id}}, ports_.executor.now() + ask_limit);
+      co_await ask_all(nodes, {{"do", "keep"}, {"name", name}, {"id", id}}, ports_.executor.now() + snapshot_ask_limit);
   if (auto error = first_error(kept, cluster_)) co_return fail((co_await undo(nodes, name, id, *error)).error());
 
   boost::json::array parts;
@@ -204,7 +204,7 @@ Task<Result<boost::json::object>> Snapshots::list() {
   };
   std::map<std::string, Found> found;
   std::vector<std::string> down;
-  for (const Asked& asked : co_await ask_all(members(), {{"do", "list"}}, ports_.executor.now() + ask_limit)) {
+  for (const Asked& asked : co_await ask_all(members(), {{"do", "list"}}, ports_.executor.now() + snapshot_ask_limit)) {
     if (!asked.answer) {
       down.push_back(cluster_.name_of(asked.node));
       continue;
@@ -251,7 +251,7 @@ Task<Status> Snapshots::remove(std::string name) {
   bool any = false;
   std::string left;
   const auto answers =
-      co_await ask_all(members(), {{"do", "drop"}, {"name", name}}, ports_.executor.now() + 4 * ask_limit);
+      co_await ask_all(members(), {{"do", "drop"}, {"name", name}}, ports_.executor.now() + 4 * snapshot_ask_limit);
   for (const Asked& asked : answers) {
     if (asked.answer)
       any |= number_or_zero(*asked.answer, "dropped") > 0;

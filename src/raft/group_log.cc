@@ -88,7 +88,7 @@ static void put_entries(ByteWriter& out, const auto& entries) {
   for (const Entry& entry : entries) encode(entry, out);
 }
 
-static Result<std::vector<Entry>> get_entries(ByteReader& in) {
+static Result<std::vector<Entry>> get_stored_entries(ByteReader& in) {
   const uint64_t count = in.varint();
   if (count > in.remaining()) return fail(ErrorCode::corrupt, "a group's record is malformed");
   std::vector<Entry> entries;
@@ -172,7 +172,7 @@ Status GroupLog::replay(GroupRecord kind, BytesView payload) {
   } else if (kind != GroupRecord::write) {
     return fail(ErrorCode::corrupt, "a group's record is of unknown kind {}", static_cast<int>(kind));
   }
-  TRY(write.entries, get_entries(in));
+  TRY(write.entries, get_stored_entries(in));
   if (in.failed() || !in.at_end()) return fail(ErrorCode::corrupt, "a group's record is malformed");
   return apply(write, std::move(data));
 }

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::raft {
-namespace {
+namespace group_log_test {
 
 Write write_of(uint64_t first, size_t count, size_t bytes) {
   Write write;
@@ -72,5 +72,5 @@ TEST(GroupLog, ABaseOfAnySizeIsCutIntoRecords) {
                             "abc"));
 }
 
-}  // namespace
+}  // namespace group_log_test
 }  // namespace asterism::raft

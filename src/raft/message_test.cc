@@ -6,7 +6,7 @@
 #include "raft/quorum.h"
 
 namespace asterism::raft {
-namespace {
+namespace message_test {
 
 constexpr NodeId a{1}, b{2}, c{3}, d{4};
 
@@ -139,5 +139,5 @@ TEST(RaftQuorum, majority_of_others_leaves_out_the_asker) {
   EXPECT_FALSE(has_majority_of_others({.voters = {a}}, a, [](NodeId) { return true; }));
 }
 
-}  // namespace
+}  // namespace message_test
 }  // namespace asterism::raft

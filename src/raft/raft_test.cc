@@ -10,7 +10,7 @@
 #include "raft/simulated_group.h"
 
 namespace asterism::raft {
-namespace {
+namespace raft_test {
 
 struct Weather {
   double loss = 0.05, duplication = 0.05, crash = 0.004, partition = 0.006, wipe = 0;
@@ -281,5 +281,5 @@ TEST(Raft, idle_group_is_small) {
   for (uint32_t id = 1; id <= 3; ++id) EXPECT_LT(group.node(id).raft->memory_bytes(), 2048U);
 }
 
-}  // namespace
+}  // namespace raft_test
 }  // namespace asterism::raft

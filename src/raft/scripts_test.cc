@@ -13,7 +13,7 @@
 #include "raft/simulated_group.h"
 
 namespace asterism::raft {
-namespace {
+namespace scripts_test {
 
 namespace fs = std::filesystem;
 
@@ -292,5 +292,5 @@ INSTANTIATE_TEST_SUITE_P(Thesis, RaftScripts, testing::ValuesIn(script_names()),
 
 TEST(RaftScripts, enough_scripts) { EXPECT_GE(script_names().size(), 15U); }
 
-}  // namespace
+}  // namespace scripts_test
 }  // namespace asterism::raft

@@ -5,7 +5,7 @@
 namespace asterism {
 namespace {
 
-constexpr ShardId owner{1};
+constexpr ShardId map_owner{1};
 constexpr uint8_t changes_kind = 1;
 constexpr uint64_t pending_bytes_max = 2 * DurableMap::burst_bytes;
 constexpr uint64_t segment_bytes = 8 << 20;
@@ -55,7 +55,7 @@ Status DurableMap::apply(std::span<const Change> changes) {
     out.u8(change.value ? 1 : 0);
     if (change.value) out.sized(*change.value);
   }
-  TRY(latest_, log_->append(owner, changes_kind, record, Durability::relaxed));
+  TRY(latest_, log_->append(map_owner, changes_kind, record, Durability::relaxed));
   TRY_STATUS(put(record, latest_));
   if (store_->should_flush() && !std::exchange(flushing_, true)) tasks_.spawn(flush());
   return {};
@@ -91,7 +91,7 @@ Task<Status> DurableMap::durable() {
 
 /// Where it fails, the log keeps what the store has not.
 Task<void> DurableMap::flush() {
-  if (co_await store_->flush()) log_->release(owner, Position{store_->flushed_position().value + 1});
+  if (co_await store_->flush()) log_->release(map_owner, Position{store_->flushed_position().value + 1});
   if (store_->should_compact()) (void)co_await store_->compact();
   flushing_ = false;
 }

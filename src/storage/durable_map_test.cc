@@ -5,7 +5,7 @@
 #include "runtime/sim/machine.h"
 
 namespace asterism {
-namespace {
+namespace durable_map_test {
 
 /// A machine that has such a map open while it runs.
 struct Opened final : sim::Process {
@@ -63,5 +63,5 @@ TEST(DurableMap, KeepsABeginningOfItsChanges) {
   }
 }
 
-}  // namespace
+}  // namespace durable_map_test
 }  // namespace asterism

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "runtime/io.h"
+#include "storage/paths.h"
 #include "storage/rocksdb_adapters.h"
 
 namespace asterism {
@@ -67,11 +68,6 @@ Status remove_tree(rocksdb::Env* env, const std::string& path) {
       TRY_STATUS(to_status(env->DeleteFile(each), each));
   }
   return to_status(env->DeleteDir(path), path);
-}
-
-std::string parent_of(const std::string& path) {
-  const size_t slash = path.rfind('/');
-  return slash == std::string::npos ? "" : path.substr(0, slash);
 }
 
 }  // namespace

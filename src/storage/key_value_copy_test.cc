@@ -5,7 +5,7 @@
 #include "storage/test_rig.h"
 
 namespace asterism {
-namespace {
+namespace key_value_copy_test {
 
 using Model = std::map<Bytes, Bytes>;
 using Copied = std::vector<KeyValueStore::CopiedFile>;
@@ -138,5 +138,5 @@ TEST(KeyValueStoreCopy, ReplacesNothingAndIsRemovedForGood) {
   EXPECT_TRUE(names_in(copy.rig, "copies").empty());
 }
 
-}  // namespace
+}  // namespace key_value_copy_test
 }  // namespace asterism

@@ -9,7 +9,7 @@
 #include "storage/write_ahead_log.h"
 
 namespace asterism {
-namespace {
+namespace key_value_store_test {
 
 using Store = std::unique_ptr<KeyValueStore>;
 using Model = std::map<Bytes, Bytes>;
@@ -636,5 +636,5 @@ TEST(KeyValueStore, AFullDiskEndsWritingWhileReadsGoOnAndTheStoreCanBeOpenedAgai
   EXPECT_EQ(traces[0], traces[1]);
 }
 
-}  // namespace
+}  // namespace key_value_store_test
 }  // namespace asterism

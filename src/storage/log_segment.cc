@@ -12,15 +12,15 @@ namespace {
 constexpr BytesView segment_magic{"ASTERSEG", 8};
 constexpr BytesView index_magic{"ASTERIDX", 8};
 constexpr BytesView start_magic{"ASTERBEG", 8};
-constexpr uint32_t format_version = 1;
+constexpr uint32_t segment_format_version = 1;
 constexpr size_t index_header_bytes = 68, index_entry_bytes = 28, checksum_bytes = 8;
 // The checksum of a header covers everything after itself.
 constexpr size_t covered_at = 8, position_at = 40;
 
 Status check_version(uint32_t version, const char* what) {
-  if (version == format_version) return {};
+  if (version == segment_format_version) return {};
   return fail(ErrorCode::unsupported, "the {} has format version {}; this build reads {}", what, version,
-              format_version);
+              segment_format_version);
 }
 
 bool plausible(const BatchHeader& header) {
@@ -37,7 +37,7 @@ Bytes LogSegmentHeader::encode() const {
   Bytes out;
   ByteWriter writer(out);
   writer.raw(segment_magic);
-  writer.u32_le(format_version);
+  writer.u32_le(segment_format_version);
   writer.u32_le(log_segment_header_bytes);
   writer.u64_le(log_id);
   writer.u64_le(base);
@@ -176,7 +176,7 @@ Bytes SegmentIndex::encode() const {
   out.reserve(index_header_bytes + entries.size() * index_entry_bytes + checksum_bytes);
   ByteWriter writer(out);
   writer.raw(index_magic);
-  writer.u32_le(format_version);
+  writer.u32_le(segment_format_version);
   writer.u64_le(log_id);
   writer.u64_le(base);
   writer.u32_le(generation);

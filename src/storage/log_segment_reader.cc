@@ -6,7 +6,7 @@ namespace asterism {
 
 namespace {
 
-constexpr uint64_t chunk_bytes = 256u << 10;
+constexpr uint64_t scan_chunk_bytes = 256u << 10;
 
 /// A piece of the file in memory.
 struct Window {
@@ -19,7 +19,7 @@ struct Window {
   Task<Result<BytesView>> at(uint64_t position, uint64_t size) {
     if (position >= begin && position + size <= begin + bytes.size())
       co_return BytesView(bytes).substr(position - begin);
-    const uint64_t most = std::min(std::max(size, chunk_bytes), end - position);
+    const uint64_t most = std::min(std::max(size, scan_chunk_bytes), end - position);
     CO_TRY(bytes, co_await read_at(file, position, most));
     begin = position;
     co_return BytesView(bytes);
@@ -54,7 +54,7 @@ Task<Result<WalkEnd>> walk_batches(File& file, BatchSpan span, BatchVisitor visi
 Task<Result<std::optional<uint32_t>>> find_proof_of_batch(File& file, uint64_t seed, uint32_t position) {
   const uint64_t end = std::min<uint64_t>(file.size(), UINT32_MAX);
   for (uint64_t at = uint64_t{position} + 1; at + batch_header_bytes <= end;) {
-    CO_TRY(const Bytes bytes, co_await read_at(file, at, std::min(chunk_bytes, end - at)));
+    CO_TRY(const Bytes bytes, co_await read_at(file, at, std::min(scan_chunk_bytes, end - at)));
     if (bytes.size() < batch_header_bytes) break;
     const size_t starts = bytes.size() - batch_header_bytes + 1;
     for (size_t i = 0; i < starts; ++i) {

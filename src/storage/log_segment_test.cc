@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace log_segment_test {
 
 constexpr uint64_t seed = 0x1122334455667788;
 
@@ -131,5 +131,5 @@ TEST(SegmentIndex, RoundTripAndEveryFlippedBit) {
   EXPECT_FALSE(SegmentIndex::decode(good + "x"));
 }
 
-}  // namespace
+}  // namespace log_segment_test
 }  // namespace asterism

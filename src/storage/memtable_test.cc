@@ -11,7 +11,7 @@
 #include "base/bytes.h"
 
 namespace asterism {
-namespace {
+namespace memtable_test {
 
 /// An entry as a memtable lays it out.
 std::string entry_of(std::string_view user, uint64_t version) {
@@ -176,5 +176,5 @@ TEST(MemtableTree, AscendingAndDescendingKeys) {
   }
 }
 
-}  // namespace
+}  // namespace memtable_test
 }  // namespace asterism

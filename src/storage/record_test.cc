@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace record_test {
 
 constexpr uint64_t log_id = 0x1122334455667788;
 constexpr Position place{1000};
@@ -103,5 +103,5 @@ TEST(SegmentHeader, RoundTripAndEveryFlippedBit) {
   EXPECT_FALSE(SegmentHeader::decode(BytesView(good).substr(0, 63)));
 }
 
-}  // namespace
+}  // namespace record_test
 }  // namespace asterism

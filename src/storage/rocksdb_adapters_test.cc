@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace rocksdb_adapters_test {
 
 // Files whose checksums RocksDB made itself are checked by ours, and the other way round.
 TEST(FileChecksum, IsThatOfRocksDb) {
@@ -21,5 +21,5 @@ TEST(FileChecksum, IsThatOfRocksDb) {
   EXPECT_STREQ(ours->Name(), theirs->Name());
 }
 
-}  // namespace
+}  // namespace rocksdb_adapters_test
 }  // namespace asterism

@@ -7,7 +7,7 @@
 #include "storage/test_rig.h"
 
 namespace asterism {
-namespace {
+namespace segmented_log_crash_test {
 
 struct ModelBatch {
   uint64_t offset = 0;
@@ -391,5 +391,5 @@ TEST(SegmentedLogCrash, TheSameSeedDoesTheSameFileOperations) {
   EXPECT_NE(first.rig.files().operations_hash(), other.rig.files().operations_hash());
 }
 
-}  // namespace
+}  // namespace segmented_log_crash_test
 }  // namespace asterism

@@ -14,7 +14,7 @@ namespace {
 constexpr uint64_t max_start_file_bytes = 4096;
 
 /// The base in a name such as 00000000000000000042.log.
-std::optional<uint64_t> base_of(std::string_view name, std::string_view ending) {
+std::optional<uint64_t> segment_base_of(std::string_view name, std::string_view ending) {
   constexpr size_t digits = 20;
   if (name.size() != digits + ending.size() || !name.ends_with(ending)) return std::nullopt;
   uint64_t base = 0;
@@ -88,8 +88,8 @@ Task<Status> SegmentedLog::Opening::find_files() {
   for (const DirectoryEntry& entry : *entries) {
     if (entry.name.ends_with(".new")) leftovers_.push_back(log_.options_.directory + "/" + entry.name);
     if (entry.name == "start") start_found_ = true;
-    if (auto base = base_of(entry.name, ".index")) indexes.push_back(*base);
-    if (auto base = base_of(entry.name, ".log")) log_.segments_.push_back({.base = *base, .bytes = entry.size});
+    if (auto base = segment_base_of(entry.name, ".index")) indexes.push_back(*base);
+    if (auto base = segment_base_of(entry.name, ".log")) log_.segments_.push_back({.base = *base, .bytes = entry.size});
   }
   std::ranges::sort(log_.segments_, {}, &Segment::base);
   for (uint64_t base : indexes)

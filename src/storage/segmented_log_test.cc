@@ -6,7 +6,7 @@
 #include "storage/test_rig.h"
 
 namespace asterism {
-namespace {
+namespace segmented_log_test {
 
 using Log = std::unique_ptr<SegmentedLog>;
 using Bounds = SegmentedLog::Bounds;
@@ -674,5 +674,5 @@ TEST(SegmentedLog, AnotherLogsFilesAreRefused) {
   rig.run(body());
 }
 
-}  // namespace
+}  // namespace segmented_log_test
 }  // namespace asterism

@@ -3,6 +3,7 @@
 #include <charconv>
 
 #include "runtime/io.h"
+#include "storage/paths.h"
 #include "storage/segment_reader.h"
 #include "storage/write_ahead_log.h"
 
@@ -22,11 +23,6 @@ std::optional<Position> base_of(std::string_view name) {
   auto [end, error] = std::from_chars(name.data(), name.data() + 16, base.value, 16);
   if (error != std::errc() || end != name.data() + 16) return std::nullopt;
   return base;
-}
-
-std::string parent_of(const std::string& path) {
-  const size_t slash = path.rfind('/');
-  return slash == std::string::npos ? "" : path.substr(0, slash);
 }
 
 }  // namespace

@@ -6,7 +6,7 @@
 #include "storage/test_rig.h"
 
 namespace asterism {
-namespace {
+namespace write_ahead_log_test {
 
 struct Copy {
   Position position;
@@ -757,5 +757,5 @@ TEST(WriteAheadLog, VerifyAndReadNameDamageInAnOpenLog) {
   sample.rig.run(body());
 }
 
-}  // namespace
+}  // namespace write_ahead_log_test
 }  // namespace asterism

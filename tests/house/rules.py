@@ -263,6 +263,33 @@ def function_lengths(text):
     return found
 
 
+def local_names(text):
+    """Functions, types and constants of formatted code that are private to their source."""
+    names, anonymous = set(), False
+    for line in text.splitlines():
+        if line in ("namespace {", "}  // namespace"):
+            anonymous = line == "namespace {"
+        elif re.match(r"(?!template|static_assert|namespace|using namespace)\w" if anonymous else "static |constexpr ", line):
+            if match := re.match(r"(?:struct|class|enum class|enum) (\w+)(?: |;)|[^=(]*?[ &*](\w+)\(", line):
+                names.add(match[1] or match[2])
+            elif not line.startswith("using "):
+                names.update(re.findall(r"(?:^[^=({]*?|,) (\w+)(?:\[\w*\])?(?: =|\{)", line))
+    return names
+
+
+def colliding_names(tree):
+    """The sources of a directory are compiled as one, where a call could silently take another source's overload."""
+    first, wrong = {}, []
+    for source in tree.sources():
+        if source.endswith(".cc") and not source.endswith(("_test.cc", "_fuzz.cc")):
+            namespaces = tuple(re.findall(r"^namespace ([\w:]+) \{", tree.text(source), re.M)[:1])
+            for name in sorted(local_names(tree.text(source))):
+                other = first.setdefault((pathlib.Path(source).parent, namespaces, name), source)
+                if other != source:
+                    wrong.append(f"{source}: {name} is also defined in {other}")
+    return wrong
+
+
 def long_functions(tree, exempt):
     """Functions over the limit against the frozen list {"file function": lines}, which may only shrink."""
     found = {}

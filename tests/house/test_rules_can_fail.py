@@ -24,6 +24,13 @@ def test_upward_include(plant):
     assert rules.wrong_includes(tree) == ["src/raft/a.h: includes datastore/b.h, and datastore is above raft"]
 
 
+def test_private_names_that_collide(plant):
+    tree = plant({"src/raft/a.cc": "namespace {\nint f(long x) {\n}\nconstexpr int j = 1, k = 2;\n}  // namespace\n",
+                  "src/raft/b.cc": "static int f(int x) {\n}\nconstexpr int k = 3;\n",
+                  "src/base/c.cc": "constexpr int k = 3;\n"})
+    assert rules.colliding_names(tree) == [f"src/raft/b.cc: {name} is also defined in src/raft/a.cc" for name in "fk"]
+
+
 def test_services_that_know_one_another(plant):
     tree = plant({"src/messaging/a.cc": '#include "datastore/b.h"\n', "src/datastore/b.h": ""})
     assert "services do not know one another" in rules.wrong_includes(tree)[0]

@@ -13,7 +13,7 @@
 namespace asterism {
 namespace {
 
-constexpr Duration post_limit = 5s, drain_limit = 120s;
+constexpr Duration drain_post_limit = 5s, drain_limit = 120s;
 
 struct DrainOptions {
   std::string name;
@@ -23,7 +23,7 @@ struct DrainOptions {
 };
 
 /// What the node says of itself.
-Result<boost::json::object> status_of(const std::string& data, const std::string& name) {
+Result<boost::json::object> status_of_node(const std::string& data, const std::string& name) {
   TRY(const auto answers, ask_status(data));
   for (const NodeAnswer& answer : answers)
     if (answer.config.name == name) return answer.status;
@@ -33,7 +33,7 @@ Result<boost::json::object> status_of(const std::string& data, const std::string
 Status wait_until_drained(const DrainOptions& options) {
   Error last{ErrorCode::timeout, "it does not answer"};
   const auto outcome = look_until(drain_limit, [&]() -> std::optional<Status> {
-    const auto status = status_of(options.data, options.name);
+    const auto status = status_of_node(options.data, options.name);
     if (!status) {
       last = status.error();
       return std::nullopt;
@@ -52,36 +52,38 @@ Status wait_until_drained(const DrainOptions& options) {
 
 Status drain(const DrainOptions& options, const NodeConfig& config) {
   if (!running_process(config)) return fail(ErrorCode::not_found, "{} does not run", config.name);
-  TRY_STATUS(post_to_node(config, options.force ? "/drain?force=true" : "/drain", post_limit));
+  TRY_STATUS(post_to_node(config, options.force ? "/drain?force=true" : "/drain", drain_post_limit));
   return wait_until_drained(options);
 }
 
-void print_outcome(const DrainOptions& options, const char* event, const NodeConfig& config, const char* words) {
+void print_drain_outcome(const DrainOptions& options, const char* event, const NodeConfig& config, const char* words) {
   if (options.json) return print_line(JsonLine().text("event", event).text("name", config.name).str());
   print_line(as_typed(fmt::format(fmt::runtime(words), config.name, options.data)));
 }
 
 Status run_drain(const DrainOptions& options) {
   TRY(const NodeConfig config, find_node(options.data, options.name));
-  const auto status = status_of(options.data, options.name);
+  const auto status = status_of_node(options.data, options.name);
   if (!status || text_member(*status, "state") != "drained") TRY_STATUS(drain(options, config));
-  print_outcome(options, "node_drained", config,
-                "{0} serves no clients any more and may be stopped; asterism node start {0} --data {1} brings it back");
+  print_drain_outcome(
+      options, "node_drained", config,
+      "{0} serves no clients any more and may be stopped; asterism node start {0} --data {1} brings it back");
   return {};
 }
 
 Status run_stop(const DrainOptions& options) {
   TRY(const NodeConfig config, find_node(options.data, options.name));
   if (!running_process(config)) return fail(ErrorCode::not_found, "{} does not run", config.name);
-  const auto status = status_of(options.data, options.name);
+  const auto status = status_of_node(options.data, options.name);
   if (!status || text_member(*status, "state") != "drained") TRY_STATUS(drain(options, config));
   TRY_STATUS(stop_process(config));
-  print_outcome(options, "node_stopped", config, "{0} has stopped; asterism node start {0} --data {1} brings it back");
+  print_drain_outcome(options, "node_stopped", config,
+                      "{0} has stopped; asterism node start {0} --data {1} brings it back");
   return {};
 }
 
-void add_command(CLI::App& node, Chosen& chosen, const char* name, const char* help,
-                 Status (*run)(const DrainOptions&)) {
+void add_drain_command(CLI::App& node, Chosen& chosen, const char* name, const char* help,
+                       Status (*run)(const DrainOptions&)) {
   auto options = std::make_shared<DrainOptions>();
   CLI::App* command = node.add_subcommand(name, help);
   command->add_option("name", options->name, "The node, such as n2")->required();
@@ -96,15 +98,15 @@ void add_command(CLI::App& node, Chosen& chosen, const char* name, const char* h
 Status stop_drained(const NodeConfig& config) {
   if (!running_process(config)) return {};
   TRY(const std::string folder, absolute_path(config.data_folder + "/.."));
-  const auto status = status_of(folder, config.name);
+  const auto status = status_of_node(folder, config.name);
   if (!status || text_member(*status, "state") != "drained") return {};
   return stop_process(config);
 }
 
 void add_drain_commands(CLI::App& node, Chosen& chosen) {
-  add_command(node, chosen, "drain", "Get a node ready to be stopped: no request fails, and clients go elsewhere",
-              run_drain);
-  add_command(node, chosen, "stop", "Drain a node, then stop it", run_stop);
+  add_drain_command(node, chosen, "drain", "Get a node ready to be stopped: no request fails, and clients go elsewhere",
+                    run_drain);
+  add_drain_command(node, chosen, "stop", "Drain a node, then stop it", run_stop);
 }
 
 }  // namespace asterism

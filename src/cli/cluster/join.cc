@@ -22,7 +22,7 @@
 namespace asterism {
 namespace {
 
-constexpr Duration ask_limit = 10s, begin_limit = 30s, connect_limit = 5s, loop_margin = 1s;
+constexpr Duration ask_limit = 10s, join_begin_limit = 30s, connect_limit = 5s, loop_margin = 1s;
 constexpr Duration serve_limit = 60s;
 constexpr size_t token_bytes_max = 1024, members_max = 1000;
 constexpr int begin_tries = 3;
@@ -96,8 +96,8 @@ Task<void> call_once(Network& network, HttpCall call, Result<HttpResponse>& out)
 }
 
 /// Words that fit behind those of the member.
-Result<boost::json::object> ask(Joining& joining, Network& network, HttpMethod method, const char* target,
-                                const std::string& body, Duration limit) {
+Result<boost::json::object> ask_member(Joining& joining, Network& network, HttpMethod method, const char* target,
+                                       const std::string& body, Duration limit) {
   Result<HttpResponse> answer = fail(ErrorCode::timeout, "it did not answer in time");
   TaskGroup tasks(joining.core.executor());
   HttpCall call{.to = joining.member, .method = method, .target = target, .body = body, .limit = limit};
@@ -149,7 +149,7 @@ Status authenticate_member(Joining& joining) {
           "this token is of a cluster without TLS, which takes nobody from other machines: {} is not a loopback "
           "address",
           joining.member.host);
-    auto said = ask(joining, joining.core.network(), HttpMethod::get, "/join/authority", "", ask_limit);
+    auto said = ask_member(joining, joining.core.network(), HttpMethod::get, "/join/authority", "", ask_limit);
     if (!said)
       return fail(said.error().code,
                   "{}\n  The token is of a cluster without TLS. Where this one has it, make a token there: nothing was "
@@ -161,7 +161,7 @@ Status authenticate_member(Joining& joining) {
   }
   TRY(auto anybody, make_tls_network(joining.core.network(), joining.core.executor(),
                                      {.certificate = "", .key = "", .authorities = "", .check_certificate = false}));
-  auto said = ask(joining, *anybody, HttpMethod::get, "/join/authority", "", ask_limit);
+  auto said = ask_member(joining, *anybody, HttpMethod::get, "/join/authority", "", ask_limit);
   if (!said)
     return fail(said.error().code, "{}\n  A node with TLS should answer there; the token was not shown to it.",
                 said.error().message);
@@ -201,14 +201,14 @@ Result<boost::json::object> credentials(Joining& joining) {
                              {"address", joining.config.address}};
 }
 
-Result<uint32_t> number_at(const boost::json::object& object, const char* name, int64_t most) {
+Result<uint32_t> required_number(const boost::json::object& object, const char* name, int64_t most) {
   const boost::json::value* value = object.if_contains(name);
   if (value && value->is_int64() && value->get_int64() >= 1 && value->get_int64() <= most)
     return static_cast<uint32_t>(value->get_int64());
   return fail(ErrorCode::corrupt, "the member gave no {}", name);
 }
 
-bool flag_at(const boost::json::object& object, const char* name) {
+bool flag_of(const boost::json::object& object, const char* name) {
   const boost::json::value* value = object.if_contains(name);
   return value && value->is_bool() && value->get_bool();
 }
@@ -220,21 +220,21 @@ Result<NodePlace> place_at(const boost::json::object& object) {
 /// The settings of the node, from what the member said. check_node_config looks at every name and address.
 Status take_settings(Joining& joining, const boost::json::object& said) {
   NodeConfig& config = joining.config;
-  TRY(config.id.value, number_at(said, "id", UINT32_MAX - 1));
+  TRY(config.id.value, required_number(said, "id", UINT32_MAX - 1));
   for (auto [name, port] :
        {std::pair("cql", &config.cql_port), std::pair("http", &config.http_port), std::pair("rpc", &config.rpc_port)}) {
-    TRY(const uint32_t number, number_at(said, name, UINT16_MAX));
+    TRY(const uint32_t number, required_number(said, name, UINT16_MAX));
     *port = static_cast<uint16_t>(number);
   }
   config.cluster_name = text_member(said, "cluster");
-  config.authentication = flag_at(said, "authentication");
+  config.authentication = flag_of(said, "authentication");
   config.insecure = joining.options.insecure;
   config.joined = true;
   config.data_folder = joining.folder;
   TRY(config.place, place_at(said));
   if (!joining.options.datacenter.empty()) config.place.datacenter = joining.options.datacenter;
   if (!joining.options.rack.empty()) config.place.rack = joining.options.rack;
-  joining.known = flag_at(said, "known");
+  joining.known = flag_of(said, "known");
   const boost::json::value* members = said.if_contains("members");
   if (!members || !members->is_array() || members->get_array().size() > members_max)
     return fail(ErrorCode::corrupt, "the member named no members");
@@ -243,8 +243,8 @@ Status take_settings(Joining& joining, const boost::json::object& said) {
     if (!member.is_object()) return fail(ErrorCode::corrupt, "the member named no members");
     const boost::json::object& one = member.get_object();
     MemberConfig seed;
-    TRY(seed.id.value, number_at(one, "id", UINT32_MAX - 1));
-    TRY(const uint32_t port, number_at(one, "rpc", UINT16_MAX));
+    TRY(seed.id.value, required_number(one, "id", UINT32_MAX - 1));
+    TRY(const uint32_t port, required_number(one, "rpc", UINT16_MAX));
     TRY(seed.place, place_at(one));
     seed.name = text_member(one, "name");
     seed.address = text_member(one, "address");
@@ -266,8 +266,8 @@ Status fetch_settings(Joining& joining) {
     TRY(const std::string request, make_certificate_request(key, joining.config.name));
     body["request"] = request;
   }
-  TRY(const boost::json::object said,
-      ask(joining, joining.network(), HttpMethod::post, "/join/settings", boost::json::serialize(body), begin_limit));
+  TRY(const boost::json::object said, ask_member(joining, joining.network(), HttpMethod::post, "/join/settings",
+                                                 boost::json::serialize(body), join_begin_limit));
   const auto before = load_node_config(joining.folder);
   TRY_STATUS(take_settings(joining, said));
   NodeConfig& config = joining.config;
@@ -292,8 +292,8 @@ Status begin_joining(Joining& joining) {
   const NodeConfig& config = joining.config;
   TRY(boost::json::object body, credentials(joining));
   body["node"] = introduction(config);
-  TRY([[maybe_unused]] const auto begun,
-      ask(joining, joining.network(), HttpMethod::post, "/join/begin", boost::json::serialize(body), begin_limit));
+  TRY([[maybe_unused]] const auto begun, ask_member(joining, joining.network(), HttpMethod::post, "/join/begin",
+                                                    boost::json::serialize(body), join_begin_limit));
   return {};
 }
 

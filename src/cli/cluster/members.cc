@@ -38,7 +38,7 @@ std::string text_at(const boost::json::object& object, std::string_view path) {
   return value && value->is_string() ? printable(std::string_view(value->get_string())) : std::string();
 }
 
-uint64_t number_at(const boost::json::object& object, std::string_view path) {
+uint64_t count_at(const boost::json::object& object, std::string_view path) {
   const boost::json::value* value = find_member(object, path);
   return value && value->is_int64() && value->get_int64() > 0 ? static_cast<uint64_t>(value->get_int64()) : 0;
 }
@@ -55,12 +55,12 @@ bool is_member(const boost::json::object& status, const std::string& name) {
 }
 
 void show(ProgressBar& bar, const boost::json::object& change) {
-  const uint64_t total = std::max<uint64_t>(number_at(change, "shards"), 1);
-  const uint64_t moving = std::min(total, number_at(change, "moving"));
+  const uint64_t total = std::max<uint64_t>(count_at(change, "shards"), 1);
+  const uint64_t moving = std::min(total, count_at(change, "moving"));
   bar.show(static_cast<double>(total - moving) / static_cast<double>(total), describe_change(change));
 }
 
-Result<boost::json::object> status_of(const std::string& data) {
+Result<boost::json::object> status_of_cluster(const std::string& data) {
   TRY(const auto answers, ask_status(data));
   const boost::json::object* fresh = freshest(answers);
   if (!fresh) return fail(ErrorCode::unavailable, "no node answers: start the cluster with asterism up");
@@ -83,7 +83,7 @@ Status wait_for(const MemberOptions& options, Watched& watched) {
       watched.member = is_member(*fresh, watched.name);
       return Status();
     }
-    watched.shards = std::max(watched.shards, number_at(*change, "shards"));
+    watched.shards = std::max(watched.shards, count_at(*change, "shards"));
     watched.cancelled |= flag_at(*change, "cancelled");
     show(bar, *change);
     return std::nullopt;
@@ -98,8 +98,8 @@ Status put_away(const NodeConfig& config) {
   return stop_process(config);
 }
 
-void print_outcome(const MemberOptions& options, const char* event, const NodeConfig& config, const Watched& watched,
-                   const std::string& words) {
+void print_change_outcome(const MemberOptions& options, const char* event, const NodeConfig& config,
+                          const Watched& watched, const std::string& words) {
   if (!options.json) return print_line(words);
   JsonLine line;
   line.text("event", event).text("name", config.name);
@@ -111,7 +111,7 @@ void print_outcome(const MemberOptions& options, const char* event, const NodeCo
 /// The settings of the node that comes: those of the others, the next id and address, and everybody as contacts.
 Result<NodeConfig> new_node(const MemberOptions& options, const boost::json::object& status,
                             const std::vector<NodeConfig>& nodes, const NodeConfig* replaced) {
-  const auto id = static_cast<uint32_t>(std::max<uint64_t>(number_at(status, "next_node"), nodes.back().id.value + 1));
+  const auto id = static_cast<uint32_t>(std::max<uint64_t>(count_at(status, "next_node"), nodes.back().id.value + 1));
   if (id > 250) return fail(ErrorCode::invalid_argument, "this machine has no address left for node {}", id);
   TRY(const std::string data, absolute_path(options.data));
   NodeConfig config = replaced ? *replaced : nodes.front();
@@ -130,7 +130,7 @@ Result<NodeConfig> new_node(const MemberOptions& options, const boost::json::obj
   return config;
 }
 
-Status begin_joining(const MemberOptions& options, NodeConfig& config, const std::string& replaced) {
+Status begin_local_join(const MemberOptions& options, NodeConfig& config, const std::string& replaced) {
   boost::json::object body = introduction(config);
   if (!replaced.empty()) body["replaces"] = replaced;
   RealCore core;
@@ -149,7 +149,7 @@ Status join_node(const MemberOptions& options) {
   if (nodes.empty())
     return fail(ErrorCode::not_found, "{} holds no cluster: start one with asterism up --data {}", options.data,
                 options.data);
-  TRY(const boost::json::object status, status_of(options.data));
+  TRY(const boost::json::object status, status_of_cluster(options.data));
   const bool replacing = !options.name.empty();
   std::optional<NodeConfig> replaced;
   if (replacing) {
@@ -167,7 +167,7 @@ Status join_node(const MemberOptions& options) {
     TRY(config, find_node(options.data, watched.name));
   } else {
     TRY(config, new_node(options, status, nodes, replaced ? &*replaced : nullptr));
-    TRY_STATUS(begin_joining(options, config, options.name));
+    TRY_STATUS(begin_local_join(options, config, options.name));
     watched.name = config.name;
   }
   if (!running_process(config)) {
@@ -186,7 +186,7 @@ Status join_node(const MemberOptions& options) {
                                                     options.name, watched.shards)
                                       : fmt::format("{} is a member and serves CQL on {}: {} shards moved", config.name,
                                                     config.cql().to_string(), watched.shards);
-  print_outcome(options, replacing ? "node_replaced" : "node_added", config, watched, words);
+  print_change_outcome(options, replacing ? "node_replaced" : "node_added", config, watched, words);
   return {};
 }
 
@@ -196,9 +196,9 @@ Status cancel(const MemberOptions& options) {
   TRY_STATUS(post_to_cluster(options.data, "/members/cancel", {{"name", options.name}}));
   TRY_STATUS(wait_for(options, watched));
   if (!watched.member && file_exists(config.data_folder + "/node.toml")) TRY_STATUS(put_away(config));
-  print_outcome(options, "change_cancelled", config, watched,
-                fmt::format("everything is back where it was: {} is {}", config.name,
-                            watched.member ? "a member as before" : "gone again"));
+  print_change_outcome(options, "change_cancelled", config, watched,
+                       fmt::format("everything is back where it was: {} is {}", config.name,
+                                   watched.member ? "a member as before" : "gone again"));
   return {};
 }
 
@@ -210,7 +210,7 @@ Status leave(const MemberOptions& options, bool dead) {
     return fail(ErrorCode::invalid_argument,
                 "{} runs as process {}: only a dead node can be removed. Decommission it, or stop it first",
                 config.name, process->pid);
-  TRY(const boost::json::object status, status_of(options.data));
+  TRY(const boost::json::object status, status_of_cluster(options.data));
   Watched watched{options.name};
   const bool resumes = text_at(status, "change.what") == (dead ? "remove" : "decommission") &&
                        text_at(status, "change.node") == options.name && !flag_at(status, "change.cancelled");
@@ -220,17 +220,17 @@ Status leave(const MemberOptions& options, bool dead) {
   TRY_STATUS(wait_for(options, watched));
   if (watched.member) return fail(ErrorCode::closed, "the change was cancelled: {} is a member as before", config.name);
   TRY_STATUS(put_away(config));
-  print_outcome(options, "node_removed", config, watched,
-                fmt::format("{} has left the cluster: {} shards moved. Its folder {} can be deleted", config.name,
-                            watched.shards, config.data_folder));
+  print_change_outcome(options, "node_removed", config, watched,
+                       fmt::format("{} has left the cluster: {} shards moved. Its folder {} can be deleted",
+                                   config.name, watched.shards, config.data_folder));
   return {};
 }
 
 Status decommission(const MemberOptions& options) { return leave(options, false); }
 Status remove_dead(const MemberOptions& options) { return leave(options, true); }
 
-void add_command(CLI::App& node, Chosen& chosen, const char* name, const char* help,
-                 Status (*run)(const MemberOptions&), const char* name_help) {
+void add_member_command(CLI::App& node, Chosen& chosen, const char* name, const char* help,
+                        Status (*run)(const MemberOptions&), const char* name_help) {
   auto options = std::make_shared<MemberOptions>();
   CLI::App* command = node.add_subcommand(name, help);
   if (name_help) command->add_option("name", options->name, name_help)->required();
@@ -285,25 +285,28 @@ std::string describe_change(const boost::json::object& change) {
                       : what == "replace" ? fmt::format("{} takes the place of {}", name, text_at(change, "replaces"))
                                           : name + " joins";
   if (back) words = name + " goes back to what it was";
-  const uint64_t moving = number_at(change, "moving");
+  const uint64_t moving = count_at(change, "moving");
   if (moving == 0) return words + ": all shards are where they should be";
-  words += fmt::format(": {} of {} shards still move", moving, number_at(change, "shards"));
+  words += fmt::format(": {} of {} shards still move", moving, count_at(change, "shards"));
   const boost::json::value* rate = change.if_contains("moved_mib_s");
-  const uint64_t most = number_at(change, "mib_per_second");
+  const uint64_t most = count_at(change, "mib_per_second");
   if (!rate || !rate->is_number() || most == 0) return words;
   return words + fmt::format(", {:.1f} MiB/s (each node {} at most)", rate->to_number<double>(), most);
 }
 
 void add_member_commands(CLI::App& node, Chosen& chosen) {
-  add_command(node, chosen, "add", "Start one more node and have it join the running cluster", join_node, nullptr);
-  add_command(node, chosen, "decommission", "Move a node's shards away, then take it out of the cluster and stop it",
-              decommission, "The node, such as n2");
-  add_command(node, chosen, "remove", "Take a dead node out of the cluster: its shards come from those that stay",
-              remove_dead, "The dead node, such as n2");
-  add_command(node, chosen, "replace", "Have a new node take the place of a dead one", join_node,
-              "The dead node, such as n2");
-  add_command(node, chosen, "cancel", "Turn the change back by which a node joins, leaves or is rebalanced", cancel,
-              "The node that joins, leaves or is rebalanced");
+  add_member_command(node, chosen, "add", "Start one more node and have it join the running cluster", join_node,
+                     nullptr);
+  add_member_command(node, chosen, "decommission",
+                     "Move a node's shards away, then take it out of the cluster and stop it", decommission,
+                     "The node, such as n2");
+  add_member_command(node, chosen, "remove",
+                     "Take a dead node out of the cluster: its shards come from those that stay", remove_dead,
+                     "The dead node, such as n2");
+  add_member_command(node, chosen, "replace", "Have a new node take the place of a dead one", join_node,
+                     "The dead node, such as n2");
+  add_member_command(node, chosen, "cancel", "Turn the change back by which a node joins, leaves or is rebalanced",
+                     cancel, "The node that joins, leaves or is rebalanced");
 }
 
 }  // namespace asterism

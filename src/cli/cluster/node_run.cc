@@ -16,7 +16,7 @@
 namespace asterism {
 namespace {
 
-constexpr Duration stop_limit = 1s;
+constexpr Duration clean_stop_limit = 1s;
 
 LogLevel level_of(const std::string& name) {
   for (LogLevel level : {LogLevel::debug, LogLevel::info, LogLevel::warning, LogLevel::error})
@@ -110,8 +110,8 @@ Task<Result<bool>> stop_node(ServingNode& node) {
 
 Task<void> stop(NodeProcess& process) {
   process.log().info("stops");
-  if (process.node && !co_await with_timeout(stop_limit, stop_node(*process.node)))
-    process.log().warning("did not stop within {} s", std::chrono::duration<double>(stop_limit).count());
+  if (process.node && !co_await with_timeout(clean_stop_limit, stop_node(*process.node)))
+    process.log().warning("did not stop within {} s", std::chrono::duration<double>(clean_stop_limit).count());
   process.core.stop();
 }
 

@@ -23,7 +23,7 @@ struct Done {
   uint64_t shards = 0;
 };
 
-double number_at(const boost::json::object& object, std::string_view name) {
+double number_or_zero(const boost::json::object& object, std::string_view name) {
   const boost::json::value* value = object.if_contains({name.data(), name.size()});
   return value && value->is_number() ? value->to_number<double>() : 0;
 }
@@ -53,18 +53,18 @@ bool load_matters(const boost::json::object& seen) {
   return matters && matters->is_bool() && matters->get_bool();
 }
 
-void print_table(const boost::json::object& seen) {
+void print_balance(const boost::json::object& seen) {
   constexpr const char* row = "  {:10}{:>10}{:>10}{:>12}{:>10}{:>16}";
   const auto share = [](double value) { return fmt::format("{:.1f} %", value * 100); };
-  const double mean = number_at(seen, "load_mean");
+  const double mean = number_or_zero(seen, "load_mean");
   const auto load = [&](double value) { return mean > 0 ? share(value) : "-"; };
   print_line(dim(fmt::format(fmt::runtime(row), "node", "stores", "then", "load", "then", "tokens moved")));
   for (const boost::json::value& value : array_member(seen, "nodes")) {
     if (!value.is_object()) continue;
     const boost::json::object& node = value.get_object();
-    print_line(fmt::format(fmt::runtime(row), text_member(node, "name"), share(number_at(node, "share")),
-                           share(number_at(node, "share_after")), load(number_at(node, "load_share")),
-                           load(number_at(node, "load_share_after")), number_at(node, "tokens_moved")));
+    print_line(fmt::format(fmt::runtime(row), text_member(node, "name"), share(number_or_zero(node, "share")),
+                           share(number_or_zero(node, "share_after")), load(number_or_zero(node, "load_share")),
+                           load(number_or_zero(node, "load_share_after")), number_or_zero(node, "tokens_moved")));
   }
   print_line(dim("  100 % is the mean of a datacenter's nodes"));
   print_line(dim(fmt::format("  load: of replicas, as of reading {:.0f} small rows a second by node{}", mean,
@@ -96,19 +96,19 @@ Status run_steps(const RebalanceOptions& options, Done& done) {
 /// What the busiest node does more than the others, where that is worth a word.
 std::string load_words(const boost::json::object& seen) {
   if (!load_matters(seen)) return "";
-  return fmt::format("; the busiest does {:.0f} % more than the mean", number_at(seen, "load_excess") * 100);
+  return fmt::format("; the busiest does {:.0f} % more than the mean", number_or_zero(seen, "load_excess") * 100);
 }
 
-void print_outcome(const RebalanceOptions& options, const Done& done, const boost::json::object& before,
-                   const boost::json::object& after) {
-  const double was = number_at(before, "unevenness"), is = number_at(after, "unevenness");
+void print_rebalance_outcome(const RebalanceOptions& options, const Done& done, const boost::json::object& before,
+                             const boost::json::object& after) {
+  const double was = number_or_zero(before, "unevenness"), is = number_or_zero(after, "unevenness");
   if (options.json) {
     JsonLine line;
     line.text("event", "rebalanced").number("steps", static_cast<int64_t>(done.steps));
     line.number("shards_moved", static_cast<int64_t>(done.shards));
     line.raw("unevenness_before", fmt::format("{:.4f}", was)).raw("unevenness", fmt::format("{:.4f}", is));
-    line.raw("load_excess_before", fmt::format("{:.4f}", number_at(before, "load_excess")));
-    line.raw("load_excess", fmt::format("{:.4f}", number_at(after, "load_excess")));
+    line.raw("load_excess_before", fmt::format("{:.4f}", number_or_zero(before, "load_excess")));
+    line.raw("load_excess", fmt::format("{:.4f}", number_or_zero(after, "load_excess")));
     return print_line(line.str());
   }
   if (done.steps == 0)
@@ -120,14 +120,14 @@ void print_outcome(const RebalanceOptions& options, const Done& done, const boos
                   is * 100, was * 100, done.shards, done.steps, load_words(after)));
 }
 
-Status run(const RebalanceOptions& options) {
+Status run_rebalance(const RebalanceOptions& options) {
   TRY(const boost::json::object before, look(options.data));
   if (options.dry_run) {
     if (options.json) {
       print_line(boost::json::serialize(before));
       return {};
     }
-    print_table(before);
+    print_balance(before);
     const size_t steps = array_member(before, "steps").size();
     print_line(steps == 0 ? "  no step would help enough" : fmt::format("  {} steps lead there", steps));
     return {};
@@ -135,7 +135,7 @@ Status run(const RebalanceOptions& options) {
   Done done;
   TRY_STATUS(run_steps(options, done));
   TRY(const boost::json::object after, look(options.data));
-  print_outcome(options, done, before, after);
+  print_rebalance_outcome(options, done, before, after);
   return {};
 }
 
@@ -156,7 +156,7 @@ void add_rebalance(CLI::App& app, Chosen& chosen) {
       "the mean for a minute, or the busiest does more than 30 % above the mean for five, unless asterism settings "
       "balancer off.\n"
       "Load is what replicas do for clients; it is evened only where that leaves what nodes store even.");
-  when_chosen(*rebalance, chosen, [options] { return run(*options); });
+  when_chosen(*rebalance, chosen, [options] { return run_rebalance(*options); });
 }
 
 }  // namespace asterism

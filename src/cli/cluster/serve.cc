@@ -49,9 +49,9 @@ class ProcessEnvironment final : public NodeEnvironment {
 };
 
 /// A node that is made anew when its disk failed and works again.
-class NodeProcess final : public ServingNode {
+class RestartingNode final : public ServingNode {
  public:
-  NodeProcess(RealCore& core, Disk& disk, NodeConfig config, std::string supervisor_socket, Log log, Audit audit)
+  RestartingNode(RealCore& core, Disk& disk, NodeConfig config, std::string supervisor_socket, Log log, Audit audit)
       : core_(core),
         config_(std::move(config)),
         // Faults are for trying out: where a cluster is guarded, no page kills its nodes.
@@ -61,7 +61,7 @@ class NodeProcess final : public ServingNode {
         log_(std::move(log)),
         audit_(std::move(audit)),
         tasks_(core.executor()) {}
-  ~NodeProcess() override { tasks_.cancel(); }
+  ~RestartingNode() override { tasks_.cancel(); }
 
   Task<Status> start() {
     if (Status published = environment_.publish_secret(); !published)
@@ -135,8 +135,8 @@ class NodeProcess final : public ServingNode {
 
 Task<Result<std::unique_ptr<ServingNode>>> start_serving(RealCore& core, Disk& disk, NodeConfig config,
                                                          std::string supervisor_socket, Log log, Audit audit) {
-  auto node = std::make_unique<NodeProcess>(core, disk, std::move(config), std::move(supervisor_socket), std::move(log),
-                                            std::move(audit));
+  auto node = std::make_unique<RestartingNode>(core, disk, std::move(config), std::move(supervisor_socket),
+                                               std::move(log), std::move(audit));
   CO_TRY_STATUS(co_await node->start());
   co_return node;
 }

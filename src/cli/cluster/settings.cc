@@ -25,7 +25,7 @@ Result<boost::json::object> read_settings(const std::string& data) {
   return settings->get_object();
 }
 
-Status run(const SettingsOptions& options) {
+Status run_settings(const SettingsOptions& options) {
   if (!options.value.empty())
     TRY_STATUS(post_to_cluster(options.data, "/settings", {{"name", options.name}, {"value", options.value}}));
   TRY(boost::json::object settings, read_settings(options.data));
@@ -57,7 +57,7 @@ void add_settings(CLI::App& app, Chosen& chosen) {
       "move_mib_per_second: of rows, in MiB, that each node fetches and sends at most to catch up with the shards "
       "that\n"
       "move to it (64). It holds at once, also for a change that is under way.");
-  when_chosen(*settings, chosen, [options] { return run(*options); });
+  when_chosen(*settings, chosen, [options] { return run_settings(*options); });
 }
 
 }  // namespace asterism

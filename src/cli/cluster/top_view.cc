@@ -40,7 +40,7 @@ std::string milliseconds(double value) {
   return value < 0.005 ? "0" : value < 9.995 ? fmt::format("{:.2f}", value) : amount(value);
 }
 
-std::string age(double seconds) {
+std::string short_age(double seconds) {
   if (seconds < 100) return fmt::format("{:.0f}s", seconds);
   if (seconds < 6000) return fmt::format("{:.0f}m", seconds / 60);
   return seconds < 360'000 ? fmt::format("{:.0f}h", seconds / 3600) : fmt::format("{:.0f}d", seconds / 86'400);
@@ -57,7 +57,7 @@ struct Column {
   std::optional<double> NodeSample::* value;
 };
 
-constexpr Column columns[] = {
+constexpr Column top_columns[] = {
     {"up", 5, 1, "uptime_s", age, &NodeSample::uptime_s},
     {"cpu%", 5, 0, "cpu_percent", amount, &NodeSample::cpu_percent},
     {"mem", 5, 0, "resident_bytes", bytes, &NodeSample::memory_bytes},
@@ -76,7 +76,7 @@ constexpr size_t state_width = 8;
 std::vector<const Column*> columns_for(size_t room) {
   std::vector<const Column*> chosen;
   size_t width = 0;
-  for (const Column& column : columns) {
+  for (const Column& column : top_columns) {
     chosen.push_back(&column);
     width += column.width;
   }
@@ -108,7 +108,7 @@ std::string clipped(std::string_view line, size_t width) {
   return out;
 }
 
-Colour colour_of(const std::string& state) {
+Colour colour_of_state(const std::string& state) {
   return state == "up" ? Colour::green : state == "down" || state == "left" ? Colour::red : Colour::yellow;
 }
 
@@ -247,8 +247,9 @@ std::string TopView::frame(TerminalSize size, bool keys) const {
   const size_t rows = nodes_.size() <= room ? nodes_.size() : room - std::min<size_t>(room, 1);
   for (size_t i = 0; i < rows; ++i) {
     const NodeSample& node = nodes_[i];
-    std::string row = fmt::format("{:<{}}{}", node.name, name_width,
-                                  coloured(fmt::format("{:<{}}", node.state, state_width), colour_of(node.state)));
+    std::string row =
+        fmt::format("{:<{}}{}", node.name, name_width,
+                    coloured(fmt::format("{:<{}}", node.state, state_width), colour_of_state(node.state)));
     for (const Column* column : chosen) {
       const std::optional<double>& value = node.*column->value;
       row += fmt::format("{:>{}}", value ? column->text(*value) : "-", column->width);
@@ -271,7 +272,7 @@ std::string TopView::json() const {
   double requests = 0;
   for (const NodeSample& node : nodes_) {
     boost::json::object out{{"name", node.name}, {"state", node.state}};
-    for (const Column& column : columns) {
+    for (const Column& column : top_columns) {
       const std::optional<double>& value = node.*column.value;
       out[column.json] = value ? boost::json::value(*value) : boost::json::value();
     }

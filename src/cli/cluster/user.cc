@@ -227,8 +227,8 @@ Status change_grants(const UserOptions& options, bool grant) {
 Status grant(const UserOptions& options) { return change_grants(options, true); }
 Status revoke(const UserOptions& options) { return change_grants(options, false); }
 
-std::shared_ptr<UserOptions> add_command(CLI::App& user, Chosen& chosen, const char* name, const char* help,
-                                         Status (*run)(const UserOptions&), CLI::App*& command) {
+std::shared_ptr<UserOptions> add_user_command(CLI::App& user, Chosen& chosen, const char* name, const char* help,
+                                              Status (*run)(const UserOptions&), CLI::App*& command) {
   auto options = std::make_shared<UserOptions>();
   command = user.add_subcommand(name, help);
   auto* who = command->add_option("name", options->name, run == list ? "Only what this one may do" : "Who");
@@ -250,19 +250,19 @@ void add_user(CLI::App& app, Chosen& chosen) {
   CLI::App* user = app.add_subcommand("user", "Work with users and what they may do");
   user->require_subcommand(1);
   CLI::App* command = nullptr;
-  auto adding = add_command(*user, chosen, "add", "Make a user who logs in with a password", add, command);
+  auto adding = add_user_command(*user, chosen, "add", "Make a user who logs in with a password", add, command);
   command->add_flag("--superuser", adding->superuser, "It may do everything");
   command->add_flag("--no-login", adding->no_login, "A role for others, with no password");
   command->add_option("--password-file", adding->password_file, "Its first line is the new password");
-  add_command(*user, chosen, "list", "Show all users, or what one of them may do", list, command);
-  auto changing = add_command(*user, chosen, "passwd", "Give a user a new password", change_password, command);
+  add_user_command(*user, chosen, "list", "Show all users, or what one of them may do", list, command);
+  auto changing = add_user_command(*user, chosen, "passwd", "Give a user a new password", change_password, command);
   command->add_option("--password-file", changing->password_file, "Its first line is the new password");
-  add_command(*user, chosen, "remove", "Remove a user and all that it was granted", remove, command);
+  add_user_command(*user, chosen, "remove", "Remove a user and all that it was granted", remove, command);
   for (const bool granting : {true, false}) {
     auto options =
-        add_command(*user, chosen, granting ? "grant" : "revoke",
-                    granting ? "Let a user do something, or have what a role has" : "Take back what was granted",
-                    granting ? grant : revoke, command);
+        add_user_command(*user, chosen, granting ? "grant" : "revoke",
+                         granting ? "Let a user do something, or have what a role has" : "Take back what was granted",
+                         granting ? grant : revoke, command);
     command->add_option("permission", options->permissions, "select, modify, create, alter, drop, authorize, all, …")
         ->transform(
             CLI::IsMember({"all", "alter", "authorize", "create", "describe", "drop", "execute", "modify", "select"},

@@ -65,7 +65,7 @@ Verdict verify(const std::vector<NodeAnswer>& answers, Duration limit, bool acce
   return verdict;
 }
 
-void print_json(const Verdict& verdict) {
+void print_verdict_json(const Verdict& verdict) {
   boost::json::object line{{"ok", verdict.ok()},
                            {"differences", verdict.differences},
                            {"shards", verdict.shards},
@@ -139,7 +139,7 @@ int run_verify(const VerifyOptions& options) {
     return 1;
   }
   const Verdict verdict = verify(*answers, std::chrono::seconds(options.timeout_s), options.accept_losses);
-  options.json ? print_json(verdict) : print_words(verdict);
+  options.json ? print_verdict_json(verdict) : print_words(verdict);
   return verdict.ok() ? 0 : 1;
 }
 

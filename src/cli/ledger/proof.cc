@@ -16,7 +16,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr uint64_t document_bytes_max = 256 << 20;
-constexpr uint64_t blocks_at_once = 10'000;
+constexpr uint64_t blocks_searched_at_once = 10'000;
 constexpr std::string_view event = "Document(bytes32)";
 
 struct ProofOptions {
@@ -44,10 +44,10 @@ Task<Result<json::value>> find(ChainAccess& chain, const Document& document) {
   const json::array topics{"0x" + to_hex(ledger::keccak256(event).view()), "0x" + document.sha256()};
   CO_TRY(const json::value head, co_await chain.call("eth_blockNumber"));
   const uint64_t last = number_in(head).saturated();
-  for (uint64_t from = 0; from <= last; from += blocks_at_once) {
+  for (uint64_t from = 0; from <= last; from += blocks_searched_at_once) {
     const json::object filter{
         {"fromBlock", ledger::to_string(ledger::uint256(from))},
-        {"toBlock", ledger::to_string(ledger::uint256(std::min(last, from + blocks_at_once - 1)))},
+        {"toBlock", ledger::to_string(ledger::uint256(std::min(last, from + blocks_searched_at_once - 1)))},
         {"topics", topics}};
     CO_TRY(const json::value found, co_await chain.call("eth_getLogs", {filter}));
     if (!found.as_array().empty()) co_return found.as_array().front();
@@ -55,7 +55,7 @@ Task<Result<json::value>> find(ChainAccess& chain, const Document& document) {
   co_return json::value();
 }
 
-void tell(const Document& document, const json::value& found, bool as_json) {
+void print_proof(const Document& document, const json::value& found, bool as_json) {
   const auto number = static_cast<int64_t>(number_in(found.at("blockNumber")).saturated());
   const auto time_s = static_cast<int64_t>(number_in(found.at("blockTimestamp")).saturated());
   const std::string time = datastore::print_timestamp(time_s * 1000);
@@ -79,7 +79,7 @@ Task<Status> create(ChainAccess& chain, Document document, bool as_json) {
     CO_TRY(found, co_await find(chain, document));
   }
   if (found.is_null()) co_return fail(ErrorCode::unavailable, "the chain went back meanwhile: try again");
-  tell(document, found, as_json);
+  print_proof(document, found, as_json);
   co_return Status();
 }
 
@@ -88,7 +88,7 @@ Task<Status> verify(ChainAccess& chain, Document document, bool as_json) {
   if (found.is_null())
     co_return fail(ErrorCode::not_found, "the chain does not know {}, as it is now: its SHA-256 is {}",
                    printable(document.file), document.sha256());
-  tell(document, found, as_json);
+  print_proof(document, found, as_json);
   co_return Status();
 }
 

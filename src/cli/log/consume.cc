@@ -21,9 +21,9 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr int32_t wait_ms = 100;
+constexpr int32_t fetch_wait_ms = 100;
 constexpr int32_t partition_bytes = 1 << 20;
-constexpr Duration try_again_after = 100ms;
+constexpr Duration fetch_retry_pause = 100ms;
 /// Later versions name topics by their ids.
 constexpr int16_t fetch_version = 12;
 
@@ -121,7 +121,7 @@ Task<Status> ConsumeRun::run() {
     co_await tasks.join();
     CO_TRY_STATUS(std::move(read));
     if (!std::exchange(moved_, false) && !leaders.empty()) continue;
-    co_await sleep_for(try_again_after);
+    co_await sleep_for(fetch_retry_pause);
     if (auto found = co_await log_.find_topic(options_.topic); found && found->leaders.size() >= topic_.leaders.size())
       topic_ = std::move(*found);
   }
@@ -130,7 +130,7 @@ Task<Status> ConsumeRun::run() {
 
 Task<Status> ConsumeRun::read_from(Address leader) {
   kafka::FetchRequest request;
-  request.max_wait_ms = wait_ms;
+  request.max_wait_ms = fetch_wait_ms;
   request.min_bytes = 1;
   auto& asked = request.topics.emplace_back();
   asked.name = topic_.name;

@@ -67,7 +67,7 @@ Task<Result<Readers>> find_readers(LogAccess& log, const Address& coordinator, c
   co_return readers;
 }
 
-Task<Status> show(LogAccess& log, const GroupOptions& options) {
+Task<Status> show_group(LogAccess& log, const GroupOptions& options) {
   CO_TRY(const Address coordinator, co_await find_coordinator(log, options.group));
   CO_TRY(Readers readers, co_await find_readers(log, coordinator, options));
   kafka::OffsetFetchRequest request;
@@ -128,7 +128,7 @@ Task<Status> reset(LogAccess& log, const GroupOptions& options) {
   co_return Status();
 }
 
-Task<Status> remove(LogAccess& log, const GroupOptions& options) {
+Task<Status> remove_group(LogAccess& log, const GroupOptions& options) {
   CO_TRY(const Address coordinator, co_await find_coordinator(log, options.group));
   kafka::DeleteGroupsRequest request;
   request.groups.push_back(options.group);
@@ -152,11 +152,11 @@ void add_group(CLI::App& app, Chosen& chosen) {
     return std::pair(command, options.get());
   };
   add("list", "Show all groups", list_groups);
-  add("show", "Show how far a group has read, and who reads what", show);
+  add("show", "Show how far a group has read, and who reads what", show_group);
   const auto [command, options] = add("reset", "Have a group without members go on from another place", reset);
   command->add_option("topic", options->topic, "The topic that it reads")->required();
   command->add_option("--to", options->to, LogAccess::place_help)->required();
-  add("delete", "Forget a group without members", remove);
+  add("delete", "Forget a group without members", remove_group);
 }
 
 }  // namespace asterism

@@ -22,7 +22,7 @@ namespace json = boost::json;
 
 constexpr size_t read_bytes = 1 << 20, line_bytes_max = 64 << 20;
 constexpr size_t batch_bytes = 512 << 10;  // of records, unless one alone is larger
-constexpr Duration give_up_after = 60s, try_again_after = 100ms;
+constexpr Duration give_up_after = 60s, produce_retry_pause = 100ms;
 
 struct ProduceOptions : LogAccessOptions {
   std::string topic, file, format, key_separator;
@@ -185,7 +185,7 @@ Task<Status> ProduceRun::send(size_t partition, std::vector<kafka::Record> recor
       }
     }
     if (core_.executor().now() >= give_up) co_return why;
-    co_await sleep_for(try_again_after);
+    co_await sleep_for(produce_retry_pause);
     if (auto found = co_await log_.find_topic(options_.topic); found && found->leaders.size() >= lanes_.size())
       topic_ = std::move(*found);
   }

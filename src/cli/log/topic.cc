@@ -63,7 +63,7 @@ Task<Status> create(LogAccess& log, const TopicOptions& options) {
   co_return Status();
 }
 
-Task<Status> show(LogAccess& log, const TopicOptions& options) {
+Task<Status> show_topic(LogAccess& log, const TopicOptions& options) {
   CO_TRY(auto topic, co_await log.find_topic(options.name));
   kafka::DescribeConfigsRequest request;
   request.resources.push_back({kafka::ResourceKind::topic, options.name, {}});
@@ -123,7 +123,7 @@ Task<Status> extend(LogAccess& log, const TopicOptions& options) {
   co_return Status();
 }
 
-Task<Status> remove(LogAccess& log, const TopicOptions& options) {
+Task<Status> remove_topic(LogAccess& log, const TopicOptions& options) {
   kafka::DeleteTopicsRequest request;
   request.topics.push_back({options.name, {}});
   request.timeout_ms = wait_ms;
@@ -151,7 +151,7 @@ void add_topic(CLI::App& app, Chosen& chosen) {
   creating->add_option("--replicas", made->replicas, "Of each partition (3, or as many as there are nodes)")
       ->check(CLI::Range(1, 15));
   creating->add_option("settings", made->settings, settings_help);
-  add("show", "Show a topic's partitions and settings", show);
+  add("show", "Show a topic's partitions and settings", show_topic);
   const auto [setting, changed] = add("set", "Change settings of a topic", set);
   setting->add_option("settings", changed->settings, std::string(settings_help) + "; retention.ms= for the default")
       ->required();
@@ -159,7 +159,7 @@ void add_topic(CLI::App& app, Chosen& chosen) {
   extending->add_option("partitions", extended->partitions, "How many it shall have")
       ->required()
       ->check(CLI::Range(1, 10'000));
-  add("delete", "Delete a topic with its records", remove);
+  add("delete", "Delete a topic with its records", remove_topic);
 }
 
 }  // namespace asterism

@@ -6,7 +6,7 @@
 #include <random>
 
 namespace asterism {
-namespace {
+namespace pending_writes_test {
 
 /// A file as a plain text, and which of its bytes were written.
 struct Model {
@@ -67,5 +67,5 @@ TEST(PendingWrites, AreWhatWasWrittenLast) {
   }
 }
 
-}  // namespace
+}  // namespace pending_writes_test
 }  // namespace asterism

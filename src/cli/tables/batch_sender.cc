@@ -8,9 +8,9 @@ namespace {
 using cql::CqlClient;
 namespace wire = cql::wire;
 
-constexpr wire::Version version = wire::Version::v4;  // without checksums over what TCP or TLS checks anyway
-constexpr Duration connect_limit = 3s, reconnect_every = 250ms, avoid_for = 3s;
-constexpr Duration backoff_least = 20ms, backoff_most = 2s;
+constexpr wire::Version batch_version = wire::Version::v4;  // without checksums over what TCP or TLS checks anyway
+constexpr Duration sender_connect_limit = 3s, sender_reconnect_every = 250ms, avoid_for = 3s;
+constexpr Duration batch_backoff_least = 20ms, batch_backoff_most = 2s;
 constexpr Duration run_time = 1s;
 constexpr size_t type_offset = wire::envelope_header_size, count_offset = type_offset + 1;
 constexpr uint8_t prepared_kind = 1, with_timestamp = 0x20;
@@ -50,8 +50,9 @@ Task<Status> BatchSender::open(std::vector<RingNode> ring) {
 
 /// And prepares the statement, whose id is the same on every node.
 Task<Status> BatchSender::connect(Node& node) {
-  CO_TRY(std::shared_ptr<CqlClient> client, co_await cluster_.connect_to(node.known.address, connect_limit, version));
-  CO_TRY(const auto reply, co_await client->prepare(options_.statement, core_.executor().now() + connect_limit));
+  CO_TRY(std::shared_ptr<CqlClient> client,
+         co_await cluster_.connect_to(node.known.address, sender_connect_limit, batch_version));
+  CO_TRY(const auto reply, co_await client->prepare(options_.statement, core_.executor().now() + sender_connect_limit));
   if (reply.error()) co_return fail(error_of(*reply.error()));
   const auto* prepared = reply.get<wire::Prepared>();
   if (!prepared) co_return fail(ErrorCode::corrupt, "the server answered PREPARE with something else");
@@ -62,7 +63,7 @@ Task<Status> BatchSender::connect(Node& node) {
 
 Task<void> BatchSender::keep_connected(size_t at) {
   while (true) {
-    co_await sleep_for(reconnect_every);
+    co_await sleep_for(sender_reconnect_every);
     Node& node = nodes_[at];
     if (!node.client || node.client->closed()) (void)co_await connect(node);
   }
@@ -71,7 +72,7 @@ Task<void> BatchSender::keep_connected(size_t at) {
 BatchSender::Batch BatchSender::begin() const {
   Batch batch;
   batch.envelope.reserve(batch_bytes_max / 4);
-  wire::begin_envelope({.version = version, .direction = wire::Direction::request, .opcode = wire::Opcode::batch},
+  wire::begin_envelope({.version = batch_version, .direction = wire::Direction::request, .opcode = wire::Opcode::batch},
                        batch.envelope);
   ByteWriter writer(batch.envelope);
   writer.u8(static_cast<uint8_t>(wire::BatchType::unlogged));
@@ -197,7 +198,7 @@ Task<bool> BatchSender::attempt(Node& node, const Batch& batch) {
 }
 
 Task<void> BatchSender::deliver(size_t first, Batch batch, [[maybe_unused]] Permits permits) {
-  Duration backoff = backoff_least;
+  Duration backoff = batch_backoff_least;
   for (uint32_t tried = 0; !failure_; ++tried) {
     if (core_.executor().now() - latest_answer_ > options_.give_up_after) {
       give_up({ErrorCode::unavailable,
@@ -211,7 +212,7 @@ Task<void> BatchSender::deliver(size_t first, Batch batch, [[maybe_unused]] Perm
     }
     if (failure_) break;
     co_await sleep_for(backoff);
-    backoff = std::min(backoff * 2, backoff_most);
+    backoff = std::min(backoff * 2, batch_backoff_most);
   }
 }
 

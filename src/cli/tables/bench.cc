@@ -8,12 +8,12 @@
 namespace asterism {
 namespace {
 
-struct Given {
+struct BenchArguments {
   BenchOptions options;
   std::string consistency = "LOCAL_QUORUM";
 };
 
-int run_bench(Given& given) {
+int run_bench(BenchArguments& given) {
   if (!cql::wire::parse(given.consistency, given.options.consistency)) {
     print_error(
         fmt::format("{} is no consistency level: try ONE, QUORUM or LOCAL_QUORUM", printable(given.consistency)));
@@ -34,7 +34,7 @@ int run_bench(Given& given) {
 }  // namespace
 
 void add_bench(CLI::App& app, Chosen& chosen) {
-  auto given = std::make_shared<Given>();
+  auto given = std::make_shared<BenchArguments>();
   BenchOptions& options = given->options;
   CLI::App* bench = app.add_subcommand("bench", "Load a cluster with reads and writes, and measure what it does");
   bench

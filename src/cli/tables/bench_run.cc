@@ -5,6 +5,7 @@
 #include <boost/json.hpp>
 
 #include "cli/output.h"
+#include "cli/tables/cql_access.h"
 #include "datastore/cql/parser.h"
 
 namespace asterism {
@@ -13,8 +14,8 @@ namespace wire = cql::wire;
 
 namespace {
 
-constexpr wire::Version version = wire::Version::v4;
-constexpr Duration connect_limit = 5s, schema_limit = 20s, reconnect_every = 250ms;
+constexpr wire::Version bench_version = wire::Version::v4;
+constexpr Duration bench_schema_limit = 20s, reconnect_every = 250ms;
 constexpr Duration last_answers = 2s;  // that are waited for behind the end
 constexpr Duration load_limit = std::chrono::hours(24);
 constexpr uint32_t load_concurrency = 256;
@@ -26,7 +27,7 @@ std::string comment_of(const BenchOptions& options) {
 
 double ms_of(Duration time) { return std::chrono::duration<double, std::milli>(time).count(); }
 
-std::string time_text(Duration time) {
+std::string duration_text(Duration time) {
   const double ms = ms_of(time);
   return ms < 10     ? fmt::format("{:.2f} ms", ms)
          : ms < 1000 ? fmt::format("{:.1f} ms", ms)
@@ -106,8 +107,8 @@ Task<Status> BenchRun::run() {
 }
 
 Task<Status> BenchRun::connect() {
-  CO_TRY(const auto client, co_await cluster_->connect(connect_limit, version));
-  CO_TRY(const auto ring, co_await read_ring(*client, cluster_->nodes(), core_.executor().now() + schema_limit));
+  CO_TRY(const auto client, co_await cluster_->connect(connect_limit, bench_version));
+  CO_TRY(const auto ring, co_await read_ring(*client, cluster_->nodes(), core_.executor().now() + bench_schema_limit));
   nodes_ = ring.size();
   for (size_t i = 0; i < nodes_; ++i)
     for (int64_t token : ring[i].tokens) ring_.emplace_back(token, i);
@@ -120,7 +121,7 @@ Task<Status> BenchRun::connect() {
 /// And prepares what it will run there.
 Task<Status> BenchRun::open_connection(Connection& connection) {
   CO_TRY(std::shared_ptr<cql::CqlClient> client,
-         co_await cluster_->connect_to(connection.address, connect_limit, version));
+         co_await cluster_->connect_to(connection.address, connect_limit, bench_version));
   std::map<BenchKind, std::string> texts;
   if (slices()) {
     texts = {{BenchKind::write, "INSERT INTO {}.{} (part, key, value) VALUES (?, ?, ?)"},
@@ -151,8 +152,8 @@ Task<void> BenchRun::keep_connected(Connection& connection) {
 
 /// Of the schema, by a connection of its own.
 Task<Status> BenchRun::statement(std::string text) {
-  CO_TRY(const auto client, co_await cluster_->connect(connect_limit, version));
-  CO_TRY(const auto reply, co_await client->query(std::move(text), core_.executor().now() + schema_limit));
+  CO_TRY(const auto client, co_await cluster_->connect(connect_limit, bench_version));
+  CO_TRY(const auto reply, co_await client->query(std::move(text), core_.executor().now() + bench_schema_limit));
   if (reply.error()) co_return fail(error_of(*reply.error()));
   co_return Status{};
 }
@@ -178,12 +179,12 @@ Task<void> BenchRun::drop_tables() {
 /// What is to be read, unless an earlier run with --keep left it: the table's comment says what is in it.
 Task<Status> BenchRun::load() {
   {
-    CO_TRY(const auto client, co_await cluster_->connect(connect_limit, version));
+    CO_TRY(const auto client, co_await cluster_->connect(connect_limit, bench_version));
     CO_TRY(const auto rows,
            co_await client->query_all(fmt::format("SELECT comment FROM system_schema.tables WHERE keyspace_name = '{}' "
                                                   "AND table_name = '{}'",
                                                   keyspace, table()),
-                                      core_.executor().now() + schema_limit));
+                                      core_.executor().now() + bench_schema_limit));
     if (rows.size() == 1 && rows[0].size() == 1 && rows[0][0] == comment_of(options_)) co_return Status{};
   }
   end_ = core_.executor().now() + load_limit;
@@ -252,11 +253,11 @@ boost::json::object json_of(const BenchFigures& figures, double seconds) {
           {"max_ms", ms_of(figures.slowest)}};
 }
 
-std::string line_of(const char* name, const BenchFigures& figures, double seconds) {
-  const auto at = [&](double q) { return time_text(std::min(figures.time.quantile(q), figures.slowest)); };
+std::string figures_line(const char* name, const BenchFigures& figures, double seconds) {
+  const auto at = [&](double q) { return duration_text(std::min(figures.time.quantile(q), figures.slowest)); };
   return fmt::format("  {:8}{:>13}{:>11}{:>11}{:>11}{:>11}{:>11}{:>11}\n", name, with_commas(figures.time.count()),
                      with_commas(static_cast<uint64_t>(static_cast<double>(figures.time.count()) / seconds)), at(0.5),
-                     at(0.95), at(0.99), at(0.999), time_text(figures.slowest));
+                     at(0.95), at(0.99), at(0.999), duration_text(figures.slowest));
 }
 
 }  // namespace
@@ -301,8 +302,8 @@ std::string BenchRun::summary() const {
           "\n";
   for (size_t i = 0; i < bench_kinds; ++i)
     if (figures_[i].time.count() > 0 && kinds.size() > 1)
-      text += line_of(to_string(static_cast<BenchKind>(i)), figures_[i], seconds);
-  text += line_of(kinds.size() > 1 ? "all" : options_.what.c_str(), sum, seconds);
+      text += figures_line(to_string(static_cast<BenchKind>(i)), figures_[i], seconds);
+  text += figures_line(kinds.size() > 1 ? "all" : options_.what.c_str(), sum, seconds);
   text += fmt::format("  errors  {:>13}\n", with_commas(errors));
   for (const auto& [what, count] : errors_) text += fmt::format("    {} {}\n", with_commas(count), what);
   if (options_.rate > 0)

@@ -11,7 +11,7 @@ namespace asterism {
 namespace {
 
 constexpr uint64_t text_bytes_max = 256 << 20;
-constexpr size_t piece_bytes = 64 << 10;
+constexpr size_t script_piece_bytes = 64 << 10;
 
 struct CqlOptions {
   CqlAccessOptions access;
@@ -25,7 +25,7 @@ bool run_input(CqlShell& shell, const std::string& encoding) {
   StatementSplitter splitter;
   MarkedDecoder decoder(encoding);
   for (bool last = false; !last;) {
-    auto piece = read_descriptor(0, piece_bytes);
+    auto piece = read_descriptor(0, script_piece_bytes);
     if (!piece) {
       print_error(piece.error().message);
       return false;

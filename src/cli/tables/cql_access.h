@@ -16,6 +16,8 @@ class App;
 
 namespace asterism {
 
+inline constexpr Duration connect_limit = 5s;
+
 struct CqlAccessOptions {
   std::string address;  // one node, "127.0.0.1" or "127.0.0.1:9042"; empty: the nodes of `data`
   std::string data = ClusterOptions().data;

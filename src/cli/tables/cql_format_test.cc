@@ -7,7 +7,7 @@
 #include "datastore/literal.h"
 
 namespace asterism {
-namespace {
+namespace cql_format_test {
 
 using datastore::DataType;
 
@@ -134,5 +134,5 @@ TEST(Table, AlignsByWidth) {
   EXPECT_EQ(table.expanded(rows[0], 1), "@ Row 1\n------+------\n k    | 1\n name | 日本");
 }
 
-}  // namespace
+}  // namespace cql_format_test
 }  // namespace asterism

@@ -59,7 +59,7 @@ void append_tuple(const DataType& type, BytesView value, std::string& out) {
   out += ']';
 }
 
-std::unexpected<Error> wrong(const DataType& type, std::string_view what) {
+std::unexpected<Error> wrong_json(const DataType& type, std::string_view what) {
   return fail(ErrorCode::invalid_argument, "{} is no {}", what, type.to_string());
 }
 
@@ -89,7 +89,7 @@ Result<Bytes> from_string(const DataType& type, std::string_view text, const Val
 
 Result<Bytes> from_number(const DataType& type, std::string_view text, const ValueForms& forms) {
   if (type.kind() == TypeKind::date || type.kind() == TypeKind::boolean) return read_value(type, text, forms);
-  if (!is_number(type)) return wrong(type, "a number");
+  if (!is_number(type)) return wrong_json(type, "a number");
   if (type.kind() != TypeKind::timestamp) return read_number(type, text);
   const auto whole = read_number(TypeKind::bigint, text);
   return read_value(type, whole ? to_text(TypeKind::bigint, *whole) : std::string(text), forms);
@@ -102,7 +102,7 @@ void append_sized(Bytes& out, BytesView element) {
 }
 
 Result<Bytes> element_of(const DataType& type, const boost::json::value& value, const ValueForms& forms) {
-  if (value.is_null()) return wrong(type, "null within a collection");
+  if (value.is_null()) return wrong_json(type, "null within a collection");
   return from_json(type, value, forms);
 }
 
@@ -122,7 +122,7 @@ Result<Bytes> from_array(const DataType& type, const boost::json::array& array, 
     }
     return bytes;
   }
-  if (type.kind() != TypeKind::list && type.kind() != TypeKind::set) return wrong(type, "an array");
+  if (type.kind() != TypeKind::list && type.kind() != TypeKind::set) return wrong_json(type, "an array");
   ByteWriter(bytes).u32_be(static_cast<uint32_t>(array.size()));
   for (const boost::json::value& value : array) {
     TRY(const Bytes element, element_of(type.element(), value, forms));
@@ -135,12 +135,12 @@ Result<Bytes> key_from(const DataType& type, std::string_view text, const ValueF
   if (!type.is_collection() && type.kind() != TypeKind::tuple) return from_string(type, text, forms);
   JsonParser parser;
   const boost::json::value* value = parser.parse(text);
-  if (value == nullptr) return wrong(type, "a key that is no JSON");
+  if (value == nullptr) return wrong_json(type, "a key that is no JSON");
   return element_of(type, *value, forms);
 }
 
 Result<Bytes> from_object(const DataType& type, const boost::json::object& object, const ValueForms& forms) {
-  if (type.kind() != TypeKind::map) return wrong(type, "an object");
+  if (type.kind() != TypeKind::map) return wrong_json(type, "an object");
   Bytes bytes;
   ByteWriter(bytes).u32_be(static_cast<uint32_t>(object.size()));
   for (const auto& member : object) {
@@ -203,9 +203,9 @@ void to_json(const DataType& type, BytesView value, std::string& out) {
 Result<Bytes> from_json(const DataType& type, const boost::json::value& value, const ValueForms& forms) {
   switch (value.kind()) {
     case boost::json::kind::null:
-      return wrong(type, "null");
+      return wrong_json(type, "null");
     case boost::json::kind::bool_:
-      if (type.kind() != TypeKind::boolean) return wrong(type, value.get_bool() ? "true" : "false");
+      if (type.kind() != TypeKind::boolean) return wrong_json(type, value.get_bool() ? "true" : "false");
       return Bytes(1, value.get_bool() ? '\1' : '\0');
     case boost::json::kind::int64:
       return from_number(type, fmt::format("{}", value.get_int64()), forms);
@@ -222,7 +222,7 @@ Result<Bytes> from_json(const DataType& type, const boost::json::value& value, c
   }
   const std::string_view text(value.get_string().data(), value.get_string().size());
   if (text.starts_with(JsonParser::number_mark)) return from_number(type, text.substr(1), forms);
-  if (type.is_collection() || type.kind() == TypeKind::tuple) return wrong(type, "a string");
+  if (type.is_collection() || type.kind() == TypeKind::tuple) return wrong_json(type, "a string");
   return from_string(type, text, forms);
 }
 

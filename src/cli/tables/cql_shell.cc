@@ -6,6 +6,7 @@
 
 #include "base/utf8.h"
 #include "cli/output.h"
+#include "cli/tables/cql_access.h"
 #include "cli/tables/cql_json.h"
 #include "datastore/cql/lexer.h"
 #include "datastore/cql/parser.h"
@@ -20,7 +21,7 @@ using cql::CqlReply;
 using datastore::DataType;
 namespace wire = cql::wire;
 
-constexpr Duration connect_limit = 5s, names_fresh_for = 30s, names_limit = 2s;
+constexpr Duration names_fresh_for = 30s, names_limit = 2s;
 constexpr int sources_max = 8;
 constexpr uint64_t source_bytes_max = 256 << 20;
 constexpr int32_t page_size_max = 100'000, script_page_size = 1000;
@@ -47,7 +48,7 @@ std::vector<DataType> types_of(const wire::ResultMetadata& metadata) {
   return types;
 }
 
-bool is_number(const DataType& type) {
+bool is_right_aligned(const DataType& type) {
   using enum datastore::TypeKind;
   switch (type.kind()) {
     case bigint:
@@ -72,15 +73,15 @@ std::string milliseconds(Duration time) {
                     : fmt::format("{:.1f} s", ms * 1e-3);
 }
 
-struct Place {
+struct TextPlace {
   uint32_t line = 0, column = 0;  // from 1
   std::string message;            // without the place
 };
 
 /// "line 1:9 mismatched input …": columns count from 0.
-std::optional<Place> place_in(const std::string& message) {
+std::optional<TextPlace> place_in(const std::string& message) {
   if (!message.starts_with("line ")) return std::nullopt;
-  Place place;
+  TextPlace place;
   const char* end = message.data() + message.size();
   const auto line = std::from_chars(message.data() + 5, end, place.line);
   if (line.ec != std::errc() || line.ptr == end || *line.ptr != ':') return std::nullopt;
@@ -91,7 +92,7 @@ std::optional<Place> place_in(const std::string& message) {
   return place;
 }
 
-std::string line_of(std::string_view text, uint32_t number) {
+std::string numbered_line(std::string_view text, uint32_t number) {
   for (; number > 1; --number) text.remove_prefix(std::min(text.find('\n'), text.size() - 1) + 1);
   return std::string(text.substr(0, text.find('\n')));
 }
@@ -168,7 +169,7 @@ bool CqlShell::report(const wire::ErrorResponse& error, const StatementSplitter:
     std::string text = fmt::format("{}: {}\n", name, message);
     if (place)
       text = fmt::format("{}: line {}, column {}: {}\n  {}\n  {:>{}}\n", name, place->line, place->column, message,
-                         printable(line_of(statement.text, place->line)), "^", place->column);
+                         printable(numbered_line(statement.text, place->line)), "^", place->column);
     (void)write_descriptor(2, use_colours() ? fmt::format("\x1b[31m{}\x1b[0m", text) : text);
     return false;
   }
@@ -191,7 +192,8 @@ void CqlShell::show_table(const std::vector<DataType>& types, const wire::Rows& 
   const bool first = !page.table;
   if (first) {
     std::vector<TableText::Column> columns;
-    for (size_t i = 0; i < types.size(); ++i) columns.push_back({rows.metadata.columns[i].name, is_number(types[i])});
+    for (size_t i = 0; i < types.size(); ++i)
+      columns.push_back({rows.metadata.columns[i].name, is_right_aligned(types[i])});
     page.table.emplace(std::move(columns), use_colours());
   }
   page.table->measure(lines);

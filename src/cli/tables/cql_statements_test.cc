@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace cql_statements_test {
 
 using testing::Contains;
 using testing::ElementsAre;
@@ -75,5 +75,5 @@ TEST(Completion, OffersWhatMayStandThere) {
   EXPECT_EQ(complete_cql("SELECT * FROM shop.or", names, "").replaces, 2U);
 }
 
-}  // namespace
+}  // namespace cql_statements_test
 }  // namespace asterism

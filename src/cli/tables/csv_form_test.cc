@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace csv_form_test {
 
 using datastore::DataType;
 using Kind = TableColumn::Kind;
@@ -83,5 +83,5 @@ TEST(CsvForm, SaysWhatNobodyAskedFor) {
   EXPECT_EQ(notes("1,\\\\server\\share,2\n"), "") << "a path, not an escape";
 }
 
-}  // namespace
+}  // namespace csv_form_test
 }  // namespace asterism

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism {
-namespace {
+namespace csv_test {
 
 using Records = std::vector<std::vector<std::string>>;
 
@@ -121,5 +121,5 @@ TEST(Csv, WritesWhatItReads) {
   EXPECT_EQ(read(out), (Records{{"plain", "a,\"b\"\r\n'", "'"}}));
 }
 
-}  // namespace
+}  // namespace csv_test
 }  // namespace asterism

@@ -5,6 +5,7 @@
 #include "cli/json_reader.h"
 #include "cli/output.h"
 #include "cli/progress_bar.h"
+#include "cli/tables/cql_access.h"
 #include "cli/tables/cql_format.h"
 #include "cli/tables/cql_json.h"
 #include "cli/tables/csv.h"
@@ -18,8 +19,8 @@ namespace {
 
 namespace wire = cql::wire;
 
-constexpr Duration connect_limit = 5s, schema_limit = 10s, page_limit = 30s, give_up_after = 60s, show_every = 200ms;
-constexpr Duration backoff_least = 50ms, backoff_most = 2s;
+constexpr Duration export_schema_limit = 10s, page_limit = 30s, page_give_up_after = 60s;
+constexpr Duration page_backoff_least = 50ms, page_backoff_most = 2s;
 constexpr int32_t page_rows = 2000;
 constexpr size_t out_bytes = 1 << 20;
 constexpr int range_bits = 58;  // no range is wider than this many bits of tokens: there are 64 at least
@@ -159,8 +160,8 @@ Task<Result<std::shared_ptr<cql::CqlClient>>> ExportRun::client_of(size_t at) {
 /// One page, from another node where one fails.
 Task<Result<cql::CqlReply>> ExportRun::page(const TokenRange& range, const std::string& text,
                                             cql::CqlQueryOptions query) {
-  const Instant end = core_.executor().now() + give_up_after;
-  Duration backoff = backoff_least;
+  const Instant end = core_.executor().now() + page_give_up_after;
+  Duration backoff = page_backoff_least;
   for (size_t tried = 0; !failure_; ++tried) {
     Error error;
     auto client = co_await client_of((range.node + tried) % nodes_.size());
@@ -174,7 +175,7 @@ Task<Result<cql::CqlReply>> ExportRun::page(const TokenRange& range, const std::
     }
     if (core_.executor().now() > end) co_return fail(error);
     co_await sleep_for(backoff);
-    backoff = std::min(backoff * 2, backoff_most);
+    backoff = std::min(backoff * 2, page_backoff_most);
   }
   co_return fail(*failure_);
 }
@@ -266,9 +267,9 @@ Task<Status> ExportRun::run() {
   CO_TRY_STATUS(parse_table_name(options_.table, keyspace, table));
   CO_TRY(cluster_, CqlCluster::open(core_, options_.access));
   CO_TRY(auto client, co_await cluster_->connect(connect_limit, wire::Version::v4));
-  CO_TRY(table_, co_await read_table(*client, keyspace, table, core_.executor().now() + schema_limit));
+  CO_TRY(table_, co_await read_table(*client, keyspace, table, core_.executor().now() + export_schema_limit));
   CO_TRY(columns_, choose_columns(table_, split_names(options_.columns)));
-  CO_TRY(const auto ring, co_await read_ring(*client, cluster_->nodes(), core_.executor().now() + schema_limit));
+  CO_TRY(const auto ring, co_await read_ring(*client, cluster_->nodes(), core_.executor().now() + export_schema_limit));
   for (const RingNode& node : ring) nodes_.push_back({node.address, nullptr});
   cut_ranges(ring);
   CO_TRY_STATUS(open_output());

@@ -9,7 +9,7 @@
 namespace asterism {
 namespace {
 
-struct Given {
+struct ImportArguments {
   ImportOptions options;
   std::string consistency = "LOCAL_QUORUM";
   bool header = false, no_header = false;
@@ -23,7 +23,7 @@ std::string one_character(const std::string& text) {
 }
 
 /// Errors: invalid_argument.
-Status check(Given& given) {
+Status check_import(ImportArguments& given) {
   ImportOptions& options = given.options;
   InputForm& form = options.form;
   if (given.header || given.no_header) options.header = given.header;
@@ -49,8 +49,8 @@ Status check(Given& given) {
   return {};
 }
 
-int run_import(Given& given) {
-  if (Status right = check(given); !right) {
+int run_import(ImportArguments& given) {
+  if (Status right = check_import(given); !right) {
     print_error(right.error().message);
     return 2;
   }
@@ -69,7 +69,7 @@ int run_import(Given& given) {
 }  // namespace
 
 void add_import(CLI::App& app, Chosen& chosen) {
-  auto given = std::make_shared<Given>();
+  auto given = std::make_shared<ImportArguments>();
   ImportOptions& options = given->options;
   CLI::App* import = app.add_subcommand("import", "Load rows from a file of CSV or JSON lines into a table");
   import->add_option("table", options.table, "KEYSPACE.TABLE")->required();

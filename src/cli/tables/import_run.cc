@@ -3,6 +3,8 @@
 
 #include "base/hash.h"
 #include "cli/output.h"
+#include "cli/progress_bar.h"
+#include "cli/tables/cql_access.h"
 #include "datastore/cql/parser.h"
 #include "runtime/io.h"
 #include "runtime/real/files.h"
@@ -11,7 +13,7 @@
 namespace asterism {
 namespace {
 
-constexpr Duration connect_limit = 5s, schema_limit = 10s, save_every = 1s, show_every = 200ms;
+constexpr Duration import_schema_limit = 10s, save_every = 1s;
 constexpr size_t begin_bytes_max = 4096;
 
 /// Whether names like that are given to JSON: surely, or where the content is.
@@ -151,7 +153,7 @@ Task<Status> ImportRun::open_table() {
   CO_TRY(client_, co_await cluster_->connect(connect_limit, cql::wire::Version::v4));
   std::string keyspace, table;
   CO_TRY_STATUS(parse_table_name(options_.table, keyspace, table));
-  CO_TRY(table_, co_await read_table(*client_, keyspace, table, core_.executor().now() + schema_limit));
+  CO_TRY(table_, co_await read_table(*client_, keyspace, table, core_.executor().now() + import_schema_limit));
   co_return Status{};
 }
 
@@ -206,7 +208,7 @@ Task<Status> ImportRun::run() {
     acknowledged_ += part.rows;
     tracker_->acknowledge(part.stretch, part.rows);
   });
-  CO_TRY(auto ring, co_await read_ring(*client_, cluster_->nodes(), core_.executor().now() + schema_limit));
+  CO_TRY(auto ring, co_await read_ring(*client_, cluster_->nodes(), core_.executor().now() + import_schema_limit));
   CO_TRY_STATUS(co_await sender_->open(std::move(ring)));
   client_.reset();
   begun_ = core_.executor().now();

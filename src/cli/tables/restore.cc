@@ -9,13 +9,13 @@
 namespace asterism {
 namespace {
 
-struct Given {
+struct RestoreArguments {
   RestoreOptions options;
   std::string consistency = "QUORUM";
 };
 
 /// Errors: invalid_argument.
-Status check(Given& given) {
+Status check_restore(RestoreArguments& given) {
   RestoreOptions& options = given.options;
   if (!cql::wire::parse(given.consistency, options.consistency))
     return fail(ErrorCode::invalid_argument, "{} is no consistency level: try ONE, QUORUM or ALL", given.consistency);
@@ -28,8 +28,8 @@ Status check(Given& given) {
   return {};
 }
 
-int run_restore(Given& given) {
-  if (Status right = check(given); !right) {
+int run_restore(RestoreArguments& given) {
+  if (Status right = check_restore(given); !right) {
     print_error(right.error().message);
     return 2;
   }
@@ -50,7 +50,7 @@ int run_restore(Given& given) {
 }  // namespace
 
 void add_restore(CLI::App& app, Chosen& chosen) {
-  auto given = std::make_shared<Given>();
+  auto given = std::make_shared<RestoreArguments>();
   RestoreOptions& options = given->options;
   CLI::App* restore = app.add_subcommand("restore", "Bring what a snapshot holds into a running cluster of any size");
   restore->add_option("folder", options.folders, "data/snapshots/NAME of each node, or copies of them")->required();

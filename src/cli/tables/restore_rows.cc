@@ -25,7 +25,7 @@ std::string place_words(const Column& column) {
   return "regular";
 }
 
-std::string words_of(const Column& column) {
+std::string describe_column(const Column& column) {
   return fmt::format("{} ({})", column.type.to_string(), place_words(column));
 }
 
@@ -47,7 +47,7 @@ Result<ColumnMap> ColumnMap::make(const Table& saved, const Table& to) {
       return fail(
           ErrorCode::invalid_argument,
           "column {} of {}.{} is {}, and {} in the snapshot: restore it to another cluster, or DROP TABLE first",
-          column.name, to.keyspace, to.name, words_of(*found), words_of(column));
+          column.name, to.keyspace, to.name, describe_column(*found), describe_column(column));
     if (column.id >= map.to_.size()) return fail(ErrorCode::corrupt, "the snapshot's schema is malformed");
     map.to_[column.id] = found->id;
     map.same_ &= column.id == found->id;

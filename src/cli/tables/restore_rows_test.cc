@@ -8,7 +8,7 @@
 #include "storage/test_rig.h"
 
 namespace asterism {
-namespace {
+namespace restore_rows_test {
 
 using namespace datastore;
 
@@ -214,5 +214,5 @@ TEST(VersionReader, MergesTheVersionsOfAllFolders) {
   stores.stores.clear();
 }
 
-}  // namespace
+}  // namespace restore_rows_test
 }  // namespace asterism

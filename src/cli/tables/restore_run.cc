@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 
 #include "cli/output.h"
+#include "cli/progress_bar.h"
 #include "datastore/replica.h"
 #include "node/backup_requests.h"
 
@@ -13,7 +14,7 @@ using namespace datastore;
 
 namespace {
 
-constexpr Duration schema_limit = 30s, write_limit = 12s, give_up_after = 60s, show_every = 200ms;
+constexpr Duration schema_limit = 30s, write_limit = 12s, give_up_after = 60s;
 constexpr Duration backoff_least = 20ms, backoff_most = 1s;
 constexpr size_t bundle_bytes = 256 << 10;
 

@@ -7,7 +7,7 @@
 #include "datastore/literal.h"
 
 namespace asterism {
-namespace {
+namespace row_encoder_test {
 
 using datastore::DataType;
 using Kind = TableColumn::Kind;
@@ -163,5 +163,5 @@ TEST(ImportRecord, ReadsBackWhatItWrites) {
   EXPECT_FALSE(ImportRecord::parse(record.to_text().substr(0, 40)));
 }
 
-}  // namespace
+}  // namespace row_encoder_test
 }  // namespace asterism

@@ -13,7 +13,7 @@
 namespace asterism {
 namespace {
 
-constexpr Duration page_limit = 5s;
+constexpr Duration shards_page_limit = 5s;
 /// The cluster may change while the pages are read; then they are read again, so often.
 constexpr int attempts_most = 5;
 constexpr size_t pages_most = 1000;
@@ -108,7 +108,7 @@ Result<Shards> read_pages(const NodeConfig& node, const std::string& keyspace, b
     std::string target = "/shards";
     if (!keyspace.empty()) target += "?keyspace=" + percent_encode(keyspace);
     if (!after.empty()) target += (keyspace.empty() ? "?after=" : "&after=") + after;
-    TRY(const boost::json::object answer, ask_node(node, {.target = target, .limit = page_limit}));
+    TRY(const boost::json::object answer, ask_node(node, {.target = target, .limit = shards_page_limit}));
     const uint64_t applied = unsigned_member(answer, "applied");
     changed |= page > 0 && applied != shards.applied;
     shards.applied = applied;

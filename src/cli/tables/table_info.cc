@@ -16,7 +16,7 @@ using cql::CqlClient;
 using cql::CqlReply;
 using Row = std::vector<std::optional<Bytes>>;
 
-constexpr int32_t page_rows = 5000;
+constexpr int32_t schema_page_rows = 5000;
 
 std::string text_of(const std::optional<Bytes>& cell) { return cell.value_or(""); }
 
@@ -94,7 +94,7 @@ Task<Result<TableInfo>> read_table(CqlClient& client, std::string keyspace, std:
   TableInfo info{std::move(keyspace), std::move(table), {}};
   cql::CqlQueryOptions options;
   options.consistency = cql::wire::Consistency::one;
-  options.page_size = page_rows;
+  options.page_size = schema_page_rows;
   const std::string text = fmt::format(
       "SELECT column_name, type, kind, position FROM system_schema.columns WHERE keyspace_name = {} AND table_name = "
       "{}",

@@ -7,6 +7,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "base/ascii.h"
 #include "base/utf8.h"
 #include "datastore/calendar.h"
 #include "datastore/literal.h"
@@ -27,7 +28,6 @@ constexpr int64_t seconds_least = 100'000'000, seconds_most = 4'000'000'000;
 // Blanks that are no ASCII: no-break, thin, figure and narrow no-break space.
 constexpr std::array<std::string_view, 4> wide_blanks{"\xC2\xA0", "\xE2\x80\x89", "\xE2\x80\x87", "\xE2\x80\xAF"};
 
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
 bool all_digits(std::string_view text) { return !text.empty() && std::ranges::all_of(text, is_digit); }
 
 bool is_whole(TypeKind kind) {
@@ -275,13 +275,6 @@ std::optional<ValueForms::Dates> parse_dates(std::string_view word) {
   for (const auto& [name, dates] : words)
     if (name == word) return dates;
   return std::nullopt;
-}
-
-std::string folded(std::string_view text) {
-  std::string out(text);
-  for (char& c : out)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c | 0x20);
-  return out;
 }
 
 std::string_view trimmed(std::string_view text) {

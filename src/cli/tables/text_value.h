@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/ascii.h"
 #include "datastore/type.h"
 
 namespace asterism {
@@ -22,8 +23,6 @@ struct ValueForms {
 /// "dmy" and the like; nothing where it is none.
 std::optional<ValueForms::Dates> parse_dates(std::string_view word);
 
-/// With ASCII's letters in lower case.
-std::string folded(std::string_view text);
 /// Without blanks at either end, no-break ones included.
 std::string_view trimmed(std::string_view text);
 

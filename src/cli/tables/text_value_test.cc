@@ -5,7 +5,7 @@
 #include "datastore/literal.h"
 
 namespace asterism {
-namespace {
+namespace text_value_test {
 
 using datastore::DataType;
 using Dates = ValueForms::Dates;
@@ -87,5 +87,5 @@ TEST(TextValue, NamesTheEncodingOfWhatIsNoUtf8) {
   EXPECT_TRUE(names(read("ascii", "é"), "ASCII"));
 }
 
-}  // namespace
+}  // namespace text_value_test
 }  // namespace asterism

@@ -6,7 +6,7 @@ namespace asterism::cql {
 
 namespace {
 
-constexpr size_t read_bytes = 64 << 10;
+constexpr size_t client_read_bytes = 64 << 10;
 
 Task<Result<std::unique_ptr<Stream>>> dial(Network& network, Address address) {
   co_return co_await connect(network, address);
@@ -201,7 +201,7 @@ Task<void> CqlClient::write_loop() {
 
 Task<void> CqlClient::read_loop() {
   while (!closed_) {
-    auto bytes = co_await read(*stream_, read_bytes);
+    auto bytes = co_await read(*stream_, client_read_bytes);
     if (bytes && bytes->empty()) bytes = fail(ErrorCode::closed, "the server closed the connection");
     if (!bytes) co_return fail_all(bytes.error());
     decoder_.feed(*bytes);

@@ -71,7 +71,7 @@ std::string virtual_keyspace_text(const std::string& name) {
       quote_identifier(name));
 }
 
-wire::ResultMetadata columns_of(std::initializer_list<const char*> names) {
+wire::ResultMetadata text_columns(std::initializer_list<const char*> names) {
   wire::ResultMetadata metadata;
   for (const char* name : names)
     metadata.columns.push_back({"system", "describe", name, {.id = wire::TypeId::varchar}});
@@ -216,8 +216,8 @@ Answer<DescribeResult> Describer::run() {
   using Kind = Describe::Kind;
   Answer<void> done;
   with_text_ = !(statement_.kind <= Kind::aggregates);
-  result_.metadata = with_text_ ? columns_of({"keyspace_name", "type", "name", "create_statement"})
-                                : columns_of({"keyspace_name", "type", "name"});
+  result_.metadata = with_text_ ? text_columns({"keyspace_name", "type", "name", "create_statement"})
+                                : text_columns({"keyspace_name", "type", "name"});
   switch (statement_.kind) {
     case Kind::keyspaces:
     case Kind::tables:
@@ -227,7 +227,7 @@ Answer<DescribeResult> Describer::run() {
       lists();
       break;
     case Kind::cluster:
-      result_.metadata = columns_of({"cluster", "partitioner", "snitch"});
+      result_.metadata = text_columns({"cluster", "partitioner", "snitch"});
       result_.rows = {{context_.cluster_name, Bytes(partitioner), Bytes(snitch)}};
       break;
     case Kind::schema:

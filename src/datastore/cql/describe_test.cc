@@ -4,7 +4,7 @@
 #include "datastore/cql/server_test.h"
 
 namespace asterism::cql::testing {
-namespace {
+namespace describe_test {
 
 using ::testing::HasSubstr;
 
@@ -97,5 +97,5 @@ TEST_F(DescribeTest, WhatIsNotThere) {
   EXPECT_EQ(run("DESCRIBE TYPE ks.nothing"), "error: User defined type 'nothing' not found in keyspace 'ks'");
 }
 
-}  // namespace
+}  // namespace describe_test
 }  // namespace asterism::cql::testing

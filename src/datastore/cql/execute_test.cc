@@ -5,7 +5,7 @@
 #include <algorithm>
 
 namespace asterism::cql::testing {
-namespace {
+namespace execute_test {
 
 using Execute = Fixture;
 
@@ -705,5 +705,5 @@ TEST_F(Execute, VirtualTables) {
   EXPECT_EQ(error_of("DROP KEYSPACE system").code, wire::CqlErrorCode::unauthorized);
 }
 
-}  // namespace
+}  // namespace execute_test
 }  // namespace asterism::cql::testing

@@ -6,7 +6,7 @@
 #include <vector>
 
 namespace asterism::cql::wire {
-namespace {
+namespace frame_test {
 
 Bytes hex(std::string_view text) {
   Bytes bytes;
@@ -338,5 +338,5 @@ TEST(SegmentV5Section2, ALongMessageAboveTheLimitIsSkipped) {
   EXPECT_EQ(all[0].body, "next");
 }
 
-}  // namespace
+}  // namespace frame_test
 }  // namespace asterism::cql::wire

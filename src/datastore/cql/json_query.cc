@@ -15,7 +15,7 @@ namespace {
 constexpr Duration read_limit = 10s, write_limit = 5s, schema_limit = 30s;
 constexpr size_t cell_bytes_max = 16 << 10;
 
-const char* name_of(wire::CqlErrorCode code) {
+const char* error_name(wire::CqlErrorCode code) {
   switch (code) {
     case wire::CqlErrorCode::unavailable:
       return "Unavailable";
@@ -59,7 +59,7 @@ void put_place(const std::string& message, boost::json::object& out) {
 boost::json::object error_object(const wire::ErrorResponse& error) {
   boost::json::object out{{"kind", "error"},
                           {"code", fmt::format("{:#06x}", static_cast<uint32_t>(error.code))},
-                          {"name", name_of(error.code)},
+                          {"name", error_name(error.code)},
                           {"message", to_utf8(error.message)}};
   if (error.code == wire::CqlErrorCode::syntax_error) put_place(error.message, out);
   if (const auto* detail = std::get_if<wire::UnavailableDetail>(&error.detail)) {
@@ -150,7 +150,7 @@ boost::json::object outcome_object(const Outcome& outcome) {
   return out;
 }
 
-Duration limit_of(const Plan& plan) {
+Duration json_query_limit(const Plan& plan) {
   if (plan.is_select()) return read_limit;
   return std::holds_alternative<std::shared_ptr<const SchemaPlan>>(plan.body) ? schema_limit : write_limit;
 }
@@ -217,7 +217,7 @@ Task<std::string> run_json_query(JsonQueryContext context, JsonQuery query) {
   options.consistency = query.consistency;
   options.page_size = query.page_size;
   if (query.page) options.paging_state = *query.page;
-  options.deadline = began + limit_of(**plan);
+  options.deadline = began + json_query_limit(**plan);
   options.principal = context.principal;
   const Outcome outcome = co_await context.statements.execute(**plan, options);
   audit_schema_change(context.audit, context.principal, context.from, **plan, outcome);

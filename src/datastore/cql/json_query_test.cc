@@ -9,7 +9,7 @@
 #include "runtime/sim/simulation.h"
 
 namespace asterism::cql::testing {
-namespace {
+namespace json_query_test {
 
 using ::testing::HasSubstr;
 
@@ -136,5 +136,5 @@ TEST(JsonQuery, RequestsAreChecked) {
             ErrorCode::too_large);
 }
 
-}  // namespace
+}  // namespace json_query_test
 }  // namespace asterism::cql::testing

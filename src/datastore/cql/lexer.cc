@@ -1,4 +1,5 @@
 #include "datastore/cql/lexer.h"
+#include "base/ascii.h"
 
 #include <algorithm>
 #include <array>
@@ -23,7 +24,6 @@ static_assert(std::is_sorted(keywords.begin(), keywords.end(),
 
 constexpr size_t longest_keyword = 14;
 
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
 char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
 bool is_letter(char c) { return lower(c) >= 'a' && lower(c) <= 'z'; }
 bool is_hex(char c) { return is_digit(c) || (lower(c) >= 'a' && lower(c) <= 'f'); }

@@ -5,7 +5,7 @@
 #include <limits>
 
 namespace asterism::cql::wire {
-namespace {
+namespace message_test {
 
 Bytes hex(std::string_view text) {
   Bytes bytes;
@@ -634,5 +634,5 @@ TEST(Names, AreInverse) {
   EXPECT_EQ(to_string(static_cast<Opcode>(4)), "UNKNOWN");
 }
 
-}  // namespace
+}  // namespace message_test
 }  // namespace asterism::cql::wire

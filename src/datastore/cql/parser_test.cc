@@ -7,7 +7,7 @@
 #include "datastore/cql/lexer.h"
 
 namespace asterism::cql {
-namespace {
+namespace parser_test {
 
 using testing::ElementsAre;
 using testing::HasSubstr;
@@ -601,5 +601,5 @@ TEST(Statement, CopiesStandOnTheirOwn) {
   EXPECT_EQ(show(std::get<Select>(copy.body).where), "a = 'long enough to leave the small string behind' & b = ?0");
 }
 
-}  // namespace
+}  // namespace parser_test
 }  // namespace asterism::cql

@@ -388,7 +388,7 @@ class StepMaker {
 
 namespace {
 
-std::string resource_of(const SchemaPlan& plan) {
+std::string changed_resource(const SchemaPlan& plan) {
   return std::visit(
       [](const auto& statement) {
         if constexpr (requires { statement.table; }) {
@@ -407,7 +407,7 @@ Bytes access_command(const SchemaPlan& plan, const Principal* principal) {
       std::holds_alternative<CreateKeyspace>(plan.statement) || std::holds_alternative<CreateTable>(plan.statement);
   const bool drops =
       std::holds_alternative<DropKeyspace>(plan.statement) || std::holds_alternative<DropTable>(plan.statement);
-  const std::string resource = resource_of(plan);
+  const std::string resource = changed_resource(plan);
   if (drops) return AccessState::forget(resource);
   if (creates && principal) return AccessState::permit(principal->role(), resource, permissions_of(resource));
   return {};
@@ -417,7 +417,7 @@ std::string summary(const SchemaPlan& plan) {
   static constexpr std::string_view verbs[] = {"CREATE KEYSPACE", "ALTER KEYSPACE", "DROP KEYSPACE", "CREATE TABLE",
                                                "ALTER TABLE",     "DROP TABLE",     "TRUNCATE"};
   static_assert(std::size(verbs) == std::variant_size_v<decltype(SchemaPlan::statement)>);
-  return fmt::format("{} {}", verbs[plan.statement.index()], resource_name(resource_of(plan)));
+  return fmt::format("{} {}", verbs[plan.statement.index()], resource_name(changed_resource(plan)));
 }
 
 wire::ErrorResponse already_exists(const std::string& keyspace, const std::string& table) {

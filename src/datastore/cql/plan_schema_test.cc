@@ -7,7 +7,7 @@
 #include "datastore/cql/execute_test.h"
 
 namespace asterism::cql::testing {
-namespace {
+namespace plan_schema_test {
 
 using datastore::Replication;
 using ::testing::HasSubstr;
@@ -217,5 +217,5 @@ TEST_F(Definitions, ATableMayBringItsId) {
   expect_refused("ALTER TABLE t WITH id = 5a1c395e-b41f-11e5-9f22-ba0be0483c18", CqlErrorCode::config_error, "id");
 }
 
-}  // namespace
+}  // namespace plan_schema_test
 }  // namespace asterism::cql::testing

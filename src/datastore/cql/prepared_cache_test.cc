@@ -5,7 +5,7 @@
 #include <algorithm>
 
 namespace asterism::cql {
-namespace {
+namespace prepared_cache_test {
 
 PreparedPtr put(PreparedCache& cache, int i) {
   return cache.put("k", fmt::format("SELECT {}", i), std::make_shared<Plan>());
@@ -48,5 +48,5 @@ TEST(PreparedCache, BytesAreBoundedAndOneStatementAlwaysFits) {
   EXPECT_EQ(cache.size(), 1u);
 }
 
-}  // namespace
+}  // namespace prepared_cache_test
 }  // namespace asterism::cql

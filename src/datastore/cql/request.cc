@@ -359,7 +359,7 @@ class RequestWriter {
   Version version_;
 };
 
-Opcode opcode_of(const RequestMessage& message) {
+Opcode request_opcode(const RequestMessage& message) {
   static constexpr Opcode opcodes[] = {Opcode::startup,         Opcode::options,      Opcode::query,
                                        Opcode::prepare,         Opcode::execute,      Opcode::batch,
                                        Opcode::register_events, Opcode::auth_response};
@@ -392,7 +392,7 @@ BytesView peek_statement_id(BytesView input) {
 Status encode_request(const Request& request, Version version, int16_t stream, Bytes& out) {
   uint8_t flags = request.tracing ? flag::tracing : 0;
   if (!request.custom_payload.empty()) flags |= flag::custom_payload;
-  size_t start = begin_envelope({version, Direction::request, flags, stream, opcode_of(request.message)}, out);
+  size_t start = begin_envelope({version, Direction::request, flags, stream, request_opcode(request.message)}, out);
   RequestWriter writer(out, version);
   Status status;
   if (!request.custom_payload.empty()) status = writer.write_payload(request.custom_payload);
@@ -400,7 +400,7 @@ Status encode_request(const Request& request, Version version, int16_t stream, B
   size_t size = out.size() - start - envelope_header_size;
   if (status && (writer.too_large() || size > default_body_size_max))
     status = fail(ErrorCode::too_large, "a string, a list or the whole {} message is too long",
-                  to_string(opcode_of(request.message)));
+                  to_string(request_opcode(request.message)));
   if (!status) {
     out.resize(start);
     return status;

@@ -9,7 +9,7 @@ using ::testing::HasSubstr;
 using wire::CqlErrorCode;
 using wire::Version;
 
-namespace {
+namespace roles_test {
 
 struct RolesTest : ServerTest {
   RolesTest() {
@@ -296,5 +296,5 @@ TEST_F(ServerTest, WithoutAuthenticationEverybodyMayDoEverything) {
   EXPECT_EQ(ask(*client, "DROP USER ada"), "");
 }
 
-}  // namespace
+}  // namespace roles_test
 }  // namespace asterism::cql::testing

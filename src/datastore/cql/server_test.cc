@@ -9,7 +9,7 @@ namespace asterism::cql::testing {
 using wire::CqlErrorCode;
 using wire::Version;
 
-namespace {
+namespace server_test {
 
 Bytes header_of(uint8_t version, int16_t stream, wire::Opcode opcode, uint32_t size) {
   Bytes bytes;
@@ -549,5 +549,5 @@ TEST_F(ServerTest, ManyIdleConnections) {
   for (const auto& client : clients) EXPECT_TRUE(client->closed());
 }
 
-}  // namespace
+}  // namespace server_test
 }  // namespace asterism::cql::testing

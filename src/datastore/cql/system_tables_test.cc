@@ -3,7 +3,7 @@
 #include "datastore/cql/server_test.h"
 
 namespace asterism::cql::testing {
-namespace {
+namespace system_tables_test {
 
 using ::testing::HasSubstr;
 
@@ -63,5 +63,5 @@ TEST_F(SystemTablesTest, PreparedStatementsAreListed) {
   EXPECT_EQ(run("SELECT query_string FROM system.prepared_statements"), "SELECT v FROM ks.t WHERE k = ?\n");
 }
 
-}  // namespace
+}  // namespace system_tables_test
 }  // namespace asterism::cql::testing

@@ -85,7 +85,7 @@ const Strategy* find_class(std::span<const Strategy> known, std::string_view pac
   return nullptr;
 }
 
-std::string names_of(std::span<const Strategy> known) {
+std::string strategy_names(std::span<const Strategy> known) {
   std::string names;
   for (const Strategy& each : known) names += (names.empty() ? "" : ", ") + std::string(each.name);
   return names;
@@ -199,7 +199,7 @@ Answer<StringMap> compaction_option(StringMap given) {
   const std::string full = class_in(compaction_package, chosen.mapped());
   const Strategy* strategy = find_class(strategies, compaction_package, full);
   if (strategy == nullptr)
-    return bad_config("Unable to find compaction strategy class '{}': there are {}", full, names_of(strategies));
+    return bad_config("Unable to find compaction strategy class '{}': there are {}", full, strategy_names(strategies));
   for (const auto& [name, value] : given) {
     bool known = false;
     for (std::span<const SubOption> options :
@@ -239,7 +239,7 @@ Answer<StringMap> compression_option(StringMap given) {
   const std::string full = class_in(compression_package, chosen.mapped());
   const Strategy* compressor = find_class(compressors, compression_package, full);
   if (compressor == nullptr)
-    return bad_config("Could not create Compression for type {}: there are {}", full, names_of(compressors));
+    return bad_config("Could not create Compression for type {}: there are {}", full, strategy_names(compressors));
   const auto chunk = to_int(given.try_emplace("chunk_length_in_kb", "16").first->second);
   if (!chunk || *chunk < 1 || *chunk > INT32_MAX / 1024 || (*chunk & (*chunk - 1)) != 0)
     return bad_config("chunk_length_in_kb must be a power of 2 (got {})", given.at("chunk_length_in_kb"));

@@ -16,7 +16,7 @@ namespace {
 constexpr size_t max_combinations = 10'000;
 constexpr size_t max_key_bytes = 65'535;
 
-std::string name_of(const Restriction& condition) {
+std::string restricted_name(const Restriction& condition) {
   if (condition.columns.size() == 1) return condition.column().name;
   std::string names;
   for (const Column* column : condition.columns) names += (names.empty() ? "" : ",") + column->name;
@@ -25,11 +25,12 @@ std::string name_of(const Restriction& condition) {
 
 Answer<BytesView> required(const Restriction& condition, const wire::Value& value) {
   if (value.kind == wire::Value::Kind::value) return value.bytes;
-  if (value.kind == wire::Value::Kind::unset) return invalid("Invalid unset value for column {}", name_of(condition));
+  if (value.kind == wire::Value::Kind::unset)
+    return invalid("Invalid unset value for column {}", restricted_name(condition));
   if (condition.target == Relation::Target::token) return invalid("Invalid null token value");
   if (condition.is_contains() || condition.key)
-    return invalid("Unsupported null value for column {}", name_of(condition));
-  return invalid("Invalid null value in condition for column {}", name_of(condition));
+    return invalid("Unsupported null value for column {}", restricted_name(condition));
+  return invalid("Invalid null value in condition for column {}", restricted_name(condition));
 }
 
 Answer<std::vector<BytesView>> tuple_parts(const Restriction& condition, BytesView tuple) {
@@ -37,7 +38,7 @@ Answer<std::vector<BytesView>> tuple_parts(const Restriction& condition, BytesVi
   for (const Column* column : condition.columns) types.push_back(column->type);
   std::vector<BytesView> parts;
   for (const MaybeView& field : split_collection(DataType::tuple(types), tuple)) {
-    if (!field) return invalid("Invalid null value in condition for column {}", name_of(condition));
+    if (!field) return invalid("Invalid null value in condition for column {}", restricted_name(condition));
     parts.push_back(*field);
   }
   if (parts.size() != condition.columns.size()) {
@@ -73,7 +74,7 @@ Answer<Alternatives> evaluate(const Restriction& condition, const Bindings& bind
       TRY(wire::Value list, alternative.parts[0].evaluate(bindings));
       TRY(BytesView bytes, required(condition, list));
       for (const MaybeView& item : split_collection(alternative.parts[0].type, bytes)) {
-        if (!item) return invalid("Invalid null value in condition for column {}", name_of(condition));
+        if (!item) return invalid("Invalid null value in condition for column {}", restricted_name(condition));
         if (condition.columns.size() == 1 && condition.target != Relation::Target::tuple) {
           found.push_back({*item});
         } else {

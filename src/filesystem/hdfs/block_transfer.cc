@@ -8,7 +8,7 @@ namespace asterism::hdfs {
 
 namespace {
 
-constexpr size_t read_bytes = 1 << 20;
+constexpr size_t block_read_bytes = 1 << 20;
 const FileUser reader{.name = {}, .groups = {}, .administrator = true};
 
 }  // namespace
@@ -41,7 +41,7 @@ Task<std::optional<T>> BlockTransfer::next(Result<std::optional<T>> (*take)(Byte
     taken_ = received_.size() - left.size();
     if (*taken) co_return std::move(*taken);
     received_.erase(0, std::exchange(taken_, 0));
-    const auto bytes = co_await read(*stream_, read_bytes);
+    const auto bytes = co_await read(*stream_, block_read_bytes);
     if (!bytes || bytes->empty()) co_return std::nullopt;
     received_ += *bytes;
   }
@@ -149,7 +149,7 @@ Task<bool> BlockTransfer::send_block(const proto::ReadBlock& reading) {
   if (!may_read(reading.header().base())) co_return co_await refuse_token();
   const auto range = find_range(reading, block.bytes());
   if (!range) co_return co_await refuse(proto::ERROR_INVALID, range.error().message);
-  const auto size_at = [&](uint64_t offset) { return std::min<uint64_t>(read_bytes, range->end - offset); };
+  const auto size_at = [&](uint64_t offset) { return std::min<uint64_t>(block_read_bytes, range->end - offset); };
   auto data = co_await read_block(block, range->begin, size_at(range->begin));
   if (!data) co_return co_await refuse(proto::ERROR, data.error().message);
   std::vector<Bytes> pieces(1);
@@ -178,7 +178,7 @@ Task<bool> BlockTransfer::send_checksum(const proto::ChecksumBlock& wanted) {
   if (!may_read(wanted.header())) co_return co_await refuse_token();
   BlockChecksum checksum;
   for (uint64_t at = 0; at < block.bytes();) {
-    const auto data = co_await read_block(block, at, std::min<uint64_t>(read_bytes, block.bytes() - at));
+    const auto data = co_await read_block(block, at, std::min<uint64_t>(block_read_bytes, block.bytes() - at));
     if (!data || data->empty()) co_return co_await refuse(proto::ERROR, data ? "it is shorter" : data.error().message);
     checksum.add(*data);
     at += data->size();

@@ -10,28 +10,28 @@ namespace asterism::hdfs {
 
 namespace {
 
-constexpr size_t length_bytes = 4;
+constexpr size_t answer_length_bytes = 4;
 constexpr size_t received_at_once = 256 << 10;
 constexpr size_t answer_bytes_max = 64 << 20;
 constexpr BytesView preamble{"hrpc\x09\0\0", 7};
-constexpr int32_t context_id = -3;
+constexpr int32_t context_call_id = -3;
 constexpr const char* user = "ada";
 constexpr uint64_t block_bytes = 128 << 20;
 /// Until a Hadoop NameNode has heard of the block from a datanode.
 constexpr Duration complete_again_after = 2ms;
 
-void put_frame(Bytes& out, int32_t id, const google::protobuf::MessageLite& head, BytesView body) {
+void put_call(Bytes& out, int32_t id, const google::protobuf::MessageLite& head, BytesView body) {
   proto::RpcRequestHeader header;
   header.set_kind(proto::RpcRequestHeader::PROTOCOL_BUFFER);
   header.set_operation(proto::RpcRequestHeader::WHOLE);
   header.set_call_id(id);
   header.set_client_id("");
   const size_t begin = out.size();
-  out.append(length_bytes, '\0');
+  out.append(answer_length_bytes, '\0');
   put_message(out, header);
   put_message(out, head);
   out += body;
-  store_big_endian(out.data() + begin, static_cast<uint32_t>(out.size() - begin - length_bytes));
+  store_big_endian(out.data() + begin, static_cast<uint32_t>(out.size() - begin - answer_length_bytes));
 }
 
 Error error_of(const proto::RpcResponseHeader& header) {
@@ -136,24 +136,24 @@ Task<Result<Bytes>> Client::exchange(std::string_view method, Bytes request) {
     bytes = preamble;
     proto::ConnectionContext context;
     context.mutable_user()->set_effective(user);
-    put_frame(bytes, context_id, context, {});
+    put_call(bytes, context_call_id, context, {});
   }
   proto::CallHeader call;
   call.set_method(std::string(method));
   call.set_protocol(std::string(client_protocol));
   call.set_version(1);
-  put_frame(bytes, ++calls_, call, request);
+  put_call(bytes, ++calls_, call, request);
   CO_TRY_STATUS(co_await write(*stream_, std::move(bytes)));
 
   Bytes answer;
   Incoming incoming(*stream_);
   CO_TRY_STATUS(co_await incoming.next([&answer](BytesView& in) -> Result<bool> {
-    if (in.size() < length_bytes) return false;
+    if (in.size() < answer_length_bytes) return false;
     const size_t size = load_big_endian<uint32_t>(in.data());
     if (size > answer_bytes_max) return fail(ErrorCode::corrupt, "an answer of {} bytes", size);
-    if (in.size() < length_bytes + size) return false;
-    answer = in.substr(length_bytes, size);
-    in.remove_prefix(length_bytes + size);
+    if (in.size() < answer_length_bytes + size) return false;
+    answer = in.substr(answer_length_bytes, size);
+    in.remove_prefix(answer_length_bytes + size);
     return true;
   }));
   BytesView left = answer;

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::hdfs {
-namespace {
+namespace client_protocol_test {
 
 template <class... Calls>
 void expect_all_named(const std::variant<Calls...>*) {
@@ -65,5 +65,5 @@ TEST(ClientProtocol, ALocatedBlockNamesEveryCopy) {
   EXPECT_EQ(located.storage_types_size(), 2);
 }
 
-}  // namespace
+}  // namespace client_protocol_test
 }  // namespace asterism::hdfs

@@ -13,14 +13,14 @@ namespace asterism::hdfs {
 
 namespace {
 
-constexpr uint16_t version = 28;
+constexpr uint16_t transfer_version = 28;
 constexpr uint8_t write_block = 0x50, read_block = 0x51, checksum_block = 0x55;
 constexpr size_t operation_head_bytes = 3;  // version, operation
 constexpr size_t operation_bytes_max = 64 << 10;
 constexpr size_t checksum_bytes = 4;
 
 // A packet: its length, which counts itself, the checksums and the data; the header's length; header, checksums, data.
-constexpr size_t length_bytes = 4, packet_head_bytes = 6;
+constexpr size_t packet_length_bytes = 4, packet_head_bytes = 6;
 
 size_t count_chunks(size_t bytes, size_t bytes_of_one) { return (bytes + bytes_of_one - 1) / bytes_of_one; }
 
@@ -52,8 +52,8 @@ proto::OperationResponse accepted() {
 Result<std::optional<Operation>> take_operation(BytesView& in) {
   if (in.size() < operation_head_bytes) return std::nullopt;
   const auto theirs = load_big_endian<uint16_t>(in.data());
-  if (theirs != version)
-    return fail(ErrorCode::unsupported, "data transfer version {} is served, not {}", version, theirs);
+  if (theirs != transfer_version)
+    return fail(ErrorCode::unsupported, "data transfer version {} is served, not {}", transfer_version, theirs);
   switch (const auto operation = static_cast<uint8_t>(in[2])) {
     case write_block:
       return take_operation_of<proto::WriteBlock>(in);
@@ -69,7 +69,7 @@ Result<std::optional<Operation>> take_operation(BytesView& in) {
 void put_operation(Bytes& out, const Operation& operation) {
   constexpr uint8_t codes[] = {write_block, read_block, checksum_block};
   ByteWriter writer(out);
-  writer.u16_be(version);
+  writer.u16_be(transfer_version);
   writer.u8(codes[operation.index()]);
   std::visit([&](const auto& message) { put_message(out, message); }, operation);
 }
@@ -88,11 +88,11 @@ Status check_served(const Operation& operation) {
 Result<std::optional<Packet>> take_packet(BytesView& in) {
   if (in.size() < packet_head_bytes) return std::nullopt;
   const size_t length = load_big_endian<uint32_t>(in.data());
-  const size_t header_bytes = load_big_endian<uint16_t>(in.data() + length_bytes);
-  if (length < length_bytes) return fail(ErrorCode::corrupt, "a packet's length is malformed");
+  const size_t header_bytes = load_big_endian<uint16_t>(in.data() + packet_length_bytes);
+  if (length < packet_length_bytes) return fail(ErrorCode::corrupt, "a packet's length is malformed");
   if (length > packet_bytes_max)
     return fail(ErrorCode::too_large, "a packet of {} bytes; {} are allowed", length, packet_bytes_max);
-  const size_t content_bytes = length - length_bytes;
+  const size_t content_bytes = length - packet_length_bytes;
   if (in.size() < packet_head_bytes + header_bytes + content_bytes) return std::nullopt;
   proto::PacketHeader header;
   TRY_STATUS(parse_message(in.substr(packet_head_bytes, header_bytes), header));
@@ -146,7 +146,7 @@ Bytes PacketWriter::write_header(BytesView data, bool last, bool sync) {
   const size_t chunks = count_chunks(data.size(), chunk_bytes);
   Bytes bytes;
   ByteWriter out(bytes);
-  out.u32_be(static_cast<uint32_t>(length_bytes + chunks * checksum_bytes + data.size()));
+  out.u32_be(static_cast<uint32_t>(packet_length_bytes + chunks * checksum_bytes + data.size()));
   out.u16_be(static_cast<uint16_t>(header.ByteSizeLong()));
   header.AppendToString(&bytes);
   for (size_t i = 0; i < chunks; ++i) out.u32_be(crc32c(data.substr(i * chunk_bytes, chunk_bytes)));

@@ -5,7 +5,7 @@
 #include "filesystem/hdfs/delimited.h"
 
 namespace asterism::hdfs {
-namespace {
+namespace data_transfer_test {
 
 Bytes numbered(size_t size) {
   Bytes bytes(size, '\0');
@@ -168,5 +168,5 @@ TEST(DataTransfer, AnswersHaveTheFiveBytesThatHdfsCliReads) {
   EXPECT_EQ(acknowledged.size(), 5u);
 }
 
-}  // namespace
+}  // namespace data_transfer_test
 }  // namespace asterism::hdfs

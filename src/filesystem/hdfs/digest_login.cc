@@ -13,9 +13,9 @@ namespace asterism::hdfs {
 
 namespace {
 
-constexpr size_t answer_bytes_max = 4096;
+constexpr size_t digest_bytes_max = 4096;
 
-std::unexpected<Error> refuse() { return fail(ErrorCode::unauthorized, "the token's password was not proved"); }
+std::unexpected<Error> wrong_password() { return fail(ErrorCode::unauthorized, "the token's password was not proved"); }
 
 Bytes md5(BytesView text) {
   unsigned char digest[EVP_MAX_MD_SIZE];
@@ -53,11 +53,11 @@ Bytes DigestLogin::challenge() const {
 
 Result<Bytes> DigestLogin::check(BytesView answer,
                                  const std::function<Result<Bytes>(BytesView username)>& password_of) const {
-  if (answer.size() > answer_bytes_max) return refuse();
+  if (answer.size() > digest_bytes_max) return wrong_password();
   auto said = parse_directives(answer);
-  if (said["nonce"] != nonce_ || said["qop"] != "auth" || said["nc"] != "00000001") return refuse();
+  if (said["nonce"] != nonce_ || said["qop"] != "auth" || said["nc"] != "00000001") return wrong_password();
   Bytes username;
-  if (!from_base64(said["username"], username, answer_bytes_max)) return refuse();
+  if (!from_base64(said["username"], username, digest_bytes_max)) return wrong_password();
   TRY(const Bytes password, password_of(username));
 
   const Bytes session = md5(fmt::format("{}:{}:{}", said["username"], said["realm"], to_base64(password))) +
@@ -68,7 +68,7 @@ Result<Bytes> DigestLogin::check(BytesView answer,
     return to_hex(
         md5(fmt::format("{}:{}:{}:{}:auth:{}", to_hex(md5(session)), nonce_, said["nc"], said["cnonce"], what)));
   };
-  if (!equal_in_constant_time(proof("AUTHENTICATE"), said["response"])) return refuse();
+  if (!equal_in_constant_time(proof("AUTHENTICATE"), said["response"])) return wrong_password();
   return "rspauth=" + proof("");
 }
 

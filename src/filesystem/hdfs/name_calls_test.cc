@@ -6,7 +6,7 @@
 #include "filesystem/test_cluster.h"
 
 namespace asterism::hdfs {
-namespace {
+namespace name_calls_test {
 
 struct NameCallsTest : testing::Test {
   TestCluster cluster{3};
@@ -65,5 +65,5 @@ TEST_F(NameCallsTest, SafeModeIsOnWhileNamesCannotBeChanged) {
   EXPECT_FALSE(set_safe_mode(Request::GET)->result());
 }
 
-}  // namespace
+}  // namespace name_calls_test
 }  // namespace asterism::hdfs

@@ -11,7 +11,7 @@ namespace {
 using Response = proto::RpcResponseHeader;
 
 constexpr BytesView magic = "hrpc";
-constexpr uint8_t version = 9;
+constexpr uint8_t rpc_version = 9;
 constexpr size_t preamble_bytes = 7;  // magic, version, service class, authentication
 constexpr uint8_t auth_none = 0, auth_sasl = 0xdf;
 constexpr size_t length_bytes = 4;
@@ -33,7 +33,7 @@ void put_failure(Bytes& out, int32_t call_id, Response::Status status, Response:
   Response header;
   header.set_call_id(static_cast<uint32_t>(call_id));
   header.set_status(status);
-  header.set_server_version(version);
+  header.set_server_version(rpc_version);
   header.set_exception(exception.java_class);
   header.set_message(exception.message);
   header.set_error_detail(detail);
@@ -91,9 +91,9 @@ Status RpcConnection::receive(BytesView bytes, std::vector<RpcCall>& calls, Byte
 Status RpcConnection::take_preamble(BytesView preamble, Bytes& answers) {
   if (!preamble.starts_with(magic)) return fail(ErrorCode::corrupt, "the peer does not speak Hadoop's RPC");
   const auto theirs = static_cast<uint8_t>(preamble[magic.size()]);
-  if (theirs != version)
+  if (theirs != rpc_version)
     return end(answers, Response::VERSION_MISMATCH, java::version_mismatch, ErrorCode::unsupported,
-               fmt::format("RPC version {} is served, not {}", version, theirs));
+               fmt::format("RPC version {} is served, not {}", rpc_version, theirs));
   const auto auth = static_cast<uint8_t>(preamble.back());
   if (auth != auth_none && auth != auth_sasl)
     return end_malformed(answers, fmt::format("authentication {} is unknown", auth));
@@ -202,7 +202,7 @@ void put_answer(Bytes& out, int32_t call_id, const google::protobuf::MessageLite
   Response header;
   header.set_call_id(static_cast<uint32_t>(call_id));
   header.set_status(Response::SUCCESS);
-  header.set_server_version(version);
+  header.set_server_version(rpc_version);
   put_frame(out, header, &response);
 }
 

@@ -8,7 +8,7 @@
 #include "gateway/base64.h"
 
 namespace asterism::hdfs {
-namespace {
+namespace rpc_test {
 
 const Bytes plain = std::string("hrpc\x09\x00\x00", 7), sasl = std::string("hrpc\x09\x00\xdf", 7);
 
@@ -236,5 +236,5 @@ TEST(RpcAnswers, CarryTheirCall) {
   EXPECT_TRUE(left.empty());
 }
 
-}  // namespace
+}  // namespace rpc_test
 }  // namespace asterism::hdfs

@@ -29,7 +29,7 @@ BytesView take_text(ByteReader& in) {
   return in.raw(size < 0 ? SIZE_MAX : static_cast<size_t>(size));
 }
 
-std::unexpected<Error> refuse(std::string_view why) {
+std::unexpected<Error> invalid_token(std::string_view why) {
   return fail(ErrorCode::unauthorized, "the delegation token {}", why);
 }
 
@@ -81,7 +81,7 @@ Result<Bytes> from_url(std::string_view text) {
   std::ranges::replace(padded, '_', '/');
   padded.append((4 - padded.size() % 4) % 4, '=');
   Bytes bytes;
-  if (!from_base64(padded, bytes, url_bytes_max)) return refuse("is malformed");
+  if (!from_base64(padded, bytes, url_bytes_max)) return invalid_token("is malformed");
   return bytes;
 }
 
@@ -120,9 +120,9 @@ Result<Tokens::Holder> Tokens::holder_of(BytesView identifier) const {
   take_text(in);
   take_number(in);
   const int64_t ends = take_number(in);
-  if (in.failed() || version != identifier_version) return refuse("is none of this cluster");
+  if (in.failed() || version != identifier_version) return invalid_token("is none of this cluster");
   TRY(holder.password, derive(holder.role, kind, identifier));
-  if (ends < now_ms()) return refuse("is too old");
+  if (ends < now_ms()) return invalid_token("is too old");
   return holder;
 }
 
@@ -130,9 +130,9 @@ Result<std::string> Tokens::role_of(std::string_view url_text) const {
   TRY(const Bytes bytes, from_url(url_text));
   ByteReader in(bytes);
   const BytesView identifier = take_text(in), password = take_text(in);
-  if (in.failed()) return refuse("is malformed");
+  if (in.failed()) return invalid_token("is malformed");
   TRY(Holder holder, holder_of(identifier));
-  if (!equal_in_constant_time(holder.password, password)) return refuse("is none of this cluster");
+  if (!equal_in_constant_time(holder.password, password)) return invalid_token("is none of this cluster");
   return std::move(holder.role);
 }
 

@@ -6,7 +6,7 @@
 #include "gateway/base64.h"
 
 namespace asterism::hdfs {
-namespace {
+namespace tokens_test {
 
 struct StillClock final : Clock {
   WallTime time{1'800'000'000'000'000};
@@ -116,5 +116,5 @@ TEST(DigestLogin, WhoKnowsThePasswordIsLetIn) {
   for (const char* bad : {"", "=", "username=", "username=\"\\", "a=b,c"}) EXPECT_FALSE(login.check(bad, knows)) << bad;
 }
 
-}  // namespace
+}  // namespace tokens_test
 }  // namespace asterism::hdfs

@@ -5,7 +5,7 @@
 #include <boost/json/parse.hpp>
 
 namespace asterism::webhdfs {
-namespace {
+namespace call_test {
 
 HttpRequest request(HttpMethod method, std::string path, std::vector<std::pair<std::string, std::string>> query) {
   HttpRequest made;
@@ -86,5 +86,5 @@ TEST(WebHdfsCall, ValuesOfAttributes) {
     EXPECT_EQ(parse_attribute(print_attribute("a\x01 b", encoding)).value(), "a\x01 b") << encoding;
 }
 
-}  // namespace
+}  // namespace call_test
 }  // namespace asterism::webhdfs

@@ -10,7 +10,7 @@
 #include "runtime/sim/machine.h"
 
 namespace asterism::webhdfs {
-namespace {
+namespace server_test {
 
 constexpr size_t machines = 3;
 constexpr uint16_t port = 9870;
@@ -119,5 +119,5 @@ TEST_F(WebHdfs, PagesFromElsewhereAreRefused) {
   EXPECT_EQ(ask(0, HttpMethod::get, "/?op=LISTSTATUS", {}, {{"Accept-Language", "en"}}).status, 200);
 }
 
-}  // namespace
+}  // namespace server_test
 }  // namespace asterism::webhdfs

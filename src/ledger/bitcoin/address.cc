@@ -17,7 +17,7 @@ constexpr std::string_view human_part = "bcrt";
 constexpr std::string_view base58_digits = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
 constexpr std::string_view bech32_digits = "qpzry9x8gf2tvdw0s3jn54khce6mua7l";
 constexpr size_t text_max = 100;
-constexpr size_t checksum_bytes = 4, bech32_checksum = 6;
+constexpr size_t base58_checksum_bytes = 4, bech32_checksum = 6;
 constexpr uint32_t bech32_constant = 1, bech32m_constant = 0x2bc830a3;
 
 /// The same number with digits of another base. Leading zeros stay as many as they were.
@@ -39,7 +39,7 @@ Bytes convert(BytesView digits, uint32_t from, uint32_t to) {
 }
 
 std::string encode_base58(Bytes bytes) {
-  bytes += hash256(bytes).view().substr(0, checksum_bytes);
+  bytes += hash256(bytes).view().substr(0, base58_checksum_bytes);
   std::string text = convert(bytes, 256, 58);
   for (char& digit : text) digit = base58_digits[static_cast<uint8_t>(digit)];
   return text;
@@ -54,10 +54,10 @@ std::optional<Bytes> decode_base58(std::string_view text) {
     digits.push_back(static_cast<char>(digit));
   }
   Bytes bytes = convert(digits, 58, 256);
-  if (bytes.size() <= checksum_bytes) return std::nullopt;
-  const Bytes checksum = bytes.substr(bytes.size() - checksum_bytes);
-  bytes.resize(bytes.size() - checksum_bytes);
-  if (checksum != hash256(bytes).view().substr(0, checksum_bytes)) return std::nullopt;
+  if (bytes.size() <= base58_checksum_bytes) return std::nullopt;
+  const Bytes checksum = bytes.substr(bytes.size() - base58_checksum_bytes);
+  bytes.resize(bytes.size() - base58_checksum_bytes);
+  if (checksum != hash256(bytes).view().substr(0, base58_checksum_bytes)) return std::nullopt;
   return bytes;
 }
 

@@ -6,7 +6,7 @@
 #include "ledger/bitcoin/signature.h"
 
 namespace asterism::bitcoin {
-namespace {
+namespace address_test {
 
 Bytes hex(std::string_view text) {
   Bytes bytes;
@@ -67,5 +67,5 @@ TEST(BitcoinOutputForm, KnowsTheUsualOnes) {
   EXPECT_EQ(parse_output("").type, OutputType::nonstandard);
 }
 
-}  // namespace
+}  // namespace address_test
 }  // namespace asterism::bitcoin

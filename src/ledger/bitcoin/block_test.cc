@@ -5,7 +5,7 @@
 #include "ledger/bitcoin/test_transactions.h"
 
 namespace asterism::bitcoin {
-namespace {
+namespace block_test {
 
 /// The main chain's first block.
 Block genesis() {
@@ -74,5 +74,5 @@ TEST(BitcoinBlock, TheCoinbaseCommitsToWitnesses) {
   EXPECT_FALSE(has_valid_witness_commitment(block));
 }
 
-}  // namespace
+}  // namespace block_test
 }  // namespace asterism::bitcoin

@@ -5,7 +5,7 @@
 #include "ledger/bitcoin/test_wallet.h"
 
 namespace asterism::bitcoin {
-namespace {
+namespace blockchain_test {
 
 class BlockchainTest : public testing::Test {
  protected:
@@ -141,5 +141,5 @@ TEST_F(BlockchainTest, AChildPaysForItsParent) {
   EXPECT_EQ(chain->pool().select(weight(parent) + weight(middle) - 1).size(), 1);
 }
 
-}  // namespace
+}  // namespace blockchain_test
 }  // namespace asterism::bitcoin

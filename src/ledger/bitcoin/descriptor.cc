@@ -9,7 +9,7 @@ namespace {
 
 constexpr size_t checksum_size = 8;
 
-std::unexpected<Error> bad(std::string_view what) { return fail(ErrorCode::invalid_argument, "{}", what); }
+std::unexpected<Error> bad_descriptor(std::string_view what) { return fail(ErrorCode::invalid_argument, "{}", what); }
 
 uint64_t next_checksum(uint64_t value, uint64_t digit) {
   constexpr uint64_t generator[] = {0xf5dee51989, 0xa9fdca3312, 0x1bab10e32d, 0x3706b1677a, 0x644d626ffd};
@@ -36,7 +36,7 @@ Result<Bytes> parse_key(std::string_view text, std::optional<Hash>& private_key)
   if (!parsed) return fail(ErrorCode::invalid_argument, "key '{}' is not valid", text);
   private_key = *parsed;
   const auto public_key = compressed_public_key(*parsed);
-  return public_key ? Result<Bytes>(*public_key) : bad("this is no private key");
+  return public_key ? Result<Bytes>(*public_key) : bad_descriptor("this is no private key");
 }
 
 Result<std::vector<Bytes>> scripts_of(std::string_view text, std::optional<Hash>& private_key) {
@@ -47,13 +47,14 @@ Result<std::vector<Bytes>> scripts_of(std::string_view text, std::optional<Hash>
   }
   if (const auto hex = content_of(text, "raw")) {
     Bytes script;
-    return from_hex(*hex, script) ? Result<Scripts>(Scripts{std::move(script)}) : bad("Raw script is not hex");
+    return from_hex(*hex, script) ? Result<Scripts>(Scripts{std::move(script)})
+                                  : bad_descriptor("Raw script is not hex");
   }
   for (const std::string_view name : {"pk", "pkh", "wpkh", "sh(wpkh", "tr", "combo"}) {
     auto content = content_of(text, name);
     if (!content) continue;
     const bool is_nested = name.contains('(');
-    if (is_nested && !content->ends_with(')')) return bad("brackets do not match");
+    if (is_nested && !content->ends_with(')')) return bad_descriptor("brackets do not match");
     if (is_nested) content->remove_suffix(1);
     TRY(const Bytes key, parse_key(*content, private_key));
     const Hash160 key_hash = hash160(key);
@@ -66,7 +67,7 @@ Result<std::vector<Bytes>> scripts_of(std::string_view text, std::optional<Hash>
     if (name == "combo") return Scripts{pay_to_key(key), pay_to_key_hash(key_hash), witness, nested};
     const auto output_key = taproot_output_key(from_bytes<Hash>(BytesView(key).substr(1)), std::nullopt);
     return output_key ? Result<Scripts>(Scripts{pay_to_witness(1, output_key->x.view())})
-                      : bad("this is no public key");
+                      : bad_descriptor("this is no public key");
   }
   return fail(ErrorCode::invalid_argument, "'{}' is not a valid descriptor function here",
               text.substr(0, text.find('(')));
@@ -102,7 +103,7 @@ std::string with_checksum(const std::string& text) { return text + "#" + descrip
 Result<Descriptor> parse_descriptor(std::string_view text, bool needs_checksum) {
   const size_t mark = text.find('#');
   const std::string_view body = text.substr(0, mark);
-  if (mark == text.npos && needs_checksum) return bad("Missing checksum");
+  if (mark == text.npos && needs_checksum) return bad_descriptor("Missing checksum");
   if (mark != text.npos && text.substr(mark + 1) != descriptor_checksum(body)) {
     return fail(ErrorCode::invalid_argument, "Provided checksum '{}' does not match computed checksum '{}'",
                 text.substr(mark + 1), descriptor_checksum(body));

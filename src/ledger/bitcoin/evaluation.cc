@@ -9,8 +9,8 @@ using enum ScriptError;
 
 constexpr uint32_t lock_time_threshold = 500'000'000;  // heights below, seconds since 1970 from here on
 constexpr uint32_t sequence_disabled = 1U << 31;       // BIP 68: no relative lock
-constexpr uint32_t sequence_is_time = 1U << 22;
-constexpr uint32_t sequence_mask = sequence_is_time | 0xffff;
+constexpr uint32_t lock_is_time = 1U << 22;
+constexpr uint32_t lock_mask = lock_is_time | 0xffff;
 constexpr size_t lock_bytes_max = 5;
 
 /// Switched off in 2010. A script that contains one fails even where it is not reached.
@@ -177,8 +177,8 @@ ScriptError Evaluation::check_sequence() {
   if ((*wanted & sequence_disabled) != 0) return ok;
   const uint32_t actual = transaction().inputs[input_].sequence;
   if (transaction().version < 2 || (actual & sequence_disabled) != 0) return unsatisfied_locktime;
-  const bool same_unit = (*wanted & sequence_is_time) == (actual & sequence_is_time);
-  return same_unit && (*wanted & sequence_mask) <= (actual & sequence_mask) ? ok : unsatisfied_locktime;
+  const bool same_unit = (*wanted & lock_is_time) == (actual & lock_is_time);
+  return same_unit && (*wanted & lock_mask) <= (actual & lock_mask) ? ok : unsatisfied_locktime;
 }
 
 ScriptError Evaluation::alt_stack(uint8_t opcode) {

@@ -6,7 +6,7 @@
 #include "ledger/bitcoin/test_transactions.h"
 
 namespace asterism::bitcoin {
-namespace {
+namespace evaluation_test {
 
 using enum ScriptError;
 
@@ -119,5 +119,5 @@ TEST_F(BitcoinMultisig, TheItemTooManyIsEmpty) {
   EXPECT_EQ(sign({0, 1}, verify::none, op_1), leaves({1}));
 }
 
-}  // namespace
+}  // namespace evaluation_test
 }  // namespace asterism::bitcoin

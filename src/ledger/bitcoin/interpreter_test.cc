@@ -7,7 +7,7 @@
 #include "ledger/bitcoin/test_transactions.h"
 
 namespace asterism::bitcoin {
-namespace {
+namespace interpreter_test {
 
 using enum ScriptError;
 
@@ -155,5 +155,5 @@ TEST(BitcoinInterpreter, ScriptsAreBounded) {
   EXPECT_EQ(outcome(push), push_size);
 }
 
-}  // namespace
+}  // namespace interpreter_test
 }  // namespace asterism::bitcoin

@@ -5,7 +5,7 @@
 #include "ledger/bitcoin/test_transactions.h"
 
 namespace asterism::bitcoin {
-namespace {
+namespace message_test {
 
 Hash some_id(uint8_t seed) {
   Hash id;
@@ -87,5 +87,5 @@ TEST(BitcoinMessage, WhatCannotBeIsRefused) {
   EXPECT_FALSE(decode_message("nothing", "").value());
 }
 
-}  // namespace
+}  // namespace message_test
 }  // namespace asterism::bitcoin

@@ -5,7 +5,7 @@
 #include "ledger/test_peer_network.h"
 
 namespace asterism::bitcoin {
-namespace {
+namespace node_test {
 
 using Network = ledger::TestPeerNetwork<BitcoinNode, NodeParts>;
 
@@ -125,5 +125,5 @@ TEST(BitcoinNode, IsCutOff) {
   EXPECT_EQ(network.chain(1).tip().height, 2);
 }
 
-}  // namespace
+}  // namespace node_test
 }  // namespace asterism::bitcoin

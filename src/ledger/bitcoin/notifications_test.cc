@@ -6,7 +6,7 @@
 #include "ledger/bitcoin/test_wallet.h"
 
 namespace asterism::bitcoin {
-namespace {
+namespace notifications_test {
 
 using testing::ElementsAre;
 using testing::IsEmpty;
@@ -130,5 +130,5 @@ TEST_F(NotificationsTest, NumbersOfThePoolGrowWithEachChange) {
   EXPECT_EQ(chain->pool().next_sequence(), 3);
 }
 
-}  // namespace
+}  // namespace notifications_test
 }  // namespace asterism::bitcoin

@@ -5,7 +5,7 @@
 #include "ledger/bitcoin/test_wallet.h"
 
 namespace asterism::bitcoin {
-namespace {
+namespace peers_test {
 
 struct Side {
   TestClock& clock;
@@ -177,5 +177,5 @@ TEST_F(PeersTest, ANodeKnowsItself) {
   EXPECT_EQ(aa.dropped()->message, "this node itself");
 }
 
-}  // namespace
+}  // namespace peers_test
 }  // namespace asterism::bitcoin

@@ -10,17 +10,17 @@ constexpr uint32_t standard_version_max = 2;
 constexpr size_t standard_keys_max = 3;          // of a multisignature that is no script's hash
 constexpr size_t sequence_and_place_bytes = 41;  // of an input, with the length of its script
 
-std::unexpected<Error> bad(std::string_view reason) { return fail(ErrorCode::invalid_argument, "{}", reason); }
+std::unexpected<Error> nonstandard(std::string_view reason) { return fail(ErrorCode::invalid_argument, "{}", reason); }
 
 Status check_output(const Output& output, size_t& data_outputs) {
   const OutputForm form = parse_output(output.script);
-  if (form.type == OutputType::nonstandard) return bad("scriptpubkey");
-  if (form.type == OutputType::multisig && form.data.size() > standard_keys_max) return bad("scriptpubkey");
+  if (form.type == OutputType::nonstandard) return nonstandard("scriptpubkey");
+  if (form.type == OutputType::multisig && form.data.size() > standard_keys_max) return nonstandard("scriptpubkey");
   if (form.type == OutputType::nulldata) {
     ++data_outputs;
-    return output.script.size() > data_script_bytes_max ? bad("scriptpubkey") : Status{};
+    return output.script.size() > data_script_bytes_max ? nonstandard("scriptpubkey") : Status{};
   }
-  return output.value < dust_limit(output) ? bad("dust") : Status{};
+  return output.value < dust_limit(output) ? nonstandard("dust") : Status{};
 }
 
 }  // namespace
@@ -38,16 +38,17 @@ int64_t dust_limit(const Output& output) {
 }
 
 Status check_standard(const Transaction& transaction) {
-  if (transaction.version == 0 || transaction.version > standard_version_max) return bad("version");
-  if (weight(transaction) > standard_weight_max) return bad("tx-size");
-  if (encode_transaction(transaction, Witnesses::without).size() < standard_size_min) return bad("tx-size-small");
+  if (transaction.version == 0 || transaction.version > standard_version_max) return nonstandard("version");
+  if (weight(transaction) > standard_weight_max) return nonstandard("tx-size");
+  if (encode_transaction(transaction, Witnesses::without).size() < standard_size_min)
+    return nonstandard("tx-size-small");
   for (const Input& input : transaction.inputs) {
-    if (input.script.size() > input_script_bytes_max) return bad("scriptsig-size");
-    if (!has_only_pushes(input.script)) return bad("scriptsig-not-pushonly");
+    if (input.script.size() > input_script_bytes_max) return nonstandard("scriptsig-size");
+    if (!has_only_pushes(input.script)) return nonstandard("scriptsig-not-pushonly");
   }
   size_t data_outputs = 0;
   for (const Output& output : transaction.outputs) TRY_STATUS(check_output(output, data_outputs));
-  return data_outputs > 1 ? bad("multi-op-return") : Status{};
+  return data_outputs > 1 ? nonstandard("multi-op-return") : Status{};
 }
 
 }  // namespace asterism::bitcoin

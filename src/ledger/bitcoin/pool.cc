@@ -10,7 +10,7 @@ constexpr size_t package_bytes_max = 101'000;              // of a transaction w
 constexpr uint32_t replaceable_sequence_max = 0xfffffffd;  // BIP 125: one such input, and others may replace it
 constexpr size_t signature_operations_cost_max_in_pool = signature_operations_cost_max / 5;
 
-std::unexpected<Error> bad(std::string_view reason) { return fail(ErrorCode::invalid_argument, "{}", reason); }
+std::unexpected<Error> not_accepted(std::string_view reason) { return fail(ErrorCode::invalid_argument, "{}", reason); }
 
 int64_t fee_for(size_t size) { return static_cast<int64_t>(size) * relay_fee_rate / 1'000; }
 
@@ -45,9 +45,9 @@ class Pool::WithPool final : public UnspentOutputs {
 Result<Pool::Candidate> Pool::check(Transaction transaction, Origin origin, const BlockNode& tip,
                                     uint64_t now_s) const {
   TRY_STATUS(check_transaction(transaction));
-  if (transaction.is_coinbase()) return bad("coinbase");
+  if (transaction.is_coinbase()) return not_accepted("coinbase");
   if (origin == Origin::someone) TRY_STATUS(check_standard(transaction));
-  if (!is_final(transaction, tip)) return bad("non-final");
+  if (!is_final(transaction, tip)) return not_accepted("non-final");
   PoolEntry entry{.transaction = std::move(transaction)};
   entry.id = txid(entry.transaction);
   entry.witness_id = wtxid(entry.transaction);
@@ -69,7 +69,8 @@ Result<Pool::Candidate> Pool::check(Transaction transaction, Origin origin, cons
   }
   TRY(std::set<Hash> replaced, find_replaced(entry));
   entry.signature_operations_cost = bitcoin::signature_operations_cost(entry.transaction, spent);
-  if (entry.signature_operations_cost > signature_operations_cost_max_in_pool) return bad("bad-txns-too-many-sigops");
+  if (entry.signature_operations_cost > signature_operations_cost_max_in_pool)
+    return not_accepted("bad-txns-too-many-sigops");
   const bool is_new = origin == Origin::someone;
   TRY(entry.fee, check_inputs(entry.transaction, outputs, tip, is_new ? verify::standard : verify::consensus));
   if (is_new && entry.fee < fee_for(entry.size())) {
@@ -87,10 +88,10 @@ Result<std::set<Hash>> Pool::find_replaced(const PoolEntry& entry) const {
     const PoolEntry* other = spender(input.previous);
     if (other == nullptr) continue;
     const auto allows = [](const Input& theirs) { return theirs.sequence <= replaceable_sequence_max; };
-    if (std::ranges::none_of(other->transaction.inputs, allows)) return bad("txn-mempool-conflict");
+    if (std::ranges::none_of(other->transaction.inputs, allows)) return not_accepted("txn-mempool-conflict");
     replaced.insert(other->id);
     replaced.merge(descendants(*other));
-    if (replaced.size() > replaced_max) return bad("too many potential replacements");
+    if (replaced.size() > replaced_max) return not_accepted("too many potential replacements");
   }
   return replaced;
 }
@@ -103,14 +104,14 @@ Status Pool::check_replacement(const PoolEntry& entry, const std::set<Hash>& rep
     const PoolEntry& other = entries_.at(id);
     fees += other.fee;
     parents.insert(other.parents.begin(), other.parents.end());
-    if (entry.parents.contains(id)) return bad("bad-txns-spends-conflicting-tx");
+    if (entry.parents.contains(id)) return not_accepted("bad-txns-spends-conflicting-tx");
     const bool is_direct = std::ranges::any_of(entry.transaction.inputs,
                                                [&](const Input& input) { return spender(input.previous) == &other; });
     if (is_direct && !pays_more(entry.fee, entry.size(), other.fee, other.size())) {
-      return bad("insufficient fee, rejecting replacement: its rate is not higher");
+      return not_accepted("insufficient fee, rejecting replacement: its rate is not higher");
     }
   }
-  if (!std::ranges::includes(parents, entry.parents)) return bad("replacement-adds-unconfirmed");
+  if (!std::ranges::includes(parents, entry.parents)) return not_accepted("replacement-adds-unconfirmed");
   if (entry.fee < fees + fee_for(entry.size())) {
     return fail(ErrorCode::invalid_argument, "insufficient fee, rejecting replacement: {} < {} + {}", entry.fee, fees,
                 fee_for(entry.size()));
@@ -122,14 +123,14 @@ Status Pool::check_replacement(const PoolEntry& entry, const std::set<Hash>& rep
 Status Pool::check_chain(const PoolEntry& entry, const std::set<Hash>& replaced) const {
   const std::set<Hash> before = ancestors(entry);
   if (before.size() + 1 > pool_ancestors_max || package(entry, before).size > package_bytes_max) {
-    return bad("too-long-mempool-chain, too many unconfirmed ancestors");
+    return not_accepted("too-long-mempool-chain, too many unconfirmed ancestors");
   }
   for (const Hash& id : before) {
     const PoolEntry& ancestor = entries_.at(id);
     std::set<Hash> after = descendants(ancestor);
     std::erase_if(after, [&](const Hash& other) { return replaced.contains(other); });
     if (after.size() + 2 > pool_descendants_max || package(ancestor, after).size + entry.size() > package_bytes_max) {
-      return bad("too-long-mempool-chain, too many descendants");
+      return not_accepted("too-long-mempool-chain, too many descendants");
     }
   }
   return {};

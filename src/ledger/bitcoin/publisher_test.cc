@@ -9,7 +9,7 @@
 #include "runtime/sim/machine.h"
 
 namespace asterism::bitcoin {
-namespace {
+namespace publisher_test {
 
 constexpr uint16_t port = 28332;
 
@@ -102,5 +102,5 @@ TEST(Publisher, ClosesWhoSaysNothing) {
   EXPECT_TRUE(simulation.run_until([&] { return closed; }, 20s));
 }
 
-}  // namespace
+}  // namespace publisher_test
 }  // namespace asterism::bitcoin

@@ -5,7 +5,7 @@
 #include <functional>
 
 namespace asterism::bitcoin {
-namespace {
+namespace regtest_test {
 
 const Bytes anyone_script("\x51");   // OP_1
 const Bytes nobody_script(1, '\0');  // OP_0
@@ -171,5 +171,5 @@ TEST_F(RegtestTest, SequencesAskForAge) {
   EXPECT_EQ(error((units + 1) | 1u << 22), "bad-txns-nonfinal");
 }
 
-}  // namespace
+}  // namespace regtest_test
 }  // namespace asterism::bitcoin

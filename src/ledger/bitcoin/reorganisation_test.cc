@@ -7,7 +7,7 @@
 #include "ledger/bitcoin/regtest.h"
 
 namespace asterism::bitcoin {
-namespace {
+namespace reorganisation_test {
 
 const Bytes anyone_script("\x51");  // OP_1
 
@@ -151,5 +151,5 @@ TEST(BitcoinReorganisation, FindsAPlantedBug) {
   }
 }
 
-}  // namespace
+}  // namespace reorganisation_test
 }  // namespace asterism::bitcoin

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::bitcoin {
-namespace {
+namespace script_test {
 
 Bytes unhex(std::string_view digits) {
   Bytes bytes;
@@ -84,5 +84,5 @@ TEST(BitcoinScript, OpcodesHaveTheirNames) {
   EXPECT_EQ(opcode_name(0x05), "");
 }
 
-}  // namespace
+}  // namespace script_test
 }  // namespace asterism::bitcoin

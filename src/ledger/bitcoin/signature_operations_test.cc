@@ -5,7 +5,7 @@
 #include "ledger/bitcoin/script.h"
 
 namespace asterism::bitcoin {
-namespace {
+namespace signature_operations_test {
 
 const Bytes two_keys("\x52\xae");  // OP_2 OP_CHECKMULTISIG
 
@@ -43,5 +43,5 @@ TEST(BitcoinSignatureOperations, CostLessInWitnesses) {
   EXPECT_EQ(cost(to_nested, push(to_witness), {two_keys}), 2);
 }
 
-}  // namespace
+}  // namespace signature_operations_test
 }  // namespace asterism::bitcoin

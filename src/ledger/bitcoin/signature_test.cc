@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::bitcoin {
-namespace {
+namespace signature_test {
 
 const Hash one = ledger::to_hash(1), three = ledger::to_hash(3);
 
@@ -81,5 +81,5 @@ TEST(BitcoinSignature, AnOutputKeyFollowsFromTheInternalOne) {
   EXPECT_NE(taproot_output_key(internal, one)->x, taproot_output_key(internal, std::nullopt)->x);
 }
 
-}  // namespace
+}  // namespace signature_test
 }  // namespace asterism::bitcoin

@@ -5,7 +5,7 @@
 #include "ledger/bitcoin/test_transactions.h"
 
 namespace asterism::bitcoin {
-namespace {
+namespace transaction_test {
 
 Bytes with_first_witness(const Bytes& item) {
   Transaction transaction = first_payment();
@@ -88,5 +88,5 @@ TEST(BitcoinTransaction, ACoinbaseHasTwoToAHundredBytesOfItsOwn) {
   }
 }
 
-}  // namespace
+}  // namespace transaction_test
 }  // namespace asterism::bitcoin

@@ -12,7 +12,7 @@ constexpr char wallet_kind = 'w';
 constexpr char seed_kind = 's', key_kind = 'k', import_kind = 'i';
 
 constexpr uint32_t replaceable_sequence = 0xfffffffd;
-constexpr std::string_view type_names[] = {"legacy", "p2sh-segwit", "bech32", "bech32m"};
+constexpr std::string_view address_type_names[] = {"legacy", "p2sh-segwit", "bech32", "bech32m"};
 
 Bytes script_for(const Hash& private_key, AddressType type) {
   const Bytes public_key = *compressed_public_key(private_key);
@@ -60,9 +60,9 @@ int64_t total(const std::vector<Output>& outputs) {
 }  // namespace
 
 std::optional<AddressType> parse_address_type(std::string_view name) {
-  const auto found = std::ranges::find(type_names, name);
-  if (found == std::end(type_names)) return std::nullopt;
-  return static_cast<AddressType>(found - std::begin(type_names));
+  const auto found = std::ranges::find(address_type_names, name);
+  if (found == std::end(address_type_names)) return std::nullopt;
+  return static_cast<AddressType>(found - std::begin(address_type_names));
 }
 
 Wallet::Wallet(std::string name, OrderedMap& map, const Blockchain& chain)

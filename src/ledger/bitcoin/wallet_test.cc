@@ -7,7 +7,7 @@
 #include "runtime/sim/seeded_random.h"
 
 namespace asterism::bitcoin {
-namespace {
+namespace wallet_test {
 
 class WalletTest : public testing::Test {
  protected:
@@ -133,5 +133,5 @@ TEST(BitcoinDescriptor, OneKeyHasManyOutputs) {
   }
 }
 
-}  // namespace
+}  // namespace wallet_test
 }  // namespace asterism::bitcoin

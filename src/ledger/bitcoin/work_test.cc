@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::bitcoin {
-namespace {
+namespace work_test {
 
 TEST(BitcoinWork, BitsAreAShortFloatingPointNumber) {
   EXPECT_EQ(parse_target(0x1d00ffff), uint256(0xffff) << 208);
@@ -21,5 +21,5 @@ TEST(BitcoinWork, IsHowManyIdsOneTriesOnAverage) {
   EXPECT_EQ(work(0), uint256());
 }
 
-}  // namespace
+}  // namespace work_test
 }  // namespace asterism::bitcoin

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::bitcoin::zmtp {
-namespace {
+namespace zmtp_test {
 
 Bytes command(std::string_view name, BytesView data) {
   Bytes body(1, static_cast<char>(name.size()));
@@ -92,5 +92,5 @@ TEST(Zmtp, EncodesLongParts) {
   EXPECT_EQ(encoded, Bytes("\1\5topic\2\0\0\0\0\0\0\1\x2c", 16) + body);
 }
 
-}  // namespace
+}  // namespace zmtp_test
 }  // namespace asterism::bitcoin::zmtp

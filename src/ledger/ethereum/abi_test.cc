@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::ledger {
-namespace {
+namespace abi_test {
 
 using Texts = std::vector<std::string>;
 
@@ -29,5 +29,5 @@ TEST(Abi, ReadsWhatItWrites) {
     EXPECT_FALSE(decode_results("f()" + types, BytesView(encoded).substr(0, size))) << size;
 }
 
-}  // namespace
+}  // namespace abi_test
 }  // namespace asterism::ledger

@@ -13,7 +13,7 @@ namespace {
 constexpr size_t account_bytes = 200, slot_bytes = 140;  // of JSON, beside code
 constexpr uint64_t blob_gas_price = 1;                   // the least one
 
-void refuse(RpcCall& call, std::string why) { call.fail({.code = RpcError::refused, .message = std::move(why)}); }
+void refuse_call(RpcCall& call, std::string why) { call.fail({.code = RpcError::refused, .message = std::move(why)}); }
 
 std::string text(BytesView bytes) { return "0x" + to_hex(bytes); }
 
@@ -37,12 +37,13 @@ json::object accounts_of(Query& query) {
   const auto name = [&](const Hash& hash) {
     const std::optional<Bytes> known = query.chain.name_of(hash);
     if (!known)
-      refuse(query.call, "the chain has accounts or slots whose addresses it does not know: hardhat_reset begins anew");
+      refuse_call(query.call,
+                  "the chain has accounts or slots whose addresses it does not know: hardhat_reset begins anew");
     return text(known.value_or(Bytes()));
   };
   const auto has_room = [&] {
     if (bytes > dump_bytes_max)
-      refuse(query.call, fmt::format("the state is larger than {} MiB", dump_bytes_max >> 20));
+      refuse_call(query.call, fmt::format("the state is larger than {} MiB", dump_bytes_max >> 20));
     return !query.failed();
   };
   state.each(
@@ -89,8 +90,8 @@ std::vector<command::Load> read_dump(RpcCall& call) {
   const json::value dump = unpacked ? json::parse(*unpacked, error) : json::value();
   const json::object* accounts = member(dump, "accounts").if_object();
   if (!unpacked && unpacked.error().code == ErrorCode::too_large)
-    refuse(call, fmt::format("the state is larger than {} MiB", dump_bytes_max >> 20));
-  if (accounts == nullptr) refuse(call, "no state of a chain as anvil_dumpState gives it");
+    refuse_call(call, fmt::format("the state is larger than {} MiB", dump_bytes_max >> 20));
+  if (accounts == nullptr) refuse_call(call, "no state of a chain as anvil_dumpState gives it");
   if (call.failure()) return {};
 
   constexpr size_t room = command_bytes_max - (16 << 10);
@@ -107,7 +108,7 @@ std::vector<command::Load> read_dump(RpcCall& call) {
   for (const auto& [key, fields] : *accounts) {
     const Address address = call.address(json::value(key));
     Bytes code = call.data(member(fields, "code"));
-    if (code.size() > room) refuse(call, fmt::format("the code of {} is too large", std::string_view(key)));
+    if (code.size() > room) refuse_call(call, fmt::format("the code of {} is too large", std::string_view(key)));
     part_for(account_bytes + code.size())
         .accounts.push_back({.address = address,
                              .balance = call.number(member(fields, "balance")),

@@ -5,7 +5,7 @@
 #include "ledger/ethereum/test_developer_chain.h"
 
 namespace asterism::ledger {
-namespace {
+namespace chain_dump_test {
 
 const std::string seven = "0x" + std::string(63, '0') + "7";
 const std::string zero_slot = "0x" + std::string(64, '0');
@@ -81,5 +81,5 @@ TEST_F(ChainDumpTest, NeedsNamesThatTheChainHasStored) {
   EXPECT_TRUE(old.refusal("anvil_dumpState").contains("hardhat_reset begins anew"));
 }
 
-}  // namespace
+}  // namespace chain_dump_test
 }  // namespace asterism::ledger

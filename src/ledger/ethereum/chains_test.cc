@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::ledger {
-namespace {
+namespace chains_test {
 
 TEST(Chains, OneGroupIsMadeAtFirstUse) {
   ClusterState cluster;
@@ -31,5 +31,5 @@ TEST(Chains, OneGroupIsMadeAtFirstUse) {
   EXPECT_FALSE(restored.restore("x"));
 }
 
-}  // namespace
+}  // namespace chains_test
 }  // namespace asterism::ledger

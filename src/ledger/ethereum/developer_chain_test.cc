@@ -4,7 +4,7 @@
 #include "ledger/ethereum/typed_data.h"
 
 namespace asterism::ledger {
-namespace {
+namespace developer_chain_test {
 
 TEST_F(DeveloperChainTest, HasTheWellKnownAccounts) {
   EXPECT_EQ(text(call("eth_accounts").at(0)), "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266");
@@ -311,5 +311,5 @@ TEST_F(DeveloperChainTest, SignsMessagesAndTypedData) {
   EXPECT_EQ(hex(typed_data_hash(data).value()), "0xbe609aee343fb3c4b28e1df9e632fca64fcfaede20f02e86244efddf30957bd2");
 }
 
-}  // namespace
+}  // namespace developer_chain_test
 }  // namespace asterism::ledger

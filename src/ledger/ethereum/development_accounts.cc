@@ -7,7 +7,7 @@
 namespace asterism::ledger {
 namespace {
 
-constexpr std::string_view keys[] = {
+constexpr std::string_view well_known_keys[] = {
     "ac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80",
     "59c6995e998f97a5a0044966f0945389dc9e86dae88c7a8412f4603b6b78690d",
     "5de4111afa1a4b94908f83103eb1f1706367c2e68ca870fc3fb9a804cdab365a",
@@ -31,7 +31,7 @@ Bytes unhex(std::string_view digits) {
 std::span<const DevelopmentAccount> development_accounts() {
   static const std::vector<DevelopmentAccount> accounts = [] {
     std::vector<DevelopmentAccount> made;
-    for (const std::string_view digits : keys) {
+    for (const std::string_view digits : well_known_keys) {
       const Hash key = from_bytes<Hash>(unhex(digits));
       made.push_back({address_of_key(key).value(), key});
     }

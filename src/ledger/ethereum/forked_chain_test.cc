@@ -6,7 +6,7 @@
 #include "runtime/io.h"
 
 namespace asterism::ledger {
-namespace {
+namespace forked_chain_test {
 
 /// Creates a contract that stores its second argument in the slot of its first. With one argument it walks: what a slot
 /// holds is the next slot, and an account whose balance and code count.
@@ -229,5 +229,5 @@ TEST_F(ForkedChainTest, BeginsAnewWhereItIsToldBut) {
   EXPECT_EQ(ask(fork, "eth_getCode", {contract_, "latest"}), "0x");
 }
 
-}  // namespace
+}  // namespace forked_chain_test
 }  // namespace asterism::ledger

@@ -54,7 +54,7 @@ json::value sign_typed_data(RpcCall& call) {
   return sign_with(call, call.address(call.at(0)), digest.value_or(Hash{}));
 }
 
-const std::unordered_map<std::string_view, LocalMethod> methods = {
+const std::unordered_map<std::string_view, LocalMethod> local_method_table = {
     {"net_listening", [](RpcCall&) { return json::value(true); }},
     {"net_peerCount", [](RpcCall&) { return quantity(0); }},
     {"web3_clientVersion", [](RpcCall&) { return json::value(client_version); }},
@@ -72,8 +72,8 @@ const std::unordered_map<std::string_view, LocalMethod> methods = {
 }  // namespace
 
 LocalMethod find_local_method(std::string_view name) {
-  const auto found = methods.find(name);
-  return found == methods.end() ? nullptr : found->second;
+  const auto found = local_method_table.find(name);
+  return found == local_method_table.end() ? nullptr : found->second;
 }
 
 }  // namespace asterism::ledger

@@ -5,7 +5,7 @@ namespace {
 
 using Slots = std::map<uint256, uint256>;
 
-json::object to_json(const Account& account, BytesView code, const Slots& slots, bool with_zeros) {
+json::object account_json(const Account& account, BytesView code, const Slots& slots, bool with_zeros) {
   json::object out{{"balance", quantity(account.balance)}};
   if (account.nonce != 0) out["nonce"] = account.nonce;
   if (!code.empty()) out["code"] = hex(code);
@@ -39,17 +39,17 @@ json::object prestate(const WorldState& before, const Participants& participants
     const auto account = before.account(address);
     const auto changed = execution.changes.find(address);
     if (!difference) {
-      if (account) pre[name] = to_json(*account, code_of(before, *account), slots, true);
+      if (account) pre[name] = account_json(*account, code_of(before, *account), slots, true);
       continue;
     }
     if (changed == execution.changes.end()) continue;
     const AccountChange& change = changed->second;
     Slots old;
     for (const auto& [slot, value] : change.storage) old[slot] = before.storage(address, slot);
-    if (account) pre[name] = to_json(*account, code_of(before, *account), old, false);
+    if (account) pre[name] = account_json(*account, code_of(before, *account), old, false);
     if (!change.account) continue;
-    json::object left = to_json(*change.account, change.code ? Bytes(change.code->bytes()) : Bytes{},
-                                Slots(change.storage.begin(), change.storage.end()), false);
+    json::object left = account_json(*change.account, change.code ? Bytes(change.code->bytes()) : Bytes{},
+                                     Slots(change.storage.begin(), change.storage.end()), false);
     if (account && account->balance == change.account->balance) left.erase("balance");
     if (account && account->nonce == change.account->nonce) left.erase("nonce");
     post[name] = std::move(left);

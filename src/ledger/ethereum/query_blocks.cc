@@ -308,7 +308,7 @@ json::value printed_lines(Query& query) {
   return blocks;
 }
 
-constexpr QueryMethod methods[] = {
+constexpr QueryMethod block_method_table[] = {
     {"eth_chainId", chain_id, true},
     {"net_version", network_id, true},
     {"eth_blockNumber", block_number, true},
@@ -339,6 +339,6 @@ constexpr QueryMethod methods[] = {
 
 }  // namespace
 
-std::span<const QueryMethod> block_methods() { return methods; }
+std::span<const QueryMethod> block_methods() { return block_method_table; }
 
 }  // namespace asterism::ledger

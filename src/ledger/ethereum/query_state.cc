@@ -175,7 +175,7 @@ json::value create_access_list(Query& query) {
   return out;
 }
 
-constexpr QueryMethod methods[] = {
+constexpr QueryMethod state_method_table[] = {
     {"eth_getBalance", get_balance, true}, {"eth_getTransactionCount", get_nonce, true},
     {"eth_getCode", get_code, true},       {"eth_getStorageAt", get_storage, true},
     {"eth_getAccount", get_account, true}, {"eth_getAccountInfo", get_account_info, true},
@@ -186,6 +186,6 @@ constexpr QueryMethod methods[] = {
 
 }  // namespace
 
-std::span<const QueryMethod> state_methods() { return methods; }
+std::span<const QueryMethod> state_methods() { return state_method_table; }
 
 }  // namespace asterism::ledger

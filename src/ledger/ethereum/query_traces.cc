@@ -171,7 +171,7 @@ json::value trace_call(Query& query) {
                [&](Tracer& tracer) { return simulation.run(request, gas, &tracer); });
 }
 
-constexpr QueryMethod methods[] = {
+constexpr QueryMethod trace_method_table[] = {
     {"debug_traceTransaction", trace_transaction},
     {"debug_traceCall", trace_call},
     {"trace_transaction", flat_traces_of_transaction},
@@ -180,6 +180,6 @@ constexpr QueryMethod methods[] = {
 
 }  // namespace
 
-std::span<const QueryMethod> trace_methods() { return methods; }
+std::span<const QueryMethod> trace_methods() { return trace_method_table; }
 
 }  // namespace asterism::ledger

@@ -4,7 +4,7 @@
 #include "ledger/ethereum/test_ledger_cluster.h"
 
 namespace asterism::ledger {
-namespace {
+namespace replicated_chain_test {
 
 constexpr size_t machines = 3;
 
@@ -58,5 +58,5 @@ TEST_F(ReplicatedChainTest, BlocksComeAtIntervals) {
   ask(0, "evm_setIntervalMining", {0});
 }
 
-}  // namespace
+}  // namespace replicated_chain_test
 }  // namespace asterism::ledger

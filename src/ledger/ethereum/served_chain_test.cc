@@ -6,7 +6,7 @@
 #include "ledger/ethereum/test_ledger_cluster.h"
 
 namespace asterism::ledger {
-namespace {
+namespace served_chain_test {
 
 /// Beside those of query.h.
 constexpr const char* other_methods[] = {"asterism_news",
@@ -142,5 +142,5 @@ TEST_F(ServedChainTest, NoParametersEndTheNode) {
   }
 }
 
-}  // namespace
+}  // namespace served_chain_test
 }  // namespace asterism::ledger

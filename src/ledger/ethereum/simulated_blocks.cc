@@ -16,7 +16,7 @@ constexpr uint64_t least_gas = 21'000;  // of any transaction
 constexpr int number_not_higher = -38020, time_not_later = -38021, too_much = -38026, failed_call = -32015;
 
 /// Why a call has no place in its block, by the words of execute().
-int code_of(std::string_view why) {
+int error_code_of(std::string_view why) {
   constexpr std::pair<std::string_view, int> codes[] = {{"nonce too low", -38010},
                                                         {"nonce too high", -38011},
                                                         {"max fee per gas less", -38012},
@@ -109,7 +109,7 @@ class SimulatedChain {
       if (query_.failed()) return;
       Result<Execution> execution = builder.add(
           transaction, request.from, {.tracer = traces_transfers_ ? &tracer : nullptr, .is_question = !validates_});
-      if (!execution) return fail(code_of(execution.error().message), "err: " + execution.error().message);
+      if (!execution) return fail(error_code_of(execution.error().message), "err: " + execution.error().message);
       gas_left_ -= std::min(gas_left_, execution->gas_used);
       executions.push_back(std::move(*execution));
       with_transfers.push_back(std::move(tracer.logs));
@@ -184,10 +184,10 @@ json::value simulate(Query& query) {
   return chain.take();
 }
 
-constexpr QueryMethod methods[] = {{"eth_simulateV1", simulate}};
+constexpr QueryMethod simulation_method_table[] = {{"eth_simulateV1", simulate}};
 
 }  // namespace
 
-std::span<const QueryMethod> simulation_methods() { return methods; }
+std::span<const QueryMethod> simulation_methods() { return simulation_method_table; }
 
 }  // namespace asterism::ledger

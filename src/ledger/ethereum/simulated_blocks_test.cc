@@ -2,7 +2,7 @@
 #include "ledger/ethereum/test_developer_chain.h"
 
 namespace asterism::ledger {
-namespace {
+namespace simulated_blocks_test {
 
 const json::value ada = hex(to_address(0xada)), bob = hex(to_address(0xb0b));
 /// Sends what it gets to 0xb0b, or with data reverts.
@@ -99,5 +99,5 @@ TEST_F(SimulatedBlocksTest, RefusesWithTheSpecificationsCodes) {
   EXPECT_EQ(error_of({{{"calls", json::array{endless}}}, {{"calls", json::array{endless, endless}}}}), -38026);
 }
 
-}  // namespace
+}  // namespace simulated_blocks_test
 }  // namespace asterism::ledger

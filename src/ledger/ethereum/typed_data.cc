@@ -14,11 +14,11 @@ namespace {
 namespace json = boost::json;
 
 template <class... Args>
-std::unexpected<Error> refuse(fmt::format_string<Args...> format, Args&&... args) {
+std::unexpected<Error> bad_typed_data(fmt::format_string<Args...> format, Args&&... args) {
   return fail(ErrorCode::invalid_argument, format, std::forward<Args>(args)...);
 }
 
-Bytes word(const uint256& value) { return Bytes(to_hash(value).view()); }
+Bytes encode_word(const uint256& value) { return Bytes(to_hash(value).view()); }
 Bytes hashed(BytesView bytes) { return Bytes(keccak256(bytes).view()); }
 
 std::string_view text_of(const json::value* value) {
@@ -35,7 +35,7 @@ Result<uint256> read_number(const json::value& value) {
   const bool negative = text.starts_with('-');
   if (negative) text.remove_prefix(1);
   const auto parsed = parse_uint256(text);
-  if (!parsed) return refuse("'{}' is no number", shown(json::serialize(value)));
+  if (!parsed) return bad_typed_data("'{}' is no number", shown(json::serialize(value)));
   return negative ? -*parsed : *parsed;
 }
 
@@ -43,7 +43,7 @@ Result<Bytes> read_bytes(const json::value& value) {
   const std::string_view text = text_of(&value);
   Bytes bytes;
   if (!text.starts_with("0x") || !from_hex(text.substr(2), bytes))
-    return refuse("'{}' is no data", shown(json::serialize(value)));
+    return bad_typed_data("'{}' is no data", shown(json::serialize(value)));
   return bytes;
 }
 
@@ -75,15 +75,15 @@ class TypedData {
     for (const json::key_value_pair& type : types) structures_[type.key()].name = type.key();
     for (const json::key_value_pair& type : types) {
       const std::string_view name = type.key();
-      if (!type.value().is_array()) return refuse("type {} has no members", shown(name));
+      if (!type.value().is_array()) return bad_typed_data("type {} has no members", shown(name));
       std::vector<Member>& members = structures_[name].members;
       std::set<std::string_view> names;
       for (const json::value& member : type.value().get_array()) {
         const json::object* object = member.if_object();
         const std::string_view its = object != nullptr ? text_of(object->if_contains("name")) : "";
         const std::string_view of = object != nullptr ? text_of(object->if_contains("type")) : "";
-        if (its.empty() || of.empty()) return refuse("a member of type {} has no name or type", shown(name));
-        if (!names.insert(its).second) return refuse("type {} has two members {}", shown(name), shown(its));
+        if (its.empty() || of.empty()) return bad_typed_data("a member of type {} has no name or type", shown(name));
+        if (!names.insert(its).second) return bad_typed_data("type {} has two members {}", shown(name), shown(its));
         members.push_back({its, parse(of)});
       }
     }
@@ -92,7 +92,7 @@ class TypedData {
 
   Result<Bytes> hash(std::string_view type, const json::value* value) {
     const auto found = structures_.find(type);
-    if (found == structures_.end()) return refuse("there is no type {}", shown(type));
+    if (found == structures_.end()) return bad_typed_data("there is no type {}", shown(type));
     return hash(found->second, value, 0);
   }
 
@@ -109,7 +109,7 @@ class TypedData {
 
   Result<Bytes> hash(Structure& type, const json::value* value, int depth) {
     const json::object* object = value != nullptr ? value->if_object() : nullptr;
-    if (object == nullptr) return refuse("a value of type {} is missing", shown(type.name));
+    if (object == nullptr) return bad_typed_data("a value of type {} is missing", shown(type.name));
     if (type.hash.empty()) {
       TRY(const std::string description, describe(type));
       type.hash = hashed(description);
@@ -117,7 +117,7 @@ class TypedData {
     Bytes encoded = type.hash;
     for (const Member& member : type.members) {
       const json::value* field = object->if_contains(member.name);
-      if (field == nullptr) return refuse("{} lacks {}", shown(type.name), shown(member.name));
+      if (field == nullptr) return bad_typed_data("{} lacks {}", shown(type.name), shown(member.name));
       TRY(const Bytes part, encode(member.type, member.type.dimensions, *field, depth + 1));
       encoded += part;
     }
@@ -130,12 +130,14 @@ class TypedData {
     std::vector<const Structure*> nearest{&type};
     for (int steps = 0; !nearest.empty(); ++steps) {
       if (steps > typed_data_depth_max)
-        return refuse("type {} refers to others over more than {} steps", shown(type.name), typed_data_depth_max);
+        return bad_typed_data("type {} refers to others over more than {} steps", shown(type.name),
+                              typed_data_depth_max);
       std::vector<const Structure*> next;
       for (const Structure* each : nearest) {
         const std::string& description = described[each->name] = describe_one(*each);
         described_bytes_ += description.size();
-        if (described_bytes_ > described_types_bytes_max) return refuse("the types refer to one another too often");
+        if (described_bytes_ > described_types_bytes_max)
+          return bad_typed_data("the types refer to one another too often");
         for (const Member& member : each->members) {
           const Structure* other = member.type.structure;
           if (other != nullptr && described.try_emplace(other->name).second) next.push_back(other);
@@ -156,9 +158,9 @@ class TypedData {
 
   /// `dimensions`: of the type's that are left.
   Result<Bytes> encode(const Type& type, size_t dimensions, const json::value& value, int depth) {
-    if (depth > typed_data_depth_max) return refuse("the data is nested too deeply");
+    if (depth > typed_data_depth_max) return bad_typed_data("the data is nested too deeply");
     if (dimensions > 0) {
-      if (!value.is_array()) return refuse("a value of type {} is no array", shown(type.text));
+      if (!value.is_array()) return bad_typed_data("a value of type {} is no array", shown(type.text));
       Bytes all;
       for (const json::value& element : value.get_array()) {
         TRY(const Bytes part, encode(type, dimensions - 1, element, depth + 1));
@@ -168,16 +170,16 @@ class TypedData {
     }
     if (type.structure != nullptr) return value.is_null() ? Bytes(32, '\0') : hash(*type.structure, &value, depth);
     if (type.name == "string") return hashed(text_of(&value));
-    if (type.name == "bool") return word(value.is_bool() && value.get_bool() ? 1 : 0);
+    if (type.name == "bool") return encode_word(value.is_bool() && value.get_bool() ? 1 : 0);
     if (type.name.starts_with("uint") || type.name.starts_with("int")) {
       TRY(const uint256 number, read_number(value));
-      return word(number);
+      return encode_word(number);
     }
     TRY(Bytes bytes, read_bytes(value));
     if (type.name == "bytes") return hashed(bytes);
     if (type.name == "address" && bytes.size() == 20) return bytes.insert(0, 12, '\0');
     if (type.bytes == 0 || type.bytes > 32 || bytes.size() > type.bytes)
-      return refuse("'{}' is no {}", shown(json::serialize(value)), shown(type.name));
+      return bad_typed_data("'{}' is no {}", shown(json::serialize(value)), shown(type.name));
     bytes.resize(32);
     return bytes;
   }
@@ -191,7 +193,8 @@ class TypedData {
 Result<Hash> typed_data_hash(const json::value& data) {
   const json::object* object = data.if_object();
   const json::value* types = object != nullptr ? object->if_contains("types") : nullptr;
-  if (types == nullptr || !types->is_object()) return refuse("typed data has types, domain, primaryType and message");
+  if (types == nullptr || !types->is_object())
+    return bad_typed_data("typed data has types, domain, primaryType and message");
   TypedData typed;
   TRY_STATUS(typed.read(types->get_object()));
   const std::string_view primary = text_of(object->if_contains("primaryType"));

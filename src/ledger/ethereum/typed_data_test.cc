@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::ledger {
-namespace {
+namespace typed_data_test {
 
 namespace json = boost::json;
 
@@ -74,5 +74,5 @@ TEST(TypedData, MembersHaveDifferentNames) {
             "type T0 has two members a");
 }
 
-}  // namespace
+}  // namespace typed_data_test
 }  // namespace asterism::ledger

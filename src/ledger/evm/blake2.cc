@@ -6,7 +6,7 @@
 namespace asterism::ledger {
 namespace {
 
-constexpr size_t input_bytes = 213;
+constexpr size_t blake2_input_bytes = 213;
 
 constexpr std::array<uint64_t, 8> initial = {0x6a09e667f3bcc908, 0xbb67ae8584caa73b, 0x3c6ef372fe94f82b,
                                              0xa54ff53a5f1d36f1, 0x510e527fade682d1, 0x9b05688c2b3e6c1f,
@@ -55,11 +55,11 @@ void run_rounds(Words& v, const Words& m, uint32_t count, std::index_sequence<nu
 }  // namespace
 
 int64_t blake2_gas(BytesView input, Revision) {
-  return input.size() == input_bytes ? load_big_endian<uint32_t>(input.data()) : 0;
+  return input.size() == blake2_input_bytes ? load_big_endian<uint32_t>(input.data()) : 0;
 }
 
 bool blake2_compress(BytesView input, Revision, Bytes& output) {
-  if (input.size() != input_bytes || static_cast<uint8_t>(input.back()) > 1) return false;
+  if (input.size() != blake2_input_bytes || static_cast<uint8_t>(input.back()) > 1) return false;
   ByteReader reader(input);
   const uint32_t rounds = reader.u32_be();
   std::array<uint64_t, 8> h;

@@ -23,7 +23,7 @@ constexpr Address deposit_contract = address_from("00000000219ab540356cbb839cbe0
 constexpr Address withdrawal_requests = address_from("00000961ef480eb55e80d19ad83579a64c007002");     // EIP-7002
 constexpr Address consolidation_requests = address_from("0000bbddc7ce488642fb579f8b00f3a590007251");  // EIP-7251
 
-std::unexpected<Error> refuse(std::string message) {
+std::unexpected<Error> refuse_block(std::string message) {
   return fail(Error{ErrorCode::invalid_argument, std::move(message)});
 }
 
@@ -84,14 +84,14 @@ Result<Bytes> read_deposits(const std::vector<Receipt>& receipts) {
     for (const LogEntry& log : receipt.logs) {
       if (log.address != deposit_contract || log.topics.empty() || log.topics[0] != deposit_event) continue;
       const std::optional<Bytes> deposit = read_deposit(log.data);
-      if (!deposit) return refuse("malformed deposit");
+      if (!deposit) return refuse_block("malformed deposit");
       deposits += *deposit;
     }
   }
   return deposits;
 }
 
-Hash sha256(BytesView bytes) {
+Hash sha256_of(BytesView bytes) {
   Hash hash;
   EVP_Digest(bytes.data(), bytes.size(), hash.bytes.data(), nullptr, EVP_sha256(), nullptr);
   return hash;
@@ -108,20 +108,21 @@ Status compare(const Block& block, const std::vector<Receipt>& receipts, const s
   }
   for (const Transaction& transaction : block.transactions) blobs += transaction.blob_hashes.size();
   const uint64_t gas_used = receipts.empty() ? 0 : receipts.back().cumulative_gas_used;
-  if (header.gas_used != gas_used) return refuse("invalid gas used");
-  if (header.blob_gas_used && *header.blob_gas_used != blobs * gas_per_blob) return refuse("invalid blob gas used");
-  if (header.logs_bloom != bloom) return refuse("invalid bloom");
-  if (header.receipts_root != root_of(receipts)) return refuse("invalid receipt root hash");
-  if (header.transactions_root != root_of(block.transactions)) return refuse("invalid transaction root hash");
-  if (header.ommers_hash != hash_of(block.ommers)) return refuse("invalid ommers hash");
+  if (header.gas_used != gas_used) return refuse_block("invalid gas used");
+  if (header.blob_gas_used && *header.blob_gas_used != blobs * gas_per_blob)
+    return refuse_block("invalid blob gas used");
+  if (header.logs_bloom != bloom) return refuse_block("invalid bloom");
+  if (header.receipts_root != root_of(receipts)) return refuse_block("invalid receipt root hash");
+  if (header.transactions_root != root_of(block.transactions)) return refuse_block("invalid transaction root hash");
+  if (header.ommers_hash != hash_of(block.ommers)) return refuse_block("invalid ommers hash");
   if (block.withdrawals.has_value() != header.withdrawals_root.has_value() ||
       (block.withdrawals && *header.withdrawals_root != root_of(*block.withdrawals))) {
-    return refuse("invalid withdrawals root hash");
+    return refuse_block("invalid withdrawals root hash");
   }
   if (header.requests_hash && *header.requests_hash != hash_of_requests(requests)) {
-    return refuse("invalid requests hash");
+    return refuse_block("invalid requests hash");
   }
-  if (header.state_root != state.root()) return refuse("invalid merkle root");
+  if (header.state_root != state.root()) return refuse_block("invalid merkle root");
   return {};
 }
 
@@ -169,7 +170,8 @@ Result<std::vector<Bytes>> end_block(const Block& block, const std::vector<Recei
   char type = 1;
   for (const Address& contract : {withdrawal_requests, consolidation_requests}) {
     const auto answer = call_contract(contract, {}, context, revision, state, workspaces);
-    if (!answer || answer->outcome != Outcome::success) return refuse("a contract of the protocol is missing or fails");
+    if (!answer || answer->outcome != Outcome::success)
+      return refuse_block("a contract of the protocol is missing or fails");
     if (!answer->output.empty()) requests.push_back(Bytes(1, type) + answer->output);
     ++type;
   }
@@ -178,8 +180,8 @@ Result<std::vector<Bytes>> end_block(const Block& block, const std::vector<Recei
 
 Hash hash_of_requests(const std::vector<Bytes>& requests) {
   Bytes hashes;
-  for (const Bytes& request : requests) hashes += sha256(request).view();
-  return sha256(hashes);
+  for (const Bytes& request : requests) hashes += sha256_of(request).view();
+  return sha256_of(hashes);
 }
 
 Result<std::vector<Receipt>> execute_block(const Block& block, const BlockRules& rules, ChainState& state,
@@ -194,10 +196,10 @@ Result<std::vector<Receipt>> execute_block(const Block& block, const BlockRules&
     const std::optional<Address> sender = revision == Revision::frontier
                                               ? recover_signer(signing_hash(transaction), transaction.signature)
                                               : sender_of(transaction);
-    if (!sender) return refuse("invalid transaction v, r, s values");
-    if (transaction.gas_limit > context.gas_limit - gas_used) return refuse("gas limit reached");
+    if (!sender) return refuse_block("invalid transaction v, r, s values");
+    if (transaction.gas_limit > context.gas_limit - gas_used) return refuse_block("gas limit reached");
     blobs += transaction.blob_hashes.size();
-    if (blobs > context.blobs_max) return refuse("too many blobs in block");
+    if (blobs > context.blobs_max) return refuse_block("too many blobs in block");
     TRY(Execution execution, execute(transaction, *sender, state, context, revision, workspaces));
     state.apply(execution.changes);
     gas_used += execution.gas_used;

@@ -4,7 +4,7 @@
 #include "ledger/evm/test_chain.h"
 
 namespace asterism::ledger {
-namespace {
+namespace execute_block_test {
 
 const Hash key = keccak256("key");
 
@@ -111,5 +111,5 @@ TEST_F(BlockTest, TheNextBaseFeeFollowsTheLoad) {
   EXPECT_EQ(next_base_fee(1, 30'000'000, 30'000'000), 2);
 }
 
-}  // namespace
+}  // namespace execute_block_test
 }  // namespace asterism::ledger

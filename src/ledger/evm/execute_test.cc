@@ -5,7 +5,7 @@
 #include "ledger/evm/test_chain.h"
 
 namespace asterism::ledger {
-namespace {
+namespace execute_test {
 
 // Compiled by solc 0.8.30 for Cancun, optimised:
 //
@@ -164,5 +164,5 @@ TEST_F(ExecuteTest, ATracerSeesInstructionsAndCallsToAddressesWithoutCode) {
   EXPECT_EQ(run(transaction(logger, {})).gas_used, traced.gas_used);
 }
 
-}  // namespace
+}  // namespace execute_test
 }  // namespace asterism::ledger

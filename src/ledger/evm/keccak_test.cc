@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::ledger {
-namespace {
+namespace keccak_test {
 
 TEST(Keccak256, KnownAnswers) {
   EXPECT_EQ(keccak256(""), empty_keccak);
@@ -21,5 +21,5 @@ TEST(Keccak256, BlocksThatArePaddedInTheirLastByte) {
             "d869f639c7046b4929fc92a4d988a8b22c55fbadb802c0c66ebcd484f1915f39");
 }
 
-}  // namespace
+}  // namespace keccak_test
 }  // namespace asterism::ledger

@@ -4,7 +4,7 @@
 #include "ledger/evm/test_chain.h"
 
 namespace asterism::ledger {
-namespace {
+namespace machine_test {
 
 const Address contract = to_address(0xc0de), other = to_address(0x07e5);
 constexpr uint64_t transaction_gas = 21000;
@@ -162,5 +162,5 @@ TEST_F(MachineTest, AnAccountDelegatesToCode) {
   EXPECT_EQ(world_.storage(contract, 0), 0);
 }
 
-}  // namespace
+}  // namespace machine_test
 }  // namespace asterism::ledger

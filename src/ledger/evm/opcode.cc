@@ -14,7 +14,7 @@ struct Price {
 };
 
 /// Prices that changed, the oldest first.
-constexpr std::initializer_list<Price> prices = {
+constexpr std::initializer_list<Price> price_changes = {
     {frontier, op_balance, 20},
     {frontier, op_extcodesize, 20},
     {frontier, op_extcodecopy, 20},
@@ -47,7 +47,7 @@ constexpr std::initializer_list<Price> prices = {
     {berlin, op_staticcall, 100},
 };
 
-constexpr std::array<GasTable, revision_count> make_tables() {
+constexpr std::array<GasTable, revision_count> make_gas_tables() {
   std::array<GasTable, revision_count> tables{};
   for (size_t revision = 0; revision < revision_count; ++revision) {
     const auto now = static_cast<Revision>(revision);
@@ -55,7 +55,7 @@ constexpr std::array<GasTable, revision_count> make_tables() {
       const OpcodeInfo& info = opcodes[opcode];
       tables[revision][opcode] = info.name.empty() || info.since > now ? undefined_opcode : info.gas;
     }
-    for (const Price& price : prices) {
+    for (const Price& price : price_changes) {
       int16_t& gas = tables[revision][price.opcode];
       if (price.since <= now && gas != undefined_opcode) gas = price.gas;
     }
@@ -63,7 +63,7 @@ constexpr std::array<GasTable, revision_count> make_tables() {
   return tables;
 }
 
-constexpr std::array<GasTable, revision_count> tables = make_tables();
+constexpr std::array<GasTable, revision_count> tables = make_gas_tables();
 
 }  // namespace
 

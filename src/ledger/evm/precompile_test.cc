@@ -6,7 +6,7 @@
 #include "ledger/evm/signature.h"
 
 namespace asterism::ledger {
-namespace {
+namespace precompile_test {
 
 Bytes word(const uint256& value) { return Bytes(to_hash(value).view()); }
 
@@ -210,5 +210,5 @@ TEST(Precompile, ABlobOfEqualElementsHasTheirValueEverywhere) {
   EXPECT_FALSE(call(0x0a, hash + word(123) + word(1) + commitment + proof));
 }
 
-}  // namespace
+}  // namespace precompile_test
 }  // namespace asterism::ledger

@@ -5,19 +5,19 @@
 
 namespace asterism::ledger {
 
-static constexpr std::array<std::string_view, revision_count> names = {
+static constexpr std::array<std::string_view, revision_count> revision_names = {
     "frontier",        "homestead", "tangerine_whistle",
     "spurious_dragon", "byzantium", "constantinople",
     "petersburg",      "istanbul",  "berlin",
     "london",          "paris",     "shanghai",
     "cancun",          "prague",    "osaka"};
 
-std::string_view to_string(Revision revision) { return names[static_cast<size_t>(revision)]; }
+std::string_view to_string(Revision revision) { return revision_names[static_cast<size_t>(revision)]; }
 
 std::optional<Revision> parse_revision(std::string_view name) {
-  const auto found = std::ranges::find(names, name);
-  if (found == names.end()) return std::nullopt;
-  return static_cast<Revision>(found - names.begin());
+  const auto found = std::ranges::find(revision_names, name);
+  if (found == revision_names.end()) return std::nullopt;
+  return static_cast<Revision>(found - revision_names.begin());
 }
 
 }  // namespace asterism::ledger

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::ledger::rlp {
-namespace {
+namespace rlp_test {
 
 Bytes unhex(std::string_view text) {
   Bytes bytes;
@@ -74,5 +74,5 @@ TEST(Rlp, RefusesEverySecondWayToEncode) {
   EXPECT_TRUE(refuses("", bytes));
 }
 
-}  // namespace
+}  // namespace rlp_test
 }  // namespace asterism::ledger::rlp

@@ -5,7 +5,7 @@
 #include "ledger/evm/keccak.h"
 
 namespace asterism::ledger {
-namespace {
+namespace signature_test {
 
 TEST(Signature, TheSignerIsRecovered) {
   const Hash key = keccak256("key"), digest = keccak256("message");
@@ -30,5 +30,5 @@ TEST(Signature, NumbersOutsideTheGroupAreNoSignatureAndNoKey) {
   EXPECT_FALSE(sign(digest, to_hash(secp256k1_order)));
 }
 
-}  // namespace
+}  // namespace signature_test
 }  // namespace asterism::ledger

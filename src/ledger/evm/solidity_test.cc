@@ -5,7 +5,7 @@
 #include "ledger/evm/keccak.h"
 
 namespace asterism::ledger {
-namespace {
+namespace solidity_test {
 
 Bytes word(const uint256& value) { return Bytes(to_hash(value).view()); }
 Bytes selector(BytesView signature) { return Bytes(keccak256(signature).view().substr(0, 4)); }
@@ -40,5 +40,5 @@ TEST(Solidity, ConsoleLinesAreFormatted) {
   EXPECT_EQ(console_line(selector("transfer(address,uint256)") + word(1) + word(2)), std::nullopt);
 }
 
-}  // namespace
+}  // namespace solidity_test
 }  // namespace asterism::ledger

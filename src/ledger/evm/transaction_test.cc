@@ -5,7 +5,7 @@
 #include "ledger/evm/keccak.h"
 
 namespace asterism::ledger {
-namespace {
+namespace transaction_test {
 
 const Hash key = keccak256("key");
 
@@ -86,5 +86,5 @@ TEST(Transaction, OneWithItsBlobsIsRefused) {
   EXPECT_EQ(decode_transaction("").error().code, ErrorCode::invalid_argument);
 }
 
-}  // namespace
+}  // namespace transaction_test
 }  // namespace asterism::ledger

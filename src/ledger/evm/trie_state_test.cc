@@ -5,7 +5,7 @@
 #include <random>
 
 namespace asterism::ledger {
-namespace {
+namespace trie_state_test {
 
 const Address first = to_address(1), second = to_address(2);
 
@@ -133,5 +133,5 @@ TEST(TrieState, OverAnotherOneItIsWhatThatWouldHaveBecome) {
   }
 }
 
-}  // namespace
+}  // namespace trie_state_test
 }  // namespace asterism::ledger

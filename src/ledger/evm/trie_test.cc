@@ -6,7 +6,7 @@
 #include <random>
 
 namespace asterism::ledger {
-namespace {
+namespace trie_test {
 
 struct Text {
   Bytes bytes;
@@ -137,5 +137,5 @@ TEST(Trie, OneOverAStoreReadsWhatItNeeds) {
   EXPECT_EQ(store.nodes.size(), nodes);
 }
 
-}  // namespace
+}  // namespace trie_test
 }  // namespace asterism::ledger

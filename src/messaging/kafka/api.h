@@ -7,6 +7,9 @@
 
 namespace asterism::kafka {
 
+/// The size of the length that precedes each request and response.
+inline constexpr size_t length_bytes = 4;
+
 enum class ApiKey : int16_t {
   produce = 0,
   fetch = 1,

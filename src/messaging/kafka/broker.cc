@@ -3,13 +3,12 @@
 #include <algorithm>
 #include <array>
 
+#include "messaging/kafka/api.h"
 #include "messaging/partitioned_log.h"
 
 namespace asterism::kafka {
 
 namespace {
-
-constexpr size_t length_bytes = 4;
 
 template <class Response>
 Bytes frame(const RequestHeader& header, Response& response) {

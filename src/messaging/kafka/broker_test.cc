@@ -5,7 +5,7 @@
 #include "messaging/kafka/test_broker.h"
 
 namespace asterism::kafka {
-namespace {
+namespace broker_test {
 
 CreateTopicsRequest creation(const std::string& topic, int32_t partitions) {
   CreateTopicsRequest request;
@@ -157,5 +157,5 @@ TEST(KafkaBroker, LoginsThatComeAtOnceAreDecidedInTheirOrder) {
   EXPECT_EQ(decode<SaslAuthenticateResponse>(last, 1).value().error, Error::sasl_authentication_failed);
 }
 
-}  // namespace
+}  // namespace broker_test
 }  // namespace asterism::kafka

@@ -1,11 +1,11 @@
 #include "messaging/kafka/client.h"
+#include "messaging/kafka/api.h"
 
 namespace asterism::kafka {
 
 namespace {
 
-constexpr size_t length_bytes = 4;
-constexpr size_t read_bytes = 256 << 10;
+constexpr size_t client_read_bytes = 256 << 10;
 constexpr uint32_t answer_bytes_max = 256 << 20;
 
 }  // namespace
@@ -37,7 +37,7 @@ Task<Result<BytesView>> KafkaClient::exchange(ApiKey api, int16_t version, Bytes
   received_.clear();
   const auto length = [&] { return load_big_endian<uint32_t>(received_.data()); };
   while (received_.size() < length_bytes || received_.size() < length_bytes + length()) {
-    CO_TRY(const Bytes more, co_await read(*stream_, read_bytes));
+    CO_TRY(const Bytes more, co_await read(*stream_, client_read_bytes));
     if (more.empty()) co_return fail(ErrorCode::closed, "the broker closed the connection");
     received_ += more;
     if (received_.size() >= length_bytes && length() > answer_bytes_max)

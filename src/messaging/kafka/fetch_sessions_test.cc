@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::kafka {
-namespace {
+namespace fetch_sessions_test {
 
 constexpr Instant start{1'000'000'000};
 
@@ -103,5 +103,5 @@ TEST(FetchSessions, AreBounded) {
   EXPECT_EQ(others.partitions(), 0u);
 }
 
-}  // namespace
+}  // namespace fetch_sessions_test
 }  // namespace asterism::kafka

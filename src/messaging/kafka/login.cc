@@ -6,13 +6,13 @@ namespace asterism::kafka {
 
 namespace {
 
-constexpr const char* plain = "PLAIN";
+constexpr const char* plain_mechanism = "PLAIN";
 constexpr const char* scram = "SCRAM-SHA-256";
 
 }  // namespace
 
 const std::vector<std::string>& Login::mechanisms() {
-  static const std::vector<std::string> all{plain, scram};
+  static const std::vector<std::string> all{plain_mechanism, scram};
   return all;
 }
 
@@ -24,7 +24,7 @@ bool Login::choose(const std::string& mechanism) {
 }
 
 Task<Result<Bytes>> Login::step(Bytes message) {
-  if (mechanism_ == plain) co_return co_await step_plain(std::move(message));
+  if (mechanism_ == plain_mechanism) co_return co_await step_plain(std::move(message));
   if (mechanism_ == scram) co_return step_scram(message);
   co_return fail(ErrorCode::invalid_argument, "a login begins with a handshake");
 }

@@ -5,7 +5,7 @@
 #include <random>
 
 namespace asterism::kafka {
-namespace {
+namespace messages_test {
 
 /// Walks a message as Encoder and Decoder do, and gives every field a value of its own.
 class Filler {
@@ -205,5 +205,5 @@ TEST(KafkaMessages, UuidsAreShownAsKafkaDoes) {
   EXPECT_EQ((Uuid{UINT64_MAX, UINT64_MAX}).to_string(), "_____________________w");
 }
 
-}  // namespace
+}  // namespace messages_test
 }  // namespace asterism::kafka

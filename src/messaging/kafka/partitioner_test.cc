@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::kafka {
-namespace {
+namespace partitioner_test {
 
 TEST(Partitioner, ChoosesAsJavaClientsDo) {
   // The hashes that Kafka's own tests expect, without their sign.
@@ -15,5 +15,5 @@ TEST(Partitioner, ChoosesAsJavaClientsDo) {
   EXPECT_EQ(partition_of("abc", 10), 7u);
 }
 
-}  // namespace
+}  // namespace partitioner_test
 }  // namespace asterism::kafka

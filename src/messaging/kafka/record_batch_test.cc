@@ -3,7 +3,7 @@
 #include "messaging/kafka/compression.h"
 
 namespace asterism::kafka {
-namespace {
+namespace record_batch_test {
 
 std::vector<Record> some_records() {
   return {{0, 1000, "key", "value", {{"header", "1"}, {"empty", std::nullopt}}},
@@ -76,5 +76,5 @@ TEST(Compression, WhatUnpacksToTooMuchIsRefused) {
   }
 }
 
-}  // namespace
+}  // namespace record_batch_test
 }  // namespace asterism::kafka

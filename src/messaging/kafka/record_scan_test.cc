@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::kafka {
-namespace {
+namespace record_scan_test {
 
 constexpr std::array codecs{Compression::none, Compression::gzip, Compression::snappy, Compression::lz4,
                             Compression::zstd};
@@ -78,5 +78,5 @@ TEST(RecordScan, StopsAtItsLimit) {
   }
 }
 
-}  // namespace
+}  // namespace record_scan_test
 }  // namespace asterism::kafka

@@ -2,6 +2,7 @@
 
 #include <deque>
 
+#include "messaging/kafka/api.h"
 #include "messaging/partitioned_log.h"
 #include "runtime/io.h"
 
@@ -9,7 +10,6 @@ namespace asterism::kafka {
 
 namespace {
 
-constexpr size_t length_bytes = 4;
 constexpr size_t read_bytes = 256 << 10;
 
 }  // namespace

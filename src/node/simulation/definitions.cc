@@ -11,7 +11,7 @@ constexpr const char* role_name = "reader";
 constexpr size_t client_count = 3;  // the last one changes keyspaces, the others topics
 constexpr int long_comments = 5;
 constexpr double grant_share = 0.3, keep_share = 0.1;  // of steps
-constexpr Duration think_most = 150ms, check_limit = 60s;
+constexpr Duration think_most = 150ms, definitions_check_limit = 60s;
 
 std::string describe(const Definition::State& state) {
   return fmt::format("(exists {}, granted {}, table {}, column {}, comment of {} bytes, values [{}])", state.exists,
@@ -118,7 +118,7 @@ void DefinitionLoad::check_disk(size_t node) {
 
 Task<void> DefinitionLoad::final_check() {
   for (Tracked& tracked : tracked_) {
-    const Instant until = cluster_.simulation().now() + check_limit;
+    const Instant until = cluster_.simulation().now() + definitions_check_limit;
     while (!co_await check(tracked)) {
       if (cluster_.simulation().now() >= until)
         co_return verdict_.fail(tracked.definition->resource() + " cannot be read");

@@ -9,7 +9,7 @@ namespace asterism::simulation {
 
 namespace {
 
-constexpr Duration set_up_limit = 60s, check_limit = 60s, pause_most = 200ms;
+constexpr Duration files_set_up_limit = 60s, files_check_limit = 60s, pause_most = 200ms;
 constexpr size_t directories = 3, files_of_writer = 4;
 constexpr int64_t small_bytes_max = 2'000, large_bytes_max = 150'000;
 constexpr size_t file_bytes_max = 400'000;            // larger ones are removed
@@ -86,7 +86,7 @@ FileLoad::FileLoad(SimulatedCluster& cluster, Verdict& verdict, FilePlan plan)
 Task<void> FileLoad::set_up() {
   if (plan_.writers == 0) co_return;
   Session session(*this, 0);
-  const Instant until = cluster_.simulation().now() + set_up_limit;
+  const Instant until = cluster_.simulation().now() + files_set_up_limit;
   std::string why = "no node was reached";
   for (size_t made = 0; made < directories;) {
     if (cluster_.simulation().now() >= until) co_return verdict_.fail("no directory can be made: " + why);
@@ -289,7 +289,7 @@ Task<bool> FileLoad::list(Session& session, size_t directory, std::set<std::stri
 Task<void> FileLoad::final_check() {
   if (plan_.writers == 0) co_return;
   Session session(*this, 0);
-  const Instant until = cluster_.simulation().now() + check_limit;
+  const Instant until = cluster_.simulation().now() + files_check_limit;
   const auto late = [&](const std::string& what) {
     if (cluster_.simulation().now() >= until) verdict_.fail(what + " cannot be read");
     return verdict_.failed();

@@ -14,7 +14,7 @@ static const TableName registers{"strong", "registers"}, rows{"strong", "rows"},
     growing{"growing", "rows"};
 constexpr int32_t wide_rows = 60;
 constexpr uint32_t ttl_most_s = 5, ttl_long_s = 1'000'000;
-constexpr Duration set_up_limit = 60s;
+constexpr Duration tables_set_up_limit = 60s;
 
 LoadPlan LoadPlan::from(Random& random, uint32_t nodes, bool damage) {
   LoadPlan plan;
@@ -98,12 +98,13 @@ Task<void> Load::set_up() {
       {"strong", plan_.replicas}, {"weak", plan_.weak_replicas}, {"growing", plan_.growing_from}};
   for (const auto& [name, replicas] : keyspaces) {
     const auto create = [&session, name, replicas] { return session.create_keyspace(name, replicas, 5s); };
-    if (!co_await until_done(session, create, set_up_limit)) co_return verdict_.fail("keyspaces cannot be created");
+    if (!co_await until_done(session, create, tables_set_up_limit))
+      co_return verdict_.fail("keyspaces cannot be created");
   }
   const std::array<TableName, 8> tables{registers, rows, deletes, wide, expiring, batched, weak, growing};
   for (const TableName& table : tables) {
     const auto create = [this, &session, table] { return session.create_table(table, plan_.grace_s, 5s); };
-    if (!co_await until_done(session, create, set_up_limit)) co_return verdict_.fail("tables cannot be created");
+    if (!co_await until_done(session, create, tables_set_up_limit)) co_return verdict_.fail("tables cannot be created");
   }
 }
 

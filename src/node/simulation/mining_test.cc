@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::simulation {
-namespace {
+namespace mining_test {
 
 TEST(Mining, OvertakingIsAsLikelyAsBitcoinsPaperSays) {
   EXPECT_NEAR(overtaking_chance(0.1, 0), 1, 1e-7);
@@ -14,5 +14,5 @@ TEST(Mining, OvertakingIsAsLikelyAsBitcoinsPaperSays) {
   EXPECT_EQ(overtaking_chance(0.5, 1'000), 1);
 }
 
-}  // namespace
+}  // namespace mining_test
 }  // namespace asterism::simulation

@@ -11,7 +11,7 @@ namespace json = ledger::json;
 
 namespace {
 
-constexpr Duration check_limit = 60s, pause_most = 200ms;
+constexpr Duration payments_check_limit = 60s, payment_pause_most = 200ms;
 constexpr uint64_t chain_id = 31337, gas_of_payment = 21'000, gas_price = 10'000'000'000;
 constexpr size_t receivers = 3;
 /// That nodes sign for; payers have those before it.
@@ -86,7 +86,7 @@ class PaymentLoad::Session {
     if (answer.refusal.starts_with("the chain does not answer")) answer.refusal.clear();
     co_return answer;
   }
-  Task<void> pause() { co_await sleep_for(sim::random_between(random, 10ms, pause_most)); }
+  Task<void> pause() { co_await sleep_for(sim::random_between(random, 10ms, payment_pause_most)); }
 
   sim::SeededRandom random;
 
@@ -101,7 +101,7 @@ PaymentLoad::PaymentLoad(SimulatedCluster& cluster, Verdict& verdict, PaymentPla
 /// Nothing where the limit passed, or the run has failed.
 Task<std::optional<PaymentLoad::Json>> PaymentLoad::ask_until_answered(Session& session, const char* method,
                                                                        json::array parameters) {
-  const Instant until = cluster_.simulation().now() + check_limit;
+  const Instant until = cluster_.simulation().now() + payments_check_limit;
   while (!verdict_.failed()) {
     auto answer = co_await session.ask(method, parameters);
     if (answer.result) co_return std::move(answer.result);

@@ -6,7 +6,7 @@
 #include "node/simulation/cluster.h"
 
 namespace asterism::simulation {
-namespace {
+namespace restarts_test {
 
 using namespace datastore;
 using messaging::Topic;
@@ -208,5 +208,5 @@ TEST(Restarts, FilesOfATopicThatWasDeletedMeanwhileGo) {
   EXPECT_FALSE(has_files());
 }
 
-}  // namespace
+}  // namespace restarts_test
 }  // namespace asterism::simulation

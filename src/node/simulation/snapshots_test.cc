@@ -8,7 +8,7 @@
 #include "runtime/io.h"
 
 namespace asterism::simulation {
-namespace {
+namespace snapshots_test {
 
 using namespace datastore;
 using Made = Result<boost::json::object>;
@@ -177,5 +177,5 @@ TEST(Snapshots, AreRefusedWhileANodeIsDown) {
   EXPECT_EQ(named.error().code, ErrorCode::invalid_argument);
 }
 
-}  // namespace
+}  // namespace snapshots_test
 }  // namespace asterism::simulation

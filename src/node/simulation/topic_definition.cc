@@ -12,7 +12,7 @@ using kafka::Error;
 
 constexpr int32_t timeout_ms = Definition::patience / 1ms;
 /// Later versions of Fetch name topics by their ids.
-constexpr int16_t fetch_version = 12;
+constexpr int16_t observing_fetch_version = 12;
 
 class TopicDefinition final : public Definition {
  public:
@@ -56,7 +56,7 @@ class TopicDefinition final : public Definition {
       const Connection connection = co_await connect(*leader);
       if (!connection) co_return std::nullopt;
       const auto response =
-          co_await (*connection)->ask<kafka::FetchResponse>(std::move(request), deadline(), fetch_version);
+          co_await (*connection)->ask<kafka::FetchResponse>(std::move(request), deadline(), observing_fetch_version);
       if (!response) co_return std::nullopt;
       const auto& partition = response->topics.at(0).partitions.at(0);
       if (partition.error != Error::none) co_return std::nullopt;

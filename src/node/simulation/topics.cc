@@ -9,7 +9,7 @@ using kafka::Error;
 namespace {
 
 constexpr const char *first_topic = "events", *late_topic = "late";
-constexpr Duration set_up_limit = 60s, read_limit = 60s;
+constexpr Duration topic_set_up_limit = 60s, topic_read_limit = 60s;
 /// Later versions of Fetch name topics by their ids.
 constexpr int16_t fetch_version = 12;
 
@@ -105,7 +105,7 @@ Task<void> TopicLoad::set_up() {
 
 Task<void> TopicLoad::create(const char* topic, uint32_t partitions, int16_t copies) {
   Session session(*this, 0);
-  const Instant until = cluster_.simulation().now() + set_up_limit;
+  const Instant until = cluster_.simulation().now() + topic_set_up_limit;
   std::string why;
   while (cluster_.simulation().now() < until) {
     kafka::CreateTopicsRequest request;
@@ -259,7 +259,7 @@ Task<void> TopicLoad::final_check() {
   for (size_t partition = 0; partition < partitions_; ++partition) {
     size_t expected = 0;
     for (const auto& sent : sent_) expected += static_cast<size_t>(sent[partition]);
-    const Instant until = cluster_.simulation().now() + read_limit;
+    const Instant until = cluster_.simulation().now() + topic_read_limit;
     // Once more than needed: nothing may come after the last one.
     uint64_t position = 0;
     for (bool complete = false; !complete && !verdict_.failed();) {

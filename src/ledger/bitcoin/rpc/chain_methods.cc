@@ -254,7 +254,7 @@ Task<Outcome<Json>> wait_for_height(const Call& call) {
   co_return co_await wait_for(call, is_there, limit_ms);
 }
 
-constexpr Method methods[] = {
+constexpr Method chain_method_table[] = {
     {.name = "getbestblockhash", .parameters = "", .run = get_best_hash},
     {.name = "getblock", .parameters = "blockhash verbosity|verbose?", .run = get_block},
     {.name = "getblockchaininfo", .parameters = "", .run = get_chain_info},
@@ -276,6 +276,6 @@ constexpr Method methods[] = {
 
 }  // namespace
 
-std::span<const Method> chain_methods() { return methods; }
+std::span<const Method> chain_methods() { return chain_method_table; }
 
 }  // namespace asterism::bitcoin::rpc

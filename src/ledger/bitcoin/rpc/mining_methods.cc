@@ -161,7 +161,7 @@ Outcome<Json> get_mining_info(const Call& call) {
                 {"chain", "regtest"},           {"warnings", ""}};
 }
 
-constexpr Method methods[] = {
+constexpr Method mining_method_table[] = {
     {.name = "generate", .parameters = "nblocks? maxtries?", .run = generate},
     {.name = "generateblock", .parameters = "output transactions submit?", .run = generate_block, .changes = true},
     {.name = "generatetoaddress",
@@ -179,6 +179,6 @@ constexpr Method methods[] = {
 
 }  // namespace
 
-std::span<const Method> mining_methods() { return methods; }
+std::span<const Method> mining_methods() { return mining_method_table; }
 
 }  // namespace asterism::bitcoin::rpc

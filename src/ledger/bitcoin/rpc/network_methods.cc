@@ -171,7 +171,7 @@ Outcome<Json> stop(const Call&) {
   return refuse(Code::misc, "this node serves more than Bitcoin: stop it as a node of its cluster");
 }
 
-constexpr Method methods[] = {
+constexpr Method network_method_table[] = {
     {.name = "addnode", .parameters = "node command v2transport?", .run = add_node},
     {.name = "disconnectnode", .parameters = "address? nodeid?", .run = disconnect_node},
     {.name = "getaddednodeinfo", .parameters = "node?", .run = get_added},
@@ -185,6 +185,6 @@ constexpr Method methods[] = {
 
 }  // namespace
 
-std::span<const Method> network_methods() { return methods; }
+std::span<const Method> network_methods() { return network_method_table; }
 
 }  // namespace asterism::bitcoin::rpc

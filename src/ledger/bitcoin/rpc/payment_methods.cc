@@ -139,7 +139,7 @@ Outcome<Json> list_transactions(const Call& call) {
   return json;
 }
 
-Outcome<Json> get_transaction(const Call& call) {
+Outcome<Json> get_wallet_transaction(const Call& call) {
   TRY(const Wallet* wallet, call.wallet());
   TRY(const Hash id, call.params.id(0));
   const Wallet::Event* event = wallet->find(id);
@@ -170,9 +170,9 @@ Outcome<Json> get_received(const Call& call) {
   return amount(received);
 }
 
-constexpr Method methods[] = {
+constexpr Method payment_method_table[] = {
     {.name = "getreceivedbyaddress", .parameters = "address minconf?", .run = get_received},
-    {.name = "gettransaction", .parameters = "txid include_watchonly? verbose?", .run = get_transaction},
+    {.name = "gettransaction", .parameters = "txid include_watchonly? verbose?", .run = get_wallet_transaction},
     {.name = "listtransactions", .parameters = "label? count? skip? include_watchonly?", .run = list_transactions},
     {.name = "sendmany",
      .parameters = "dummy amounts minconf? comment? subtractfeefrom? replaceable? conf_target? estimate_mode? "
@@ -189,6 +189,6 @@ constexpr Method methods[] = {
 
 }  // namespace
 
-std::span<const Method> payment_methods() { return methods; }
+std::span<const Method> payment_methods() { return payment_method_table; }
 
 }  // namespace asterism::bitcoin::rpc

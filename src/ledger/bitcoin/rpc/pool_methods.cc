@@ -104,7 +104,7 @@ Outcome<Json> estimate_fee(const Call& call) {
   return object{{"errors", array{"Insufficient data or no feerate found"}}, {"blocks", blocks}};
 }
 
-constexpr Method methods[] = {
+constexpr Method pool_method_table[] = {
     {.name = "estimatesmartfee", .parameters = "conf_target estimate_mode?", .run = estimate_fee},
     {.name = "getmempoolancestors", .parameters = "txid verbose?", .run = get_ancestors},
     {.name = "getmempooldescendants", .parameters = "txid verbose?", .run = get_descendants},
@@ -115,6 +115,6 @@ constexpr Method methods[] = {
 
 }  // namespace
 
-std::span<const Method> pool_methods() { return methods; }
+std::span<const Method> pool_methods() { return pool_method_table; }
 
 }  // namespace asterism::bitcoin::rpc

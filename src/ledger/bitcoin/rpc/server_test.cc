@@ -11,7 +11,7 @@
 #include "runtime/sim/machine.h"
 
 namespace asterism::bitcoin::rpc {
-namespace {
+namespace server_test {
 
 constexpr uint16_t port = 18443;
 
@@ -284,5 +284,5 @@ TEST_F(RpcTest, NamesWhereNotificationsAre) {
       << answer;
 }
 
-}  // namespace
+}  // namespace server_test
 }  // namespace asterism::bitcoin::rpc

@@ -226,7 +226,7 @@ Outcome<Json> derive_addresses(const Call& call) {
   return addresses;
 }
 
-constexpr Method methods[] = {
+constexpr Method transaction_method_table[] = {
     {.name = "createrawtransaction", .parameters = "inputs outputs locktime? replaceable?", .run = create_transaction},
     {.name = "decoderawtransaction", .parameters = "hexstring iswitness?", .run = decode_transaction},
     {.name = "decodescript", .parameters = "hexstring", .run = decode_script},
@@ -281,6 +281,6 @@ Outcome<std::vector<Output>> parse_outputs(const Json& json) {
   return outputs;
 }
 
-std::span<const Method> transaction_methods() { return methods; }
+std::span<const Method> transaction_methods() { return transaction_method_table; }
 
 }  // namespace asterism::bitcoin::rpc

@@ -195,7 +195,7 @@ Outcome<Json> import_descriptors(const Call& call) {
   return results;
 }
 
-constexpr Method methods[] = {
+constexpr Method wallet_method_table[] = {
     {.name = "createwallet",
      .parameters = "wallet_name disable_private_keys? blank? passphrase? avoid_reuse? descriptors? load_on_startup? "
                    "external_signer?",
@@ -224,6 +224,6 @@ uint64_t depth_of(const Blockchain& chain, uint64_t height) {
   return height == 0 || height > chain.tip().height ? 0 : chain.tip().height - height + 1;
 }
 
-std::span<const Method> wallet_methods() { return methods; }
+std::span<const Method> wallet_methods() { return wallet_method_table; }
 
 }  // namespace asterism::bitcoin::rpc

@@ -5,7 +5,7 @@
 #include "ledger/ethereum/mining/test_miner.h"
 
 namespace asterism::ledger::mining {
-namespace {
+namespace blockchain_test {
 
 class MinedChainTest : public testing::Test {
  protected:
@@ -181,5 +181,5 @@ TEST_F(MinedChainTest, APlantedDefectForgetsUndonePayments) {
   EXPECT_EQ(other->pool().size(), 0);
 }
 
-}  // namespace
+}  // namespace blockchain_test
 }  // namespace asterism::ledger::mining

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace asterism::ledger::mining {
-namespace {
+namespace message_test {
 
 TEST(MiningMessage, LiesInBytes) {
   const Hello hello{
@@ -31,5 +31,5 @@ TEST(MiningMessage, RefusesWhatIsNone) {
   EXPECT_FALSE(parse_message("GET / HTTP/1.1\r\n\r\n"));
 }
 
-}  // namespace
+}  // namespace message_test
 }  // namespace asterism::ledger::mining

@@ -16,7 +16,7 @@ Task<Status> woken(WaitQueue& queue) {
   co_return Status();
 }
 
-std::unexpected<Error> refuse(std::string_view what) {
+std::unexpected<Error> not_when_mined(std::string_view what) {
   return fail(ErrorCode::invalid_argument, "{}: that is for clusters started with --mining instant", what);
 }
 
@@ -92,7 +92,7 @@ Task<void> Node::mine() {
 
 /// At full speed, for those who ask for blocks.
 Task<Result<Bytes>> Node::mine_now(command::Mine wanted) {
-  if (wanted.interval_s > 0) co_return refuse("blocks get the time at which they are mined");
+  if (wanted.interval_s > 0) co_return not_when_mined("blocks get the time at which they are mined");
   while (wanted.blocks > 0) {
     CO_TRY_STATUS(co_await node_.map().room());
     CO_TRY(auto candidate, chain_->assemble());
@@ -142,7 +142,8 @@ Task<Result<Bytes>> Node::propose(CommandKind what) {
     CO_TRY(const Hash hash, chain_->accept(transaction));
     outcome = Bytes(hash.view());
   } else if (const auto* configure = std::get_if<command::Configure>(&what)) {
-    if (!is_about_mining(*configure)) co_return refuse("neither time nor accounts of a mined chain can be changed");
+    if (!is_about_mining(*configure))
+      co_return not_when_mined("neither time nor accounts of a mined chain can be changed");
     outcome = chain_->apply(*configure);
     changed_.wake_all();
   } else if (const auto* send = std::get_if<command::Send>(&what)) {
@@ -154,7 +155,7 @@ Task<Result<Bytes>> Node::propose(CommandKind what) {
   } else if (const auto* remove = std::get_if<command::RemoveFilter>(&what)) {
     outcome = chain_->apply(*remove);
   } else {
-    co_return refuse("a mined chain goes back for nobody, and nobody changes its accounts by hand");
+    co_return not_when_mined("a mined chain goes back for nobody, and nobody changes its accounts by hand");
   }
   if (outcome) CO_TRY_STATUS(co_await node_.map().durable());
   co_return outcome;

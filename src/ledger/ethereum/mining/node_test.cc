@@ -5,7 +5,7 @@
 #include "ledger/test_peer_network.h"
 
 namespace asterism::ledger::mining {
-namespace {
+namespace node_test {
 
 class Network : public TestPeerNetwork<Node, NodeParts> {
  public:
@@ -170,5 +170,5 @@ TEST(MiningNode, AnswersEthereumsClients) {
   EXPECT_EQ(network.chain(0).tip().height, height + 1);
 }
 
-}  // namespace
+}  // namespace node_test
 }  // namespace asterism::ledger::mining

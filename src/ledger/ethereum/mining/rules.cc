@@ -7,7 +7,7 @@ namespace {
 
 constexpr size_t extra_bytes_max = 32;
 
-std::unexpected<Error> refuse(std::string_view why) { return fail(ErrorCode::invalid_argument, "{}", why); }
+std::unexpected<Error> invalid_block(std::string_view why) { return fail(ErrorCode::invalid_argument, "{}", why); }
 
 }  // namespace
 
@@ -25,11 +25,11 @@ BlockHeader header_after(const TreeBlock& parent, uint64_t time_s) {
 
 Status Rules::check(const Block& block, const BlockNode& parent, uint64_t now_s) const {
   const BlockHeader& header = block.whole->header;
-  if (header.timestamp <= parent.block.time_s) return refuse("the block is not younger than its parent");
+  if (header.timestamp <= parent.block.time_s) return invalid_block("the block is not younger than its parent");
   if (header.timestamp > now_s + ahead_s_max) return fail(ErrorCode::unavailable, "the block is from the future");
   BlockHeader expected = header_after(parent.block, header.timestamp);
   if (header.difficulty != expected.difficulty || !has_work(block.hash, header.difficulty))
-    return refuse("the block lacks work");
+    return invalid_block("the block lacks work");
   expected.transactions_root = root_of(block.whole->transactions);
   // What its miner chose, and what follows from running it.
   expected.coinbase = header.coinbase;
@@ -39,12 +39,12 @@ Status Rules::check(const Block& block, const BlockNode& parent, uint64_t now_s)
   expected.receipts_root = header.receipts_root;
   expected.logs_bloom = header.logs_bloom;
   expected.gas_used = header.gas_used;
-  if (expected != header) return refuse("the block's header does not follow from its parent");
-  if (header.extra_data.size() > extra_bytes_max) return refuse("the block's extra data are too long");
+  if (expected != header) return invalid_block("the block's header does not follow from its parent");
+  if (header.extra_data.size() > extra_bytes_max) return invalid_block("the block's extra data are too long");
   const bool has_others = !block.whole->ommers.empty() || block.whole->withdrawals != std::vector<Withdrawal>{};
-  if (has_others) return refuse("the block has ommers or withdrawals");
+  if (has_others) return invalid_block("the block has ommers or withdrawals");
   for (const Transaction& transaction : block.whole->transactions)
-    if (transaction.type == TransactionType::blob) return refuse("the block has transactions with blobs");
+    if (transaction.type == TransactionType::blob) return invalid_block("the block has transactions with blobs");
   return {};
 }
 

@@ -6,7 +6,7 @@
 #include <random>
 
 namespace asterism::ledger::mining {
-namespace {
+namespace work_test {
 
 TEST(Work, FindsANonceThatDoes) {
   BlockHeader header{.difficulty = 100, .number = 7, .base_fee = 1, .withdrawals_root = Hash{}};
@@ -56,5 +56,5 @@ TEST(Work, DifficultyHasAnEnd) {
   EXPECT_EQ(difficulty, uint256{least_difficulty});
 }
 
-}  // namespace
+}  // namespace work_test
 }  // namespace asterism::ledger::mining

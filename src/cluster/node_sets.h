@@ -1,0 +1,21 @@
+// Lists of nodes, taken as sets.
+#pragma once
+
+#include <algorithm>
+#include <vector>
+
+#include "base/id.h"
+
+namespace asterism {
+
+inline bool contains(const std::vector<NodeId>& nodes, NodeId node) {
+  return std::ranges::find(nodes, node) != nodes.end();
+}
+
+inline bool same_set(std::vector<NodeId> a, std::vector<NodeId> b) {
+  std::ranges::sort(a);
+  std::ranges::sort(b);
+  return a == b;
+}
+
+}  // namespace asterism
