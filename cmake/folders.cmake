@@ -1,19 +1,25 @@
-# Reading the headers of libraries is a third of a build. Where ccache remembers objects it does without, which also shows
-# whether each source includes what it needs.
-function(precompile_headers target)
-  if(NOT CCACHE)
-    target_precompile_headers(${target} PRIVATE <algorithm> <chrono> <deque> <expected> <functional> <map> <memory>
-                              <optional> <span> <string> <string_view> <unordered_map> <vector> <fmt/format.h> ${ARGN})
+# join_sources(TARGET SOURCE…): compiles the sources of each directory as one translation unit, so that headers are read
+# and templates are instantiated once for all of them (docs/design/building.md). The debug preset compiles each alone.
+function(join_sources target)
+  if(CMAKE_BUILD_TYPE STREQUAL "Debug")
+    return()
   endif()
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
+  foreach(source IN LISTS ARGN)
+    cmake_path(GET source PARENT_PATH directory)
+    file(RELATIVE_PATH directory ${CMAKE_SOURCE_DIR}/src ${directory})
+    string(REPLACE / _ group ${directory})
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+  endforeach()
 endfunction()
 
-# asterism_folder(NAME [DEPENDS folder…] [LIBRARIES target…] [PRECOMPILED header…])
+# asterism_folder(NAME [DEPENDS folder…] [LIBRARIES target…])
 #
 # One static library per folder of src/, made of every .cc below it except tests and fuzzers.
 # x_test.cc joins the test binary NAME_test; x_fuzz.cc becomes the fuzzer NAME_x_fuzz.
 # .proto files are compiled; their headers are included as "NAME/x.pb.h".
 function(asterism_folder name)
-  cmake_parse_arguments(arg "" "" "DEPENDS;LIBRARIES;PRECOMPILED" ${ARGN})
+  cmake_parse_arguments(arg "" "" "DEPENDS;LIBRARIES" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
   file(GLOB_RECURSE tests CONFIGURE_DEPENDS *_test.cc)
   file(GLOB_RECURSE fuzzers CONFIGURE_DEPENDS *_fuzz.cc)
@@ -37,7 +43,7 @@ function(asterism_folder name)
   if(sources OR generated)
     add_library(asterism_${name} STATIC ${sources} ${generated})
     set(scope PUBLIC)
-    precompile_headers(asterism_${name} ${arg_PRECOMPILED})
+    join_sources(asterism_${name} ${sources})
   else()
     add_library(asterism_${name} INTERFACE)
     set(scope INTERFACE)
@@ -50,7 +56,7 @@ function(asterism_folder name)
   if(tests AND NOT ASTERISM_FUZZERS)
     add_executable(${name}_test ${tests})
     target_link_libraries(${name}_test PRIVATE asterism_${name} GTest::gmock GTest::gtest GTest::gtest_main)
-    precompile_headers(${name}_test <gtest/gtest.h>)
+    join_sources(${name}_test ${tests})
     add_test(NAME unit.${name} COMMAND ${name}_test --gtest_brief=1 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
     set_tests_properties(unit.${name} PROPERTIES TIMEOUT 300 LABELS unit)
   endif()

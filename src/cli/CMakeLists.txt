@@ -1,4 +1,4 @@
-asterism_folder(cli DEPENDS node LIBRARIES ${fuse3_LIBRARIES} PRECOMPILED <CLI/CLI.hpp> <boost/json.hpp>)
+asterism_folder(cli DEPENDS node LIBRARIES ${fuse3_LIBRARIES})
 
 add_executable(asterism main.cc)
 target_link_libraries(asterism PRIVATE asterism_cli)

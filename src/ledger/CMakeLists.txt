@@ -1,4 +1,4 @@
-asterism_folder(ledger DEPENDS gateway PRECOMPILED <boost/json.hpp> LIBRARIES OpenSSL::Crypto PkgConfig::gmp PkgConfig::secp256k1)
+asterism_folder(ledger DEPENDS gateway LIBRARIES OpenSSL::Crypto PkgConfig::gmp PkgConfig::secp256k1)
 
 # Built only when named: the runners of official tests, whose files are not here, and how fast loops run.
 if(NOT ASTERISM_FUZZERS)

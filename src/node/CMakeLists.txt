@@ -1,4 +1,4 @@
-asterism_folder(node DEPENDS datastore messaging filesystem ledger PRECOMPILED <boost/json.hpp>)
+asterism_folder(node DEPENDS datastore messaging filesystem ledger)
 
 include(${CMAKE_SOURCE_DIR}/console/console.cmake)
 target_sources(asterism_node PRIVATE ${CONSOLE_SOURCE})
