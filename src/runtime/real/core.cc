@@ -6,6 +6,7 @@
 #include <bit>
 #include <cstdlib>
 
+#include "ports/datagrams.h"
 #include "runtime/real/impl.h"
 
 namespace asterism {
@@ -45,6 +46,7 @@ RealCore::Impl::Impl() : scratch(new char[scratch_bytes]) {
   // A reader that went away is an error of the write, not the end of the process.
   std::signal(SIGPIPE, SIG_IGN);
   network = make_real_network(*this);
+  datagrams = make_real_datagrams(*this);
 }
 
 RealCore::Impl::~Impl() = default;
@@ -87,6 +89,7 @@ Executor& RealCore::executor() const { return impl_->executor; }
 const Clock& RealCore::clock() const { return impl_->clock; }
 Random& RealCore::random() const { return impl_->random; }
 Network& RealCore::network() const { return *impl_->network; }
+Datagrams& RealCore::datagrams() const { return *impl_->datagrams; }
 Result<std::unique_ptr<Disk>> RealCore::open_disk(const std::string& folder) const {
   return make_real_disk(*impl_, folder);
 }

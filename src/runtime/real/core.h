@@ -14,6 +14,8 @@
 
 namespace asterism {
 
+class Datagrams;
+
 /// Monotonic time is CLOCK_MONOTONIC, wall time CLOCK_REALTIME. Usable from any thread.
 class RealClock final : public Clock {
  public:
@@ -32,7 +34,8 @@ class RealRandom final : public Random {
 };
 
 /// Drives one Executor from one thread: the thread that calls run(). Everything but wake_with() and stop() belongs to
-/// that thread. Streams, listeners, files, disks, watches, tasks and timers must be destroyed before their core.
+/// that thread. Streams, listeners, sockets, files, disks, watches, tasks and timers must be destroyed before their
+/// core.
 class RealCore {
  public:
   RealCore();
@@ -46,6 +49,8 @@ class RealCore {
   Random& random() const;
   /// TCP without delay (Nagle off). Listeners bind with SO_REUSEADDR. Hosts are literal addresses.
   Network& network() const;
+  /// UDP. Hosts are literal addresses.
+  Datagrams& datagrams() const;
   /// A disk whose relative paths start in `folder`, which is made where it is missing. Files are worked on by the
   /// core's own few threads; a sync is an fdatasync, and syncs that wait in a row share one.
   Result<std::unique_ptr<Disk>> open_disk(const std::string& folder) const;

@@ -18,6 +18,7 @@ namespace asterism {
 
 Error error_from_errno(int number, const std::string& what);
 std::unique_ptr<Network> make_real_network(RealCore::Impl& core);
+std::unique_ptr<Datagrams> make_real_datagrams(RealCore::Impl& core);
 Result<std::unique_ptr<Disk>> make_real_disk(RealCore::Impl& core, const std::string& folder);
 
 struct RealCore::Impl {
@@ -42,6 +43,7 @@ struct RealCore::Impl {
   std::atomic<bool> stopped{false};
   std::unique_ptr<char[]> scratch;  // where streams read into before they know how much there is
   std::unique_ptr<Network> network;
+  std::unique_ptr<Datagrams> datagrams;
   DirectWrites direct_writes{io};
   ThreadPool pool{4};
 

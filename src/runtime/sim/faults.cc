@@ -74,7 +74,7 @@ void Nemesis::start() {
   active_ = true;
   NetworkOptions& network = simulation_.network().options();
   normal_network_ = network;
-  if (plan_.loss > 0) network.link.loss = plan_.loss;
+  if (plan_.loss > 0) network.link.loss = network.link.duplication = plan_.loss;
   if (plan_.delay_tail > 0ns) network.link.delay_tail = plan_.delay_tail;
   if (plan_.segment_bytes_max > 0) network.segment_bytes_max = plan_.segment_bytes_max;
   simulation_.tell(Simulation::no_machine, "faults: " + plan_.describe());

@@ -25,6 +25,7 @@ struct FaultPlan {
   Duration clock_step_max = 2s;
   int64_t drift_ppm_max = 500;
   /// For all links from start to heal(): see LinkOptions and NetworkOptions. Zero leaves them as they are.
+  /// `loss` sets the links' `duplication` too.
   double loss = 0;
   Duration delay_tail{0};
   size_t segment_bytes_max = 0;

@@ -7,6 +7,7 @@
 #include "ports/disk.h"
 #include "ports/network.h"
 #include "runtime/executor.h"
+#include "runtime/sim/sim_datagrams.h"
 #include "runtime/sim/sim_disk.h"
 #include "runtime/sim/simulation.h"
 #include "runtime/task_group.h"
@@ -87,6 +88,7 @@ class Machine {
   Random& random() { return random_; }
   Executor& executor() { return executor_; }
   Network& network();
+  SimDatagrams& datagrams() { return datagrams_; }
   SimDisk& disk() { return *disk_; }
   uint64_t normal_capacity() const { return options_.disk.store.capacity_bytes; }
   LogSink& log_sink() { return log_sink_; }
@@ -151,6 +153,7 @@ class Machine {
   Executor executor_;
   std::unique_ptr<SimDisk> disk_;
   std::unique_ptr<MachineNetwork> network_;
+  SimDatagrams datagrams_{*this};
   std::deque<std::move_only_function<void()>> completions_;
   std::unique_ptr<Process> process_;
   std::unique_ptr<TaskGroup> tasks_;

@@ -37,6 +37,25 @@ Instant NetworkFabric::arrival(Link& link, size_t bytes) {
   return at;
 }
 
+std::vector<Instant> NetworkFabric::datagram_arrivals(uint32_t from, uint32_t to) {
+  // Adds no link: in a large overlay most pairs of machines exchange only a few datagrams.
+  const Link healthy;
+  const auto found = links_.find(static_cast<uint64_t>(from) << 32 | to);
+  const Link& way = found == links_.end() ? healthy : *found->second;
+  const LinkOptions& options = way.options ? *way.options : options_.link;
+  if (way.blocked || luck_.chance(options.loss)) {
+    simulation_.count(Fault::datagram_lost);
+    return {};
+  }
+  const Instant earliest = std::max(simulation_.now(), way.clogged_until) + options.delay_base;
+  std::vector<Instant> arrivals{earliest + random_exponential(luck_, options.delay_tail)};
+  if (luck_.chance(options.duplication)) {
+    simulation_.count(Fault::datagram_duplicated);
+    arrivals.push_back(earliest + random_exponential(luck_, options.delay_tail));
+  }
+  return arrivals;
+}
+
 void NetworkFabric::block(uint32_t from, uint32_t to) {
   Link& cut = link(from, to);
   if (from == to || cut.blocked) return;

@@ -24,9 +24,12 @@ class SimListener;
 struct LinkOptions {
   Duration delay_base = 100us, delay_tail = 100us;
   uint64_t bytes_per_second = 1'000'000'000;
-  /// How likely a segment is sent again, which delays it by `retransmit_after`, doubled each time.
+  /// How likely a segment is sent again, which delays it by `retransmit_after`, doubled each time. A datagram is
+  /// dropped.
   double loss = 0;
   Duration retransmit_after = 200ms;
+  /// How likely a datagram arrives twice.
+  double duplication = 0;
 };
 
 struct NetworkOptions {
@@ -77,12 +80,15 @@ class NetworkFabric {
   friend class Connection;
   friend class SimListener;
   friend class MachineNetwork;
+  friend class SimDatagrams;
   struct Link;
   struct Dial;
 
   Link& link(uint32_t from, uint32_t to);
   /// When `bytes` that leave now arrive.
   Instant arrival(Link& link, size_t bytes);
+  /// When the copies of a datagram that leaves now arrive: none, one or two.
+  std::vector<Instant> datagram_arrivals(uint32_t from, uint32_t to);
   /// What was held back may go on.
   void resume(const std::function<bool(const Connection&)>& concerned);
   void knock(const std::shared_ptr<Dial>& dial);

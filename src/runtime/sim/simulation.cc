@@ -32,6 +32,8 @@ const char* to_string(Fault fault) {
       "slow_disk",
       "clock_step",
       "clock_drift",
+      "datagram_lost",
+      "datagram_duplicated",
   };
   static_assert(std::size(names) == static_cast<size_t>(Fault::count_));
   return names[static_cast<size_t>(fault)];

@@ -51,6 +51,8 @@ enum class Fault : uint8_t {
   slow_disk,
   clock_step,
   clock_drift,
+  datagram_lost,
+  datagram_duplicated,
   count_,
 };
 const char* to_string(Fault fault);
