@@ -6,6 +6,7 @@
 #include <bit>
 #include <cstdlib>
 
+#include "ports/compute.h"
 #include "ports/datagrams.h"
 #include "runtime/real/impl.h"
 
@@ -47,6 +48,7 @@ RealCore::Impl::Impl() : scratch(new char[scratch_bytes]) {
   std::signal(SIGPIPE, SIG_IGN);
   network = make_real_network(*this);
   datagrams = make_real_datagrams(*this);
+  compute = make_real_compute(*this);
 }
 
 RealCore::Impl::~Impl() = default;
@@ -90,6 +92,7 @@ const Clock& RealCore::clock() const { return impl_->clock; }
 Random& RealCore::random() const { return impl_->random; }
 Network& RealCore::network() const { return *impl_->network; }
 Datagrams& RealCore::datagrams() const { return *impl_->datagrams; }
+Compute& RealCore::compute() const { return *impl_->compute; }
 Result<std::unique_ptr<Disk>> RealCore::open_disk(const std::string& folder) const {
   return make_real_disk(*impl_, folder);
 }

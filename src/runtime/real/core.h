@@ -14,6 +14,7 @@
 
 namespace asterism {
 
+class Compute;
 class Datagrams;
 
 /// Monotonic time is CLOCK_MONOTONIC, wall time CLOCK_REALTIME. Usable from any thread.
@@ -41,7 +42,7 @@ class RealCore {
   RealCore();
   RealCore(const RealCore&) = delete;
   RealCore& operator=(const RealCore&) = delete;
-  /// Waits for file work that was started.
+  /// Waits for file work that was started and for running computations.
   ~RealCore();
 
   Executor& executor() const;
@@ -54,6 +55,8 @@ class RealCore {
   /// A disk whose relative paths start in `folder`, which is made where it is missing. Files are worked on by the
   /// core's own few threads; a sync is an fdatasync, and syncs that wait in a row share one.
   Result<std::unique_ptr<Disk>> open_disk(const std::string& folder) const;
+  /// Up to one thread for each processor (2 to 8) at nice 10, each started when work first needs it.
+  Compute& compute() const;
 
   /// Runs until stop(). Sleeps in the kernel while there is nothing to do.
   void run();

@@ -19,6 +19,7 @@ namespace asterism {
 Error error_from_errno(int number, const std::string& what);
 std::unique_ptr<Network> make_real_network(RealCore::Impl& core);
 std::unique_ptr<Datagrams> make_real_datagrams(RealCore::Impl& core);
+std::unique_ptr<Compute> make_real_compute(RealCore::Impl& core);
 Result<std::unique_ptr<Disk>> make_real_disk(RealCore::Impl& core, const std::string& folder);
 
 struct RealCore::Impl {
@@ -46,6 +47,7 @@ struct RealCore::Impl {
   std::unique_ptr<Datagrams> datagrams;
   DirectWrites direct_writes{io};
   ThreadPool pool{4};
+  std::unique_ptr<Compute> compute;
 
   void wait_for_signal();
 };

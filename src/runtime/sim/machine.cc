@@ -131,6 +131,7 @@ void Machine::end_process() {
   in_turn_ = true;  // destructors that post wake nobody
   tasks_->cancel();
   process_.reset();
+  compute_.drop_pending();
   disk_->drop_pending();
   network_->drop_pending();
   completions_.clear();

@@ -7,6 +7,7 @@
 #include "ports/disk.h"
 #include "ports/network.h"
 #include "runtime/executor.h"
+#include "runtime/sim/sim_compute.h"
 #include "runtime/sim/sim_datagrams.h"
 #include "runtime/sim/sim_disk.h"
 #include "runtime/sim/simulation.h"
@@ -90,6 +91,7 @@ class Machine {
   Network& network();
   SimDatagrams& datagrams() { return datagrams_; }
   SimDisk& disk() { return *disk_; }
+  Compute& compute() { return compute_; }
   uint64_t normal_capacity() const { return options_.disk.store.capacity_bytes; }
   LogSink& log_sink() { return log_sink_; }
   Log log(std::string component) { return Log(log_sink_, std::move(component), simulation_.options().log_level); }
@@ -154,6 +156,7 @@ class Machine {
   std::unique_ptr<SimDisk> disk_;
   std::unique_ptr<MachineNetwork> network_;
   SimDatagrams datagrams_{*this};
+  SimCompute compute_{*this};
   std::deque<std::move_only_function<void()>> completions_;
   std::unique_ptr<Process> process_;
   std::unique_ptr<TaskGroup> tasks_;
