@@ -256,7 +256,10 @@ Result<std::unique_ptr<ProcessWatch>> watch_process(RealCore& core, const Proces
 Result<Child> spawn(const SpawnOptions& options) {
   SpawnPlan plan;
   Descriptor reading, writing;
-  posix_spawn_file_actions_addopen(&plan.actions, 0, "/dev/null", O_RDONLY, 0);
+  if (options.input >= 0)
+    posix_spawn_file_actions_adddup2(&plan.actions, options.input, 0);
+  else
+    posix_spawn_file_actions_addopen(&plan.actions, 0, "/dev/null", O_RDONLY, 0);
   if (!options.output_path.empty()) {
     posix_spawn_file_actions_addopen(&plan.actions, 1, options.output_path.c_str(), O_WRONLY | O_CREAT | O_APPEND,
                                      0644);
@@ -281,7 +284,7 @@ Result<Child> spawn(const SpawnOptions& options) {
   posix_spawnattr_setflags(&plan.attributes, flags);
 
   pid_t pid = 0;
-  auto arguments = arguments_of(options.program, options.arguments);
+  auto arguments = arguments_of(options.name.empty() ? options.program : options.name, options.arguments);
   const int error =
       posix_spawn(&pid, options.program.c_str(), &plan.actions, &plan.attributes, arguments.data(), environ);
   if (error != 0) return std::unexpected(error_from_errno(error, "start " + options.program));

@@ -61,6 +61,8 @@ struct SpawnOptions {
   std::string output_path;             // where standard output and error are appended to; empty: inherited
   bool detached = false;               // in a session of its own, so that no terminal can interrupt it
   bool with_pipe = false;              // the child gets the writing end of a pipe as descriptor `child_pipe`
+  int input = -1;                      // a descriptor that the child gets as standard input; -1: /dev/null
+  std::string name{};                  // argv[0]; empty: `program`
 };
 inline constexpr int child_pipe = 3;
 
@@ -69,7 +71,7 @@ struct Child {
   ProcessName process;
   int pipe = -1;  // the reading end, owned by the caller; close-on-exec
 };
-/// Standard input is /dev/null. Signals have their default dispositions and none is blocked. Errors: io.
+/// Signals have their default dispositions and none is blocked. Errors: io.
 Result<Child> spawn(const SpawnOptions& options);
 
 /// Reads lines from a descriptor, which it owns, until its end. Lines over 64 KiB end it.
