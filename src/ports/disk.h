@@ -17,7 +17,7 @@ class Env;
 namespace asterism {
 
 /// An open file. All calls come from the core that owns it. Operations on one file take effect in the order in which
-/// they were started. Destroying the file closes it once what was started has ended; its callbacks are dropped.
+/// they were started. Destroying the file closes it once started operations have ended; its callbacks are dropped.
 class File {
  public:
   virtual ~File() = default;
@@ -35,7 +35,7 @@ class File {
   /// Writes `bytes` zeros behind the end without a change of size(). Appends overwrite them later, and their syncs need
   /// not make a longer file durable, which costs file systems about as much as the data; synced ones may go to the disk
   /// directly. A hint: it reports nothing, and a full disk ignores it. Opened again, the file may have zeros behind
-  /// what was appended; one that is reused, what it held before.
+  /// the appended bytes; a reused file may have its old content there.
   virtual void reserve(uint64_t bytes) = 0;
   /// Cuts the file to `size` bytes, which must not be beyond its end. Durable after the next sync.
   virtual void truncate(uint64_t size, Callback<void> done) = 0;
@@ -47,7 +47,7 @@ enum class OpenMode : uint8_t {
   read,    // must exist
   append,  // must exist; positioned at its end
   create,  // must not exist
-  reuse,   // must exist and be nobody's any more; begins empty, and what it held is as if reserved
+  reuse,   // must exist and be no longer in use; begins empty, and its old content counts as reserved
 };
 
 struct DirectoryEntry {

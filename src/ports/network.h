@@ -59,7 +59,7 @@ class Network {
   virtual ~Network() = default;
   /// Errors: already_exists where the port is in use; io.
   virtual Result<std::unique_ptr<Listener>> listen(const Address& address) = 0;
-  /// Errors: unavailable where nobody answers; io. There is no limit in time: use a deadline. Destroying the Network
+  /// Errors: unavailable where no peer answers; io. There is no limit in time: use a deadline. Destroying the Network
   /// drops pending callbacks.
   virtual void connect(const Address& address, Callback<std::unique_ptr<Stream>> done) = 0;
 };

@@ -7,7 +7,7 @@
 
 namespace asterism {
 
-/// A source of random numbers, one per core. Good for jitter, sampling and ids that nobody wants to guess; not for
+/// A source of random numbers, one per core. Good for jitter, sampling and ids that may be guessable; not for
 /// keys.
 class Random {
  public:

@@ -101,7 +101,7 @@ class Channel {
     }
     co_return try_pop();
   }
-  /// Pushing ends; what is inside can still be popped.
+  /// Pushing ends; queued items can still be popped.
   void close() {
     closed_ = true;
     poppers_.wake_all();
@@ -167,7 +167,7 @@ class Semaphore {
   WaitQueue waiters_;
 };
 
-/// Set once; everybody who waits goes on, now and later.
+/// Set once; all waiters resume, now and later.
 class Event {
  public:
   void set() {

@@ -1,4 +1,4 @@
-// The event loop's heart: what is ready to run now, and what shall run later. One per core, shared by both runtimes.
+// The event loop's scheduler: queues of ready work, and timers for later work. One per core, shared by both runtimes.
 #pragma once
 
 #include <functional>
@@ -55,7 +55,7 @@ class Timer {
   size_t index_ = not_armed;
 };
 
-/// Runs what is ready, first in first out in each of four lines, and keeps the timers. Driven by a runtime; used by
+/// Runs ready work, first in first out in each of four queues, and keeps the timers. Driven by a runtime; used by
 /// one core only.
 class Executor {
  public:
@@ -70,17 +70,17 @@ class Executor {
 
   /// Queues `ready`, which must not be queued already.
   void post(Ready& ready);
-  /// The same for what gains by waiting for more of its kind, as answers to be sent together do: it runs once the
-  /// runtime has looked for new work and what that brought has run, or before anything behind or long. It posts none of
+  /// The same for work that gains by being batched, as answers to be sent together do: it runs once the
+  /// runtime has polled for new work and that work has run, or before anything behind or long. It posts none of
   /// its kind.
   void post_last(Ready& ready);
-  /// The same for what has had its turn and has more to do: it runs while nothing else is ready, and after every
+  /// The same for work that has had its turn and has more to do: it runs while nothing else is ready, and after every
   /// `others_first` others where something always is.
   void post_behind(Ready& ready);
   static constexpr size_t others_first = 8;
-  /// What it counts for in run().
+  /// The steps that such work counts for in run().
   static constexpr size_t steps_of_a_turn = 8;
-  /// The same for what holds the core for long, a millisecond say: each run() ends with one of these, however many
+  /// The same for work that holds the core for long, a millisecond say: each run() ends with one of these, however many
   /// wait, and the runtime looks for new work before the next.
   void post_long(Ready& ready);
 
@@ -89,7 +89,7 @@ class Executor {
 
   // For the runtime that drives this executor.
 
-  /// Fires the timers that are due and runs what is ready, until nothing but long things is or `most` things were run,
+  /// Fires the timers that are due and runs ready work, until nothing but long things is or `most` things were run,
   /// and one long thing. Returns how many were.
   size_t run(size_t most);
   bool idle() const { return line_.empty() && last_.empty() && behind_.empty() && long_.empty(); }

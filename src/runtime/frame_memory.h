@@ -1,4 +1,4 @@
-// Memory for the frames of coroutines. What was freed last is given out first, because the processor still has it in
+// Memory for the frames of coroutines. The block freed last is reused first, because the processor still has it in
 // its caches; a general allocator goes round all that it has.
 #pragma once
 
@@ -9,7 +9,7 @@
 
 namespace asterism {
 
-/// Of one thread, by size. A thread that ends loses what waits here, a few MB at most.
+/// Of one thread, by size. A thread that ends loses its cached blocks, a few MB at most.
 class FrameMemory {
  public:
   static void* take(size_t bytes) {
@@ -32,7 +32,7 @@ class FrameMemory {
  private:
   static constexpr size_t grain = 128, lines = 48, most_of_a_size = 96;
 #if defined(__has_feature)
-  static constexpr bool kept = !__has_feature(address_sanitizer);  // which then sees who uses a frame that is gone
+  static constexpr bool kept = !__has_feature(address_sanitizer);  // which then detects uses of freed frames
 #else
   static constexpr bool kept = true;
 #endif

@@ -10,7 +10,7 @@
 namespace asterism {
 
 /// Await with `Result<T> r = co_await one_shot.receive();`. A sender that is destroyed unsent yields `closed`.
-/// Allocates nothing: it lives in the waiting frame, and it and its sender know where the other one is. What is sent
+/// Allocates nothing: it lives in the waiting frame, and it and its sender know where the other one is. A value sent
 /// after it is gone is dropped.
 template <class T>
 class OneShot {
@@ -35,7 +35,7 @@ class OneShot {
       to->value_.emplace(std::move(value));
       if (to->waiter_) to->waiter_->resume_later();
     }
-    /// Nothing was sent yet, and somebody may still wait for it.
+    /// Nothing was sent yet, and the receiver may still wait for it.
     explicit operator bool() const { return to_ != nullptr; }
 
    private:
@@ -46,7 +46,7 @@ class OneShot {
       if (to_) to_->sender_ = this;
     }
     void abandon() {
-      if (to_) send(fail(ErrorCode::closed, "nobody will answer any more"));
+      if (to_) send(fail(ErrorCode::closed, "the operation was abandoned without an answer"));
     }
     OneShot* to_ = nullptr;
   };
@@ -83,7 +83,7 @@ class OneShot {
     friend class OneShot;
     OneShot& from_;
   };
-  /// The OneShot must outlive what this returns.
+  /// The OneShot must outlive the returned awaiter.
   Receive receive() { return Receive(*this); }
 
  private:

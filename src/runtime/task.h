@@ -18,7 +18,7 @@ class Task;
 
 namespace detail {
 
-/// What awaitables see of any coroutine: the executor of its core. A child inherits it from its parent.
+/// The part of a coroutine that awaitables see: its core's executor. A child inherits it from its parent.
 struct PromiseBase {
   Executor* executor = nullptr;
   std::coroutine_handle<> continuation;
@@ -161,7 +161,7 @@ class Resumption : public Ready {
   void resume_later() {
     if (!queued()) executor_->post(*this);
   }
-  /// After everybody who has not had a turn.
+  /// Resumes it after the work that has not had a turn.
   void resume_behind() { executor_->post_behind(*this); }
   void resume_long() { executor_->post_long(*this); }
   Executor& executor() const { return *executor_; }

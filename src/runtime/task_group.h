@@ -8,7 +8,7 @@
 namespace asterism {
 
 /// Every task that is not awaited belongs to a group. Destroying the group, or cancel(), destroys the frames of its
-/// tasks; what a frame refers to must therefore be declared before the group. Used by one core only.
+/// tasks; objects that a frame uses must therefore be declared before the group. Used by one core only.
 class TaskGroup {
  public:
   /// The executor must outlive the group.

@@ -41,7 +41,7 @@ BufferPtr reader_of(const std::string& text) {
   return BufferPtr(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
-/// Where a key is encrypted, nobody is asked for its password.
+/// Suppresses the password prompt for an encrypted key.
 int no_password(char*, int, int, void*) { return -1; }
 
 KeyPtr read_key(const std::string& pem) {

@@ -38,7 +38,7 @@ TEST_F(CertificateRequest, TheAuthoritySignsTheKeyForWhatItWasTold) {
   EXPECT_EQ(X509_verify(signed_one.get(), X509_get0_pubkey(issuer.get())), 1);
   EXPECT_EQ(X509_check_ip_asc(signed_one.get(), "10.0.0.9", 0), 1);
   EXPECT_NE(X509_check_ip_asc(signed_one.get(), "10.0.0.8", 0), 1);
-  EXPECT_EQ(X509_check_ca(signed_one.get()), 0) << "it signs nobody";
+  EXPECT_EQ(X509_check_ca(signed_one.get()), 0) << "it cannot sign certificates";
   char name[16] = {};
   X509_NAME_get_text_by_NID(X509_get_subject_name(signed_one.get()), NID_commonName, name, sizeof(name));
   EXPECT_STREQ(name, "n10");

@@ -72,7 +72,7 @@ void RealCore::Impl::turn() {
   }
   for (size_t i = 0; i < most_handlers && io.poll_one() != 0; ++i) {
   }
-  // Last, so that whoever drives the turns sees what it did before the loop sleeps.
+  // Last, so that the caller of turn() sees the executor's results before the loop sleeps.
   executor.run(most_steps);
 }
 

@@ -13,8 +13,8 @@
 
 namespace asterism {
 
-/// Linux AIO (io_submit(2)) on descriptors that were opened with O_DIRECT. Destroying it waits for what is under way
-/// and drops its callbacks.
+/// Linux AIO (io_submit(2)) on descriptors that were opened with O_DIRECT. Destroying it waits for pending writes
+/// and drops their callbacks.
 class DirectWrites {
  public:
   /// Addresses, places and sizes of such writes are multiples of this, which suits every disk.

@@ -21,7 +21,7 @@ struct Job final : JobBase {
   void drop() override { auto dropped = std::exchange(done, nullptr); }
 };
 
-/// What a disk shares with its jobs, which may complete after it.
+/// State that a disk shares with its jobs, which may complete after it.
 struct Jobs {
   std::vector<std::shared_ptr<JobBase>> started;  // for the loop
   std::mutex mutex;

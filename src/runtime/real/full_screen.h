@@ -18,13 +18,13 @@ struct TerminalSize {
 TerminalSize terminal_size();
 
 /// Has the whole screen of the process's terminal, in its second buffer, until it is destroyed; then everything is as
-/// it was before. Interrupting the process remains a signal; who has this handles SIGINT, SIGTERM and SIGHUP.
+/// it was before. Interrupting the process remains a signal; the owner handles SIGINT, SIGTERM and SIGHUP.
 class FullScreen {
  public:
   /// `key` gets each character that is typed, from the loop; sequences of special keys are left out. Errors: io.
   static Result<std::unique_ptr<FullScreen>> open(RealCore& core, std::function<void(char)> key);
   virtual ~FullScreen() = default;
-  /// Replaces what is shown by these lines, in one write. Errors: as of write_descriptor().
+  /// Replaces the screen's content by these lines, in one write. Errors: as of write_descriptor().
   virtual Status show(std::string_view lines) = 0;
 };
 

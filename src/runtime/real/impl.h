@@ -1,4 +1,4 @@
-// What the sources of this folder share. Includes Boost.Asio, so no other folder may include it.
+// Declarations that the sources of this folder share. Includes Boost.Asio, so no other folder may include it.
 #pragma once
 
 #include <boost/asio/executor_work_guard.hpp>

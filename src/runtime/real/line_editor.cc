@@ -43,7 +43,7 @@ class Editor final : public LineEditor {
   explicit Editor(Options options) : options_(std::move(options)) {}
 
   bool open() {
-    // Line editing counts in characters; only what they are is taken from the environment.
+    // Line editing counts in characters; only their encoding is taken from the environment.
     if (const char* set = std::setlocale(LC_CTYPE, ""); !set || !std::strcmp(set, "C") || !std::strcmp(set, "POSIX"))
       std::setlocale(LC_CTYPE, "C.UTF-8");
     edit_ = el_init("asterism", stdin, stdout, stderr);

@@ -110,7 +110,8 @@ struct Question : std::enable_shared_from_this<Question> {
     });
     const auto where = std::make_shared<SocketPath>(path);
     socket.async_connect(stream_protocol::endpoint(where->name), [self = shared_from_this(), where](error_code error) {
-      if (error) return self->end(fail(ErrorCode::unavailable, "nobody answers there: {}", error.message()));
+      if (error)
+        return self->end(fail(ErrorCode::unavailable, "no process answers on the socket: {}", error.message()));
       self->ask();
     });
   }

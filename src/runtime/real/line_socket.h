@@ -27,7 +27,7 @@ using LineReply = std::move_only_function<void(std::string line)>;
 Result<std::unique_ptr<LineServer>> serve_lines(RealCore& core, const std::string& path,
                                                 std::function<void(std::string question, LineReply reply)> answer);
 
-/// Asks who serves at `path`. Errors: unavailable (nobody does), closed, timeout, too_large (an answer over 64 KiB).
+/// Asks the server at `path`. Errors: unavailable (no server), closed, timeout, too_large (an answer over 64 KiB).
 void ask_line(RealCore& core, const std::string& path, std::string question, Duration limit,
               Callback<std::string> done);
 

@@ -49,7 +49,7 @@ TEST_F(LineSocket, NobodyAnswersAfterTheEnd) {
   }
   EXPECT_FALSE(file_exists(path));
   EXPECT_EQ(ask("x").error().code, ErrorCode::unavailable);
-  // What a killed server left is replaced.
+  // The socket file of a killed server is replaced.
   auto first = serve_lines(core, path, [](std::string, LineReply reply) { reply("first"); }).value();
   auto second = serve_lines(core, path, [](std::string, LineReply reply) { reply("second"); }).value();
   EXPECT_EQ(ask("x").value(), "second");

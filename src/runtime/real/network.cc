@@ -234,9 +234,9 @@ class RealNetwork final : public Network {
       if (!*alive) return;
       if (error) return (*callback)(socket_failure(error, what));
       error_code ignored;
-      // A port of the ephemeral range on which nobody listens can be connected to itself.
+      // A port of the ephemeral range without a listener can be connected to itself.
       if (state->socket.local_endpoint(ignored) == state->socket.remote_endpoint(ignored))
-        return (*callback)(fail(ErrorCode::unavailable, "{}: nobody listens", what));
+        return (*callback)(fail(ErrorCode::unavailable, "{}: no process listens on that port", what));
       (*callback)(std::make_unique<RealStream>(state));
     });
   }

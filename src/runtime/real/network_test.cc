@@ -87,7 +87,7 @@ TEST_F(RealNetworkTest, TryWriteTakesWhatFitsAndWriteGoesOn) {
     taken += *more;
   }
   EXPECT_GT(taken, 0u);
-  EXPECT_LT(taken, sent.size()) << "nobody reads";
+  EXPECT_LT(taken, sent.size()) << "the peer does not read";
   group.spawn([](Stream& to, Bytes rest) -> Task<void> { EXPECT_TRUE(co_await write(to, std::move(rest))); }(
                                              *near, sent.substr(taken)));
   run(read_exactly(*far, sent.size(), got));

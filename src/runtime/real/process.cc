@@ -175,7 +175,7 @@ class RealProcessWatch final : public ProcessWatch {
   ProcessName process_;
 };
 
-/// What posix_spawn is told, freed in the end.
+/// The parameters of posix_spawn, freed in the end.
 struct SpawnPlan {
   SpawnPlan() {
     posix_spawn_file_actions_init(&actions);

@@ -31,8 +31,8 @@ bool is_ending(const ProcessName& process);
 bool is_stopped(const ProcessName& process);
 /// Bytes of physical memory that it uses. None where it has ended.
 std::optional<uint64_t> resident_bytes(const ProcessName& process);
-/// Lets go of the pages of code, its own and of libraries, that were needed so far. What is needed again comes back
-/// from the page cache with the next call, 16 pages at a time: for when what only a start needs has run.
+/// Lets go of the pages of code, its own and of libraries, that were needed so far. A page needed again comes back
+/// from the page cache with the next call, 16 pages at a time: call it after the start-up code has run.
 void release_code_pages();
 /// How long processors have worked for this process, all its threads together.
 Duration processor_time();
@@ -92,7 +92,7 @@ std::string own_program();
 bool is_terminal(int descriptor);
 /// None where it is not set.
 std::optional<std::string> environment(const std::string& name);
-/// Writes all bytes, however long that takes. Errors: closed (nobody reads), io.
+/// Writes all bytes, however long that takes. Errors: closed (the reader is gone), io.
 Status write_descriptor(int descriptor, std::string_view bytes);
 void close_descriptor(int descriptor);
 /// Replaces this process by the program. Returns only on an error.

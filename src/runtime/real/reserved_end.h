@@ -33,13 +33,13 @@ class ReservedEnd {
 
   /// Whether so many bytes can be written directly at that place.
   bool takes(uint64_t offset, uint64_t bytes) const;
-  /// What to write, and where, for the pieces to follow the end. Stays until the next call.
+  /// The bytes to write, and their offset, for the pieces to follow the end. Stays until the next call.
   struct Blocks {
     BytesView bytes;
     uint64_t offset = 0;
   };
   Blocks prepare(const std::vector<Bytes>& pieces);
-  /// What prepare() gave is written.
+  /// Records that the bytes from prepare() are written.
   void advance();
   int descriptor() const { return direct_.get(); }
 

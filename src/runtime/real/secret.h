@@ -1,4 +1,4 @@
-// Randomness that nobody can guess: for keys and passwords.
+// Cryptographically secure randomness: for keys and passwords.
 #pragma once
 
 #include "base/bytes.h"

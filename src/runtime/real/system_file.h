@@ -43,7 +43,7 @@ Status write_where_told(int descriptor, const std::string& path);
 Result<Descriptor> open_direct(int descriptor, const std::string& path);
 /// Writes whole blocks from aligned memory and makes them durable.
 Status write_direct(int descriptor, BytesView blocks, uint64_t offset, const std::string& path);
-/// Drops what the page cache has of the file and the disk has too.
+/// Drops the file's clean pages from the page cache.
 void forget_cached(int descriptor);
 /// Fewer bytes only at the end of the file.
 Result<Bytes> read_file_at(int descriptor, uint64_t offset, uint64_t size, const std::string& path);

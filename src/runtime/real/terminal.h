@@ -25,13 +25,13 @@ std::optional<size_t> terminal_columns(int descriptor);
 /// One key from standard input, without waiting for a newline and without echo. None at the end of input.
 std::optional<char> read_key();
 
-/// Shows the prompt on the process's terminal and reads a line there that nobody sees. Errors: unavailable (there is no
+/// Shows the prompt on the process's terminal and reads a line there without echo. Errors: unavailable (there is no
 /// terminal), closed (interrupted), too_large.
 Result<std::string> read_hidden_line(const std::string& prompt, size_t bytes_max);
 /// The next line of standard input, of which nothing more is taken. Errors: closed (there is none), too_large.
 Result<std::string> read_input_line(size_t bytes_max);
 
-/// What may stand where the cursor is: each replaces the last `replaces` bytes before it.
+/// Completions at the cursor: each replaces the last `replaces` bytes before it.
 struct Completion {
   size_t replaces = 0;
   std::vector<std::string> words;

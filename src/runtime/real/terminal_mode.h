@@ -6,7 +6,7 @@
 
 namespace asterism {
 
-/// Takes flags of `c_lflag` off; what was before is back when it is destroyed. Does nothing where there is no terminal.
+/// Takes flags of `c_lflag` off; destroying it restores the previous mode. Does nothing where there is no terminal.
 class TerminalMode {
  public:
   TerminalMode(int descriptor, tcflag_t without)

@@ -16,7 +16,7 @@ std::string marked_encoding(BytesView begin);
 /// "UTF-16LE" or "UTF-16BE" where every other byte of much text is zero, else empty.
 std::string unmarked_encoding(BytesView begin);
 
-/// What a mark becomes in UTF-8.
+/// The byte order mark in UTF-8.
 inline constexpr BytesView byte_order_mark = "\xEF\xBB\xBF";
 
 /// Decodes piece by piece. UTF-8 passes through as it is, whatever it holds.

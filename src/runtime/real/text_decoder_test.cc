@@ -24,7 +24,7 @@ TEST(TextDecoder, DecodesPieceByPiece) {
   for (size_t piece : {size_t{1}, size_t{3}, size_t{100}}) {
     EXPECT_EQ(decode("UTF-16LE", little, piece), std::string(byte_order_mark) + "Åsa😀\n");
     EXPECT_EQ(decode("windows-1252", "\xC5sa \x80", piece), "Åsa €");
-    EXPECT_EQ(decode("utf-8", "\xC5sa", piece), "\xC5sa") << "whoever reads it knows more to say";
+    EXPECT_EQ(decode("utf-8", "\xC5sa", piece), "\xC5sa") << "the caller can give a better error";
     EXPECT_EQ(decode("UTF-16LE", Bytes("a\0b", 3), piece), "!byte 3 of the text, 0x62, is no UTF-16LE");
   }
   EXPECT_FALSE(TextDecoder::create("no-such-encoding"));

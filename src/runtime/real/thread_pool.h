@@ -10,7 +10,7 @@
 
 namespace asterism {
 
-/// Threads are started when work first needs them, up to a limit. Destroying the pool runs what is queued, then joins.
+/// Threads are started when work first needs them, up to a limit. Destroying the pool runs queued work, then joins.
 class ThreadPool {
  public:
   explicit ThreadPool(size_t most_threads) : most_threads_(most_threads) {}

@@ -11,7 +11,7 @@
 namespace asterism {
 namespace {
 
-/// Of a connection that this side opens; whoever waits for it may have gone long before.
+/// Of a connection that this side opens; the caller that waits for it may have gone long before.
 constexpr Duration handshake_limit = 10s;
 
 /// The reason on top of OpenSSL's error queue, which it empties.

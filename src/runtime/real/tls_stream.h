@@ -47,8 +47,8 @@ class TlsStream final : public Stream {
 
   std::unique_ptr<Stream> inner_;
   SslPtr ssl_;
-  BIO* in_;   // what arrived; belong to ssl_
-  BIO* out_;  // what is to be sent
+  BIO* in_;   // received bytes; belong to ssl_
+  BIO* out_;  // bytes to be sent
   Executor& executor_;
 
   bool closed_ = false, ended_ = false;

@@ -126,7 +126,7 @@ TEST_F(TlsTest, TryWriteTakesWhatFitsAndWriteGoesOn) {
     taken += *more;
   }
   EXPECT_GT(taken, 0u);
-  EXPECT_LT(taken, sent.size()) << "nobody reads";
+  EXPECT_LT(taken, sent.size()) << "the peer does not read";
   bool written = false;
   near.write({sent.substr(taken)}, [&](Status status) { written = status.has_value(); });
   EXPECT_TRUE(wait([&] { return first; }));

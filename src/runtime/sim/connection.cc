@@ -276,7 +276,7 @@ void Connection::detach(int side) {
 void Connection::let_go(int side) {
   sides_[side].gone = true;
   if (!sides_[1 - side].gone) return;
-  // What is still under way to a reader that is gone matters to nobody.
+  // Bytes in flight to a reader that is gone no longer matter.
   for (Side& end : sides_) {
     simulation_.cancel(end.watch);
     end.watch = {};

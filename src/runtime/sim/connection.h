@@ -34,7 +34,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Side 0 dialled.
   Connection(NetworkFabric& fabric, uint64_t id, Machine& dialler, Address from, Machine& listener, Address to);
 
-  // What a stream calls.
+  // Called by streams.
   std::unique_ptr<Stream> attach(int side);
   void read(int side, size_t max_bytes, Callback<Bytes> done);
   void write(int side, std::vector<Bytes> pieces, Callback<void> done);
@@ -43,7 +43,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void detach(int side);
   const Address& address(int side) const { return sides_[side].address; }
 
-  // What the network does to it.
+  // Called by the network.
 
   /// Both ends see a reset once it reaches them.
   void reset();
@@ -54,7 +54,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   uint32_t index(int side) const { return sides_[side].machine->index(); }
   /// Nothing may pass before this instant: the handshake is not over.
   void not_before(int side, Instant at) { sides_[side].last_arrival = at; }
-  /// Tries again what was held back in either direction.
+  /// Retries deliveries that were held back in either direction.
   void resume();
 
  private:

@@ -93,7 +93,7 @@ void Nemesis::start() {
   arm(plan_.clock_drift, &Nemesis::clock_drift);
 }
 
-/// Remembers what is scheduled, so that heal() can take it back.
+/// Remembers the scheduled event, so that heal() can cancel it.
 void Nemesis::later(Duration wait, std::move_only_function<void()> function) {
   const Instant when = simulation_.now() + wait;
   events_.push_back(simulation_.schedule(when, EventKind::fault, Simulation::no_machine, std::move(function)));

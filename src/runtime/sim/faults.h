@@ -1,4 +1,4 @@
-// What goes wrong in a run, chosen by its seed.
+// The faults of a run, chosen by its seed.
 #pragma once
 
 #include <string>

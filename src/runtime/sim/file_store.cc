@@ -292,7 +292,7 @@ Status FileStore::sync_directory(const std::string& path) {
   ++counters_.directory_syncs;
   if (!has_directory(names_, path)) return missing(path);
   TRY_STATUS(change(*names_[path], "sync_directory", 0, sync_errors_));
-  // A rename between folders is durable as soon as either of them is, and takes along what came before it in the other.
+  // A rename between folders is durable as soon as either of them is, and so are the earlier changes in the other.
   std::set<std::string> folders{path};
   for (size_t before = 0; before != folders.size();) {
     before = folders.size();
@@ -360,7 +360,7 @@ void FileStore::lose_power() {
       ++counters_.names_undone;
   }
   pending_.clear();
-  // What lost its folder is gone as well. Parents sort before what is in them.
+  // Entries of a lost folder are lost too. Parents sort before their entries.
   for (auto each = durable_.begin(); each != durable_.end();)
     each =
         each->first.empty() || has_directory(durable_, parent_of(each->first)) ? std::next(each) : durable_.erase(each);

@@ -8,11 +8,11 @@
 // 2. Synced bytes never change and never vanish. The sector on the border between synced and unsynced bytes keeps its
 //    synced part: drives write sectors whole or not at all. Zeros that were reserved behind the data and synced stay,
 //    and are what is left where appended bytes are gone; in a file that is reused, its old bytes are.
-// 3. A truncation that was not synced may be undone: the old synced tail is back and what was appended later is gone.
+// 3. A truncation that was not synced may be undone: the old synced tail is back and later appends are gone.
 // 4. A name that was created, renamed or removed without a later sync of its folder may be undone. Changes in one
 //    folder survive as a prefix in the order in which they were made, as in every journaling file system, and a rename
 //    survives whole or not at all. Syncing a file does not make its name durable. A folder whose own name is lost
-//    takes what is in it along.
+//    takes its entries along.
 // 5. An operation under way at the crash may or may not have taken effect; operations on one file in order.
 // 6. A killed process (not the machine) loses nothing that it had written.
 // 7. A failed sync leaves the bytes readable, but a later sync that succeeds need not have written them: the kernel
@@ -71,14 +71,14 @@ struct Inode {
 
   uint64_t size() const { return std::max<uint64_t>(data.size(), reserved_end); }
   char reserved_byte(uint64_t offset) const { return offset < beneath.size() ? beneath[offset] : '\0'; }
-  /// Makes what is reserved a part of the data.
+  /// Makes the reserved bytes a part of the data.
   void append_reserved(uint64_t to) {
     while (data.size() < to) data += reserved_byte(data.size());
   }
 };
 
 /// A path is "" for the root or "a/b/c". All calls take effect at once and may come from RocksDB's threads as well;
-/// what happens depends only on the order of operations on each file, not on that between files, so that those threads
+/// the outcome depends only on the order of operations on each file, not on that between files, so that those threads
 /// do no harm to repeatability.
 class FileStore {
  public:
@@ -92,7 +92,7 @@ class FileStore {
   Status append(Inode& file, BytesView bytes);
   /// Zeros up to `end`, which appends overwrite; none where the disk has no room for them.
   void reserve(Inode& file, uint64_t end);
-  /// Empties the file; what it held stays until appends overwrite it.
+  /// Empties the file; its old content stays until appends overwrite it.
   void reuse(Inode& file);
   Result<Bytes> read(Inode& file, uint64_t offset, uint64_t size);
   Status sync(Inode& file);
@@ -111,12 +111,12 @@ class FileStore {
 
   /// The power fails now. Handles of before must not be used again.
   void lose_power();
-  /// From now on every operation fails without effect; what a dead process's destructors do must not reach the disk.
+  /// From now on every operation fails without effect; a dead process's destructors must not reach the disk.
   void disconnect();
   void connect();
   /// Lets `operations` more changes happen, then disconnects: the power fails inside a larger piece of work.
   void disconnect_after(uint64_t operations);
-  /// Flips bits of the byte at `offset`; behind the data only while nobody appends to the file. Errors: not_found,
+  /// Flips bits of the byte at `offset`; behind the data only while the file has no appender. Errors: not_found,
   /// invalid_argument beyond the end.
   Status corrupt(const std::string& path, uint64_t offset, uint8_t mask = 0x10);
   /// Flips one bit of a random byte of a random file whose path starts with `prefix`. Returns "path:offset", or "".

@@ -84,7 +84,7 @@ class Search {
 
 std::optional<std::string> find_violation(const std::vector<RegisterOperation>& history, const std::string& initial) {
   std::map<std::string, std::vector<const RegisterOperation*>> by_key;
-  // A write of unknown outcome whose value nobody saw explains nothing, and doubles what there is to try.
+  // A write of unknown outcome whose value was never observed explains nothing, and doubles the search.
   std::set<std::pair<std::string_view, std::string_view>> seen;
   for (const auto& operation : history) {
     if (!operation.write) seen.emplace(operation.key, operation.value);

@@ -30,7 +30,7 @@ WallTime MachineClock::wall_now() const {
 
 Instant MachineClock::when(Instant local) const {
   if (local <= base_) return since_;
-  // What is centuries away is never.
+  // A deadline that is centuries away counts as never.
   if (local.ns > INT64_MAX / 2) return Instant::never();
   return since_ + Duration(scale((local - base_).count(), million, million + drift_ppm_, true));
 }
@@ -42,7 +42,7 @@ void MachineClock::set_drift(int64_t drift_ppm) {
 }
 
 void Machine::Sink::write(LogLevel level, std::string_view component, std::string_view message) {
-  // Not what it says: RocksDB's errors have checksums in them that differ from run to run.
+  // The message is not traced: RocksDB's errors have checksums in them that differ from run to run.
   machine.trace(EventKind::log, static_cast<uint64_t>(level));
   machine.tell(fmt::format("{} {}: {}", asterism::to_string(level), component, message));
 }
@@ -97,7 +97,7 @@ void Machine::stop() {
   tell("stops");
   spawn([](Machine& self) -> Task<void> {
     if (self.process_) co_await self.process_->stop();
-    // The frame that runs this belongs to what is destroyed: another event does it.
+    // Another event destroys the process, because this frame is destroyed with it.
     self.simulation_.schedule(self.simulation_.now(), EventKind::harness, self.index_,
                               [&self, incarnation = self.incarnation_] {
                                 if (!self.running_ || self.incarnation_ != incarnation) return;
@@ -128,7 +128,7 @@ void Machine::end_process() {
   simulation_.cancel(turn_event_);
   simulation_.cancel(timer_event_);
   turn_event_ = timer_event_ = {};
-  in_turn_ = true;  // destructors that post wake nobody
+  in_turn_ = true;  // destructors that post schedule no turn
   tasks_->cancel();
   process_.reset();
   compute_.drop_pending();

@@ -17,7 +17,7 @@ namespace asterism::sim {
 
 class MachineNetwork;
 
-/// What a machine runs: made by a factory at start, destroyed at stop or crash with everything that belongs to it.
+/// A machine's process: made by a factory at start, destroyed at stop or crash with everything that belongs to it.
 class Process {
  public:
   virtual ~Process() = default;
@@ -26,7 +26,7 @@ class Process {
 };
 using ProcessFactory = std::function<std::unique_ptr<Process>(Machine&)>;
 
-/// Virtual CPU time: what one turn of the event loop takes, plus what each thing run in it takes, both stretched by up
+/// Virtual CPU time: the cost of one turn of the event loop, plus the cost of each item run in it, both stretched by up
 /// to `jitter`.
 struct CpuCost {
   Duration turn = 1us;

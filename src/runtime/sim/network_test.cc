@@ -92,7 +92,7 @@ TEST_F(NetworkTest, TryWriteRespectsTheWindowAndKeepsTheOrder) {
       EXPECT_TRUE(taken);
       test.sent += *taken;
       if (*taken > 0) continue;
-      // What blocks takes no byte; a write waits for room.
+      // A full stream takes no byte; a write waits for room.
       EXPECT_TRUE(co_await write(*stream, bytes.substr(test.sent, 1000)));
       test.sent = std::min(test.sent + 1000, bytes.size());
     }

@@ -36,7 +36,7 @@ class RocksEnv final : public rocksdb::EnvWrapper {
 
   /// Waits until no background job is left.
   void wait_for_background();
-  /// What RocksDB sees as now, in microseconds since the Unix epoch; never goes back.
+  /// RocksDB's current time, in microseconds since the Unix epoch; never goes back.
   void set_time(int64_t us);
   /// Forgets locks of a process that ended.
   void drop_locks();

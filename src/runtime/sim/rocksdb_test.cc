@@ -59,7 +59,7 @@ struct Writer : Process {
     }
   }
 
-  /// What was acknowledged is there; a later round may be as well, but only as a whole.
+  /// Acknowledged writes are there; a later round may be as well, but only as a whole.
   uint64_t check() {
     uint64_t found = 0;
     for (int key = 0; key < 50; ++key) {

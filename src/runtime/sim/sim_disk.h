@@ -50,9 +50,9 @@ class SimDisk final : public Disk {
 
   // For the machine.
 
-  /// Operations under way take effect or not, as luck has it. Power: what was not synced is at risk as well.
+  /// Operations under way take effect or not, as luck has it. Power: unsynced changes are at risk as well.
   void crash(bool power);
-  /// The process ends cleanly: what it started takes effect.
+  /// The process ends cleanly: its started operations take effect.
   void finish();
   /// Forgets callbacks of the process that ended.
   void drop_pending();

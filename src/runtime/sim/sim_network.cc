@@ -98,7 +98,7 @@ void NetworkFabric::heal() {
     if (each->blocked) simulation_.count(Fault::heal);
     each->blocked = false;
     each->clogged_until = simulation_.now();
-    // What stood in line behind a clog goes at once.
+    // Bytes queued behind a clog are sent at once.
     each->busy_until = std::min(each->busy_until, simulation_.now() + 1s);
   }
   resume([](const Connection&) { return true; });
@@ -148,7 +148,7 @@ Machine* NetworkFabric::machine_at(Machine& from, const std::string& host) {
   return found == hosts_.end() ? nullptr : found->second;
 }
 
-/// One attempt: the first packet goes out, and whatever answers it comes back.
+/// One attempt: the first packet goes out, and any reply comes back.
 void NetworkFabric::knock(const std::shared_ptr<Dial>& dial) {
   if (!dial->open) return;
   Machine* target = machine_at(*dial->from, dial->to.host);

@@ -55,7 +55,7 @@ class NetworkFabric {
 
   // Faults. All of them are undone by heal().
 
-  /// Drops what goes from one machine to the other, in this direction only.
+  /// Drops traffic from one machine to the other, in this direction only.
   void block(uint32_t from, uint32_t to);
   void unblock(uint32_t from, uint32_t to);
   /// Cuts off every pair across the two sides, in both directions.
@@ -89,7 +89,7 @@ class NetworkFabric {
   Instant arrival(Link& link, size_t bytes);
   /// When the copies of a datagram that leaves now arrive: none, one or two.
   std::vector<Instant> datagram_arrivals(uint32_t from, uint32_t to);
-  /// What was held back may go on.
+  /// Resumes the delivery of bytes that were held back.
   void resume(const std::function<bool(const Connection&)>& concerned);
   void knock(const std::shared_ptr<Dial>& dial);
   void answer(const std::shared_ptr<Dial>& dial, Machine& target);

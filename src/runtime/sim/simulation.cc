@@ -92,7 +92,7 @@ void Simulation::release(uint32_t slot) {
 
 void Simulation::cancel(EventId id) {
   if (!id || slots_[id.slot].generation != id.generation) return;
-  // Destroyed last: it may own what schedules or cancels.
+  // Destroyed last: it may own objects that schedule or cancel events.
   auto function = std::move(slots_[id.slot].function);
   release(id.slot);
 }

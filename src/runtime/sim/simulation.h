@@ -17,7 +17,7 @@ class Machine;
 class NetworkFabric;
 struct MachineOptions;
 
-/// What an event or a traced fact is about; part of the trace hash.
+/// The category of an event or a traced fact; part of the trace hash.
 enum class EventKind : uint8_t { turn, timer, network, disk, blocking, fault, harness, log, file_operation };
 
 /// Names a scheduled event until it has run.
@@ -63,7 +63,7 @@ struct SimulationOptions {
   /// The story keeps the first quarter and the latest three quarters of this many lines.
   size_t story_lines_max = 20'000;
   LogLevel log_level = LogLevel::info;
-  /// What the machines' wall clocks show at the start.
+  /// The time of the machines' wall clocks at the start.
   WallTime epoch{1'767'225'600'000'000};
 };
 
@@ -125,7 +125,7 @@ class Simulation {
 
   void count(Fault fault) { ++faults_[static_cast<size_t>(fault)]; }
   uint64_t counted(Fault fault) const { return faults_[static_cast<size_t>(fault)]; }
-  /// "crash_kill 3, freeze 1", only what happened.
+  /// "crash_kill 3, freeze 1", only faults that happened.
   std::string fault_summary() const;
 
  private:
