@@ -2,9 +2,10 @@
 
 #include <algorithm>
 
+#include "messaging/kafka/error_codes.h"
+
 namespace asterism::messaging {
 
-using kafka::Error;
 using kafka::JoinGroupRequest;
 using kafka::JoinGroupResponse;
 using kafka::SyncGroupResponse;
@@ -72,18 +73,18 @@ ConsumerGroup::ConsumerGroup(std::string id, Generation stored, Instant now)
 // Joining.
 
 /// What is too long for older clients must not come by newer ones either: all members hear of all others.
-Error ConsumerGroup::check_names(const Joining& by, const JoinGroupRequest& request) {
+LogError ConsumerGroup::check_names(const Joining& by, const JoinGroupRequest& request) {
   const auto fits = [](const std::string& name) { return name.size() <= name_bytes_max; };
   const bool good = fits(by.client_id) && fits(request.group_instance_id.value_or("")) && fits(request.protocol_type) &&
                     request.protocols.size() <= protocols_max &&
                     std::ranges::all_of(request.protocols, fits, &JoinGroupRequest::Protocol::name);
-  return good ? Error::none : Error::invalid_request;
+  return good ? LogError::none : LogError::join_too_large;
 }
 
-Error ConsumerGroup::check_join(const JoinGroupRequest& request) const {
+LogError ConsumerGroup::check_join(const JoinGroupRequest& request) const {
   const Duration session = from_ms(request.session_timeout_ms);
-  if (session < shortest_session || session > longest_session) return Error::invalid_session_timeout;
-  if (request.protocol_type.empty() || request.protocols.empty()) return Error::inconsistent_group_protocol;
+  if (session < shortest_session || session > longest_session) return LogError::invalid_session_timeout;
+  if (request.protocol_type.empty() || request.protocols.empty()) return LogError::protocol_mismatch;
   const auto others_have = [&](const JoinGroupRequest::Protocol& protocol) {
     return std::ranges::all_of(members_, [&](const auto& entry) {
       return entry.first == request.member_id || find_protocol(entry.second.said, protocol.name) != nullptr;
@@ -91,28 +92,28 @@ Error ConsumerGroup::check_join(const JoinGroupRequest& request) const {
   };
   if (!members_.empty() &&
       (request.protocol_type != protocol_type_ || std::ranges::none_of(request.protocols, others_have)))
-    return Error::inconsistent_group_protocol;
+    return LogError::protocol_mismatch;
   const auto member = members_.find(request.member_id);
   const bool has_place = member != members_.end() || expected_.contains(request.member_id) ||
                          (request.group_instance_id && instances_.contains(*request.group_instance_id));
-  if (!has_place && members_.size() + expected_.size() >= members_max) return Error::group_max_size_reached;
+  if (!has_place && members_.size() + expected_.size() >= members_max) return LogError::group_full;
   const size_t before = member == members_.end() ? 0 : metadata_bytes_of(member->second.said.protocols);
   if (metadata_bytes() - before + metadata_bytes_of(request.protocols) > metadata_bytes_max)
-    return Error::group_max_size_reached;
-  return Error::none;
+    return LogError::group_full;
+  return LogError::none;
 }
 
 void ConsumerGroup::join(Instant now, const Joining& by, JoinGroupRequest request) {
-  Error error = check_names(by, request);
-  if (error == Error::none) error = check_join(request);
-  if (error != Error::none) return refuse_join(by.ticket, error, request.member_id);
+  LogError error = check_names(by, request);
+  if (error == LogError::none) error = check_join(request);
+  if (error != LogError::none) return refuse_join(by.ticket, error, request.member_id);
   if (request.member_id.empty()) {
     if (request.group_instance_id) {
       if (auto known = instances_.find(*request.group_instance_id); known != instances_.end())
         return take_place(now, by, std::string(known->second), std::move(request));
     } else if (by.version >= asks_for_id_version) {
       expected_[by.new_id] = now + from_ms(request.session_timeout_ms);
-      return refuse_join(by.ticket, Error::member_id_required, by.new_id);
+      return refuse_join(by.ticket, LogError::member_id_required, by.new_id);
     }
     return add(now, by, by.new_id, std::move(request));
   }
@@ -120,7 +121,7 @@ void ConsumerGroup::join(Instant now, const Joining& by, JoinGroupRequest reques
     return add(now, by, std::move(id), std::move(request));
   Member* member = nullptr;
   error = find(request.member_id, request.group_instance_id, member);
-  if (error != Error::none) return refuse_join(by.ticket, error, request.member_id);
+  if (error != LogError::none) return refuse_join(by.ticket, error, request.member_id);
   join_again(now, by, *member, std::move(request));
 }
 
@@ -154,7 +155,7 @@ void ConsumerGroup::join_again(Instant now, const Joining& by, Member& member, J
   if (same && (state_ == State::syncing || (state_ == State::stable && !leads)))
     return answer_join(now, by.ticket, member);
   update(by, member, std::move(request));
-  if (member.joining) refuse_join(*member.joining, Error::rebalance_in_progress, member.said.id);
+  if (member.joining) refuse_join(*member.joining, LogError::rebalancing, member.said.id);
   member.joining = by.ticket;
   if (state_ != State::joining) rebalance(now);
   form(now);
@@ -164,8 +165,8 @@ void ConsumerGroup::join_again(Instant now, const Joining& by, Member& member, J
 void ConsumerGroup::take_place(Instant now, const Joining& by, const std::string& old_id, JoinGroupRequest request) {
   auto node = members_.extract(old_id);
   Member& member = node.mapped();
-  if (member.joining) refuse_join(*std::exchange(member.joining, {}), Error::fenced_instance_id, old_id);
-  if (member.syncing) refuse_sync(*std::exchange(member.syncing, {}), Error::fenced_instance_id);
+  if (member.joining) refuse_join(*std::exchange(member.joining, {}), LogError::member_replaced, old_id);
+  if (member.syncing) refuse_sync(*std::exchange(member.syncing, {}), LogError::member_replaced);
   node.key() = member.said.id = by.new_id;
   instances_[*request.group_instance_id] = by.new_id;
   members_.insert(std::move(node));
@@ -193,7 +194,7 @@ void ConsumerGroup::take_place(Instant now, const Joining& by, const std::string
 void ConsumerGroup::rebalance(Instant now) {
   for (auto& [id, member] : members_) {
     if (member.syncing) {
-      refuse_sync(*std::exchange(member.syncing, {}), Error::rebalance_in_progress);
+      refuse_sync(*std::exchange(member.syncing, {}), LogError::rebalancing);
       touch(now, member);
     }
     member.owes_sync = false;
@@ -267,22 +268,22 @@ Generation ConsumerGroup::generation() const {
 
 void ConsumerGroup::sync(Instant now, uint64_t ticket, kafka::SyncGroupRequest request) {
   Member* member = nullptr;
-  if (const Error error =
+  if (const LogError error =
           find_current(now, request.generation_id, request.member_id, request.group_instance_id, member);
-      error != Error::none)
+      error != LogError::none)
     return refuse_sync(ticket, error);
   if (request.protocol_type.value_or(protocol_type_) != protocol_type_ ||
       request.protocol_name.value_or(protocol_) != protocol_)
-    return refuse_sync(ticket, Error::inconsistent_group_protocol);
-  if (state_ == State::joining) return refuse_sync(ticket, Error::rebalance_in_progress);
+    return refuse_sync(ticket, LogError::protocol_mismatch);
+  if (state_ == State::joining) return refuse_sync(ticket, LogError::rebalancing);
   member->owes_sync = false;
   if (state_ == State::stable) return answer_sync(now, ticket, *member);
   if (request.member_id == leader_) {
     size_t size = metadata_bytes();
     for (const auto& each : request.assignments) size += each.assignment.bytes.size();
-    if (size > metadata_bytes_max) return refuse_sync(ticket, Error::group_max_size_reached);
+    if (size > metadata_bytes_max) return refuse_sync(ticket, LogError::group_full);
   }
-  if (member->syncing) refuse_sync(*member->syncing, Error::rebalance_in_progress);
+  if (member->syncing) refuse_sync(*member->syncing, LogError::rebalancing);
   member->syncing = ticket;
   if (request.member_id != leader_) return;
   assign(std::move(request.assignments));
@@ -300,40 +301,40 @@ void ConsumerGroup::assign(std::vector<kafka::SyncGroupRequest::Assignment> assi
 
 // Members.
 
-Error ConsumerGroup::find(const std::string& id, const std::optional<std::string>& instance, Member*& found) {
+LogError ConsumerGroup::find(const std::string& id, const std::optional<std::string>& instance, Member*& found) {
   if (instance) {
     auto known = instances_.find(*instance);
-    if (known == instances_.end()) return Error::unknown_member_id;
-    if (known->second != id) return Error::fenced_instance_id;
+    if (known == instances_.end()) return LogError::unknown_member;
+    if (known->second != id) return LogError::member_replaced;
   }
   auto member = members_.find(id);
-  if (member == members_.end()) return Error::unknown_member_id;
+  if (member == members_.end()) return LogError::unknown_member;
   found = &member->second;
-  return Error::none;
+  return LogError::none;
 }
 
-Error ConsumerGroup::find_current(Instant now, int32_t generation, const std::string& id,
-                                  const std::optional<std::string>& instance, Member*& found) {
-  if (const Error error = find(id, instance, found); error != Error::none) return error;
-  if (generation != number_) return Error::illegal_generation;
+LogError ConsumerGroup::find_current(Instant now, int32_t generation, const std::string& id,
+                                     const std::optional<std::string>& instance, Member*& found) {
+  if (const LogError error = find(id, instance, found); error != LogError::none) return error;
+  if (generation != number_) return LogError::wrong_generation;
   touch(now, *found);
-  return Error::none;
+  return LogError::none;
 }
 
-Error ConsumerGroup::heartbeat(Instant now, const kafka::HeartbeatRequest& request) {
+LogError ConsumerGroup::heartbeat(Instant now, const kafka::HeartbeatRequest& request) {
   Member* member = nullptr;
-  const Error error = find_current(now, request.generation_id, request.member_id, request.group_instance_id, member);
-  if (error != Error::none) return error;
-  return state_ == State::joining ? Error::rebalance_in_progress : Error::none;
+  const LogError error = find_current(now, request.generation_id, request.member_id, request.group_instance_id, member);
+  if (error != LogError::none) return error;
+  return state_ == State::joining ? LogError::rebalancing : LogError::none;
 }
 
-Error ConsumerGroup::check_commit(Instant now, const kafka::OffsetCommitRequest& request) {
+LogError ConsumerGroup::check_commit(Instant now, const kafka::OffsetCommitRequest& request) {
   // Tools and consumers that choose their partitions themselves have no generation.
-  if (request.generation_id < 0 && members_.empty()) return Error::none;
+  if (request.generation_id < 0 && members_.empty()) return LogError::none;
   Member* member = nullptr;
-  const Error error = find_current(now, request.generation_id, request.member_id, request.group_instance_id, member);
-  if (error != Error::none) return error;
-  return state_ == State::syncing ? Error::rebalance_in_progress : Error::none;
+  const LogError error = find_current(now, request.generation_id, request.member_id, request.group_instance_id, member);
+  if (error != LogError::none) return error;
+  return state_ == State::syncing ? LogError::rebalancing : LogError::none;
 }
 
 kafka::LeaveGroupResponse ConsumerGroup::leave(Instant now, const kafka::LeaveGroupRequest& request) {
@@ -345,10 +346,10 @@ kafka::LeaveGroupResponse ConsumerGroup::leave(Instant now, const kafka::LeaveGr
     if (id.empty() && each.group_instance_id)
       if (auto known = instances_.find(*each.group_instance_id); known != instances_.end()) id = known->second;
     Member* member = nullptr;
-    Error error = Error::none;
+    LogError error = LogError::none;
     if (expected_.erase(id) == 0) error = find(id, each.group_instance_id, member);
     if (member != nullptr && std::ranges::find(gone, id) == gone.end()) gone.push_back(id);
-    response.members.push_back({each.member_id, each.group_instance_id, error});
+    response.members.push_back({each.member_id, each.group_instance_id, kafka::code_of(error)});
   }
   remove(now, gone);
   return response;
@@ -358,8 +359,8 @@ void ConsumerGroup::remove(Instant now, const std::vector<std::string>& ids) {
   for (const std::string& id : ids) {
     const auto gone = members_.extract(id);
     const Member& member = gone.mapped();
-    if (member.joining) refuse_join(*member.joining, Error::unknown_member_id, id);
-    if (member.syncing) refuse_sync(*member.syncing, Error::unknown_member_id);
+    if (member.joining) refuse_join(*member.joining, LogError::unknown_member, id);
+    if (member.syncing) refuse_sync(*member.syncing, LogError::unknown_member);
     if (member.said.instance_id) instances_.erase(*member.said.instance_id);
   }
   if (!ids.empty() && state_ != State::joining) rebalance(now);
@@ -411,9 +412,9 @@ void ConsumerGroup::answer_join(Instant now, uint64_t ticket, Member& member, bo
   output_.joined.emplace_back(ticket, std::move(response));
 }
 
-void ConsumerGroup::refuse_join(uint64_t ticket, Error error, const std::string& member_id) {
+void ConsumerGroup::refuse_join(uint64_t ticket, LogError error, const std::string& member_id) {
   JoinGroupResponse response;
-  response.error = error;
+  response.error = kafka::code_of(error);
   response.member_id = member_id;
   output_.joined.emplace_back(ticket, std::move(response));
 }
@@ -427,9 +428,9 @@ void ConsumerGroup::answer_sync(Instant now, uint64_t ticket, Member& member) {
   output_.synced.emplace_back(ticket, std::move(response));
 }
 
-void ConsumerGroup::refuse_sync(uint64_t ticket, Error error) {
+void ConsumerGroup::refuse_sync(uint64_t ticket, LogError error) {
   SyncGroupResponse response;
-  response.error = error;
+  response.error = kafka::code_of(error);
   output_.synced.emplace_back(ticket, std::move(response));
 }
 

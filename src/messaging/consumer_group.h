@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "messaging/error.h"
 #include "messaging/kafka/messages.h"
 
 namespace asterism::messaging {
@@ -61,10 +62,10 @@ class ConsumerGroup {
   };
   void join(Instant now, const Joining& by, kafka::JoinGroupRequest request);
   void sync(Instant now, uint64_t ticket, kafka::SyncGroupRequest request);
-  kafka::Error heartbeat(Instant now, const kafka::HeartbeatRequest& request);
+  LogError heartbeat(Instant now, const kafka::HeartbeatRequest& request);
   kafka::LeaveGroupResponse leave(Instant now, const kafka::LeaveGroupRequest& request);
   /// Whether these offsets may be committed by whom the request names.
-  kafka::Error check_commit(Instant now, const kafka::OffsetCommitRequest& request);
+  LogError check_commit(Instant now, const kafka::OffsetCommitRequest& request);
   /// Time has passed. Needed at next_deadline(), which is never() where nobody is in the group.
   void advance(Instant now);
   Instant next_deadline() const;
@@ -96,12 +97,12 @@ class ConsumerGroup {
     bool waits() const { return joining || syncing; }
   };
 
-  static kafka::Error check_names(const Joining& by, const kafka::JoinGroupRequest& request);
-  kafka::Error check_join(const kafka::JoinGroupRequest& request) const;
+  static LogError check_names(const Joining& by, const kafka::JoinGroupRequest& request);
+  LogError check_join(const kafka::JoinGroupRequest& request) const;
   size_t metadata_bytes() const;
-  kafka::Error find(const std::string& id, const std::optional<std::string>& instance, Member*& found);
-  kafka::Error find_current(Instant now, int32_t generation, const std::string& id,
-                            const std::optional<std::string>& instance, Member*& found);
+  LogError find(const std::string& id, const std::optional<std::string>& instance, Member*& found);
+  LogError find_current(Instant now, int32_t generation, const std::string& id,
+                        const std::optional<std::string>& instance, Member*& found);
   void add(Instant now, const Joining& by, std::string id, kafka::JoinGroupRequest request);
   void join_again(Instant now, const Joining& by, Member& member, kafka::JoinGroupRequest request);
   void take_place(Instant now, const Joining& by, const std::string& old_id, kafka::JoinGroupRequest request);
@@ -116,9 +117,9 @@ class ConsumerGroup {
   static void update(const Joining& by, Member& member, kafka::JoinGroupRequest request);
 
   void answer_join(Instant now, uint64_t ticket, Member& member, bool skip_assignment = false);
-  void refuse_join(uint64_t ticket, kafka::Error error, const std::string& member_id);
+  void refuse_join(uint64_t ticket, LogError error, const std::string& member_id);
   void answer_sync(Instant now, uint64_t ticket, Member& member);
-  void refuse_sync(uint64_t ticket, kafka::Error error);
+  void refuse_sync(uint64_t ticket, LogError error);
 
   const std::string id_;
   State state_ = State::empty;

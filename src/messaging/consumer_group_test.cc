@@ -8,6 +8,8 @@
 
 #include "messaging/stored_groups.h"
 
+#include "messaging/kafka/error_codes.h"
+
 namespace asterism::messaging {
 namespace consumer_group_test {
 
@@ -56,7 +58,7 @@ class Table {
     return ticket;
   }
   Error beat(const JoinGroupResponse& as, std::optional<std::string> instance = {}) {
-    return group.heartbeat(now, {"g", as.generation_id, as.member_id, std::move(instance)});
+    return kafka::code_of(group.heartbeat(now, {"g", as.generation_id, as.member_id, std::move(instance)}));
   }
   Error leave(const std::string& id, std::optional<std::string> instance = {}) {
     kafka::LeaveGroupRequest request;
@@ -350,17 +352,17 @@ TEST(ConsumerGroup, ANewCoordinatorGoesOnWithoutARebalance) {
 TEST(ConsumerGroup, OffsetsAreOfTheGenerationAtHand) {
   Table table;
   kafka::OffsetCommitRequest request;
-  EXPECT_EQ(table.group.check_commit(table.now, request), Error::none);  // nobody is there
+  EXPECT_EQ(kafka::code_of(table.group.check_commit(table.now, request)), Error::none);  // nobody is there
   const uint64_t a = table.join();
-  EXPECT_EQ(table.group.check_commit(table.now, request), Error::unknown_member_id);
+  EXPECT_EQ(kafka::code_of(table.group.check_commit(table.now, request)), Error::unknown_member_id);
   table.pass(1s);
   request.member_id = table.joined.at(a).member_id;
   request.generation_id = 1;
-  EXPECT_EQ(table.group.check_commit(table.now, request), Error::rebalance_in_progress);
+  EXPECT_EQ(kafka::code_of(table.group.check_commit(table.now, request)), Error::rebalance_in_progress);
   table.settle({a});
-  EXPECT_EQ(table.group.check_commit(table.now, request), Error::none);
+  EXPECT_EQ(kafka::code_of(table.group.check_commit(table.now, request)), Error::none);
   request.generation_id = 2;
-  EXPECT_EQ(table.group.check_commit(table.now, request), Error::illegal_generation);
+  EXPECT_EQ(kafka::code_of(table.group.check_commit(table.now, request)), Error::illegal_generation);
 }
 
 TEST(ConsumerGroup, KnowsWhatItsMembersRead) {

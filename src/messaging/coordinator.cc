@@ -2,11 +2,10 @@
 
 #include <iterator>
 
+#include "messaging/kafka/error_codes.h"
 #include "runtime/timeout.h"
 
 namespace asterism::messaging {
-
-using kafka::Error;
 
 namespace {
 
@@ -15,9 +14,9 @@ constexpr Duration election_limit = 2s, election_poll = 10ms;
 constexpr Duration expiry_pause = std::chrono::minutes(10);
 
 template <class Response>
-Response refused(Error error) {
+Response refused(LogError error) {
   Response response;
-  response.error = error;
+  response.error = kafka::code_of(error);
   return response;
 }
 
@@ -49,17 +48,17 @@ Result<Bytes> Coordinator::apply(const raft::Entry& entry) {
 // Leading.
 
 /// A new leader first applies what earlier ones left, and goes on with their members.
-Task<Error> Coordinator::become_ready(std::string_view id) {
-  if (id.empty() || id.size() > id_bytes_max) co_return Error::invalid_group_id;
+Task<LogError> Coordinator::become_ready(std::string_view id) {
+  if (id.empty() || id.size() > id_bytes_max) co_return LogError::invalid_group_id;
   // An election may be won here: whoever is sent away may take long to come back.
   const Instant elected_by = now() + election_limit;
   while (!context_.groups.leader(group_) && now() < elected_by) co_await sleep_for(election_poll);
-  if (!leads()) co_return Error::not_coordinator;
+  if (!leads()) co_return LogError::not_coordinator;
   const raft::Term term = context_.groups.raft(group_).term();
   if (ready_in_ != term) {
     const Status applied = co_await with_timeout(offsets_catch_up_limit, context_.groups.read_barrier(group_));
-    if (!leads() || context_.groups.raft(group_).term() != term) co_return Error::not_coordinator;
-    if (!applied) co_return Error::coordinator_load_in_progress;
+    if (!leads() || context_.groups.raft(group_).term() != term) co_return LogError::not_coordinator;
+    if (!applied) co_return LogError::coordinator_loading;
   }
   if (ready_in_ != term) {
     step_down();
@@ -71,7 +70,7 @@ Task<Error> Coordinator::become_ready(std::string_view id) {
     tidy_at_ = now() + expiry_pause;
     tasks_.spawn(tidy());
   }
-  co_return Error::none;
+  co_return LogError::none;
 }
 
 /// Whoever waits asks the next leader.
@@ -91,16 +90,16 @@ void Coordinator::wait_for_answers() {
   });
 }
 
-Task<Error> Coordinator::propose(GroupChange change) {
+Task<LogError> Coordinator::propose(GroupChange change) {
   const Counted counted(proposed_bytes_, change.bytes());
   const Bytes bytes = change.encode();
   while (leads()) {
     const auto done = co_await context_.groups.propose(group_, bytes);
-    if (done) co_return Error::none;
+    if (done) co_return LogError::none;
     if (done.error().code != ErrorCode::overloaded && done.error().code != ErrorCode::unavailable) break;
     co_await sleep_for(commit_retry_pause);
   }
-  co_return Error::not_coordinator;
+  co_return LogError::not_coordinator;
 }
 
 // Groups.
@@ -165,7 +164,7 @@ Task<void> Coordinator::store(std::string id, raft::Term term) {
     }
     GroupChange change{id, wall_ms(), false, {std::move(*live.held.store)}, {}};
     live.held.store.reset();
-    if (co_await propose(std::move(change)) != Error::none) co_return;
+    if (co_await propose(std::move(change)) != LogError::none) co_return;
   }
 }
 
@@ -181,19 +180,19 @@ Task<void> Coordinator::tidy() {
     if (change.ends || !change.offsets.empty()) changes.push_back(std::move(change));
   }
   for (GroupChange& change : changes)
-    if (co_await propose(std::move(change)) != Error::none) co_return;
+    if (co_await propose(std::move(change)) != LogError::none) co_return;
 }
 
 // Requests of members.
 
 Task<kafka::JoinGroupResponse> Coordinator::join(kafka::JoinGroupRequest request, ConsumerGroup::Joining by) {
   using Response = kafka::JoinGroupResponse;
-  if (const Error error = co_await become_ready(request.group_id); error != Error::none)
+  if (const LogError error = co_await become_ready(request.group_id); error != LogError::none)
     co_return refused<Response>(error);
   size_t size = 0;
   for (const auto& protocol : request.protocols)
     size += sizeof protocol + protocol.name.size() + protocol.metadata.bytes.size();
-  if (!has_room(size)) co_return refused<Response>(Error::group_max_size_reached);
+  if (!has_room(size)) co_return refused<Response>(LogError::group_full);
   OneShot<Response> answer;
   by.ticket = next_ticket_++;
   joins_[by.ticket] = answer.sender();
@@ -202,18 +201,18 @@ Task<kafka::JoinGroupResponse> Coordinator::join(kafka::JoinGroupRequest request
   carry_out(group);
   wait_for_answers();
   const auto answered = co_await answer.receive();
-  co_return answered ? *answered : refused<Response>(Error::not_coordinator);
+  co_return answered ? *answered : refused<Response>(LogError::not_coordinator);
 }
 
 Task<kafka::SyncGroupResponse> Coordinator::sync(kafka::SyncGroupRequest request) {
   using Response = kafka::SyncGroupResponse;
-  if (const Error error = co_await become_ready(request.group_id); error != Error::none)
+  if (const LogError error = co_await become_ready(request.group_id); error != LogError::none)
     co_return refused<Response>(error);
   const auto found = live_.find(request.group_id);
-  if (found == live_.end()) co_return refused<Response>(Error::unknown_member_id);
+  if (found == live_.end()) co_return refused<Response>(LogError::unknown_member);
   size_t size = 0;
   for (const auto& each : request.assignments) size += each.assignment.bytes.size();
-  if (!has_room(size)) co_return refused<Response>(Error::group_max_size_reached);
+  if (!has_room(size)) co_return refused<Response>(LogError::group_full);
   OneShot<Response> answer;
   const uint64_t ticket = next_ticket_++;
   syncs_[ticket] = answer.sender();
@@ -221,17 +220,17 @@ Task<kafka::SyncGroupResponse> Coordinator::sync(kafka::SyncGroupRequest request
   carry_out(*found->second);
   wait_for_answers();
   const auto answered = co_await answer.receive();
-  co_return answered ? *answered : refused<Response>(Error::not_coordinator);
+  co_return answered ? *answered : refused<Response>(LogError::not_coordinator);
 }
 
-Task<Error> Coordinator::heartbeat(kafka::HeartbeatRequest request) {
-  if (const Error error = co_await become_ready(request.group_id); error != Error::none) co_return error;
+Task<LogError> Coordinator::heartbeat(kafka::HeartbeatRequest request) {
+  if (const LogError error = co_await become_ready(request.group_id); error != LogError::none) co_return error;
   const auto found = live_.find(request.group_id);
-  co_return found == live_.end() ? Error::unknown_member_id : found->second->group.heartbeat(now(), request);
+  co_return found == live_.end() ? LogError::unknown_member : found->second->group.heartbeat(now(), request);
 }
 
 Task<kafka::LeaveGroupResponse> Coordinator::leave(kafka::LeaveGroupRequest request) {
-  if (const Error error = co_await become_ready(request.group_id); error != Error::none)
+  if (const LogError error = co_await become_ready(request.group_id); error != LogError::none)
     co_return refused<kafka::LeaveGroupResponse>(error);
   Live& group = live(request.group_id);
   auto response = group.group.leave(now(), request);
@@ -244,8 +243,9 @@ Task<kafka::LeaveGroupResponse> Coordinator::leave(kafka::LeaveGroupRequest requ
 Task<kafka::DescribeGroupsResponse::Group> Coordinator::describe(std::string id) {
   kafka::DescribeGroupsResponse::Group described;
   described.id = id;
-  described.error = co_await become_ready(id);
-  if (described.error != Error::none) co_return described;
+  const LogError error = co_await become_ready(id);
+  described.error = kafka::code_of(error);
+  if (error != LogError::none) co_return described;
   if (auto found = live_.find(id); found != live_.end()) co_return found->second->group.describe();
   const StoredGroups::Group* group = find_stored(id);
   described.state = group ? "Empty" : "Dead";
@@ -253,23 +253,23 @@ Task<kafka::DescribeGroupsResponse::Group> Coordinator::describe(std::string id)
   co_return described;
 }
 
-Task<Error> Coordinator::list(std::vector<kafka::ListGroupsResponse::Group>& found) {
-  if (const Error error = co_await become_ready("any"); error != Error::none) co_return error;
+Task<LogError> Coordinator::list(std::vector<kafka::ListGroupsResponse::Group>& found) {
+  if (const LogError error = co_await become_ready("any"); error != LogError::none) co_return error;
   const auto add = [&](const std::string& id, const std::string& protocol_type, const char* state) {
     found.push_back({id, protocol_type, state, "classic"});
   };
   for (const auto& [id, live] : live_) add(id, live->group.protocol_type(), live->group.state_name());
   for (const auto& [id, group] : stored_.all())
     if (!live_.contains(id) && !expired(id, group)) add(id, group.generation.protocol_type, "Empty");
-  co_return Error::none;
+  co_return LogError::none;
 }
 
-Task<Error> Coordinator::erase(std::string id) {
-  if (const Error error = co_await become_ready(id); error != Error::none) co_return error;
+Task<LogError> Coordinator::erase(std::string id) {
+  if (const LogError error = co_await become_ready(id); error != LogError::none) co_return error;
   if (auto found = live_.find(id); found != live_.end() && found->second->group.has_members())
-    co_return Error::non_empty_group;
+    co_return LogError::group_not_empty;
   const StoredGroups::Group* group = find_stored(id);
-  if (group == nullptr) co_return Error::group_id_not_found;
+  if (group == nullptr) co_return LogError::unknown_group;
   co_return co_await propose({id, std::max(wall_ms(), group->changed_ms), true, {}, {}});
 }
 

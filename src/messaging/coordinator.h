@@ -26,27 +26,27 @@ class Coordinator final : public raft::StateMachine {
   /// Both must outlive it.
   Coordinator(ShardId group, ServiceContext& context, const Topics& topics);
 
-  // Errors of all that follow: not_coordinator, coordinator_load_in_progress, coordinator_not_available,
-  // invalid_group_id, and those of the group (consumer_group.h).
+  // Errors of all that follow: not_coordinator, coordinator_loading, invalid_group_id, and those of the group
+  // (consumer_group.h).
 
   /// Completes when the next generation begins.
   Task<kafka::JoinGroupResponse> join(kafka::JoinGroupRequest request, ConsumerGroup::Joining by);
   /// Completes when the leader of the generation has said who reads what, and that is stored.
   Task<kafka::SyncGroupResponse> sync(kafka::SyncGroupRequest request);
-  Task<kafka::Error> heartbeat(kafka::HeartbeatRequest request);
+  Task<LogError> heartbeat(kafka::HeartbeatRequest request);
   Task<kafka::LeaveGroupResponse> leave(kafka::LeaveGroupRequest request);
 
-  // Also, for each offset: unknown_topic_or_partition, offset_metadata_too_large, invalid_commit_offset_size,
-  // group_subscribed_to_topic.
+  // Also, for each offset: unknown_partition, offset_metadata_too_large, offset_rejected,
+  // topic_subscribed.
 
   Task<kafka::OffsetCommitResponse> commit(kafka::OffsetCommitRequest request);
   Task<kafka::OffsetFetchResponse::Group> offsets(kafka::OffsetFetchRequest::Group asked);
   Task<kafka::OffsetDeleteResponse> forget(kafka::OffsetDeleteRequest request);
 
   Task<kafka::DescribeGroupsResponse::Group> describe(std::string id);
-  Task<kafka::Error> list(std::vector<kafka::ListGroupsResponse::Group>& found);
-  /// Also: group_id_not_found, non_empty_group.
-  Task<kafka::Error> erase(std::string id);
+  Task<LogError> list(std::vector<kafka::ListGroupsResponse::Group>& found);
+  /// Also: unknown_group, group_not_empty.
+  Task<LogError> erase(std::string id);
 
   bool leads() const { return context_.groups.is_leader(group_); }
 
@@ -69,7 +69,7 @@ class Coordinator final : public raft::StateMachine {
     bool storing = false;
   };
 
-  Task<kafka::Error> become_ready(std::string_view id);
+  Task<LogError> become_ready(std::string_view id);
   void step_down();
   void wait_for_answers();
   Live& live(const std::string& id);
@@ -79,7 +79,7 @@ class Coordinator final : public raft::StateMachine {
   void carry_out(Live& live);
   void give(ConsumerGroup::Output answers);
   Task<void> store(std::string id, raft::Term term);
-  Task<kafka::Error> propose(GroupChange change);
+  Task<LogError> propose(GroupChange change);
   bool has_room(size_t bytes) const { return stored_.bytes() + live_bytes_ + proposed_bytes_ + bytes <= bytes_max; }
   Task<void> tidy();
   int64_t wall_ms() const { return context_.clock.wall_now().us / 1000; }

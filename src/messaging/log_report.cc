@@ -73,7 +73,7 @@ Task<json::object> LogReport::own() {
   }
   for (const auto& coordinator : log_.coordinators()) {
     std::vector<kafka::ListGroupsResponse::Group> found;
-    if (!coordinator->leads() || co_await coordinator->list(found) != kafka::Error::none) continue;
+    if (!coordinator->leads() || co_await coordinator->list(found) != LogError::none) continue;
     for (const auto& group : found) {
       if (groups.size() >= groups_most) break;
       const auto described = co_await coordinator->describe(group.id);

@@ -7,7 +7,6 @@
 
 namespace asterism::messaging {
 
-using kafka::Error;
 using kafka::RecordBatch;
 
 namespace {
@@ -27,7 +26,7 @@ raft::EntryShape measure(BytesView payload) {
   return {static_cast<uint32_t>(batch->last_offset_delta) + 1, batch->max_timestamp};
 }
 
-std::unexpected<Error> refuse(Error error) { return std::unexpected(error); }
+std::unexpected<LogError> refuse(LogError error) { return std::unexpected(error); }
 
 /// Lets the next call go on, however this one ends.
 struct Turn {
@@ -57,12 +56,12 @@ Partition::~Partition() { recent_of_all_.forget(this); }
 // Writing.
 
 Task<Answer<void>> Partition::become_ready(Instant deadline) {
-  if (!leads()) co_return refuse(Error::not_leader_or_follower);
+  if (!leads()) co_return refuse(LogError::not_leader);
   const raft::Term term = host_.raft(group_).term();
   if (ready_in_ == term) co_return Answer<void>();
   Status applied = co_await with_deadline(deadline, host_.read_barrier(group_));
-  if (!leads() || host_.raft(group_).term() != term) co_return refuse(Error::not_leader_or_follower);
-  if (!applied) co_return refuse(Error::request_timed_out);
+  if (!leads() || host_.raft(group_).term() != term) co_return refuse(LogError::not_leader);
+  if (!applied) co_return refuse(LogError::timed_out);
   if (ready_in_ == term) co_return Answer<void>();  // another call was here, and batches may be under way since
   ready_in_ = term;
   next_offset_ = log_.next_record();
@@ -78,12 +77,12 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append(BytesView 
   const Turn turn{serving_, turn_};
   const auto header = kafka::read_batch_header(records);
   if (!header)
-    co_return refuse(header.error().code == ErrorCode::unsupported ? Error::unsupported_for_message_format
-                                                                   : Error::corrupt_message);
-  if (header->bytes > settings.max_message_bytes) co_return refuse(Error::message_too_large);
+    co_return refuse(header.error().code == ErrorCode::unsupported ? LogError::unsupported_batch_format
+                                                                   : LogError::corrupt_batch);
+  if (header->bytes > settings.max_message_bytes) co_return refuse(LogError::batch_too_large);
   if (header->bytes != records.size() || !kafka::batch_is_whole(*header, records))
-    co_return refuse(Error::corrupt_message);
-  if (header->control || header->transactional) co_return refuse(Error::invalid_record);
+    co_return refuse(LogError::corrupt_batch);
+  if (header->control || header->transactional) co_return refuse(LogError::invalid_record);
   if (const auto good = co_await check_records(*header, records); !good) co_return refuse(good.error());
   co_return co_await append_in_turn(records, *header, settings.log_append_time, deadline);
 }
@@ -91,12 +90,12 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append(BytesView 
 /// Consumers would never get past records that they cannot read.
 Task<Answer<void>> Partition::check_records(const RecordBatch& header, BytesView batch) {
   if (defects_.has(Defect::store_unchecked_batches)) co_return Answer<void>();
-  if (header.records != int64_t{header.last_offset_delta} + 1) co_return refuse(Error::invalid_record);
+  if (header.records != int64_t{header.last_offset_delta} + 1) co_return refuse(LogError::invalid_record);
   kafka::RecordScan scan(header, batch);
   const Status read = co_await walk(scan);
   if (read) co_return Answer<void>();
   // Java's producers divide what is too large, and send it again.
-  co_return refuse(read.error().code == ErrorCode::too_large ? Error::message_too_large : Error::invalid_record);
+  co_return refuse(read.error().code == ErrorCode::too_large ? LogError::batch_too_large : LogError::invalid_record);
 }
 
 /// To the end, or to what it looks for.
@@ -125,12 +124,11 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_in_turn(By
         check.verdict == Producers::Verdict::out_of_order || check.verdict == Producers::Verdict::old_epoch;
     // A leader that was replaced and has not heard of it lacks what the next one took.
     if (refused && !std::exchange(still_leads, true)) {
-      if (!co_await with_deadline(deadline, host_.read_barrier(group_)))
-        co_return refuse(Error::not_leader_or_follower);
+      if (!co_await with_deadline(deadline, host_.read_barrier(group_))) co_return refuse(LogError::not_leader);
       continue;
     }
-    if (check.verdict == Producers::Verdict::out_of_order) co_return refuse(Error::out_of_order_sequence_number);
-    if (check.verdict == Producers::Verdict::old_epoch) co_return refuse(Error::invalid_producer_epoch);
+    if (check.verdict == Producers::Verdict::out_of_order) co_return refuse(LogError::sequence_out_of_order);
+    if (check.verdict == Producers::Verdict::old_epoch) co_return refuse(LogError::stale_producer_epoch);
     if (check.verdict == Producers::Verdict::repeated) {
       appending->offset = check.offset;
       appending->repeated = true;
@@ -142,10 +140,10 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_in_turn(By
     OneShot<raft::Host::Committed>& outcome = appending->outcome;
     const Status proposed = host_.propose(group_, raft::make_payload(std::move(batch)), outcome.sender());
     if (proposed) break;
-    if (proposed.error().code == ErrorCode::not_leader) co_return refuse(Error::not_leader_or_follower);
-    if (proposed.error().code == ErrorCode::too_large) co_return refuse(Error::message_too_large);
+    if (proposed.error().code == ErrorCode::not_leader) co_return refuse(LogError::not_leader);
+    if (proposed.error().code == ErrorCode::too_large) co_return refuse(LogError::batch_too_large);
     // Too much waits for the disks: the client is slowed down by waiting too.
-    if (executor_.now() + overload_pause >= deadline) co_return refuse(Error::request_timed_out);
+    if (executor_.now() + overload_pause >= deadline) co_return refuse(LogError::timed_out);
     appending = std::make_unique<Appending>();
     co_await sleep_for(overload_pause);
   }
@@ -163,8 +161,8 @@ Task<Answer<void>> Partition::finish(Appending& appending, Instant deadline) {
     // The first one may be under way still.
     const raft::Term term = ready_in_;
     while (end() <= appending.offset) {
-      if (!leads() || ready_in_ != term) co_return refuse(Error::not_leader_or_follower);
-      if (executor_.now() >= deadline) co_return refuse(Error::request_timed_out);
+      if (!leads() || ready_in_ != term) co_return refuse(LogError::not_leader);
+      if (executor_.now() >= deadline) co_return refuse(LogError::timed_out);
       co_await sleep_for(overload_pause);
     }
     co_return Answer<void>();
@@ -175,18 +173,17 @@ Task<Answer<void>> Partition::finish(Appending& appending, Instant deadline) {
         co_return co_await outcome.receive();
       }(appending.outcome));
   if (committed) co_return Answer<void>();
-  co_return refuse(committed.error().code == ErrorCode::timeout ? Error::request_timed_out
-                                                                : Error::not_leader_or_follower);
+  co_return refuse(committed.error().code == ErrorCode::timeout ? LogError::timed_out : LogError::not_leader);
 }
 
 Task<Answer<void>> Partition::cut(uint64_t offset, Instant deadline) {
   if (auto ready = co_await become_ready(deadline); !ready) co_return refuse(ready.error());
-  if (offset > end()) co_return refuse(Error::offset_out_of_range);
+  if (offset > end()) co_return refuse(LogError::offset_out_of_range);
   if (offset <= start_) co_return Answer<void>();
   Bytes command(1, command_mark);
   ByteWriter(command).varint(offset);
   auto done = co_await with_deadline(deadline, host_.propose(group_, std::move(command)));
-  if (!done) co_return refuse(Error::request_timed_out);
+  if (!done) co_return refuse(LogError::timed_out);
   co_return Answer<void>();
 }
 
@@ -268,15 +265,15 @@ Status Partition::restore(BytesView snapshot) {
 Task<Answer<void>> Partition::fetch(uint64_t offset, uint64_t max_bytes, Fetched& into) {
   // A new leader may have to apply first what consumers got from the one before.
   if (offset > end() && !co_await with_timeout(catch_up_limit, host_.read_barrier(group_)))
-    co_return refuse(Error::not_leader_or_follower);
-  if (offset < start_ || offset > end()) co_return refuse(Error::offset_out_of_range);
+    co_return refuse(LogError::not_leader);
+  if (offset < start_ || offset > end()) co_return refuse(LogError::offset_out_of_range);
   const auto add = [&](BytesView batch) {
     into.batches.push_back(batch);
     into.bytes += batch.size();
   };
   if (offset < end() && (recent_.empty() || offset < recent_.front().first)) {
     auto stored = co_await log_.read(offset, max_bytes);
-    if (!stored) co_return refuse(offset < start_ ? Error::offset_out_of_range : Error::storage_error);
+    if (!stored) co_return refuse(offset < start_ ? LogError::offset_out_of_range : LogError::storage_failed);
     for (const auto& batch : stored->batches) add(batch.payload);
     into.stored.push_back(std::move(*stored));
     co_return Answer<void>();
@@ -294,7 +291,7 @@ Task<Answer<void>> Partition::fetch(uint64_t offset, uint64_t max_bytes, Fetched
 Task<Answer<Partition::Found>> Partition::find_time(int64_t timestamp_ms) {
   Fetched fetched;
   auto stored = co_await log_.find_time(timestamp_ms);
-  if (!stored) co_return refuse(Error::storage_error);
+  if (!stored) co_return refuse(LogError::storage_failed);
   // What was just written may not be in the files yet.
   auto recent = std::ranges::find_if(
       recent_, [&](const Recent& batch) { return measure(*batch.batch).timestamp_ms >= timestamp_ms; });
@@ -305,7 +302,7 @@ Task<Answer<Partition::Found>> Partition::find_time(int64_t timestamp_ms) {
   }
   for (BytesView batch : fetched.batches) {
     const auto header = kafka::read_batch_header(batch);
-    if (!header) co_return refuse(Error::storage_error);
+    if (!header) co_return refuse(LogError::storage_failed);
     const auto start = static_cast<int64_t>(start_);
     kafka::RecordScan scan(*header, batch);
     scan.look_for(timestamp_ms, start);

@@ -4,7 +4,7 @@
 #include <expected>
 #include <vector>
 
-#include "messaging/kafka/api.h"
+#include "messaging/error.h"
 #include "messaging/producers.h"
 #include "messaging/recent_batches.h"
 #include "messaging/topic_settings.h"
@@ -16,9 +16,9 @@ class RecordScan;
 
 namespace asterism::messaging {
 
-/// Outcomes in the terms that clients of the log know.
+/// The outcome of a request to a partition.
 template <class T>
-using Answer = std::expected<T, kafka::Error>;
+using Answer = std::expected<T, LogError>;
 
 /// Hears that something was written to a partition that it watches.
 class Watcher {
@@ -44,14 +44,14 @@ class Partition final : public raft::StateMachine {
     OneShot<raft::Host::Committed> outcome;
   };
   /// Takes the one batch that `records` are, which has its place in the log when this completes: those of two calls are
-  /// in their order. Errors: not_leader_or_follower, corrupt_message, invalid_record, message_too_large,
-  /// request_timed_out, and those of idempotent producers.
+  /// in their order. Errors: not_leader, corrupt_batch, invalid_record, batch_too_large,
+  /// timed_out, and those of idempotent producers.
   Task<Answer<std::unique_ptr<Appending>>> append(BytesView records, TopicSettings settings, Instant deadline);
   /// Completes when the batch is on the disks of a majority.
   Task<Answer<void>> finish(Appending& appending, Instant deadline);
 
   /// Completes when all that earlier leaders acknowledged is applied here: only then its end is that of the log.
-  /// Errors: not_leader_or_follower, request_timed_out.
+  /// Errors: not_leader, timed_out.
   Task<Answer<void>> become_ready(Instant deadline);
   /// Offsets of the first record, and behind the last that consumers may have.
   uint64_t start() const { return start_; }
@@ -64,7 +64,7 @@ class Partition final : public raft::StateMachine {
     uint64_t bytes = 0;
   };
   /// Whole batches from the one that holds `offset` on: none at the end, else one at least. Errors:
-  /// offset_out_of_range, storage_error.
+  /// offset_out_of_range, storage_failed.
   Task<Answer<void>> fetch(uint64_t offset, uint64_t max_bytes, Fetched& into);
   void watch(Watcher& watcher) { watchers_.push_back(&watcher); }
   void unwatch(Watcher& watcher) { std::erase(watchers_, &watcher); }
@@ -75,7 +75,7 @@ class Partition final : public raft::StateMachine {
     int32_t leader_epoch = -1;
   };
   /// The first record whose timestamp is at or after this; offset -1 where there is none. Of a batch that cannot be
-  /// read its beginning and its latest timestamp. Errors: storage_error.
+  /// read its beginning and its latest timestamp. Errors: storage_failed.
   Task<Answer<Found>> find_time(int64_t timestamp_ms);
   /// The leader epoch of a record, and the latest epoch not after this one with the offset at which it ended.
   int32_t epoch_of(uint64_t offset) const;

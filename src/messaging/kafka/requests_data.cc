@@ -3,6 +3,7 @@
 #include <map>
 
 #include "messaging/kafka/broker.h"
+#include "messaging/kafka/error_codes.h"
 #include "messaging/partitioned_log.h"
 #include "runtime/timeout.h"
 
@@ -109,13 +110,13 @@ Task<std::optional<ProduceResponse>> Broker::serve(Client& client, ProduceReques
       if (appending)
         begun.push_back({response.topics.size() - 1, answered.partitions.size() - 1, partition, std::move(*appending)});
       else
-        result.error = rejection(client, partition->group(), records, appending.error());
+        result.error = rejection(client, partition->group(), records, code_of(appending.error()));
     }
   }
   for (Begun& each : begun) {
     auto& result = response.topics[each.topic].partitions[each.partition];
     auto done = co_await each.to->finish(*each.appending, deadline);
-    result.error = done ? Error::none : done.error();
+    result.error = done ? Error::none : code_of(done.error());
     if (!done) continue;
     result.base_offset = static_cast<int64_t>(each.appending->offset);
     result.log_start_offset = static_cast<int64_t>(each.to->start());
@@ -153,7 +154,7 @@ Task<bool> Broker::collect(const Client& client, const FetchRequest& request, Fe
           auto got = co_await partition->fetch(
               static_cast<uint64_t>(each.fetch_offset),
               std::min<uint64_t>(left, static_cast<uint64_t>(std::max(each.max_bytes, 0))), fetched);
-          if (!got) result.error = got.error();
+          if (!got) result.error = code_of(got.error());
         }
         result.records.pieces.assign(fetched.batches.begin() + static_cast<ptrdiff_t>(before), fetched.batches.end());
         result.high_watermark = result.last_stable_offset = static_cast<int64_t>(partition->end());
@@ -201,7 +202,7 @@ Task<ListOffsetsResponse> Broker::serve(Client& client, ListOffsetsRequest reque
                               each.current_leader_epoch, partition);
       if (result.error != Error::none) continue;
       if (const auto ready = co_await partition->become_ready(deadline); !ready) {
-        result.error = ready.error();
+        result.error = code_of(ready.error());
         continue;
       }
       if (each.timestamp == latest_timestamp || each.timestamp == earliest_timestamp) {
@@ -212,7 +213,7 @@ Task<ListOffsetsResponse> Broker::serve(Client& client, ListOffsetsRequest reque
       }
       const auto found = co_await partition->find_time(each.timestamp);
       if (!found) {
-        result.error = found.error();
+        result.error = code_of(found.error());
         continue;
       }
       result.offset = found->offset;
@@ -277,7 +278,7 @@ Task<DeleteRecordsResponse> Broker::serve(Client& client, DeleteRecordsRequest r
       if (cut)
         result.low_watermark = static_cast<int64_t>(partition->start());
       else
-        result.error = cut.error();
+        result.error = code_of(cut.error());
     }
   }
   co_return response;

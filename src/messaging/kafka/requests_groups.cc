@@ -3,6 +3,7 @@
 #include <iterator>
 
 #include "messaging/kafka/broker.h"
+#include "messaging/kafka/error_codes.h"
 #include "messaging/partitioned_log.h"
 
 namespace asterism::kafka {
@@ -89,7 +90,7 @@ Task<SyncGroupResponse> Broker::serve(Client&, SyncGroupRequest request) {
 Task<HeartbeatResponse> Broker::serve(Client&, HeartbeatRequest request) {
   HeartbeatResponse response;
   const auto coordinator = log_.coordinator(request.group_id);
-  response.error = coordinator ? co_await coordinator->heartbeat(std::move(request)) : Error::not_coordinator;
+  response.error = coordinator ? code_of(co_await coordinator->heartbeat(std::move(request))) : Error::not_coordinator;
   co_return response;
 }
 
@@ -171,7 +172,7 @@ Task<ListGroupsResponse> Broker::serve(Client&, ListGroupsRequest request) {
   std::vector<ListGroupsResponse::Group> found;
   for (const auto& coordinator : log_.coordinators())
     if (coordinator->leads())
-      if (const Error error = co_await coordinator->list(found); error != Error::none) response.error = error;
+      if (const Error error = code_of(co_await coordinator->list(found)); error != Error::none) response.error = error;
   for (auto& group : found)
     if (contains(request.states, group.state) && contains(request.types, group.type))
       response.groups.push_back(std::move(group));
@@ -186,7 +187,7 @@ Task<DeleteGroupsResponse> Broker::serve(Client& client, DeleteGroupsRequest req
       continue;
     }
     const auto coordinator = log_.coordinator(id);
-    response.groups.push_back({id, coordinator ? co_await coordinator->erase(id) : Error::not_coordinator});
+    response.groups.push_back({id, coordinator ? code_of(co_await coordinator->erase(id)) : Error::not_coordinator});
   }
   co_return response;
 }

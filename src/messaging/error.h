@@ -1,0 +1,47 @@
+// The errors of the log. Each protocol translates them into its own codes (kafka/error_codes.h).
+#pragma once
+
+#include <cstdint>
+
+namespace asterism::messaging {
+
+/// The numbers are neither stored nor sent, so values may be added anywhere.
+enum class LogError : uint8_t {
+  none,
+
+  // Partitions.
+  not_leader,
+  timed_out,  // the batch may or may not be stored
+  storage_failed,
+  offset_out_of_range,
+  corrupt_batch,
+  unsupported_batch_format,
+  batch_too_large,
+  invalid_record,
+  sequence_out_of_order,
+  stale_producer_epoch,
+
+  // Consumer groups.
+  not_coordinator,
+  coordinator_loading,
+  invalid_group_id,
+  unknown_group,
+  group_not_empty,
+  group_full,
+  join_too_large,  // a name is too long, or there are too many protocols
+  invalid_session_timeout,
+  protocol_mismatch,
+  member_id_required,
+  unknown_member,
+  member_replaced,  // another member has its instance id
+  wrong_generation,
+  rebalancing,
+
+  // Committed offsets.
+  unknown_partition,
+  offset_metadata_too_large,
+  offset_rejected,  // it is negative, or the coordinator is full
+  topic_subscribed,
+};
+
+}  // namespace asterism::messaging
