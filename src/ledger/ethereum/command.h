@@ -119,7 +119,7 @@ struct RemoveFilter {
   void fields(auto& io) { io(filter); }
 };
 /// What somebody needed to know of the other chain at the fork with that block. No other command asks for it: one that
-/// needs more than is known fails with an Unknown.
+/// needs more than is known returns an Unknown.
 struct Learn {
   Hash fork{};
   Learned learned{};

@@ -28,7 +28,7 @@ Status DeveloperChain::open() {
   return {};
 }
 
-Result<Bytes> DeveloperChain::apply(BytesView bytes) {
+Result<Attempt> DeveloperChain::apply(BytesView bytes) {
   if (bytes.size() > command_bytes_max) return refuse("larger than {} bytes", command_bytes_max);
   TRY(const Command command, decode_record<Command>(bytes));
   now_ms_ = command.now_ms;
@@ -45,11 +45,11 @@ Result<Bytes> DeveloperChain::apply(BytesView bytes) {
     settings_ = reader_.settings();
   }
   if (reader_.unknown().any()) {
-    const Unknown unknown = reader_.unknown();
+    Unknown unknown = reader_.unknown();
     map_.drop();
     printed_.clear();
     TRY_STATUS(open());
-    return fail(to_error(unknown));
+    return unknown;
   }
   TRY_STATUS(map_.commit());
   if (reader_.failure()) return fail(*reader_.failure());

@@ -22,9 +22,8 @@ class DeveloperChain {
 
   /// The map has become another one.
   Status open();
-  /// Errors: invalid_argument with words for the client, and an Unknown of another chain, then nothing has changed;
-  /// corrupt, io.
-  Result<Bytes> apply(BytesView command);
+  /// Errors: invalid_argument with words for the client, then nothing has changed; corrupt, io.
+  Result<Attempt> apply(BytesView command);
 
   const ChainReader& reader() const { return reader_; }
   /// Nobody has changed anything since it began.

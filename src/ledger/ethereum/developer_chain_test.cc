@@ -187,7 +187,7 @@ TEST_F(DeveloperChainTest, OpensAtItsLatestBlock) {
   ASSERT_TRUE(other.open());
   const Bytes next = encode_record(
       Command{.now_ms = now_s_ * 1000, .what = command::Send{{.from = account(2), .to = account(0), .value = 1}}});
-  EXPECT_EQ(chain_.apply(next).value(), other.apply(next).value());
+  EXPECT_EQ(std::get<Bytes>(chain_.apply(next).value()), std::get<Bytes>(other.apply(next).value()));
   EXPECT_EQ(other.reader().block(3)->hash, chain_.reader().block(3)->hash);
 }
 

@@ -7,25 +7,12 @@
 namespace asterism::ledger {
 namespace {
 
-constexpr std::string_view mark = "unknown of the other chain: ";  // then the record
-
 template <class T>
 void note(std::vector<T>& items, const T& item) {
   if (items.size() < Unknown::items_max && std::ranges::find(items, item) == items.end()) items.push_back(item);
 }
 
 }  // namespace
-
-Error to_error(const Unknown& unknown) {
-  Unknown written = unknown;
-  return {ErrorCode::not_found, std::string(mark) + encode_record(written)};
-}
-
-std::optional<Unknown> unknown_in(const Error& error) {
-  if (error.code != ErrorCode::not_found || !error.message.starts_with(mark)) return std::nullopt;
-  Result<Unknown> unknown = decode_record<Unknown>(BytesView(error.message).substr(mark.size()));
-  return unknown ? std::optional(std::move(*unknown)) : std::nullopt;
-}
 
 /// Whoever reads something says where.
 const ForkPoint& ForkedState::fork() const {

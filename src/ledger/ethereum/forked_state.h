@@ -2,6 +2,8 @@
 // rest must be asked for and told to the chain before whoever needs it can go on (source_chain.h).
 #pragma once
 
+#include <variant>
+
 #include "ledger/ethereum/chain_records.h"
 
 namespace asterism::ledger {
@@ -21,10 +23,8 @@ struct Unknown {
   bool any() const { return !accounts.empty() || !slots.empty() || !blocks.empty(); }
 };
 
-/// Whoever cannot go on fails with this, and nothing has changed.
-Error to_error(const Unknown& unknown);
-/// Nothing where the error is another one.
-std::optional<Unknown> unknown_in(const Error& error);
+/// The outcome of a command or a query, or the data to fetch before a retry. After an Unknown nothing has changed.
+using Attempt = std::variant<Bytes, Unknown>;
 
 /// What the other chain said about that.
 struct Learned {

@@ -71,26 +71,26 @@ const QueryMethod* find_query(std::string_view name) {
   return found == methods.end() ? nullptr : found->second;
 }
 
-Result<Bytes> answer(const QueryMethod& method, Query& query) {
+Result<Attempt> answer(const QueryMethod& method, Query& query) {
   const json::value result = query.call.failure() ? json::value() : method.answer(query);
   if (query.chain.failure()) return encode_error(RpcError::of(*query.chain.failure()));
   if (query.earlier) return Bytes(EarlierQuestion::member) + json::serialize(query.earlier->to_json());
-  if (query.chain.unknown().any()) return fail(to_error(query.chain.unknown()));
+  if (query.chain.unknown().any()) return query.chain.unknown();
   if (query.call.failure()) return encode_error(*query.call.failure());
   Bytes members = query.text.empty() ? encode_result(result) : "\"result\":" + query.text;
   if (members.size() <= answer_bytes_max) return members;
   return encode_error({.code = RpcError::refused, .message = "the answer is too large: ask for less"});
 }
 
-Result<Bytes> answer(const std::string& method, BytesView parameters, const OrderedMap& map, uint64_t now_s,
-                     std::vector<std::string>& printed) {
+Result<Attempt> answer(const std::string& method, BytesView parameters, const OrderedMap& map, uint64_t now_s,
+                       std::vector<std::string>& printed) {
   const QueryMethod* known = find_query(method);
   if (known == nullptr) return unknown_method(method);
   json::error_code error;
   RpcCall call(method, json::parse(parameters, error));
   const ChainReader reader(map);
   Query query{.call = call, .chain = reader, .now_s = now_s};
-  Result<Bytes> members = answer(*known, query);
+  Result<Attempt> members = answer(*known, query);
   printed = std::move(query.printed);
   return members;
 }

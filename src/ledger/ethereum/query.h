@@ -60,10 +60,10 @@ std::span<const QueryMethod> simulation_methods();
 
 /// Null where there is none of that name.
 const QueryMethod* find_query(std::string_view name);
-/// The members of the response (rpc_call.h), or an EarlierQuestion. Errors: an Unknown of the other chain.
-Result<Bytes> answer(const QueryMethod& method, Query& query);
+/// The members of the response (rpc_call.h), an EarlierQuestion, or an Unknown of the other chain.
+Result<Attempt> answer(const QueryMethod& method, Query& query);
 /// The same for a method by its name with parameters in JSON, of what the map holds. `printed`: by contracts.
-Result<Bytes> answer(const std::string& method, BytesView parameters, const OrderedMap& map, uint64_t now_s,
-                     std::vector<std::string>& printed);
+Result<Attempt> answer(const std::string& method, BytesView parameters, const OrderedMap& map, uint64_t now_s,
+                       std::vector<std::string>& printed);
 
 }  // namespace asterism::ledger

@@ -1,5 +1,6 @@
 #include "ledger/ethereum/replicated_chain.h"
 
+#include "ledger/ethereum/attempt_format.h"
 #include "raft/frozen_map.h"
 #include "runtime/io.h"
 #include "runtime/timeout.h"
@@ -62,7 +63,7 @@ class ReplicatedChain::Replica final : public raft::StoredMachine {
 
  private:
   Result<Bytes> take(const raft::Entry&, BytesView command) override {
-    Result<Bytes> outcome = chain_.apply(command);
+    Result<Bytes> outcome = encode_attempt(chain_.apply(command));
     owner_.changed(*this);
     return outcome;
   }
@@ -144,9 +145,9 @@ Task<Result<Bytes>> ReplicatedChain::replicate(CommandKind what) {
   const Instant deadline = context_.executor.now() + answer_limit;
   CO_TRY(const ShardId to, co_await group(deadline));
   while (true) {
-    auto outcome = co_await propose_once(to, what, deadline);
-    auto unknown = outcome ? std::nullopt : unknown_in(outcome.error());
-    if (!unknown) co_return outcome;
+    CO_TRY(Attempt outcome, decode_attempt(co_await propose_once(to, what, deadline)));
+    auto* unknown = std::get_if<Unknown>(&outcome);
+    if (unknown == nullptr) co_return std::get<Bytes>(std::move(outcome));
     CO_TRY_STATUS(co_await learn(to, std::move(*unknown), deadline));
   }
 }
@@ -167,19 +168,21 @@ Task<Result<Bytes>> ReplicatedChain::ask(std::string method, Bytes parameters) {
   const Bytes question =
       encode_record(Question{.method = std::move(method), .parameters = std::move(parameters), .now_ms = now_ms()});
   while (true) {
-    auto answered = replica_ && context_.defects.has(Defect::ask_own_replica)
-                        ? co_await answer_as_leader(of, question)
-                        : co_await context_.group_client.ask(of, question, deadline);
-    auto unknown = answered ? std::nullopt : unknown_in(answered.error());
-    begun_ |= answered.has_value();
-    if (!unknown && answered && answered->starts_with(EarlierQuestion::member)) {
-      if (!source_) co_return fail(no_source());
-      json::error_code malformed;
-      const json::value earlier = json::parse(BytesView(*answered).substr(EarlierQuestion::member.size()), malformed);
-      co_return co_await source_->answer(EarlierQuestion::from_json(earlier));
+    auto encoded = replica_ && context_.defects.has(Defect::ask_own_replica)
+                       ? co_await answer_as_leader(of, question)
+                       : co_await context_.group_client.ask(of, question, deadline);
+    CO_TRY(Attempt attempt, decode_attempt(std::move(encoded)));
+    if (auto* unknown = std::get_if<Unknown>(&attempt)) {
+      CO_TRY_STATUS(co_await learn(of, std::move(*unknown), deadline));
+      continue;
     }
-    if (!unknown) co_return answered;
-    CO_TRY_STATUS(co_await learn(of, std::move(*unknown), deadline));
+    begun_ = true;
+    Bytes answered = std::get<Bytes>(std::move(attempt));
+    if (!answered.starts_with(EarlierQuestion::member)) co_return answered;
+    if (!source_) co_return fail(no_source());
+    json::error_code malformed;
+    const json::value earlier = json::parse(BytesView(answered).substr(EarlierQuestion::member.size()), malformed);
+    co_return co_await source_->answer(EarlierQuestion::from_json(earlier));
   }
 }
 
@@ -240,7 +243,7 @@ Task<Result<Bytes>> ReplicatedChain::answer_as_leader(ShardId group, Bytes bytes
   CO_TRY(Question question, decode_record<Question>(bytes));
   const std::shared_ptr<Replica> replica = replica_;
   if (!replica) co_return fail(ErrorCode::not_found, "the chain has left this node");
-  if (source_ && replica->chain().untouched()) co_return fail(to_error(Unknown{}));
+  if (source_ && replica->chain().untouched()) co_return encode_attempt(Unknown{});
   if (replica->chain().reader().empty()) {
     CO_TRY(std::ignore, co_await propose(command::Begin{}));
   }
@@ -251,11 +254,12 @@ Task<Result<Bytes>> ReplicatedChain::answer_as_leader(ShardId group, Bytes bytes
     CO_TRY(const News known, decode_record<News>(question.parameters));
     co_return co_await wait_for_news(replica, known);
   }
-  co_return co_await answer_question(
-      {std::move(question.method), std::move(question.parameters), question.now_ms / 1000}, replica->map(),
-      [this, group, replica]() -> std::unique_ptr<FrozenMap> {
-        return std::make_unique<raft::FrozenMap>(context_.state, group, replica->map());
-      });
+  Result<Attempt> answered =
+      co_await answer_question({std::move(question.method), std::move(question.parameters), question.now_ms / 1000},
+                               replica->map(), [this, group, replica]() -> std::unique_ptr<FrozenMap> {
+                                 return std::make_unique<raft::FrozenMap>(context_.state, group, replica->map());
+                               });
+  co_return encode_attempt(std::move(answered));
 }
 
 Task<Result<Bytes>> ReplicatedChain::wait_for_news(std::shared_ptr<Replica> replica, News known) {

@@ -109,8 +109,8 @@ Task<Bytes> ServedChain::filter_changes(json::value parameters) {
 
 /// Long ones run one after the other, in a thread that also serves files: what contracts compute does not hold up the
 /// core.
-Task<Result<Bytes>> ServedChain::answer_question(Question question, const OrderedMap& map,
-                                                 std::function<std::unique_ptr<FrozenMap>()> freeze) {
+Task<Result<Attempt>> ServedChain::answer_question(Question question, const OrderedMap& map,
+                                                   std::function<std::unique_ptr<FrozenMap>()> freeze) {
   const QueryMethod* method = find_query(question.method);
   if (method == nullptr || method->quick) {
     std::vector<std::string> printed;
@@ -128,7 +128,7 @@ Task<Result<Bytes>> ServedChain::answer_question(Question question, const Ordere
   struct Work {
     Question question;
     std::unique_ptr<FrozenMap> map;
-    Result<Bytes> members{};
+    Result<Attempt> members{};
     std::vector<std::string> printed{};
   };
   const auto work = std::make_shared<Work>(Work{std::move(question), freeze()});
@@ -138,7 +138,7 @@ Task<Result<Bytes>> ServedChain::answer_question(Question question, const Ordere
     return Status();
   }));
   CO_TRY_STATUS(work->map->status());
-  if (work->members)
+  if (work->members && std::holds_alternative<Bytes>(*work->members))
     for (const std::string& line : work->printed) log_.info("console.log: {}", line);
   co_return std::move(work->members);
 }

@@ -41,8 +41,8 @@ class ServedChain {
     uint64_t now_s;
   };
   /// Of what the map holds, or of what `freeze` gives where that takes longer.
-  Task<Result<Bytes>> answer_question(Question question, const OrderedMap& map,
-                                      std::function<std::unique_ptr<FrozenMap>()> freeze);
+  Task<Result<Attempt>> answer_question(Question question, const OrderedMap& map,
+                                        std::function<std::unique_ptr<FrozenMap>()> freeze);
   /// The members of the response to a method of query.h. `parameters`: JSON.
   virtual Task<Result<Bytes>> ask(std::string method, Bytes parameters) = 0;
   /// The command's outcome.

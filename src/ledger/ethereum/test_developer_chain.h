@@ -24,8 +24,9 @@ class TestDeveloperChain {
   }
 
   Result<Bytes> apply(CommandKind what) {
-    return chain_.apply(
-        encode_record(Command{.now_ms = now_s_ * 1000, .what = std::move(what), .keeps_names = keeps_names_}));
+    TRY(Attempt outcome, chain_.apply(encode_record(
+                             Command{.now_ms = now_s_ * 1000, .what = std::move(what), .keeps_names = keeps_names_})));
+    return std::get<Bytes>(std::move(outcome));
   }
   /// The response's members.
   json::value respond(const std::string& method, json::array parameters) {
@@ -34,7 +35,7 @@ class TestDeveloperChain {
     if (const QueryMethod* query = find_query(method)) {
       const ChainReader reader(map_);
       Query asked{.call = call, .chain = reader, .now_s = now_s_};
-      members = answer(*query, asked).value();
+      members = std::get<Bytes>(answer(*query, asked).value());
     } else if (const LocalMethod local = find_local_method(method)) {
       members = encode_result(local(call));
     } else if (const CommandMethod* change = find_command_method(method)) {
