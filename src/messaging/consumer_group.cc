@@ -72,7 +72,7 @@ ConsumerGroup::ConsumerGroup(std::string id, Generation stored, Instant now)
 
 // Joining.
 
-/// What is too long for older clients must not come by newer ones either: all members hear of all others.
+/// Rejects names that are too long for older clients, from newer ones too: all members hear of all others.
 LogError ConsumerGroup::check_names(const Joining& by, const JoinGroupRequest& request) {
   const auto fits = [](const std::string& name) { return name.size() <= name_bytes_max; };
   const bool good = fits(by.client_id) && fits(request.group_instance_id.value_or("")) && fits(request.protocol_type) &&
@@ -190,7 +190,7 @@ void ConsumerGroup::take_place(Instant now, const Joining& by, const std::string
 
 // Generations.
 
-/// Everybody has to join anew.
+/// All members must rejoin.
 void ConsumerGroup::rebalance(Instant now) {
   for (auto& [id, member] : members_) {
     if (member.syncing) {

@@ -13,8 +13,8 @@
 
 namespace asterism::messaging {
 
-/// What a group agreed on: the latest generation whose members were told what each of them reads. Without members:
-/// nobody is in the group.
+/// What a group agreed on: the latest generation whose members were told what each of them reads. Without members: the
+/// group is empty.
 struct Generation {
   struct Member {
     std::string id;
@@ -26,7 +26,7 @@ struct Generation {
     void fields(auto& io) {
       io(id, instance_id, client_id, client_host, session_ms, rebalance_ms, protocols, assignment);
     }
-    /// What it takes in memory, about; encoded it takes less.
+    /// Approximate size in memory; the encoding is smaller.
     size_t bytes() const;
   };
   int32_t number = 0;
@@ -47,8 +47,8 @@ class ConsumerGroup {
   static constexpr size_t name_bytes_max = 1'024;
   static constexpr Duration shortest_session = 6s, longest_session = std::chrono::minutes(30);
   static constexpr Duration longest_rebalance = std::chrono::hours(1);
-  /// The first generation begins when nobody new has come for a quarter of a second, and 3 s after the first member at
-  /// the latest: one consumer starts soon, and ten that start together are one generation.
+  /// The first generation begins when no new member has joined for a quarter of a second, and 3 s after the first
+  /// member at the latest: one consumer starts soon, and ten that start together are one generation.
   static constexpr Duration first_quiet = 250ms, first_most = 3s;
 
   /// Goes on from what was stored: its members have one session timeout from now on to be heard of.
@@ -57,16 +57,16 @@ class ConsumerGroup {
   struct Joining {
     uint64_t ticket = 0;  // the answer carries it
     int16_t version = 0;  // of the request
-    std::string new_id;   // that nobody had yet, for those without one
+    std::string new_id;   // an unused id, for a member without one
     std::string client_id, client_host;
   };
   void join(Instant now, const Joining& by, kafka::JoinGroupRequest request);
   void sync(Instant now, uint64_t ticket, kafka::SyncGroupRequest request);
   LogError heartbeat(Instant now, const kafka::HeartbeatRequest& request);
   kafka::LeaveGroupResponse leave(Instant now, const kafka::LeaveGroupRequest& request);
-  /// Whether these offsets may be committed by whom the request names.
+  /// Whether the member that the request names may commit these offsets.
   LogError check_commit(Instant now, const kafka::OffsetCommitRequest& request);
-  /// Time has passed. Needed at next_deadline(), which is never() where nobody is in the group.
+  /// Time has passed. Needed at next_deadline(), which is never() for an empty group.
   void advance(Instant now);
   Instant next_deadline() const;
 
@@ -84,7 +84,7 @@ class ConsumerGroup {
   kafka::DescribeGroupsResponse::Group describe() const;
   /// Whether a member wants to read the topic, as far as its protocol is that of consumers.
   bool subscribed(std::string_view topic) const;
-  /// What it takes in memory, about.
+  /// Approximate size in memory.
   size_t bytes() const;
 
  private:

@@ -352,7 +352,7 @@ TEST(ConsumerGroup, ANewCoordinatorGoesOnWithoutARebalance) {
 TEST(ConsumerGroup, OffsetsAreOfTheGenerationAtHand) {
   Table table;
   kafka::OffsetCommitRequest request;
-  EXPECT_EQ(kafka::code_of(table.group.check_commit(table.now, request)), Error::none);  // nobody is there
+  EXPECT_EQ(kafka::code_of(table.group.check_commit(table.now, request)), Error::none);  // the group is empty
   const uint64_t a = table.join();
   EXPECT_EQ(kafka::code_of(table.group.check_commit(table.now, request)), Error::unknown_member_id);
   table.pass(1s);
@@ -373,7 +373,7 @@ TEST(ConsumerGroup, KnowsWhatItsMembersRead) {
   EXPECT_FALSE(table.group.subscribed("second"));
 }
 
-/// Clients that do anything at any time: whoever hears of a generation hears the same of it.
+/// Clients that do anything at any time: all members see the same of a generation.
 TEST(ConsumerGroup, NoTwoMembersDifferAboutAGeneration) {
   struct Client {
     std::string id;
@@ -438,7 +438,7 @@ TEST(ConsumerGroup, NoTwoMembersDifferAboutAGeneration) {
       }
     }
     for (const auto& [generation, assignments] : owners) shared += assignments.size() > 1;
-    // Nobody waits for ever.
+    // No request waits for ever.
     table.pass(std::chrono::hours(1));
     EXPECT_EQ(table.group.next_deadline(), Instant::never()) << "seed " << seed;
     for (const Client& client : clients) {

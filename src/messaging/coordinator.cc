@@ -50,7 +50,7 @@ Result<Bytes> Coordinator::apply(const raft::Entry& entry) {
 /// A new leader first applies what earlier ones left, and goes on with their members.
 Task<LogError> Coordinator::become_ready(std::string_view id) {
   if (id.empty() || id.size() > id_bytes_max) co_return LogError::invalid_group_id;
-  // An election may be won here: whoever is sent away may take long to come back.
+  // Waits for an election, which this node may win: a rejected client may take long to retry.
   const Instant elected_by = now() + election_limit;
   while (!context_.groups.leader(group_) && now() < elected_by) co_await sleep_for(election_poll);
   if (!leads()) co_return LogError::not_coordinator;
@@ -73,7 +73,7 @@ Task<LogError> Coordinator::become_ready(std::string_view id) {
   co_return LogError::none;
 }
 
-/// Whoever waits asks the next leader.
+/// Fails waiting requests, so that their clients ask the next leader.
 void Coordinator::step_down() {
   ready_in_ = {};
   live_.clear();

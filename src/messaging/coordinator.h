@@ -31,7 +31,7 @@ class Coordinator final : public raft::StateMachine {
 
   /// Completes when the next generation begins.
   Task<kafka::JoinGroupResponse> join(kafka::JoinGroupRequest request, ConsumerGroup::Joining by);
-  /// Completes when the leader of the generation has said who reads what, and that is stored.
+  /// Completes when the leader of the generation has sent the assignments, and they are stored.
   Task<kafka::SyncGroupResponse> sync(kafka::SyncGroupRequest request);
   Task<LogError> heartbeat(kafka::HeartbeatRequest request);
   Task<kafka::LeaveGroupResponse> leave(kafka::LeaveGroupRequest request);

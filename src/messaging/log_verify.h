@@ -11,7 +11,7 @@ class LogVerifier {
   /// Registers its RPC handler.
   explicit LogVerifier(PartitionedLog& log);
 
-  /// Reads all records of all replicas. What was not compared counts as a difference. Each in words.
+  /// Reads all records of all replicas. A comparison that fails counts as a difference. Each in words.
   Task<std::vector<std::string>> verify(Instant deadline);
 
  private:

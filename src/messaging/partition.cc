@@ -292,7 +292,7 @@ Task<Answer<Partition::Found>> Partition::find_time(int64_t timestamp_ms) {
   Fetched fetched;
   auto stored = co_await log_.find_time(timestamp_ms);
   if (!stored) co_return refuse(LogError::storage_failed);
-  // What was just written may not be in the files yet.
+  // The latest batches may not be in the files yet.
   auto recent = std::ranges::find_if(
       recent_, [&](const Recent& batch) { return measure(*batch.batch).timestamp_ms >= timestamp_ms; });
   if (*stored || recent != recent_.end()) {

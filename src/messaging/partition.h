@@ -29,7 +29,7 @@ class Watcher {
 
 class Partition final : public raft::StateMachine {
  public:
-  /// What it is given must outlive it.
+  /// The arguments must outlive it.
   Partition(ShardId group, raft::Host& host, Executor& executor, const Clock& clock, RecentBatches& recent,
             LogFiles& files, SegmentedLog::Options options);
   ~Partition() override;
@@ -58,7 +58,7 @@ class Partition final : public raft::StateMachine {
   uint64_t end() const { return log_.applied_end(); }
 
   struct Fetched {
-    std::vector<raft::Payload> held;  // what the pieces are views of
+    std::vector<raft::Payload> held;  // the buffers that the views point into
     std::vector<raft::KeptLog::Batches> stored;
     std::vector<BytesView> batches;
     uint64_t bytes = 0;

@@ -10,7 +10,7 @@
 
 namespace asterism::messaging {
 
-/// What a client of the log is told of a partition.
+/// A partition's placement, as clients are told it.
 struct PartitionPlace {
   NodeId leader;  // 0: none is known that is up
   int32_t leader_epoch = -1;
@@ -23,7 +23,7 @@ class PartitionedLog {
 
   ServiceContext& context() { return context_; }
   const Topics& topics() const { return topics_; }
-  /// Null where this node has no replica of it. Who holds it while a call waits is safe when the topic is deleted.
+  /// Null where this node has no replica of it. The pointer keeps it alive if the topic is deleted while a call waits.
   std::shared_ptr<Partition> partition(ShardId group);
   std::shared_ptr<Partition> partition(const Topic& topic, int32_t index);
   PartitionPlace place(ShardId group) const;

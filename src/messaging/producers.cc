@@ -4,7 +4,7 @@
 
 namespace asterism::messaging {
 
-static constexpr size_t batches_remembered = 5;  // what a client may have under way
+static constexpr size_t batches_remembered = 5;  // the most that a producer may have in flight
 
 Producers::Check Producers::check(const kafka::RecordBatch& batch) const {
   auto it = producers_.find(batch.producer_id);

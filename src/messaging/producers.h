@@ -18,7 +18,7 @@ class Producers {
     Verdict verdict = Verdict::next;
     uint64_t offset = 0;  // of the first record, where it is repeated
   };
-  /// What the batch is for its producer, one of the latest five included. Of one that is not known anything is the
+  /// Checks the batch's sequence against its producer's latest five batches. Of one that is not known anything is the
   /// next.
   Check check(const kafka::RecordBatch& batch) const;
   bool knows(int64_t producer) const { return producers_.contains(producer); }

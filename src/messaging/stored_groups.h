@@ -16,7 +16,7 @@ struct GroupOffset {
   int32_t leader_epoch = -1;
   std::string metadata;  // the client's own text
   void fields(auto& io) { io(topic, partition, offset, leader_epoch, metadata); }
-  /// What it takes in memory, about; encoded it takes less.
+  /// Approximate size in memory; the encoding is smaller.
   size_t bytes() const;
 };
 
@@ -47,7 +47,7 @@ class StoredGroups {
   const std::map<std::string, Group, std::less<>>& all() const { return groups_; }
   /// Null where there is none.
   const Group* find(std::string_view id) const;
-  /// What it takes in memory, about; a snapshot takes less.
+  /// Approximate size in memory; a snapshot is smaller.
   size_t bytes() const { return bytes_; }
 
   Bytes snapshot() const;

@@ -18,7 +18,7 @@ struct SettingKind {
   SettingType type;
   const char* meaning;
   int64_t least = 0, most = 0;           // of numbers
-  std::span<const char* const> words{};  // of others: what it may be
+  std::span<const char* const> words{};  // of others: the allowed values
 };
 std::span<const SettingKind> topic_settings();
 const SettingKind* find_setting(std::string_view name);

@@ -27,7 +27,7 @@ struct Topic {
 inline constexpr const char* partition_groups = "topic";
 inline constexpr const char* coordinator_groups = "coordinator";
 
-/// Section "log". Deterministic; read freely by everybody on the core.
+/// Section "log". Deterministic; any code on the core may read it.
 class Topics final : public MetadataSection {
  public:
   static constexpr const char* section_name = "log";

@@ -71,7 +71,8 @@ Task<Result<Bytes>> Broker::answer(Client& client, const RequestHeader& header, 
 }
 
 Task<Result<Bytes>> Broker::step_login(Client& client, Bytes message) {
-  if (client.login == nullptr) co_return fail(ErrorCode::invalid_argument, "nobody logs in here, or not again");
+  if (client.login == nullptr)
+    co_return fail(ErrorCode::invalid_argument, "no SASL login is in progress on this connection");
   CO_TRY(Bytes answer, co_await client.login->step(std::move(message)));
   if (client.login->user()) {
     client.principal.emplace(context().access, *client.login->user());

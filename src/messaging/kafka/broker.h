@@ -21,13 +21,13 @@ struct Topic;
 
 namespace asterism::kafka {
 
-/// Who asks, over one connection.
+/// The client of one connection.
 struct Client {
   Address address;
   std::string id;
   std::unique_ptr<Login> login{};        // where clients must log in, until they have
   bool bare_login = false;               // its messages come without headers, as first clients of SASL sent them
-  std::optional<Principal> principal{};  // none where nobody has to log in
+  std::optional<Principal> principal{};  // none where logins are off
   /// By partition: the last sequence number of the latest batch that the client was told to send again.
   std::map<ShardId, int32_t> retried_up_to{};
 
@@ -35,7 +35,7 @@ struct Client {
   bool may(Permission permission, std::string_view topic) const {
     return !principal || principal->may(permission, topic_resource(topic));
   }
-  /// Whoever may do anything with a topic knows of it.
+  /// A topic is visible to a client with any permission on it.
   bool knows(std::string_view topic) const;
 };
 

@@ -13,7 +13,7 @@
 // Records are bytes, std::optional is something that may be null, std::vector is an array. In flexible versions lengths
 // are varints and each struct ends with tagged fields; those that are not named in tagged() are skipped.
 //
-// What is stored in this format may have texts of any length.
+// Stored records in this format may have texts of any length.
 #pragma once
 
 #include <compare>

@@ -19,7 +19,7 @@ class FetchSessions {
   static constexpr Duration idle_limit = std::chrono::minutes(2);
 
   /// Makes the request name all partitions of its session, and its session id that of the answer: 0 where there is no
-  /// session. `new_id` is above 0 and random, so that nobody uses a session of an earlier run. Errors:
+  /// session. `new_id` is above 0 and random, so that no client uses a session from before a restart. Errors:
   /// fetch_session_id_not_found, invalid_fetch_session_epoch.
   Error open(Instant now, int32_t new_id, FetchRequest& request);
   /// Leaves out of the answer what the client knows.

@@ -29,7 +29,7 @@ Task<Result<Bytes>> Login::step(Bytes message) {
   co_return fail(ErrorCode::invalid_argument, "a login begins with a handshake");
 }
 
-/// RFC 4616: whom to act for, which may be left out, the name and the password, with a 0 between them.
+/// RFC 4616: the optional authorization identity, the name and the password, with a 0 between them.
 Task<Result<Bytes>> Login::step_plain(Bytes message) {
   const size_t name = message.find('\0'), password = message.find('\0', name + 1);
   if (name == Bytes::npos || password == Bytes::npos)

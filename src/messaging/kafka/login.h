@@ -9,7 +9,7 @@
 
 namespace asterism::kafka {
 
-/// One connection's login. Used by one core; what it is given must outlive it.
+/// One connection's login. Used by one core; the constructor's arguments must outlive it.
 class Login {
  public:
   Login(Authenticator& logins, Random& random, Address from)
@@ -20,7 +20,7 @@ class Login {
   bool choose(const std::string& mechanism);
   /// Takes a message of the client and says what to answer. Errors: unauthorized, invalid_argument, overloaded.
   Task<Result<Bytes>> step(Bytes message);
-  /// Who logged in; none before the last step.
+  /// The authenticated user; none before the last step.
   const std::optional<std::string>& user() const { return user_; }
 
  private:

@@ -1,5 +1,5 @@
 // Kafka's requests and responses as structs (codec.h tells how they become bytes). Fields have the protocol's names.
-// What the served versions never use is left out.
+// Fields that the served versions never use are left out.
 #pragma once
 
 #include "messaging/kafka/api.h"
@@ -7,7 +7,7 @@
 
 namespace asterism::kafka {
 
-inline constexpr int32_t no_operations = INT32_MIN;  // authorized operations that nobody asked for
+inline constexpr int32_t no_operations = INT32_MIN;  // authorized operations were not requested
 
 struct RequestHeader {
   int16_t api_key = 0, api_version = 0;

@@ -5,7 +5,7 @@
 
 namespace asterism::kafka {
 
-/// As Kafka's Java clients choose it, so that the records of a key meet whoever sent them. Pure.
+/// As Kafka's Java clients choose it, so that all producers send a key to the same partition. Pure.
 size_t partition_of(BytesView key, size_t partitions);
 
 }  // namespace asterism::kafka

@@ -23,7 +23,7 @@ Instant deadline_in(Executor& executor, int32_t ms) {
   return executor.now() + std::clamp<Duration>(std::chrono::milliseconds(ms), least_timeout, most_timeout);
 }
 
-/// A partition that this node leads, or why the client gets none. `epoch`: what he believes.
+/// A partition that this node leads, or why the client gets none. `epoch`: the client's leader epoch.
 Error find_led(messaging::PartitionedLog& log, const Client& client, Permission permission, const Topic* topic,
                int32_t index, int32_t epoch, std::shared_ptr<Partition>& found) {
   if (topic != nullptr && !client.may(permission, topic->name)) return Error::topic_authorization_failed;

@@ -27,7 +27,7 @@ Response not_coordinator() {
   return refused<Response>(Error::not_coordinator);
 }
 
-/// What a group knows may be of any topic.
+/// Needs the permission on all topics: a group may have offsets of any.
 bool may_delete(const Client& client) {
   return !client.principal || client.principal->may(Permission::drop, topic_resources);
 }

@@ -85,7 +85,7 @@ MetadataResponse::Topic Broker::describe(const Topic& topic) const {
   return described;
 }
 
-/// Whoever makes a topic may do everything with it.
+/// Grants the creator of a topic all permissions on it.
 Task<void> Broker::own(const Client& client, std::string topic, Instant deadline) {
   if (!client.principal || client.principal->rights().superuser) co_return;
   using enum Permission;
@@ -180,7 +180,7 @@ Task<CreateTopicsResponse> Broker::serve(Client& client, CreateTopicsRequest req
     if (*made == nullptr) continue;
     co_await own(client, asked.name, deadline);
     made = log_.topics().find(asked.name);
-    if (*made == nullptr) continue;  // somebody deleted it already
+    if (*made == nullptr) continue;  // it is deleted already
     answered.id = (*made)->id;
     answered.partitions = static_cast<int32_t>((*made)->partitions.size());
     answered.replication_factor = static_cast<int16_t>((*made)->copies);
@@ -299,7 +299,7 @@ Task<IncrementalAlterConfigsResponse> Broker::serve(Client& client, IncrementalA
     Status done;
     for (const auto& config : asked.configs) {
       if (config.operation == ConfigOperation::remove) {
-        // What no topic has needs no change, however many names there are of it.
+        // Unknown settings are skipped, however many are named: no topic has them.
         if (messaging::find_setting(config.name)) reset.push_back(config.name);
         continue;
       }

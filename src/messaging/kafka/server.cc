@@ -40,7 +40,7 @@ class Server::Connection {
       }
       received_.erase(0, std::exchange(taken_, 0));
     }
-    // What was asked for is done and answered, as far as the client still listens.
+    // Finishes and answers pending requests while the client still listens.
     while (!closed_ && !answers_.empty()) co_await answered_.wait();
     close();
     co_await tasks_.join();
