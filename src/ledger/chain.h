@@ -1,4 +1,4 @@
-// A tree of blocks and the chain in it: the valid branch with most work. What blocks mean is up to the rules.
+// A tree of blocks and the chain in it: the valid branch with most work. The rules define the meaning of blocks.
 #pragma once
 
 #include <algorithm>
@@ -209,7 +209,7 @@ class Chain {
       }
       Waiting child = std::move(waiting_[i]);
       waiting_.erase(waiting_.begin() + static_cast<ptrdiff_t>(i));
-      // Nobody waits for this outcome: a child that is refused is forgotten.
+      // No caller waits for this outcome: a child that is refused is forgotten.
       if (find(child.id) == nullptr) (void)insert(child.id, std::move(child.block), now_s);
     }
   }

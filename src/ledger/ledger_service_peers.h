@@ -1,4 +1,4 @@
-// Whom the nodes of a cluster call in the networks of strangers.
+// Chooses the nodes of the cluster that a node connects to as untrusted peers.
 #pragma once
 
 #include "gateway/service.h"
@@ -6,7 +6,7 @@
 namespace asterism::ledger {
 
 /// Where others that are up listen at this port (node/service_ports.h): in a ring of all nodes those that are 1, 2, 4,
-/// 8… places away, so that everybody is a few steps from everybody.
+/// 8… places away, so that any two nodes are a few hops apart.
 std::vector<asterism::Address> neighbours(const ServiceContext& context, const std::string& port);
 
 }  // namespace asterism::ledger

@@ -173,7 +173,7 @@ void PeerConnections::cut_off(bool cut_off) {
   if (!cut_off) return back_.wake_all();
   std::vector<Id> all;
   for (const auto& [id, _] : connections_) all.push_back(id);
-  for (const Id id : all) conversation_->drop(id, {ErrorCode::closed, "somebody cut this node off"});
+  for (const Id id : all) conversation_->drop(id, {ErrorCode::closed, "this node was cut off on request"});
 }
 
 }  // namespace asterism::ledger

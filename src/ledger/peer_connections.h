@@ -1,4 +1,4 @@
-// Connections to nodes that nobody vouches for: those that come, those that are called until they answer, and whom the
+// Connections to untrusted peers: inbound ones, outbound ones that are retried until they answer, and those that the
 // user adds.
 #pragma once
 
@@ -25,9 +25,9 @@ class PeerConnections {
     const Clock& clock;
     Network& network;
     Log log;
-    /// Who should be connected beside those that the user adds.
+    /// The peers to connect to beside those that the user adds.
     std::function<std::vector<asterism::Address>()> neighbours;
-    /// Before somebody who came is listened to: calls begin(), if nobody has.
+    /// Runs before an inbound peer is served: calls begin() unless that was done.
     std::function<Task<Status>()> open;
     /// Awaited before each message is taken.
     std::function<Task<Status>()> room;

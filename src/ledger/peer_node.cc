@@ -18,7 +18,7 @@ void PeerNode::stop() {
   tasks_.cancel();
 }
 
-/// In a task of the node's own: whoever waits for it may go away.
+/// In a task of the node's own: a waiting caller may go away.
 Task<Status> PeerNode::open() {
   if (is_open_) co_return Status{};
   if (!std::exchange(opening_, true)) tasks_.spawn(wake_up());

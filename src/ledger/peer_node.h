@@ -1,4 +1,4 @@
-// What nodes of all chains among strangers share: a map on disk and connections to peers, asleep until needed.
+// The common part of nodes with untrusted peers: a map on disk and connections, asleep until needed.
 #pragma once
 
 #include "ledger/peer_connections.h"
@@ -7,7 +7,7 @@
 
 namespace asterism::ledger {
 
-/// Nothing is opened and nobody is connected to before a client or a peer comes. Used by one core.
+/// Opens no file and no connection before a client or a peer comes. Used by one core.
 class PeerNode {
  public:
   struct Parts {

@@ -47,7 +47,7 @@ def test_a_transfer_is_found_through_all(cluster):
                 True)
     assert block["transactions"][0]["hash"] == payment and int(block["difficulty"], 16) > 0
     assert bytes.fromhex(block["miner"][2:]).startswith(b"miner")
-    with pytest.raises(Refused, match="goes back for nobody"):
+    with pytest.raises(Refused, match="does not support snapshots"):
         ask(cluster, 0, "evm_snapshot")
 
 

@@ -78,7 +78,7 @@ uint32_t remainder(BytesView digits) {
   return value;
 }
 
-/// Groups of bits into groups of another size; what is left over is padded with zeros, or must be such padding.
+/// Groups of bits into groups of another size; leftover bits are padded with zeros, or must be such padding.
 std::optional<Bytes> regroup(BytesView groups, unsigned from, unsigned to, bool pad) {
   Bytes result;
   uint32_t bits = 0;

@@ -14,7 +14,7 @@ Bytes hex(std::string_view text) {
   return bytes;
 }
 
-/// The key 1, whose public key and hashes everybody knows.
+/// The key 1, whose public key and hashes are well known.
 Hash one() {
   Hash key;
   key.bytes.back() = 1;

@@ -1,5 +1,5 @@
-// A chain on disk and the pool of transactions beside it, which move together: what a block confirms leaves the pool,
-// and what a reorganisation undoes returns to it.
+// A chain on disk and the pool of transactions beside it, which move together: confirmed transactions leave the pool,
+// and those that a reorganisation undoes return to it.
 #pragma once
 
 #include "ledger/bitcoin/chain_store.h"
@@ -43,7 +43,7 @@ class Blockchain {
 
   /// The next block, with the best transactions of the pool. Their fees and the subsidy go to `script`.
   Block assemble(Bytes script) const;
-  /// With these transactions, whose fees nobody gets.
+  /// With these transactions, whose fees are not claimed.
   Block assemble(Bytes script, std::vector<Transaction> transactions) const;
   uint32_t next_time_s() const;
 

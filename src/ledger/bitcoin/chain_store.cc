@@ -142,11 +142,11 @@ void ChainStore::put(const Hash& id, std::shared_ptr<const Block> block) {
 
 Result<std::vector<UnspentOutput>> ChainStore::undo(const Hash& id) const {
   const auto stored = get(key_of(undo_kind, id));
-  if (!stored) return damaged("what a block spent");
+  if (!stored) return damaged("a block's undo data");
   std::vector<UnspentOutput> undo;
   ByteReader in(*stored);
   while (!in.at_end()) undo.push_back(read_output(in));
-  if (in.failed()) return damaged("what a block spent");
+  if (in.failed()) return damaged("a block's undo data");
   return undo;
 }
 

@@ -34,7 +34,7 @@ class ChainStore final : public UnspentOutputs {
   /// The first block's where nothing was stored yet.
   Result<Hash> tip() const;
 
-  /// Whether somebody marked the block invalid.
+  /// Whether the block is marked invalid.
   bool is_marked(const Hash& id) const;
   void mark(const Hash& id, bool is_invalid);
 

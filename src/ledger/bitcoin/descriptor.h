@@ -1,4 +1,4 @@
-// Output descriptors (BIP 380 to 386) of one key, without ranges: which outputs somebody means.
+// Output descriptors (BIP 380 to 386) of one key, without ranges: each names a set of outputs.
 #pragma once
 
 #include <optional>

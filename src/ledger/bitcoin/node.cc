@@ -31,7 +31,7 @@ Status BitcoinNode::disconnect(const Address& address) {
 
 Status BitcoinNode::disconnect(Peers::Id id) {
   if (peers_->find(id) == nullptr) return fail(ErrorCode::not_found, "Node not found in connected nodes");
-  peers_->drop(id, {ErrorCode::closed, "somebody asked for it"});
+  peers_->drop(id, {ErrorCode::closed, "disconnected on request"});
   return {};
 }
 

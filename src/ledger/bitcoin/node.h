@@ -7,7 +7,7 @@
 
 namespace asterism::bitcoin {
 
-/// What a node is made of. All of it outlives the node.
+/// The parts of a node. All of it outlives the node.
 struct NodeParts {
   Executor& executor;
   const Clock& clock;
@@ -23,7 +23,7 @@ struct NodeParts {
   bool background_compaction = true;
 };
 
-/// It sleeps until somebody needs it. Used by one core.
+/// It sleeps until first use. Used by one core.
 class BitcoinNode {
  public:
   explicit BitcoinNode(NodeParts parts);

@@ -53,7 +53,7 @@ TEST(BitcoinNode, SidesOfACutNetworkAgreeAgain) {
     network.simulation.network().heal();
     ASSERT_TRUE(network.settle()) << "seed " << seed;
     EXPECT_EQ(network.chain(0).tip().height, 113);
-    // What nothing contradicts is in the pools again; the double spend is gone.
+    // Transactions without a conflict are in the pools again; the double spend is gone.
     const Hash kept = txid(short_side[0]), undone = txid(short_side[1]);
     ASSERT_TRUE(network.simulation.run_until(
         [&] {

@@ -1,4 +1,4 @@
-// The usual forms of an output's script: who may spend it.
+// The usual forms of an output's script, which sets the conditions for spending it.
 #pragma once
 
 #include <string_view>
@@ -14,7 +14,7 @@ enum class OutputType : uint8_t {
   pubkeyhash,
   scripthash,
   multisig,
-  nulldata,  // nobody may: it only says something
+  nulldata,  // unspendable: it only carries data
   witness_v0_keyhash,
   witness_v0_scripthash,
   witness_v1_taproot,

@@ -295,7 +295,7 @@ const BlockNode& Peers::last_common(const Locator& locator) const {
   return *chain_.tree().at(0);
 }
 
-/// Nodes that have much to learn themselves do not answer. So only those who should know more are waited for.
+/// Nodes that have much to learn themselves do not answer. So only peers that should know more are waited for.
 void Peers::ask_headers(Id id) {
   Peer& peer = peers_.at(id);
   if (peer.headers_asked) return;

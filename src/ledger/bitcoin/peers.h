@@ -38,7 +38,7 @@ class Peers final : public ledger::PeerConversation {
     std::optional<Instant> pinged{};
     Duration ping_time{0};
 
-    // What it is to be sent.
+    // Queued for this peer.
     std::deque<Message> messages{};
     std::deque<InventoryItem> asked{};
     std::vector<Hash> news{};  // transactions to tell it of
@@ -69,7 +69,7 @@ class Peers final : public ledger::PeerConversation {
   std::optional<Message> next(Id id);
   void sent(Id id, size_t bytes) override { peers_.at(id).bytes_sent += bytes; }
   const std::optional<Error>& dropped(Id id) const override { return peers_.at(id).dropped; }
-  /// Pings, and drops those who do not answer.
+  /// Pings, and drops peers that do not answer.
   void tick() override;
   void drop(Id id, Error why) override;
 

@@ -76,7 +76,7 @@ TEST_F(PeersTest, TransactionsReachEverybody) {
   mine(*a.chain, ada, 101);
   const Transaction parent = ada.spend(*a.chain, 1, {{49 * coin, ada.script}});
   const Transaction child = ada.spend({txid(parent), 0}, parent.outputs[0], {{48 * coin, bob.script}});
-  ASSERT_TRUE(a.chain->accept(parent));  // before anybody listens
+  ASSERT_TRUE(a.chain->accept(parent));  // before any peer listens
   Link ab(a, b), bc(b, c);
   settle({&ab, &bc});
   EXPECT_NE(c.chain->pool().find(txid(parent)), nullptr);

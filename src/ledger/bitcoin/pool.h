@@ -61,7 +61,7 @@ class Pool {
   std::vector<Transaction> clear();
 
   const PoolEntry* find(const Hash& id) const;
-  /// Who spends this output; nullptr where nobody does.
+  /// The entry that spends this output, or nullptr.
   const PoolEntry* spender(const OutPoint& out_point) const;
   const std::map<Hash, PoolEntry>& entries() const { return entries_; }
   /// In the order in which they came, by PoolEntry::sequence.

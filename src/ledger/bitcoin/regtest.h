@@ -18,7 +18,7 @@ inline constexpr uint32_t block_ahead_s_max = 2 * 60 * 60;
 
 using BlockNode = ledger::BlockNode<Block>;
 
-/// The first block, whose output nobody can spend.
+/// The first block, whose output is unspendable.
 Block regtest_genesis();
 /// What a block creates beside the fees of its transactions.
 int64_t regtest_subsidy(uint64_t height);

@@ -46,7 +46,7 @@ class BitcoinService final : public Service {
                               {"createwallet", "generatetoaddress", "getnewaddress"},
                               [this](HttpRequest request) { return rpc_.answer(std::move(request)); });
   }
-  /// Strangers share nothing that could differ.
+  /// Untrusted peers have no replicas to compare.
   Task<std::vector<std::string>> verify(Instant) override { co_return std::vector<std::string>(); }
 
  private:

@@ -52,7 +52,8 @@ bool read_lax_integer(ByteReader& in, unsigned char* to) {
 }
 
 /// Blocks before BIP 66 contain whatever OpenSSL once took for a signature: the sequence's length does not matter, nor
-/// what follows the integers, which count as positive. A number outside the group's order makes a signature of nobody.
+/// what follows the integers, which count as positive. A number outside the group's order makes a signature that
+/// matches no key.
 std::optional<secp256k1_ecdsa_signature> parse_lax(BytesView signature) {
   ByteReader in(signature);
   if (in.u8() != der_sequence) return std::nullopt;

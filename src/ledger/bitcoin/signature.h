@@ -9,7 +9,7 @@ namespace asterism::bitcoin {
 
 /// What BIP 66 asks of an ECDSA signature without its hash type.
 bool is_strict_der(BytesView signature);
-/// s is in the lower half, so that nobody can turn the signature into its twin (BIP 146).
+/// s is in the lower half, so that no third party can turn the signature into its twin (BIP 146).
 bool has_low_s(BytesView signature);
 
 /// Takes every encoding that blocks contain, even where BIP 66 does not. Keys have 33 or 65 bytes.

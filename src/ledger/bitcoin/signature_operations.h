@@ -9,8 +9,8 @@ namespace asterism::bitcoin {
 
 inline constexpr size_t signature_operations_cost_max = 80'000;  // in a block
 
-/// What the script's instructions may check. Where `knows_keys`, a multisignature counts as many keys as the number
-/// before it says, else as many as there can be.
+/// Counts the signatures that the script may check. Where `knows_keys`, a multisignature counts as many keys as the
+/// number before it says, else as many as there can be.
 size_t count_signature_operations(BytesView script, bool knows_keys);
 
 /// Those outside witnesses cost four times as much (BIP 141). `spent` has an output for each input; none for a

@@ -1,4 +1,4 @@
-// What tests of Bitcoin's chain need: a clock that they set, and somebody who owns coins.
+// For tests of Bitcoin's chain: a clock that they set, and an owner of coins.
 #pragma once
 
 #include "ledger/bitcoin/blockchain.h"
@@ -17,7 +17,7 @@ struct TestClock final : Clock {
 struct Owner {
   Hash private_key;
   KeyRing keys;
-  Bytes script;  // of the outputs that he owns
+  Bytes script;  // of the outputs that it owns
 
   explicit Owner(uint8_t number) {
     private_key.bytes.fill(number);
@@ -25,7 +25,7 @@ struct Owner {
     script = pay_to_witness(0, hash160(*compressed_public_key(private_key)).view());
   }
 
-  /// Spends one output, which is his, to others; the rest is the fee.
+  /// Spends one of its outputs to others; the rest is the fee.
   Transaction spend(const OutPoint& place, const Output& spent, std::vector<Output> to,
                     uint32_t sequence = sequence_final) const {
     Transaction transaction{.inputs = {{.previous = place, .script = {}, .sequence = sequence, .witness = {}}},
@@ -34,7 +34,7 @@ struct Owner {
     ASSERT(sign_input(transaction, spending, 0, keys) == ScriptError::ok);
     return transaction;
   }
-  /// The coinbase of that height, which is his.
+  /// The coinbase of that height, which it owns.
   Transaction spend(const Blockchain& chain, uint64_t height, std::vector<Output> to,
                     uint32_t sequence = sequence_final) const {
     const auto block = chain.store().block(chain.tree().at(height)->id).value();

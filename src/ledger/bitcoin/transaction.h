@@ -67,8 +67,8 @@ enum class Witnesses : uint8_t { with, without };
 void write_transaction(ByteWriter& out, const Transaction& transaction, Witnesses witnesses = Witnesses::with);
 void write_out_point(ByteWriter& out, const OutPoint& out_point);
 void write_output(ByteWriter& out, const Output& output);
-/// Takes both forms (BIP 144). Malformed bytes make the reader fail. What has outputs but no inputs cannot be read
-/// back: its bytes look like the form with witnesses.
+/// Takes both forms (BIP 144). Malformed bytes make the reader fail. A transaction with outputs but no inputs cannot be
+/// read back: its bytes look like the form with witnesses.
 Transaction read_transaction(ByteReader& in);
 
 Bytes encode_transaction(const Transaction& transaction, Witnesses witnesses = Witnesses::with);

@@ -10,17 +10,17 @@
 
 namespace asterism::bitcoin {
 
-inline constexpr int64_t wallet_fee_rate = 20'000;  // in satoshis per 1,000 virtual bytes, where nobody chose another
+inline constexpr int64_t wallet_fee_rate = 20'000;  // in satoshis per 1,000 virtual bytes, by default
 
 enum class AddressType : uint8_t { legacy, p2sh_segwit, bech32, bech32m };
 /// By the names of Bitcoin's nodes, such as bech32.
 std::optional<AddressType> parse_address_type(std::string_view name);
 
-/// Keys are for regtest, where coins are worth nothing: whoever reads the node's disk has them, and they are no more
+/// Keys are for regtest, where coins are worth nothing: they are unencrypted on the node's disk, and they are no more
 /// random than Random is.
 ///
 /// The wallet learns of the chain when it is asked to follow it; its outputs are those as of then. Only keys and labels
-/// are stored: what happened to them is read from the chain again. Used by one core.
+/// are stored: their history is read from the chain again. Used by one core.
 class Wallet {
  public:
   struct Owned {
@@ -63,7 +63,7 @@ class Wallet {
   /// Unspent, also by what is in the pool; coinbases that are too young among them.
   std::vector<Coin> coins() const;
   bool is_mature(const Coin& owned) const;
-  /// Whether payments take it: its key is here, and no stranger can take it back.
+  /// Whether payments take it: its key is here, and it is mature and either confirmed or from our own payment.
   bool is_spendable(const Coin& owned) const {
     return owned.has_key && is_mature(owned) && (owned.height > 0 || owned.is_ours);
   }

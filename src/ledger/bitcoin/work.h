@@ -1,4 +1,4 @@
-// What a block's id proves: that somebody tried many.
+// Proof of work: a block's id shows that its miner tried many.
 #pragma once
 
 #include <optional>

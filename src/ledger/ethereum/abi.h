@@ -1,5 +1,5 @@
 // Calls of contracts as people type them, and what they return: "transfer(address,uint256)(bool)" names the function,
-// its parameters and, where somebody wants to read them, its results.
+// its parameters and, optionally, its results.
 #pragma once
 
 #include <string>

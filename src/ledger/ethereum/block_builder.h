@@ -14,10 +14,10 @@ inline constexpr uint64_t transaction_gas_max = uint64_t{1} << 24;
 
 /// The block that a chain begins with.
 MinedBlock first_block(const Hash& state_root, uint64_t gas_limit, uint64_t time_s);
-/// What the block after `parent` says before anything is in it, as far as that follows from `parent`: its hash, number,
-/// gas and base fee.
+/// The header of the still empty block after `parent`, as far as that follows from `parent`: its hash, number, gas and
+/// base fee.
 BlockHeader header_after(const BlockHeader& parent, const Hash& parent_hash);
-/// What the block after the head says before anything is in it. The chain has begun.
+/// The header of the still empty block after the head. The chain has begun.
 BlockHeader next_header(const ChainReader& chain, uint64_t now_s);
 /// What contracts see in a block with this header. The reader must outlive it.
 BlockContext context_of(const BlockHeader& header, const ChainReader& chain);

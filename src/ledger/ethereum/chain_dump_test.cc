@@ -39,7 +39,7 @@ TEST_F(ChainDumpTest, AnotherChainGoesOnFromThere) {
   EXPECT_EQ(other.balance(account(0)), balance(account(0)));
   EXPECT_EQ(other.head(), head());
   EXPECT_EQ(number(other.call("eth_getTransactionCount", {hex(account(0)), "latest"})), 2);
-  // What the account has done there stays done.
+  // The account's nonce does not fall.
   EXPECT_EQ(number(other.call("eth_getTransactionCount", {hex(account(1)), "latest"})), 1);
   const json::value sent = other.send({{"from", hex(account(0))}, {"to", contract}, {"data", zero_slot}});
   EXPECT_EQ(text(other.receipt(sent).at("status")), "0x1");

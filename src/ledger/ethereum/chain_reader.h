@@ -7,8 +7,8 @@
 
 namespace asterism::ledger {
 
-/// Where the map fails or lacks something, this finds nothing from then on and says why: whoever asked looks at
-/// failure() once, in the end. Used by one thread.
+/// Where the map fails or lacks something, this finds nothing from then on and says why: the caller checks failure()
+/// once, in the end. Used by one thread.
 class ChainReader final : public HashStore {
  public:
   /// The map must outlive it.
@@ -22,7 +22,7 @@ class ChainReader final : public HashStore {
   uint64_t head() const { return settings_.position.head; }
   /// The first block whose state is here: that at the fork, or 0.
   uint64_t first() const { return settings_.fork ? settings_.fork->block : 0; }
-  /// What was asked for of the other chain and is not known: then the rest of what was read means nothing.
+  /// Data of the other chain that reads needed and lacked. If there is any, their results are invalid.
   const Unknown& unknown() const { return forked_.unknown(); }
   /// The settings have changed.
   void reload();

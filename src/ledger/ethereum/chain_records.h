@@ -1,8 +1,8 @@
 // What the developers' chain stores, and under which keys. All integers in keys are big-endian, so that numbers are in
 // order.
 //
-// Going back to an earlier block only changes Settings::position: what lies above it is overwritten when blocks are
-// mined there again, and what names a block by hash is compared with the block.
+// Going back to an earlier block only changes Settings::position: records above it are overwritten when blocks are
+// mined there again, and a record that names a block by hash is compared with the block.
 #pragma once
 
 #include "ledger/ethereum/record.h"
@@ -124,7 +124,7 @@ struct Snapshot {
   void fields(auto& io) { io(position, state_root, taken_ms, transactions_taken); }
 };
 
-/// Which logs somebody wants. Topics: for each place those that are welcome; none: any.
+/// Which logs a client wants. Topics: for each place those that are welcome; none: any.
 struct LogCriteria {
   std::vector<Address> addresses{};
   std::vector<std::vector<Hash>> topics{};
@@ -140,7 +140,7 @@ struct Filter {
   FilterKind kind = FilterKind::logs;
   LogCriteria criteria{};
   uint64_t next = 0;   // block, or for transactions how many were taken, from which on its owner has heard nothing
-  uint64_t first = 0;  // block, for those who ask for all of its logs
+  uint64_t first = 0;  // block, for requests for all of its logs
 
   void fields(auto& io) { io(kind, criteria, next, first); }
 };
@@ -156,7 +156,7 @@ namespace key {
 
 inline constexpr BytesView settings = "s", instance = "i";
 // Each kind of record has a letter. That of state roots, which few blocks have, is just before that of nodes, which are
-// always there: who asks for one that is missing passes what was deleted behind it.
+// always there: a lookup of a missing one scans the deleted records behind it.
 inline constexpr char block = 'b', block_of_hash = 'h', place_of_transaction = 't', bloom = 'l', state_root = 'm',
                       printed = 'c', node = 'n', waiting = 'p', taken = 'a', snapshot = 'u', filter = 'f', forked = 'o';
 

@@ -6,7 +6,7 @@
 
 namespace asterism::ledger {
 
-/// As clients write a transaction that they do not sign: what is missing is filled in.
+/// As clients write a transaction that they do not sign: missing fields are filled in.
 struct TransactionRequest {
   Address from{};
   std::optional<Address> to{};
@@ -65,7 +65,7 @@ struct SetAccount {
   std::vector<std::pair<uint256, uint256>> storage{};
   void fields(auto& io) { io(address, balance, nonce, code, storage); }
 };
-/// What is there is set. Outcome: by how much the chain's time is ahead, in seconds.
+/// Sets the fields that are present. Outcome: by how much the chain's time is ahead, in seconds.
 struct Configure {
   std::optional<bool> mines_at_once{};
   std::optional<uint64_t> mining_interval_ms{};
@@ -108,7 +108,7 @@ struct AddFilter {
   Filter filter{};  // `next` is set to now
   void fields(auto& io) { io(filter); }
 };
-/// Outcome: whether it was there, and where the one said who asked.
+/// Outcome: whether the filter exists and stood at `from`.
 struct AdvanceFilter {
   uint64_t filter = 0, from = 0, to = 0;
   void fields(auto& io) { io(filter, from, to); }
@@ -118,8 +118,8 @@ struct RemoveFilter {
   uint64_t filter = 0;
   void fields(auto& io) { io(filter); }
 };
-/// What somebody needed to know of the other chain at the fork with that block. No other command asks for it: one that
-/// needs more than is known returns an Unknown.
+/// Records data fetched from the other chain at the fork with that block. No other command asks for it: one that needs
+/// more than is known returns an Unknown.
 struct Learn {
   Hash fork{};
   Learned learned{};

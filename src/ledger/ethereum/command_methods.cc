@@ -28,7 +28,7 @@ Commands set_account(RpcCall& call, const std::function<void(SetAccount&)>& chan
   return {set};
 }
 
-/// In parts that hold up nobody for long.
+/// In parts that do not hold up other requests for long.
 Commands mine(uint64_t blocks, uint64_t interval_s) {
   Commands commands;
   if (blocks > 0 && interval_s > 0) {

@@ -13,7 +13,7 @@ struct CommandMethod {
   json::value (*result)(BytesView outcome);
 };
 
-/// Null where there is none of that name. What only development chains have is known by the names of several of them:
+/// Null where there is none of that name. Methods of development chains are known by the names of several of them:
 /// evm_, hardhat_, anvil_ and tenderly_ mean the same.
 const CommandMethod* find_command_method(std::string_view name);
 

@@ -26,7 +26,7 @@ class DeveloperChain {
   Result<Attempt> apply(BytesView command);
 
   const ChainReader& reader() const { return reader_; }
-  /// Nobody has changed anything since it began.
+  /// No command has changed the chain since it began.
   bool untouched() const;
   /// What contracts printed since this was last asked.
   std::vector<std::string> take_printed() { return std::exchange(printed_, {}); }

@@ -74,7 +74,7 @@ TEST_F(DeveloperChainTest, PendingCallsSeeWhatWaits) {
   const json::value paid = hex(Address{{0x77}});
   send({{"from", hex(account(0))}, {"to", paid}, {"value", 9}});
   send({{"from", hex(account(0))}, {"to", paid}, {"value", 1}});
-  // Returns the balance of whom its argument names.
+  // Returns the balance of the account that its argument names.
   const json::object asker{{"to", hex(account(5))}, {"data", hex(to_hash(to_uint256(Address{{0x77}})))}};
   const json::object code{{text(hex(account(5))), json::object{{"code", "0x5f35315f5260205ff3"}}}};
   EXPECT_EQ(call("eth_call", {asker, "pending", code}), hex(to_hash(10)));

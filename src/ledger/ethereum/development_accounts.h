@@ -24,7 +24,7 @@ const Hash* find_key(const Address& account);
 inline constexpr uint64_t development_balance_ethers = 10'000;
 Address deployment_proxy();
 Bytes deployment_proxy_code();
-/// What it takes that a state has all of this. Nonces and codes that are there stay.
+/// The changes that give a state all of this. Nonces and codes that are there stay.
 StateChanges development_state(const WorldState& state);
 
 }  // namespace asterism::ledger

@@ -18,7 +18,7 @@ Bytes run(const command::RemoveFilter& remove, const ChainReader& chain, Changes
 
 /// Filters hear of a transaction that came.
 void add_taken(const Hash& transaction, ChainSettings& settings, Changes& changes);
-/// The chain went back to `head`: what comes after it is news again.
+/// The chain went back to `head`: filters report later blocks again.
 void take_filters_back(const ChainReader& chain, uint64_t head, Changes& changes);
 
 }  // namespace asterism::ledger

@@ -8,8 +8,8 @@
 namespace asterism::ledger {
 namespace forked_chain_test {
 
-/// Creates a contract that stores its second argument in the slot of its first. With one argument it walks: what a slot
-/// holds is the next slot, and an account whose balance and code count.
+/// Creates a contract that stores its second argument in the slot of its first. With one argument it walks: a slot's
+/// value is the next slot, and an account whose balance and code count.
 constexpr const char* walker =
     "0x60368060095f395ff3"
     "36604014602e57"                              // two arguments: store
@@ -116,7 +116,7 @@ TEST_F(ForkedChainTest, BlocksGoOnFromTheFork) {
   EXPECT_EQ(next.at("blockNumber"), quantity(parse_uint256(std::string_view(at.as_string())).value() + 1));
   EXPECT_EQ(ask(fork, "eth_getBlockByNumber", {"latest", false}).at("parentHash"), latest.at("hash"));
 
-  // What was before is the other chain's.
+  // The other chain answers for blocks before the fork.
   const json::value earlier = latest.at("transactions").at(0).at("hash");
   EXPECT_EQ(ask(fork, "eth_getTransactionByHash", {earlier}), ask(source, "eth_getTransactionByHash", {earlier}));
   EXPECT_EQ(ask(fork, "eth_getTransactionReceipt", {earlier}), ask(source, "eth_getTransactionReceipt", {earlier}));

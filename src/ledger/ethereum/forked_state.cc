@@ -14,7 +14,7 @@ void note(std::vector<T>& items, const T& item) {
 
 }  // namespace
 
-/// Whoever reads something says where.
+/// Also notes the fork in unknown_, so that missing data is fetched at that block.
 const ForkPoint& ForkedState::fork() const {
   unknown_.fork = reader_.settings().fork;
   return *reader_.settings().fork;

@@ -1,5 +1,5 @@
-// What the chain knows of another one that it began from: the state at the fork, as far as somebody has needed it. The
-// rest must be asked for and told to the chain before whoever needs it can go on (source_chain.h).
+// The state at the fork of the chain that this one began from, as far as requests have needed it. The rest must be
+// fetched and recorded before a request that needs it can go on (source_chain.h).
 #pragma once
 
 #include <variant>
@@ -10,7 +10,7 @@ namespace asterism::ledger {
 
 class ChainReader;
 
-/// What somebody needs and the chain does not know.
+/// Data of the other chain that a command or a query needs and this chain lacks.
 struct Unknown {
   static constexpr size_t items_max = 256;  // of each kind; what is beyond that is found the next time
 

@@ -9,7 +9,7 @@
 
 namespace asterism::ledger {
 
-/// Who took part without being looked at: sender, recipient, producer of the block.
+/// Accounts that took part without being read: sender, recipient, producer of the block.
 using Participants = std::set<Address>;
 
 /// `before`: the state that the execution began with. `difference`: what changed, from what ("pre") to what ("post").

@@ -31,17 +31,17 @@ struct Query {
   std::vector<std::string> printed{};  // by contracts
   std::optional<EarlierQuestion> earlier{};
 
-  /// The other chain answers instead, by default the call as it came: whatever comes of this query is for nobody.
+  /// The other chain answers instead, by default the call as it came: this query's own result is discarded.
   json::value ask_earlier() { return ask_earlier(call.method(), call.parameters()); }
   json::value ask_earlier(std::string_view method, json::array parameters, json::array later = {});
 
   /// Of a number, a tag like "latest", or an object with either (EIP-1898); none: the head. Nothing where there is no
   /// such block, or it is known by its hash to the other chain alone.
   std::optional<uint64_t> find_block(const json::value& which);
-  /// Whose state somebody asks for: that before the fork is the other chain's. Where there is no such block, the call
-  /// fails.
+  /// The block whose state is requested: state before the fork is the other chain's. Where there is no such block, the
+  /// call fails.
   uint64_t block_number(const json::value& which);
-  /// What a block has in it is the other chain's up to the fork.
+  /// The other chain has the contents of blocks up to the fork.
   bool is_earlier(uint64_t block) const { return chain.settings().fork && block <= chain.first(); }
   bool is_fork() const { return chain.settings().fork.has_value(); }
   static bool names_hash(const json::value& which);

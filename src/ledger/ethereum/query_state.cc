@@ -126,7 +126,7 @@ json::value call(Query& query) {
 /// The least gas limit with which the transaction succeeds, and up to 1.5 % more.
 json::value estimate_gas(Query& query) {
   const TransactionRequest request = query.call.transaction(query.call.at(0));
-  // Whoever says nothing sends the transaction next.
+  // Defaults to the next block, where the client will send the transaction.
   Simulation simulation = query.call.has(1) ? simulation_at(query, query.call.at(1)) : Simulation::next(query);
   simulation.change(query.call.at(2));
   uint64_t enough = std::min(
@@ -149,7 +149,7 @@ json::value estimate_gas(Query& query) {
     if (enough - too_little <= enough * 15 / 1000) break;
     attempt = too_little + (enough - too_little) / 2;
   }
-  query.printed.clear();  // whoever estimates sends next, and then hears it
+  query.printed.clear();  // printed when the transaction is sent
   return quantity(enough);
 }
 
@@ -159,7 +159,7 @@ json::value create_access_list(Query& query) {
   AccessTracer tracer;
   const auto execution = simulation.run(request, request.gas.value_or(question_gas_max), &tracer);
   if (!execution) return {};
-  // Whoever takes part anyway need not be named, but for its storage.
+  // Accounts that take part anyway are listed only for their storage.
   const Address made = execution->created.value_or(Address{});
   json::array list;
   for (const auto& [address, slots] : tracer.accessed) {

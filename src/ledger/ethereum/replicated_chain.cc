@@ -23,7 +23,7 @@ Error no_source() {
           "this chain begins from no other one: restart with asterism up --fork-url URL for that"};
 }
 
-/// Into what commands may carry: what is large is code.
+/// Splits into parts that each fit a command; only code is large.
 std::vector<Learned> split(Learned learned) {
   constexpr size_t room = command_bytes_max - (16 << 10);
   std::vector<Learned> parts(1);
@@ -45,8 +45,8 @@ template <class T>
 Result<T> in_time(Result<T> said) {
   if (said || said.error().code != ErrorCode::timeout) return said;
   return fail(ErrorCode::overloaded,
-              "the chain that this one began from could not say all that this needs within {} s: try again, what it "
-              "has said is kept",
+              "fetching state from the chain that this one began from took more than {} s: try again, the state "
+              "fetched so far is kept",
               std::chrono::duration_cast<std::chrono::seconds>(answer_limit).count());
 }
 
@@ -191,8 +191,8 @@ Task<Result<ReplicatedChain::News>> ReplicatedChain::news_since(News known) {
   co_return decode_record<News>(answered);
 }
 
-// Where another chain is the beginning. The node that somebody asked asks that one, has what it says recorded, and
-// tries again: so all replicas know the same, and none waits for another chain.
+// Where another chain is the beginning. The node that the client asked fetches missing data from it, has the data
+// recorded, and retries: so all replicas know the same, and none waits for another chain.
 
 Task<Status> ReplicatedChain::learn(ShardId group, Unknown unknown, Instant deadline) {
   if (!source_) co_return fail(no_source());
@@ -226,7 +226,7 @@ Task<Result<std::optional<command::Fork>>> ReplicatedChain::fork_for(RpcCall& re
   const auto wanted = wanted_fork(reset);
   if (!wanted || reset.failure()) co_return std::nullopt;
   if (!source_) co_return fail(no_source());
-  // Every web page may call this: none shall have the node ask whom it likes.
+  // Accepts only the configured URL: any web page may call this, and must not direct the node's requests.
   const Result<Url> url = wanted->url.empty() ? source_->url() : parse_url(wanted->url);
   if (!url || *url != source_->url())
     co_return fail(ErrorCode::invalid_argument,
@@ -282,7 +282,7 @@ void ReplicatedChain::changed(Replica& replica) {
     tasks_.spawn(mine_at_intervals());
 }
 
-/// Where nobody else makes blocks.
+/// Proposes a block at each interval while this node leads.
 Task<void> ReplicatedChain::mine_at_intervals() {
   while (replica_) {
     const uint64_t interval = replica_->chain().reader().settings().mining_interval_ms;

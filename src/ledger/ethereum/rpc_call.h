@@ -21,8 +21,8 @@ struct RpcError {
   static RpcError of(const Error& error);
 };
 
-/// What a call does with its parameters. Reading one that is missing or malformed gives a zero and makes the call fail:
-/// whoever reads them looks at failure() once, in the end.
+/// Reads a call's parameters. Reading one that is missing or malformed gives a zero and makes the call fail: the caller
+/// checks failure() once, in the end.
 class RpcCall {
  public:
   RpcCall(std::string_view method, const json::value& parameters);

@@ -107,8 +107,7 @@ Task<Bytes> ServedChain::filter_changes(json::value parameters) {
   co_return encode_error(*call.failure());
 }
 
-/// Long ones run one after the other, in a thread that also serves files: what contracts compute does not hold up the
-/// core.
+/// Long ones run one after the other, in a thread that also serves files: contracts do not hold up the core.
 Task<Result<Attempt>> ServedChain::answer_question(Question question, const OrderedMap& map,
                                                    std::function<std::unique_ptr<FrozenMap>()> freeze) {
   const QueryMethod* method = find_query(question.method);

@@ -1,4 +1,4 @@
-// JSON-RPC of a chain, whoever keeps it.
+// JSON-RPC of a chain, replicated or mined.
 #pragma once
 
 #include "base/log.h"
@@ -19,7 +19,7 @@ class ServedChain {
   ServedChain(Disk& disk, Log log) : disk_(disk), log_(std::move(log)) {}
   virtual ~ServedChain() = default;
 
-  /// Answers a call or a batch of JSON-RPC, whatever it is. Empty where nobody wants an answer.
+  /// Answers a call or a batch of JSON-RPC, whatever it is. Empty for notifications.
   Task<Bytes> answer(Bytes request);
   /// The members of one call's response (rpc_call.h).
   Task<Bytes> call(std::string method, json::value parameters);

@@ -31,7 +31,7 @@ Status EthereumServer::listen(const asterism::Address& address) {
   return {};
 }
 
-/// A browser lets pages from elsewhere act for its user, once he has logged in.
+/// With logins, rejects cross-origin requests: a browser lets other pages act for a user that has logged in.
 Task<std::optional<HttpResponse>> EthereumServer::refusal(const HttpRequest& request) {
   if (context_.http_guard.on() && request.header("Origin") != nullptr && !is_same_origin(request))
     co_return HttpResponse::text(403, "with logins, no page from elsewhere may do this\n");

@@ -1,4 +1,4 @@
-// eth_simulateV1: blocks that nobody mines, each after the one before, with changes by hand between them.
+// eth_simulateV1: blocks that are not mined, each after the one before, with changes by hand between them.
 #include <algorithm>
 
 #include "ledger/ethereum/block_builder.h"

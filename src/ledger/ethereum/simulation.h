@@ -22,7 +22,7 @@ class Simulation {
 
   /// For the questions that follow.
   void change(const json::value& accounts) { override_accounts(query_.call, accounts, state_); }
-  /// Null: nobody watches. The call fails where the question has no place in the block.
+  /// Null: no tracer. The call fails where the question has no place in the block.
   std::optional<Execution> run(const TransactionRequest& request, uint64_t gas, Tracer* tracer = nullptr);
 
   const TrieState& state() const { return state_; }

@@ -81,7 +81,7 @@ Task<Result<json::object>> SourceChain::call(std::string method, json::array par
     const std::string said = message_in(answer);
     if (response->status != 200)
       co_return silent(fmt::format("HTTP status {}{}{}", response->status, said.empty() ? "" : ", ", said));
-    co_return silent("what came is no JSON-RPC");
+    co_return silent("the response is not JSON-RPC");
   }
 }
 

@@ -7,7 +7,7 @@ namespace asterism::ledger {
 
 class StagedMap final : public OrderedMap {
  public:
-  /// The map must outlive it, and is changed by nobody else while changes are staged.
+  /// The map must outlive it, and have no other writer while changes are staged.
   explicit StagedMap(OrderedMap& map) : map_(map) {}
 
   Result<std::optional<Bytes>> get(BytesView key) const override {

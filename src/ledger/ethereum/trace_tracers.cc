@@ -101,7 +101,7 @@ std::optional<LogEntry> log_at(const Frame& frame, uint64_t pc, const uint256* t
   if (size > static_cast<uint64_t>(gas) / gas_per_byte) return std::nullopt;
   LogEntry log{.address = frame.message.recipient, .topics = {}, .data = {}};
   for (int i = 0; i < opcode - op_log0; ++i) log.topics.push_back(to_hash(top[-2 - i]));
-  // What lies behind the end of memory is zero.
+  // Bytes beyond the end of memory are zero.
   if (from < frame.memory.size()) log.data = frame.memory.view(from, std::min(size, frame.memory.size() - from));
   log.data.resize(size);
   return log;

@@ -32,7 +32,7 @@ constexpr uint8_t sigma[10][16] = {
 
 using Words = std::array<uint64_t, 16>;
 
-/// With the order of words fixed when it is compiled: the number of rounds is up to whoever pays.
+/// With the order of words fixed when it is compiled: the caller chooses the number of rounds.
 template <size_t number>
 void round(Words& v, const Words& m) {
   constexpr auto& s = sigma[number];

@@ -112,7 +112,7 @@ Outcome destroy(Frame& frame, uint256* top, int64_t& gas) {
   if (gas < 0) return Outcome::out_of_gas;
   const bool goes = frame.revision < Revision::cancun || frame.self.created;  // EIP-6780
   if (goes && !frame.self.destroyed && frame.revision < Revision::london) frame.state.add_refund(24000);
-  const bool to_itself = &heir == &frame.self;  // what goes with its owner is lost
+  const bool to_itself = &heir == &frame.self;  // the balance is burnt if the account is destroyed
   if (goes || !to_itself) frame.state.subtract_balance(frame.self, balance);
   frame.state.add_balance(heir, to_itself ? uint256{} : balance);
   if (goes) frame.state.destroy(frame.self);

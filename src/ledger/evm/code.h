@@ -8,7 +8,7 @@
 
 namespace asterism::ledger {
 
-/// Immutable; shared by everybody who runs it.
+/// Immutable; shared by all frames that run it.
 class Code {
  public:
   explicit Code(BytesView bytes);

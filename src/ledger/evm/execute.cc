@@ -17,7 +17,7 @@ std::unexpected<Error> refuse(fmt::format_string<Args...> format, Args&&... args
   return fail(ErrorCode::invalid_argument, format, std::forward<Args>(args)...);
 }
 
-/// a * b + c, or the largest number where that does not fit: nobody has so much.
+/// a * b + c, or the largest number where that does not fit: no account has so much.
 uint256 saturated_sum(const uint256& a, uint64_t b, const uint256& c) {
   const uint256 most = ~uint256{};
   if (b != 0 && a > most / b) return most;
@@ -159,7 +159,7 @@ Status Transition::check() {
   return check_sender();
 }
 
-/// What the transaction names counts as accessed from its start (EIP-2929, EIP-2930, EIP-3651).
+/// Accounts and slots that the transaction names count as accessed from its start (EIP-2929, EIP-2930, EIP-3651).
 void Transition::warm_up_accounts() {
   if (revision_ < Revision::berlin) return;
   state_.warm_up(sender_);

@@ -48,7 +48,7 @@ void pay(ChainState& state, Revision revision, const Address& to, const uint256&
   state.apply(changed.changes());
 }
 
-/// For whoever found the block and the ommers that it names, as long as blocks were found.
+/// Rewards the miners of the block and of its ommers, in revisions with proof of work.
 void pay_rewards(const Block& block, Revision revision, ChainState& state) {
   if (revision >= Revision::paris) return;
   const uint64_t ethers = revision >= Revision::constantinople ? 2 : revision >= Revision::byzantium ? 3 : 5;

@@ -1,4 +1,4 @@
-// Blocks from their making to their check by somebody else.
+// Blocks from their making to their check by another node.
 #include "ledger/evm/execute_block.h"
 
 #include "ledger/evm/test_chain.h"

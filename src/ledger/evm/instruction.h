@@ -1,5 +1,5 @@
 // How the machine goes from one instruction to the next. Each opcode has a handler, which ends by jumping to that of
-// the next opcode: what changes with every instruction stays in registers, and no loop comes between.
+// the next opcode: values that change with every instruction stay in registers, and no loop comes between.
 #pragma once
 
 #include <type_traits>
@@ -28,7 +28,7 @@ struct Instruction {
 };
 using InstructionTable = std::array<Instruction, 256>;
 
-/// Ends the frame. Whoever fails otherwise than by REVERT loses its gas.
+/// Ends the frame. Any failure but REVERT consumes its gas.
 inline void halt(Frame& frame, Outcome outcome, int64_t gas) {
   frame.outcome = outcome;
   frame.gas_left = outcome == Outcome::success || outcome == Outcome::revert ? gas : 0;

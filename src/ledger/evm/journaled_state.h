@@ -1,5 +1,5 @@
-// The world state as one transaction sees and changes it. Every change can be taken back to a checkpoint; what is left
-// at the end comes out as StateChanges.
+// The world state as one transaction sees and changes it. Every change can be taken back to a checkpoint; the changes
+// left at the end come out as StateChanges.
 #pragma once
 
 #include <unordered_map>
@@ -50,7 +50,7 @@ class JournaledState {
 
   /// The account's entry, whether it exists or not. It stays where it is as long as this object.
   AccountEntry& entry(const Address& address);
-  /// Whoever runs it keeps it: the entry may forget it when changes are taken back.
+  /// The caller holds the code while it runs: the entry may forget it when changes are taken back.
   const std::shared_ptr<const Code>& code(AccountEntry& entry);
   Slot& slot(AccountEntry& entry, const uint256& key);
   uint256 transient(const AccountEntry& entry, const uint256& key) const;

@@ -20,7 +20,7 @@ class Machine {
   Machine(Revision revision, const BlockContext& block, const TransactionContext& transaction, JournaledState& state,
           Workspaces& workspaces, Tracer* tracer);
 
-  /// Moves the value and runs the code. Whatever a failed call changed is taken back.
+  /// Moves the value and runs the code. A failed call's changes are reverted.
   CallResult call(const Message& message);
   /// Makes a contract at message.recipient out of what the code returns, and counts up the sender's nonce.
   CallResult create(const Message& message);

@@ -140,7 +140,7 @@ TEST_F(MachineTest, SelfdestructDeletesOnlyWhatTheTransactionMade) {
 
 TEST_F(MachineTest, AnAccountDelegatesToCode) {
   revision_ = Revision::prague;
-  place(contract, "335f55");  // stores who called
+  place(contract, "335f55");  // stores the caller
   const Hash key = keccak256("key");
   const Address authority = address_of_key(key).value();
   Bytes items, message(1, '\x05');

@@ -10,7 +10,7 @@ namespace {
 
 constexpr uint64_t header_bytes = 96;
 
-/// The bytes of the input from `offset` on, at most `size` of them. What the input lacks counts as zeros behind it.
+/// The bytes of the input from `offset` on, at most `size` of them. Missing input counts as trailing zeros.
 BytesView part(BytesView input, uint64_t offset, uint64_t size) {
   return offset >= input.size() ? BytesView{} : input.substr(offset, size);
 }

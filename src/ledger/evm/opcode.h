@@ -152,7 +152,7 @@ constexpr std::array<OpcodeInfo, 256> make_opcodes() {
 }
 inline constexpr std::array<OpcodeInfo, 256> opcodes = make_opcodes();
 
-/// What an opcode costs before its operands are looked at, or `undefined_opcode`.
+/// An opcode's cost before its operands are looked at, or `undefined_opcode`.
 using GasTable = std::array<int16_t, 256>;
 inline constexpr int16_t undefined_opcode = -1;
 const GasTable& gas_table(Revision revision);

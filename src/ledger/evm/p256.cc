@@ -57,7 +57,7 @@ bool is_valid(BytesView digest, BytesView r_word, BytesView s_word, BytesView x_
 bool p256_verify(BytesView input, Revision, Bytes& output) {
   if (input.size() != input_bytes) return true;
   const auto word = [&](size_t i) { return input.substr(32 * i, 32); };
-  ERR_set_mark();  // what the library says of bad keys is nobody else's error
+  ERR_set_mark();  // keeps errors about bad keys from other users of the library
   if (is_valid(word(0), word(1), word(2), word(3), word(4))) output.append(31, 0).push_back(1);
   ERR_pop_to_mark();
   return true;

@@ -1,4 +1,4 @@
-// Whatever reads as a whole item must be the one way to encode it.
+// Input that reads as a whole item must be the one way to encode it.
 #include "base/assert.h"
 #include "ledger/evm/rlp.h"
 

@@ -21,7 +21,7 @@ NetPrices net_prices(Revision revision) {
   return {200, 5000, 15000};
 }
 
-/// The price; what is given back goes to `refund`.
+/// The price; refunded gas goes to `refund`.
 int64_t net_price(const NetPrices& prices, const Slot& slot, const uint256& value, int64_t& refund) {
   if (slot.value == value) return prices.again;
   if (slot.value == slot.original) {

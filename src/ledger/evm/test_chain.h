@@ -45,7 +45,7 @@ class ChainTest : public testing::Test {
     return std::move(*result);
   }
   Execution call(const Address& to, Bytes data = {}) { return run(transaction(to, std::move(data))); }
-  /// Puts code at an address, without running any. What was stored there is gone.
+  /// Puts code at an address, without running any. Clears the account's storage.
   void place(const Address& address, std::string_view code) {
     const auto placed = std::make_shared<const Code>(unhex(code));
     world_.apply(

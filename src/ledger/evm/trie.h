@@ -86,7 +86,7 @@ class Trie {
     return hash_in(root_->reference).value_or(keccak256(root_->reference));
   }
   /// The nodes on the way from the root to the key, or to where it would be, but for those that lie within others. With
-  /// them whoever knows the root can see what the trie has there.
+  /// the root they prove the key's value or its absence.
   std::vector<Bytes> proof(BytesView key) const {
     std::vector<Bytes> nodes;
     root();
@@ -106,7 +106,8 @@ class Trie {
     }
     return nodes;
   }
-  /// Calls visit(key, value) in the order of keys until it says no; then returns false. What it reads stays in memory.
+  /// Calls visit(key, value) in the order of keys until it says no; then returns false. The nodes that it reads stay in
+  /// memory.
   template <class Visit>
   bool each(Visit visit) const {
     Bytes nibbles;

@@ -19,8 +19,8 @@ class TrieState final : public ChainState {
   TrieState() = default;
   /// As it was when it had this root and was written. The store must outlive it and its copies.
   TrieState(const HashStore& store, const Hash& root) : store_(&store), accounts_(&store, root) {}
-  /// The same over a state that never changes, outlives it and has its codes in the store: what was not changed is as
-  /// it is there. Roots and proofs are those of the changes.
+  /// The same over a state that never changes, outlives it and has its codes in the store: unchanged values are read
+  /// from there. Roots and proofs are those of the changes.
   TrieState(const HashStore& store, const Hash& root, const WorldState& beneath) : TrieState(store, root) {
     beneath_ = &beneath;
   }

@@ -73,7 +73,7 @@ TEST(Trie, AProofLeadsFromTheRootToTheValue) {
   const auto key = [](int i) { return Bytes(keccak256(std::to_string(i)).view()); };
   for (int i = 0; i < 300; ++i) trie.set(key(i), {"value " + std::to_string(i)});
   for (int i = 290; i < 310; ++i) {
-    // Follows the references as somebody does who has nothing but the root and the proof.
+    // Follows the references as a verifier does that has only the root and the proof.
     const std::vector<Bytes> proof = trie.proof(key(i));
     const Bytes nibbles = to_nibbles(key(i));
     BytesView rest = nibbles;

@@ -38,7 +38,7 @@ struct AccountChange {
   std::optional<Account> account{};
   /// New code, where it changed.
   std::shared_ptr<const Code> code{};
-  /// The account was made anew: what it stored before is gone.
+  /// The account was made anew: its earlier storage is gone.
   bool storage_cleared = false;
   std::vector<std::pair<uint256, uint256>> storage{};  // in no order
 };

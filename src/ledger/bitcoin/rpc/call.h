@@ -1,4 +1,4 @@
-// One call of Bitcoin's JSON-RPC: what it is given, and what it answers.
+// One call of Bitcoin's JSON-RPC: its parameters and its result.
 #pragma once
 
 #include <boost/json.hpp>

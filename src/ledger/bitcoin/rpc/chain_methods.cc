@@ -7,7 +7,7 @@ namespace {
 using boost::json::array;
 using boost::json::object;
 
-constexpr Duration look_every = 20ms;  // while somebody waits for a block
+constexpr Duration look_every = 20ms;  // while a call waits for a block
 constexpr uint64_t tip_age_max_s = 24 * 60 * 60;
 
 Outcome<Json> get_chain_info(const Call& call) {

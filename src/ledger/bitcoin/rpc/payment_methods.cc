@@ -72,7 +72,7 @@ int64_t fee_of(const Wallet::Event& event) {
   return fee;
 }
 
-/// What a payment did to the wallet, one entry for each output that somebody meant.
+/// A payment's effect on the wallet: entries for its outputs, without the change.
 array entries(const Call& call, const Wallet& wallet, const Wallet::Event& event) {
   array json;
   const bool is_sent = event.spent > 0;

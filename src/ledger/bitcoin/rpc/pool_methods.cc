@@ -94,8 +94,8 @@ Outcome<Json> get_descendants(const Call& call) {
   return list(call.chain().pool(), call.chain().pool().descendants(*entry), is_verbose);
 }
 
-/// Blocks of regtest come when somebody wants them, which teaches nothing about fees: the answer is that of a node that
-/// has seen too few.
+/// Blocks of regtest are mined on demand, which teaches nothing about fees: the answer is that of a node that has seen
+/// too few.
 Outcome<Json> estimate_fee(const Call& call) {
   TRY(const int64_t blocks, call.params.number(0));
   if (blocks < 1 || blocks > estimate_blocks_max) {

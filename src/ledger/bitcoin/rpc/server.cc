@@ -57,7 +57,7 @@ void Server::stop() {
   servers_.clear();
 }
 
-/// What bitcoin-cli reads where nobody tells it a password.
+/// Keeps the cookie file, which bitcoin-cli reads when it is given no password.
 Task<void> Server::keep_cookie() {
   if (const auto kept = co_await open(disk_, cookie_file, OpenMode::read)) {
     cookie_ = (co_await read_at(**kept, 0, cookie_bytes_max)).value_or(Bytes());

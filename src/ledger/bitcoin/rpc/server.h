@@ -12,7 +12,7 @@ class Methods {
  public:
   Methods();
 
-  /// `params` by place or by name. Whatever the method did is on disk when this completes.
+  /// `params` by place or by name. The method's changes are on disk when this completes.
   Task<Outcome<Json>> run(std::string_view name, const Json& params, Call call) const;
 
  private:

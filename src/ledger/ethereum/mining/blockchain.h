@@ -1,5 +1,5 @@
-// A mined chain and the pool of transactions beside it, which move together: what a block confirms leaves the pool, and
-// what a reorganisation undoes returns to it.
+// A mined chain and the pool of transactions beside it, which move together: confirmed transactions leave the pool, and
+// those that a reorganisation undoes return to it.
 #pragma once
 
 #include "base/defects.h"
@@ -16,10 +16,10 @@ class Blockchain {
   using Tree = Chain<Rules>;
   using Steps = Tree::Steps;
 
-  /// After a block with transactions as many others are mined, for those who wait for confirmations.
+  /// After a block with transactions as many others are mined, for clients that wait for confirmations.
   static constexpr uint64_t confirmations = 12;
 
-  /// Goes on where an earlier process ended. `coinbase` gets the tips unless somebody chose another. The map and the
+  /// Goes on where an earlier process ended. `coinbase` gets the tips unless a client chose another. The map and the
   /// clock outlive it. Errors: corrupt, io.
   static Result<std::unique_ptr<Blockchain>> open(OrderedMap& map, const Clock& clock, const Address& coinbase,
                                                   Defects defects = {});
@@ -51,7 +51,7 @@ class Blockchain {
   /// The next block, which lacks its work.
   struct Candidate {
     Block block{};
-    bool is_wanted = false;  // transactions wait for it, or somebody waits for confirmations
+    bool is_wanted = false;  // transactions wait for it, or a client waits for confirmations
   };
   /// Errors: unavailable, the chain is too far ahead of the clock.
   Result<Candidate> assemble();
@@ -69,7 +69,7 @@ class Blockchain {
   Blockchain(OrderedMap& map, const Clock& clock, Defects defects) : clock_(clock), defects_(defects), store_(map) {}
   Status restore(const Address& coinbase);
   void follow(const Steps& steps);
-  /// What was in a block may spend what another one brings back.
+  /// A transaction of an undone block may spend funds that another one brings back.
   enum class Origin : uint8_t { someone, undone_block };
   Result<Hash> take(const Transaction& transaction, Origin origin);
   Status check(Transaction transaction, const Address& sender, uint64_t nonce) const;

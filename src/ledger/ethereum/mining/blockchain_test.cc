@@ -105,7 +105,7 @@ TEST_F(MinedChainTest, AReorganisationReturnsTransactionsToThePool) {
   mine(*chain);
   InMemoryMap other_map = map;
   const auto other = open(other_map);
-  // Bob can pay only with what he got.
+  // Bob can pay only with the funds received.
   const Address carol = development_accounts()[2].address;
   ASSERT_EQ(accept(pay(0, 0, bob, ether)), "");
   ASSERT_EQ(accept(pay(1, 0, carol, ether)), "");
@@ -165,7 +165,7 @@ TEST_F(MinedChainTest, MinesSomeHoursAheadOfTheClock) {
   EXPECT_EQ(chain->assemble().error().code, ErrorCode::unavailable);
 }
 
-/// What the test of reorganisations looks at is not always so.
+/// Shows that the check of the reorganisation test can fail.
 TEST_F(MinedChainTest, APlantedDefectForgetsUndonePayments) {
   Defects defects;
   defects.plant(Defect::forget_undone_payments);

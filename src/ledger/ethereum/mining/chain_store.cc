@@ -33,7 +33,7 @@ Status ChainStore::open() {
   return failure_ ? fail(*failure_) : Status{};
 }
 
-/// The same for everybody, so that strangers find one another.
+/// The first block is the same on all nodes, so that untrusted peers share a chain.
 void ChainStore::begin() {
   TrieState state(reader_, empty_trie_root);
   state.apply(development_state(state));

@@ -20,7 +20,7 @@ std::unexpected<Error> not_when_mined(std::string_view what) {
   return fail(ErrorCode::invalid_argument, "{}: that is for clusters started with --mining instant", what);
 }
 
-/// Whether it says no more than a miner may decide for himself.
+/// Whether it changes only a miner's own settings.
 bool is_about_mining(const command::Configure& change) {
   const command::Configure allowed{.mines_at_once = change.mines_at_once, .coinbase = change.coinbase};
   return encode_record(command::Configure(allowed)) == encode_record(command::Configure(change));
@@ -66,7 +66,7 @@ void Node::changed() {
 
 // Mining.
 
-/// As long as transactions wait or somebody may wait for confirmations.
+/// As long as transactions wait or a client may wait for confirmations.
 Task<void> Node::mine() {
   while (true) {
     auto candidate = chain_->assemble();
@@ -90,7 +90,7 @@ Task<void> Node::mine() {
   }
 }
 
-/// At full speed, for those who ask for blocks.
+/// At full speed, for clients that ask for blocks.
 Task<Result<Bytes>> Node::mine_now(command::Mine wanted) {
   if (wanted.interval_s > 0) co_return not_when_mined("blocks get the time at which they are mined");
   while (wanted.blocks > 0) {
@@ -102,7 +102,7 @@ Task<Result<Bytes>> Node::mine_now(command::Mine wanted) {
       found = search(header, attempts_at_once);
       co_await long_turn();
     }
-    if (!found || chain_->tip().id != header.parent_hash) continue;  // somebody was faster
+    if (!found || chain_->tip().id != header.parent_hash) continue;  // another block came first
     CO_TRY(std::ignore, chain_->add(std::move(candidate.block)));
     --wanted.blocks;
   }
@@ -131,7 +131,7 @@ Task<Result<Bytes>> Node::ask(std::string method, Bytes parameters) {
   co_return std::get<Bytes>(std::move(answered));  // a mined chain has no source chain
 }
 
-/// What was answered is on disk.
+/// A command's changes are on disk before it is answered.
 Task<Result<Bytes>> Node::propose(CommandKind what) {
   CO_TRY_STATUS(co_await open());
   CO_TRY_STATUS(co_await node_.map().room());
@@ -156,7 +156,7 @@ Task<Result<Bytes>> Node::propose(CommandKind what) {
   } else if (const auto* remove = std::get_if<command::RemoveFilter>(&what)) {
     outcome = chain_->apply(*remove);
   } else {
-    co_return not_when_mined("a mined chain goes back for nobody, and nobody changes its accounts by hand");
+    co_return not_when_mined("a mined chain does not support snapshots, reverts or changes of accounts");
   }
   if (outcome) CO_TRY_STATUS(co_await node_.map().durable());
   co_return outcome;

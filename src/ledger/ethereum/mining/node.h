@@ -1,4 +1,4 @@
-// A node of a chain that strangers mine: its chain on disk, its miner, its connections to others, and its JSON-RPC.
+// A node of a chain that untrusted peers mine: its chain on disk, its miner, its connections, and its JSON-RPC.
 #pragma once
 
 #include "base/metrics.h"
@@ -8,7 +8,7 @@
 
 namespace asterism::ledger::mining {
 
-/// What a node is made of. All of it outlives the node.
+/// The parts of a node. All of it outlives the node.
 struct NodeParts {
   Executor& executor;
   const Clock& clock;
@@ -18,14 +18,14 @@ struct NodeParts {
   Log log;
   /// Where the cluster's other nodes listen for peers, as far as they run.
   std::function<std::vector<asterism::Address>()> neighbours;
-  Address coinbase{};  // who gets the tips, unless somebody chooses another
+  Address coinbase{};  // gets the tips, unless a client chooses another
   Defects defects{};
   std::string folder = "ledgers/ethereum";
   uint64_t memory_bytes = 4 << 20;  // see DurableMap
   bool background_compaction = true;
 };
 
-/// It sleeps until somebody needs it. Used by one core.
+/// It sleeps until first use. Used by one core.
 class Node final : public ServedChain {
  public:
   /// The miner tries as many nonces, then rests: work for a core, of which it takes less than a hundredth.

@@ -1,4 +1,4 @@
-// Nodes on simulated machines that mine as strangers.
+// Nodes on simulated machines that mine as untrusted peers.
 #include "ledger/ethereum/mining/node.h"
 
 #include "ledger/ethereum/mining/test_miner.h"
@@ -111,7 +111,7 @@ TEST(MiningNode, GoesOnAfterACrash) {
       network.simulation.run_for(Duration(network.simulation.random().below(5'000'000'000)));
       network.simulation.machine(0).crash(round % 2 == 0 ? sim::Crash::kill : sim::Crash::power);
       network.start(0);
-      // What was answered is there, in a block or in the pool.
+      // An acknowledged transaction is there, in a block or in the pool.
       ASSERT_TRUE(network.is_everywhere(transaction_hash(pay(0, round, bob, ether)), 0, 2)) << "seed " << seed;
     }
     ASSERT_TRUE(network.settle());
@@ -151,7 +151,7 @@ TEST(MiningNode, AnswersEthereumsClients) {
   EXPECT_FALSE(result(1, "eth_getFilterChanges", {filter}).as_array().empty());
   EXPECT_EQ(result(0, "net_peerCount").as_string(), "0x2");
 
-  const std::string goes_back = "a mined chain goes back for nobody, and nobody changes its accounts by hand";
+  const std::string goes_back = "a mined chain does not support snapshots, reverts or changes of accounts";
   for (const char* method : {"evm_snapshot", "hardhat_reset"}) EXPECT_TRUE(error(method).starts_with(goes_back));
   EXPECT_TRUE(error("hardhat_setBalance", {accounts.at(0), "0x1"}).starts_with(goes_back));
   const std::string hands_off = "neither time nor accounts of a mined chain can be changed";

@@ -32,7 +32,7 @@ Peers::Peers(Blockchain& chain, const Clock& clock, uint64_t nonce, std::functio
   chain_.on_transaction([this](const Pool::Entry& entry) {
     for (auto& [id, peer] : peers_) {
       if (!peer.head || id == source_) continue;
-      // Who does not read hears of the latest.
+      // A slow peer gets the newest announcements only.
       if (peer.transactions.size() >= Pool::transactions_max) peer.transactions.erase(peer.transactions.begin());
       peer.transactions.push_back(entry.hash);
       wake_(id);
@@ -198,7 +198,7 @@ void Peers::take(Id id, const GetBlocks& wanted) {
 
 void Peers::take(Id id, BlockMessage& message) {
   Peer& peer = peers_.at(id);
-  if (!peer.asked) return drop(id, {ErrorCode::corrupt, "it sends blocks that nobody asked for"});
+  if (!peer.asked) return drop(id, {ErrorCode::corrupt, "the peer sent a block that was not requested"});
   peer.asked = clock_.now();
   peer.latest = hash_of(message.block.header);
   const auto added = chain_.add(std::move(message.block));
@@ -209,8 +209,9 @@ void Peers::take(Id id, BlockMessage& message) {
 
 void Peers::take(Id id, const Transactions& message) {
   for (const Transaction& transaction : message.transactions) {
-    if (!sender_of(transaction)) return drop(id, {ErrorCode::corrupt, "a transaction that nobody signed"});
-    (void)chain_.accept(transaction);  // what is of no use here may be of use there
+    if (!sender_of(transaction))
+      return drop(id, {ErrorCode::corrupt, "the peer sent a transaction with an invalid signature"});
+    (void)chain_.accept(transaction);  // a transaction rejected here may be valid for the peer
   }
 }
 

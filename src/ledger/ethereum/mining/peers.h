@@ -9,8 +9,8 @@
 
 namespace asterism::ledger::mining {
 
-/// Everybody tells the head of his chain. Who knows less asks one peer at a time for blocks, the one with most work
-/// first. A peer that breaks the protocol is dropped. Used by one core.
+/// Each node announces the head of its chain. A node that is behind asks one peer at a time for blocks, the one with
+/// most work first. A peer that breaks the protocol is dropped. Used by one core.
 class Peers final : public PeerConversation {
  public:
   static constexpr size_t blocks_answered_max = 128;
@@ -26,7 +26,7 @@ class Peers final : public PeerConversation {
     std::optional<Head> head{};      // the latest that it told; nothing before its hello
     std::optional<Instant> pinged{};
 
-    // What it is to be sent.
+    // Queued for this peer.
     std::deque<Message> messages{};
     std::deque<Hash> blocks{};
     bool is_answered = false;  // it asked for blocks

@@ -13,7 +13,8 @@ inline constexpr uint64_t ahead_s_max = 2 * 60 * 60;
 /// What the block after `parent` says at this time, before anything is in it.
 BlockHeader header_after(const TreeBlock& parent, uint64_t time_s);
 
-/// Ethereum's since Paris, but for `difficulty`: it is that of the work, and not 0. Nobody gets a reward but tips.
+/// Ethereum's since Paris, but for `difficulty`: it is that of the work, and not 0. Miners get tips but no block
+/// reward.
 class Rules {
  public:
   using Block = TreeBlock;
