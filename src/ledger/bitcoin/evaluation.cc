@@ -42,7 +42,7 @@ ScriptError Evaluation::run(BytesView script) {
     } else if (opcode <= op_pushdata4) {
       if (has(verify::minimaldata) && !is_minimal_push(*instruction)) return minimaldata;
       push(Bytes(instruction->data));
-    } else if (opcode == Opcode::op_codeseparator) {
+    } else if (opcode == op_codeseparator) {
       signed_script_ = reader.rest();
       if (tapscript_ != nullptr) tapscript_->signed_context.code_separator = position;
     } else if (const ScriptError error = execute(opcode); error != ok) {
@@ -57,8 +57,8 @@ ScriptError Evaluation::check_limits(const Instruction& instruction) {
   if (instruction.data.size() > item_bytes_max) return push_size;
   if (kind_ != ScriptKind::tapscript && instruction.opcode > op_16 && ++operations_ > operations_max) return op_count;
   if (is_disabled(instruction.opcode)) return disabled_opcode;
-  if (instruction.opcode == Opcode::op_codeseparator && kind_ == ScriptKind::legacy && has(verify::const_scriptcode)) {
-    return ScriptError::op_codeseparator;
+  if (instruction.opcode == op_codeseparator && kind_ == ScriptKind::legacy && has(verify::const_scriptcode)) {
+    return op_codeseparator_found;
   }
   return ok;
 }
@@ -83,8 +83,8 @@ ScriptError Evaluation::execute(uint8_t opcode) {
       return ok;
     case op_verify:
       return stack_.empty() ? invalid_stack_operation : verify_top(ScriptError::verify);
-    case Opcode::op_return:
-      return ScriptError::op_return;
+    case op_return:
+      return op_return_found;
     case op_toaltstack:
     case op_fromaltstack:
       return alt_stack(opcode);

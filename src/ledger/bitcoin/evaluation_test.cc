@@ -82,7 +82,7 @@ TEST(BitcoinEvaluation, Conditions) {
   EXPECT_EQ(run({op_0, op_notif, op_5, op_endif}), leaves({5}));
   EXPECT_EQ(run({op_1, op_if}), fails(unbalanced_conditional));
   EXPECT_EQ(run({op_endif}), fails(unbalanced_conditional));
-  EXPECT_EQ(run({op_0, op_if, Opcode::op_return, op_endif}), leaves({}));
+  EXPECT_EQ(run({op_0, op_if, op_return, op_endif}), leaves({}));
   EXPECT_EQ(run({op_0, op_if, op_cat, op_endif}), fails(disabled_opcode));
   EXPECT_EQ(run({op_0, op_if, op_verif, op_endif}), fails(bad_opcode));
 }
@@ -98,7 +98,7 @@ class BitcoinMultisig : public testing::Test {
     const Hash digest = legacy_signature_hash(payment, 0, checked, sign_all);
     Bytes script = opcodes({dummy});
     for (const size_t signer : signers) write_push(script, sign_ecdsa(keys_[signer], digest).value() + '\1');
-    return run(script + opcodes({Opcode::op_codeseparator}) + checked, flags);
+    return run(script + opcodes({op_codeseparator}) + checked, flags);
   }
 
   const std::vector<Hash> keys_ = {sha256("first"), sha256("second"), sha256("third")};

@@ -9,7 +9,7 @@ namespace asterism::bitcoin {
 enum class ScriptError : uint8_t {
   ok,
   eval_false,
-  op_return,
+  op_return_found,
   script_size,
   push_size,
   op_count,
@@ -59,7 +59,7 @@ enum class ScriptError : uint8_t {
   tapscript_checkmultisig,
   tapscript_minimalif,
   tapscript_empty_pubkey,
-  op_codeseparator,
+  op_codeseparator_found,
   sig_findanddelete,
 };
 

@@ -8,7 +8,7 @@
 namespace asterism::ledger {
 namespace precompile_test {
 
-Bytes word(const uint256& value) { return Bytes(to_hash(value).view()); }
+Bytes word_of(const uint256& value) { return Bytes(to_hash(value).view()); }
 
 Bytes unhex(std::string_view text) {
   Bytes bytes;
@@ -47,15 +47,17 @@ TEST(Precompile, Hashes) {
 TEST(Precompile, EcrecoverAnswersNothingWhereNobodySigned) {
   const Hash key = keccak256("key"), digest = keccak256("message");
   const Signature signature = sign(digest, key).value();
-  const auto input = [&](uint64_t v) { return Bytes(digest.view()) + word(v) + word(signature.r) + word(signature.s); };
-  EXPECT_EQ(call(1, input(signature.odd_y ? 28 : 27)), word(to_uint256(address_of_key(key).value())));
+  const auto input = [&](uint64_t v) {
+    return Bytes(digest.view()) + word_of(v) + word_of(signature.r) + word_of(signature.s);
+  };
+  EXPECT_EQ(call(1, input(signature.odd_y ? 28 : 27)), word_of(to_uint256(address_of_key(key).value())));
   EXPECT_EQ(call(1, input(29)), "");
   EXPECT_EQ(call(1, ""), "");
 }
 
 TEST(Precompile, PowersModuloANumber) {
   const auto input = [](const Bytes& base, const Bytes& exponent, const Bytes& modulus) {
-    return word(base.size()) + word(exponent.size()) + word(modulus.size()) + base + exponent + modulus;
+    return word_of(base.size()) + word_of(exponent.size()) + word_of(modulus.size()) + base + exponent + modulus;
   };
   EXPECT_EQ(call(5, input("\x03", "\x05", "\x64")), "\x2b");  // 243 mod 100
   EXPECT_EQ(call(5, input("\x03", "", unhex("000064"))), unhex("000001"));
@@ -63,10 +65,10 @@ TEST(Precompile, PowersModuloANumber) {
   EXPECT_EQ(call(5, ""), "");
   // Fermat: a^(p - 1) = 1 modulo the prime 2^255 - 19.
   const uint256 prime = (uint256{1} << 255) - 19;
-  EXPECT_EQ(call(5, input(word(12345), word(prime - 1), word(prime))), word(1));
-  EXPECT_EQ(gas(5, input(word(12345), word(prime - 1), word(prime)), Revision::byzantium), 1024 * 254 / 20);
-  EXPECT_EQ(gas(5, input(word(12345), word(prime - 1), word(prime)), Revision::berlin), 16 * 254 / 3);
-  EXPECT_EQ(gas(5, input(word(12345), word(prime - 1), word(prime)), Revision::osaka), 16 * 254);
+  EXPECT_EQ(call(5, input(word_of(12345), word_of(prime - 1), word_of(prime))), word_of(1));
+  EXPECT_EQ(gas(5, input(word_of(12345), word_of(prime - 1), word_of(prime)), Revision::byzantium), 1024 * 254 / 20);
+  EXPECT_EQ(gas(5, input(word_of(12345), word_of(prime - 1), word_of(prime)), Revision::berlin), 16 * 254 / 3);
+  EXPECT_EQ(gas(5, input(word_of(12345), word_of(prime - 1), word_of(prime)), Revision::osaka), 16 * 254);
   const Bytes long_number(1025, 1);
   EXPECT_TRUE(call(5, input(long_number, "\x01", "\x07"), Revision::prague));
   EXPECT_FALSE(call(5, input(long_number, "\x01", "\x07"), Revision::osaka));
@@ -90,14 +92,14 @@ TEST(Precompile, Blake2CompressesOneBlock) {
 
 constexpr uint256 bn254_modulus{0x30644e72e131a029, 0xb85045b68181585d, 0x97816a916871ca8d, 0x3c208c16d87cfd47};
 constexpr uint256 bn254_order{0x30644e72e131a029, 0xb85045b68181585d, 0x2833e84879b97091, 0x43e1f593f0000001};
-const Bytes g1 = word(1) + word(2);
+const Bytes g1 = word_of(1) + word_of(2);
 const Bytes g2 = unhex(
     "198e9393920d483a7260bfb731fb5d25f1aa493335a9e71297e485b7aef312c2"
     "1800deef121f1e76426a00665e5c4479674322d4f75edadd46debd5cd992f6ed"
     "090689d0585ff075ec9e99ad690c3395bc4b313370b38ef355acdadcd122975b"
     "12c85ea5db8c6deb4aab71808dcb408fe3d1e7690c43d37b4ce6cc0166fa7daa");
 
-Bytes times(const Bytes& point, const uint256& scalar) { return call(7, point + word(scalar)).value(); }
+Bytes times(const Bytes& point, const uint256& scalar) { return call(7, point + word_of(scalar)).value(); }
 
 TEST(Precompile, Bn254AddsAndMultiplies) {
   EXPECT_EQ(call(6, g1 + g1), times(g1, 2));
@@ -105,17 +107,17 @@ TEST(Precompile, Bn254AddsAndMultiplies) {
   EXPECT_EQ(call(6, g1 + times(g1, bn254_order - 1)), Bytes(64, 0));
   EXPECT_EQ(times(g1, bn254_order + 5), times(g1, 5));
   EXPECT_EQ(call(6, g1), g1);
-  EXPECT_FALSE(call(6, word(1) + word(3)));
-  EXPECT_FALSE(call(6, word(bn254_modulus) + word(0)));
+  EXPECT_FALSE(call(6, word_of(1) + word_of(3)));
+  EXPECT_FALSE(call(6, word_of(bn254_modulus) + word_of(0)));
 }
 
 TEST(Precompile, Bn254PairingsAreBilinear) {
   const Bytes minus_six = times(g1, bn254_order - 6);
-  EXPECT_EQ(call(8, ""), word(1));
-  EXPECT_EQ(call(8, g1 + g2), word(0));
-  EXPECT_EQ(call(8, times(g1, 2) + g2 + times(g1, 4) + g2 + minus_six + g2), word(1));
-  EXPECT_EQ(call(8, times(g1, 2) + g2 + times(g1, 5) + g2 + minus_six + g2), word(0));
-  EXPECT_EQ(call(8, Bytes(64, 0) + g2 + g1 + Bytes(128, 0)), word(1));
+  EXPECT_EQ(call(8, ""), word_of(1));
+  EXPECT_EQ(call(8, g1 + g2), word_of(0));
+  EXPECT_EQ(call(8, times(g1, 2) + g2 + times(g1, 4) + g2 + minus_six + g2), word_of(1));
+  EXPECT_EQ(call(8, times(g1, 2) + g2 + times(g1, 5) + g2 + minus_six + g2), word_of(0));
+  EXPECT_EQ(call(8, Bytes(64, 0) + g2 + g1 + Bytes(128, 0)), word_of(1));
   EXPECT_FALSE(call(8, g1 + g2 + "x"));
   Bytes off_curve = g2;
   off_curve.back() ^= 1;
@@ -128,9 +130,9 @@ TEST(Precompile, P256VerifiesSignatures) {
   const Bytes y = unhex("4fe342e2fe1a7f9b8ee7eb4a7c0f9e162bce33576b315ececbb6406837bf51f5");
   // Private key and nonce are 1, so the key and the signature's point are both the generator, and s = e + r.
   const Bytes digest(keccak256("message").view());
-  const Bytes s = word(add_modulo(load_uint256(digest.data()), load_uint256(x.data()), order));
-  EXPECT_EQ(call(0x100, digest + x + s + x + y), word(1));
-  EXPECT_EQ(call(0x100, word(7) + x + s + x + y), "");
+  const Bytes s = word_of(add_modulo(load_uint256(digest.data()), load_uint256(x.data()), order));
+  EXPECT_EQ(call(0x100, digest + x + s + x + y), word_of(1));
+  EXPECT_EQ(call(0x100, word_of(7) + x + s + x + y), "");
   EXPECT_EQ(call(0x100, digest + x + s + x + x), "");
   EXPECT_EQ(call(0x100, digest + x + s + x), "");
 }
@@ -164,13 +166,13 @@ constexpr uint256 bls_order{0x73eda753299d7d48, 0x3339d80809a1d805, 0x53bda402ff
 
 TEST(Precompile, Bls12SumsOfProductsAgreeWithAdditions) {
   const Bytes twice = call(0x0b, bls_g1 + bls_g1).value(), thrice = call(0x0b, bls_g1 + twice).value();
-  EXPECT_EQ(call(0x0c, bls_g1 + word(3)), thrice);
-  EXPECT_EQ(call(0x0c, bls_g1 + word(1) + twice + word(bls_order + 1)), thrice);
-  EXPECT_EQ(call(0x0c, bls_g1 + word(bls_order)), Bytes(128, 0));
+  EXPECT_EQ(call(0x0c, bls_g1 + word_of(3)), thrice);
+  EXPECT_EQ(call(0x0c, bls_g1 + word_of(1) + twice + word_of(bls_order + 1)), thrice);
+  EXPECT_EQ(call(0x0c, bls_g1 + word_of(bls_order)), Bytes(128, 0));
   Bytes many;
-  for (uint64_t i = 1; i <= 40; ++i) many += bls_g1 + word(i * i);
-  EXPECT_EQ(call(0x0c, many), call(0x0c, bls_g1 + word(40 * 41 * 81 / 6)));
-  EXPECT_EQ(call(0x0e, bls_g2 + word(2)), call(0x0d, bls_g2 + bls_g2));
+  for (uint64_t i = 1; i <= 40; ++i) many += bls_g1 + word_of(i * i);
+  EXPECT_EQ(call(0x0c, many), call(0x0c, bls_g1 + word_of(40 * 41 * 81 / 6)));
+  EXPECT_EQ(call(0x0e, bls_g2 + word_of(2)), call(0x0d, bls_g2 + bls_g2));
   EXPECT_FALSE(call(0x0b, bls_g1));
   EXPECT_FALSE(call(0x0b, bls_x + bls_x + bls_g1));
   EXPECT_FALSE(call(0x0c, ""));
@@ -178,19 +180,19 @@ TEST(Precompile, Bls12SumsOfProductsAgreeWithAdditions) {
 }
 
 TEST(Precompile, Bls12PairingsAreBilinear) {
-  const Bytes minus_six = call(0x0c, bls_g1 + word(bls_order - 6)).value();
-  const Bytes two = call(0x0c, bls_g1 + word(2)).value(), three = call(0x0e, bls_g2 + word(3)).value();
-  EXPECT_EQ(call(0x0f, two + three + minus_six + bls_g2), word(1));
-  EXPECT_EQ(call(0x0f, two + bls_g2 + minus_six + bls_g2), word(0));
+  const Bytes minus_six = call(0x0c, bls_g1 + word_of(bls_order - 6)).value();
+  const Bytes two = call(0x0c, bls_g1 + word_of(2)).value(), three = call(0x0e, bls_g2 + word_of(3)).value();
+  EXPECT_EQ(call(0x0f, two + three + minus_six + bls_g2), word_of(1));
+  EXPECT_EQ(call(0x0f, two + bls_g2 + minus_six + bls_g2), word_of(0));
   EXPECT_FALSE(call(0x0f, ""));
 }
 
 TEST(Precompile, Bls12MapsElementsIntoTheGroups) {
   for (uint64_t i = 0; i < 5; ++i) {
-    const Bytes element = Bytes(32, 0) + word(i * 0x123456789abcdef);
+    const Bytes element = Bytes(32, 0) + word_of(i * 0x123456789abcdef);
     const Bytes g1_point = call(0x10, element).value(), g2_point = call(0x11, element + element).value();
-    EXPECT_EQ(call(0x0c, g1_point + word(1)), g1_point);  // refuses points outside the group
-    EXPECT_EQ(call(0x0e, g2_point + word(1)), g2_point);
+    EXPECT_EQ(call(0x0c, g1_point + word_of(1)), g1_point);  // refuses points outside the group
+    EXPECT_EQ(call(0x0e, g2_point + word_of(1)), g2_point);
     EXPECT_NE(g1_point, call(0x10, Bytes(63, 0) + "\x09"));
   }
   EXPECT_FALSE(call(0x10, Bytes(64, '\xff')));
@@ -203,11 +205,11 @@ TEST(Precompile, ABlobOfEqualElementsHasTheirValueEverywhere) {
   const Bytes proof = "\xc0" + Bytes(47, 0);
   Bytes hash = call(2, commitment).value();
   hash[0] = 1;
-  EXPECT_EQ(call(0x0a, hash + word(123) + word(1) + commitment + proof), word(4096) + word(bls_order));
-  EXPECT_FALSE(call(0x0a, hash + word(123) + word(2) + commitment + proof));
-  EXPECT_FALSE(call(0x0a, hash + word(bls_order) + word(1) + commitment + proof));
+  EXPECT_EQ(call(0x0a, hash + word_of(123) + word_of(1) + commitment + proof), word_of(4096) + word_of(bls_order));
+  EXPECT_FALSE(call(0x0a, hash + word_of(123) + word_of(2) + commitment + proof));
+  EXPECT_FALSE(call(0x0a, hash + word_of(bls_order) + word_of(1) + commitment + proof));
   hash[1] ^= 1;
-  EXPECT_FALSE(call(0x0a, hash + word(123) + word(1) + commitment + proof));
+  EXPECT_FALSE(call(0x0a, hash + word_of(123) + word_of(1) + commitment + proof));
 }
 
 }  // namespace precompile_test

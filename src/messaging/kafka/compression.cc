@@ -16,8 +16,8 @@ namespace {
 
 using Pieces = std::move_only_function<Result<BytesView>()>;
 
-std::unexpected<Error> malformed() { return fail(ErrorCode::corrupt, "compressed records are malformed"); }
-std::unexpected<Error> beyond(size_t bytes_max) {
+std::unexpected<asterism::Error> malformed() { return fail(ErrorCode::corrupt, "compressed records are malformed"); }
+std::unexpected<asterism::Error> beyond(size_t bytes_max) {
   return fail(ErrorCode::too_large, "compressed records take more than {} bytes", bytes_max);
 }
 

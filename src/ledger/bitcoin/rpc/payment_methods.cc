@@ -100,7 +100,7 @@ array entries(const Call& call, const Wallet& wallet, const Wallet::Event& event
   return json;
 }
 
-void add_place(object& json, const Call& call, const Wallet::Event& event) {
+void add_event_place(object& json, const Call& call, const Wallet::Event& event) {
   json["confirmations"] = depth_of(call.chain(), event.height);
   if (event.transaction.is_coinbase()) json["generated"] = true;
   if (const BlockNode* node = event.height > 0 ? call.chain().tree().at(event.height) : nullptr) {
@@ -128,7 +128,7 @@ Outcome<Json> list_transactions(const Call& call) {
     for (size_t j = some.size(); j-- > 0;) {
       object& entry = some[j].get_object();
       if (label != "*" && (!entry.contains("label") || entry["label"] != Json(label))) continue;
-      add_place(entry, call, *history[i]);
+      add_event_place(entry, call, *history[i]);
       latest_first.push_back(std::move(some[j]));
     }
   }
@@ -151,7 +151,7 @@ Outcome<Json> get_wallet_transaction(const Call& call) {
   const int64_t fee = event->spent > 0 ? fee_of(*event) : 0;
   object json{{"amount", amount(received - event->spent + fee)}};
   if (event->spent > 0) json["fee"] = amount(-fee);
-  add_place(json, call, *event);
+  add_event_place(json, call, *event);
   json["details"] = entries(call, *wallet, *event);
   json["hex"] = hex_json(encode_transaction(event->transaction));
   return json;
