@@ -58,7 +58,7 @@ struct Column {
 };
 
 constexpr Column top_columns[] = {
-    {"up", 5, 1, "uptime_s", age, &NodeSample::uptime_s},
+    {"up", 5, 1, "uptime_s", short_age, &NodeSample::uptime_s},
     {"cpu%", 5, 0, "cpu_percent", amount, &NodeSample::cpu_percent},
     {"mem", 5, 0, "resident_bytes", bytes, &NodeSample::memory_bytes},
     {"reads", 6, 0, "reads_s", amount, &NodeSample::reads_s},

@@ -4,7 +4,23 @@
 
 namespace asterism {
 
-using namespace datastore;
+using datastore::Cell;
+using datastore::CollectionDeletion;
+using datastore::Column;
+using datastore::ColumnKind;
+using datastore::decode_head;
+using datastore::decode_row;
+using datastore::encode_head;
+using datastore::encode_row;
+using datastore::KeyParts;
+using datastore::merge_versions;
+using datastore::PartitionHead;
+using datastore::Place;
+using datastore::RangeDeletion;
+using datastore::Row;
+using datastore::split_key;
+using datastore::Table;
+using datastore::token_key;
 
 namespace {
 
@@ -68,7 +84,7 @@ Result<Bytes> ColumnMap::map(Place place, BytesView value) const {
   };
   std::erase_if(row.cells, gone);
   std::erase_if(row.collections, gone);
-  std::ranges::sort(row.cells, before);
+  std::ranges::sort(row.cells, datastore::before);
   std::ranges::sort(row.collections, {}, &CollectionDeletion::column);
   Bytes mapped;
   if (!row.empty()) encode_row(row, mapped);

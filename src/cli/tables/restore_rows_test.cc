@@ -10,7 +10,22 @@
 namespace asterism {
 namespace restore_rows_test {
 
-using namespace datastore;
+using datastore::Cell;
+using datastore::Column;
+using datastore::ColumnKind;
+using datastore::DataType;
+using datastore::decode_row;
+using datastore::encode_head;
+using datastore::encode_row;
+using datastore::merge_function;
+using datastore::merge_versions;
+using datastore::MutationView;
+using datastore::partition_prefix;
+using datastore::PartitionHead;
+using datastore::Place;
+using datastore::RangeDeletion;
+using datastore::Row;
+using datastore::Table;
 
 Column column(uint32_t id, std::string name, const char* type, ColumnKind kind, uint32_t position = 0) {
   return {id, std::move(name), *DataType::parse(type), kind, position, false};

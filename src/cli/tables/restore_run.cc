@@ -10,7 +10,12 @@
 
 namespace asterism {
 
-using namespace datastore;
+using datastore::hints_table;
+using datastore::Keyspace;
+using datastore::MutationView;
+using datastore::Schema;
+using datastore::TablePtr;
+using datastore::token_key;
 
 namespace {
 

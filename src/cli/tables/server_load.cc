@@ -11,7 +11,7 @@ namespace asterism {
 namespace {
 
 constexpr Duration ask_limit = 2s;
-constexpr std::string_view wanted = "\nasterism_process_cpu_seconds_total ";
+constexpr std::string_view cpu_metric = "\nasterism_process_cpu_seconds_total ";
 
 }  // namespace
 
@@ -31,10 +31,10 @@ Task<void> ServerLoad::ask(const Node& node, std::optional<double>& seconds) {
   call.limit = ask_limit;
   const auto answer = co_await http_call(node.tls ? *node.tls : core_.network(), std::move(call));
   if (!answer || answer->status != 200) co_return;
-  const size_t at = answer->body.find(wanted);
+  const size_t at = answer->body.find(cpu_metric);
   if (at == std::string::npos) co_return;
   double value = 0;
-  const char* begin = answer->body.data() + at + wanted.size();
+  const char* begin = answer->body.data() + at + cpu_metric.size();
   if (std::from_chars(begin, answer->body.data() + answer->body.size(), value).ec == std::errc()) seconds = value;
 }
 

@@ -14,13 +14,13 @@ namespace {
 
 using cql::CqlClient;
 using cql::CqlReply;
-using Row = std::vector<std::optional<Bytes>>;
+using SystemRow = std::vector<std::optional<Bytes>>;
 
 constexpr int32_t schema_page_rows = 5000;
 
 std::string text_of(const std::optional<Bytes>& cell) { return cell.value_or(""); }
 
-Result<TableColumn> column_of(const Row& row) {
+Result<TableColumn> column_of(const SystemRow& row) {
   TableColumn column;
   column.name = text_of(row[0]);
   TRY(column.type, datastore::DataType::parse(text_of(row[1])));
@@ -43,7 +43,7 @@ std::vector<int64_t> tokens_of(const std::optional<Bytes>& cell) {
   return tokens;
 }
 
-std::optional<RingNode> node_of(const Row& row) {
+std::optional<RingNode> node_of(const SystemRow& row) {
   if (!row[0] || !row[1] || row[1]->size() != 4) return std::nullopt;
   const int32_t port = load_big_endian<int32_t>(row[1]->data());
   const std::string host = to_display(datastore::TypeKind::inet, *row[0]);
@@ -100,7 +100,7 @@ Task<Result<TableInfo>> read_table(CqlClient& client, std::string keyspace, std:
       "{}",
       cql::quote_string(info.keyspace), cql::quote_string(info.table));
   CO_TRY(const auto rows, co_await client.query_all(text, deadline, options));
-  for (const Row& row : rows) {
+  for (const SystemRow& row : rows) {
     CO_TRY(TableColumn column, column_of(row));
     info.columns.push_back(std::move(column));
   }
@@ -159,7 +159,7 @@ Task<Result<std::vector<RingNode>>> read_ring(CqlClient& client, std::vector<Add
   CO_TRY(auto peers, co_await client.query_all("SELECT native_address, native_port, tokens FROM system.peers_v2",
                                                deadline, options));
   std::ranges::move(peers, std::back_inserter(rows));
-  for (const Row& row : rows)
+  for (const SystemRow& row : rows)
     if (auto node = node_of(row)) nodes.push_back(std::move(*node));
   if (nodes.empty()) co_return fail(ErrorCode::unavailable, "the node knows no cluster yet: try again in a moment");
   for (Address& address : named)
