@@ -5,7 +5,6 @@
 #include "cli/node_tls.h"
 #include "cli/output.h"
 #include "gateway/http_guard.h"
-#include "runtime/real/files.h"
 
 namespace asterism {
 namespace {
@@ -59,11 +58,9 @@ Result<boost::json::object> unanswered() { return fail(ErrorCode::timeout, "it d
 }  // namespace
 
 HttpHeaders headers_for(const NodeConfig& config) {
-  constexpr uint64_t secret_bytes_max = 1024;
   HttpHeaders headers;
   if (!config.authentication) return headers;
-  if (const auto secret = read_file(secret_path(config), secret_bytes_max))
-    headers.push_back(folder_secret_header(*secret));
+  if (const auto secret = read_secret(config)) headers.push_back(folder_secret_header(*secret));
   return headers;
 }
 
@@ -82,13 +79,6 @@ StatusQuestion::StatusQuestion(RealCore& core, std::vector<NodeConfig> configs) 
 }
 
 StatusQuestion::~StatusQuestion() { tasks_.cancel(); }
-
-Result<std::vector<NodeConfig>> nodes_of_cluster(const std::string& data) {
-  TRY(std::vector<NodeConfig> configs, read_cluster(data));
-  if (configs.empty())
-    return fail(ErrorCode::not_found, "{} holds no cluster: start one with asterism up --data {}", data, data);
-  return configs;
-}
 
 Result<std::vector<NodeAnswer>> ask_status(const std::string& data) {
   TRY(std::vector<NodeConfig> configs, nodes_of_cluster(data));

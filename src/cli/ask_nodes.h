@@ -37,8 +37,6 @@ class StatusQuestion {
   TaskGroup tasks_;
 };
 
-/// The nodes in the folder. Errors: not_found where it holds no cluster; what read_cluster() says.
-Result<std::vector<NodeConfig>> nodes_of_cluster(const std::string& data);
 /// Asks all nodes in the folder at once, each for a second at most. Errors: not_found where the folder holds no
 /// cluster; what read_cluster() says.
 Result<std::vector<NodeAnswer>> ask_status(const std::string& data);

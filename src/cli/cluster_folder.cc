@@ -118,10 +118,15 @@ Result<std::vector<NodeConfig>> read_cluster(const std::string& data) {
   return nodes;
 }
 
-Result<NodeConfig> find_node(const std::string& data, const std::string& name) {
-  TRY(std::vector<NodeConfig> nodes, read_cluster(data));
-  if (nodes.empty())
+Result<std::vector<NodeConfig>> nodes_of_cluster(const std::string& data) {
+  TRY(std::vector<NodeConfig> configs, read_cluster(data));
+  if (configs.empty())
     return fail(ErrorCode::not_found, "{} holds no cluster: start one with asterism up --data {}", data, data);
+  return configs;
+}
+
+Result<NodeConfig> find_node(const std::string& data, const std::string& name) {
+  TRY(std::vector<NodeConfig> nodes, nodes_of_cluster(data));
   std::string names;
   for (NodeConfig& node : nodes) {
     if (node.name == name) return std::move(node);
@@ -260,5 +265,10 @@ void remove_pid_file(const NodeConfig& config) { (void)remove_file(pid_path(conf
 std::string log_path(const NodeConfig& config) { return config.data_folder + "/node.log"; }
 std::string audit_path(const NodeConfig& config) { return config.data_folder + "/audit.log"; }
 std::string secret_path(const NodeConfig& config) { return config.data_folder + "/node.secret"; }
+
+Result<std::string> read_secret(const NodeConfig& config) {
+  constexpr uint64_t secret_bytes_max = 1024;
+  return read_file(secret_path(config), secret_bytes_max);
+}
 
 }  // namespace asterism

@@ -17,8 +17,10 @@
 
 namespace asterism {
 
+inline constexpr const char* default_data_folder = "./asterism-data";
+
 struct ClusterOptions {
-  std::string data = "./asterism-data";
+  std::string data = default_data_folder;
   std::optional<int> nodes;               // 3 where nothing says otherwise
   std::optional<int> racks, datacenters;  // 1 where nothing says otherwise
   std::string datacenter;                 // the first one's name; dc1 where nothing says otherwise
@@ -43,6 +45,8 @@ Status save_node_config(const NodeConfig& config);
 
 /// The nodes that the folder knows, in order of their ids; empty where it has none. Errors: invalid_argument, io.
 Result<std::vector<NodeConfig>> read_cluster(const std::string& data);
+/// As read_cluster(), but never empty. Errors: also not_found, if the folder holds no cluster.
+Result<std::vector<NodeConfig>> nodes_of_cluster(const std::string& data);
 
 /// Errors: not_found, naming what there is.
 Result<NodeConfig> find_node(const std::string& data, const std::string& name);
@@ -64,5 +68,7 @@ void remove_pid_file(const NodeConfig& config);
 std::string log_path(const NodeConfig& config);
 std::string audit_path(const NodeConfig& config);
 std::string secret_path(const NodeConfig& config);
+/// The secret changes with each start of the node. Errors: those of read_file().
+Result<std::string> read_secret(const NodeConfig& config);
 
 }  // namespace asterism

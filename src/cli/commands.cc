@@ -16,4 +16,8 @@ void when_chosen(CLI::App& command, Chosen& chosen, std::function<Status()> run)
   });
 }
 
+void add_data_option(CLI::App& command, std::string& data, const char* help) {
+  command.add_option("--data", data, help)->capture_default_str();
+}
+
 }  // namespace asterism

@@ -16,6 +16,8 @@ namespace asterism {
 using Chosen = std::function<int()>;
 /// Where the user chose the command, `run` is what to run; its error is told on standard error.
 void when_chosen(CLI::App& command, Chosen& chosen, std::function<Status()> run);
+/// Adds `--data`. The help shows the present value of `data` as the default.
+void add_data_option(CLI::App& command, std::string& data, const char* help = "The cluster's folder");
 
 void add_up(CLI::App& app, Chosen& chosen);
 void add_logs(CLI::App& app, Chosen& chosen);

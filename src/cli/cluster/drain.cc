@@ -17,7 +17,7 @@ constexpr Duration drain_post_limit = 5s, drain_limit = 120s;
 
 struct DrainOptions {
   std::string name;
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   bool force = false;
   bool json = false;
 };
@@ -87,7 +87,7 @@ void add_drain_command(CLI::App& node, Chosen& chosen, const char* name, const c
   auto options = std::make_shared<DrainOptions>();
   CLI::App* command = node.add_subcommand(name, help);
   command->add_option("name", options->name, "The node, such as n2")->required();
-  command->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+  add_data_option(*command, options->data);
   command->add_flag("--force", options->force, "Although another node is down, so that requests may fail");
   command->add_flag("--json", options->json, "Print one line of JSON");
   when_chosen(*command, chosen, [options, run] { return run(*options); });

@@ -23,7 +23,7 @@ constexpr uint64_t bytes_per_line = 4200;
 
 struct LogsOptions {
   std::vector<std::string> nodes;
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   bool follow = false, json = false;
   std::optional<size_t> lines;
   std::string level = "debug", since;
@@ -62,8 +62,7 @@ class Logs {
   explicit Logs(LogsOptions options) : options_(std::move(options)) {}
 
   Status open() {
-    TRY(std::vector<NodeConfig> nodes, read_cluster(options_.data));
-    if (nodes.empty()) return fail(find_node(options_.data, "").error());
+    TRY(std::vector<NodeConfig> nodes, nodes_of_cluster(options_.data));
     for (const std::string& name : options_.nodes)
       if (auto known = find_node(options_.data, name); !known) return fail(std::move(known).error());
     // Where lines are left out for their level or time, the last ones may lie anywhere.
@@ -163,7 +162,7 @@ void add_logs(CLI::App& app, Chosen& chosen) {
   auto options = std::make_shared<LogsOptions>();
   CLI::App* logs = app.add_subcommand("logs", "Show the logs and audit logs of nodes of this machine, merged by time");
   logs->add_option("node", options->nodes, "Only these nodes, such as n1 n2");
-  logs->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+  add_data_option(*logs, options->data);
   logs->add_flag("-f,--follow", options->follow, "Go on with what is written, until Ctrl-C");
   logs->add_option("-n,--lines", options->lines, "At most so many of the last lines (50; with --since all)")
       ->check(CLI::Range(0, 1'000'000));

@@ -19,7 +19,7 @@ constexpr int silent_looks_most = 300;  // without any node that answers
 constexpr Duration any_time = std::chrono::hours(24 * 365);
 
 struct MemberOptions {
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   std::string name;
   std::string datacenter, rack;
   bool json = false, cancel = false;
@@ -145,10 +145,7 @@ Status begin_local_join(const MemberOptions& options, NodeConfig& config, const 
 
 /// Adds a node or, with a name in the options, replaces that one. A change that an earlier command began goes on.
 Status join_node(const MemberOptions& options) {
-  TRY(const std::vector<NodeConfig> nodes, read_cluster(options.data));
-  if (nodes.empty())
-    return fail(ErrorCode::not_found, "{} holds no cluster: start one with asterism up --data {}", options.data,
-                options.data);
+  TRY(const std::vector<NodeConfig> nodes, nodes_of_cluster(options.data));
   TRY(const boost::json::object status, status_of_cluster(options.data));
   const bool replacing = !options.name.empty();
   std::optional<NodeConfig> replaced;
@@ -234,7 +231,7 @@ void add_member_command(CLI::App& node, Chosen& chosen, const char* name, const 
   auto options = std::make_shared<MemberOptions>();
   CLI::App* command = node.add_subcommand(name, help);
   if (name_help) command->add_option("name", options->name, name_help)->required();
-  command->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+  add_data_option(*command, options->data);
   command->add_flag("--json", options->json, "Print one line of JSON");
   if (run == decommission) command->add_flag("--cancel", options->cancel, "Move its shards back: it stays");
   if (!name_help) {

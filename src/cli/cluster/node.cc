@@ -61,11 +61,11 @@ Status start_node(const NodeStartOptions& options) {
 void add_start(CLI::App& node, Chosen& chosen) {
   auto options = std::make_shared<NodeStartOptions>();
   JoinOptions& join = options->join;
-  join.data = ClusterOptions().data;
+  join.data = default_data_folder;
   CLI::App* start = node.add_subcommand(
       "start", "Start a node of this machine again, or make this machine a node of a cluster elsewhere");
   start->add_option("name", options->name, "The node, such as n2");
-  start->add_option("--data", join.data, "The cluster's folder")->capture_default_str();
+  add_data_option(*start, join.data);
   start->add_flag("--insecure", join.insecure,
                   "Listen although others could reach what is not protected; as insecure = true in node.toml");
   start->add_flag("--json", join.json, "Print one line of JSON");

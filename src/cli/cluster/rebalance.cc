@@ -14,7 +14,7 @@ constexpr Duration look_limit = 25s;
 constexpr size_t steps_most = 64;
 
 struct RebalanceOptions {
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   bool dry_run = false, json = false;
 };
 
@@ -145,7 +145,7 @@ void add_rebalance(CLI::App& app, Chosen& chosen) {
   auto options = std::make_shared<RebalanceOptions>();
   CLI::App* rebalance =
       app.add_subcommand("rebalance", "Give nodes other tokens until all store and do about the same");
-  rebalance->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+  add_data_option(*rebalance, options->data);
   rebalance->add_flag("--dry-run", options->dry_run,
                       "Only show what each node stores and does, and what it would then");
   rebalance->add_flag("--json", options->json, "Print one line of JSON");

@@ -10,7 +10,7 @@ namespace asterism {
 namespace {
 
 struct SettingsOptions {
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   std::string name, value;
   bool json = false;
 };
@@ -50,7 +50,7 @@ void add_settings(CLI::App& app, Chosen& chosen) {
   CLI::App* settings = app.add_subcommand("settings", "Show or change what holds for the whole cluster while it runs");
   settings->add_option("name", options->name, "Only this setting");
   settings->add_option("value", options->value, "What it shall be");
-  settings->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+  add_data_option(*settings, options->data);
   settings->add_flag("--json", options->json, "Print one line of JSON");
   settings->footer(
       "balancer: on, or off where nodes shall keep their tokens until asterism rebalance gives them others.\n"

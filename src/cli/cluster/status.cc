@@ -165,13 +165,13 @@ int run_status(const std::string& data, bool json) {
 
 void add_status(CLI::App& app, Chosen& chosen) {
   struct Options {
-    std::string data = ClusterOptions().data;
+    std::string data = default_data_folder;
     bool json = false;
   };
   auto options = std::make_shared<Options>();
   CLI::App* status = app.add_subcommand(
       "status", "Show the nodes, shards and leaders of a cluster on this machine; exit 1 if data is lost");
-  status->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+  add_data_option(*status, options->data);
   status->add_flag("--json", options->json, "Print one line of JSON");
   status->callback([options, &chosen] { chosen = [options] { return run_status(options->data, options->json); }; });
 }

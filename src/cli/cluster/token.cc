@@ -20,7 +20,7 @@ constexpr Duration post_limit = 25s;
 constexpr size_t id_bytes = 8;
 
 struct TokenOptions {
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   std::string expires = "1h";
   uint32_t uses = 1;
   bool list = false;
@@ -42,13 +42,11 @@ Result<int64_t> seconds_of(const std::string& text) {
 
 /// Asks one node after the other whose folder is here, until one decides.
 Result<boost::json::object> ask(const std::string& data, const char* what, const boost::json::object& body) {
-  TRY(const std::vector<NodeConfig> nodes, read_cluster(data));
-  if (nodes.empty())
-    return fail(ErrorCode::not_found, "{} holds no cluster: start one with asterism up --data {}", data, data);
+  TRY(const std::vector<NodeConfig> nodes, nodes_of_cluster(data));
   Error last{ErrorCode::unavailable, "no node answers: start the cluster with asterism up"};
   for (const NodeConfig& node : nodes) {
     if (!running_process(node)) continue;
-    auto secret = read_file(secret_path(node), 1024);
+    auto secret = read_secret(node);
     if (!secret) {
       last = secret.error();
       continue;
@@ -64,9 +62,7 @@ Result<boost::json::object> ask(const std::string& data, const char* what, const
 
 /// What a machine that joins shall find: the authority that signs nodes. "" where they speak plainly on loopback.
 Result<std::string> authority_to_name(const std::string& data) {
-  TRY(const std::vector<NodeConfig> nodes, read_cluster(data));
-  if (nodes.empty())
-    return fail(ErrorCode::not_found, "{} holds no cluster: start one with asterism up --data {}", data, data);
+  TRY(const std::vector<NodeConfig> nodes, nodes_of_cluster(data));
   const NodeConfig& node = nodes.front();
   TRY(const std::string authority, read_authority(node));
   if (authority.empty()) {
@@ -143,7 +139,7 @@ Status revoke_token(const TokenOptions& options) {
 void add_token_command(CLI::App& node, Chosen& chosen) {
   auto options = std::make_shared<TokenOptions>();
   CLI::App* token = node.add_subcommand("token", "Make a token with which another machine joins the cluster");
-  token->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+  add_data_option(*token, options->data);
   token->add_option("--expires", options->expires, "For how long it holds: 90s, 30m, 12h, 7d")->capture_default_str();
   token->add_option("--uses", options->uses, "How many machines may use it")->capture_default_str();
   auto* list = token->add_flag("--list", options->list, "Show the tokens that hold, without their secrets");

@@ -13,7 +13,7 @@ constexpr Duration answer_limit = 2s;
 constexpr Duration once_pause = 1s;
 
 struct TopOptions {
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   double every_s = 1;
   bool once = false, json = false;
 };
@@ -93,7 +93,7 @@ int run_top(const TopOptions& options) {
 void add_top(CLI::App& app, Chosen& chosen) {
   auto options = std::make_shared<TopOptions>();
   CLI::App* top = app.add_subcommand("top", "Watch what the nodes of a cluster on this machine do");
-  top->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+  add_data_option(*top, options->data);
   top->add_option("--every", options->every_s, "Seconds between two looks")
       ->check(CLI::Range(0.5, 3600.0))
       ->capture_default_str();

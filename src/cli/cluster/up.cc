@@ -24,8 +24,7 @@ void add_up(CLI::App& app, Chosen& chosen) {
       ->check(CLI::Range(1, max_local_nodes));
   up->add_option("--datacenter", options->cluster.datacenter,
                  "What a new cluster's datacenter is called, such as datacenter1; of several, the first (dc1)");
-  up->add_option("--data", options->cluster.data, "The cluster's folder; made where it is missing")
-      ->capture_default_str();
+  add_data_option(*up, options->cluster.data, "The cluster's folder; made where it is missing");
   up->add_option("--cql-port", options->cluster.cql_port, "Port for CQL clients (9042)")->check(CLI::Range(1, 65535));
   up->add_option("--http-port", options->cluster.http_port, "Port for HTTP (7070)")->check(CLI::Range(1, 65535));
   up->add_option("--rpc-port", options->cluster.rpc_port, "Port between nodes (7000)")->check(CLI::Range(1, 65535));

@@ -17,7 +17,7 @@ constexpr Duration statement_limit = 15s;
 constexpr int pages_most = 1000;
 
 struct UserOptions {
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   std::string as = admin_role, login_file;
   std::string name, password_file;
   std::vector<std::string> permissions;
@@ -233,7 +233,7 @@ std::shared_ptr<UserOptions> add_user_command(CLI::App& user, Chosen& chosen, co
   command = user.add_subcommand(name, help);
   auto* who = command->add_option("name", options->name, run == list ? "Only what this one may do" : "Who");
   if (run != list) who->required();
-  command->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+  add_data_option(*command, options->data);
   command->add_option("--as", options->as, "Who asks for it")->capture_default_str();
   command->add_option("--login-file", options->login_file, "Its first line is the password of who asks");
   command->add_flag("--json", options->json, "Print one line of JSON");

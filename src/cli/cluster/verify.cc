@@ -127,7 +127,7 @@ void print_words(const Verdict& verdict) {
 }
 
 struct VerifyOptions {
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   bool json = false, accept_losses = false;
   int timeout_s = 600;
 };
@@ -149,7 +149,7 @@ void add_verify(CLI::App& app, Chosen& chosen) {
   auto options = std::make_shared<VerifyOptions>();
   CLI::App* verify = app.add_subcommand(
       "verify", "Compare all replicas of everything; exit 1 if any differ, data is lost or a node cannot be asked");
-  verify->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+  add_data_option(*verify, options->data);
   verify->add_flag("--json", options->json, "Print one line of JSON");
   verify->add_flag("--accept-losses", options->accept_losses,
                    "Stop reporting the rows and records that were lost so far");

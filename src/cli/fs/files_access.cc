@@ -3,21 +3,19 @@
 #include <boost/json.hpp>
 
 #include "cli/ask_nodes.h"
-#include "cli/node_tls.h"
+#include "cli/open_cluster.h"
 
 namespace asterism {
 
 namespace json = boost::json;
 
 Result<FilesAccess> FilesAccess::open(RealCore& core, const std::string& data, std::string user) {
-  TRY(const std::vector<NodeConfig> nodes, nodes_of_cluster(data));
+  TRY(auto service, open_service(core, data, "webhdfs", "serve no files over WebHDFS: it needs webhdfs_port"));
   FilesAccess access(core, std::move(user));
-  TRY(access.tls_, asking_tls(core, nodes.front()));
-  for (const NodeConfig& node : nodes)
-    if (const Address address = node.service_address("webhdfs"); address.port != 0)
-      access.nodes_.push_back({node, address, node.service_address("hdfs")});
-  if (!access.nodes_.empty()) return access;
-  return fail(ErrorCode::unavailable, "the nodes in {} serve no files over WebHDFS: it needs webhdfs_port", data);
+  access.tls_ = std::move(service.tls);
+  for (const NodeConfig& node : service.nodes)
+    access.nodes_.push_back({node, node.service_address("webhdfs"), node.service_address("hdfs")});
+  return access;
 }
 
 std::string FilesAccess::target(const std::string& operation, const std::string& path,

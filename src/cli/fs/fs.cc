@@ -24,7 +24,7 @@ namespace {
 namespace json = boost::json;
 
 struct FsOptions {
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   std::string user = environment("HADOOP_USER_NAME").value_or(environment("USER").value_or("root"));
   std::vector<std::string> paths;
   std::string pattern = "*", type;
@@ -283,7 +283,7 @@ class FsCommand {
       paths->required();
     else
       options->paths = {"."};
-    command->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+    add_data_option(*command, options->data);
     command->add_option("--user", options->user, "In whose name")->capture_default_str();
     command->add_flag("--json", options->json, "Print lines of JSON");
     when_chosen(*command, chosen_, [options, run]() -> Status {

@@ -4,6 +4,7 @@
 #include <CLI/CLI.hpp>
 
 #include "cli/ask_nodes.h"
+#include "cli/commands.h"
 #include "cli/fs/remote_files.h"
 #include "cli/output.h"
 #include "cli/run_task.h"
@@ -15,7 +16,7 @@ namespace {
 namespace json = boost::json;
 
 struct QuotaOptions {
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   std::string user = environment("HADOOP_USER_NAME").value_or(environment("USER").value_or("root"));
   std::vector<std::string> paths{"."};
   bool json = false, human = false, quota = false, clear = false;
@@ -98,7 +99,7 @@ std::shared_ptr<QuotaOptions> add(CLI::App& command, Chosen& chosen,
   auto options = std::make_shared<QuotaOptions>();
   command.set_help_flag("--help", "Print this help message and exit");  // -h is for sizes
   command.add_option("path", options->paths, "The directories");
-  command.add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+  add_data_option(command, options->data);
   command.add_option("--user", options->user, "In whose name")->capture_default_str();
   command.add_flag("--json", options->json, "Print lines of JSON");
   command.add_flag("-h,--human-readable", options->human, "Sizes in KiB, MiB and so on");

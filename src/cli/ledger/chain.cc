@@ -16,7 +16,7 @@ using ledger::uint256;
 constexpr uint64_t blocks_at_once = 1000;  // of logs
 
 struct ChainOptions {
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   bool json = false;
   std::string from = "0", to, value = "0", signature, file;
   std::vector<std::string> arguments;
@@ -199,7 +199,7 @@ void add_chain(CLI::App& app, Chosen& chosen) {
   const auto add = [&](const char* name, const char* help, Task<Status> (*run)(ChainAccess&, const ChainOptions&)) {
     auto options = std::make_shared<ChainOptions>();
     CLI::App* command = chain->add_subcommand(name, help);
-    command->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+    add_data_option(*command, options->data);
     command->add_flag("--json", options->json, "Print JSON");
     when_chosen(*command, chosen, [options, run]() -> Status {
       RealCore core;

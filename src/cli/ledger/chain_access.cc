@@ -1,7 +1,7 @@
 #include "cli/ledger/chain_access.h"
 
 #include "cli/ask_nodes.h"
-#include "cli/node_tls.h"
+#include "cli/open_cluster.h"
 #include "cli/output.h"
 
 namespace asterism {
@@ -13,17 +13,14 @@ constexpr Duration answer_limit = 60s, receipt_poll = 200ms;
 constexpr size_t ether_digits = 18, gwei_digits = 9;
 
 Result<std::unique_ptr<ChainAccess>> ChainAccess::open(RealCore& core, const std::string& data) {
-  TRY(const std::vector<NodeConfig> nodes, nodes_of_cluster(data));
-  TRY(auto tls, asking_tls(core, nodes.front()));
-  std::unique_ptr<ChainAccess> access(new ChainAccess(core, std::move(tls)));
-  for (const NodeConfig& node : nodes)
-    if (const Address address = node.service_address("ethereum"); address.port != 0) {
-      HttpHeaders headers = headers_for(node);
-      headers.emplace_back("Content-Type", "application/json");
-      access->nodes_.push_back({address, std::move(headers)});
-    }
-  if (!access->nodes_.empty()) return access;
-  return fail(ErrorCode::unavailable, "the nodes in {} serve no chain: it needs ethereum_port", data);
+  TRY(auto service, open_service(core, data, "ethereum", "serve no chain: it needs ethereum_port"));
+  std::unique_ptr<ChainAccess> access(new ChainAccess(core, std::move(service.tls)));
+  for (const NodeConfig& node : service.nodes) {
+    HttpHeaders headers = headers_for(node);
+    headers.emplace_back("Content-Type", "application/json");
+    access->nodes_.push_back({node.service_address("ethereum"), std::move(headers)});
+  }
+  return access;
 }
 
 Task<Result<json::value>> ChainAccess::call(std::string method, json::array parameters) {

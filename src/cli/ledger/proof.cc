@@ -20,7 +20,7 @@ constexpr uint64_t blocks_searched_at_once = 10'000;
 constexpr std::string_view event = "Document(bytes32)";
 
 struct ProofOptions {
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   std::string file;
   bool json = false;
 };
@@ -114,7 +114,7 @@ void add_proof(CLI::App& app, Chosen& chosen) {
     auto options = std::make_shared<ProofOptions>();
     CLI::App* command = proof->add_subcommand(name, help);
     command->add_option("file", options->file, "The document, of at most 256 MiB")->required();
-    command->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+    add_data_option(*command, options->data);
     command->add_flag("--json", options->json, "Print JSON");
     when_chosen(*command, chosen, [options, run]() -> Status {
       RealCore core;

@@ -3,8 +3,8 @@
 #include <CLI/CLI.hpp>
 #include <charconv>
 
-#include "cli/ask_nodes.h"
-#include "cli/node_tls.h"
+#include "cli/commands.h"
+#include "cli/open_cluster.h"
 #include "cli/output.h"
 #include "cli/passwords.h"
 #include "cli/since.h"
@@ -17,7 +17,7 @@ namespace asterism {
 constexpr Duration answer_limit = 30s, try_again_after = 100ms;
 
 void add_access_options(CLI::App& command, LogAccessOptions& options) {
-  command.add_option("--data", options.data, "The cluster's folder")->capture_default_str();
+  add_data_option(command, options.data);
   command.add_option("--user", options.user, "Log in as this role");
   command.add_option("--password-file", options.password_file,
                      "File with the password in its first line; without it the terminal is asked");
@@ -32,20 +32,14 @@ static Result<std::string> read_password(const LogAccessOptions& options) {
 }
 
 Result<std::unique_ptr<LogAccess>> LogAccess::open(RealCore& core, const LogAccessOptions& options) {
-  TRY(const std::vector<NodeConfig> nodes, nodes_of_cluster(options.data));
-  std::vector<Address> brokers;
-  for (const NodeConfig& node : nodes)
-    if (node.service_address("kafka").port != 0) brokers.push_back(node.service_address("kafka"));
-  if (brokers.empty())
-    return fail(ErrorCode::unavailable,
-                "the nodes in {} do not serve the log: asterism up --kafka-port 9092 turns it on", options.data);
-  if (nodes.front().authentication && options.user.empty())
+  TRY(auto service,
+      open_service(core, options.data, "kafka", "do not serve the log: asterism up --kafka-port 9092 turns it on"));
+  if (service.nodes.front().authentication && options.user.empty())
     return fail(ErrorCode::unauthorized, "the cluster in {} wants a login: give --user NAME, and --password-file FILE",
                 options.data);
-  TRY(auto tls, asking_tls(core, nodes.front()));
-  std::unique_ptr<LogAccess> access(new LogAccess(core, std::move(tls)));
-  access->brokers_ = std::move(brokers);
-  if (nodes.front().authentication) {
+  std::unique_ptr<LogAccess> access(new LogAccess(core, std::move(service.tls)));
+  for (const NodeConfig& node : service.nodes) access->brokers_.push_back(node.service_address("kafka"));
+  if (service.nodes.front().authentication) {
     access->user_ = options.user;
     TRY(access->password_, read_password(options));
   }

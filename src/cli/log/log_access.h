@@ -17,7 +17,7 @@ class App;
 namespace asterism {
 
 struct LogAccessOptions {
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   std::string user, password_file;  // without a file, the terminal is asked
 };
 void add_access_options(CLI::App& command, LogAccessOptions& options);

@@ -15,7 +15,7 @@ namespace {
 
 struct MountOptions {
   std::string folder;
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   std::string user = environment("HADOOP_USER_NAME").value_or(environment("USER").value_or("root"));
   bool json = false;
 };
@@ -52,7 +52,7 @@ void add_mount(CLI::App& app, Chosen& chosen) {
       "  mkdir files\n"
       "  asterism mount files");
   mount->add_option("folder", options->folder, "An empty folder")->required();
-  mount->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+  add_data_option(*mount, options->data);
   mount->add_option("--user", options->user, "In whose name")->capture_default_str();
   mount->add_flag("--json", options->json, "Print lines of JSON");
   when_chosen(*mount, chosen, [options] { return run(*options); });

@@ -1,11 +1,9 @@
 #include "cli/tables/backup_nodes.h"
 
 #include "base/utf8.h"
-#include "cli/ask_nodes.h"
-#include "cli/node_tls.h"
 #include "cli/output.h"
+#include "gateway/http_client.h"
 #include "node/backup_requests.h"
-#include "runtime/real/files.h"
 
 namespace asterism {
 
@@ -36,19 +34,14 @@ Error refusal(const HttpResponse& response) {
 }  // namespace
 
 Result<std::unique_ptr<BackupNodes>> BackupNodes::open(RealCore& core, const std::string& data) {
-  TRY(std::vector<NodeConfig> configs, nodes_of_cluster(data));
   std::unique_ptr<BackupNodes> made(new BackupNodes(core));
-  for (NodeConfig& config : configs) {
-    TRY(auto tls, asking_tls(core, config));
-    made->nodes_.push_back({std::move(config), std::move(tls)});
-  }
+  TRY(made->nodes_, open_cluster(core, data));
   return made;
 }
 
 Task<Result<Bytes>> BackupNodes::post(size_t node, std::string target, Bytes body, Duration limit) {
-  const Node& to = nodes_[node];
-  // It changes with each start of the node.
-  auto secret = read_file(secret_path(to.config), 1024);
+  const OpenedNode& to = nodes_[node];
+  auto secret = read_secret(to.config);
   if (!secret)
     co_return fail(ErrorCode::invalid_argument, "{} cannot be asked: {}", name(node), secret.error().message);
   HttpCall call;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cli/cluster_folder.h"
+#include "cli/open_cluster.h"
 #include "ports/network.h"
 #include "runtime/real/core.h"
 #include "runtime/task.h"
@@ -29,14 +30,10 @@ class BackupNodes {
   Task<Result<Bytes>> post_to_any(std::string target, Bytes body, Duration limit);
 
  private:
-  struct Node {
-    NodeConfig config;
-    std::unique_ptr<Network> tls;  // null where it serves plain bytes
-  };
   explicit BackupNodes(RealCore& core) : core_(core) {}
 
   RealCore& core_;
-  std::vector<Node> nodes_;
+  std::vector<OpenedNode> nodes_;
 };
 
 }  // namespace asterism

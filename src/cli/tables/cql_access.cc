@@ -4,7 +4,8 @@
 #include <algorithm>
 #include <charconv>
 
-#include "cli/node_tls.h"
+#include "cli/commands.h"
+#include "cli/open_cluster.h"
 #include "cli/output.h"
 #include "runtime/real/files.h"
 #include "runtime/real/terminal.h"
@@ -39,8 +40,7 @@ bool is_final(const Error& error) {
 }  // namespace
 
 void add_access_options(CLI::App& command, CqlAccessOptions& options) {
-  command.add_option("--data", options.data, "The folder of a local cluster to ask, where no address is given")
-      ->capture_default_str();
+  add_data_option(command, options.data, "The folder of a local cluster to ask, where no address is given");
   command.add_option("--user", options.user, "Log in as this role");
   command.add_option("--password-file", options.password_file,
                      "File with the password in its first line; without it the terminal is asked");
@@ -96,13 +96,13 @@ Result<std::unique_ptr<CqlCluster>> CqlCluster::open(RealCore& core, const CqlAc
 
 Status CqlCluster::read_folder(const std::string& data) {
   data_ = data;
-  TRY(const std::vector<NodeConfig> configs, read_cluster(data));
-  if (configs.empty())
+  auto opened = open_cluster(core_, data);
+  if (!opened && opened.error().code == ErrorCode::not_found)
     return fail(ErrorCode::not_found,
                 "{} holds no cluster: start one with asterism up, or say where there is one (--data, or an address)",
                 data);
-  for (const NodeConfig& config : configs) {
-    TRY(auto tls, asking_tls(core_, config));
+  if (!opened) return fail(std::move(opened).error());
+  for (auto& [config, tls] : *opened) {
     nodes_.push_back(config.cql());
     networks_.push_back(tls ? tls_.emplace_back(std::move(tls)).get() : &core_.network());
   }

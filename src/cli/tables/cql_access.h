@@ -20,7 +20,7 @@ inline constexpr Duration connect_limit = 5s;
 
 struct CqlAccessOptions {
   std::string address;  // one node, "127.0.0.1" or "127.0.0.1:9042"; empty: the nodes of `data`
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   std::string user, password_file;  // without a file, the password is asked for on the terminal
   bool tls = false;                 // with `address`; the folder of a local cluster says so itself
   std::string ca;                   // PEM: who signed the nodes' certificates

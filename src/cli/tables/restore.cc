@@ -54,7 +54,7 @@ void add_restore(CLI::App& app, Chosen& chosen) {
   RestoreOptions& options = given->options;
   CLI::App* restore = app.add_subcommand("restore", "Bring what a snapshot holds into a running cluster of any size");
   restore->add_option("folder", options.folders, "data/snapshots/NAME of each node, or copies of them")->required();
-  restore->add_option("--data", options.data, "The folder of the cluster to restore into")->capture_default_str();
+  add_data_option(*restore, options.data, "The folder of the cluster to restore into");
   restore->add_option("--keyspace", options.keyspace, "Only this keyspace");
   restore->add_option("--table", options.table, "KEYSPACE.TABLE: only this table");
   restore->add_option("--consistency", given->consistency, "How many replicas acknowledge each row")

@@ -17,7 +17,7 @@
 namespace asterism {
 
 struct RestoreOptions {
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   std::vector<std::string> folders;
   std::string keyspace, table;  // empty: all
   datastore::Consistency consistency = datastore::Consistency::quorum;

@@ -21,7 +21,7 @@ constexpr size_t bar_width = 24;
 
 struct ShardOptions {
   std::string keyspace;
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   bool summary = false, json = false;
 };
 
@@ -312,7 +312,7 @@ void add_shards(CLI::App& app, Chosen& chosen) {
   auto options = std::make_shared<ShardOptions>();
   CLI::App* shards = app.add_subcommand("shards", "Show where shards lie and move, and what each node has of them");
   shards->add_option("keyspace", options->keyspace, "Only the shards of this keyspace");
-  shards->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+  add_data_option(*shards, options->data);
   shards->add_flag("--summary", options->summary, "Only the nodes");
   shards->add_flag("--json", options->json, "Print one line of JSON");
   shards->footer(

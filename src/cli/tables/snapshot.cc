@@ -17,7 +17,7 @@ namespace {
 constexpr Duration margin = 30s, list_limit = 60s, delete_limit = 180s;
 
 struct SnapshotOptions {
-  std::string data = ClusterOptions().data;
+  std::string data = default_data_folder;
   std::string name;
   bool json = false;
 };
@@ -113,7 +113,7 @@ CLI::App* add_command(CLI::App& snapshot, Chosen& chosen, const char* name, cons
   auto options = std::make_shared<SnapshotOptions>();
   CLI::App* command = snapshot.add_subcommand(name, help);
   if (named) command->add_option("name", options->name, "Its name, such as monday")->required();
-  command->add_option("--data", options->data, "The cluster's folder")->capture_default_str();
+  add_data_option(*command, options->data);
   command->add_flag("--json", options->json, "Print one line of JSON");
   when_chosen(*command, chosen, [options, run] { return run(*options); });
   return command;

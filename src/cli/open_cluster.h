@@ -1,0 +1,31 @@
+// Opens a cluster's folder for a client: the nodes, and the TLS to reach them with.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/cluster_folder.h"
+#include "runtime/real/core.h"
+
+namespace asterism {
+
+struct OpenedNode {
+  NodeConfig config;
+  std::unique_ptr<Network> tls;  // null without TLS
+};
+
+/// All nodes of the folder, at least one. Errors: those of nodes_of_cluster() and asking_tls().
+Result<std::vector<OpenedNode>> open_cluster(RealCore& core, const std::string& data);
+
+struct OpenedService {
+  std::vector<NodeConfig> nodes;  // at least one
+  std::unique_ptr<Network> tls;   // of the folder's first node; null without TLS
+};
+
+/// The nodes that serve the named port. Errors: likewise; unavailable if none does: "the nodes in DATA `when_off`".
+Result<OpenedService> open_service(RealCore& core, const std::string& data, std::string_view port,
+                                   std::string_view when_off);
+
+}  // namespace asterism
