@@ -1,15 +1,12 @@
 // The console: puts the parts together and hands each what the node pushes.
-import {ChainsPage} from "./chains";
 import {ChangePanel} from "./change";
 import {h, options, put, say} from "./dom";
-import {FilesPage} from "./files";
 import {Levels} from "./levels";
 import {Live} from "./live";
-import {LogPage} from "./log";
 import type {ClusterEvent, Keyspace, Message, View} from "./model";
 import {changeMembers, Nodes} from "./nodes";
+import {makePages} from "./pages";
 import {Sky} from "./sky";
-import {Tables} from "./tables";
 
 const eventsMax = 100;
 
@@ -35,10 +32,7 @@ const add = h("button", {type: "button", class: "add", hidden: true, "aria-label
 add.addEventListener("click", async () => complain(await changeMembers("new", "add")));
 const sky = new Sky((id) => nodes.mark(id));
 const levels = new Levels();
-const tables = new Tables();
-const log = new LogPage(complain);
-const files = new FilesPage(complain);
-const chains = new ChainsPage(complain);
+const pages = makePages(complain);
 
 let view: View | undefined;
 let newest = 0;
@@ -77,7 +71,7 @@ function showView(news: View): void {
 }
 
 function showSchema(keyspaces: Keyspace[]): void {
-  tables.setSchema(keyspaces);
+  for (const {page} of pages) page.setSchema?.(keyspaces);
   const names = keyspaces.map((keyspace) => keyspace.name);
   const before = chosen.value;
   options(chosen, names.length > 0 ? names : [""]);
@@ -109,9 +103,8 @@ function setOpen(open: boolean): void {
       h("a", {href: `${location.protocol}//${node.address}:${node.http}/${location.hash}`}, node.name)]));
 }
 
-const pages = {sky: "Sky", tables: "Tables", log: "Log", files: "Files", chains: "Chains"};
 const tabs = new Map<string, HTMLAnchorElement>();
-for (const [name, label] of Object.entries(pages)) tabs.set(name, h("a", {href: `#${name}`}, label));
+for (const {name, label} of [{name: "sky", label: "Sky"}, ...pages]) tabs.set(name, h("a", {href: `#${name}`}, label));
 
 const legend = h("p", {class: "legend"}, h("span", {class: "full"}, "all replicas live"),
   h("span", {class: "some"}, "a quorum"), h("span", {class: "few"}, "fewer"), h("span", {class: "none"}, "none"),
@@ -125,17 +118,14 @@ const left = h("div", {class: "column"},
 const right = h("div", {class: "column"},
   h("section", {class: "nodes-section", "aria-label": "All nodes"}, nodes.element, add), eventsPanel);
 const skyPage = h("main", {class: "sky-page"}, left, right);
-const mains = new Map([["sky", skyPage], ["tables", h("main", {class: "tables-page"}, tables.element)],
-                       ["log", h("main", {}, log.element)], ["files", h("main", {}, files.element)],
-                       ["chains", h("main", {}, chains.element)]]);
+const mains = new Map([["sky", skyPage]]);
+for (const {name, page, mainClass} of pages) mains.set(name, h("main", {class: mainClass}, page.element));
 
 function route(): void {
   const [, asked, place] = /^#(\w*)\/?(.*)$/.exec(location.hash) ?? ["", "", ""];
   const page = mains.has(asked!) ? asked! : "sky";
   for (const [name, main] of mains) main.hidden = name !== page;
-  log.show(page === "log");
-  files.show(page === "files", place!);
-  chains.show(page === "chains", place!);
+  for (const entry of pages) entry.page.show?.(entry.name === page, place!);
   for (const [name, tab] of tabs) put(tab, "aria-current", name === page ? "page" : "false");
 }
 

@@ -64,7 +64,7 @@ export class Tables {
           h("ul", {}, ...table.columns.map((column) => h("li", {}, column.name, h("small", {}, column.type),
             column.kind !== "regular" && h("em", {}, column.kind)))),
           h("button", {type: "button", class: "show", "aria-label": `Show rows of ${keyspace.name}.${table.name}`,
-                       onclick: () => this.show(keyspace.name, table.name)}, "Show rows"))));
+                       onclick: () => this.browse(keyspace.name, table.name)}, "Show rows"))));
     }));
     if (keyspaces.length === 0)
       this.tree.append(h("p", {class: "hint"}, "There is no keyspace yet. Make one at the prompt:"),
@@ -72,7 +72,7 @@ export class Tables {
           "  {'class': 'SimpleStrategy', 'replication_factor': 3}")}, "Write CREATE KEYSPACE"));
   }
 
-  private show(keyspace: string, table: string): void {
+  private browse(keyspace: string, table: string): void {
     this.write(`SELECT * FROM ${quoted(keyspace)}.${quoted(table)}`);
     void this.begin();
   }

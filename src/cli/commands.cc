@@ -2,7 +2,12 @@
 
 #include <CLI/CLI.hpp>
 
+#include "cli/cluster/commands.h"
+#include "cli/fs/commands.h"
+#include "cli/ledger/commands.h"
+#include "cli/log/commands.h"
 #include "cli/output.h"
+#include "cli/tables/commands.h"
 
 namespace asterism {
 
@@ -18,6 +23,29 @@ void when_chosen(CLI::App& command, Chosen& chosen, std::function<Status()> run)
 
 void add_data_option(CLI::App& command, std::string& data, const char* help) {
   command.add_option("--data", data, help)->capture_default_str();
+}
+
+int run_command(int count, char** arguments) {
+  CLI::App app("Asterism: many computers that act as one.", "asterism");
+  app.set_version_flag("--version", std::string("asterism ") + version());
+  app.require_subcommand(1);
+  Chosen chosen;
+  add_cluster_commands(app, chosen);
+  add_tables_commands(app, chosen);
+  add_files_commands(app, chosen);
+  add_ledger_commands(app, chosen);
+  add_log_commands(app, chosen);
+  add_test(app, chosen);
+  add_sim(app, chosen);
+  add_version(app, chosen);
+  add_completion(app, chosen);
+  add_man(app, chosen);
+  try {
+    app.parse(count, arguments);
+  } catch (const CLI::ParseError& error) {
+    return app.exit(error) == 0 ? 0 : 2;
+  }
+  return chosen();
 }
 
 }  // namespace asterism

@@ -5,9 +5,9 @@
 #include <deque>
 #include <list>
 
+#include "cli/cluster/commands.h"
 #include "cli/cluster/log_source.h"
 #include "cli/cluster_folder.h"
-#include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/since.h"
 #include "runtime/real/core.h"

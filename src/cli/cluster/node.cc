@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "cli/ask_nodes.h"
+#include "cli/cluster/commands.h"
 #include "cli/cluster/drain.h"
 #include "cli/cluster/join.h"
 #include "cli/cluster/launch.h"
@@ -9,7 +10,6 @@
 #include "cli/cluster/node_run.h"
 #include "cli/cluster/token.h"
 #include "cli/cluster_folder.h"
-#include "cli/commands.h"
 #include "cli/look_until.h"
 #include "cli/output.h"
 

@@ -3,7 +3,7 @@
 #include <boost/json.hpp>
 
 #include "cli/ask_nodes.h"
-#include "cli/commands.h"
+#include "cli/cluster/commands.h"
 #include "cli/output.h"
 
 namespace asterism {

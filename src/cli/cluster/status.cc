@@ -3,8 +3,8 @@
 #include <boost/json.hpp>
 
 #include "cli/ask_nodes.h"
+#include "cli/cluster/commands.h"
 #include "cli/cluster/members.h"
-#include "cli/commands.h"
 #include "cli/output.h"
 
 namespace asterism {

@@ -2,8 +2,8 @@
 #include <CLI/CLI.hpp>
 #include <csignal>
 
+#include "cli/cluster/commands.h"
 #include "cli/cluster/top_view.h"
-#include "cli/commands.h"
 #include "cli/output.h"
 
 namespace asterism {

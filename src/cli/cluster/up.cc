@@ -3,8 +3,8 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
+#include "cli/cluster/commands.h"
 #include "cli/cluster/supervisor.h"
-#include "cli/commands.h"
 
 namespace asterism {
 

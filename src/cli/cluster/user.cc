@@ -4,7 +4,7 @@
 #include <boost/json.hpp>
 
 #include "cli/ask_nodes.h"
-#include "cli/commands.h"
+#include "cli/cluster/commands.h"
 #include "cli/output.h"
 #include "cli/passwords.h"
 #include "gateway/base64.h"

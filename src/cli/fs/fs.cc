@@ -6,7 +6,7 @@
 #include <filesystem>
 
 #include "cli/ask_nodes.h"
-#include "cli/commands.h"
+#include "cli/fs/commands.h"
 #include "cli/fs/copy.h"
 #include "cli/fs/quota.h"
 #include "cli/fs/token_file.h"

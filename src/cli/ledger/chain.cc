@@ -1,8 +1,8 @@
 // asterism chain: the developers' chain of the cluster.
 #include <CLI/CLI.hpp>
 
-#include "cli/commands.h"
 #include "cli/ledger/chain_access.h"
+#include "cli/ledger/commands.h"
 #include "cli/output.h"
 #include "cli/run_task.h"
 #include "runtime/real/files.h"
@@ -229,7 +229,6 @@ void add_chain(CLI::App& app, Chosen& chosen) {
   mining->add_option("blocks", mined->blocks, "How many")->capture_default_str()->check(CLI::Range(1, 100'000));
   const auto [listing, listed] = add("logs", "Show events of contracts, and what they print with console.log", logs);
   listing->add_option("--since", listed->since, "The first block")->capture_default_str();
-  add_proof(app, chosen);
 }
 
 }  // namespace asterism

@@ -1,8 +1,8 @@
 // asterism proof: since when a document has existed, by the developers' chain.
 #include <CLI/CLI.hpp>
 
-#include "cli/commands.h"
 #include "cli/ledger/chain_access.h"
+#include "cli/ledger/commands.h"
 #include "cli/output.h"
 #include "cli/run_task.h"
 #include "datastore/calendar.h"

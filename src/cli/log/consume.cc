@@ -6,7 +6,7 @@
 #include <set>
 
 #include "base/utf8.h"
-#include "cli/commands.h"
+#include "cli/log/commands.h"
 #include "cli/log/log_access.h"
 #include "cli/output.h"
 #include "cli/run_task.h"

@@ -1,4 +1,5 @@
 // asterism group: the consumer groups of the log.
+#include "cli/log/commands.h"
 #include "cli/log/log_command.h"
 #include "cli/output.h"
 

@@ -2,8 +2,8 @@
 #include <CLI/CLI.hpp>
 #include <boost/json.hpp>
 
-#include "cli/commands.h"
 #include "cli/json_reader.h"
+#include "cli/log/commands.h"
 #include "cli/log/log_access.h"
 #include "cli/output.h"
 #include "cli/progress_bar.h"

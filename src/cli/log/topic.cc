@@ -1,6 +1,7 @@
 // asterism topic: the topics of the log.
 #include <boost/json.hpp>
 
+#include "cli/log/commands.h"
 #include "cli/log/log_command.h"
 #include "cli/output.h"
 

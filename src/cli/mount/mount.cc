@@ -3,7 +3,7 @@
 #include <csignal>
 
 #include "cli/cluster_folder.h"
-#include "cli/commands.h"
+#include "cli/fs/commands.h"
 #include "cli/mount/session.h"
 #include "cli/output.h"
 #include "cli/run_task.h"

@@ -1,9 +1,9 @@
 #include <CLI/CLI.hpp>
 #include <csignal>
 
-#include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/tables/bench_run.h"
+#include "cli/tables/commands.h"
 
 namespace asterism {
 namespace {

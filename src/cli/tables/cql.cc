@@ -1,7 +1,7 @@
 #include <CLI/CLI.hpp>
 
-#include "cli/commands.h"
 #include "cli/output.h"
+#include "cli/tables/commands.h"
 #include "cli/tables/cql_shell.h"
 #include "runtime/real/files.h"
 #include "runtime/real/terminal.h"

@@ -1,10 +1,10 @@
 #include <CLI/CLI.hpp>
 #include <csignal>
 
-#include "cli/commands.h"
 #include "cli/json_reader.h"
 #include "cli/output.h"
 #include "cli/progress_bar.h"
+#include "cli/tables/commands.h"
 #include "cli/tables/cql_access.h"
 #include "cli/tables/cql_format.h"
 #include "cli/tables/cql_json.h"

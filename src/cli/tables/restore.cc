@@ -1,8 +1,8 @@
 #include <CLI/CLI.hpp>
 #include <csignal>
 
-#include "cli/commands.h"
 #include "cli/output.h"
+#include "cli/tables/commands.h"
 #include "cli/tables/cql_access.h"
 #include "cli/tables/restore_run.h"
 

@@ -7,8 +7,8 @@
 #include <map>
 
 #include "cli/ask_nodes.h"
-#include "cli/commands.h"
 #include "cli/output.h"
+#include "cli/tables/commands.h"
 
 namespace asterism {
 namespace {

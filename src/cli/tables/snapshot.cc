@@ -3,10 +3,10 @@
 #include <boost/json.hpp>
 
 #include "cli/ask_nodes.h"
-#include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/progress_bar.h"
 #include "cli/tables/backup_nodes.h"
+#include "cli/tables/commands.h"
 #include "cli/tables/cql_access.h"
 #include "datastore/calendar.h"
 #include "node/snapshots.h"

@@ -1,0 +1,33 @@
+// The pages of the services, in the order of their tabs.
+import {ChainsPage} from "./chains";
+import {FilesPage} from "./files";
+import {LogPage} from "./log";
+import type {Keyspace} from "./model";
+import {Tables} from "./tables";
+
+export interface Page {
+  readonly element: HTMLElement;
+  /** Called at the start and whenever the URL changes. `place` is the rest of the URL after `#name/`. */
+  show?(shown: boolean, place: string): void;
+  /** Called when the node pushes the schema. */
+  setSchema?(keyspaces: Keyspace[]): void;
+}
+
+interface PageEntry {
+  /** The page's URL is `#name`. */
+  name: string;
+  label: string;
+  page: Page;
+  /** The CSS class of the page's `main` element. */
+  mainClass?: string;
+}
+
+/** `complain` shows an error in the console's banner. */
+export function makePages(complain: (text: string | undefined) => void): PageEntry[] {
+  return [
+    {name: "tables", label: "Tables", page: new Tables(), mainClass: "tables-page"},
+    {name: "log", label: "Log", page: new LogPage(complain)},
+    {name: "files", label: "Files", page: new FilesPage(complain)},
+    {name: "chains", label: "Chains", page: new ChainsPage(complain)},
+  ];
+}

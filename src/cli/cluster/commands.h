@@ -1,0 +1,30 @@
+// The commands that run, change and inspect a cluster.
+#pragma once
+
+#include "cli/commands.h"
+
+namespace asterism {
+
+void add_up(CLI::App& app, Chosen& chosen);
+void add_node(CLI::App& app, Chosen& chosen);
+void add_status(CLI::App& app, Chosen& chosen);
+void add_top(CLI::App& app, Chosen& chosen);
+void add_user(CLI::App& app, Chosen& chosen);
+void add_logs(CLI::App& app, Chosen& chosen);
+void add_rebalance(CLI::App& app, Chosen& chosen);
+void add_settings(CLI::App& app, Chosen& chosen);
+void add_verify(CLI::App& app, Chosen& chosen);
+
+inline void add_cluster_commands(CLI::App& app, Chosen& chosen) {
+  add_up(app, chosen);
+  add_node(app, chosen);
+  add_status(app, chosen);
+  add_top(app, chosen);
+  add_user(app, chosen);
+  add_logs(app, chosen);
+  add_rebalance(app, chosen);
+  add_settings(app, chosen);
+  add_verify(app, chosen);
+}
+
+}  // namespace asterism

@@ -1,0 +1,20 @@
+// The commands about the log.
+#pragma once
+
+#include "cli/commands.h"
+
+namespace asterism {
+
+void add_topic(CLI::App& app, Chosen& chosen);
+void add_group(CLI::App& app, Chosen& chosen);
+void add_produce(CLI::App& app, Chosen& chosen);
+void add_consume(CLI::App& app, Chosen& chosen);
+
+inline void add_log_commands(CLI::App& app, Chosen& chosen) {
+  add_topic(app, chosen);
+  add_group(app, chosen);
+  add_produce(app, chosen);
+  add_consume(app, chosen);
+}
+
+}  // namespace asterism
