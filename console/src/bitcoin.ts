@@ -57,7 +57,7 @@ export class BitcoinPanel {
       const [chain, pool, peers] = await call("/ledgers/bitcoin", ["getblockchaininfo"], ["getmempoolinfo"], ["getpeerinfo"]);
       const state = facts(["height", String(chain.blocks)], ["pool", pool.size > 0 ? `${count(pool.size, "transaction")}, ${bytes(pool.bytes)}` : "empty"]);
       if (!this.state.firstElementChild?.isEqualNode(state)) this.state.replaceChildren(state);
-      rows(this.peers, (peers as Peer[]).map((peer) => ({...peer, name: peer.addr})), "Nobody is connected.", (peer) => [
+      rows(this.peers, (peers as Peer[]).map((peer) => ({...peer, name: peer.addr})), "No peer is connected.", (peer) => [
         peer.addr, peer.subver, String(peer.startingheight), peer.inbound ? "the peer" : "this node"]);
       if (chain.bestblockhash !== this.head) await this.update(chain.blocks);
       this.head = chain.bestblockhash;

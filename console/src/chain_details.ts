@@ -14,7 +14,7 @@ export function time(seconds: number): HTMLElement {
   return h("time", {datetime: at.toISOString()}, at.toLocaleString([], {hour12: false}));
 }
 
-/** By a block's number, a hash or an address. Errors: what the chain said, or that there is no such thing. */
+/** By a block's number, a hash or an address. Errors: the chain's own, or that there is no such thing. */
 export async function describe(what: string): Promise<HTMLElement> {
   if (/^0x[0-9a-f]{40}$/i.test(what)) return await describeAccount(what);
   if (/^\d{1,15}$/.test(what)) {
@@ -63,7 +63,7 @@ async function describeTransaction(transaction: Transaction, receipt: Receipt | 
     ["outcome", outcome],
     ["block", transaction.blockNumber && link(String(number(transaction.blockNumber)))],
     ["from", link(transaction.from)],
-    ["to", transaction.to ? link(transaction.to) : "nobody: it creates a contract"],
+    ["to", transaction.to ? link(transaction.to) : "none: it creates a contract"],
     ["created", receipt?.contractAddress && link(receipt.contractAddress)],
     ["value", ether(transaction.value)],
     ["gas", receipt ? `${number(receipt.gasUsed).toLocaleString("en")} of ${gas} at ${gwei(receipt.effectiveGasPrice)}` : gas],

@@ -26,7 +26,7 @@ export class ChainsPage {
                                         title: "a number of ether", inputmode: "decimal", autocomplete: "off"});
   private readonly poll = new Poll(everyMs, () => this.ask());
   private addresses: string[] = [];
-  /** What the reader looks for, and whether he sees it as of the latest block. */
+  /** The search term, and whether its result is shown as of the latest block. */
   private place = "";
   private isNew = false;
   private isCurrent = false;
@@ -53,7 +53,7 @@ export class ChainsPage {
     this.element = h("div", {class: "service chains"}, this.kinds, this.ethereum, this.bitcoin.element);
   }
 
-  /** `place`: "bitcoin", or what is searched for. */
+  /** `place`: "bitcoin", or the search term. */
   show(shown: boolean, place: string): void {
     const isBitcoin = place === "bitcoin";
     this.ethereum.hidden = isBitcoin;
@@ -110,7 +110,7 @@ export class ChainsPage {
     this.isCurrent = true;
     this.detail.hidden = !found;
     if (found && !this.detail.firstElementChild?.isEqualNode(found)) this.detail.replaceChildren(found);
-    // For those who hear the page, and who would not know that something came.
+    // Moves the focus, so that screen readers announce the result.
     if (found && this.isNew) this.detail.querySelector("h2")!.focus();
     this.isNew = false;
   }

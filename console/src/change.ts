@@ -24,7 +24,7 @@ export class ChangePanel {
   private readonly bar = h("div", {class: "bar", role: "progressbar", "aria-valuemin": 0, "aria-valuenow": 0,
                                    "aria-label": "Shards that have moved"}, this.fill);
   private readonly cancel = h("button", {type: "button"}, "Turn back");
-  /** Said at each quarter only: whoever listens wants to hear something else, too. */
+  /** Announced at each quarter only, so as not to flood screen readers. */
   private readonly spoken = h("p", {class: "unseen", role: "status"});
   private now?: Change;
   private most = 0;

@@ -65,7 +65,7 @@ function showView(news: View): void {
   add.hidden = !news.local;
   add.disabled = news.change !== undefined;
   levels.setView(news);
-  // Below many nodes nobody would find the events.
+  // Below many nodes the events would be hard to find.
   const column = news.nodes.length > 4 ? left : right;
   if (eventsPanel.parentElement !== column) column.append(eventsPanel);
 }

@@ -88,7 +88,7 @@ export function rows<Item extends {name: string}>(body: HTMLElement, items: Item
   put(body, "data-count", String(items.length));
 }
 
-/** What is known of something, name by name. What is empty is left out. */
+/** A list of names and values. Empty values are left out. */
 export function facts(...known: [string, Child][]): HTMLElement {
   return h("dl", {class: "facts"}, ...known.filter(([, value]) => value)
     .flatMap(([name, value]) => [h("dt", {}, name), h("dd", {}, value)]));

@@ -1,4 +1,4 @@
-// Ethereum's values for people: amounts, and calls and events of the contracts that everybody knows.
+// Ethereum's values for people: amounts, and calls and events of well-known contracts.
 import {call} from "./live";
 
 export const ask = (...calls: [string, ...unknown[]][]) => call("/ledgers/ethereum", ...calls);

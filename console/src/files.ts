@@ -1,4 +1,4 @@
-// The files: directories in pages, where copies lie, and what people do with a few of them.
+// The files: directories in pages, where copies lie, and simple file operations.
 import {asked, confirmed, facts, h, put, rows, say, table} from "./dom";
 import {Poll, post} from "./live";
 import {bytes, count} from "./model";
@@ -87,7 +87,7 @@ export class FilesPage {
     let path = place;
     try {
       path = decodeURIComponent(place);
-    } catch { /* somebody typed it */ }
+    } catch { /* typed by hand */ }
     path = `/${path.replace(/\/+$/, "")}`;
     if (path === this.path) return;
     this.path = path;
@@ -200,7 +200,7 @@ export class FilesPage {
       }
       let answer = await this.write(path, file, false);
       if (answer.code === "already_exists") {
-        if (!await confirmed(`Replace ${file.name}?`, "What it holds is gone for good.", "Replace")) continue;
+        if (!await confirmed(`Replace ${file.name}?`, "Its content is gone for good.", "Replace")) continue;
         answer = await this.write(path, file, true);
       }
       this.complain(answer.error);

@@ -1,4 +1,4 @@
-// What reads and writes at each consistency level would answer now, and a button that finds out.
+// The expected outcome of reads and writes at each consistency level, and a button that finds out.
 import {h, put, say} from "./dom";
 import {run} from "./live";
 import {answering, levels, type Level, type Shard, type View} from "./model";

@@ -81,7 +81,7 @@ export async function post(path: string, body: unknown): Promise<any> {
   }
 }
 
-/** What a path of this node has, or nothing where it does not answer. */
+/** This node's response to a GET, or nothing where it does not answer. */
 export async function get(path: string): Promise<unknown> {
   try {
     const response = await fetch(path);
@@ -91,7 +91,7 @@ export async function get(path: string): Promise<unknown> {
   }
 }
 
-/** The results of calls of JSON-RPC. Errors: what was said to the first that failed. */
+/** The results of calls of JSON-RPC. Errors: that of the first that failed. */
 export async function call(path: string, ...calls: [string, ...unknown[]][]): Promise<any[]> {
   const answers = await post(path, calls.map(([method, ...params], id) => ({jsonrpc: "2.0", id, method, params})))
                             .catch(() => ({error: "The node does not answer."}));
@@ -100,7 +100,7 @@ export async function call(path: string, ...calls: [string, ...unknown[]][]): Pr
   return answers.map((answer: {result: unknown}) => answer.result);
 }
 
-/** Asks the node again and again, and only while somebody looks. */
+/** Polls the node while the page is visible. */
 export class Poll {
   private shown = false;
   private timer = 0;
@@ -136,7 +136,7 @@ export async function run(request: Request): Promise<Answer> {
   }
 }
 
-/** What went wrong, or nothing. A node that killed itself cannot answer, and the page shows that. */
+/** The error, or nothing. A node that killed itself cannot answer, and the page shows that. */
 export async function act(node: string, action: string): Promise<string | undefined> {
   try {
     return (await post(`/local/nodes/${encodeURIComponent(node)}/${action}`, {})).error;

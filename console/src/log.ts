@@ -1,4 +1,4 @@
-// Topics and consumer groups of the log: what they hold, how fast they move, and who lags behind.
+// Topics and consumer groups of the log: sizes, rates and lag.
 import {confirmed, h, rows, say, table} from "./dom";
 import {get, Poll, post} from "./live";
 import {bytes, count, short} from "./model";

@@ -1,4 +1,4 @@
-// What the node pushes (src/node/live_feed.h), and what follows from it.
+// The messages that the node pushes (src/node/live_feed.h), and values derived from them.
 
 export interface Load {
   state: string;

@@ -49,12 +49,12 @@ class Toggle {
 
 const questions: Record<string, [question: string, detail: string, yes: string]> = {
   decommission: ["Shall {} leave the cluster?", "Its shards move to the other nodes, then its process ends. Until then it can be turned back.", "Let it leave"],
-  remove: ["Remove {}, which is down?", "Its shards come from the other replicas. What only it stored is lost.", "Remove it"],
+  remove: ["Remove {}, which is down?", "Its shards come from the other replicas. Data that only it stored is lost.", "Remove it"],
   cancel: ["Turn the change of {} back?", "Shards that have moved move back.", "Turn it back"],
   add: ["Add a node?", "One more process starts on this machine, and some shards of each node move to it.", "Add it"],
 };
 
-/** Begins a change of members after a question. What goes wrong, if anything. */
+/** Begins a change of members after a question. Returns the error, if any. */
 export async function changeMembers(node: string, action: string): Promise<string | undefined> {
   const [question, detail, yes] = questions[action]!;
   return (await confirmed(question.replace("{}", node), detail, yes)) ? act(node, action) : undefined;
@@ -124,7 +124,7 @@ class Card {
     this.offer(node, view);
   }
 
-  /** What its replicas lack, how far they are compared, and what moves. */
+  /** Its replicas' missing writes, comparison progress and moves. */
   private describeCopies(node: ClusterNode, view: View): string {
     const facts: string[] = [], load = node.load, compared = load?.comparison;
     const comes = moving(node, view, "to"), goes = moving(node, view, "from"), behind = lag(node, view);

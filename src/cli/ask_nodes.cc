@@ -20,7 +20,7 @@ Result<boost::json::object> object_of(Result<HttpResponse> response) {
   std::string_view said(response->body);
   if (said.ends_with('\n')) said.remove_suffix(1);
   if (response->status == 401 || response->status == 403)
-    return fail(ErrorCode::unauthorized, "only who may read the node's folder may ask it");
+    return fail(ErrorCode::unauthorized, "the request needs read access to the node's folder");
   if (response->status == 409) return fail(ErrorCode::already_exists, "{}", printable(said.substr(0, 500)));
   if (response->status != 200)
     return fail(ErrorCode::internal, "it answered {} {}: {}", response->status, http_reason(response->status),

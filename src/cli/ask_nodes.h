@@ -11,13 +11,13 @@
 
 namespace asterism {
 
-/// What each request to a node needs whose clients must log in: it shows that this command can read the node's folder.
+/// The headers for a node with authentication: they prove that this command can read the node's folder.
 HttpHeaders headers_for(const NodeConfig& config);
 
 struct NodeAnswer {
   NodeConfig config;
   std::optional<ProcessName> process;
-  /// What GET /status said, or why there is no answer.
+  /// The response to GET /status, or why there is no answer.
   Result<boost::json::object> status;
 };
 
@@ -38,10 +38,10 @@ class StatusQuestion {
 };
 
 /// Asks all nodes in the folder at once, each for a second at most. Errors: not_found where the folder holds no
-/// cluster; what read_cluster() says.
+/// cluster; those of read_cluster().
 Result<std::vector<NodeAnswer>> ask_status(const std::string& data);
 
-/// What the answer of one node, and those of all, say about it. up: it serves clients. draining, drained: it gets or is
+/// A node's state, from its own answer and the others'. up: it serves clients. draining, drained: it gets or is
 /// ready to be stopped. starting: it answers, and does not serve yet, or not all others have seen yet that it is back,
 /// so that the next one cannot be restarted without a failed request. joining, leaving: it is the subject of the change
 /// of members that is under way. left: it is no member any more. down: it does not answer.
@@ -58,7 +58,7 @@ Result<boost::json::object> post_to_node(const NodeConfig& config, const std::st
                                          const std::string& body = "");
 
 /// As post_to_node(), to one serving node of the folder after the other until one decides: that it is done, or with
-/// already_exists that it is refused. Errors: that one; unavailable where none serves; what the last one said.
+/// already_exists that it is refused. Errors: that one; unavailable where none serves; the last node's error.
 Status post_to_cluster(const std::string& data, const std::string& target, const boost::json::object& body);
 
 /// The change of members that is under way as the freshest node tells it, with `moved_mib_s`: what all nodes together

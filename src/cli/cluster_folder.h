@@ -3,7 +3,7 @@
 //   node.lock  held while it runs    node.log   its log          data/   everything it stores
 //   node.pem, node.key  its certificate, where `up --tls` made one; ca.pem and ca.key of the cluster signed it
 //   node.secret  made by its process: commands that show it can read the folder
-//   audit.log  who logged in, and who changed schemas and users
+//   audit.log  logins, and changes of schemas and users
 // A node that left the cluster has node.toml.left instead of node.toml, and is not counted any more.
 #pragma once
 
@@ -48,7 +48,7 @@ Result<std::vector<NodeConfig>> read_cluster(const std::string& data);
 /// As read_cluster(), but never empty. Errors: also not_found, if the folder holds no cluster.
 Result<std::vector<NodeConfig>> nodes_of_cluster(const std::string& data);
 
-/// Errors: not_found, naming what there is.
+/// Errors: not_found, naming the existing nodes.
 Result<NodeConfig> find_node(const std::string& data, const std::string& name);
 /// The node is no member any more: its settings are kept as node.toml.left, and read_cluster() leaves it out.
 Status retire_node(const NodeConfig& config);
@@ -58,7 +58,7 @@ Status retire_node(const NodeConfig& config);
 /// invalid_argument where `nodes`, `racks`, `datacenters` or `datacenter` contradict the folder.
 Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& options);
 
-/// Writes what of the options is each node's own to the settings. Errors: already_exists where a node runs on others.
+/// Writes the per-node options to the settings. Errors: already_exists where a node runs on others.
 Status change_settings(std::vector<NodeConfig>& nodes, const ClusterOptions& options);
 
 /// The node's process, where it is alive.

@@ -14,7 +14,7 @@ namespace asterism {
 
 /// Returns the process's exit code: 0 success, 1 failure, 2 wrong usage.
 using Chosen = std::function<int()>;
-/// Where the user chose the command, `run` is what to run; its error is told on standard error.
+/// Runs `run` if the user chose the command, and prints its error on standard error.
 void when_chosen(CLI::App& command, Chosen& chosen, std::function<Status()> run);
 /// Adds `--data`. The help shows the present value of `data` as the default.
 void add_data_option(CLI::App& command, std::string& data, const char* help = "The cluster's folder");

@@ -36,7 +36,7 @@ std::string cases_of(const std::vector<Words>& commands) {
   for (const Words& words : commands)
     cases += fmt::format("      \"{}\") found=\"{} {}\"; break ;;\n", words.command, fmt::join(words.subcommands, " "),
                          fmt::join(words.options, " "));
-  // What is typed behind a command is no command.
+  // A command's arguments are not commands.
   return "  while :; do\n"
          "    case $command in\n" +
          cases +

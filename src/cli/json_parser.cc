@@ -13,7 +13,7 @@ namespace json = boost::json;
 constexpr size_t room_bytes = 64 << 10;
 constexpr size_t depth_max = 32;
 
-/// What a parser calls with each part, by the names that it knows.
+/// The parser's handler; Boost.JSON prescribes the names.
 struct Builder {
   static constexpr size_t max_object_size = json::object::max_size();
   static constexpr size_t max_array_size = json::array::max_size();

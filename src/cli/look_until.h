@@ -1,4 +1,4 @@
-// Waiting for what only asking tells: nodes answer over HTTP, and do not call back.
+// Polling: nodes answer over HTTP, and do not call back.
 #pragma once
 
 #include <functional>

@@ -6,7 +6,7 @@
 
 int main(int count, char** arguments) {
 #ifdef ASTERISM_MIMALLOC
-  // The system gets back soon what is free: by default threads that sleep by then keep more of it. Not at once: what is
+  // Returns free memory to the system soon: by default sleeping threads keep more of it. Not at once: memory that is
   // free between two batches of requests would come back page by page, thousands of times a second.
   mi_option_set(mi_option_decommit_delay, 5);  // ms
 #endif

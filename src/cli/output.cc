@@ -48,7 +48,7 @@ std::string node_json(const NodeConfig& config, int pid) {
   return line.text("datacenter", config.place.datacenter).str();
 }
 
-// Nobody may be reading any more, which is no reason to fail.
+// The reader may have closed the pipe, which is no reason to fail.
 static void print(int descriptor, const std::string& line) { (void)write_descriptor(descriptor, line + "\n"); }
 
 void print_line(std::string_view line) { print(1, std::string(line)); }

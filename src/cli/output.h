@@ -1,4 +1,4 @@
-// What commands print: lines of JSON for scripts, words and colours for people.
+// The output of commands: lines of JSON for scripts, words and colours for people.
 #pragma once
 
 #include <string>
@@ -43,7 +43,7 @@ enum class Colour : uint8_t { red = 31, green = 32, yellow = 33 };
 std::string coloured(std::string_view text, Colour colour);
 /// "812 B", "1.5 KiB", "24 MiB".
 std::string size_text(uint64_t bytes);
-/// Without control characters, so that what another process said cannot steer the terminal.
+/// Without control characters, so that text from another process cannot steer the terminal.
 std::string printable(std::string_view text);
 
 }  // namespace asterism

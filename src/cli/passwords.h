@@ -11,7 +11,7 @@ namespace asterism {
 /// invalid_argument where it is empty or no text.
 Result<std::string> read_password_file(const std::string& path, const std::string& whose);
 
-/// Where `path` names a file, its first line; else what is typed on the terminal, unseen and, with `twice`, twice;
+/// Where `path` names a file, its first line; else a line from the terminal, without echo and, with `twice`, twice;
 /// where standard input is no terminal, its next line. Errors: likewise; closed, unavailable.
 Result<std::string> ask_password(const std::string& path, const std::string& whose, bool twice);
 

@@ -112,7 +112,7 @@ class SimRunner {
 
  private:
   struct Worker {
-    uint64_t seed = 0, left = 0;  // what it reports next
+    uint64_t seed = 0, left = 0;  // for its next report
     std::unique_ptr<LineReader> reader;
     std::unique_ptr<ProcessWatch> watch;
     std::vector<std::string> story;

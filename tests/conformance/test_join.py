@@ -187,7 +187,7 @@ def test_only_who_reads_the_folder_makes_tokens(tmp_path):
         make_token(cluster)
         (cluster.data / "n1" / "node.secret").write_text("0" * 64)
         refused = command("node", "token", "--data", cluster.data)
-        assert refused.returncode == 1 and "only who may read the node's folder" in refused.stderr, refused.stderr
+        assert refused.returncode == 1 and "needs read access to the node's folder" in refused.stderr, refused.stderr
         for bad in (("--expires", "soon"), ("--expires", "1000d"), ("--uses", "0")):
             assert command("node", "token", "--data", cluster.data, *bad).returncode == 1
 

@@ -22,7 +22,7 @@ struct DrainOptions {
   bool json = false;
 };
 
-/// What the node says of itself.
+/// The node's own status.
 Result<boost::json::object> status_of_node(const std::string& data, const std::string& name) {
   TRY(const auto answers, ask_status(data));
   for (const NodeAnswer& answer : answers)

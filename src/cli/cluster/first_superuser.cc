@@ -9,7 +9,7 @@
 namespace asterism {
 namespace {
 
-/// 32 letters and digits that nobody takes for one another: five bits each.
+/// 32 letters and digits that are hard to confuse: five bits each.
 constexpr std::string_view password_letters = "abcdefghijkmnpqrstuvwxyz23456789";
 constexpr size_t password_size = 24;
 static_assert(password_letters.size() == 32);

@@ -1,4 +1,4 @@
-// Turning authentication on: somebody must be able to log in to make the other users.
+// Turning authentication on: a first superuser is needed to make the other users.
 #pragma once
 
 #include <optional>

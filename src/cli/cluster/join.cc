@@ -27,15 +27,15 @@ constexpr Duration serve_limit = 60s;
 constexpr size_t token_bytes_max = 1024, members_max = 1000;
 constexpr int begin_tries = 3;
 
-/// What one attempt to join has found so far.
+/// The state of one attempt to join.
 struct Joining {
   explicit Joining(const JoinOptions& given) : options(given) {}
   const JoinOptions& options;
   Address member;
   JoinTokenText token;
   RealCore core;
-  std::unique_ptr<Network> tls;  // trusts nobody but the authority that the token names
-  Bytes claim;                   // what makes this machine the one that began
+  std::unique_ptr<Network> tls;  // trusts only the authority that the token names
+  Bytes claim;                   // identifies this machine as the one that began
   std::string folder;
   NodeConfig config;
   bool known = false;  // the cluster has begun to take it
@@ -80,7 +80,7 @@ Task<void> connect_once(Network& network, Address to, Result<Address>& out) {
 
 /// From where this machine reaches the member.
 Result<std::string> own_address(Joining& joining) {
-  Result<Address> found = fail(ErrorCode::timeout, "nobody answers there");
+  Result<Address> found = fail(ErrorCode::timeout, "no node answers there");
   TaskGroup tasks(joining.core.executor());
   tasks.spawn(connect_once(joining.core.network(), joining.member, found));
   joining.core.run_until([&] { return tasks.size() == 0; }, connect_limit);
@@ -109,7 +109,7 @@ Result<boost::json::object> ask_member(Joining& joining, Network& network, HttpM
   std::string said = printable(std::string_view(answer->body).substr(0, 500));
   if (answer->status == 409) return fail(ErrorCode::already_exists, "{}: {}", who, said);
   if (answer->status == 403) return fail(ErrorCode::unauthorized, "{}: {}", who, said);
-  if (answer->status == 404) return fail(ErrorCode::unsupported, "{} takes nobody with a token", who);
+  if (answer->status == 404) return fail(ErrorCode::unsupported, "{} does not support joining with a token", who);
   if (answer->status != 200) return fail(ErrorCode::unavailable, "{}: {}", who, said);
   boost::json::error_code error;
   boost::json::value value = boost::json::parse(answer->body, error);
@@ -146,7 +146,7 @@ Status authenticate_member(Joining& joining) {
     if (!is_loopback(joining.member.host))
       return fail(
           ErrorCode::invalid_argument,
-          "this token is of a cluster without TLS, which takes nobody from other machines: {} is not a loopback "
+          "this token is of a cluster without TLS, which accepts no nodes from other machines: {} is not a loopback "
           "address",
           joining.member.host);
     auto said = ask_member(joining, joining.core.network(), HttpMethod::get, "/join/authority", "", ask_limit);
@@ -185,7 +185,7 @@ Status authenticate_member(Joining& joining) {
   return {};
 }
 
-/// What this machine says each time: its claim outlives whatever interrupts it.
+/// This machine's request, the same at each attempt: its claim survives interruptions.
 Result<boost::json::object> credentials(Joining& joining) {
   TRY_STATUS(make_folders(joining.folder));
   if (auto before = read_file(joining.claim_path(), join_secret_bytes); before && before->size() == join_secret_bytes) {
@@ -272,7 +272,7 @@ Status fetch_settings(Joining& joining) {
   TRY_STATUS(take_settings(joining, said));
   NodeConfig& config = joining.config;
   if (file_exists(joining.folder + "/data") && (!before || before->id != config.id))
-    return fail(ErrorCode::already_exists, "{} holds what a node that is no member any more stored: delete it first",
+    return fail(ErrorCode::already_exists, "{} holds the data of a node that is no member any more: delete it first",
                 joining.folder);
   if (!joining.plain()) {
     const boost::json::value* certificate = said.if_contains("certificate");

@@ -82,7 +82,7 @@ Result<ProcessName> launch_and_wait(const NodeConfig& config) {
   if (auto process = running_process(config))
     return fail(ErrorCode::already_exists, "{} is already running as process {}", config.name, process->pid);
   if (Status free = check_ports_free(core, config); !free)
-    return fail(free.error().code, "{}\n  Stop what uses it; a node keeps the ports of its node.toml.",
+    return fail(free.error().code, "{}\n  Stop the process that uses it; a node keeps the ports of its node.toml.",
                 free.error().message);
   std::optional<Status> ready;
   TRY(auto launch, NodeLaunch::start(core, config, {}, [&](Status status) { ready = std::move(status); }));

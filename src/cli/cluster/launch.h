@@ -39,7 +39,7 @@ Status stop_process(const NodeConfig& config);
 /// The line that a node's process writes to descriptor `child_pipe` once it serves or knows that it never will.
 std::string launch_report(const Status& status);
 
-/// What a port that is in use should say: the address and what to try.
+/// The error for a port in use: the address and what to try.
 Error explain_port_in_use(const Error& error);
 /// already_exists where one of the node's ports cannot be listened on.
 Status check_ports_free(RealCore& core, const NodeConfig& config);

@@ -17,7 +17,7 @@ std::optional<LogLevel> level_named(std::string_view name) {
   return std::nullopt;
 }
 
-/// What may be shown: no control characters, and no bytes that are no UTF-8.
+/// Printable text: no control characters, and no bytes that are no UTF-8.
 std::string shown(std::string_view text) {
   std::string out = printable(text);
   if (!is_utf8(out)) std::ranges::replace_if(out, [](char c) { return static_cast<unsigned char>(c) >= 0x80; }, '?');
@@ -99,7 +99,7 @@ bool LogSource::fill() {
   if (read_from(live_)) return true;
   const auto named = identity_of(path_);
   if (!named || *named == live_->identity()) return false;
-  // What was written between the last look and the renaming.
+  // Reads lines written between the last look and the renaming.
   if (read_from(live_)) return true;
   if (!open_live()) return false;
   return read_from(live_);

@@ -1,4 +1,4 @@
-// asterism logs: what all nodes of a cluster say, in the order of time.
+// asterism logs: the logs of all nodes of a cluster, in the order of time.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <csignal>
@@ -71,14 +71,14 @@ class Logs {
     return {};
   }
 
-  /// What has been written, of which the last `lines` are printed where a number is given. False once nobody reads any
+  /// Prints the entries so far, or the last `lines` of them. False once the output is not read any
   /// more.
   bool print_written(std::optional<size_t> lines) {
     std::deque<LogEntry> last;
     std::vector<std::pair<LogSource*, std::optional<LogEntry>>> heads;
     for (LogSource& source : sources_) heads.emplace_back(&source, source.next());
     while (true) {
-      // Of equal times the first source's, so that what belongs together stays together.
+      // Of equal times the first source's, so that related lines stay together.
       std::pair<LogSource*, std::optional<LogEntry>>* first = nullptr;
       for (auto& head : heads)
         if (head.second && (!first || head.second->at_us < first->second->at_us)) first = &head;
@@ -163,10 +163,10 @@ void add_logs(CLI::App& app, Chosen& chosen) {
   CLI::App* logs = app.add_subcommand("logs", "Show the logs and audit logs of nodes of this machine, merged by time");
   logs->add_option("node", options->nodes, "Only these nodes, such as n1 n2");
   add_data_option(*logs, options->data);
-  logs->add_flag("-f,--follow", options->follow, "Go on with what is written, until Ctrl-C");
+  logs->add_flag("-f,--follow", options->follow, "Keep printing new lines, until Ctrl-C");
   logs->add_option("-n,--lines", options->lines, "At most so many of the last lines (50; with --since all)")
       ->check(CLI::Range(0, 1'000'000));
-  logs->add_option("--level", options->level, "Leave out what is less: debug, info, warning or error")
+  logs->add_option("--level", options->level, "The lowest level to show: debug, info, warning or error")
       ->check(CLI::IsMember({"debug", "info", "warning", "error"}))
       ->capture_default_str();
   logs->add_option("--since", options->since,

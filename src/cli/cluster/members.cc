@@ -25,7 +25,7 @@ struct MemberOptions {
   bool json = false, cancel = false;
 };
 
-/// What is known of the change that a command waits for.
+/// The state of the change that a command waits for.
 struct Watched {
   std::string name;
   uint64_t shards = 0;
@@ -108,7 +108,7 @@ void print_change_outcome(const MemberOptions& options, const char* event, const
   print_line(line.number("shards_moved", static_cast<int64_t>(watched.shards)).str());
 }
 
-/// The settings of the node that comes: those of the others, the next id and address, and everybody as contacts.
+/// The settings of the node that comes: those of the others, the next id and address, and all nodes as contacts.
 Result<NodeConfig> new_node(const MemberOptions& options, const boost::json::object& status,
                             const std::vector<NodeConfig>& nodes, const NodeConfig* replaced) {
   const auto id = static_cast<uint32_t>(std::max<uint64_t>(count_at(status, "next_node"), nodes.back().id.value + 1));

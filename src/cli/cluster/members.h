@@ -27,10 +27,10 @@ struct ChangeEnd {
 /// node in the folder answers any more.
 Result<ChangeEnd> wait_for_change(const std::string& data, const std::string& name, bool quiet);
 
-/// What a node that is to join says of itself: the body of POST /members/add, and a part of that of /join/begin.
+/// The description of a joining node: the body of POST /members/add, and a part of that of /join/begin.
 boost::json::object introduction(const NodeConfig& config);
 
-/// What a node's status says of the change that is under way, in words: "n4 joins: 12 of 60 shards still move".
+/// The current change in a node's status, in words: "n4 joins: 12 of 60 shards still move".
 std::string describe_change(const boost::json::object& change);
 
 }  // namespace asterism

@@ -24,7 +24,7 @@ struct NodeStartOptions {
   JoinOptions join;
 };
 
-/// Who restarts nodes in turn goes on when this one is started: the others must use it again by then, or requests fail.
+/// A rolling restart goes on once this node has started: the others must use it again by then, or requests fail.
 /// Where they cannot reach it, that is no matter of its start.
 void wait_until_used(const std::string& data, const std::string& name) {
   (void)look_until(use_limit, [&]() -> std::optional<Status> {
@@ -67,10 +67,10 @@ void add_start(CLI::App& node, Chosen& chosen) {
   start->add_option("name", options->name, "The node, such as n2");
   add_data_option(*start, join.data);
   start->add_flag("--insecure", join.insecure,
-                  "Listen although others could reach what is not protected; as insecure = true in node.toml");
+                  "Listen although others could reach unprotected ports; as insecure = true in node.toml");
   start->add_flag("--json", join.json, "Print one line of JSON");
   start->add_option("--join", join.member, "Join the cluster of the node at ADDRESS[:PORT], where its HTTP listens");
-  start->add_option("--token", join.token_file, "The file with what asterism node token printed there; - reads it");
+  start->add_option("--token", join.token_file, "The file with the output of asterism node token there; - reads it");
   start->add_option("--name", join.name, "The name of the new node (made of its address)");
   start->add_option("--address", join.address, "Where it listens (from where this machine reaches the other one)");
   start->add_option("--datacenter", join.datacenter, "Where it stands (where the other one does)");

@@ -25,7 +25,7 @@ Result<Identity> read_or_make_authority(const std::string& data, const std::stri
   return authority;
 }
 
-/// Writes its certificate, its key and whom it trusts into its folder, and names them in its settings.
+/// Writes its certificate, its key and its authority into its folder, and names them in its settings.
 Status certify(const Identity& authority, NodeConfig& node) {
   TRY(const Identity issued, issue_certificate(authority, node.name, {node.address}));
   node.tls.certificate = "node.pem";

@@ -1,4 +1,4 @@
-// TLS for a cluster on this machine without anybody's help: an authority of its own signs a certificate for each node.
+// TLS for a cluster on this machine without outside tools: an authority of its own signs a certificate for each node.
 #pragma once
 
 #include <vector>
@@ -7,7 +7,7 @@
 
 namespace asterism {
 
-/// What clients must trust.
+/// The certificate that clients must trust.
 std::string authority_path(const std::string& data);
 
 /// Where the options ask for TLS, gives each node that has none a certificate and writes it into its settings. The
@@ -19,7 +19,7 @@ Status turn_tls_on(const ClusterOptions& options, std::vector<NodeConfig>& nodes
 /// Errors: not_found where the cluster has certificates from elsewhere; io.
 Status give_certificate(const std::string& data, NodeConfig& node);
 
-// What a running node knows of the authority that signs nodes.
+// A running node's view of the authority that signs nodes.
 
 /// The certificates in the file that tls.nodes names; "" where there is none. Errors: those of read_file.
 Result<std::string> read_authority(const NodeConfig& node);

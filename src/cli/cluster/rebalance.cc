@@ -28,7 +28,7 @@ double number_or_zero(const boost::json::object& object, std::string_view name) 
   return value && value->is_number() ? value->to_number<double>() : 0;
 }
 
-/// What GET /balance says.
+/// The response to GET /balance.
 Result<boost::json::object> look(const std::string& data) {
   TRY(const auto answers, ask_status(data));
   Status last = fail(ErrorCode::unavailable, "no node answers: start the cluster with asterism up");
@@ -93,7 +93,7 @@ Status run_steps(const RebalanceOptions& options, Done& done) {
   return {};
 }
 
-/// What the busiest node does more than the others, where that is worth a word.
+/// The busiest node's load above the mean, if it is significant.
 std::string load_words(const boost::json::object& seen) {
   if (!load_matters(seen)) return "";
   return fmt::format("; the busiest does {:.0f} % more than the mean", number_or_zero(seen, "load_excess") * 100);

@@ -1,4 +1,4 @@
-// asterism settings: what holds for the whole cluster while it runs.
+// asterism settings: cluster-wide settings that change at run time.
 #include <CLI/CLI.hpp>
 #include <boost/json.hpp>
 
@@ -47,9 +47,9 @@ Status run_settings(const SettingsOptions& options) {
 
 void add_settings(CLI::App& app, Chosen& chosen) {
   auto options = std::make_shared<SettingsOptions>();
-  CLI::App* settings = app.add_subcommand("settings", "Show or change what holds for the whole cluster while it runs");
+  CLI::App* settings = app.add_subcommand("settings", "Show or change the settings of a running cluster");
   settings->add_option("name", options->name, "Only this setting");
-  settings->add_option("value", options->value, "What it shall be");
+  settings->add_option("value", options->value, "The new value");
   add_data_option(*settings, options->data);
   settings->add_flag("--json", options->json, "Print one line of JSON");
   settings->footer(

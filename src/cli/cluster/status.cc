@@ -110,7 +110,7 @@ std::string feature_level(const std::vector<NodeAnswer>& answers, const boost::j
 }
 
 void print_table(const std::vector<NodeAnswer>& answers) {
-  // Where all stand in one rack, nobody needs to be told of it.
+  // Racks are shown only if there are several.
   const bool racks = std::ranges::any_of(
       answers, [&](const NodeAnswer& answer) { return answer.config.place != answers.front().config.place; });
   constexpr const char* row = "  {:8}{}{:15} {:22}{:30}{:9}{:9}{}";

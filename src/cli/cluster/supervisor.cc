@@ -126,7 +126,7 @@ Status Supervisor::watch(Node& node, const ProcessName& process) {
 
 void Supervisor::became_ready(Node& node, const Status& status) {
   if (auto reply = std::exchange(node.started, nullptr)) {
-    // Started again: what goes wrong is for who asked.
+    // A restart: errors go to the requester.
     if (status) {
       node.state = State::up;
       announce_up(node);
@@ -251,7 +251,7 @@ void Supervisor::members_changed(ExitStatus status) {
   member_change_.reset();
 }
 
-/// The node itself lets go of the others: nobody else can.
+/// Asks the node, since only it can disconnect from its peers.
 Task<void> Supervisor::set_isolated(Node& node, bool isolated, LineReply reply) {
   const auto answer =
       co_await http_call(core_.network(), {.to = node.config.http(),
@@ -302,7 +302,7 @@ void Supervisor::announce_ready() {
   const std::string login = first.authentication ? fmt::format("-u {} ", admin_role) : "";
   hint("cqlsh " + login + first.address + port, "opens a CQL shell; any Cassandra driver works");
   if (first.authentication) {
-    hint(as_typed("asterism user add NAME"), "makes a user, as whom clients of all services log in");
+    hint(as_typed("asterism user add NAME"), "makes a user for clients of all services");
   } else {
     for (const ServicePort& service : service_ports)
       if (const Address address = first.service_address(service.name); !service.example.empty() && address.port != 0)

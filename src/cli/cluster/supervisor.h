@@ -13,7 +13,7 @@
 
 namespace asterism {
 
-/// Starts every node, announces when all serve, announces each node that ends or that somebody started again, and
+/// Starts every node, announces when all serve, announces each node that ends or that is restarted, and
 /// stops all of them, wherever they came from, on SIGINT or SIGTERM. A node that ended is not started again by itself.
 /// Nodes that join meanwhile are its own from then on.
 ///
@@ -21,7 +21,7 @@ namespace asterism {
 /// {"nodes": {"n1": {"state": "running", "cut_off": false, "adopted": false}, …}} (running, frozen, starting, down);
 /// {"node": "n2", "action": "kill"} (freeze, thaw, start, cut-off, heal) gives {} or {"error": "…"} when it is done;
 /// decommission, remove, cancel, and add without a node, do so when the command `asterism node …` that does it has
-/// begun. What goes wrong later is the "problem" of the list.
+/// begun. A later failure is the "problem" of the list.
 class Supervisor {
  public:
   Supervisor(ClusterOptions options, bool json) : options_(std::move(options)), json_(json) {}
@@ -37,8 +37,8 @@ class Supervisor {
     std::unique_ptr<ProcessWatch> watch;  // there while the process lives
     bool cut_off = false;
     bool joined = false;   // since this process began, and was not announced yet
-    bool adopted = false;  // somebody else started it: it cannot be cut off
-    LineReply started;     // who waits for a start
+    bool adopted = false;  // another process started it: it cannot be cut off
+    LineReply started;     // answers the pending start request
   };
 
   Status prepare();
@@ -81,7 +81,7 @@ class Supervisor {
   Timer kill_timer_{core_.executor()}, watch_timer_{core_.executor()}, begun_timer_{core_.executor()};
   std::unique_ptr<ProcessWatch> member_change_;  // the command that goes on
   std::unique_ptr<ProcessWatch> superseded_;     // one whose change is turned back
-  LineReply member_reply_;                       // who waits for it to begin
+  LineReply member_reply_;                       // answered once it has begun
   std::string problem_;
   bool announced_ = false, stopping_ = false;
   std::optional<Error> failure_;

@@ -60,7 +60,7 @@ Result<boost::json::object> ask(const std::string& data, const char* what, const
   return fail(std::move(last));
 }
 
-/// What a machine that joins shall find: the authority that signs nodes. "" where they speak plainly on loopback.
+/// The authority that signs nodes, for a joining machine to verify. "" where they speak plainly on loopback.
 Result<std::string> authority_to_name(const std::string& data) {
   TRY(const std::vector<NodeConfig> nodes, nodes_of_cluster(data));
   const NodeConfig& node = nodes.front();

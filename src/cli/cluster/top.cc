@@ -97,7 +97,7 @@ void add_top(CLI::App& app, Chosen& chosen) {
   top->add_option("--every", options->every_s, "Seconds between two looks")
       ->check(CLI::Range(0.5, 3600.0))
       ->capture_default_str();
-  top->add_flag("--once", options->once, "Print what there is after a second and end, as without a terminal");
+  top->add_flag("--once", options->once, "Print one frame after a second and end, as without a terminal");
   top->add_flag("--json", options->json, "Print one line of JSON after a second and end");
   top->footer(
       "up: since when it runs. cpu%: of one processor. mem: physical memory. reads, writes, fail: requests a second\n"

@@ -88,7 +88,7 @@ std::vector<const Column*> columns_for(size_t room) {
   return chosen;
 }
 
-/// The line, cut behind so many characters; what colours it has takes no room.
+/// The line, cut behind so many characters; colour codes take no room.
 std::string clipped(std::string_view line, size_t width) {
   std::string out;
   size_t shown = 0;

@@ -1,4 +1,4 @@
-// What asterism top knows of a cluster and how it looks.
+// The state and rendering of asterism top.
 #pragma once
 
 #include <deque>

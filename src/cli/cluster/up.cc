@@ -23,7 +23,7 @@ void add_up(CLI::App& app, Chosen& chosen) {
                  "Over how many datacenters a new cluster's nodes are spread, each with its racks (1)")
       ->check(CLI::Range(1, max_local_nodes));
   up->add_option("--datacenter", options->cluster.datacenter,
-                 "What a new cluster's datacenter is called, such as datacenter1; of several, the first (dc1)");
+                 "The name of a new cluster's datacenter, such as datacenter1; of several, the first (dc1)");
   add_data_option(*up, options->cluster.data, "The cluster's folder; made where it is missing");
   up->add_option("--cql-port", options->cluster.cql_port, "Port for CQL clients (9042)")->check(CLI::Range(1, 65535));
   up->add_option("--http-port", options->cluster.http_port, "Port for HTTP (7070)")->check(CLI::Range(1, 65535));
@@ -56,8 +56,7 @@ void add_up(CLI::App& app, Chosen& chosen) {
       ->needs(authentication);
   up->add_flag("--tls", options->cluster.tls,
                "Clients and nodes speak TLS; certificates come from an authority of the cluster's own, ca.pem");
-  up->add_option("--memory", options->cluster.memory_mib,
-                 "What each node may take of the machine's memory, in MiB (256)")
+  up->add_option("--memory", options->cluster.memory_mib, "The memory budget of each node, in MiB (256)")
       ->check(CLI::Range(least_memory_mib, most_memory_mib));
   CLI::Option* fork = up->add_option("--fork-url", options->cluster.fork_url,
                                      "JSON-RPC of another chain, from whose state the developers' chain begins");

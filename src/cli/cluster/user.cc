@@ -1,4 +1,4 @@
-// asterism user: roles and what they may do, through statements that a node of this machine runs.
+// asterism user: roles and their permissions, through statements that a node of this machine runs.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <boost/json.hpp>
@@ -58,7 +58,7 @@ class Session {
     return fail(ErrorCode::unavailable, "no node serves: start the cluster with asterism up");
   }
 
-  /// Errors: what the node says of the statement, in its words.
+  /// Errors: the node's own error for the statement.
   Result<boost::json::object> run(const std::string& statement, const std::string& page = "") const {
     boost::json::object question{{"statement", statement}, {"page_size", 1000}};
     if (!page.empty()) question["page"] = page;
@@ -203,7 +203,7 @@ Result<std::vector<std::string>> grants(const UserOptions& options, bool grant) 
   const std::string verb = grant ? "GRANT " : "REVOKE ", to = (grant ? " TO " : " FROM ") + identifier(options.name);
   std::vector<std::string> statements;
   if (options.permissions.empty() == options.role.empty())
-    return fail(ErrorCode::invalid_argument, "name permissions and --on what, or else --role");
+    return fail(ErrorCode::invalid_argument, "name permissions and --on RESOURCE, or else --role");
   if (!options.role.empty()) statements.push_back(verb + identifier(options.role) + to);
   for (const std::string& permission : options.permissions) {
     TRY(const std::string resource, resource_of(options.on));
@@ -231,15 +231,15 @@ std::shared_ptr<UserOptions> add_user_command(CLI::App& user, Chosen& chosen, co
                                               Status (*run)(const UserOptions&), CLI::App*& command) {
   auto options = std::make_shared<UserOptions>();
   command = user.add_subcommand(name, help);
-  auto* who = command->add_option("name", options->name, run == list ? "Only what this one may do" : "Who");
+  auto* who = command->add_option("name", options->name, run == list ? "Show this user's permissions" : "The user");
   if (run != list) who->required();
   add_data_option(*command, options->data);
-  command->add_option("--as", options->as, "Who asks for it")->capture_default_str();
-  command->add_option("--login-file", options->login_file, "Its first line is the password of who asks");
+  command->add_option("--as", options->as, "The user to log in as")->capture_default_str();
+  command->add_option("--login-file", options->login_file, "Its first line is the password of the --as user");
   command->add_flag("--json", options->json, "Print one line of JSON");
   command->footer(
       "Passwords that no file holds are asked for on the terminal; where standard input is none, they are its lines:\n"
-      "first that of who asks, then the new one.");
+      "first that of the --as user, then the new one.");
   when_chosen(*command, chosen, [options, run] { return run(*options); });
   return options;
 }
@@ -247,22 +247,21 @@ std::shared_ptr<UserOptions> add_user_command(CLI::App& user, Chosen& chosen, co
 }  // namespace
 
 void add_user(CLI::App& app, Chosen& chosen) {
-  CLI::App* user = app.add_subcommand("user", "Work with users and what they may do");
+  CLI::App* user = app.add_subcommand("user", "Work with users and their permissions");
   user->require_subcommand(1);
   CLI::App* command = nullptr;
   auto adding = add_user_command(*user, chosen, "add", "Make a user who logs in with a password", add, command);
   command->add_flag("--superuser", adding->superuser, "It may do everything");
   command->add_flag("--no-login", adding->no_login, "A role for others, with no password");
   command->add_option("--password-file", adding->password_file, "Its first line is the new password");
-  add_user_command(*user, chosen, "list", "Show all users, or what one of them may do", list, command);
+  add_user_command(*user, chosen, "list", "Show all users, or the permissions of one", list, command);
   auto changing = add_user_command(*user, chosen, "passwd", "Give a user a new password", change_password, command);
   command->add_option("--password-file", changing->password_file, "Its first line is the new password");
   add_user_command(*user, chosen, "remove", "Remove a user and all that it was granted", remove, command);
   for (const bool granting : {true, false}) {
-    auto options =
-        add_user_command(*user, chosen, granting ? "grant" : "revoke",
-                         granting ? "Let a user do something, or have what a role has" : "Take back what was granted",
-                         granting ? grant : revoke, command);
+    auto options = add_user_command(*user, chosen, granting ? "grant" : "revoke",
+                                    granting ? "Grant permissions or a role to a user" : "Revoke permissions or a role",
+                                    granting ? grant : revoke, command);
     command->add_option("permission", options->permissions, "select, modify, create, alter, drop, authorize, all, …")
         ->transform(
             CLI::IsMember({"all", "alter", "authorize", "create", "describe", "drop", "execute", "modify", "select"},

@@ -15,7 +15,7 @@ Task<Status> put_file(RemoteFiles& files, std::string local, std::string remote,
 /// The reverse; "-" is standard output.
 Task<Status> get_file(RemoteFiles& files, std::string remote, std::string local, CopyOptions options);
 Task<Status> print_file(RemoteFiles& files, std::string path);
-/// The last kilobyte, and with `follow` what comes behind it, until the user ends it.
+/// The last kilobyte, and with `follow` appended data, until the user ends it.
 Task<Status> print_tail(RemoteFiles& files, std::string path, bool follow);
 
 }  // namespace asterism

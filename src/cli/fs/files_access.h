@@ -40,7 +40,7 @@ class FilesAccess {
   std::vector<Node> nodes_;
 };
 
-/// What the node says, where that is no success. Errors: those of Names, unavailable, and io for all others.
+/// Turns a node's failure response into an error. Errors: those of Names, unavailable, and io for all others.
 Status check_answer(int status, BytesView body);
 
 }  // namespace asterism

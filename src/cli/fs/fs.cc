@@ -124,7 +124,7 @@ Task<Status> tail(RemoteFiles& files, const FsOptions& options) {
 }
 
 Task<Status> mv(RemoteFiles& files, const FsOptions& options) {
-  if (options.paths.size() < 2) co_return fail(ErrorCode::invalid_argument, "mv needs what to move, and where to");
+  if (options.paths.size() < 2) co_return fail(ErrorCode::invalid_argument, "mv needs a source and a destination");
   const std::string to = files.absolute(options.paths.back());
   for (size_t i = 0; i + 1 < options.paths.size(); ++i) {
     const std::string from = files.absolute(options.paths[i]);
@@ -301,14 +301,14 @@ class FsCommand {
 
 void add_copies(FsCommand& commands) {
   const auto [putting, given] = commands.add("put", "Copy files and directories into the cluster", put,
-                                             "What to copy, and where to; - is standard input");
-  putting->add_flag("-f,--force", given->force, "Replace what is there");
+                                             "Source and destination; - is standard input");
+  putting->add_flag("-f,--force", given->force, "Replace existing files");
   const auto [getting, taken] = commands.add("get", "Copy files and directories from the cluster", get,
-                                             "What to copy, and where to; - is standard output");
-  getting->add_flag("-f,--force", taken->force, "Replace what is there");
+                                             "Source and destination; - is standard output");
+  getting->add_flag("-f,--force", taken->force, "Replace existing files");
   commands.add("cat", "Print files", cat, "The files");
   const auto [ending, end] = commands.add("tail", "Print the last kilobyte of a file", tail, "The file");
-  ending->add_flag("-f,--follow", end->follow, "Go on with what is appended, until Ctrl-C");
+  ending->add_flag("-f,--follow", end->follow, "Keep printing appended data, until Ctrl-C");
 }
 
 }  // namespace
@@ -322,22 +322,22 @@ void add_fs(CLI::App& app, Chosen& chosen) {
       "  asterism fs put q3.csv /reports/2026\n"
       "  asterism fs ls -h /reports/2026");
   FsCommand commands(*fs, chosen);
-  const auto [listing, listed] = commands.add("ls", "Show files and directories", ls, "What to show", false);
+  const auto [listing, listed] = commands.add("ls", "Show files and directories", ls, "Paths to show", false);
   listing->add_flag("-R,--recursive", listed->recursive, "With all that directories hold");
   listing->add_flag("-d,--directory", listed->itself, "Directories themselves, not what they hold");
   listing->add_flag("-h,--human-readable", listed->human, "Sizes in KiB, MiB and so on");
   add_copies(commands);
-  commands.add("mv", "Move or rename files and directories", mv, "What to move, and where to");
-  const auto [removing, removed] = commands.add("rm", "Remove files", rm, "What to remove");
+  commands.add("mv", "Move or rename files and directories", mv, "Sources and destination");
+  const auto [removing, removed] = commands.add("rm", "Remove files", rm, "Paths to remove");
   removing->add_flag("-r,-R,--recursive", removed->recursive, "Directories too, with all that they hold");
-  removing->add_flag("-f,--force", removed->force, "What is not there is no error");
+  removing->add_flag("-f,--force", removed->force, "Ignore missing paths");
   removing->add_flag("--skip-trash", removed->skip_trash, "Remove for good, where there is a trash");
   const auto [making, made] = commands.add("mkdir", "Make directories", mkdir, "The directories");
   making->add_flag("-p,--parents", made->parents, "Those above too, and no error where they are there");
   const auto [measuring, measured] = commands.add("du",
                                                   "Show how large files and directories are: their bytes, and "
                                                   "those of all copies",
-                                                  du, "What to measure", false);
+                                                  du, "Paths to measure", false);
   measuring->add_flag("-s,--summary", measured->summary, "Only the sum of each directory");
   measuring->add_flag("-h,--human-readable", measured->human, "Sizes in KiB, MiB and so on");
   commands.add("stat", "Show all that is known of a file", stat, "The files");

@@ -1,4 +1,4 @@
-// asterism fs count and fs quota: what directories hold, and what they may hold.
+// asterism fs count and fs quota: usage and quotas of directories.
 #include "cli/fs/quota.h"
 
 #include <CLI/CLI.hpp>
@@ -117,7 +117,7 @@ void add_quota(CLI::App& fs, Chosen& chosen) {
   CLI::App* counting = fs.add_subcommand("count", "Count directories, files and bytes");
   const auto counted = add(*counting, chosen, count);
   counting->add_flag("-q,--quota", counted->quota, "First the quotas, and what is left of them");
-  CLI::App* limiting = fs.add_subcommand("quota", "Show or set what directories may hold");
+  CLI::App* limiting = fs.add_subcommand("quota", "Show or set the quotas of directories");
   const auto limited = add(*limiting, chosen, quota);
   limiting->add_option("--names", limited->names_max, "So many files and directories, itself included");
   limiting->add_option("--bytes", limited->bytes_max, "So many bytes, with all copies")

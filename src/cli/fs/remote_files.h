@@ -40,7 +40,7 @@ class RemoteFiles {
   /// Paths that do not begin with '/' lie in /user/NAME.
   std::string absolute(const std::string& path) const;
 
-  /// What the operation answers; empty where that is nothing.
+  /// The operation's response; empty if it has none.
   Task<Result<boost::json::object>> call(HttpMethod method, std::string operation, std::string path,
                                          Parameters parameters = {});
   Task<Result<RemoteFile>> find(std::string path);

@@ -18,7 +18,7 @@ Task<Status> write_token_file(RemoteFiles& files, std::string path) {
     CO_TRY(const auto answer, co_await files.call(HttpMethod::get, "GETDELEGATIONTOKEN", "/", {{"service", service}}));
     const boost::json::value* text = find_member(answer, "Token.urlString");
     if (text == nullptr || !text->is_string())
-      co_return fail(ErrorCode::unavailable, "nobody has to log in to this cluster, so clients need no token");
+      co_return fail(ErrorCode::unavailable, "this cluster has no authentication, so clients need no token");
     CO_TRY(const Bytes token, hdfs::from_url(std::string_view(text->get_string())));
     hdfs::put_text(tokens, service);
     tokens += token;

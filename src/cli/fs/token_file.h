@@ -5,7 +5,7 @@
 
 namespace asterism {
 
-/// One for each node, of whoever the files are asked for. Errors: unavailable where nobody has to log in; unauthorized.
+/// Writes the user's tokens, one for each node. Errors: unavailable without authentication; unauthorized.
 Task<Status> write_token_file(RemoteFiles& files, std::string path);
 
 }  // namespace asterism

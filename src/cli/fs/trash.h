@@ -12,7 +12,7 @@ class Trash {
 
   /// It is there already, or is the trash itself: it can only be removed.
   bool holds(const std::string& path) const;
-  /// Says where it is now. Errors: not_found; invalid_argument for what the trash lies in.
+  /// Says where it is now. Errors: not_found; invalid_argument for an ancestor of the trash.
   Task<Result<std::string>> take(RemoteFiles& files, std::string path) const;
 
  private:

@@ -212,7 +212,7 @@ void add_chain(CLI::App& app, Chosen& chosen) {
     command.add_option("signature", options.signature, "The function, such as transfer(address,uint256)");
     command.add_option("arguments", options.arguments, "Its arguments");
     command.add_option("--from", options.from, "The account that acts")->capture_default_str();
-    command.add_option("--value", options.value, "What it sends: 1.5ether, 20gwei, or wei")->capture_default_str();
+    command.add_option("--value", options.value, "The amount to send: 1.5ether, 20gwei, or wei")->capture_default_str();
   };
   add("status", "Show the latest block", status);
   add("accounts", "Show the accounts whose keys the nodes hold", accounts);
@@ -220,7 +220,7 @@ void add_chain(CLI::App& app, Chosen& chosen) {
   sending->add_option("to", sent->to, "The account or contract")->required();
   add_call_options(*sending, *sent);
   const auto [deploying, deployed] = add("deploy", "Make a contract", deploy);
-  deploying->add_option("file", deployed->file, "Its code: hexadecimal, or what hardhat or solc write")->required();
+  deploying->add_option("file", deployed->file, "Its code: hexadecimal, or the output of hardhat or solc")->required();
   add_call_options(*deploying, *deployed);
   const auto [calling, called] = add("call", "Ask a contract without a transaction", call);
   calling->add_option("to", called->to, "The contract")->required();

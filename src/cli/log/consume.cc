@@ -196,7 +196,7 @@ void add_consume(CLI::App& app, Chosen& chosen) {
   CLI::App* consume = app.add_subcommand("consume", "Print the records of a topic, each as a line");
   consume->add_option("topic", options->topic, "The topic")->required();
   consume->add_option("--from", options->from, LogAccess::place_help)->capture_default_str();
-  consume->add_flag("-f,--follow", options->follow, "Go on with what is written, until Ctrl-C");
+  consume->add_flag("-f,--follow", options->follow, "Keep printing new records, until Ctrl-C");
   consume->add_option("-n,--count", options->count, "At most so many records");
   consume->add_option("--partition", options->partition, "Only this partition");
   consume->add_option("--key", options->key, "Only records with this key");

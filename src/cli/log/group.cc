@@ -11,7 +11,7 @@ struct GroupOptions : LogAccessOptions {
   bool json = false;
 };
 
-/// What a member was told to read, as clients of the type "consumer" write it down for one another.
+/// A member's partitions, as clients of the protocol type "consumer" encode them.
 struct Assignment {
   struct Topic {
     std::string name;
@@ -46,7 +46,7 @@ Task<Status> list_groups(LogAccess& log, const GroupOptions& options) {
   co_return Status();
 }
 
-/// Who reads each partition of each topic.
+/// The member that reads each partition of each topic.
 using Readers = std::map<std::pair<std::string, int32_t>, std::string>;
 
 Task<Result<Readers>> find_readers(LogAccess& log, const Address& coordinator, const GroupOptions& options) {
@@ -153,7 +153,7 @@ void add_group(CLI::App& app, Chosen& chosen) {
     return std::pair(command, options.get());
   };
   add("list", "Show all groups", list_groups);
-  add("show", "Show how far a group has read, and who reads what", show_group);
+  add("show", "Show how far a group has read, and each partition's consumer", show_group);
   const auto [command, options] = add("reset", "Have a group without members go on from another place", reset);
   command->add_option("topic", options->topic, "The topic that it reads")->required();
   command->add_option("--to", options->to, LogAccess::place_help)->required();

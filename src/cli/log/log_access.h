@@ -1,4 +1,4 @@
-// Reaching the log of a cluster: connections to its brokers, and who leads which partition. For the commands about
+// Reaching the log of a cluster: connections to its brokers, and the partitions' leaders. For the commands about
 // topics.
 #pragma once
 
@@ -47,7 +47,7 @@ class LogAccess {
     if (!response) connections_.erase(broker);
     co_return response;
   }
-  /// The first broker that can be reached, and no other: what has no answer may be done all the same.
+  /// The first broker that can be reached, and no other: an unanswered request may still take effect.
   template <class Response, class Request>
   Task<Result<Response>> ask_any(Request request) {
     Result<Response> response = fail(ErrorCode::unavailable, "no node serves the log");
@@ -83,12 +83,12 @@ class LogAccess {
 
   RealCore& core_;
   std::unique_ptr<Network> tls_;  // null: plain bytes
-  std::string user_, password_;   // none: nobody has to log in
+  std::string user_, password_;   // empty without authentication
   std::vector<Address> brokers_;
   std::map<Address, std::unique_ptr<kafka::KafkaClient>> connections_;
 };
 
-/// What the broker answered, as an error of a command: its own words where it has some.
+/// The broker's answer, as an error of a command: its own words where it has some.
 Status check(kafka::Error error, const std::optional<std::string>& message = {});
 
 }  // namespace asterism

@@ -1,4 +1,4 @@
-// What the subcommands of `topic` and `group` share.
+// Code shared by the subcommands of `topic` and `group`.
 #pragma once
 
 #include <CLI/CLI.hpp>

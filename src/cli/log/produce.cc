@@ -220,7 +220,7 @@ void add_produce(CLI::App& app, Chosen& chosen) {
   produce->add_option("file", options->file, "The file (standard input)");
   produce->add_option("--format", options->format, "lines, or jsonl as asterism consume --json prints it (by the name)")
       ->check(CLI::IsMember({"lines", "jsonl"}));
-  produce->add_option("--key-separator", options->key_separator, "What stands before it in a line is the record's key");
+  produce->add_option("--key-separator", options->key_separator, "The part of a line before it is the record's key");
   add_access_options(*produce, *options);
   produce->add_flag("--json", options->json, "Print the result as a line of JSON");
   when_chosen(*produce, chosen, [options] { return run_produce(*options); });

@@ -132,7 +132,7 @@ Task<Result<Bytes>> NodeFiles::call(Call call) {
         }
         error = bytes.error();
       } else {
-        // The node may only have closed what was silent for a while.
+        // The node may only have closed an idle connection.
         if (connection->used && response.error().code != ErrorCode::timeout) continue;
         error = response.error();
       }

@@ -10,7 +10,7 @@ namespace {
 
 /// As many as the head of a request has room for.
 constexpr size_t ranges_at_once = 500;
-/// Nodes forget removed files that nobody touches for a day.
+/// Nodes forget removed files that are unused for a day.
 constexpr Duration touch_every = 1h;
 
 }  // namespace
@@ -106,7 +106,7 @@ Task<Status> OpenFiles::send(FilePtr file) {
 
 Task<Status> OpenFiles::flush(uint64_t id) {
   const FilePtr file = find(id);
-  // What is on its way to the nodes has to arrive, too.
+  // Waits for writes in flight, too.
   if (file == nullptr || (file->pending.empty() && file->sending.empty())) co_return Status();
   co_return co_await send(file);
 }
@@ -134,7 +134,7 @@ Task<void> OpenFiles::keep_up() {
   Instant touched = core_.clock().now();
   while (true) {
     co_await sleep_for(pending_for);
-    (void)co_await flush_all();  // whoever closes or syncs a file hears of an error
+    (void)co_await flush_all();  // errors are reported by close or fsync
     if (core_.clock().now() - touched < touch_every) continue;
     touched = core_.clock().now();
     const auto now = std::to_string(core_.clock().wall_now().us);

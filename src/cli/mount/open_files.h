@@ -7,7 +7,7 @@
 
 namespace asterism {
 
-/// What is written gathers here until a program asks for it to be kept (flush), for some seconds, or until it is much.
+/// Buffers writes until a program flushes, some seconds pass, or the buffer is full.
 /// Used by one core.
 class OpenFiles {
  public:
@@ -18,7 +18,7 @@ class OpenFiles {
   OpenFiles(RealCore& core, NodeFiles& nodes);
 
   void open(uint64_t id);
-  /// The counterpart of open(). What cannot be written then is lost, which standard error says.
+  /// The counterpart of open(). Data that cannot be written then is lost, which standard error says.
   Task<void> close(uint64_t id);
   bool any() const { return !files_.empty(); }
   bool is_open(uint64_t id) const { return files_.contains(id); }
@@ -34,7 +34,7 @@ class OpenFiles {
   Task<Status> flush_all();
   /// Also of a file that is not open.
   Task<Status> resize(uint64_t id, uint64_t bytes);
-  /// Adds what the nodes do not know of a file.
+  /// Adds the effect of buffered writes.
   void complete(Names::Entry& entry);
 
  private:

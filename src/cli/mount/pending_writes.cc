@@ -20,7 +20,7 @@ void PendingWrites::write(uint64_t offset, BytesView bytes) {
   std::ranges::copy(bytes.substr(0, inside), range.begin() + static_cast<ptrdiff_t>(at));
   range += bytes.substr(inside);
   bytes_ += range.size() - before;
-  // What comes behind it is now partly or wholly in it, or goes on where it ends.
+  // Merges the following ranges that it overlaps or touches.
   while (next != ranges_.end() && next->first <= end) {
     const uint64_t here = into->first + range.size();
     bytes_ -= next->second.size();

@@ -1,4 +1,4 @@
-// What programs wrote to a file and no node has yet: ranges that neither overlap nor touch one another. Pure.
+// Writes to a file that no node has yet: ranges that neither overlap nor touch one another. Pure.
 #pragma once
 
 #include <map>
@@ -10,9 +10,9 @@ namespace asterism {
 
 class PendingWrites {
  public:
-  /// Takes the place of what is there.
+  /// Overwrites pending bytes.
   void write(uint64_t offset, BytesView bytes);
-  /// These are older than what is there.
+  /// These are older than the pending bytes.
   void write_below(PendingWrites older);
   /// The first ranges, in order; at least one.
   PendingWrites take(size_t ranges_max, uint64_t bytes_max);

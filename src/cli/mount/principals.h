@@ -6,7 +6,7 @@
 
 namespace asterism {
 
-/// A number without a name is its digits in the cluster, and a name that is unknown here is nobody's.
+/// A number without a name is its digits in the cluster, and a name that is unknown here maps to `nobody`.
 class Principals {
  public:
   /// The cluster's user in whose name all is done is the one who runs this process.

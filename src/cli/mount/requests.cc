@@ -35,7 +35,7 @@ constexpr Type types[] = {{Kind::file, S_IFREG, "FILE"},
 mode_t type_of(const Names::Entry& entry) { return std::ranges::find(types, entry.kind, &Type::kind)->bits; }
 
 /// How long the kernel believes what it was told of a directory, and of the attributes of an open file. It asks for the
-/// name of a file each time, so that what others wrote is seen when it is opened.
+/// name of a file each time, so that other clients' writes are seen when it is opened.
 constexpr double believed_s = 1;
 constexpr unsigned no_replace = 1;  // RENAME_NOREPLACE
 
@@ -167,7 +167,7 @@ Task<int> Requests::set_attributes(Request request, uint64_t id, struct stat wan
     if (!done) co_return number_of(done.error());
   }
   if ((which & (FUSE_SET_ATTR_ATIME | FUSE_SET_ATTR_MTIME)) != 0) {
-    // What is written later would set the time again.
+    // A later write would set the time again.
     if (const Status flushed = co_await open_.flush(id); !flushed) co_return number_of(flushed.error());
     const std::string now = std::to_string(core_.clock().wall_now().us);
     Parameters parameters;
@@ -208,7 +208,7 @@ Task<int> Requests::make(Request request, uint64_t directory, std::string name, 
   }
   auto made = co_await nodes_.entry(std::move(call));
   if (!made && made.error().code == ErrorCode::already_exists && open && (open->flags & O_EXCL) == 0)
-    made = co_await nodes_.find(path_by_id(directory, name));  // somebody was faster
+    made = co_await nodes_.find(path_by_id(directory, name));  // another client made it first
   if (!made) co_return number_of(made.error());
   const fuse_entry_param answer = answer_of(*made);
   if (!open) {

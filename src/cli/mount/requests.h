@@ -1,4 +1,4 @@
-// What the kernel asks of a mounted folder, answered from the cluster. The ids of entries are its numbers of inodes.
+// The kernel's requests for a mounted folder, answered from the cluster. The ids of entries are its numbers of inodes.
 #pragma once
 
 #include <sys/stat.h>
@@ -12,7 +12,7 @@ struct fuse_entry_param;
 
 namespace asterism {
 
-/// Each function answers its request; what it returns is 0, or the number of the error that is to be answered. Used by
+/// Each function answers its request and returns 0, or the number of the error that is to be answered. Used by
 /// one core.
 class Requests {
  public:

@@ -76,7 +76,7 @@ fuse_lowlevel_ops make_operations() {
 void add_contents(fuse_lowlevel_ops& on) {
   on.open = [](auto request, auto id, auto* open) {
     requests(request).open(id);
-    open->keep_cache = 1;  // the kernel drops what changed
+    open->keep_cache = 1;  // the kernel drops the pages of changed files
     fuse_reply_open(request, open);
   };
   on.read = [](auto request, auto id, auto size, auto offset, auto) {
@@ -154,7 +154,7 @@ class Session final : public MountSession {
  private:
   struct Reader {
     std::mutex mutex;
-    RealCore* core = nullptr;  // null when nobody listens any more
+    RealCore* core = nullptr;  // null once requests are no longer taken
   };
   fuse_session* session_;
   std::shared_ptr<Reader> reader_ = std::make_shared<Reader>();

@@ -13,7 +13,7 @@ class MountSession {
  public:
   virtual ~MountSession() = default;  // unmounts the folder, also where programs use it still
 
-  /// `ended`: the folder was unmounted by somebody else. Both must outlive it. Errors: io, saying what to do.
+  /// `ended`: the folder was unmounted by another process. Both must outlive it. Errors: io, saying what to do.
   static Result<std::unique_ptr<MountSession>> begin(RealCore& core, Requests& requests, const std::string& folder,
                                                      std::function<void()> ended);
 };

@@ -1,5 +1,5 @@
-// The nodes whose folders are on this machine, as commands that work on snapshots ask them: with what only those know
-// who may read those folders.
+// The nodes whose folders are on this machine, as commands that work on snapshots ask them: with the secrets
+// from those folders.
 #pragma once
 
 #include <memory>
@@ -22,7 +22,7 @@ class BackupNodes {
   size_t size() const { return nodes_.size(); }
   const std::string& name(size_t node) const { return nodes_[node].config.name; }
 
-  /// What the node answers. Errors: closed and timeout where it does not; unavailable, overloaded and unauthorized (it
+  /// The node's answer. Errors: closed and timeout where it does not; unavailable, overloaded and unauthorized (it
   /// was started anew), where another attempt may succeed; invalid_argument and corrupt where none does. All but the
   /// first two are in the node's own words.
   Task<Result<Bytes>> post(size_t node, std::string target, Bytes body, Duration limit);

@@ -39,7 +39,7 @@ Task<Status> BatchSender::open(std::vector<RingNode> ring) {
   for (Node& node : nodes_) {
     last = co_await connect(node);
     any |= last.has_value();
-    // What a server refuses, the others refuse too.
+    // If one node rejects the statement, all do.
     if (!last && last.error().code == ErrorCode::invalid_argument) co_return last;
   }
   if (!any) co_return last;
@@ -144,7 +144,7 @@ Task<void> BatchSender::start(size_t at, Batch batch) {
   permits.batch = co_await batches_.acquire();
   permits.bytes = co_await bytes_.acquire(std::min(batch.envelope.size(), bytes_under_way_max));
   deliveries_.spawn(deliver(at, std::move(batch), std::move(permits)));
-  // So that what was started is also sent.
+  // Lets the new task send its batch.
   co_await yield_now();
 }
 

@@ -1,4 +1,4 @@
-// The operations of a load: what is asked of whom, and what came of it.
+// The operations of a load: requests, their routing and their results.
 #include <algorithm>
 
 #include "base/hash.h"
@@ -88,7 +88,7 @@ BenchKind BenchRun::choose_kind() {
   return core_.random().chance(0.5) ? BenchKind::write : BenchKind::read;
 }
 
-/// What was wrong with it; "" where nothing was.
+/// The reason for the failure; "" on success.
 std::string BenchRun::problem_of(BenchKind kind, const Result<cql::CqlReply>& reply) {
   if (!reply) return reply.error().code == ErrorCode::timeout ? "no answer within 10 s" : "the connection ended";
   if (const wire::ErrorResponse* error = reply->error()) return cql_error_name(error->code);

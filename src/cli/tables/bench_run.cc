@@ -1,4 +1,4 @@
-// Before and after the operations of a load: connections, tables, and what is said of it.
+// Before and after the operations of a load: connections, tables, and the report.
 #include "cli/tables/bench_run.h"
 
 #include <algorithm>
@@ -85,7 +85,7 @@ void BenchRun::await_last_answers() {
 
 Task<Status> BenchRun::run() {
   CO_TRY(cluster_, CqlCluster::open(core_, options_.access));
-  // With an address the folder is another cluster's, as far as anybody knows.
+  // With an address the folder may be another cluster's.
   load_ = std::make_unique<ServerLoad>(core_, options_.access.address.empty() ? options_.access.data : "");
   CO_TRY_STATUS(co_await connect());
   Status done = co_await make_tables();
@@ -176,7 +176,7 @@ Task<void> BenchRun::drop_tables() {
   if (!dropped) print_error(fmt::format("keyspace {} stays: {}", keyspace, dropped.error().message));
 }
 
-/// What is to be read, unless an earlier run with --keep left it: the table's comment says what is in it.
+/// Loads the rows to read, unless a run with --keep left them: the table's comment describes them.
 Task<Status> BenchRun::load() {
   {
     CO_TRY(const auto client, co_await cluster_->connect(connect_limit, bench_version));

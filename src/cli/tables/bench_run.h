@@ -1,4 +1,4 @@
-// A load of reads and writes on a cluster, and what it took: for an operator who wants to know what he has.
+// A benchmark: loads a cluster with reads and writes and measures them.
 #pragma once
 
 #include <array>
@@ -36,7 +36,7 @@ struct BenchOptions {
   bool json = false;
 };
 
-/// What was measured of operations of one kind, or of all.
+/// Measurements of operations of one kind, or of all.
 struct BenchFigures {
   LatencyHistogram time;
   Duration slowest{0};
@@ -59,14 +59,14 @@ class BenchRun {
   BenchRun(RealCore& core, const BenchOptions& options);
   ~BenchRun();
 
-  /// Makes the keyspace, loads what is to be read, measures, and drops the keyspace. Errors: what keeps it from
+  /// Makes the keyspace, loads the rows to read, measures, and drops the keyspace. Errors: those that keep it from
   /// beginning; operations that fail are counted.
   Task<Status> run();
   /// Ends the measuring, or the loading before it.
   void interrupt();
   bool measured() const { return begun_.ns != 0; }
   uint64_t operations() const { return all().time.count(); }
-  /// What is known at the end, as lines for people or as one of JSON.
+  /// The summary, as lines for people or as one of JSON.
   std::string summary() const;
 
  private:
@@ -110,7 +110,7 @@ class BenchRun {
   std::unique_ptr<ServerLoad> load_;
   size_t nodes_ = 0;
   std::vector<Connection> connections_;
-  std::vector<std::pair<int64_t, size_t>> ring_;  // tokens, sorted, and the node that owns what leads to them
+  std::vector<std::pair<int64_t, size_t>> ring_;  // tokens, sorted, and the node that owns the range up to each
   size_t turn_ = 0;
   std::array<Bytes, bench_kinds> prepared_;
   Bytes noise_;  // values are parts of it

@@ -45,7 +45,7 @@ void add_access_options(CLI::App& command, CqlAccessOptions& options) {
   command.add_option("--password-file", options.password_file,
                      "File with the password in its first line; without it the terminal is asked");
   command.add_flag("--tls", options.tls, "Encrypt; a local cluster's folder says so itself")
-      ->needs(command.add_option("--ca", options.ca, "PEM file: who signed the nodes' certificates"));
+      ->needs(command.add_option("--ca", options.ca, "PEM file: the authority that signed the nodes' certificates"));
   CLI::Option* key = command.add_option("--key", options.key, "PEM file: the certificate's private key");
   command.add_option("--certificate", options.certificate, "PEM file: shown to nodes that ask for one")->needs(key);
 }

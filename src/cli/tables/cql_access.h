@@ -23,7 +23,7 @@ struct CqlAccessOptions {
   std::string data = default_data_folder;
   std::string user, password_file;  // without a file, the password is asked for on the terminal
   bool tls = false;                 // with `address`; the folder of a local cluster says so itself
-  std::string ca;                   // PEM: who signed the nodes' certificates
+  std::string ca;                   // PEM: the authority that signed the nodes' certificates
   std::string certificate, key;     // PEM: shown to nodes that ask for one
 };
 

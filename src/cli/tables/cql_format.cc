@@ -118,7 +118,7 @@ bool is_in(std::span<const Range> ranges, char32_t c) {
   return at != ranges.end() && at->first <= c;
 }
 
-/// The next character of valid UTF-8; whatever else there is counts byte by byte.
+/// The next character of valid UTF-8; invalid UTF-8 counts byte by byte.
 char32_t take_character(std::string_view& text) {
   const auto first = static_cast<uint8_t>(text[0]);
   const size_t size = first < 0x80 ? 1 : first < 0xE0 ? 2 : first < 0xF0 ? 3 : 4;

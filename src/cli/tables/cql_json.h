@@ -1,6 +1,6 @@
 // Values of columns as JSON, both ways: numbers of up to 64 bits, booleans, and collections are JSON's own; everything
 // else is a string in the form that CQL reads. Maps are objects, whose keys are the key's string, or its JSON in one.
-// What to_json() writes, from_json() reads back to an equal value.
+// from_json() reads the output of to_json() back to an equal value.
 #pragma once
 
 #include "cli/json_parser.h"

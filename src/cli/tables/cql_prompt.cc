@@ -6,7 +6,7 @@
 namespace asterism {
 namespace {
 
-/// Where what was typed is kept; empty where there is no home.
+/// The history file; empty where there is no home.
 std::string history_path() {
   std::string folder;
   if (const auto state = environment("XDG_STATE_HOME"); state && state->starts_with('/'))

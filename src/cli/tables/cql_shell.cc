@@ -107,7 +107,7 @@ std::string argument_of(const std::string& statement) {
 
 }  // namespace
 
-/// What has been shown of one result.
+/// The printed part of one result.
 struct CqlShell::Page {
   std::optional<TableText> table;
   bool expanded = false, statements = false;
@@ -233,7 +233,7 @@ void CqlShell::show_rows(const wire::Rows& rows, Page& page) {
     }
     return write(text);
   }
-  // What DESCRIBE answers is to be read, or run again.
+  // The output of DESCRIBE is to be read, or run again.
   if (!columns.empty() && columns.back().name == "create_statement") {
     for (wire::RowCursor cursor(rows); cursor.next(cells);)
       if (cells.back()) text += fmt::format("{}\n\n", *cells.back());
@@ -365,7 +365,7 @@ bool CqlShell::run_command(const std::string& command, const StatementSplitter::
   const std::string where = source.empty() ? "" : fmt::format("{}:{}: ", source, statement.line);
   if (command == "COPY")
     return refuse(where + "COPY is a command of its own here: asterism import and asterism export, see their --help");
-  return refuse(fmt::format("{}{} is not offered; HELP says what is", where, command));
+  return refuse(fmt::format("{}{} is not offered; HELP lists the commands", where, command));
 }
 
 bool CqlShell::run(const StatementSplitter::Statement& statement, const std::string& source) {

@@ -27,7 +27,7 @@ class CqlShell {
   /// All statements of a text; stops at the first that fails.
   bool run_all(std::string_view text, const std::string& source);
 
-  /// EXIT was given, or nobody reads the output any more.
+  /// EXIT was given, or the output was closed.
   bool leaving() const { return leaving_; }
   const std::string& keyspace() const { return keyspace_; }
   /// As of a moment ago; empty where they cannot be had.

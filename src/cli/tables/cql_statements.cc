@@ -92,7 +92,7 @@ class Candidates {
 
 struct Typed {
   std::vector<Token> before;  // whole tokens
-  std::string_view word;      // what is being typed; may be empty
+  std::string_view word;      // the word being typed; may be empty
   std::string qualifier;      // of "keyspace." in front of it
 };
 

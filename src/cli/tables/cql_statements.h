@@ -21,7 +21,7 @@ class StatementSplitter {
     uint32_t column = 1;  // likewise, in bytes
   };
   void feed(std::string_view text) { text_ += text; }
-  /// With `last`, what is left is a statement too.
+  /// With `last`, the remaining text is a statement too.
   std::optional<Statement> next(bool last = false);
   /// Nothing but blanks and whole comments is waiting.
   bool idle() const;
@@ -45,7 +45,7 @@ struct SchemaNames {
   std::map<std::string, std::map<std::string, Columns>> keyspaces;
 };
 
-/// What may stand at the end of `statement`, which is typed up to there.
+/// Completions for the end of `statement`, which is typed up to there.
 Completion complete_cql(std::string_view statement, const SchemaNames& names, const std::string& keyspace);
 
 }  // namespace asterism

@@ -134,7 +134,7 @@ const char* CsvReader::take_plain(const Window& in, const char* at, Raw& raw, Fo
     if (*at == '"') {
       if (is_blank(field, at)) return take_quoted(in, at, raw, found);
       found = bad(in, at,
-                  at[-1] == '\\' && !escapes() ? "a quote behind a backslash: --escape '\\' reads what escapes with it"
+                  at[-1] == '\\' && !escapes() ? "a quote behind a backslash: --escape '\\' reads such files"
                                                : "a quote within a field that does not begin with one");
       return nullptr;
     }
@@ -169,7 +169,7 @@ const char* CsvReader::take_quoted(const Window& in, const char* at, Raw& raw, F
   if (at == in.end || *at == dialect_.delimiter || *at == '\n' || *at == '\r') return at;
   found =
       bad(in, closed,
-          closed[-2] == '\\' && !escapes() ? "a quote behind a backslash: --escape '\\' reads what escapes with it"
+          closed[-2] == '\\' && !escapes() ? "a quote behind a backslash: --escape '\\' reads such files"
                                            : "a closing quote must be followed by a delimiter or the end of the line");
   return nullptr;
 }

@@ -29,7 +29,7 @@ struct CsvField {
   bool quoted = false;
 };
 
-/// Where a record stands, or what is wrong with it. Lines and columns count from 1, columns in bytes.
+/// A record's position, or its error. Lines and columns count from 1, columns in bytes.
 struct CsvError {
   uint64_t line = 0;
   uint64_t column = 0;
@@ -85,7 +85,7 @@ class CsvReader {
   bool escapes() const { return dialect_.escape != '"'; }
 
   CsvDialect dialect_;
-  std::array<bool, 256> special_{};  // what ends the plain part of a field
+  std::array<bool, 256> special_{};  // bytes that end the plain part of a field
   std::vector<Raw> raw_;
   std::vector<CsvField> fields_;
   CsvError error_;

@@ -24,7 +24,7 @@ struct Sample {
   uint64_t line;  // of its begin
 };
 
-/// What the records are with one delimiter.
+/// The records as parsed with one delimiter.
 struct Reading {
   CsvDialect dialect;
   std::vector<Record> records;
@@ -173,7 +173,7 @@ Status take_header(const Reading& reading, const TableInfo& table, const CsvForm
     form.notes.push_back(fmt::format("line {} names the columns (--no-header reads it as a row)", record.line));
   }
   if (*header > 0)
-    form.notes.push_back(fmt::format("what stands above the names of columns in line {} is skipped", record.line));
+    form.notes.push_back(fmt::format("the text above the names of columns in line {} is skipped", record.line));
   form.names_line = record.line;
   if (form.names.empty()) form.names = texts_of(record);
   form.begin += record.end;

@@ -15,10 +15,10 @@ struct CsvForm {
   uint64_t names_line = 0;         // of the header; 0: there is none
   size_t begin = 0;                // of the first row, in the text
   uint64_t line = 1;               // likewise
-  std::vector<std::string> notes;  // what was found and nobody said, with the option that decides
+  std::vector<std::string> notes;  // detected settings, each with the option that sets it
 };
 
-/// What options say already.
+/// The settings given by options.
 struct CsvFormAsked {
   CsvDialect dialect;
   bool delimiter_said = false;

@@ -53,7 +53,8 @@ TEST(Csv, RecordsAsPeopleWriteThem) {
         << "lines end in any way; within quotes they do not";
     EXPECT_EQ(read("a,b\n  \n,,,\n \t, \nc,d\n,\n", piece), (Records{{"a", "b"}, {"c", "d"}}))
         << "blank lines are none";
-    EXPECT_EQ(read("a, \"b, c\" , d\n", piece), (Records{{"a", "b, c'", " d"}})) << "blanks around quotes are nobody's";
+    EXPECT_EQ(read("a, \"b, c\" , d\n", piece), (Records{{"a", "b, c'", " d"}}))
+        << "blanks around quotes belong to no field";
     EXPECT_EQ(read("\"\"\n\" \",\n", piece), (Records{{"'"}, {" '", ""}})) << "quotes say that a blank is meant";
   }
 }

@@ -127,7 +127,7 @@ void ExportRun::cut_ranges(const std::vector<RingNode>& ring) {
   for (size_t i = 0; i < ring.size(); ++i)
     for (int64_t token : ring[i].tokens) ends.emplace_back(token, i);
   std::ranges::sort(ends);
-  // What is behind the last token belongs to the first one's owner.
+  // The range after the last token belongs to the first one's owner.
   if (ends.empty() || ends.back().first != INT64_MAX) ends.emplace_back(INT64_MAX, ends.empty() ? 0 : ends[0].second);
   int64_t after = INT64_MIN;
   for (const auto& [end, node] : ends) {
@@ -344,7 +344,7 @@ void add_export(CLI::App& app, Chosen& chosen) {
       ->add_option("--escape", options->escape,
                    "In front of quotes and of itself in CSV; '\\' is what cqlsh's COPY FROM reads")
       ->capture_default_str();
-  command->add_option("--null", options->null_text, "What stands for null in CSV; values like it are quoted")
+  command->add_option("--null", options->null_text, "The text that stands for null in CSV; values like it are quoted")
       ->capture_default_str();
   command->add_option("--concurrency", options->concurrency, "Token ranges that are read at once")
       ->check(CLI::Range(1, 256))

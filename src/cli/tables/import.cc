@@ -87,19 +87,20 @@ void add_import(CLI::App& app, Chosen& chosen) {
   import->add_flag("--skip-unknown", options.skip_unknown, "Leave out columns of the file that the table lacks");
   import->add_option("--delimiter", options.form.delimiter,
                      "Between the fields of CSV; \\t for tabs (found among , ; tab and |)");
-  import->add_option("--escape", options.form.escape,
-                     "What escapes quotes in CSV, such as '\\'; cqlsh for files of its COPY TO (quotes are doubled)");
+  import->add_option(
+      "--escape", options.form.escape,
+      "The character that escapes quotes in CSV, such as '\\'; cqlsh for files of its COPY TO (quotes are doubled)");
   import->add_option("--encoding", options.form.encoding,
                      "Of the text, such as windows-1252 (UTF-8, or what its byte order mark says)");
   import
       ->add_option("--decimal", options.form.decimal,
-                   "What is in front of decimals: with , 1.234,50 is 1234.50 (a point, and no thousands)")
+                   "The decimal separator: with , 1.234,50 is 1234.50 (a point, and no thousands)")
       ->check(CLI::IsMember({",", "."}));
   import
       ->add_option(
           "--dates", options.form.dates,
           "iso, dmy (31/12/2026), mdy, serial (46387, as spreadsheets count days) or unix (seconds); without it "
-          "what has two readings is an error")
+          "an ambiguous date is an error")
       ->check(CLI::IsMember({"iso", "dmy", "mdy", "serial", "unix"}));
   import
       ->add_option(

@@ -1,4 +1,4 @@
-// How far an import is: what is acknowledged of the input, and what of that is on disk so that it can go on.
+// An import's progress: the acknowledged part of the input, saved on disk for --resume.
 #pragma once
 
 #include <deque>
@@ -14,12 +14,12 @@ namespace asterism {
 /// Everything in front of `offset` is stored in the cluster, or rejected.
 struct ImportPosition {
   uint64_t offset = 0;  // in the input
-  uint64_t line = 1;    // of what is at offset
+  uint64_t line = 1;    // the line at offset
   uint64_t rows = 0, rejected = 0;
   uint64_t rejects_bytes = 0;  // of the file of rejected rows
 };
 
-/// How the input is written: what options say, and what was found. Empty: nobody said, which is UTF-8, a comma, doubled
+/// How the input is written: as given by options or detected. Empty means the default: UTF-8, a comma, doubled
 /// quotes and values as CQL has them.
 inline constexpr const char* cqlsh_escape = "cqlsh";  // backslashes, twice
 struct InputForm {
@@ -33,7 +33,7 @@ struct InputForm {
   Beside beside(const InputForm& earlier) const;
 };
 
-/// What a later run must know; kept beside the input.
+/// The state for --resume; kept beside the input.
 struct ImportRecord {
   std::string settings;              // the table and how the input is read: another run must say the same
   std::vector<std::string> columns;  // names of the fields

@@ -15,7 +15,7 @@ constexpr size_t stretches_max = 64, rejected_bytes_shown = 200;
 constexpr Duration input_wait = 100ms;
 constexpr size_t mark_bytes_max = 4;
 
-/// The bytes as text: what is no UTF-8 becomes one character a byte.
+/// The bytes as text: invalid UTF-8 becomes one character a byte.
 std::string as_text(std::string_view raw) {
   if (datastore::validate(datastore::TypeKind::text, raw)) return std::string(raw);
   std::string out;
@@ -50,7 +50,7 @@ Result<Bytes> ImportRun::read_piece(uint64_t offset, size_t size) const {
   return options_.from_stdin() ? Result<Bytes>(Bytes()) : read_file_at(input_.get(), offset, size, options_.file);
 }
 
-/// Two pieces ahead of whoever takes them; an empty one is the end.
+/// Reads two pieces ahead of the consumer; an empty one is the end.
 Task<void> ImportRun::read_ahead() {
   // Where characters change their size, the input's begin must be read again to know where to go on.
   uint64_t offset = decoder_.is_utf8() ? offset_ : 0, skip = offset_ - offset;
@@ -167,7 +167,7 @@ Task<Status> ImportRun::send_rows() {
   co_return Status{};
 }
 
-/// What has been read goes out before it waits, ten times a second.
+/// Sends pending rows before it waits, ten times a second.
 Task<void> ImportRun::keep_rate() {
   if (options_.rows_per_s == 0 || rows_ % std::max<uint64_t>(1, options_.rows_per_s / 10) != 0) co_return;
   co_await sender_->send_all();
@@ -176,7 +176,7 @@ Task<void> ImportRun::keep_rate() {
   if (const Duration early = begun_ + due - core_.executor().now(); early > 0ns) co_await sleep_for(early);
 }
 
-/// A batch that is filled slowly must not hold back what is behind it for ever.
+/// A batch that is filled slowly must not hold back later rows for ever.
 Task<Status> ImportRun::end_stretch() {
   tracker_->close(offset_, next_line());
   stretch_begin_ = offset_;

@@ -24,7 +24,7 @@ bool is_json(const std::string& file, BytesView begin) {
   return folded(file).ends_with(".json") && first != BytesView::npos && (begin[first] == '{' || begin[first] == '[');
 }
 
-/// What to do with a file that is no text; empty where it may be.
+/// Advice for a file that is no text; empty where it may be.
 std::string advice_for(BytesView begin) {
   constexpr std::pair<BytesView, const char*> formats[] = {
       {BytesView("\x1F\x8B", 2), "it is compressed: gunzip -c FILE | asterism import KEYSPACE.TABLE -"},
@@ -50,7 +50,7 @@ ImportRun::~ImportRun() {
   disk_.reset();
 }
 
-/// What decides how the input's bytes become rows.
+/// The settings that decide how the input's bytes become rows.
 std::string ImportRun::settings() const {
   return fmt::format("table={} format={} header={} delimiter={:#x} null={} rejects={}", table_.quoted_name(),
                      jsonl_ ? "jsonl" : "csv", options_.header.value_or(false),
@@ -134,7 +134,7 @@ Status ImportRun::read_record() {
   return {};
 }
 
-/// What an earlier run rejected behind its position is rejected again, so it goes.
+/// Drops an earlier run's rejects beyond its saved position: those rows will be rejected again.
 Status ImportRun::open_rejects() {
   if (options_.errors_max == 0) return {};
   const std::string path = options_.from_stdin() && options_.rejects.empty() ? "rejects" : options_.rejects_path();
@@ -240,7 +240,7 @@ Task<void> ImportRun::save_regularly() {
   }
 }
 
-/// Rejects first, so that the record never counts what is not there.
+/// Rejects first, so that the record never counts unwritten ones.
 Task<Status> ImportRun::save() {
   while (saving_) co_await saved_.wait();
   if (save_error_) co_return fail(*save_error_);

@@ -49,7 +49,7 @@ class ImportRun {
     pieces_.close();
   }
   bool begun() const { return begun_.ns != 0; }
-  /// What is known at the end, as words or as JSON.
+  /// The summary, as words or as JSON.
   std::string summary() const;
 
  private:
@@ -126,7 +126,7 @@ class ImportRun {
   std::atomic<bool> reading_ends_ = false;
   uint64_t saved_offset_ = UINT64_MAX;
   bool saving_ = false;
-  WaitQueue saved_;                  // who waits for the end of that
+  WaitQueue saved_;                  // tasks waiting for the save to end
   std::optional<Error> save_error_;  // rejects that could not be written
   Instant begun_{0};
   uint64_t begun_offset_ = 0, begun_rows_ = 0;

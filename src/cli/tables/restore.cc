@@ -43,7 +43,7 @@ int run_restore(RestoreArguments& given) {
     return 0;
   }
   print_error(done ? done->error().message : "interrupted");
-  if (run.begun()) print_error("what was written stays; the same command again is safe and writes it all");
+  if (run.begun()) print_error("the rows written so far stay; the same command again is safe and writes it all");
   return 1;
 }
 
@@ -52,7 +52,7 @@ int run_restore(RestoreArguments& given) {
 void add_restore(CLI::App& app, Chosen& chosen) {
   auto given = std::make_shared<RestoreArguments>();
   RestoreOptions& options = given->options;
-  CLI::App* restore = app.add_subcommand("restore", "Bring what a snapshot holds into a running cluster of any size");
+  CLI::App* restore = app.add_subcommand("restore", "Restore a snapshot into a running cluster of any size");
   restore->add_option("folder", options.folders, "data/snapshots/NAME of each node, or copies of them")->required();
   add_data_option(*restore, options.data, "The folder of the cluster to restore into");
   restore->add_option("--keyspace", options.keyspace, "Only this keyspace");

@@ -24,7 +24,7 @@ using datastore::token_key;
 
 namespace {
 
-/// What a cell takes beside its value and path, at most.
+/// The bytes that a cell takes beside its value and path, at most.
 constexpr size_t cell_overhead_bytes = 40;
 
 std::string place_words(const Column& column) {

@@ -16,7 +16,7 @@ class ColumnMap {
  public:
   /// Errors: invalid_argument, naming the column that the other table lacks or has in another form.
   static Result<ColumnMap> make(const datastore::Table& saved, const datastore::Table& to);
-  /// A row's value for the other table. What belongs to columns that were dropped before is left out; what is left may
+  /// A row's value for the other table. Cells of columns that were dropped before are left out; the result may
   /// be empty(). Heads stay as they are. Errors: corrupt.
   Result<Bytes> map(datastore::Place place, BytesView value) const;
   /// Whether map() changes nothing.
@@ -38,7 +38,7 @@ struct RestoreSource {
 /// Collects mutations, each behind its length, as POST /restore/rows takes them.
 class MutationBundle {
  public:
-  /// Of what lies under one key. Larger ones are cut into parts, which merge to the same.
+  /// The limit for a value under one key. Larger ones are cut into parts, which merge to the same.
   static constexpr size_t piece_bytes_max = 256 << 10;
   static constexpr size_t mutation_bytes = 64 << 10;
 
@@ -47,7 +47,7 @@ class MutationBundle {
   /// Errors: corrupt.
   Status add(datastore::Place place, BytesView clustering, BytesView value);
   size_t bytes() const { return bytes_.size() + (open_ ? open_->encoded().size() : 0); }
-  /// What was collected; the bundle is empty then.
+  /// The collected mutations; the bundle is empty then.
   Bytes take();
 
  private:

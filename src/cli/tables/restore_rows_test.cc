@@ -105,7 +105,7 @@ TEST(ColumnMap, RefusesWhatWouldBeReadAsSomethingElse) {
   EXPECT_EQ(refused([](Table& to) { to.columns.push_back(column(9, "more", "int", ColumnKind::regular)); }), "");
 }
 
-/// What mutations make of an empty table.
+/// The result of applying mutations to an empty table.
 std::map<Bytes, Bytes> applied(BytesView bundle) {
   std::map<Bytes, Bytes> rows;
   ByteReader in(bundle);

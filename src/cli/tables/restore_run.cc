@@ -94,9 +94,10 @@ Status RestoreRun::check_folders() const {
   for (const std::string& node : first.nodes)
     if (std::ranges::find(there, node) == there.end()) missing.push_back(node);
   if (!missing.empty() && !options_.json)
-    (void)write_descriptor(2, fmt::format("asterism: snapshot {} is of {} too, whose folders are not given: what only "
-                                          "they had is not restored\n",
-                                          printable(first.name), printable(words_of(missing))));
+    (void)write_descriptor(
+        2, fmt::format("asterism: snapshot {} is of {} too, whose folders are not given: data that only "
+                       "they had is not restored\n",
+                       printable(first.name), printable(words_of(missing))));
   return {};
 }
 
@@ -248,7 +249,7 @@ Task<Status> RestoreRun::write_tables() {
   co_return Status{};
 }
 
-/// What waited on a node for others may be all that there is of a write at ANY.
+/// A hint may be the only copy of a write at ANY.
 Task<Status> RestoreRun::write_hints() {
   doing_ = "hints";
   for (const auto& folder : folders_) {

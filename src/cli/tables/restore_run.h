@@ -1,4 +1,4 @@
-// One restore: reads folders of a snapshot, makes what keyspaces and tables are missing, and writes every version there
+// One restore: reads folders of a snapshot, makes missing keyspaces and tables, and writes every version there
 // is to the replicas that the cluster has now.
 #pragma once
 
@@ -33,10 +33,10 @@ class RestoreRun {
   RestoreRun(RealCore& core, const RestoreOptions& options);
   ~RestoreRun() { tasks_.cancel(); }
 
-  /// To the end or to the first error. What was written stays then, and running it again is safe.
+  /// To the end or to the first error. Written rows stay then, and running it again is safe.
   Task<Status> run();
   bool begun() const { return begun_.ns != 0; }
-  /// What is known at the end, as words or as JSON.
+  /// The summary, as words or as JSON.
   std::string summary() const;
 
  private:

@@ -171,7 +171,7 @@ bool RowEncoder::put_text(size_t at, BytesView text) {
     return put_null(at);
   const auto bytes = read_value(column.column.type, text, options_.forms);
   if (!bytes) return wrong(at, seen_utf8_ && !is_utf8(text) ? no_utf8(text, true) : bytes.error().message);
-  seen_utf8_ |= kind == TypeKind::text;  // what is ASCII went the fast way
+  seen_utf8_ |= kind == TypeKind::text;  // ASCII took the fast path
   return put(at, *bytes);
 }
 

@@ -8,7 +8,7 @@
 
 namespace asterism {
 
-/// What is wrong with a row.
+/// The reason why a row is rejected.
 struct RowError {
   std::string column;  // empty: the row as a whole
   size_t field = 0;    // of the column, from 0
@@ -18,14 +18,14 @@ struct RowError {
 /// A field of each record that is no column's.
 struct SkippedField {
   size_t field = 0;
-  bool blank = false;  // it has no name: what stands there would be lost without a word
+  bool blank = false;  // it has no name: its values would be lost silently
 };
 
 struct RowEncoderOptions {
   /// The unquoted field that leaves its column as it is; with two quotes, each empty one does.
   std::string null_text{};
   ValueForms forms{};
-  bool skip_unknown = false;  // what the table has no column for, instead of an error
+  bool skip_unknown = false;  // skips fields without a column, instead of failing
   std::vector<SkippedField> skipped{};
 };
 

@@ -135,7 +135,7 @@ Result<Shards> read_shards(const NodeConfig& node, const std::string& keyspace) 
   return shards;
 }
 
-/// Whom to ask: who has applied most of the metadata.
+/// The node to ask: the one that has applied most of the metadata.
 const NodeAnswer* freshest_node(const std::vector<NodeAnswer>& answers) {
   const boost::json::object* fresh = freshest(answers);
   auto found = std::ranges::find_if(answers, [&](auto& answer) { return answer.status && &*answer.status == fresh; });

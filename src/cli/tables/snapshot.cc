@@ -126,7 +126,7 @@ void add_snapshot(CLI::App& app, Chosen& chosen) {
   snapshot->require_subcommand(1);
   add_command(*snapshot, chosen, "create", "Make a snapshot on all nodes, beside their data", create, true)
       ->footer(
-          "All that was acknowledged before is in it. It costs no space but for what changes later: files are shared.\n"
+          "All that was acknowledged before is in it. Only later changes take space: files are shared.\n"
           "It lies in data/snapshots/NAME of each node's folder. Copy these folders elsewhere to have a backup;\n"
           "asterism restore reads them.");
   add_command(*snapshot, chosen, "list", "Show the snapshots there are, and on which nodes", list, false);

@@ -1,4 +1,4 @@
-// What import and export must know of a table and of the nodes that hold it.
+// A table's schema and nodes, for import and export.
 #pragma once
 
 #include <string>
@@ -45,7 +45,7 @@ struct RingNode {
 /// another address. Errors: those of the client.
 Task<Result<std::vector<RingNode>>> read_ring(cql::CqlClient& client, std::vector<Address> named, Instant deadline);
 
-/// What an ERROR says, as an Error: unavailable where another attempt may succeed, else invalid_argument.
+/// An ERROR response, as an Error: unavailable where another attempt may succeed, else invalid_argument.
 Error error_of(const cql::wire::ErrorResponse& error);
 bool may_succeed_later(cql::wire::CqlErrorCode code);
 

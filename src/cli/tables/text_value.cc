@@ -22,7 +22,7 @@ using Dates = ValueForms::Dates;
 
 constexpr int64_t day_ms = 86'400'000;
 constexpr int64_t serial_of_1970 = 25'569;
-// What a number in a column of dates most likely is: serials of 1954 to 2119, seconds of 1973 to 2096.
+// Plausible numbers in a column of dates: serials of 1954 to 2119, seconds of 1973 to 2096.
 constexpr int64_t serial_least = 20'000, serial_most = 80'000;
 constexpr int64_t seconds_least = 100'000'000, seconds_most = 4'000'000'000;
 // Blanks that are no ASCII: no-break, thin, figure and narrow no-break space.

@@ -14,7 +14,7 @@ namespace asterism {
 struct ValueForms {
   /// ',' or '.': the other one groups thousands, as blanks and apostrophes do. 0: numbers are as CQL has them.
   char decimal = 0;
-  /// unsaid: what has two readings is an error, which names them; iso: year-month-day, and numbers as CQL reads them;
+  /// unsaid: an ambiguous value is an error naming both readings; iso: year-month-day, and numbers as CQL reads them;
   /// dmy, mdy: day or month first; serial: days since 1899-12-30, as spreadsheets count them; unix: seconds since 1970.
   enum class Dates : uint8_t { unsaid, iso, dmy, mdy, serial, unix };
   Dates dates = Dates::unsaid;
