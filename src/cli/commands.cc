@@ -40,6 +40,7 @@ int run_command(int count, char** arguments) {
   add_version(app, chosen);
   add_completion(app, chosen);
   add_man(app, chosen);
+  add_worker(app, chosen);
   try {
     app.parse(count, arguments);
   } catch (const CLI::ParseError& error) {

@@ -23,6 +23,7 @@ void add_test(CLI::App& app, Chosen& chosen);
 void add_sim(CLI::App& app, Chosen& chosen);
 void add_version(CLI::App& app, Chosen& chosen);
 void add_completion(CLI::App& app, Chosen& chosen);
+void add_worker(CLI::App& app, Chosen& chosen);
 void add_man(CLI::App& app, Chosen& chosen);
 
 /// Parses the command line and runs the chosen command. Returns the exit code.

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "cluster/rpc_methods.h"
+#include "cluster/test_member.h"
 #include "runtime/sim/faults.h"
 #include "runtime/sim/machine.h"
 
@@ -36,65 +36,19 @@ struct Lines final : MetadataSection {
   }
 };
 
-struct Node final : sim::Process {
-  sim::Machine& machine;
-  NodeId id;
-  uint64_t snapshot_after_bytes;
-  Rpc rpc;
-  raft::Host host;
-  MetadataService metadata;
-  Lines a, b, cluster;
-  std::unique_ptr<WriteAheadLog> wal;
-  bool ready = false;
-  TaskGroup tasks;
+struct Node final : TestMember {
+  Lines a, b;
 
-  static RpcOptions rpc_options(NodeId self) {
-    RpcOptions options;
-    options.self = self;
-    return options;
-  }
-  static raft::HostOptions host_options(NodeId self, uint64_t snapshot_after_bytes) {
-    raft::HostOptions options;
-    options.self = self;
-    options.snapshot_after_bytes = snapshot_after_bytes;
-    return options;
-  }
   Node(sim::Machine& m, uint64_t snapshot_bytes)
-      : machine(m),
-        id{m.index() + 1},
-        snapshot_after_bytes(snapshot_bytes),
-        rpc(rpc_options(id), m.executor(), m.network(), m.random(), Log()),
-        host(
-            host_options(id, snapshot_bytes), m.executor(), m.clock(), m.random(),
-            [this](NodeId to, Bytes batch) { rpc.send(to, rpc_method::raft, std::move(batch)); }, Log()),
-        metadata(id, m.executor(), rpc, host, Log()),
-        tasks(m.executor()) {
+      : TestMember(m, {}, {.raft = {.self = {}, .snapshot_after_bytes = snapshot_bytes, .defects = {}}}) {
     metadata.state().add_section("a", a);
     metadata.state().add_section("b", b);
-    metadata.state().add_section(ClusterState::section_name, cluster);
-    rpc.handle(rpc_method::raft, [this](RpcRequest request) { return on_raft(std::move(request)); });
-    tasks.spawn(run());
+    boot(run());
   }
-  /// Handlers may wait in the metadata.
-  ~Node() override { rpc.stop(); }
-  Task<Result<Bytes>> on_raft(RpcRequest request) {
-    host.receive(request.from, request.payload);
-    co_return Bytes{};
-  }
-  Task<void> run() { ready = (co_await open()).has_value(); }
-  Task<Status> open() {
-    WriteAheadLog::Options log;
-    log.new_log_id = machine.random().next() | 1;
-    CO_TRY(wal, co_await WriteAheadLog::open(machine.disk(), machine.executor(), log,
-                                             [this](const Record& record) { return host.replay(record); }));
-    host.start(*wal);
-    raft::Configuration first;
-    for (uint32_t i = 0; i < machine.simulation().machine_count(); ++i) {
-      first.voters.push_back(NodeId{i + 1});
-      rpc.set_peer(NodeId{i + 1}, machine.simulation().machine(i).address(7000));
-    }
-    CO_TRY_STATUS(metadata.start(first));
-    co_return rpc.listen(machine.address(7000));
+  ~Node() override { halt(); }
+  Task<Status> run() {
+    CO_TRY_STATUS(co_await open());
+    co_return start(seeds());
   }
 };
 
@@ -167,7 +121,9 @@ TEST(MetadataService, RefusesWhatIsTooLargeAndGoesOn) {
     ASSERT_FALSE(refused);
     EXPECT_EQ(refused.error().code, ErrorCode::too_large);
     EXPECT_TRUE(cluster.propose(0, "b", "small"));
-    EXPECT_TRUE(cluster.propose(0, ClusterState::section_name, Bytes(3'500'000, 'x')));
+    NodeInfo large = cluster.node(0).info(0);
+    large.name = Bytes(3'500'000, 'x');
+    EXPECT_TRUE(cluster.propose(0, ClusterState::section_name, ClusterState::update_node_command(large)));
   }
   cluster.simulation.run_for(10s);
   EXPECT_FALSE(cluster.node(0).host.failure());

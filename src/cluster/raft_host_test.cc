@@ -4,7 +4,7 @@
 #include <chrono>
 
 #include "cluster/liveness.h"
-#include "cluster/rpc_methods.h"
+#include "cluster/test_member.h"
 #include "raft/host.h"
 #include "runtime/sim/faults.h"
 #include "runtime/sim/linearizability.h"
@@ -70,80 +70,47 @@ struct Settings {
   bool kept = false;
 };
 
-struct Node final : sim::Process {
-  sim::Machine& machine;
+/// Never started as a member: it has no metadata log, and runs the test's groups alone.
+struct Node final : TestMember {
   Settings settings;
-  NodeId id;
   std::map<ShardId, Register> registers;
-  LogFiles files;
   std::map<ShardId, std::unique_ptr<KeptLog>> logs;
-  Rpc rpc;
-  Host host;
-  Liveness liveness;
-  std::unique_ptr<WriteAheadLog> wal;
-  bool ready = false;
   std::optional<Error> failed;
   TaskGroup tasks;
 
-  static RpcOptions rpc_options(NodeId self) {
-    RpcOptions options;
-    options.self = self;
-    return options;
-  }
-  static HostOptions host_options(NodeId self, const Settings& settings) {
-    HostOptions options;
-    options.self = self;
-    options.snapshot_after_bytes = settings.snapshot_after_bytes;
-    options.entry_bytes_most = 2 * settings.snapshot_after_bytes;
-    return options;
+  static MemberOptions options_for(const Settings& settings) {
+    MemberOptions chosen;
+    chosen.raft.snapshot_after_bytes = settings.snapshot_after_bytes;
+    chosen.raft.entry_bytes_most = 2 * settings.snapshot_after_bytes;
+    chosen.wal.segment_bytes = settings.segment_bytes;
+    chosen.wal.max_pending_bytes = settings.max_pending_bytes;
+    return chosen;
   }
   Node(sim::Machine& m, const Settings& s)
-      : machine(m),
-        settings(s),
-        id{m.index() + 1},
-        files(m.disk(), m.clock()),
-        rpc(rpc_options(id), m.executor(), m.network(), m.random(), m.log("rpc")),
-        host(
-            host_options(id, s), m.executor(), m.clock(), m.random(),
-            [this](NodeId to, Bytes batch) { rpc.send(to, rpc_method::raft, std::move(batch)); }, m.log("raft")),
-        liveness(id, m.executor(), rpc, m.log("liveness")),
-        tasks(m.executor()) {
-    rpc.handle(rpc_method::raft, [this](RpcRequest request) { return on_raft(std::move(request)); });
-    liveness.on_change(
-        [this](NodeId node, bool up) { up ? host.report_reachable(node) : host.report_unreachable(node); });
+      : TestMember(m, {.count = s.machines}, options_for(s)), settings(s), tasks(m.executor()) {
     tasks.spawn(run());
   }
-  Task<Result<Bytes>> on_raft(RpcRequest request) {
-    if (ready) host.receive(request.from, request.payload);
-    co_return Bytes{};
-  }
+  ~Node() override { halt(); }
   void keep(ShardId group) {
-    SegmentedLog::Options options;
-    options.directory = fmt::format("logs/{}", group);
-    options.new_log_id = machine.random().next();
-    options.segment_bytes = 20'000;
-    options.index_interval_bytes = 2000;
+    SegmentedLog::Options kept;
+    kept.directory = fmt::format("logs/{}", group);
+    kept.new_log_id = machine.random().next();
+    kept.segment_bytes = 20'000;
+    kept.index_interval_bytes = 2000;
     const auto measure = [](BytesView payload) { return EntryShape{2, static_cast<int64_t>(payload.size())}; };
-    logs[group] = std::make_unique<KeptLog>(files, machine.executor(), options, measure);
+    logs[group] = std::make_unique<KeptLog>(log_files, machine.executor(), kept, measure);
     registers[group].log = logs[group].get();
   }
   Task<void> run() {
-    auto started = co_await open();
+    auto started = co_await start_groups();
     if (!started) failed = started.error();
     if (failed && getenv("RAFT_VERBOSE")) printf("node %u: %s\n", id.value, failed->to_string().c_str());
   }
-  Task<Status> open() {
-    WriteAheadLog::Options options;
-    options.new_log_id = machine.random().next();
-    options.segment_bytes = settings.segment_bytes;
-    options.max_pending_bytes = settings.max_pending_bytes;
-    CO_TRY(wal, co_await WriteAheadLog::open(machine.disk(), machine.executor(), options, [this](const Record& record) {
-             return record.owner == foreign ? Status() : host.replay(record);
-           }));
-    host.start(*wal);
-    wal->release(foreign, Position::last());
-    Configuration first;
-    for (uint32_t i = 1; i <= settings.machines; ++i) first.voters.push_back(NodeId{i});
+  Task<Status> start_groups() {
+    const auto ignore = [](const Record&) { return Status(); };
+    CO_TRY_STATUS(co_await open({{foreign, ignore}}));
+    wal().release(foreign, Position::last());
+    const Configuration first = seeds().first_configuration();
     for (uint64_t i = 0; i < settings.groups; ++i) {
       if (settings.kept) keep(ShardId{i});
       CO_TRY_STATUS(host.add_group(ShardId{i}, first, registers[ShardId{i}]));
@@ -321,7 +288,7 @@ TEST(RaftHost, HandsOverWhatItLeads) {
 
 /// Another owner fills the first node's log, so that its groups write their bases again to give up old segments.
 void outgrow_groups(Cluster& cluster, uint64_t mib) {
-  WriteAheadLog& wal = *cluster.node(0).wal;
+  WriteAheadLog& wal = cluster.node(0).wal();
   const uint64_t before = wal.counters().bytes;
   const Bytes filler(1 << 20, 'x');
   for (uint64_t i = 0; i < mib; ++i) {
@@ -359,9 +326,9 @@ TEST(RaftHost, AnIdleGroupThatFillsManySegmentsIsNotRewrittenForEver) {
   ASSERT_EQ(cluster.leader(), 0);
   ASSERT_TRUE(cluster.write(0, 0, "a|" + std::string(30 << 20, 'p')));
   outgrow_groups(cluster, 80);
-  const uint64_t written = cluster.node(0).wal->counters().bytes;
+  const uint64_t written = cluster.node(0).wal().counters().bytes;
   cluster.simulation.run_for(5s);
-  EXPECT_EQ(cluster.node(0).wal->counters().bytes, written);
+  EXPECT_EQ(cluster.node(0).wal().counters().bytes, written);
 }
 
 TEST(RaftHost, SnapshotsBoundTheLogAndServeALaggard) {
@@ -374,7 +341,7 @@ TEST(RaftHost, SnapshotsBoundTheLogAndServeALaggard) {
   cluster.machine(laggard).crash(sim::Crash::power);
   for (int i = 0; i < 400; ++i) ASSERT_TRUE(cluster.write(leader, 0, fmt::format("v{}|{}", i, std::string(500, 'p'))));
   EXPECT_GT(cluster.node(leader).host.counters().snapshots, 5u);
-  EXPECT_LE(cluster.node(leader).wal->segments(), 3u);
+  EXPECT_LE(cluster.node(leader).wal().segments(), 3u);
   cluster.machine(laggard).start();
   cluster.simulation.run_for(3s);
   EXPECT_EQ(cluster.node(laggard).registers[ShardId{0}].value, "v399");
@@ -405,7 +372,7 @@ TEST(RaftHost, KeptLogsHoldEveryEntryAndBringMembersUpToDate) {
   };
   write(0, 400);
   EXPECT_GT(cluster.node(leader).host.counters().snapshots, 5u);
-  EXPECT_LE(cluster.node(leader).wal->segments(), 3u);
+  EXPECT_LE(cluster.node(leader).wal().segments(), 3u);
   EXPECT_EQ(cluster.kept(leader, 0), written);
   cluster.machine(laggard).start();
   cluster.simulation.run_for(5s);
@@ -469,7 +436,7 @@ TEST(RaftHost, FullLogDelaysAndDoesNotStopIt) {
   auto& node = cluster.node(leader);
   std::vector<std::shared_ptr<Cluster::Outcome>> outcomes;
   for (int i = 0; i < 50; ++i) {
-    while (node.wal->append(foreign, 1, Bytes(40'000, 'x'))) {
+    while (node.wal().append(foreign, 1, Bytes(40'000, 'x'))) {
     }
     outcomes.push_back(cluster.start_write(leader, 0, fmt::format("v{}|{}", i, std::string(3000, 'p'))));
     cluster.simulation.run_for(1ms);
@@ -488,11 +455,11 @@ TEST(RaftHost, RestingGroupsDoNotHoldOldSegments) {
   auto& node = cluster.node(0);
   EXPECT_EQ(node.host.counters().quiet, 200u);
   for (int i = 0; i < 400; ++i) {
-    auto position = node.wal->append(foreign, 1, Bytes(64 << 10, 'x'));
+    auto position = node.wal().append(foreign, 1, Bytes(64 << 10, 'x'));
     ASSERT_TRUE(position);
-    node.wal->release(foreign, *position);
+    node.wal().release(foreign, *position);
     cluster.simulation.run_for(50ms);
-    if (i > 100) ASSERT_LE(node.wal->segments(), 12u) << i;
+    if (i > 100) ASSERT_LE(node.wal().segments(), 12u) << i;
   }
   cluster.machine(0).crash(sim::Crash::power);
   cluster.machine(0).start();
@@ -509,7 +476,7 @@ TEST(RaftHost, OneSyncServesManyGroups) {
   cluster.simulation.run_for(20s);
   std::array<uint64_t, 3> syncs{}, writes{};
   for (size_t i = 0; i < 3; ++i) {
-    syncs[i] = cluster.node(i).wal->counters().syncs;
+    syncs[i] = cluster.node(i).wal().counters().syncs;
     writes[i] = cluster.node(i).host.counters().writes;
   }
   std::vector<std::shared_ptr<Cluster::Outcome>> outcomes;
@@ -520,7 +487,7 @@ TEST(RaftHost, OneSyncServesManyGroups) {
   }
   for (auto& outcome : outcomes) ASSERT_TRUE(cluster.finish(outcome));
   for (size_t i = 0; i < 3; ++i) {
-    syncs[i] = cluster.node(i).wal->counters().syncs - syncs[i];
+    syncs[i] = cluster.node(i).wal().counters().syncs - syncs[i];
     writes[i] = cluster.node(i).host.counters().writes - writes[i];
     EXPECT_GE(writes[i], 1000u);
     EXPECT_LT(syncs[i] * 20, writes[i]) << "machine " << i << ": " << syncs[i] << " syncs";

@@ -16,24 +16,23 @@ constexpr uint32_t rows_at_once = 1000;
 constexpr size_t writes_without_yield = 64;
 constexpr Duration longest_rest = 50ms;
 
-AntiEntropy::AntiEntropy(AntiEntropyOptions options, NodeId self, Executor& executor, Rpc& rpc,
-                         MetadataService& metadata, const ClusterState& cluster, const Schema& schema,
-                         Liveness& liveness, ReplicaService& service, Replica& replica, Purger& purger, Log log)
+AntiEntropy::AntiEntropy(AntiEntropyOptions options, Member& member, const Schema& schema, ReplicaService& service,
+                         Replica& replica, Purger& purger)
     : options_(options),
-      self_(self),
-      executor_(executor),
-      rpc_(rpc),
-      metadata_(metadata),
-      cluster_(cluster),
+      self_(member.options.self),
+      executor_(member.ports.executor),
+      rpc_(member.rpc),
+      metadata_(member.metadata),
+      cluster_(member.cluster),
       schema_(schema),
-      liveness_(liveness),
+      liveness_(member.liveness),
       service_(service),
       replica_(replica),
       purger_(purger),
-      log_(std::move(log)),
-      tasks_(executor) {
-  rpc.handle(rpc_method::range_hashes, [this](RpcRequest request) { return serve_hashes(std::move(request)); });
-  rpc.handle(rpc_method::range_rows, [this](RpcRequest request) { return serve_rows(std::move(request)); });
+      log_(member.options.log.child("anti_entropy")),
+      tasks_(member.ports.executor) {
+  member.rpc.handle(rpc_method::range_hashes, [this](RpcRequest request) { return serve_hashes(std::move(request)); });
+  member.rpc.handle(rpc_method::range_rows, [this](RpcRequest request) { return serve_rows(std::move(request)); });
 }
 
 AntiEntropy::~AntiEntropy() { tasks_.cancel(); }

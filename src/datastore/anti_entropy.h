@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/pace.h"
-#include "cluster/liveness.h"
+#include "cluster/member.h"
 #include "datastore/purger.h"
 
 namespace asterism::datastore {
@@ -35,9 +35,8 @@ std::vector<std::pair<Bytes, Bytes>> key_runs(uint32_t table, TokenRange range);
 /// Used by one core. Registers its RPC handlers.
 class AntiEntropy {
  public:
-  AntiEntropy(AntiEntropyOptions options, NodeId self, Executor& executor, Rpc& rpc, MetadataService& metadata,
-              const ClusterState& cluster, const Schema& schema, Liveness& liveness, ReplicaService& service,
-              Replica& replica, Purger& purger, Log log);
+  AntiEntropy(AntiEntropyOptions options, Member& member, const Schema& schema, ReplicaService& service,
+              Replica& replica, Purger& purger);
   ~AntiEntropy();
 
   /// Begins to go round the shards whose first live replica this node is.

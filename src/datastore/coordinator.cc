@@ -19,23 +19,23 @@ static RequestFailure failure(RequestFailure::Kind kind, std::string message) {
   return out;
 }
 
-Coordinator::Coordinator(CoordinatorOptions options, Executor& executor, Rpc& rpc, MetadataService& metadata,
-                         const ClusterState& cluster, const Schema& schema, Liveness& liveness,
-                         ReplicaService& replicas, Replica& replica, Hints& hints, Random& random, Log log)
+Coordinator::Coordinator(CoordinatorOptions options, Member& member, const Schema& schema, ReplicaService& replicas,
+                         Replica& replica, Hints& hints)
     : options_(std::move(options)),
-      executor_(executor),
-      rpc_(rpc),
-      metadata_(metadata),
-      cluster_(cluster),
+      executor_(member.ports.executor),
+      rpc_(member.rpc),
+      metadata_(member.metadata),
+      cluster_(member.cluster),
       schema_(schema),
-      liveness_(liveness),
+      liveness_(member.liveness),
       replicas_(replicas),
       hints_(hints),
       batches_(
-          options_.self, executor, random, rpc, cluster, liveness, replica,
-          [this](Bytes mutation) { return write_from_batch(std::move(mutation)); }, std::move(log)),
+          options_.self, member.ports.executor, member.ports.random, member.rpc, member.cluster, member.liveness,
+          replica, [this](Bytes mutation) { return write_from_batch(std::move(mutation)); },
+          member.options.log.child("coordinator")),
       requests_(options_.max_requests),
-      tasks_(executor) {}
+      tasks_(member.ports.executor) {}
 
 Coordinator::~Coordinator() { tasks_.cancel(); }
 

@@ -5,6 +5,7 @@
 #include <memory>
 #include <span>
 
+#include "cluster/member.h"
 #include "datastore/batch_log.h"
 #include "datastore/hints.h"
 #include "datastore/replica_service.h"
@@ -24,9 +25,8 @@ struct CoordinatorOptions {
 /// Used by one core.
 class Coordinator final : public TableService {
  public:
-  Coordinator(CoordinatorOptions options, Executor& executor, Rpc& rpc, MetadataService& metadata,
-              const ClusterState& cluster, const Schema& schema, Liveness& liveness, ReplicaService& replicas,
-              Replica& replica, Hints& hints, Random& random, Log log);
+  Coordinator(CoordinatorOptions options, Member& member, const Schema& schema, ReplicaService& replicas,
+              Replica& replica, Hints& hints);
   ~Coordinator() override;
 
   /// Begins to finish logged batches of an earlier life, and those that other nodes leave behind.

@@ -10,20 +10,19 @@ constexpr Duration delivery_timeout = 2s;
 constexpr Duration retry_every = 1s;
 constexpr size_t hints_at_once = 128, hint_bytes_at_once = 4 << 20;
 
-Hints::Hints(HintsOptions options, NodeId self, Executor& executor, Rpc& rpc, const ClusterState& cluster,
-             const Schema& schema, MetadataService& metadata, Liveness& liveness, Replica& replica, Log log)
+Hints::Hints(HintsOptions options, Member& member, const Schema& schema, Replica& replica)
     : options_(options),
-      self_(self),
-      executor_(executor),
-      rpc_(rpc),
-      cluster_(cluster),
+      self_(member.options.self),
+      executor_(member.ports.executor),
+      rpc_(member.rpc),
+      cluster_(member.cluster),
       schema_(schema),
-      metadata_(metadata),
-      liveness_(liveness),
+      metadata_(member.metadata),
+      liveness_(member.liveness),
       replica_(replica),
-      log_(std::move(log)),
-      tasks_(executor) {
-  liveness.on_change([this](NodeId, bool up) {
+      log_(member.options.log.child("hints")),
+      tasks_(member.ports.executor) {
+  member.liveness.on_change([this](NodeId, bool up) {
     if (up) news_.wake_all();
   });
 }

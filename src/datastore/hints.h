@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "cluster/liveness.h"
+#include "cluster/member.h"
 #include "datastore/replica_service.h"
 
 namespace asterism::datastore {
@@ -20,8 +20,7 @@ struct HintsOptions {
 /// microseconds (u64, little-endian), then the mutation.
 class Hints {
  public:
-  Hints(HintsOptions options, NodeId self, Executor& executor, Rpc& rpc, const ClusterState& cluster,
-        const Schema& schema, MetadataService& metadata, Liveness& liveness, Replica& replica, Log log);
+  Hints(HintsOptions options, Member& member, const Schema& schema, Replica& replica);
 
   /// Finds the hints of an earlier life and begins to deliver.
   Status start();

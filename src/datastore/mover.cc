@@ -9,20 +9,19 @@ constexpr Duration shard_limit = std::chrono::hours(1);
 constexpr Duration propose_limit = 10s;
 constexpr size_t shards_at_once = 4;
 
-Mover::Mover(NodeId self, Executor& executor, MetadataService& metadata, const ClusterState& cluster,
-             const Schema& schema, AntiEntropy& anti_entropy, Hints& hints, Coordinator& coordinator, Replica& replica,
-             Log log)
-    : self_(self),
-      executor_(executor),
-      metadata_(metadata),
-      cluster_(cluster),
+Mover::Mover(Member& member, const Schema& schema, AntiEntropy& anti_entropy, Hints& hints, Coordinator& coordinator,
+             Replica& replica)
+    : self_(member.options.self),
+      executor_(member.ports.executor),
+      metadata_(member.metadata),
+      cluster_(member.cluster),
       schema_(schema),
       anti_entropy_(anti_entropy),
       hints_(hints),
       coordinator_(coordinator),
       replica_(replica),
-      log_(std::move(log)),
-      tasks_(executor) {}
+      log_(member.options.log.child("mover")),
+      tasks_(member.ports.executor) {}
 
 void Mover::start(MayLeave may_leave) {
   may_leave_ = std::move(may_leave);

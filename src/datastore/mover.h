@@ -5,6 +5,7 @@
 #include <functional>
 #include <set>
 
+#include "cluster/member.h"
 #include "datastore/anti_entropy.h"
 #include "datastore/coordinator.h"
 
@@ -13,8 +14,8 @@ namespace asterism::datastore {
 /// Whatever it was at when the node stopped, the metadata log says what is left to do. Used by one core.
 class Mover {
  public:
-  Mover(NodeId self, Executor& executor, MetadataService& metadata, const ClusterState& cluster, const Schema& schema,
-        AntiEntropy& anti_entropy, Hints& hints, Coordinator& coordinator, Replica& replica, Log log);
+  Mover(Member& member, const Schema& schema, AntiEntropy& anti_entropy, Hints& hints, Coordinator& coordinator,
+        Replica& replica);
 
   /// Whether nothing beside tables keeps this node in the cluster.
   using MayLeave = std::function<Task<bool>()>;

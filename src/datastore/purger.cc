@@ -13,28 +13,27 @@ constexpr int rests_per_work = 3;
 constexpr Duration longest_purge_rest = 50ms;
 constexpr size_t max_tables_at_once = 100'000;
 
-Purger::Purger(PurgerOptions options, NodeId self, Executor& executor, Rpc& rpc, MetadataService& metadata,
-               const ClusterState& cluster, const Schema& schema, Liveness& liveness, ReplicaService& service,
-               Replica& replica, Coordinator& coordinator, Log log)
+Purger::Purger(PurgerOptions options, Member& member, const Schema& schema, ReplicaService& service, Replica& replica,
+               Coordinator& coordinator)
     : options_(options),
-      self_(self),
-      executor_(executor),
-      rpc_(rpc),
-      metadata_(metadata),
-      cluster_(cluster),
+      self_(member.options.self),
+      executor_(member.ports.executor),
+      rpc_(member.rpc),
+      metadata_(member.metadata),
+      cluster_(member.cluster),
       schema_(schema),
-      liveness_(liveness),
+      liveness_(member.liveness),
       service_(service),
       replica_(replica),
       coordinator_(coordinator),
-      log_(std::move(log)),
-      steady_since_(executor.now()),
-      tasks_(executor) {
+      log_(member.options.log.child("purger")),
+      steady_since_(member.ports.executor.now()),
+      tasks_(member.ports.executor) {
   if (options_.defects.has(Defect::purge_before_all_know)) options_.delay = options_.again_after = Duration{0};
-  rpc.handle(rpc_method::oldest_waiting,
-             [this](RpcRequest request) { return serve_oldest_waiting(std::move(request)); });
-  rpc.handle(rpc_method::purge, [this](RpcRequest request) { return serve_purge(std::move(request)); });
-  liveness.on_change([this](NodeId, bool) { steady_since_ = executor_.now(); });
+  member.rpc.handle(rpc_method::oldest_waiting,
+                    [this](RpcRequest request) { return serve_oldest_waiting(std::move(request)); });
+  member.rpc.handle(rpc_method::purge, [this](RpcRequest request) { return serve_purge(std::move(request)); });
+  member.liveness.on_change([this](NodeId, bool) { steady_since_ = executor_.now(); });
   tasks_.spawn(sweep_all());
 }
 

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "cluster/member.h"
 #include "datastore/coordinator.h"
 
 namespace asterism::datastore {
@@ -26,9 +27,8 @@ struct PurgerOptions {
 /// replicas after PurgerOptions::delay; each of them forgets in its own time (docs/design/replication.md).
 class Purger {
  public:
-  Purger(PurgerOptions options, NodeId self, Executor& executor, Rpc& rpc, MetadataService& metadata,
-         const ClusterState& cluster, const Schema& schema, Liveness& liveness, ReplicaService& service,
-         Replica& replica, Coordinator& coordinator, Log log);
+  Purger(PurgerOptions options, Member& member, const Schema& schema, ReplicaService& service, Replica& replica,
+         Coordinator& coordinator);
   ~Purger();
 
   // For the comparison of replicas.

@@ -33,20 +33,20 @@ Result<RequestView> RequestView::decode(ByteReader& in) {
   return view;
 }
 
-ReplicaService::ReplicaService(NodeId self, Rpc& rpc, MetadataService& metadata, const ClusterState& cluster,
-                               const Schema& schema, Replica& replica, Defects defects)
-    : self_(self),
-      metadata_(metadata),
-      cluster_(cluster),
+ReplicaService::ReplicaService(Member& member, const Schema& schema, Replica& replica)
+    : self_(member.options.self),
+      metadata_(member.metadata),
+      cluster_(member.cluster),
       schema_(schema),
       replica_(replica),
       load_(schema),
-      defects_(defects) {
-  rpc.handle(rpc_method::write, [this](RpcRequest request) { return serve_write(std::move(request)); });
-  rpc.handle(rpc_method::write_repair,
-             [this](RpcRequest request) { return serve_mutations(std::move(request), false); });
-  rpc.handle(rpc_method::write_batch, [this](RpcRequest request) { return serve_mutations(std::move(request), true); });
-  rpc.handle(rpc_method::read, [this](RpcRequest request) { return serve_read(std::move(request)); });
+      defects_(member.options.defects) {
+  member.rpc.handle(rpc_method::write, [this](RpcRequest request) { return serve_write(std::move(request)); });
+  member.rpc.handle(rpc_method::write_repair,
+                    [this](RpcRequest request) { return serve_mutations(std::move(request), false); });
+  member.rpc.handle(rpc_method::write_batch,
+                    [this](RpcRequest request) { return serve_mutations(std::move(request), true); });
+  member.rpc.handle(rpc_method::read, [this](RpcRequest request) { return serve_read(std::move(request)); });
 }
 
 Bytes ReplicaService::encode_write(const RequestView& view, BytesView mutation) {

@@ -5,7 +5,7 @@
 #include <memory>
 #include <vector>
 
-#include "cluster/metadata_service.h"
+#include "cluster/member.h"
 #include "datastore/purge.h"
 #include "datastore/replica_read.h"
 #include "datastore/ring_load.h"
@@ -44,8 +44,7 @@ Bytes fence_key();
 /// Registers its RPC handlers. Used by one core.
 class ReplicaService {
  public:
-  ReplicaService(NodeId self, Rpc& rpc, MetadataService& metadata, const ClusterState& cluster, const Schema& schema,
-                 Replica& replica, Defects defects);
+  ReplicaService(Member& member, const Schema& schema, Replica& replica);
 
   /// Without the network, for requests that this node coordinates itself, with a mutation that this node made or
   /// checked. Errors beside those of the replica: wrong_epoch, not_found (the table is gone), timeout.

@@ -13,17 +13,17 @@ constexpr size_t most_shards = 1 << 20;
 constexpr double load_parts = 16;
 constexpr size_t most_datacenters = 256;
 
-ShardSizes::ShardSizes(NodeId self, Executor& executor, Rpc& rpc, const ClusterState& cluster, const Schema& schema,
-                       const Liveness& liveness, const Replica& replica, RingLoad& load)
-    : self_(self),
-      executor_(executor),
-      rpc_(rpc),
-      cluster_(cluster),
+ShardSizes::ShardSizes(Member& member, const Schema& schema, const Replica& replica, RingLoad& load)
+    : self_(member.options.self),
+      executor_(member.ports.executor),
+      rpc_(member.rpc),
+      cluster_(member.cluster),
       schema_(schema),
-      liveness_(liveness),
+      liveness_(member.liveness),
       replica_(replica),
       load_(load) {
-  rpc.handle(rpc_method::shard_sizes, [this](RpcRequest) -> Task<Result<Bytes>> { co_return encode(co_await own()); });
+  member.rpc.handle(rpc_method::shard_sizes,
+                    [this](RpcRequest) -> Task<Result<Bytes>> { co_return encode(co_await own()); });
 }
 
 Bytes ShardSizes::encode(const Told& told) {

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "cluster/balance.h"
+#include "cluster/member.h"
 #include "datastore/anti_entropy.h"
 #include "datastore/ring_load.h"
 
@@ -12,8 +13,7 @@ namespace asterism::datastore {
 /// Used by one core. Registers its RPC handler. The arguments must outlive it.
 class ShardSizes {
  public:
-  ShardSizes(NodeId self, Executor& executor, Rpc& rpc, const ClusterState& cluster, const Schema& schema,
-             const Liveness& liveness, const Replica& replica, RingLoad& load);
+  ShardSizes(Member& member, const Schema& schema, const Replica& replica, RingLoad& load);
 
   /// What one replica of every keyspace stores in each of its shards, in bytes: the mean of the replicas that answer,
   /// files only. A keyspace counts for at least `least_bytes` spread evenly, so that small ones are balanced by their

@@ -18,11 +18,11 @@ struct TellingReplicas : SimulatedReplicas {
     for (size_t i = 0; i < machines; ++i) {
       SimulatedServices& s = node(i);
       if (i == 1 && second_is_old) {
-        s.rpc.handle(rpc_method::shard_sizes, [this](RpcRequest) -> Task<Result<Bytes>> { co_return *old_answer; });
+        s.member.rpc.handle(rpc_method::shard_sizes,
+                            [this](RpcRequest) -> Task<Result<Bytes>> { co_return *old_answer; });
         continue;
       }
-      sizes.push_back(std::make_unique<ShardSizes>(s.id, machine(i).executor(), s.rpc, s.cluster, s.schema, s.liveness,
-                                                   s.replica, s.service.load()));
+      sizes.push_back(std::make_unique<ShardSizes>(s.member, s.schema, s.replica, s.service.load()));
     }
     look();
   }

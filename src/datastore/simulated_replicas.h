@@ -1,40 +1,24 @@
-// Test equipment: three nodes composed by hand, everything between a coordinator and the disks of its replicas.
+// Test equipment: three members with tables, at the first feature level and without background repair.
 #pragma once
 
 #include <gtest/gtest.h>
 
 #include <map>
 
-#include "datastore/anti_entropy.h"
-#include "datastore/coordinator.h"
-#include "datastore/mover.h"
-#include "runtime/sim/machine.h"
+#include "cluster/test_member.h"
+#include "datastore/table_parts.h"
 #include "runtime/sim/sim_network.h"
 
 namespace asterism::datastore {
 
-/// What one machine runs once its disk is open.
-struct SimulatedServices {
-  sim::Machine& machine;
-  NodeId id;
-  Rpc rpc;
-  raft::Host host;
-  MetadataService metadata;
-  Liveness liveness;
-  ClusterState cluster;
-  Schema schema{cluster};
-  Replica replica;
-  ReplicaService service;
-  Hints hints;
-  Coordinator coordinator;
-  Purger purger;
-  AntiEntropy anti_entropy;
-  Mover mover;
+/// The tables of one machine, and the parts of its member that tests look at.
+struct SimulatedServices : TableParts {
+  TestMember& member;
+  sim::Machine& machine = member.machine;
+  MetadataService& metadata = member.metadata;
+  ClusterState& cluster = member.cluster;
 
-  SimulatedServices(sim::Machine& m, KeyValueStore& store, Defects defects);
-  /// Handlers may wait in any of the others.
-  ~SimulatedServices() { rpc.stop(); }
-  Task<Result<Bytes>> on_raft(RpcRequest request);
+  SimulatedServices(TestMember& on, Replica& rows) : TableParts(on, rows, {}), member(on) {}
 };
 
 /// Table ks.t (k text PRIMARY KEY, v text), number 16, with a replica on each member.
@@ -85,6 +69,8 @@ struct SimulatedReplicas {
 
  private:
   bool ready(size_t i);
+
+  const uint32_t founders_;
 };
 
 /// Replicas that differ: hints are planted to be dropped, so only reads and comparison can repair.

@@ -2,123 +2,53 @@
 
 #include <algorithm>
 
-#include "cluster/rpc_methods.h"
-
 namespace asterism::datastore {
+namespace {
 
-namespace simulated_replicas_test {
-
-template <class Options>
-Options of_node(NodeId self) {
-  Options options;
-  options.self = self;
-  return options;
-}
-
-template <class Options>
-Options with(Options options, Defects defects) {
-  options.defects = defects;
-  return options;
-}
-
-struct Node final : sim::Process {
-  sim::Machine& machine;
-  Defects defects;
+/// Outlives the member, whose write-ahead log calls the replica.
+struct StoredRows {
   std::unique_ptr<KeyValueStore> store;
-  std::unique_ptr<SimulatedServices> services;
-  std::unique_ptr<WriteAheadLog> wal;
-  bool ready = false;
-  TaskGroup tasks;
+  std::optional<Replica> replica;
+};
 
-  Node(sim::Machine& m, Defects planted) : machine(m), defects(planted), tasks(m.executor()) { tasks.spawn(run()); }
-  Task<void> run() {
-    Status started = co_await open();
-    EXPECT_TRUE(started) << started.error().to_string();
-    ready = started.has_value();
+struct ReplicaProcess final : StoredRows, TestMember {
+  std::optional<SimulatedServices> services;
+
+  ReplicaProcess(sim::Machine& m, uint32_t founders, const Defects& planted)
+      : TestMember(m, {.count = founders}, {.tokens_per_node = 8, .defects = planted}) {
+    boot(run());
   }
-  Task<Status> open() {
-    KeyValueStore::Options options;
-    options.background_compaction = false;
-    options.merge = merge_function();
-    options.supersedes = version_supersedes;
-    CO_TRY(store, co_await KeyValueStore::open(machine.disk(), options));
-    services = std::make_unique<SimulatedServices>(machine, *store, defects);
-    SimulatedServices& s = *services;
-    WriteAheadLog::Options log;
-    log.new_log_id = machine.random().next() | 1;
-    CO_TRY(wal, co_await WriteAheadLog::open(machine.disk(), machine.executor(), log, [&s](const Record& record) {
-             return record.owner == replica_owner ? s.replica.replay(record) : s.host.replay(record);
-           }));
-    s.host.start(*wal);
-    CO_TRY_STATUS(co_await s.replica.start(*wal));
-    raft::Configuration first;
-    for (uint32_t i = 1; i <= SimulatedReplicas::machines; ++i) first.voters.push_back(NodeId{i});
-    for (uint32_t i = 0; i < SimulatedReplicas::machines; ++i)
-      s.rpc.set_peer(NodeId{i + 1}, machine.simulation().machine(i).address(7000));
-    CO_TRY_STATUS(s.metadata.start(first));
-    CO_TRY_STATUS(s.rpc.listen(machine.address(7000)));
-    for (uint32_t i = 1; i <= SimulatedReplicas::machines; ++i) s.liveness.watch(NodeId{i});
-    CO_TRY_STATUS(co_await s.metadata.barrier(machine.executor().now() + 30s));
-    CO_TRY_STATUS(s.hints.start());
-    CO_TRY_STATUS(s.service.start());
-    CO_TRY_STATUS(s.coordinator.start());
-    co_return Status{};
+  ~ReplicaProcess() override { halt(); }
+
+  Task<Status> run() {
+    KeyValueStore::Options rows;
+    rows.background_compaction = false;
+    rows.merge = merge_function();
+    rows.supersedes = version_supersedes;
+    CO_TRY(store, co_await KeyValueStore::open(machine.disk(), rows));
+    replica.emplace(ReplicaOptions{.defects = options.defects}, machine.executor(), *store, Log());
+    const auto replay = [this](const Record& record) { return replica->replay(record); };
+    CO_TRY_STATUS(co_await open({{replica_owner, replay}}));
+    CO_TRY_STATUS(co_await replica->start(wal()));
+    services.emplace(*this, *replica);
+    CO_TRY_STATUS(start(seeds()));
+    if (seeds().founders) CO_TRY_STATUS(co_await metadata.barrier(machine.executor().now() + 30s));
+    CO_TRY_STATUS(services->hints.start());
+    CO_TRY_STATUS(services->service.start());
+    co_return services->coordinator.start();
   }
 };
 
-NodeInfo info(uint32_t i) {
-  NodeInfo node;
-  node.id = NodeId{i + 1};
-  node.name = fmt::format("n{}", i + 1);
-  node.host = fmt::format("10.0.0.{}", i + 1);
-  node.place = {"dc1", "rack1"};
-  node.host_id = Bytes(16, static_cast<char>(i));
-  return node;
-}
+}  // namespace
 
-}  // namespace simulated_replicas_test
-
-SimulatedServices::SimulatedServices(sim::Machine& m, KeyValueStore& store, Defects defects)
-    : machine(m),
-      id{m.index() + 1},
-      rpc(of_node<RpcOptions>(id), m.executor(), m.network(), m.random(), m.log("rpc")),
-      host(
-          of_node<raft::HostOptions>(id), m.executor(), m.clock(), m.random(),
-          [this](NodeId to, Bytes batch) { rpc.send(to, asterism::rpc_method::raft, std::move(batch)); }, Log()),
-      metadata(id, m.executor(), rpc, host, Log()),
-      liveness(id, m.executor(), rpc, m.log("liveness")),
-      replica(with(ReplicaOptions(), defects), m.executor(), store, Log()),
-      service(id, rpc, metadata, cluster, schema, replica, defects),
-      hints(with(HintsOptions(), defects), id, m.executor(), rpc, cluster, schema, metadata, liveness, replica, Log()),
-      coordinator(with(of_node<CoordinatorOptions>(id), defects), m.executor(), rpc, metadata, cluster, schema,
-                  liveness, service, replica, hints, m.random(), Log()),
-      purger(with(PurgerOptions(), defects), id, m.executor(), rpc, metadata, cluster, schema, liveness, service,
-             replica, coordinator, Log()),
-      anti_entropy(with(AntiEntropyOptions(), defects), id, m.executor(), rpc, metadata, cluster, schema, liveness,
-                   service, replica, purger, Log()),
-      mover(id, m.executor(), metadata, cluster, schema, anti_entropy, hints, coordinator, replica, Log()) {
-  metadata.state().add_section(ClusterState::section_name, cluster);
-  metadata.state().add_section(Schema::section_name, schema);
-  cluster.plant(defects);
-  rpc.handle(asterism::rpc_method::raft, [this](RpcRequest request) { return on_raft(std::move(request)); });
-  liveness.on_change([this](NodeId n, bool up) { up ? host.report_reachable(n) : host.report_unreachable(n); });
-}
-
-Task<Result<Bytes>> SimulatedServices::on_raft(RpcRequest request) {
-  host.receive(request.from, request.payload);
-  co_return Bytes{};
-}
-
-SimulatedReplicas::SimulatedReplicas(uint64_t seed, std::optional<Defect> defect, uint32_t members) : simulation(seed) {
+SimulatedReplicas::SimulatedReplicas(uint64_t seed, std::optional<Defect> defect, uint32_t members)
+    : simulation(seed), founders_(members) {
   Defects defects;
   if (defect) defects.plant(*defect);
   for (uint32_t i = 0; i < machines; ++i) simulation.add_machine({});
   set_defects(defects);
   for (uint32_t i = 0; i < machines; ++i) machine(i).start();
   run_until_quiet();
-  std::vector<NodeInfo> nodes;
-  for (uint32_t i = 0; i < members; ++i) nodes.push_back(info(i));
-  propose(ClusterState::section_name, ClusterState::bootstrap_command(nodes, 8));
   Keyspace keyspace;
   keyspace.name = "ks";
   keyspace.replication = {{"class", "SimpleStrategy"}, {"replication_factor", std::to_string(members)}};
@@ -133,9 +63,14 @@ SimulatedReplicas::SimulatedReplicas(uint64_t seed, std::optional<Defect> defect
 }
 
 void SimulatedReplicas::add_third(size_t tokens) {
-  NodeInfo added = info(2);
+  NodeInfo added = node(2).member.info(2);
+  added.host_id = Bytes(16, 2);
   added.tokens = joining_tokens(node(0).cluster.ring(), added.place, tokens, {2});
   propose(ClusterState::section_name, ClusterState::add_node_command(added));
+  const auto knows = [&] {
+    return !ready(2) || (node(2).cluster.node(added.id) != nullptr && node(0).member.liveness.up(added.id));
+  };
+  EXPECT_TRUE(simulation.run_until(knows, 10s));
 }
 
 void SimulatedReplicas::start_movers() {
@@ -150,15 +85,18 @@ std::string SimulatedReplicas::key_that_moves() {
   }
 }
 
-SimulatedServices& SimulatedReplicas::node(size_t i) { return *static_cast<Node&>(*machine(i).process()).services; }
+SimulatedServices& SimulatedReplicas::node(size_t i) {
+  return *static_cast<ReplicaProcess&>(*machine(i).process()).services;
+}
 
 bool SimulatedReplicas::ready(size_t i) {
-  return machine(i).running() && machine(i).process() && static_cast<Node&>(*machine(i).process()).ready;
+  return machine(i).running() && machine(i).process() && static_cast<ReplicaProcess&>(*machine(i).process()).ready;
 }
 
 void SimulatedReplicas::set_defects(Defects defects) {
   for (uint32_t i = 0; i < machines; ++i)
-    machine(i).set_process([defects](sim::Machine& m) { return std::make_unique<Node>(m, defects); });
+    machine(i).set_process(
+        [this, defects](sim::Machine& m) { return std::make_unique<ReplicaProcess>(m, founders_, defects); });
 }
 
 void SimulatedReplicas::run_until_quiet() {

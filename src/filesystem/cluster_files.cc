@@ -41,8 +41,8 @@ ClusterFiles::ClusterFiles(ServiceContext& context)
       names_(context),
       pieces_({.self = context.self,
                .executor = context.executor,
-               .rpc = context.rpc,
-               .liveness = context.liveness,
+               .rpc = context.member.rpc,
+               .liveness = context.member.liveness,
                .disk = context.disk,
                .log = context.log},
               [this](uint64_t piece) { tasks_.spawn(forget_copy(piece)); }),
@@ -166,7 +166,7 @@ Task<Result<Files::Summary>> ClusterFiles::summarize(FileUser user, std::string 
 }
 
 Task<Result<Names::Quota>> ClusterFiles::ask_quota(FileUser user, std::string path) {
-  if (context_.cluster.level() < links_feature_level) co_return Names::Quota();
+  if (context_.member.cluster.level() < links_feature_level) co_return Names::Quota();
   Question question;
   question.set_path(std::move(path));
   question.set_quota(true);
@@ -285,7 +285,7 @@ Task<Result<std::shared_ptr<FileWriter>>> ClusterFiles::append(FileUser user, st
   Step step;
   step.set_path(path);
   step.mutable_append()->set_writer(writer);
-  step.mutable_append()->set_with_tail(context_.cluster.level() >= sync_feature_level);
+  step.mutable_append()->set_with_tail(context_.member.cluster.level() >= sync_feature_level);
   CO_TRY(const Answer answer, co_await take(std::move(user), std::move(step)));
   co_return std::make_shared<ClusterWriter>(*this, std::move(path), writer, from_proto(answer.entries(0)),
                                             answer.small());
@@ -306,9 +306,9 @@ std::vector<NodeId> ClusterFiles::choose_nodes(size_t copies, size_t needed, con
     auto operator<=>(const Candidate&) const = default;
   };
   std::vector<Candidate> candidates;
-  const NodeId leaving = leaving_node(context_.cluster);
-  for (const auto& [id, node] : context_.cluster.nodes()) {
-    if (id != context_.self && !context_.liveness.up(id)) continue;
+  const NodeId leaving = leaving_node(context_.member.cluster);
+  for (const auto& [id, node] : context_.member.cluster.nodes()) {
+    if (id != context_.self && !context_.member.liveness.up(id)) continue;
     const bool is_avoided = id == leaving || std::ranges::find(avoided, id) != avoided.end();
     candidates.push_back({is_avoided, id != context_.self, context_.random.next(), id});
   }
@@ -329,7 +329,7 @@ Task<Result<std::shared_ptr<PieceWriter>>> ClusterFiles::begin_piece(uint8_t cop
   }
   const uint64_t piece = next_piece_++;
   const size_t wanted = copies != 0 ? copies : copies_unless_told;
-  const size_t needed = std::min(wanted, context_.cluster.nodes().size()) / 2 + 1;
+  const size_t needed = std::min(wanted, context_.member.cluster.nodes().size()) / 2 + 1;
   std::vector<NodeId> nodes = choose_nodes(wanted, needed, avoided);
   if (nodes.size() < needed)
     co_return fail(ErrorCode::unavailable, "{} nodes are up, and {} are needed for a file", nodes.size(), needed);
@@ -362,7 +362,7 @@ Task<void> ClusterFiles::forget_copy(uint64_t piece) {
 
 Task<Files::Space> ClusterFiles::space() {
   Space all;
-  for (const auto& [node, info] : std::map(context_.cluster.nodes())) {
+  for (const auto& [node, info] : std::map(context_.member.cluster.nodes())) {
     const auto one = co_await pieces_.space(node);
     if (!one) continue;
     all.used_bytes += one->used_bytes;

@@ -37,7 +37,7 @@ class ClusterWriter final : public FileWriter {
   Task<Status> commit_piece(PieceWriter& piece, uint64_t offset, bool close);
   /// The content of `write` replaces the file's from `offset` on.
   Task<Status> commit(files::proto::Step::Write write, uint64_t offset);
-  bool names_take_offsets() const { return files_.context().cluster.level() >= sync_feature_level; }
+  bool names_take_offsets() const { return files_.context().member.cluster.level() >= sync_feature_level; }
 
   ClusterFiles& files_;
   const std::string path_;

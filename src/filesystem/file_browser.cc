@@ -69,20 +69,21 @@ Result<FileBrowser::Order> FileBrowser::read_order(const HttpRequest& request) c
 
 // What there is.
 
-bool FileBrowser::is_up(NodeId node) const { return node == context_.self || context_.liveness.up(node); }
+bool FileBrowser::is_up(NodeId node) const { return node == context_.self || context_.member.liveness.up(node); }
 
 json::array FileBrowser::names_of(const std::set<NodeId>& nodes) const {
   json::array names;
   for (const NodeId id : nodes)
-    if (const NodeInfo* node = context_.cluster.node(id); node != nullptr && is_up(id)) names.emplace_back(node->name);
+    if (const NodeInfo* node = context_.member.cluster.node(id); node != nullptr && is_up(id))
+      names.emplace_back(node->name);
   return names;
 }
 
 /// They have small contents, too.
 std::set<NodeId> FileBrowser::holders_of_names() const {
   std::set<NodeId> nodes;
-  for (const auto& [id, group] : context_.cluster.groups().all())
-    if (group.scope == fmt::format("{}/", names_groups)) nodes.insert(group.replicas.begin(), group.replicas.end());
+  for (const auto& [id, group] : context_.member.cluster.groups().all())
+    if (group.scope == names_scope) nodes.insert(group.replicas.begin(), group.replicas.end());
   return nodes;
 }
 
@@ -104,7 +105,7 @@ Task<void> FileBrowser::add_copies(FileUser user, std::string path, const Names:
   size_t wanted = names.size();
   if (!parts.empty()) {
     wanted = std::min<size_t>(entry.copies != 0 ? entry.copies : ClusterFiles::copies_unless_told,
-                              context_.cluster.nodes().size());
+                              context_.member.cluster.nodes().size());
     copies = SIZE_MAX;
   }
   for (const FileReader::Part& part : parts) {

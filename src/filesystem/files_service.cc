@@ -30,7 +30,7 @@ class FilesService final : public Service {
     webhdfs_.report(page);
   }
   Task<std::vector<std::string>> verify(Instant deadline) override {
-    auto differences = co_await context_.group_verifier.verify(names_groups, deadline);
+    auto differences = co_await files_.names().group().verify(deadline);
     std::ranges::move(co_await verifier_.verify(deadline), std::back_inserter(differences));
     if (const auto lost = co_await find_lost_pieces(files_))
       for (const std::string& path : co_await find_files_of(files_, *lost, deadline))

@@ -19,7 +19,7 @@ Task<bool> take_pieces_of(NamesClient& names, std::string path, std::set<uint64_
 }  // namespace
 
 Task<Result<std::set<uint64_t>>> find_lost_pieces(ClusterFiles& files) {
-  const ClusterState& cluster = files.context().cluster;
+  const ClusterState& cluster = files.context().member.cluster;
   std::set<uint64_t> pieces;
   if (!files.names().exists()) co_return pieces;
   files::proto::Question question;

@@ -1,8 +1,8 @@
 // Steps and questions to the group that keeps names, from any node.
 #pragma once
 
+#include "cluster/service_group.h"
 #include "filesystem/files.h"
-#include "filesystem/names_group.h"
 #include "filesystem/names_machine.h"
 #include "gateway/service.h"
 
@@ -33,17 +33,17 @@ class NamesClient {
 
   /// What this node leads; null where another does, or nobody.
   const NamesMachine* led() const;
+  ServiceGroup& group() { return group_; }
   bool exists() const { return bool(group_.id()); }
 
  private:
-  Task<Result<ShardId>> find_group(Instant deadline);
+  Task<Status> create(Instant deadline);
   Task<void> make_first_directories(Instant deadline);
   template <class Message>
   Bytes encode(const FileUser& user, Message message) const;
 
   ServiceContext& context_;
-  NamesGroup group_;
-  std::unique_ptr<NamesMachine> machine_;  // where this node has a replica
+  ServiceGroup group_;
 };
 
 }  // namespace asterism

@@ -9,8 +9,8 @@
 
 namespace asterism {
 
-/// What group scopes begin with.
-inline constexpr const char* names_groups = "names";
+/// Of the consensus group that keeps the names.
+inline constexpr const char* names_scope = "names/";
 
 class NamesMachine final : public raft::StoredMachine {
  public:

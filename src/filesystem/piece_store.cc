@@ -10,14 +10,13 @@ namespace asterism {
 
 namespace {
 
-constexpr const char* root = "files";
 constexpr uint32_t format_version = 1;
 constexpr BytesView magic = "asterism piece\r\n";
 constexpr size_t checksum_bytes = sizeof(uint32_t);
 // The trailer: magic, u32 version, u64 bytes of the piece, u32 CRC-32C of the checksums and of the trailer before it.
 constexpr size_t trailer_bytes = magic.size() + sizeof(uint32_t) + sizeof(uint64_t) + sizeof(uint32_t);
 
-std::string folder_of(uint64_t piece) { return fmt::format("{}/{:x}", root, piece / PieceStore::folder_ids); }
+std::string folder_of(uint64_t piece) { return fmt::format("{}/{:x}", files_folder, piece / PieceStore::folder_ids); }
 std::string path_of(uint64_t piece) { return fmt::format("{}/{:x}", folder_of(piece), piece); }
 
 std::optional<uint64_t> parse_name(const std::string& name) {
@@ -44,7 +43,7 @@ Task<Status> PieceStore::begin(uint64_t piece) {
   if (!folders_.contains(folder)) {
     status = co_await make_directory(disk_, folder_of(piece));
     if (status && folders_.empty()) status = co_await sync_directory(disk_, "");
-    if (status) status = co_await sync_directory(disk_, root);
+    if (status) status = co_await sync_directory(disk_, files_folder);
     if (status) folders_.insert(folder);
   }
   if (status) {
@@ -204,7 +203,7 @@ Task<Status> PieceStore::set_aside(uint64_t piece) {
 
 Task<Result<std::vector<uint64_t>>> PieceStore::folders() {
   std::vector<uint64_t> found;
-  const auto entries = co_await asterism::list(disk_, root);
+  const auto entries = co_await asterism::list(disk_, files_folder);
   if (!entries && entries.error().code == ErrorCode::not_found) co_return found;
   if (!entries) co_return fail(entries.error());
   for (const DirectoryEntry& entry : *entries)

@@ -12,6 +12,8 @@
 
 namespace asterism {
 
+inline constexpr const char* files_folder = "files";
+
 /// A piece is written once, in order, and never changes after finish(). Used by one core.
 ///
 /// On disk it is its bytes, a CRC-32C for each `chunk_bytes` of them, and a trailer with the format's version. A file

@@ -6,8 +6,8 @@ namespace asterism {
 
 PieceVerifier::PieceVerifier(ServiceContext& context, NamesClient& names, PieceNetwork& pieces)
     : context_(context), names_(names), pieces_(pieces) {
-  context.rpc.handle(rpc_method::piece_digests,
-                     [this](RpcRequest request) { return serve_digests(std::move(request)); });
+  context.member.rpc.handle(rpc_method::piece_digests,
+                            [this](RpcRequest request) { return serve_digests(std::move(request)); });
 }
 
 // Request: a folder's number. Answer: the pieces in it, each with its digest.
@@ -30,8 +30,8 @@ Task<Result<Bytes>> PieceVerifier::serve_digests(RpcRequest request) {
 Task<Result<PieceVerifier::Digests>> PieceVerifier::ask(NodeId node, uint64_t folder, Instant deadline) {
   Bytes request;
   ByteWriter(request).varint(folder);
-  CO_TRY(const Bytes answer,
-         co_await context_.rpc.call(node, rpc_method::piece_digests, std::move(request), deadline, RpcPriority::bulk));
+  CO_TRY(const Bytes answer, co_await context_.member.rpc.call(node, rpc_method::piece_digests, std::move(request),
+                                                               deadline, RpcPriority::bulk));
   Digests digests;
   ByteReader in(answer);
   while (!in.at_end()) {
@@ -44,7 +44,7 @@ Task<Result<PieceVerifier::Digests>> PieceVerifier::ask(NodeId node, uint64_t fo
 
 Task<Result<std::optional<uint64_t>>> PieceVerifier::next_folder(uint64_t folder) {
   std::optional<uint64_t> next;
-  for (const auto& [node, info] : std::map(context_.cluster.nodes())) {
+  for (const auto& [node, info] : std::map(context_.member.cluster.nodes())) {
     CO_TRY(const auto first, co_await names_.held_by(node, folder * PieceStore::folder_ids, 1));
     if (first.empty()) continue;
     const uint64_t found = first.front() / PieceStore::folder_ids;
@@ -60,7 +60,7 @@ Task<bool> PieceVerifier::still_has(NodeId node, uint64_t piece) {
 
 Task<Status> PieceVerifier::compare(uint64_t folder, Differences& differences, Instant deadline) {
   std::map<uint64_t, std::pair<NodeId, uint64_t>> first;  // node and digest of the copy that others are compared with
-  for (const auto& [node, info] : std::map(context_.cluster.nodes())) {
+  for (const auto& [node, info] : std::map(context_.member.cluster.nodes())) {
     if (differences.unasked.contains(node)) continue;
     const uint64_t begin = folder * PieceStore::folder_ids;
     CO_TRY(auto wanted, co_await names_.held_by(node, begin, PieceStore::folder_ids));
@@ -96,7 +96,7 @@ Task<std::vector<std::string>> PieceVerifier::verify(Instant deadline) {
     folder = **next;
     status = co_await compare(folder, differences, deadline);
   }
-  const ClusterState& cluster = context_.cluster;
+  const ClusterState& cluster = context_.member.cluster;
   if (!status) words.push_back(fmt::format("copies of contents were not compared: {}", status.error().message));
   for (const auto& [node, why] : differences.unasked)
     words.push_back(fmt::format("copies of contents on {} were not compared: {}", cluster.name_of(node), why));

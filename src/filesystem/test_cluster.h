@@ -3,49 +3,55 @@
 
 #include <gtest/gtest.h>
 
-#include "filesystem/test_node.h"
-#include "runtime/sim/machine.h"
+#include "filesystem/cluster_files.h"
+#include "filesystem/piece_verifier.h"
+#include "filesystem/upkeep.h"
+#include "gateway/test_service_member.h"
+#include "runtime/io.h"
 
 namespace asterism {
 
+class TestNode : public TestServiceMember {
+ public:
+  TestNode(sim::Machine& on, size_t machines) : TestServiceMember(on, {.count = machines}) { boot(run()); }
+  ~TestNode() override { halt(); }
+
+  ClusterFiles& files() { return *files_; }
+  PieceVerifier& piece_verifier() { return *piece_verifier_; }
+
+ private:
+  Task<Status> run() {
+    CO_TRY_STATUS(co_await open());
+    files_.emplace(context());
+    upkeep_.emplace(context(), files_->names(), files_->pieces());
+    piece_verifier_.emplace(context(), files_->names(), files_->pieces());
+    endpoints["hdfs_data"] = 9866;
+    co_return co_await start_and_join();
+  }
+
+  std::optional<ClusterFiles> files_;
+  std::optional<Upkeep> upkeep_;
+  std::optional<PieceVerifier> piece_verifier_;
+};
+
 struct TestCluster {
-  struct Process final : sim::Process {
-    TestNode node;
-    TaskGroup tasks;
-
-    Process(sim::Machine& m, size_t machines)
-        : node({m.executor(), m.clock(), m.random(), m.disk(), m.network(), m.log("files")}, NodeId{m.index() + 1},
-               addresses(m, machines)),
-          tasks(m.executor()) {
-      tasks.spawn([](TestNode& self) -> Task<void> {
-        const Status started = co_await self.start();
-        EXPECT_TRUE(started) << started.error().to_string();
-      }(node));
-    }
-    static std::vector<Address> addresses(sim::Machine& m, size_t machines) {
-      std::vector<Address> all;
-      for (size_t i = 0; i < machines; ++i) all.push_back(m.simulation().machine(i).address(7000));
-      return all;
-    }
-  };
-
   sim::Simulation simulation;
 
   explicit TestCluster(size_t machines, uint64_t seed = 1) : simulation(seed) {
     for (size_t i = 0; i < machines; ++i)
       simulation.add_machine({}).set_process(
-          [machines](sim::Machine& m) { return std::make_unique<Process>(m, machines); });
+          [machines](sim::Machine& m) { return std::make_unique<TestNode>(m, machines); });
     for (size_t i = 0; i < machines; ++i) machine(i).start();
     wait_for_all();
   }
   sim::Machine& machine(size_t i) { return simulation.machine(i); }
-  TestNode& node(size_t i) { return static_cast<Process&>(*machine(i).process()).node; }
+  TestNode& node(size_t i) { return static_cast<TestNode&>(*machine(i).process()); }
   ClusterFiles& files(size_t i) { return node(i).files(); }
   void wait_for_all() {
     EXPECT_TRUE(simulation.run_until(
         [&] {
           for (size_t i = 0; i < simulation.machine_count(); ++i)
-            if (!machine(i).running() || machine(i).process() == nullptr || !node(i).ready()) return false;
+            if (!machine(i).running() || machine(i).process() == nullptr || !node(i).ready) return false;
           return true;
         },
         60s));

@@ -30,7 +30,7 @@ Upkeep::Upkeep(ServiceContext& context, NamesClient& names, PieceNetwork& pieces
 
 Task<void> Upkeep::lead() {
   while (true) {
-    co_await sleep_for(leaving_node(context_.cluster) ? leaving_look_every : look_every);
+    co_await sleep_for(leaving_node(context_.member.cluster) ? leaving_look_every : look_every);
     if (names_.led() == nullptr) {
       absent_since_.clear();
       released_.clear();
@@ -81,8 +81,8 @@ Task<void> Upkeep::give_up_absent() {
   if (machine == nullptr) co_return;
   const Instant now = context_.executor.now();
   for (const NodeId node : machine->places().holders().value_or(std::vector<NodeId>())) {
-    const bool removed = context_.cluster.removed(node);
-    if (!removed && context_.liveness.up(node)) {
+    const bool removed = context_.member.cluster.removed(node);
+    if (!removed && context_.member.liveness.up(node)) {
       absent_since_.erase(node);
       continue;
     }
@@ -105,7 +105,7 @@ Task<void> Upkeep::give_up_absent() {
 
 /// Each of its copies goes from the names when there are enough others.
 Task<void> Upkeep::clear_leaving() {
-  const NodeId leaving = leaving_node(context_.cluster);
+  const NodeId leaving = leaving_node(context_.member.cluster);
   for (uint64_t from = 0; leaving && names_.led() != nullptr;) {
     const auto pieces = names_.led()->places().held_by(leaving, from, pieces_at_once);
     if (!pieces || pieces->empty()) co_return;
@@ -125,7 +125,7 @@ Task<bool> Upkeep::clear(uint64_t piece, NodeId leaving) {
     const auto place = machine->places().find(piece);
     if (!place || !*place) co_return false;
     const auto others = (*place)->nodes.size() - static_cast<size_t>(std::ranges::count((*place)->nodes, leaving));
-    if (others >= std::min<size_t>((*place)->copies, context_.cluster.nodes().size() - 1)) co_return true;
+    if (others >= std::min<size_t>((*place)->copies, context_.member.cluster.nodes().size() - 1)) co_return true;
     if (!co_await add_copy(piece)) co_return false;
   }
   co_return false;
@@ -133,9 +133,9 @@ Task<bool> Upkeep::clear(uint64_t piece, NodeId leaving) {
 
 NodeId Upkeep::choose_target(const std::vector<NodeId>& holders) {
   std::vector<NodeId> candidates;
-  const NodeId leaving = leaving_node(context_.cluster);
-  for (const auto& [id, node] : context_.cluster.nodes())
-    if (id != leaving && context_.liveness.up(id) && std::ranges::find(holders, id) == holders.end())
+  const NodeId leaving = leaving_node(context_.member.cluster);
+  for (const auto& [id, node] : context_.member.cluster.nodes())
+    if (id != leaving && context_.member.liveness.up(id) && std::ranges::find(holders, id) == holders.end())
       candidates.push_back(id);
   return candidates.empty() ? NodeId{} : candidates[context_.random.next() % candidates.size()];
 }
@@ -161,7 +161,7 @@ Task<Status> Upkeep::add_copy(uint64_t piece) {
   const auto place = machine->places().find(piece);
   if (!place || !*place) co_return fail(ErrorCode::not_found, "piece {} is not needed any more", piece);
   const NodeId target = choose_target((*place)->nodes);
-  if (!target || std::ranges::none_of((*place)->nodes, [&](NodeId node) { return context_.liveness.up(node); }))
+  if (!target || std::ranges::none_of((*place)->nodes, [&](NodeId node) { return context_.member.liveness.up(node); }))
     co_return fail(ErrorCode::unavailable, "no node can get piece {}", piece);
   co_return co_await copy(piece, **place, target);
 }
@@ -272,8 +272,8 @@ Task<Status> Upkeep::take_inventory() {
 /// Drops the claimed pieces from the list: the names may still be told of them. False where a node does not answer.
 Task<bool> Upkeep::leave_claimed(std::vector<uint64_t>& strays) {
   // Behind the barrier this node knows all nodes that could have written what was found.
-  Status asked = co_await context_.metadata.barrier(context_.executor.now() + NamesClient::patience);
-  for (const auto& [node, info] : std::map(context_.cluster.nodes())) {
+  Status asked = co_await context_.member.metadata.barrier(context_.executor.now() + NamesClient::patience);
+  for (const auto& [node, info] : std::map(context_.member.cluster.nodes())) {
     if (!asked) break;
     const auto claimed = co_await pieces_.claims(node);
     if (claimed)

@@ -37,14 +37,14 @@ Task<void> Upkeep::balance() {
 }
 
 Task<std::optional<Upkeep::Move>> Upkeep::next_move() {
-  if (names_.led() == nullptr || leaving_node(context_.cluster)) co_return std::nullopt;
+  if (names_.led() == nullptr || leaving_node(context_.member.cluster)) co_return std::nullopt;
   struct Filled {
     NodeId node;
     double used_bytes = 0, all_bytes = 0;
     double share() const { return used_bytes / all_bytes; }
   };
   std::vector<Filled> nodes;
-  for (const auto& [id, info] : std::map(context_.cluster.nodes())) {
+  for (const auto& [id, info] : std::map(context_.member.cluster.nodes())) {
     const auto space = co_await pieces_.space(id);
     if (!space || !space->counted) co_return std::nullopt;
     const auto used = static_cast<double>(space->used_bytes);

@@ -7,43 +7,22 @@
 #include "base/defects.h"
 #include "base/log.h"
 #include "base/metrics.h"
-#include "cluster/group_client.h"
-#include "cluster/group_keeper.h"
-#include "cluster/group_verifier.h"
-#include "cluster/liveness.h"
+#include "cluster/member.h"
 #include "gateway/access.h"
 #include "gateway/authenticator.h"
 #include "gateway/http.h"
 #include "gateway/http_guard.h"
-#include "ports/disk.h"
-#include "ports/random.h"
-#include "storage/log_files.h"
 
 namespace asterism {
 
 /// One core's parts, which outlive the service.
 struct ServiceContext {
-  NodeId self;
-  std::string cluster_name;
-  Executor& executor;
-  const Clock& clock;
-  Random& random;
-  Disk& disk;
+  Member& member;
   Network& clients;          // with TLS where clients have it
   bool clients_tls = false;  // they have
   Network& plain_clients;    // for protocols that know no TLS
   /// Ethereum's chain is mined among strangers, instead of being the cluster's.
   bool ethereum_mined = false;
-  Rpc& rpc;
-  MetadataService& metadata;
-  ClusterState& cluster;
-  Liveness& liveness;
-  raft::Host& groups;
-  GroupKeeper& keeper;
-  GroupClient& group_client;
-  GroupVerifier& group_verifier;
-  StateStore& state;  // for raft::StoredMachine
-  LogFiles& log_files;
   const AccessState& access;
   Authenticator* logins = nullptr;  // null: nobody has to log in
   HttpGuard& http_guard;
@@ -56,9 +35,16 @@ struct ServiceContext {
   /// the latest.
   std::string ethereum_fork_url{};
   std::optional<uint64_t> ethereum_fork_block{};
-  Defects defects{};
   Log log;
   std::chrono::minutes trash_kept{};  // of files that users removed; 0: they have no trash
+
+  // Short names for parts of the member.
+  const NodeId self = member.options.self;
+  const Defects& defects = member.options.defects;
+  Executor& executor = member.ports.executor;
+  const Clock& clock = member.ports.clock;
+  Random& random = member.ports.random;
+  Disk& disk = member.ports.disk;
 };
 
 /// A path of the console's HTTP server.

@@ -30,7 +30,7 @@ class LedgerService final : public Service {
         ethereum_(context_, served()),
         bitcoin_(bitcoin::make_bitcoin_service(context_)) {
     if (!miner_) return;
-    context_.liveness.on_change([this](NodeId, bool up) {
+    context_.member.liveness.on_change([this](NodeId, bool up) {
       if (up) miner_->connections().look_for_neighbours();
     });
   }
@@ -62,9 +62,7 @@ class LedgerService final : public Service {
     std::ranges::move(bitcoin_->routes(), std::back_inserter(all));
     return all;
   }
-  Task<std::vector<std::string>> verify(Instant deadline) override {
-    return context_.group_verifier.verify(Chains::groups, deadline);
-  }
+  Task<std::vector<std::string>> verify(Instant deadline) override { return chain_.verify(deadline); }
 
  private:
   std::unique_ptr<mining::Node> make_miner() {

@@ -3,7 +3,7 @@
 namespace asterism::ledger {
 
 std::vector<asterism::Address> neighbours(const ServiceContext& context, const std::string& port) {
-  const auto& nodes = context.cluster.nodes();
+  const auto& nodes = context.member.cluster.nodes();
   const auto self = nodes.find(context.self);
   if (self == nodes.end()) return {};
   std::vector<asterism::Address> addresses;
@@ -13,7 +13,7 @@ std::vector<asterism::Address> neighbours(const ServiceContext& context, const s
     if (distance != wanted) continue;
     wanted *= 2;
     const NodeInfo& info = at->second;
-    if (info.port(port) != 0 && context.liveness.up(info.id)) addresses.push_back({info.host, info.port(port)});
+    if (info.port(port) != 0 && context.member.liveness.up(info.id)) addresses.push_back({info.host, info.port(port)});
   }
   return addresses;
 }

@@ -52,12 +52,12 @@ Task<LogError> Coordinator::become_ready(std::string_view id) {
   if (id.empty() || id.size() > id_bytes_max) co_return LogError::invalid_group_id;
   // Waits for an election, which this node may win: a rejected client may take long to retry.
   const Instant elected_by = now() + election_limit;
-  while (!context_.groups.leader(group_) && now() < elected_by) co_await sleep_for(election_poll);
+  while (!context_.member.host.leader(group_) && now() < elected_by) co_await sleep_for(election_poll);
   if (!leads()) co_return LogError::not_coordinator;
-  const raft::Term term = context_.groups.raft(group_).term();
+  const raft::Term term = context_.member.host.raft(group_).term();
   if (ready_in_ != term) {
-    const Status applied = co_await with_timeout(offsets_catch_up_limit, context_.groups.read_barrier(group_));
-    if (!leads() || context_.groups.raft(group_).term() != term) co_return LogError::not_coordinator;
+    const Status applied = co_await with_timeout(offsets_catch_up_limit, context_.member.host.read_barrier(group_));
+    if (!leads() || context_.member.host.raft(group_).term() != term) co_return LogError::not_coordinator;
     if (!applied) co_return LogError::coordinator_loading;
   }
   if (ready_in_ != term) {
@@ -85,7 +85,7 @@ void Coordinator::step_down() {
 void Coordinator::wait_for_answers() {
   if (leader_check_.armed() || (joins_.empty() && syncs_.empty())) return;
   leader_check_.arm(now() + coordinator_poll, [this] {
-    if (!leads() || context_.groups.raft(group_).term() != ready_in_) return step_down();
+    if (!leads() || context_.member.host.raft(group_).term() != ready_in_) return step_down();
     wait_for_answers();
   });
 }
@@ -94,7 +94,7 @@ Task<LogError> Coordinator::propose(GroupChange change) {
   const Counted counted(proposed_bytes_, change.bytes());
   const Bytes bytes = change.encode();
   while (leads()) {
-    const auto done = co_await context_.groups.propose(group_, bytes);
+    const auto done = co_await context_.member.host.propose(group_, bytes);
     if (done) co_return LogError::none;
     if (done.error().code != ErrorCode::overloaded && done.error().code != ErrorCode::unavailable) break;
     co_await sleep_for(commit_retry_pause);
@@ -171,7 +171,7 @@ Task<void> Coordinator::store(std::string id, raft::Term term) {
 /// Forgets groups that expired, and offsets of topics that are gone.
 Task<void> Coordinator::tidy() {
   // A topic of which this node has not heard yet is not gone.
-  if (!co_await context_.metadata.barrier(now() + offsets_catch_up_limit)) co_return;
+  if (!co_await context_.member.metadata.barrier(now() + offsets_catch_up_limit)) co_return;
   std::vector<GroupChange> changes;
   for (const auto& [id, group] : stored_.all()) {
     GroupChange change{id, group.changed_ms, expired(id, group), {}, {}};

@@ -48,7 +48,7 @@ class Coordinator final : public raft::StateMachine {
   /// Also: unknown_group, group_not_empty.
   Task<LogError> erase(std::string id);
 
-  bool leads() const { return context_.groups.is_leader(group_); }
+  bool leads() const { return context_.member.host.is_leader(group_); }
 
   // raft::StateMachine
   Result<Bytes> apply(const raft::Entry& entry) override;

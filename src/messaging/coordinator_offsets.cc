@@ -58,7 +58,7 @@ Task<kafka::OffsetFetchResponse::Group> Coordinator::offsets(kafka::OffsetFetchR
   response.id = asked.id;
   LogError error = co_await become_ready(asked.id);
   // One that was the leader must not answer with what was committed before its successor.
-  if (error == LogError::none && !co_await with_timeout(read_limit, context_.groups.read_barrier(group_)))
+  if (error == LogError::none && !co_await with_timeout(read_limit, context_.member.host.read_barrier(group_)))
     error = LogError::not_coordinator;
   response.error = kafka::code_of(error);
   const StoredGroups::Group* group = error == LogError::none ? find_stored(asked.id) : nullptr;

@@ -14,7 +14,7 @@ constexpr Duration poll = 10ms;
 }  // namespace
 
 LogVerifier::LogVerifier(PartitionedLog& log) : log_(log) {
-  log.context().rpc.handle(log_digest, [this](RpcRequest request) { return serve_digest(std::move(request)); });
+  log.context().member.rpc.handle(log_digest, [this](RpcRequest request) { return serve_digest(std::move(request)); });
 }
 
 // Request: group, and the offsets from and behind which records count, as varints. Answer: from and to as they were,
@@ -61,13 +61,13 @@ Task<Result<Bytes>> LogVerifier::ask(NodeId node, ShardId group, uint64_t from, 
   out.varint(group.value);
   out.varint(from);
   out.varint(to);
-  co_return co_await log_.context().rpc.call(node, log_digest, std::move(request), deadline, RpcPriority::bulk);
+  co_return co_await log_.context().member.rpc.call(node, log_digest, std::move(request), deadline, RpcPriority::bulk);
 }
 
 Task<std::vector<std::string>> LogVerifier::verify_partition(std::string what, ShardId group, Instant deadline) {
   std::vector<std::string> differences;
   const PartitionPlace place = log_.place(group);
-  const auto name_of = [&](NodeId node) { return log_.context().cluster.name_of(node); };
+  const auto name_of = [&](NodeId node) { return log_.context().member.cluster.name_of(node); };
   if (!place.leader) co_return std::vector{what + " has no leader"};
   const auto led = co_await ask(place.leader, group, 0, to_the_end, deadline);
   if (!led) co_return std::vector{fmt::format("{} on {}: {}", what, name_of(place.leader), led.error().message)};

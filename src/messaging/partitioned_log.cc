@@ -13,7 +13,7 @@ namespace {
 
 constexpr int32_t partitions_unless_told = 1, copies_unless_told = 3;
 constexpr uint32_t producer_ids_at_once = 1000;
-constexpr Duration leader_poll = 5ms, level_patience = 3s;
+constexpr Duration leader_poll = 5ms;
 constexpr Duration tidy_pause = 30s, tidy_limit = 5s;
 
 constexpr const char* partitions_folder = "log";
@@ -31,15 +31,16 @@ std::optional<ShardId> group_of_folder(const std::string& name) {
 }  // namespace
 
 PartitionedLog::PartitionedLog(ServiceContext& context)
-    : context_(context), topics_(context.cluster), recent_(context.memory_bytes), tasks_(context.executor) {
-  context_.metadata.state().add_section(Topics::section_name, topics_);
-  context_.keeper.add_machines(partition_groups,
-                               {[this](const GroupInfo& group) -> raft::StateMachine& { return open(group); },
-                                [this](ShardId group) { close(group); }, [this] { tasks_.spawn(remove_ended()); }});
+    : context_(context), topics_(context.member.cluster), recent_(context.memory_bytes), tasks_(context.executor) {
+  context_.member.metadata.state().add_section(Topics::section_name, topics_);
+  context_.member.keeper.add_machines(
+      partition_groups, {[this](const GroupInfo& group) -> raft::StateMachine& { return open(group); },
+                         [this](ShardId group) { close(group); }, [this] { tasks_.spawn(remove_ended()); }});
   const auto coordinate = [this](const GroupInfo& group) -> raft::StateMachine& {
     return *(coordinators_[group.id] = std::make_shared<Coordinator>(group.id, context_, topics_));
   };
-  context_.keeper.add_machines(coordinator_groups, {coordinate, [this](ShardId group) { coordinators_.erase(group); }});
+  context_.member.keeper.add_machines(coordinator_groups,
+                                      {coordinate, [this](ShardId group) { coordinators_.erase(group); }});
   tasks_.spawn(tidy());
 }
 
@@ -53,8 +54,8 @@ std::shared_ptr<Partition> PartitionedLog::make_partition(ShardId group) {
     options.segment_bytes = settings.segment_bytes;
     options.segment_age_ms = settings.segment_ms;
   }
-  return std::make_shared<Partition>(group, context_.groups, context_.executor, context_.clock, recent_,
-                                     context_.log_files, std::move(options));
+  return std::make_shared<Partition>(group, context_.member.host, context_.executor, context_.clock, recent_,
+                                     context_.member.log_files, std::move(options));
 }
 
 raft::StateMachine& PartitionedLog::open(const GroupInfo& group) {
@@ -97,7 +98,7 @@ Task<void> PartitionedLog::remove_ended() {
     const auto group = group_of_folder(folder.name);
     if (!group || partitions_.contains(*group) || removed_.contains(*group)) continue;
     const auto files = co_await list(context_.disk, folder_of(*group));
-    const GroupInfo* known = context_.cluster.groups().find(*group);
+    const GroupInfo* known = context_.member.cluster.groups().find(*group);
     const bool ended = known == nullptr || !known->holds(context_.self);
     if (!ended || !files || files->empty() || removed_.contains(*group)) continue;
     co_await erase(make_partition(*group), removed_[*group] = std::make_shared<Event>());
@@ -116,17 +117,17 @@ std::shared_ptr<Partition> PartitionedLog::partition(const Topic& topic, int32_t
 
 PartitionPlace PartitionedLog::place(ShardId id) const {
   PartitionPlace place;
-  const GroupInfo* group = context_.cluster.groups().find(id);
+  const GroupInfo* group = context_.member.cluster.groups().find(id);
   if (group == nullptr) return place;
-  const auto is_up = [&](NodeId node) { return node == context_.self || context_.liveness.up(node); };
+  const auto is_up = [&](NodeId node) { return node == context_.self || context_.member.liveness.up(node); };
   place.replicas = group->replicas;
   std::ranges::copy_if(group->replicas, std::back_inserter(place.up), is_up);
   NodeId leader = group->leader;
   uint64_t term = group->term;
   // The replicas hear of elections before the metadata does.
-  if (context_.groups.has_group(id) && context_.groups.raft(id).term().value > term) {
-    leader = context_.groups.leader(id);
-    term = context_.groups.raft(id).term().value;
+  if (context_.member.host.has_group(id) && context_.member.host.raft(id).term().value > term) {
+    leader = context_.member.host.leader(id);
+    term = context_.member.host.raft(id).term().value;
   }
   if (leader && is_up(leader)) place.leader = leader;
   place.leader_epoch = static_cast<int32_t>(term);
@@ -135,7 +136,7 @@ PartitionPlace PartitionedLog::place(ShardId id) const {
 
 Status PartitionedLog::check(const NewTopic& topic) const {
   TRY_STATUS(check_topic_name(topic.name));
-  const auto members = static_cast<int32_t>(context_.cluster.nodes().size());
+  const auto members = static_cast<int32_t>(context_.member.cluster.nodes().size());
   if (topic.partitions != -1 &&
       (topic.partitions < 1 || topic.partitions > static_cast<int32_t>(Topics::partitions_max)))
     return fail(ErrorCode::invalid_argument, "Number of partitions must be from 1 to {}", Topics::partitions_max);
@@ -165,19 +166,17 @@ Task<Status> PartitionedLog::propose(const Bytes& command, Instant deadline) {
 }
 
 Task<Status> PartitionedLog::propose_record(Bytes record, Instant deadline) {
-  // A cluster that has just started rises to the level in a moment.
-  const Instant level_by = std::min(deadline, context_.executor.now() + level_patience);
-  while (!context_.cluster.check_active(groups_feature_level) && context_.executor.now() < level_by)
-    co_await sleep_for(leader_poll);
-  CO_TRY(std::ignore, co_await context_.metadata.propose_record(std::move(record), deadline));
+  // Below the level the command itself fails, unless this node is merely behind.
+  (void)co_await context_.member.wait_for_level(groups_feature_level, deadline);
+  CO_TRY(std::ignore, co_await context_.member.metadata.propose_record(std::move(record), deadline));
   co_return Status();
 }
 
 /// Clients may come before this node has heard how many members there are.
 Task<Status> PartitionedLog::know_members(Instant deadline) {
   if (context_.defects.has(Defect::count_members_early)) co_return Status();
-  CO_TRY_STATUS(co_await context_.metadata.barrier(deadline));
-  while (context_.cluster.nodes().empty() && context_.executor.now() < deadline) co_await sleep_for(leader_poll);
+  CO_TRY_STATUS(co_await context_.member.metadata.barrier(deadline));
+  while (context_.member.cluster.nodes().empty() && context_.executor.now() < deadline) co_await sleep_for(leader_poll);
   co_return Status();
 }
 
@@ -187,7 +186,7 @@ Task<Result<const Topic*>> PartitionedLog::create(NewTopic wanted, Instant deadl
   Topic topic;
   topic.name = wanted.name;
   topic.id = {context_.random.next(), context_.random.next()};
-  const auto members = static_cast<int32_t>(context_.cluster.nodes().size());
+  const auto members = static_cast<int32_t>(context_.member.cluster.nodes().size());
   topic.copies = static_cast<uint32_t>(wanted.copies != -1 ? wanted.copies : std::min(copies_unless_told, members));
   topic.settings = std::move(wanted.settings);
   const auto partitions = static_cast<uint32_t>(wanted.partitions != -1 ? wanted.partitions : partitions_unless_told);
@@ -210,7 +209,7 @@ Task<void> PartitionedLog::wait_for_leaders(std::string name) {
 
 Task<Result<int64_t>> PartitionedLog::new_producer(Instant deadline) {
   if (next_producer_ == producers_end_) {
-    CO_TRY(const Bytes first, co_await context_.metadata.propose(
+    CO_TRY(const Bytes first, co_await context_.member.metadata.propose(
                                   Topics::section_name, Topics::take_producer_ids(producer_ids_at_once), deadline));
     ByteReader in(first);
     next_producer_ = in.varint();

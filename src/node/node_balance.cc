@@ -13,7 +13,7 @@ constexpr Duration respect = std::chrono::hours(1);  // for who cancelled a step
 
 Task<BalanceOutlook> Node::Parts::look_at_balance(size_t most_steps, Instant deadline) {
   const auto scopes = co_await shard_sizes->measure(deadline);
-  Ring ring = cluster.ring();
+  Ring ring = member->cluster.ring();
   BalanceOutlook outlook = look_ahead(ring, scopes, 0);
   while (outlook.steps.size() < most_steps) {
     BalanceOutlook next = look_ahead(ring, scopes, 1);
@@ -31,24 +31,23 @@ Task<BalanceOutlook> Node::Parts::look_at_balance(size_t most_steps, Instant dea
 }
 
 Task<Status> Node::Parts::move_tokens(NodeId node, std::vector<int64_t> tokens, Instant deadline) {
-  CO_TRY_STATUS(co_await wait_for_level(balance_feature_level));
-  const auto known = cluster.nodes().find(node);
-  if (known == cluster.nodes().end()) co_return fail(ErrorCode::not_found, "node {} is not a member", node);
+  CO_TRY_STATUS(co_await member->wait_for_level(balance_feature_level));
+  const auto known = member->cluster.nodes().find(node);
+  if (known == member->cluster.nodes().end()) co_return fail(ErrorCode::not_found, "node {} is not a member", node);
   Bytes command = ClusterState::move_tokens_command(node, known->second.tokens, tokens);
-  CO_TRY_STATUS(co_await metadata->propose(ClusterState::section_name, std::move(command), deadline));
+  CO_TRY_STATUS(co_await member->metadata.propose(ClusterState::section_name, std::move(command), deadline));
   co_return Status{};
 }
 
 /// Only the leader of the metadata log begins a step by itself, and only where nothing else is the matter.
 bool Node::Parts::may_balance() const {
-  return host->is_leader(metadata_shard) && cluster.settings().balancer && !cluster.change() &&
-         cluster.level() >= balance_feature_level &&
-         std::ranges::all_of(cluster.nodes(), [&](const auto& entry) { return liveness->up(entry.first); });
+  return member->host.is_leader(metadata_shard) && member->cluster.settings().balancer && !member->cluster.change() &&
+         member->cluster.level() >= balance_feature_level && member->all_up();
 }
 
 Task<void> Node::Parts::tend_load() {
   while (true) {
-    service->load().advance(ports.executor.now());
+    tables->service.load().advance(ports.executor.now());
     co_await sleep_for(load_every);
   }
 }
@@ -70,7 +69,7 @@ Task<void> Node::Parts::tend_balance() {
     const Duration took = ports.executor.now() - begun_at;
     rest = took > quick ? std::max(tuning.balance_every, took * rests_for) : tuning.balance_every;
     if (!may_balance()) continue;
-    const auto step = watch.look(cluster.ring(), scopes, ports.executor.now());
+    const auto step = watch.look(member->cluster.ring(), scopes, ports.executor.now());
     if (!step) continue;
     log.info("{}: node {} gets other tokens", watch.reason(), step->node);
     if (Status begun = co_await move_tokens(step->node, step->tokens, ports.executor.now() + begin_limit); !begun)

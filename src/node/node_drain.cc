@@ -21,13 +21,13 @@ constexpr uint8_t node_goes = 0, node_serves = 1;
 }  // namespace
 
 void Node::Parts::handle_departures() {
-  liveness->on_change([this](NodeId, bool) { steady_since = ports.executor.now(); });
-  rpc->handle(rpc_method::node_steady, [this](RpcRequest) -> Task<Result<Bytes>> {
+  member->liveness.on_change([this](NodeId, bool) { steady_since = ports.executor.now(); });
+  member->rpc.handle(rpc_method::node_steady, [this](RpcRequest) -> Task<Result<Bytes>> {
     Bytes answer;
     ByteWriter(answer).u64_le(static_cast<uint64_t>(steady_for() / 1ms));
     co_return answer;
   });
-  rpc->handle(rpc_method::node_departure, [this](RpcRequest request) -> Task<Result<Bytes>> {
+  member->rpc.handle(rpc_method::node_departure, [this](RpcRequest request) -> Task<Result<Bytes>> {
     if (request.payload.size() != 1) co_return fail(ErrorCode::corrupt, "malformed news of a departure");
     if (faces) faces->announce(request.from, request.payload[0] == node_serves);
     co_return Bytes{};
@@ -36,20 +36,20 @@ void Node::Parts::handle_departures() {
 
 /// For how long this node has seen all members up.
 Duration Node::Parts::steady_for() const {
-  const auto up = [&](const auto& entry) { return liveness->up(entry.first); };
-  if (!std::ranges::all_of(cluster.nodes(), up)) return Duration{0};
+  if (!member->all_up()) return Duration{0};
   return ports.executor.now() - std::max(steady_since, started);
 }
 
 /// A member that is down, or was until just now, for this node or another one.
 Task<Node::Parts::Unsteady> Node::Parts::find_unsteady() {
   std::vector<std::pair<NodeId, std::string>> members;
-  for (const auto& [id, node] : cluster.nodes()) members.emplace_back(id, node.name);
+  for (const auto& [id, node] : member->cluster.nodes()) members.emplace_back(id, node.name);
   Unsteady found;
   for (const auto& [id, name] : members) {
     if (id == config.id) continue;
-    if (!liveness->up(id)) co_return Unsteady{name, true};
-    auto steady = co_await rpc->call(id, rpc_method::node_steady, {}, ports.executor.now() + departure_ask_limit);
+    if (!member->liveness.up(id)) co_return Unsteady{name, true};
+    auto steady =
+        co_await member->rpc.call(id, rpc_method::node_steady, {}, ports.executor.now() + departure_ask_limit);
     ByteReader in(steady ? BytesView(*steady) : BytesView());
     const uint64_t ms = in.u64_le();
     if (in.failed() || ms < static_cast<uint64_t>(steady_least / 1ms)) found.name = name;
@@ -59,11 +59,11 @@ Task<Node::Parts::Unsteady> Node::Parts::find_unsteady() {
 
 Task<void> Node::Parts::tell_departure(uint8_t what) {
   std::vector<NodeId> others;
-  for (const auto& [id, node] : cluster.nodes())
-    if (id != config.id && liveness->up(id)) others.push_back(id);
+  for (const auto& [id, node] : member->cluster.nodes())
+    if (id != config.id && member->liveness.up(id)) others.push_back(id);
   for (NodeId other : others)
-    (void)co_await rpc->call(other, rpc_method::node_departure, Bytes(1, static_cast<char>(what)),
-                             ports.executor.now() + departure_ask_limit);
+    (void)co_await member->rpc.call(other, rpc_method::node_departure, Bytes(1, static_cast<char>(what)),
+                                    ports.executor.now() + departure_ask_limit);
 }
 
 Task<void> Node::Parts::tell_serving() { return tell_departure(node_serves); }
@@ -106,7 +106,7 @@ Task<void> Node::Parts::drain(bool force) {
   co_await sleep_for(last_words);
   faces->close_cql();
   for (const Instant late = ports.executor.now() + hand_over_patience;
-       host->hand_over() > 0 && ports.executor.now() < late;)
+       member->host.hand_over() > 0 && ports.executor.now() < late;)
     co_await sleep_for(20 * node_poll);
   if (Status flushed = co_await store->flush(); !flushed)
     log.warning("the store was not flushed: {}", flushed.error().to_string());

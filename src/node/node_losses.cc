@@ -19,14 +19,14 @@ static Task<void> note_if_rebuilding(Rpc& rpc, NodeId node, Instant deadline, st
 
 /// Of this node, after its storage was set aside and a barrier has succeeded.
 Task<void> Node::Parts::record_losses() {
-  const Bytes command = losses.record_command(config.id, log_lost);
+  const Bytes command = losses->record_command(config.id, log_lost);
   if (command.empty()) co_return;
   log.error("data is lost: this node had the only replica of some shards; asterism verify names them");
   // Waiting for older nodes would hold up their upgrade, which needs this node to serve.
-  if (!co_await wait_for_level(losses_feature_level)) co_return;
+  if (!co_await member->wait_for_level(losses_feature_level)) co_return;
   while (true) {
     const auto recorded =
-        co_await metadata->propose(Losses::section_name, command, ports.executor.now() + metadata_patience);
+        co_await member->metadata.propose(Losses::section_name, command, ports.executor.now() + metadata_patience);
     if (recorded) co_return;
     log.warning("the loss is not recorded yet: {}", recorded.error().message);
     co_await sleep_for(1s);
@@ -35,21 +35,21 @@ Task<void> Node::Parts::record_losses() {
 
 Task<std::vector<DataProblem>> Node::find_problems(Instant deadline) {
   Parts& parts = *parts_;
-  std::vector<DataProblem> problems = parts.losses.report();
+  std::vector<DataProblem> problems = parts.losses->report();
   std::set<NodeId> rebuilding;
   TaskGroup asking(parts.ports.executor);
-  for (const auto& [id, node] : parts.cluster.nodes())
-    if (parts.liveness->up(id))
-      asking.spawn(note_if_rebuilding(*parts.rpc, id, parts.ports.executor.now() + state_limit, rebuilding));
+  for (const auto& [id, node] : parts.member->cluster.nodes())
+    if (parts.member->liveness.up(id))
+      asking.spawn(note_if_rebuilding(parts.member->rpc, id, parts.ports.executor.now() + state_limit, rebuilding));
   co_await asking.join();
   std::map<std::string, size_t> emptied, unreachable;  // shards by keyspace
-  for (const auto& [id, shard] : parts.cluster.shards()) {
+  for (const auto& [id, shard] : parts.member->cluster.shards()) {
     if (shard.replicas.empty()) continue;
     // A node records the loss of a single replica by itself.
     if (shard.replicas.size() > 1 &&
         std::ranges::all_of(shard.replicas, [&](NodeId node) { return rebuilding.contains(node); }))
       ++emptied[shard.scope];
-    if (std::ranges::none_of(shard.replicas, [&](NodeId node) { return parts.liveness->up(node); }))
+    if (std::ranges::none_of(shard.replicas, [&](NodeId node) { return parts.member->liveness.up(node); }))
       ++unreachable[shard.scope];
   }
   for (const auto& [keyspace, shards] : emptied)
@@ -68,8 +68,8 @@ Task<std::vector<DataProblem>> Node::find_problems(Instant deadline) {
 }
 
 Task<Status> Node::accept_losses(Instant deadline) {
-  CO_TRY_STATUS(co_await parts_->wait_for_level(losses_feature_level));
-  CO_TRY_STATUS(co_await parts_->metadata->propose(Losses::section_name, Losses::accept_command(), deadline));
+  CO_TRY_STATUS(co_await parts_->member->wait_for_level(losses_feature_level));
+  CO_TRY_STATUS(co_await parts_->member->metadata.propose(Losses::section_name, Losses::accept_command(), deadline));
   co_return Status{};
 }
 

@@ -18,7 +18,7 @@ namespace {
 constexpr int silent_looks_most = 300;  // without any node that answers
 constexpr Duration any_time = std::chrono::hours(24 * 365);
 
-struct MemberOptions {
+struct MemberCommandOptions {
   std::string data = default_data_folder;
   std::string name;
   std::string datacenter, rack;
@@ -68,7 +68,7 @@ Result<boost::json::object> status_of_cluster(const std::string& data) {
 }
 
 /// Until the change of that node is over, however long that takes.
-Status wait_for(const MemberOptions& options, Watched& watched) {
+Status wait_for(const MemberCommandOptions& options, Watched& watched) {
   ProgressBar bar(!options.json);
   int silent = 0;
   const auto outcome = look_until(any_time, [&]() -> std::optional<Status> {
@@ -98,7 +98,7 @@ Status put_away(const NodeConfig& config) {
   return stop_process(config);
 }
 
-void print_change_outcome(const MemberOptions& options, const char* event, const NodeConfig& config,
+void print_change_outcome(const MemberCommandOptions& options, const char* event, const NodeConfig& config,
                           const Watched& watched, const std::string& words) {
   if (!options.json) return print_line(words);
   JsonLine line;
@@ -109,7 +109,7 @@ void print_change_outcome(const MemberOptions& options, const char* event, const
 }
 
 /// The settings of the node that comes: those of the others, the next id and address, and all nodes as contacts.
-Result<NodeConfig> new_node(const MemberOptions& options, const boost::json::object& status,
+Result<NodeConfig> new_node(const MemberCommandOptions& options, const boost::json::object& status,
                             const std::vector<NodeConfig>& nodes, const NodeConfig* replaced) {
   const auto id = static_cast<uint32_t>(std::max<uint64_t>(count_at(status, "next_node"), nodes.back().id.value + 1));
   if (id > 250) return fail(ErrorCode::invalid_argument, "this machine has no address left for node {}", id);
@@ -130,7 +130,7 @@ Result<NodeConfig> new_node(const MemberOptions& options, const boost::json::obj
   return config;
 }
 
-Status begin_local_join(const MemberOptions& options, NodeConfig& config, const std::string& replaced) {
+Status begin_local_join(const MemberCommandOptions& options, NodeConfig& config, const std::string& replaced) {
   boost::json::object body = introduction(config);
   if (!replaced.empty()) body["replaces"] = replaced;
   RealCore core;
@@ -144,7 +144,7 @@ Status begin_local_join(const MemberOptions& options, NodeConfig& config, const 
 }
 
 /// Adds a node or, with a name in the options, replaces that one. A change that an earlier command began goes on.
-Status join_node(const MemberOptions& options) {
+Status join_node(const MemberCommandOptions& options) {
   TRY(const std::vector<NodeConfig> nodes, nodes_of_cluster(options.data));
   TRY(const boost::json::object status, status_of_cluster(options.data));
   const bool replacing = !options.name.empty();
@@ -187,7 +187,7 @@ Status join_node(const MemberOptions& options) {
   return {};
 }
 
-Status cancel(const MemberOptions& options) {
+Status cancel(const MemberCommandOptions& options) {
   TRY(const NodeConfig config, find_node(options.data, options.name));
   Watched watched{options.name};
   TRY_STATUS(post_to_cluster(options.data, "/members/cancel", {{"name", options.name}}));
@@ -200,7 +200,7 @@ Status cancel(const MemberOptions& options) {
 }
 
 /// A node leaves: by itself or, where it is dead, without being asked.
-Status leave(const MemberOptions& options, bool dead) {
+Status leave(const MemberCommandOptions& options, bool dead) {
   if (options.cancel) return cancel(options);
   TRY(const NodeConfig config, find_node(options.data, options.name));
   if (const auto process = running_process(config); dead && process)
@@ -223,12 +223,12 @@ Status leave(const MemberOptions& options, bool dead) {
   return {};
 }
 
-Status decommission(const MemberOptions& options) { return leave(options, false); }
-Status remove_dead(const MemberOptions& options) { return leave(options, true); }
+Status decommission(const MemberCommandOptions& options) { return leave(options, false); }
+Status remove_dead(const MemberCommandOptions& options) { return leave(options, true); }
 
 void add_member_command(CLI::App& node, Chosen& chosen, const char* name, const char* help,
-                        Status (*run)(const MemberOptions&), const char* name_help) {
-  auto options = std::make_shared<MemberOptions>();
+                        Status (*run)(const MemberCommandOptions&), const char* name_help) {
+  auto options = std::make_shared<MemberCommandOptions>();
   CLI::App* command = node.add_subcommand(name, help);
   if (name_help) command->add_option("name", options->name, name_help)->required();
   add_data_option(*command, options->data);
@@ -255,7 +255,7 @@ boost::json::object introduction(const NodeConfig& config) {
 }
 
 Status wait_until_member(const std::string& data, const std::string& name, bool quiet) {
-  MemberOptions options;
+  MemberCommandOptions options;
   options.data = data;
   options.json = quiet;
   Watched watched{name};
@@ -265,7 +265,7 @@ Status wait_until_member(const std::string& data, const std::string& name, bool 
 }
 
 Result<ChangeEnd> wait_for_change(const std::string& data, const std::string& name, bool quiet) {
-  MemberOptions options;
+  MemberCommandOptions options;
   options.data = data;
   options.json = quiet;
   Watched watched{name};

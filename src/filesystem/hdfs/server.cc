@@ -22,7 +22,7 @@ class Server::CallConnection {
         protocol_(server.tokens_ != nullptr ? RpcConnection(*server.tokens_, server.make_nonce()) : RpcConnection()),
         tasks_(server.context_.executor) {
     // By the address by which the client came, unless people have named another one.
-    const NodeInfo* self = server.context_.cluster.node(server.context_.self);
+    const NodeInfo* self = server.context_.member.cluster.node(server.context_.self);
     if (self != nullptr && self->advertised.contains(data_port)) return;
     here_.ip = here_.host = stream_->local_address().host;
     here_.port = server.data_port_;
@@ -138,7 +138,7 @@ Server::Server(ServiceContext& context, Files& files, const Tokens* tokens)
 Server::~Server() { stop(); }
 
 DataAddress Server::data_address(NodeId node) const {
-  const NodeInfo* info = context_.cluster.node(node);
+  const NodeInfo* info = context_.member.cluster.node(node);
   if (info == nullptr) return {};
   const Address address = info->client_address(data_port);
   return {.ip = address.host, .host = address.host, .port = address.port, .id = info->name};
@@ -159,8 +159,9 @@ std::optional<FileUser> Server::user_of(const RpcCall& call) const {
 
 std::map<NodeId, DataAddress> Server::other_nodes() const {
   std::map<NodeId, DataAddress> others;
-  for (const auto& [id, node] : context_.cluster.nodes())
-    if (id != context_.self && context_.liveness.up(id) && node.port(data_port) != 0) others[id] = data_address(id);
+  for (const auto& [id, node] : context_.member.cluster.nodes())
+    if (id != context_.self && context_.member.liveness.up(id) && node.port(data_port) != 0)
+      others[id] = data_address(id);
   return others;
 }
 

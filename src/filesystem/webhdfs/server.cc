@@ -49,9 +49,9 @@ Status Server::listen(const Address& address) {
 
 std::map<NodeId, Address> Server::nodes() const {
   std::map<NodeId, Address> nodes;
-  for (const auto& [id, node] : context_.cluster.nodes())
+  for (const auto& [id, node] : context_.member.cluster.nodes())
     if (const Address address = node.client_address("hdfs_data");
-        address.port != 0 && (id == context_.self || context_.liveness.up(id)))
+        address.port != 0 && (id == context_.self || context_.member.liveness.up(id)))
       nodes[id] = address;
   return nodes;
 }
@@ -103,7 +103,7 @@ Task<std::optional<HttpResponse>> Server::identify(const HttpRequest& request, C
 Outcome Server::redirect(const HttpRequest& request, const Call& call) const {
   TRY(const bool only_told, call.flag("noredirect", false));
   const std::string* host = request.header("Host");
-  const NodeInfo* self = context_.cluster.node(context_.self);
+  const NodeInfo* self = context_.member.cluster.node(context_.self);
   std::string authority = host != nullptr ? *host : http_->local_address().to_string();
   if (self != nullptr && self->advertised.contains("webhdfs")) authority = self->client_address("webhdfs").to_string();
   const std::string location = data_location(call, (context_.clients_tls ? "https://" : "http://") + authority);

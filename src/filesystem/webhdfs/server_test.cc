@@ -5,7 +5,7 @@
 
 #include <boost/json/parse.hpp>
 
-#include "filesystem/test_node.h"
+#include "filesystem/test_cluster.h"
 #include "gateway/http_client.h"
 #include "runtime/sim/machine.h"
 
@@ -15,46 +15,16 @@ namespace server_test {
 constexpr size_t machines = 3;
 constexpr uint16_t port = 9870;
 
-struct Process final : sim::Process {
-  TestNode node;
-  std::unique_ptr<Server> server;
-  TaskGroup tasks;
-
-  explicit Process(sim::Machine& m)
-      : node({m.executor(), m.clock(), m.random(), m.disk(), m.network(), m.log("files")}, NodeId{m.index() + 1},
-             addresses(m)),
-        tasks(m.executor()) {
-    tasks.spawn([](Process& self, sim::Machine& machine) -> Task<void> {
-      const Status started = co_await self.node.start();
-      EXPECT_TRUE(started) << started.error().to_string();
-      self.server = std::make_unique<Server>(self.node.context(), self.node.files());
-      EXPECT_TRUE(self.server->listen(machine.address(port)));
-    }(*this, m));
-  }
-  static std::vector<Address> addresses(sim::Machine& m) {
-    std::vector<Address> all;
-    for (size_t i = 0; i < machines; ++i) all.push_back(m.simulation().machine(i).address(7000));
-    return all;
-  }
-};
-
 struct WebHdfs : testing::Test {
-  sim::Simulation simulation{7};
+  TestCluster cluster{machines, 7};
+  sim::Simulation& simulation = cluster.simulation;
+  std::vector<std::unique_ptr<Server>> servers;
 
   WebHdfs() {
-    for (size_t i = 0; i < machines; ++i)
-      simulation.add_machine({}).set_process([](sim::Machine& m) { return std::make_unique<Process>(m); });
-    for (size_t i = 0; i < machines; ++i) simulation.machine(i).start();
-    EXPECT_TRUE(simulation.run_until(
-        [&] {
-          for (size_t i = 0; i < machines; ++i) {
-            auto* process = static_cast<Process*>(simulation.machine(i).process());
-            if (process == nullptr || process->server == nullptr) return false;
-          }
-          return true;
-        },
-        60s));
-    simulation.run_for(2s);
+    for (size_t i = 0; i < machines; ++i) {
+      servers.push_back(std::make_unique<Server>(cluster.node(i).context(), cluster.files(i)));
+      EXPECT_TRUE(servers.back()->listen(cluster.machine(i).address(port)));
+    }
   }
 
   HttpResponse ask(size_t at, HttpMethod method, std::string target, Bytes body = {}, HttpHeaders headers = {}) {

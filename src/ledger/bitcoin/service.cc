@@ -24,7 +24,7 @@ class BitcoinService final : public Service {
                .defects = context_.defects}),
         publisher_(node_, context_.executor, context_.plain_clients, context_.log),
         rpc_(node_, publisher_, context_.executor, context_.clients, context_.disk, context_.random, context_.log) {
-    context_.liveness.on_change([this](NodeId, bool up) {
+    context_.member.liveness.on_change([this](NodeId, bool up) {
       if (up) node_.connections().look_for_neighbours();
     });
   }

@@ -8,7 +8,7 @@
 namespace asterism::ledger {
 namespace {
 
-constexpr Duration answer_limit = 30s, level_poll = 5ms, news_patience = 2s;
+constexpr Duration answer_limit = 30s, news_patience = 2s;
 constexpr Duration interval_least = 10ms;
 constexpr Duration pay_again_after = 200ms;  // where that defect is planted
 constexpr const char* news_method = "asterism_news";
@@ -55,7 +55,7 @@ Result<T> in_time(Result<T> said) {
 class ReplicatedChain::Replica final : public raft::StoredMachine {
  public:
   Replica(ReplicatedChain& owner, ShardId group)
-      : StoredMachine(owner.context_.state, group), owner_(owner), chain_(map_) {}
+      : StoredMachine(owner.context_.member.state(), group), owner_(owner), chain_(map_) {}
 
   const DeveloperChain& chain() const { return chain_; }
   DeveloperChain& chain() { return chain_; }
@@ -87,44 +87,24 @@ struct ReplicatedChain::Question {
 };
 
 ReplicatedChain::ReplicatedChain(ServiceContext& context)
-    : ServedChain(context.disk, context.log), context_(context), chains_(context.cluster), tasks_(context.executor) {
-  context_.metadata.state().add_section(Chains::section_name, chains_);
+    : ServedChain(context.disk, context.log),
+      context_(context),
+      group_(
+          context.member, {.section = "ledger", .scope = "chain/development", .folder = ledgers_folder},
+          [this](StateStore&, ShardId group) { return std::make_shared<Replica>(*this, group); },
+          [this](Bytes question) { return answer_as_leader(std::move(question)); }),
+      tasks_(context.executor) {
   if (auto source = SourceChain::make(context)) {
     source_ = std::move(*source);
   } else {
     context_.log.error("the chain cannot begin from another one: {}", source.error().message);
   }
   begun_ = !source_;
-  const auto open = [this](const GroupInfo& group) -> raft::StateMachine& {
-    replica_ = std::make_shared<Replica>(*this, group.id);
-    // Says that the service holds something here.
-    tasks_.spawn([](Disk& disk) -> Task<void> { (void)co_await make_directory(disk, "ledgers"); }(context_.disk));
-    return *replica_;
-  };
-  const auto close = [this](ShardId) {
-    replica_->stored_map()->erase();
-    replica_.reset();
-  };
-  context_.keeper.add_machines(Chains::groups, {open, close});
-  context_.group_client.answer(
-      Chains::groups, [this](ShardId group, Bytes question) { return answer_as_leader(group, std::move(question)); });
 }
 
 ReplicatedChain::~ReplicatedChain() = default;
 
 // The way to the leader.
-
-Task<Result<ShardId>> ReplicatedChain::group(Instant deadline) {
-  if (!chains_.development()) {
-    // A cluster that has just started rises to the level in a moment.
-    while (!context_.cluster.check_active(groups_feature_level) && context_.executor.now() < deadline)
-      co_await sleep_for(level_poll);
-    CO_TRY(std::ignore, co_await context_.metadata.propose(Chains::section_name, Chains::create(), deadline));
-  }
-  while (!chains_.development() && context_.executor.now() < deadline) co_await sleep_for(level_poll);
-  if (!chains_.development()) co_return fail(ErrorCode::timeout, "there is no chain yet");
-  co_return chains_.development();
-}
 
 Task<Result<Bytes>> ReplicatedChain::propose(CommandKind what) {
   const auto* transaction = std::get_if<command::SendSigned>(&what);
@@ -143,37 +123,36 @@ Task<Result<Bytes>> ReplicatedChain::replicate(CommandKind what) {
     CO_TRY(std::ignore, co_await ask("eth_blockNumber", "[]"));
   }
   const Instant deadline = context_.executor.now() + answer_limit;
-  CO_TRY(const ShardId to, co_await group(deadline));
   while (true) {
-    CO_TRY(Attempt outcome, decode_attempt(co_await propose_once(to, what, deadline)));
+    CO_TRY(Attempt outcome, decode_attempt(co_await propose_once(what, deadline)));
     auto* unknown = std::get_if<Unknown>(&outcome);
     if (unknown == nullptr) co_return std::get<Bytes>(std::move(outcome));
-    CO_TRY_STATUS(co_await learn(to, std::move(*unknown), deadline));
+    CO_TRY_STATUS(co_await learn(std::move(*unknown), deadline));
   }
 }
 
-Task<Result<Bytes>> ReplicatedChain::propose_once(ShardId to, const CommandKind& what, Instant deadline) {
-  const bool keeps_names = context_.cluster.level() >= forks_feature_level;
+Task<Result<Bytes>> ReplicatedChain::propose_once(const CommandKind& what, Instant deadline) {
+  CO_TRY_STATUS(co_await group_.create(deadline));
+  const bool keeps_names = context_.member.cluster.level() >= forks_feature_level;
   const Bytes command = encode_record(Command{.now_ms = now_ms(), .what = what, .keeps_names = keeps_names});
   while (context_.defects.has(Defect::pay_again) && context_.executor.now() + pay_again_after < deadline) {
-    auto outcome = co_await context_.group_client.propose(to, command, context_.executor.now() + pay_again_after);
+    auto outcome = co_await group_.propose(command, context_.executor.now() + pay_again_after);
     if (outcome || outcome.error().code != ErrorCode::timeout) co_return outcome;
   }
-  co_return co_await context_.group_client.propose(to, command, deadline);
+  co_return co_await group_.propose(command, deadline);
 }
 
 Task<Result<Bytes>> ReplicatedChain::ask(std::string method, Bytes parameters) {
   const Instant deadline = context_.executor.now() + answer_limit;
-  CO_TRY(const ShardId of, co_await group(deadline));
   const Bytes question =
       encode_record(Question{.method = std::move(method), .parameters = std::move(parameters), .now_ms = now_ms()});
   while (true) {
-    auto encoded = replica_ && context_.defects.has(Defect::ask_own_replica)
-                       ? co_await answer_as_leader(of, question)
-                       : co_await context_.group_client.ask(of, question, deadline);
+    auto encoded = group_.machine<Replica>() && context_.defects.has(Defect::ask_own_replica)
+                       ? co_await answer_as_leader(question)
+                       : co_await group_.query(question, deadline);
     CO_TRY(Attempt attempt, decode_attempt(std::move(encoded)));
     if (auto* unknown = std::get_if<Unknown>(&attempt)) {
-      CO_TRY_STATUS(co_await learn(of, std::move(*unknown), deadline));
+      CO_TRY_STATUS(co_await learn(std::move(*unknown), deadline));
       continue;
     }
     begun_ = true;
@@ -194,27 +173,25 @@ Task<Result<ReplicatedChain::News>> ReplicatedChain::news_since(News known) {
 // Where another chain is the beginning. The node that the client asked fetches missing data from it, has the data
 // recorded, and retries: so all replicas know the same, and none waits for another chain.
 
-Task<Status> ReplicatedChain::learn(ShardId group, Unknown unknown, Instant deadline) {
+Task<Status> ReplicatedChain::learn(Unknown unknown, Instant deadline) {
   if (!source_) co_return fail(no_source());
   if (!unknown.fork) {
-    while (!context_.cluster.check_active(forks_feature_level) && context_.executor.now() < deadline)
-      co_await sleep_for(level_poll);
-    CO_TRY_STATUS(context_.cluster.check_active(forks_feature_level));
+    CO_TRY_STATUS(co_await context_.member.wait_for_level(forks_feature_level, deadline));
     CO_TRY(command::Fork fork, in_time(co_await with_deadline(deadline, source_->fork(source_->block()))));
-    CO_TRY(std::ignore, co_await propose_once(group, command::Begin{std::move(fork)}, deadline));
+    CO_TRY(std::ignore, co_await propose_once(command::Begin{std::move(fork)}, deadline));
     co_return Status();
   }
   const Hash fork = unknown.fork->hash;
   CO_TRY(Learned learned, in_time(co_await with_deadline(deadline, source_->learn(std::move(unknown)))));
   for (Learned& part : split(std::move(learned))) {
-    CO_TRY(std::ignore, co_await propose_once(group, command::Learn{fork, std::move(part)}, deadline));
+    CO_TRY(std::ignore, co_await propose_once(command::Learn{fork, std::move(part)}, deadline));
   }
   co_return Status();
 }
 
 Task<Status> ReplicatedChain::prepare(std::vector<CommandKind>& commands, RpcCall& call) {
   if (!commands.empty() && std::holds_alternative<command::Load>(commands.front()))
-    CO_TRY_STATUS(context_.cluster.check_active(forks_feature_level));
+    CO_TRY_STATUS(context_.member.cluster.check_active(forks_feature_level));
   auto* reset = commands.empty() ? nullptr : std::get_if<command::Reset>(&commands.front());
   if (reset != nullptr) {
     CO_TRY(reset->fork, co_await fork_for(call));
@@ -232,17 +209,16 @@ Task<Result<std::optional<command::Fork>>> ReplicatedChain::fork_for(RpcCall& re
     co_return fail(ErrorCode::invalid_argument,
                    "the chain begins only from the URL that it was started with: leave out jsonRpcUrl, or restart with "
                    "asterism up --fork-url URL");
-  CO_TRY_STATUS(context_.cluster.check_active(forks_feature_level));
+  CO_TRY_STATUS(context_.member.cluster.check_active(forks_feature_level));
   CO_TRY(command::Fork fork, co_await source_->fork(wanted->block));
   co_return std::optional(std::move(fork));
 }
 
 // On the leader.
 
-Task<Result<Bytes>> ReplicatedChain::answer_as_leader(ShardId group, Bytes bytes) {
+Task<Result<Bytes>> ReplicatedChain::answer_as_leader(Bytes bytes) {
   CO_TRY(Question question, decode_record<Question>(bytes));
-  const std::shared_ptr<Replica> replica = replica_;
-  if (!replica) co_return fail(ErrorCode::not_found, "the chain has left this node");
+  const std::shared_ptr<Replica> replica = group_.machine<Replica>();
   if (source_ && replica->chain().untouched()) co_return encode_attempt(Unknown{});
   if (replica->chain().reader().empty()) {
     CO_TRY(std::ignore, co_await propose(command::Begin{}));
@@ -254,11 +230,11 @@ Task<Result<Bytes>> ReplicatedChain::answer_as_leader(ShardId group, Bytes bytes
     CO_TRY(const News known, decode_record<News>(question.parameters));
     co_return co_await wait_for_news(replica, known);
   }
-  Result<Attempt> answered =
-      co_await answer_question({std::move(question.method), std::move(question.parameters), question.now_ms / 1000},
-                               replica->map(), [this, group, replica]() -> std::unique_ptr<FrozenMap> {
-                                 return std::make_unique<raft::FrozenMap>(context_.state, group, replica->map());
-                               });
+  Result<Attempt> answered = co_await answer_question(
+      {std::move(question.method), std::move(question.parameters), question.now_ms / 1000}, replica->map(),
+      [this, replica]() -> std::unique_ptr<FrozenMap> {
+        return std::make_unique<raft::FrozenMap>(context_.member.state(), group_.id(), replica->map());
+      });
   co_return encode_attempt(std::move(answered));
 }
 
@@ -275,7 +251,7 @@ Task<Result<Bytes>> ReplicatedChain::wait_for_news(std::shared_ptr<Replica> repl
 
 void ReplicatedChain::changed(Replica& replica) {
   news_.wake_all();
-  const bool leads = chains_.development() && context_.groups.is_leader(chains_.development());
+  const bool leads = group_.is_leader();
   for (const std::string& line : replica.chain().take_printed())
     if (leads) context_.log.info("console.log: {}", line);
   if (replica.chain().reader().settings().mining_interval_ms > 0 && !std::exchange(mining_, true))
@@ -284,11 +260,11 @@ void ReplicatedChain::changed(Replica& replica) {
 
 /// Proposes a block at each interval while this node leads.
 Task<void> ReplicatedChain::mine_at_intervals() {
-  while (replica_) {
-    const uint64_t interval = replica_->chain().reader().settings().mining_interval_ms;
+  while (group_.machine<Replica>()) {
+    const uint64_t interval = group_.machine<Replica>()->chain().reader().settings().mining_interval_ms;
     if (interval == 0) break;
     co_await sleep_for(std::max(Duration(std::chrono::milliseconds(interval)), interval_least));
-    if (context_.groups.is_leader(chains_.development())) (void)co_await propose(command::Mine{});
+    if (group_.is_leader()) (void)co_await propose(command::Mine{});
   }
   mining_ = false;
 }

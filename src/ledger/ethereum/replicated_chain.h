@@ -4,13 +4,15 @@
 
 #include <map>
 
+#include "cluster/service_group.h"
 #include "gateway/service.h"
-#include "ledger/ethereum/chains.h"
 #include "ledger/ethereum/developer_chain.h"
 #include "ledger/ethereum/served_chain.h"
 #include "ledger/ethereum/source_chain.h"
 
 namespace asterism::ledger {
+
+inline constexpr const char* ledgers_folder = "ledgers";
 
 /// Used by one core.
 class ReplicatedChain final : public ServedChain {
@@ -20,35 +22,34 @@ class ReplicatedChain final : public ServedChain {
   ~ReplicatedChain() override;
 
   Task<Result<News>> news_since(News known) override;
+  Task<std::vector<std::string>> verify(Instant deadline) { return group_.verify(deadline); }
 
  private:
   class Replica;
   struct Question;
 
-  Task<Result<ShardId>> group(Instant deadline);
   Task<Result<Bytes>> ask(std::string method, Bytes parameters) override;
   Task<Result<Bytes>> propose(CommandKind what) override;
   Task<Status> prepare(std::vector<CommandKind>& commands, RpcCall& call) override;
   Task<Result<Bytes>> replicate(CommandKind what);
-  Task<Result<Bytes>> propose_once(ShardId to, const CommandKind& what, Instant deadline);
+  Task<Result<Bytes>> propose_once(const CommandKind& what, Instant deadline);
 
   // Where another chain is the beginning.
-  Task<Status> learn(ShardId group, Unknown unknown, Instant deadline);
+  Task<Status> learn(Unknown unknown, Instant deadline);
   Task<Result<std::optional<command::Fork>>> fork_for(RpcCall& reset);
 
   // On the leader.
-  Task<Result<Bytes>> answer_as_leader(ShardId group, Bytes bytes);
+  Task<Result<Bytes>> answer_as_leader(Bytes bytes);
   Task<Result<Bytes>> wait_for_news(std::shared_ptr<Replica> replica, News known);
   void changed(Replica& replica);
   Task<void> mine_at_intervals();
   uint64_t now_ms() const { return static_cast<uint64_t>(context_.clock.wall_now().us / 1000); }
 
   ServiceContext& context_;
-  Chains chains_;
+  ServiceGroup group_;
   std::unique_ptr<SourceChain> source_;  // null: the chain begins with nothing
   bool begun_ = false;                   // or there is no source
   bool warned_ = false;                  // that the chain does not begin from it
-  std::shared_ptr<Replica> replica_;
   WaitQueue news_;
   bool mining_ = false;
   TaskGroup tasks_;

@@ -4,32 +4,31 @@
 #include <gtest/gtest.h>
 
 #include "gateway/http_client.h"
+#include "gateway/test_service_member.h"
 #include "ledger/ethereum/rpc_call.h"
-#include "ledger/ethereum/test_ledger_node.h"
-#include "runtime/sim/machine.h"
+#include "ledger/ledger_service.h"
 
 namespace asterism::ledger {
 
-struct LedgerProcess final : sim::Process {
-  static constexpr uint16_t rpc_port = 7000, client_port = 8545;
+struct LedgerProcess final : TestServiceMember {
+  static constexpr uint16_t client_port = 8545;
 
-  LedgerNode node;
-  bool serves = false;
-  TaskGroup tasks;
+  std::unique_ptr<Service> service;
 
-  /// One of the `machines` from `first` on, which are a cluster.
-  LedgerProcess(sim::Machine& m, size_t first, size_t machines, const std::string& fork_url)
-      : node(NodeId{static_cast<uint32_t>(m.index() - first + 1)},
-             {m.executor(), m.clock(), m.random(), m.disk(), m.network()}, m.log("ledger")),
-        tasks(m.executor()) {
-    std::vector<asterism::Address> members;
-    for (size_t i = 0; i < machines; ++i) members.push_back(m.simulation().machine(first + i).address(rpc_port));
-    tasks.spawn(run(m, std::move(members), fork_url));
+  LedgerProcess(sim::Machine& on, TestMachines founders, const std::string& fork_url)
+      : TestServiceMember(on, founders) {
+    context().ethereum_fork_url = fork_url;
+    boot(run());
   }
-  Task<void> run(sim::Machine& m, std::vector<asterism::Address> members, std::string fork_url) {
-    const Status started = co_await node.start(std::move(members), std::move(fork_url));
-    EXPECT_TRUE(started) << started.error().to_string();
-    serves = node.service->listen("ethereum", m.address(client_port)).has_value();
+  ~LedgerProcess() override {
+    if (service) service->stop();
+    halt();
+  }
+  Task<Status> run() {
+    CO_TRY_STATUS(co_await open());
+    service = make_ledger_service(context());
+    CO_TRY_STATUS(co_await start_and_join());
+    co_return service->listen("ethereum", machine.address(client_port));
   }
 };
 
@@ -41,7 +40,7 @@ class LedgerClusterTest : public testing::Test {
     machines_ += machines;
     for (size_t i = 0; i < machines; ++i) {
       simulation_.add_machine({}).set_process(
-          [=](sim::Machine& m) { return std::make_unique<LedgerProcess>(m, first, machines, fork_url); });
+          [=](sim::Machine& m) { return std::make_unique<LedgerProcess>(m, TestMachines{first, machines}, fork_url); });
     }
     start(first);
   }
@@ -52,7 +51,7 @@ class LedgerClusterTest : public testing::Test {
         [&] {
           for (size_t i = first; i < machines_; ++i) {
             const auto* process = static_cast<LedgerProcess*>(simulation_.machine(i).process());
-            if (process == nullptr || !process->serves) return false;
+            if (process == nullptr || !process->ready) return false;
           }
           return true;
         },

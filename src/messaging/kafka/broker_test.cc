@@ -126,7 +126,7 @@ TEST(KafkaBroker, TimesAreFoundAmongRecordsThatNobodyCanRead) {
   // As it was stored before records were checked.
   auto& log = broker.node().log();
   const ShardId group = log.topics().find("t")->partitions.at(0);
-  const auto stored = broker.run(log.context().groups.propose(group, junk()), 0);
+  const auto stored = broker.run(log.context().member.host.propose(group, junk()), 0);
   ASSERT_TRUE(stored) << stored.error().to_string();
   ListOffsetsRequest request;
   request.topics.push_back({"t", {{0, -1, 1500}}});

@@ -31,7 +31,7 @@ Error find_led(messaging::PartitionedLog& log, const Client& client, Permission 
     return Error::unknown_topic_or_partition;
   found = log.partition(*topic, index);
   if (found == nullptr || !found->leads()) return Error::not_leader_or_follower;
-  const auto term = static_cast<int32_t>(log.context().groups.raft(found->group()).term().value);
+  const auto term = static_cast<int32_t>(log.context().member.host.raft(found->group()).term().value);
   if (epoch != no_epoch && epoch < term) return Error::fenced_leader_epoch;
   if (epoch != no_epoch && epoch > term) return Error::unknown_leader_epoch;
   return Error::none;

@@ -51,7 +51,7 @@ Task<ApiVersionsResponse> Broker::serve(Client&, ApiVersionsRequest) {
 
 std::vector<MetadataResponse::Broker> Broker::brokers() const {
   std::vector<MetadataResponse::Broker> found;
-  for (const auto& [id, node] : context().cluster.nodes())
+  for (const auto& [id, node] : context().member.cluster.nodes())
     if (const Address address = node.client_address(endpoint); address.port != 0)
       found.push_back({static_cast<int32_t>(id.value), address.host, address.port, node.place.rack});
   return found;
@@ -90,14 +90,14 @@ Task<void> Broker::own(const Client& client, std::string topic, Instant deadline
   if (!client.principal || client.principal->rights().superuser) co_return;
   using enum Permission;
   const PermissionSet all{alter, drop, read, write, authorize, describe};
-  (void)co_await context().metadata.propose(
+  (void)co_await context().member.metadata.propose(
       AccessState::section_name, AccessState::permit(client.principal->role(), topic_resource(topic), all), deadline);
 }
 
 Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request) {
   MetadataResponse response;
   response.brokers = brokers();
-  response.cluster_id = context().cluster_name;
+  response.cluster_id = context().member.options.cluster_name;
   response.controller_id = controller();
   if (!request.topics) {
     for (const auto& [name, topic] : log_.topics().all())
@@ -133,7 +133,7 @@ Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request) {
 
 Task<DescribeClusterResponse> Broker::serve(Client&, DescribeClusterRequest) {
   DescribeClusterResponse response;
-  response.cluster_id = context().cluster_name;
+  response.cluster_id = context().member.options.cluster_name;
   response.controller_id = controller();
   for (auto& broker : brokers()) response.brokers.push_back({broker.node_id, broker.host, broker.port, broker.rack});
   co_return response;

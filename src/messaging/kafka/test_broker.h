@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "cluster/rpc_methods.h"
+#include "gateway/test_service_member.h"
 #include "messaging/kafka/client.h"
 #include "messaging/kafka/server.h"
 #include "messaging/partitioned_log.h"
@@ -12,145 +12,39 @@
 
 namespace asterism::kafka {
 
-/// As much of a node as the log needs.
-class TestNode final : public sim::Process {
+class TestNode final : public TestServiceMember {
  public:
-  static constexpr NodeId self{1};
-  static constexpr uint16_t rpc_port = 7000, kafka_port = 9092;
+  static constexpr uint16_t kafka_port = 9092;
   static constexpr const char *user = "ada", *password = "a long password";
 
-  TestNode(sim::Machine& machine, bool with_logins)
-      : machine_(machine),
-        rpc_({.self = self, .cluster = {}}, machine.executor(), machine.network(), machine.random(),
-             machine.log("rpc")),
-        host_(
-            {.self = self, .defects = {}}, machine.executor(), machine.clock(), machine.random(),
-            [this](NodeId to, Bytes batch) { rpc_.send(to, rpc_method::raft, std::move(batch)); }, machine.log("raft")),
-        metadata_(self, machine.executor(), rpc_, host_, machine.log("metadata")),
-        liveness_(self, machine.executor(), rpc_, machine.log("liveness")),
-        keeper_(self, machine.executor(), metadata_, cluster_, host_, machine.log("keeper")),
-        log_files_(machine.disk(), machine.clock()),
-        logins_(access_, machine.disk(), machine.random(), {}, {.iterations = 1}),
-        with_logins_(with_logins),
-        tasks_(machine.executor()) {
-    metadata_.state().add_section(ClusterState::section_name, cluster_);
-    metadata_.state().add_section(AccessState::section_name, access_);
-    rpc_.handle(rpc_method::raft, [this](RpcRequest request) -> Task<Result<Bytes>> {
-      host_.receive(request.from, request.payload);
-      co_return Bytes{};
-    });
-    tasks_.spawn([](TestNode& node) -> Task<void> {
-      const Status started = co_await node.start();
-      EXPECT_TRUE(started) << started.error().to_string();
-      node.ready_ = started.has_value();
-    }(*this));
+  TestNode(sim::Machine& on, bool with_logins)
+      : TestServiceMember(on, {.count = 1}), logins_(context().access, on.disk(), on.random(), {}, {.iterations = 1}) {
+    if (with_logins) context().logins = &logins_;
+    boot(run());
   }
-  ~TestNode() override {
-    tasks_.cancel();
-    rpc_.stop();
-  }
+  ~TestNode() override { halt(); }
 
-  bool ready() const { return ready_; }
   messaging::PartitionedLog& log() { return *messages_; }
 
  private:
-  static constexpr Duration limit = 30s, poll = 20ms;
-
-  Task<Status> start() {
-    KeyValueStore::Options store;
-    store.path = "state";
-    store.background_compaction = false;
-    CO_TRY(state_, co_await StateStore::open(machine_.disk(), machine_.executor(), store));
-    WriteAheadLog::Options log;
-    log.new_log_id = machine_.random().next() | 1;
-    CO_TRY(wal_, co_await WriteAheadLog::open(machine_.disk(), machine_.executor(), log,
-                                              [this](const asterism::Record& record) { return host_.replay(record); }));
-    host_.start(*wal_);
-    make_context();
-    messages_ = std::make_unique<messaging::PartitionedLog>(*context_);
-    server_ = std::make_unique<Server>(*messages_);
-    raft::Configuration first;
-    first.voters.push_back(self);
-    rpc_.set_peer(self, machine_.address(rpc_port));
-    CO_TRY_STATUS(metadata_.start(first));
-    CO_TRY_STATUS(rpc_.listen(machine_.address(rpc_port)));
-    CO_TRY_STATUS(co_await found_cluster());
-    keeper_.start();
-    co_return server_->listen(machine_.address(kafka_port));
-  }
-
-  void make_context() {
-    groups_ =
-        std::make_unique<GroupClient>(self, machine_.executor(), machine_.random(), rpc_, cluster_, host_, *state_);
-    verifier_ = std::make_unique<GroupVerifier>(machine_.executor(), machine_.disk(), rpc_, cluster_, host_, *state_);
-    context_.reset(new ServiceContext{.self = self,
-                                      .cluster_name = {},
-                                      .executor = machine_.executor(),
-                                      .clock = machine_.clock(),
-                                      .random = machine_.random(),
-                                      .disk = machine_.disk(),
-                                      .clients = machine_.network(),
-                                      .plain_clients = machine_.network(),
-                                      .rpc = rpc_,
-                                      .metadata = metadata_,
-                                      .cluster = cluster_,
-                                      .liveness = liveness_,
-                                      .groups = host_,
-                                      .keeper = keeper_,
-                                      .group_client = *groups_,
-                                      .group_verifier = *verifier_,
-                                      .state = *state_,
-                                      .log_files = log_files_,
-                                      .access = access_,
-                                      .logins = with_logins_ ? &logins_ : nullptr,
-                                      .http_guard = http_guard_,
-                                      .log = machine_.log("log")});
-  }
-
-  Task<Status> found_cluster() {
-    NodeInfo node;
-    node.id = self;
-    node.name = "n1";
-    node.host = machine_.host();
-    node.rpc_port = rpc_port;
-    node.endpoints["kafka"] = kafka_port;
-    const Instant deadline = machine_.executor().now() + limit;
-    while (!host_.is_leader(metadata_shard)) co_await sleep_for(poll);
-    const auto founded =
-        co_await metadata_.propose(ClusterState::section_name, ClusterState::bootstrap_command({node}, 1), deadline);
-    if (!founded) co_return fail(founded.error());
-    const auto raised = co_await metadata_.propose(ClusterState::section_name,
-                                                   ClusterState::raise_level_command(newest_feature_level), deadline);
-    if (!raised) co_return fail(raised.error());
+  Task<Status> run() {
+    CO_TRY_STATUS(co_await open());
+    messages_.emplace(context());
+    server_.emplace(*messages_);
+    endpoints["kafka"] = kafka_port;
+    CO_TRY_STATUS(co_await start_and_join());
     Role role;
     role.name = user;
     role.login = role.superuser = true;
     CO_TRY(role.password, co_await logins_.verifier(password));
-    const auto known = co_await metadata_.propose(AccessState::section_name, AccessState::found(role), deadline);
-    co_return known ? Status() : Status(fail(known.error()));
+    CO_TRY_STATUS(
+        co_await metadata.propose(AccessState::section_name, AccessState::found(role), ports.executor.now() + 30s));
+    co_return server_->listen(machine.address(kafka_port));
   }
 
-  sim::Machine& machine_;
-  Rpc rpc_;
-  ClusterState cluster_;
-  AccessState access_;
-  HttpGuard http_guard_;
-  std::unique_ptr<StateStore> state_;
-  std::unique_ptr<WriteAheadLog> wal_;
-  raft::Host host_;
-  MetadataService metadata_;
-  Liveness liveness_;
-  GroupKeeper keeper_;
-  LogFiles log_files_;
   Authenticator logins_;
-  const bool with_logins_;
-  std::unique_ptr<GroupClient> groups_;
-  std::unique_ptr<GroupVerifier> verifier_;
-  std::unique_ptr<ServiceContext> context_;
-  std::unique_ptr<messaging::PartitionedLog> messages_;
-  std::unique_ptr<Server> server_;
-  bool ready_ = false;
-  TaskGroup tasks_;
+  std::optional<messaging::PartitionedLog> messages_;
+  std::optional<Server> server_;
 };
 
 class TestBroker {
@@ -160,7 +54,7 @@ class TestBroker {
     machine.set_process([=](sim::Machine& m) { return std::make_unique<TestNode>(m, with_logins); });
     machine.start();
     simulation_.add_machine({}).start();
-    EXPECT_TRUE(simulation_.run_until([&] { return node().ready(); }, 60s)) << simulation_.story();
+    EXPECT_TRUE(simulation_.run_until([&] { return node().ready; }, 60s)) << simulation_.story();
   }
 
   TestNode& node() { return static_cast<TestNode&>(*simulation_.machine(0).process()); }

@@ -1,15 +1,14 @@
 // Groups whose state is on disk, asked from every node, over real RPC, write-ahead log and simulated machines.
-#include "cluster/group_client.h"
+#include "cluster/service_group.h"
 
 #include <gtest/gtest.h>
 
-#include "cluster/group_verifier.h"
-#include "cluster/rpc_methods.h"
+#include "cluster/test_member.h"
 #include "runtime/io.h"
 #include "runtime/sim/machine.h"
 
 namespace asterism {
-namespace group_client_test {
+namespace service_group_test {
 
 constexpr size_t machines = 3;
 
@@ -43,77 +42,39 @@ struct Texts final : raft::StoredMachine {
   }
 };
 
-struct Node final : sim::Process {
-  NodeId id;
-  Rpc rpc;
-  ClusterState cluster;
-  raft::Host host;
-  std::unique_ptr<StateStore> state;
-  std::unique_ptr<WriteAheadLog> wal;
-  std::unique_ptr<Texts> texts;
-  std::unique_ptr<GroupClient> client;
-  std::unique_ptr<GroupVerifier> verifier;
-  ShardId group;
-  bool ready = false;
-  TaskGroup tasks;
+struct Node final : TestMember {
+  std::optional<ServiceGroup> group;
 
-  explicit Node(sim::Machine& m)
-      : id{m.index() + 1},
-        rpc({.self = id, .cluster = {}}, m.executor(), m.network(), m.random(), m.log("rpc")),
-        host(
-            {.self = id, .snapshot_after_bytes = 20'000, .snapshot_chunk_bytes = 5000, .defects = {}}, m.executor(),
-            m.clock(), m.random(), [this](NodeId to, Bytes batch) { rpc.send(to, rpc_method::raft, std::move(batch)); },
-            m.log("raft")),
-        tasks(m.executor()) {
-    rpc.handle(rpc_method::raft, [this](RpcRequest request) -> Task<Result<Bytes>> {
-      if (ready) host.receive(request.from, request.payload);
-      co_return Bytes{};
-    });
-    std::vector<NodeInfo> members(machines);
-    for (uint32_t i = 0; i < machines; ++i) members[i].id = NodeId{i + 1};
-    EXPECT_TRUE(cluster.apply(1, ClusterState::bootstrap_command(members, 1)));
-    group = cluster.create_groups("text/", 0, 1, machines, 2).front();
-    tasks.spawn(run(m));
+  static MemberOptions small(FeatureLevel level) {
+    MemberOptions chosen{.supported_level = level};
+    chosen.raft.snapshot_after_bytes = 20'000;
+    chosen.raft.snapshot_chunk_bytes = 5000;
+    chosen.state.memtable_bytes = chosen.wal.segment_bytes = 64 << 10;
+    return chosen;
   }
-  Task<void> run(sim::Machine& m) {
-    const Status opened = co_await open(m);
-    EXPECT_TRUE(opened) << opened.error().to_string();
+  explicit Node(sim::Machine& m, FeatureLevel level = newest_feature_level) : TestMember(m, {}, small(level)) {
+    boot(run());
   }
-  Task<Status> open(sim::Machine& m) {
-    KeyValueStore::Options store;
-    store.path = "state";
-    store.memtable_bytes = 64 << 10;
-    store.background_compaction = false;
-    CO_TRY(state, co_await StateStore::open(m.disk(), m.executor(), store));
-    client = std::make_unique<GroupClient>(id, m.executor(), m.random(), rpc, cluster, host, *state);
-    verifier = std::make_unique<GroupVerifier>(m.executor(), m.disk(), rpc, cluster, host, *state);
-    client->answer("text", [this](ShardId, Bytes) -> Task<Result<Bytes>> { co_return std::to_string(texts->count); });
-    WriteAheadLog::Options log;
-    log.new_log_id = m.random().next();
-    log.segment_bytes = 64 << 10;
-    CO_TRY(wal, co_await WriteAheadLog::open(m.disk(), m.executor(), log,
-                                             [this](const Record& record) { return host.replay(record); }));
-    host.start(*wal);
-    texts = std::make_unique<Texts>(*state, group);
-    raft::Configuration first;
-    for (uint32_t i = 1; i <= machines; ++i) first.voters.push_back(NodeId{i});
-    CO_TRY_STATUS(host.add_group(group, first, *texts));
-    CO_TRY_STATUS(rpc.listen(m.address(7000)));
-    for (uint32_t i = 0; i < machines; ++i)
-      if (i + 1 != id.value) rpc.set_peer(NodeId{i + 1}, m.simulation().machine(i).address(7000));
-    ready = true;
-    co_return Status{};
+  ~Node() override { halt(); }
+  Task<Status> run() {
+    CO_TRY_STATUS(co_await open());
+    group.emplace(
+        *this, ServiceGroup::Options{.section = "texts", .scope = "text/", .folder = "texts"},
+        [](StateStore& store, ShardId made) { return std::make_shared<Texts>(store, made); },
+        [this](Bytes) -> Task<Result<Bytes>> { co_return std::to_string(texts()->count); });
+    co_return co_await start_and_join();
   }
+  std::shared_ptr<Texts> texts() const { return group->machine<Texts>(); }
 };
 
 struct Cluster {
   sim::Simulation simulation;
 
-  explicit Cluster(uint64_t seed = 1) : simulation(seed) {
+  explicit Cluster(uint64_t seed = 1, FeatureLevel level = newest_feature_level) : simulation(seed) {
     for (size_t i = 0; i < machines; ++i)
-      simulation.add_machine({}).set_process([](sim::Machine& m) { return std::make_unique<Node>(m); });
+      simulation.add_machine({}).set_process([level](sim::Machine& m) { return std::make_unique<Node>(m, level); });
     for (size_t i = 0; i < machines; ++i) machine(i).start();
-    EXPECT_TRUE(settle());
+    EXPECT_TRUE(simulation.run_until([&] { return runs(0) && runs(1) && runs(2); }, 60s));
   }
   sim::Machine& machine(size_t i) { return simulation.machine(i); }
   bool runs(size_t i) { return machine(i).running() && machine(i).process() != nullptr && node(i).ready; }
@@ -124,8 +85,8 @@ struct Cluster {
     return simulation.run_until(
         [&] {
           for (size_t i = 0; i < machines; ++i)
-            if (!runs(i) || !node(i).host.leader(node(i).group) ||
-                node(i).texts->stored_map()->applied() != node(0).texts->stored_map()->applied())
+            if (!runs(i) || !node(i).texts() || !node(i).host.leader(node(i).group->id()) ||
+                node(i).texts()->stored_map()->applied() != node(0).texts()->stored_map()->applied())
               return false;
           return true;
         },
@@ -140,31 +101,62 @@ struct Cluster {
     return std::move(*outcome);
   }
   Instant soon(size_t at) { return machine(at).executor().now() + 30s; }
-  Result<Bytes> tell(size_t at, const std::string& text) {
-    return run(at, node(at).client->propose(node(at).group, text, soon(at)));
-  }
-  Result<Bytes> ask(size_t at) { return run(at, node(at).client->ask(node(at).group, "", soon(at))); }
+  Result<Bytes> tell(size_t at, const std::string& text) { return run(at, node(at).group->propose(text, soon(at))); }
+  Result<Bytes> ask(size_t at) { return run(at, node(at).group->query("", soon(at))); }
 };
 
-TEST(GroupClient, ReachesTheLeaderFromEveryNode) {
+TEST(ServiceGroup, IsCreatedOnceAtItsFirstUse) {
+  Cluster cluster;
+  EXPECT_TRUE(cluster.node(0).cluster.groups().all().empty());
+  size_t done = 0;
+  for (size_t i = 0; i < machines; ++i)
+    cluster.machine(i).spawn([](Node& node, Instant deadline, size_t& count) -> Task<void> {
+      if (co_await node.group->propose("first", deadline)) ++count;
+    }(cluster.node(i), cluster.soon(i), done));
+  ASSERT_TRUE(cluster.simulation.run_until([&] { return done == machines; }, 60s));
+  EXPECT_EQ(cluster.ask(0).value(), "3");
+  EXPECT_EQ(cluster.node(0).cluster.groups().all().size(), 1u);
+}
+
+TEST(ServiceGroup, IsNotCreatedBelowItsFeatureLevel) {
+  Cluster cluster(1, groups_feature_level - 1);
+  EXPECT_EQ(cluster.tell(0, "early").error().code, ErrorCode::unsupported);
+  EXPECT_FALSE(cluster.node(0).group->apply(99, "\1"));
+  EXPECT_FALSE(cluster.node(0).group->id());
+}
+
+TEST(ServiceGroup, ItsSectionKeepsTheReleasedFormat) {
+  Cluster cluster;
+  ASSERT_TRUE(cluster.tell(0, "x"));
+  ServiceGroup& group = *cluster.node(0).group;
+  EXPECT_EQ(cluster.node(0).cluster.groups().find(group.id())->replicas.size(), 3u);
+  EXPECT_EQ(group.apply(99, "?").error().code, ErrorCode::unsupported);
+  ASSERT_TRUE(group.restore("\1\7"));
+  EXPECT_EQ(group.id(), ShardId{7});
+  EXPECT_EQ(group.snapshot(), "\1\7");
+  ASSERT_TRUE(group.restore("")) << "a snapshot from before the service existed";
+  EXPECT_FALSE(group.id());
+  EXPECT_FALSE(group.restore("x"));
+}
+
+TEST(ServiceGroup, ReachesTheLeaderFromEveryNode) {
   Cluster cluster;
   for (size_t i = 0; i < 6; ++i) EXPECT_EQ(cluster.tell(i % 3, fmt::format("t{}", i)).value(), std::to_string(i + 1));
   for (size_t i = 0; i < machines; ++i) EXPECT_EQ(cluster.ask(i).value(), "6");
   EXPECT_EQ(cluster.tell(1, "refuse").error().message, "as you wish");
-  EXPECT_EQ(cluster.run(0, cluster.node(0).client->ask(ShardId{999}, "", cluster.soon(0))).error().code,
+  EXPECT_EQ(cluster.run(0, cluster.node(0).group_client().ask(ShardId{999}, "", cluster.soon(0))).error().code,
             ErrorCode::not_found);
 }
 
-TEST(GroupClient, ACommandTakesEffectOnce) {
+TEST(ServiceGroup, ACommandTakesEffectOnce) {
   Cluster cluster;
   const raft::CommandId id{1, 2};
   Node& node = cluster.node(0);
-  for (int i = 0; i < 3; ++i)
-    EXPECT_EQ(cluster.run(0, node.client->propose(node.group, id, "once", cluster.soon(0))).value(), "1");
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(cluster.run(0, node.group->propose("once", cluster.soon(0), id)).value(), "1");
   EXPECT_EQ(cluster.tell(2, "once").value(), "2");
 }
 
-TEST(GroupClient, WhatWasAcknowledgedIsThereOnceThroughPowerLossesOfAll) {
+TEST(ServiceGroup, WhatWasAcknowledgedIsThereOnceThroughPowerLossesOfAll) {
   for (uint64_t seed = 1; seed <= 4; ++seed) {
     Cluster cluster(seed);
     std::vector<std::string> told;
@@ -179,11 +171,11 @@ TEST(GroupClient, WhatWasAcknowledgedIsThereOnceThroughPowerLossesOfAll) {
     }
     EXPECT_EQ(cluster.ask(0).value(), std::to_string(told.size()));  // the leader has applied everything
     ASSERT_TRUE(cluster.settle());
-    for (size_t i = 0; i < machines; ++i) EXPECT_EQ(cluster.node(i).texts->all(), told) << "seed " << seed;
+    for (size_t i = 0; i < machines; ++i) EXPECT_EQ(cluster.node(i).texts()->all(), told) << "seed " << seed;
   }
 }
 
-TEST(GroupClient, AMemberThatIsFarBehindGetsACopy) {
+TEST(ServiceGroup, AMemberThatIsFarBehindGetsACopy) {
   Cluster cluster;
   cluster.machine(2).crash(sim::Crash::power);
   std::vector<std::string> told;
@@ -193,24 +185,25 @@ TEST(GroupClient, AMemberThatIsFarBehindGetsACopy) {
   }
   cluster.machine(2).start();
   ASSERT_TRUE(cluster.settle());
-  EXPECT_EQ(cluster.node(2).texts->all(), told);
-  EXPECT_EQ(cluster.node(2).texts->count, 400u);
+  EXPECT_EQ(cluster.node(2).texts()->all(), told);
+  EXPECT_EQ(cluster.node(2).texts()->count, 400u);
   cluster.machine(2).crash(sim::Crash::power);
   cluster.machine(2).start();
   ASSERT_TRUE(cluster.settle());
   EXPECT_EQ(cluster.tell(2, "more").value(), "401");
   told.emplace_back("more");
   ASSERT_TRUE(cluster.settle());
-  EXPECT_EQ(cluster.node(2).texts->all(), told);
+  EXPECT_EQ(cluster.node(2).texts()->all(), told);
 }
 
 TEST(GroupVerifier, ComparesAllReplicas) {
   Cluster cluster;
   for (int i = 0; i < 20; ++i) ASSERT_TRUE(cluster.tell(0, std::to_string(i)));
+  ASSERT_TRUE(cluster.settle());
   const auto verify = [&] {
     std::vector<std::string> found;
     const auto run = [](Node& node, Instant deadline, std::vector<std::string>& out) -> Task<Result<Bytes>> {
-      out = co_await node.verifier->verify("text", deadline);
+      out = co_await node.group->verify(deadline);
       co_return Bytes();
     };
     EXPECT_TRUE(cluster.run(1, run(cluster.node(1), cluster.soon(1), found)));
@@ -220,16 +213,20 @@ TEST(GroupVerifier, ComparesAllReplicas) {
   KeyValueStore::Batch batch;
   Bytes key;
   ByteWriter out(key);
-  out.u32_be(static_cast<uint32_t>(cluster.node(2).group.value));
+  out.u32_be(static_cast<uint32_t>(cluster.node(2).group->id().value));
   out.u32_be(0);
   out.raw("m" + Texts::key(3));
   batch.put(key, "something else");
-  cluster.node(2).state->apply(batch);
+  cluster.node(2).state().apply(batch);
   ASSERT_EQ(verify().size(), 1u);
   EXPECT_NE(verify()[0].find("differs from that on"), std::string::npos) << verify()[0];
 }
 
-TEST(GroupClient, AMemberThatLostItsStoreGetsACopy) {
+/// Its state store is deleted, or damaged so that it does not open.
+class LostStore : public testing::TestWithParam<bool> {};
+INSTANTIATE_TEST_SUITE_P(ServiceGroup, LostStore, testing::Bool());
+
+TEST_P(LostStore, TheMemberGetsACopy) {
   Cluster cluster;
   std::vector<std::string> told;
   for (int i = 0; i < 100; ++i) {
@@ -242,7 +239,12 @@ TEST(GroupClient, AMemberThatLostItsStoreGetsACopy) {
   cluster.machine(1).set_process({});
   cluster.machine(1).start();
   cluster.machine(1).spawn([](Disk& disk, bool& done) -> Task<void> {
-    EXPECT_TRUE(co_await KeyValueStore::remove_folder(disk, "state"));
+    if (GetParam()) {
+      EXPECT_TRUE(co_await KeyValueStore::remove_folder(disk, "state"));
+    } else {
+      const auto file = co_await open(disk, "state/CURRENT", OpenMode::append);
+      EXPECT_TRUE(co_await append(**file, Bytes("damage")));
+    }
     done = true;
   }(cluster.machine(1).disk(), removed));
   ASSERT_TRUE(cluster.simulation.run_until([&] { return removed; }, 10s));
@@ -250,8 +252,8 @@ TEST(GroupClient, AMemberThatLostItsStoreGetsACopy) {
   cluster.machine(1).set_process([](sim::Machine& m) { return std::make_unique<Node>(m); });
   cluster.machine(1).start();
   ASSERT_TRUE(cluster.settle());
-  EXPECT_EQ(cluster.node(1).texts->all(), told);
+  EXPECT_EQ(cluster.node(1).texts()->all(), told);
 }
 
-}  // namespace group_client_test
+}  // namespace service_group_test
 }  // namespace asterism

@@ -1,0 +1,275 @@
+#include "cluster/member.h"
+
+#include <algorithm>
+
+#include "cluster/rpc_methods.h"
+#include "cluster/voters.h"
+#include "storage/marks.h"
+
+namespace asterism {
+namespace {
+
+constexpr const char* state_folder = "state";
+constexpr Duration member_poll = 10ms, peers_patience = 500ms, level_patience = 3s, own_proposal_limit = 5s;
+constexpr Duration raise_level_every = 200ms;
+constexpr Duration early_campaigns = 500ms;  // the longest pause between two
+
+MemberOptions completed(MemberOptions options) {
+  options.raft.self = options.self;
+  options.raft.defects = options.defects;
+  options.wal.directory = Member::wal_folder;
+  options.state.path = state_folder;
+  return options;
+}
+
+}  // namespace
+
+Bytes random_host_id(Random& random) {
+  Bytes uuid;
+  ByteWriter out(uuid);
+  out.u64_be(random.next());
+  out.u64_be(random.next());
+  uuid[6] = static_cast<char>((uuid[6] & 0x0f) | 0x40);
+  uuid[8] = static_cast<char>((uuid[8] & 0x3f) | 0x80);
+  return uuid;
+}
+
+raft::Configuration Seeds::first_configuration() const {
+  raft::Configuration configuration;
+  if (!founders) return configuration;
+  for (const NodeInfo& node : nodes)
+    (configuration.voters.size() < max_voters ? configuration.voters : configuration.learners).push_back(node.id);
+  std::ranges::sort(configuration.voters);
+  std::ranges::sort(configuration.learners);
+  return configuration;
+}
+
+Member::Member(MemberPorts its_ports, MemberOptions its_options)
+    : ports(its_ports),
+      options(completed(std::move(its_options))),
+      rpc({.self = options.self, .cluster = options.cluster_name}, ports.executor, ports.network, ports.random,
+          options.log.child("rpc")),
+      host(
+          options.raft, ports.executor, ports.clock, ports.random,
+          [this](NodeId to, Bytes batch) { rpc.send(to, rpc_method::raft, std::move(batch)); },
+          options.log.child("raft")),
+      metadata(options.self, ports.executor, rpc, host, options.log.child("metadata")),
+      liveness(options.self, ports.executor, rpc, options.log.child("liveness")),
+      log_files(ports.disk, ports.clock),
+      keeper(options.self, ports.executor, metadata, cluster, host, options.log.child("groups"), options.defects),
+      tasks_(ports.executor) {
+  rpc.handle(rpc_method::raft, [this](RpcRequest request) -> Task<Result<Bytes>> {
+    host.receive(request.from, request.payload);
+    co_return Bytes{};
+  });
+  cluster.plant(options.defects);
+  cluster.set_supported_level(options.supported_level);
+  metadata.state().add_section(ClusterState::section_name, cluster);
+  metadata.state().set_guard([this] { return cluster.check_level(); });
+  liveness.announce(options.supported_level);
+  liveness.on_change(
+      [this](NodeId node, bool up) { up ? host.report_reachable(node) : host.report_unreachable(node); });
+  liveness.on_removal([this](NodeId node) { return cluster.removed(node); }, [this] { leave(); });
+}
+
+Member::~Member() { stop(); }
+
+Task<Status> Member::open_state() {
+  CO_TRY(const bool marked, co_await has_mark(ports.disk, damaged_state_mark));
+  if (!marked) {
+    auto opened = co_await StateStore::open(ports.disk, ports.executor, options.state);
+    if (opened || opened.error().code != ErrorCode::corrupt) {
+      CO_TRY(state_, std::move(opened));
+      co_return Status{};
+    }
+  }
+  CO_TRY(const std::string to, co_await KeyValueStore::quarantine(ports.disk, state_folder));
+  if (marked) CO_TRY_STATUS(co_await clear_mark(ports.disk, damaged_state_mark));
+  options.log.error("{} is damaged; it is kept in {} and its content comes from the other members", state_folder, to);
+  auto empty = co_await StateStore::open(ports.disk, ports.executor, options.state);
+  // The caller would take `corrupt` for a damaged write-ahead log.
+  if (!empty && empty.error().code == ErrorCode::corrupt) empty.error().code = ErrorCode::io;
+  CO_TRY(state_, std::move(empty));
+  co_return Status{};
+}
+
+Task<Status> Member::open(OtherOwners others) {
+  CO_TRY_STATUS(co_await open_state());
+  WriteAheadLog::Options wal_options = options.wal;
+  wal_options.new_log_id = ports.random.next() | 1;
+  const auto replay = [&](const Record& record) {
+    const auto other = others.find(record.owner);
+    return other != others.end() ? other->second(record) : host.replay(record);
+  };
+  CO_TRY(wal_, co_await WriteAheadLog::open(ports.disk, ports.executor, wal_options, replay));
+  host.start(*wal_);
+  group_client_ =
+      std::make_unique<GroupClient>(options.self, ports.executor, ports.random, rpc, cluster, host, *state_);
+  group_verifier_ = std::make_unique<GroupVerifier>(ports.executor, ports.disk, rpc, cluster, host, *state_);
+  co_return Status{};
+}
+
+const NodeInfo* Member::seed(NodeId node) const {
+  const auto found = std::ranges::find(seeds_.nodes, node, &NodeInfo::id);
+  return found == seeds_.nodes.end() ? nullptr : &*found;
+}
+
+Status Member::start(Seeds seeds) {
+  seeds_ = std::move(seeds);
+  ASSERT(is_open() && seed(options.self) != nullptr);
+  for (const NodeInfo& node : seeds_.nodes) {
+    rpc.set_peer(node.id, node.rpc_address());
+    rpc.warm_up(node.id);
+  }
+  TRY_STATUS(rpc.listen(seed(options.self)->rpc_address()));
+  TRY_STATUS(metadata.start(seeds_.first_configuration()));
+  metadata.state().on_change([this] { follow_metadata(); });
+  for (const NodeInfo& node : seeds_.nodes) liveness.watch(node.id);
+  if (seeds_.founders) {
+    tasks_.spawn(campaign_early());
+    tasks_.spawn(found_cluster());
+  }
+  tasks_.spawn(tend_members());
+  return {};
+}
+
+/// With no leader in sight the founding members need not wait for election timeouts: the first asks at once, each later
+/// one a little later. Asking disturbs no leader (pre-vote), but it disturbs an election: they ask again less
+/// and less often, and soon leave it to the timeouts.
+Task<void> Member::campaign_early() {
+  Duration wait{0};
+  for (const NodeInfo& node : seeds_.nodes) {
+    if (node.id == options.self) break;
+    wait += 5 * options.raft.tick;
+  }
+  co_await sleep_for(wait);
+  for (Duration pause = 2 * options.raft.tick; !metadata.leader() && pause < early_campaigns;) {
+    const auto connected = static_cast<size_t>(
+        std::ranges::count_if(seeds_.nodes, [&](const NodeInfo& node) { return rpc.connected(node.id); }));
+    const bool asks = connected > std::min(seeds_.nodes.size(), max_voters) / 2;
+    if (asks) host.campaign(metadata_shard);
+    co_await sleep_for(pause);
+    if (asks) pause *= 2;
+  }
+}
+
+Task<void> Member::found_cluster() {
+  while (cluster.nodes().empty()) {
+    if (host.is_leader(metadata_shard)) {
+      std::vector<NodeInfo> nodes = seeds_.nodes;
+      for (NodeInfo& node : nodes) {
+        node.host_id = random_host_id(ports.random);
+        // Each node corrects these when it announces its address.
+        node.endpoints = seed(options.self)->endpoints;
+        node.advertised.clear();
+      }
+      // Another leader may have been first: the command then fails and changes nothing.
+      co_await metadata.propose(ClusterState::section_name,
+                                ClusterState::bootstrap_command(nodes, options.tokens_per_node),
+                                ports.executor.now() + own_proposal_limit);
+    }
+    co_await sleep_for(member_poll);
+  }
+}
+
+Status Member::check_membership() const {
+  const NodeInfo& own = *seed(options.self);
+  if (left.is_set() || cluster.removed(own.id))
+    return fail(ErrorCode::not_found, "{} has left this cluster, and cannot come back: add a new node", own.name);
+  const NodeInfo* known = cluster.node(own.id);
+  if (known == nullptr) return fail(ErrorCode::invalid_argument, "node {} is not a member of this cluster", own.id);
+  // Replicas are placed by datacenter and rack; a change would need them moved.
+  if (known->place != own.place)
+    return fail(ErrorCode::invalid_argument,
+                "{} belongs to datacenter {} and rack {}, which cannot be changed to {} and {}", own.name,
+                known->place.datacenter, known->place.rack, own.place.datacenter, own.place.rack);
+  return {};
+}
+
+Task<Status> Member::join(std::function<Status()> may_wait) {
+  while (true) {
+    CO_TRY_STATUS(cluster.check_level());
+    if (may_wait) CO_TRY_STATUS(may_wait());
+    const bool known = seeds_.founders ? !cluster.nodes().empty() : cluster.node(options.self) != nullptr;
+    if (known || left.is_set()) break;
+    co_await sleep_for(member_poll);
+  }
+  CO_TRY_STATUS(check_membership());
+  if (Status current = co_await metadata.barrier(ports.executor.now() + metadata_patience); !current)
+    options.log.warning("no leader of the metadata log answers; going on with what was known");
+  CO_TRY_STATUS(cluster.check_level());
+  follow_metadata();
+  keeper.start();
+  // Clients that come at once should find the replicas that are there.
+  for (const Instant until = ports.executor.now() + peers_patience; !all_up() && ports.executor.now() < until;)
+    co_await sleep_for(member_poll);
+  tasks_.spawn(announce_address());
+  tasks_.spawn(raise_level());
+  co_return Status{};
+}
+
+/// Updates this member's addresses in the metadata, if they differ.
+Task<void> Member::announce_address() {
+  const NodeInfo& own = *seed(options.self);
+  while (true) {
+    // Older versions would forget advertised addresses.
+    if (!own.advertised.empty()) (void)co_await wait_for_level(groups_feature_level);
+    const NodeInfo* known = cluster.node(own.id);
+    if (known == nullptr || (own.host == known->host && own.rpc_port == known->rpc_port &&
+                             own.endpoints == known->endpoints && own.advertised == known->advertised))
+      co_return;
+    const auto told = co_await metadata.propose(ClusterState::section_name, ClusterState::update_node_command(own),
+                                                ports.executor.now() + own_proposal_limit);
+    if (!told) co_await sleep_for(1s);
+  }
+}
+
+/// The leader of the metadata log raises the level when all nodes are up and support the next one.
+Task<void> Member::raise_level() {
+  while (cluster.level() < options.supported_level) {
+    const FeatureLevel next = cluster.level() + 1;
+    const auto supports = [&](NodeId node) { return liveness.level_of(node).value_or(0) >= next; };
+    const auto& change = cluster.change();
+    const bool all = std::ranges::all_of(cluster.nodes(), [&](const auto& entry) { return supports(entry.first); }) &&
+                     (!change || !change->comes || supports(change->comes->id));
+    if (all && host.is_leader(metadata_shard)) {
+      const auto raised = co_await metadata.propose(ClusterState::section_name, ClusterState::raise_level_command(next),
+                                                    ports.executor.now() + own_proposal_limit);
+      if (raised) {
+        options.log.info("the cluster is at feature level {} now", next);
+        continue;
+      }
+    }
+    co_await sleep_for(raise_level_every);
+  }
+}
+
+Task<Status> Member::wait_for_level(FeatureLevel level, std::optional<Instant> deadline) {
+  Instant until = ports.executor.now() + level_patience;
+  if (deadline) until = std::min(until, *deadline);
+  while (cluster.level() < level && ports.executor.now() < until) co_await sleep_for(member_poll);
+  co_return cluster.check_active(level);
+}
+
+bool Member::all_up() const {
+  return std::ranges::all_of(cluster.nodes(), [&](const auto& entry) { return liveness.up(entry.first); });
+}
+
+std::optional<Error> Member::failure() const {
+  if (wal_->failure()) return wal_->failure();
+  if (host.failure()) return host.failure();
+  if (Status supported = cluster.check_level(); !supported) return supported.error();
+  return state_->failure();
+}
+
+Task<Status> Member::close() {
+  tasks_.cancel();
+  co_return co_await wal_->close();
+}
+
+void Member::stop() {
+  tasks_.cancel();
+  rpc.stop();
+}
+
+}  // namespace asterism

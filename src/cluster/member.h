@@ -1,0 +1,137 @@
+// One member of a cluster: the engine that a node, each of its services and each test stand on.
+#pragma once
+
+#include "cluster/group_client.h"
+#include "cluster/group_keeper.h"
+#include "cluster/group_verifier.h"
+#include "cluster/liveness.h"
+#include "storage/log_files.h"
+
+namespace asterism {
+
+/// How long a member waits for a leader of the metadata log before it goes on with what it knows.
+inline constexpr Duration metadata_patience = 3s;
+
+/// All must outlive the member.
+struct MemberPorts {
+  Executor& executor;
+  const Clock& clock;
+  Random& random;
+  Network& network;  // to the other members
+  Disk& disk;
+};
+
+struct MemberOptions {
+  NodeId self{};
+  std::string cluster_name{};
+  /// The member fills in ids, defects and folders.
+  raft::HostOptions raft{};
+  WriteAheadLog::Options wal{};
+  KeyValueStore::Options state{};
+  /// Used if this member founds the cluster.
+  uint32_t tokens_per_node = 16;
+  FeatureLevel supported_level = newest_feature_level;
+  Defects defects{};
+  Log log{};
+};
+
+/// The nodes that a member knows before it has read the metadata. Their addresses outrank those in the metadata: they
+/// may have been edited while all nodes were down.
+struct Seeds {
+  /// In order of their ids, the member itself included, with the endpoints that it serves. Without tokens and host ids.
+  std::vector<NodeInfo> nodes;
+  /// The cluster is, or was, founded by exactly these nodes. Otherwise the member was added to it later.
+  bool founders = true;
+
+  /// Of the metadata log. Empty for a member that was added: it learns it from the leader.
+  raft::Configuration first_configuration() const;
+};
+
+/// Used by one core, in this order: open(); register metadata sections, RPC handlers and the machines of groups;
+/// start(); join(); and stop() before anything that was registered is destroyed. After an error only stop() it.
+class Member {
+ public:
+  static constexpr const char* wal_folder = "wal";
+  /// With this mark (storage/marks.h) open() sets the state store aside.
+  static constexpr const char* damaged_state_mark = "damaged-state";
+  /// Owners of records in the write-ahead log that are no Raft groups, each with the function that replays them.
+  using OtherOwners = std::map<ShardId, std::function<Status(const Record&)>>;
+
+  Member(MemberPorts ports, MemberOptions options);
+  Member(const Member&) = delete;
+  ~Member();
+
+  /// Opens the state store, and replays the write-ahead log. A damaged state store is set aside: its groups are copied
+  /// from their other replicas. Errors: corrupt (the write-ahead log), io, no_space.
+  Task<Status> open(OtherOwners others = {});
+  /// Listens to other members, takes part in the metadata log, and founds the cluster if there is none. Errors:
+  /// already_exists (the port is in use), corrupt.
+  Status start(Seeds seeds);
+  /// Waits until the metadata names this member; then runs its groups, announces its endpoints and raises the feature
+  /// level. An error of `may_wait` ends the wait. Errors: not_found (it has left), invalid_argument (it is no member,
+  /// or in another rack), unsupported (the cluster's feature level).
+  Task<Status> join(std::function<Status()> may_wait = {});
+  /// Closes the write-ahead log, so that the next start is quick. Optional, before stop().
+  Task<Status> close();
+  /// Cancels the member's tasks and all RPC handlers.
+  void stop();
+
+  /// Waits some seconds at most, since a new cluster reaches its level in a moment. Errors: those of
+  /// ClusterState::check_active.
+  Task<Status> wait_for_level(FeatureLevel level, std::optional<Instant> deadline = {});
+  /// Why the member cannot go on: its disk has failed, or the cluster's feature level is too high.
+  std::optional<Error> failure() const;
+  bool all_up() const;
+
+  bool is_open() const { return wal_ != nullptr; }
+  /// These four exist once it is open.
+  WriteAheadLog& wal() const { return *wal_; }
+  StateStore& state() const { return *state_; }
+  GroupClient& group_client() const { return *group_client_; }
+  GroupVerifier& group_verifier() const { return *group_verifier_; }
+
+  // Destroyed from the end: each part may use those before it.
+  const MemberPorts ports;
+  const MemberOptions options;
+  Event left;      // it has been removed from the cluster
+  WaitQueue news;  // the metadata has changed, or it has left
+  Rpc rpc;
+
+ private:
+  std::unique_ptr<StateStore> state_;
+
+ public:
+  raft::Host host;
+  MetadataService metadata;
+  ClusterState cluster;
+  Liveness liveness;
+  LogFiles log_files;
+  GroupKeeper keeper;
+
+ private:
+  Task<Status> open_state();
+  const NodeInfo* seed(NodeId node) const;
+  Task<void> campaign_early();
+  Task<void> found_cluster();
+  Status check_membership() const;
+  Task<void> announce_address();
+  Task<void> raise_level();
+  void follow_metadata();
+  void leave();
+  Task<void> tend_members();
+  void tend_voters();
+  void forget_peers();
+  bool gone_for_good(NodeId node);
+
+  std::unique_ptr<WriteAheadLog> wal_;
+  std::unique_ptr<GroupClient> group_client_;
+  std::unique_ptr<GroupVerifier> group_verifier_;
+  Seeds seeds_;
+  std::map<NodeId, Instant> removed_at_;  // when this member learned of it
+  TaskGroup tasks_;
+};
+
+/// For NodeInfo::host_id.
+Bytes random_host_id(Random& random);
+
+}  // namespace asterism

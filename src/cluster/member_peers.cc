@@ -1,0 +1,92 @@
+// How a member follows nodes that come and go.
+#include <algorithm>
+#include <set>
+
+#include "cluster/member.h"
+#include "cluster/voters.h"
+
+namespace asterism {
+
+constexpr Duration tend_every = 200ms;
+constexpr Duration farewell = 2s;  // in which a node that was removed learns of it
+constexpr uint64_t voter_entries_behind = 100;
+
+void Member::follow_metadata() {
+  for (const auto& [id, node] : cluster.nodes()) {
+    if (!seed(id)) rpc.set_peer(id, node.rpc_address());
+    liveness.watch(id);
+  }
+  if (const auto& change = cluster.change(); change && change->comes) {
+    if (!seed(change->comes->id)) rpc.set_peer(change->comes->id, change->comes->rpc_address());
+    liveness.watch(change->comes->id);
+  }
+  if (cluster.removed(options.self)) leave();
+  news.wake_all();
+}
+
+void Member::leave() {
+  left.set();
+  news.wake_all();
+}
+
+bool Member::gone_for_good(NodeId node) {
+  if (cluster.nodes().empty() || cluster.node(node) != nullptr) {
+    removed_at_.erase(node);
+    return false;
+  }
+  const Instant since = removed_at_.try_emplace(node, ports.executor.now()).first->second;
+  return !liveness.up(node) || ports.executor.now() - since > farewell;
+}
+
+/// The leader of the metadata log keeps its voters and learners equal to the members.
+void Member::tend_voters() {
+  if (!host.is_leader(metadata_shard)) return;
+  const raft::Raft& group = host.raft(metadata_shard);
+  const auto progress = group.progress();
+  VoterFacts facts;
+  facts.caught_up = [&](NodeId node) {
+    auto peer = std::ranges::find(progress, node, &raft::Raft::PeerStatus::node);
+    return peer != progress.end() && peer->active && !peer->recovering &&
+           peer->match + voter_entries_behind >= group.last_index();
+  };
+  facts.may_go = [this](NodeId node) { return gone_for_good(node); };
+  auto target = next_configuration(group.configuration(), cluster, facts);
+  if (!target) return;
+  // Refused while another change is on its way: then it is tried again.
+  if (Status changed = host.change_configuration(metadata_shard, std::move(*target)); changed)
+    options.log.info("the metadata log changes its voters");
+}
+
+void Member::forget_peers() {
+  if (left.is_set()) return;
+  const raft::Configuration& group = host.raft(metadata_shard).configuration();
+  for (auto it = removed_at_.begin(); it != removed_at_.end();) {
+    if (!gone_for_good(it->first) || group.contains(it->first)) {
+      ++it;
+      continue;
+    }
+    liveness.forget(it->first);
+    rpc.remove_peer(it->first);
+    it = removed_at_.erase(it);
+  }
+}
+
+Task<void> Member::tend_members() {
+  co_await metadata.know_past();
+  std::set<NodeId> known;
+  for (const NodeInfo& node : seeds_.nodes) known.insert(node.id);
+  while (true) {
+    for (const auto& [id, node] : cluster.nodes()) known.insert(id);
+    if (const auto& change = cluster.change(); change && change->comes) known.insert(change->comes->id);
+    for (auto it = known.begin(); it != known.end();) {
+      const bool gone = !cluster.nodes().empty() && cluster.node(*it) == nullptr && *it != options.self;
+      if (gone) removed_at_.try_emplace(*it, ports.executor.now());
+      it = gone ? known.erase(it) : std::next(it);
+    }
+    tend_voters();
+    forget_peers();
+    co_await sleep_for(tend_every);
+  }
+}
+
+}  // namespace asterism

@@ -1,0 +1,35 @@
+// The parts of tables on one member, put together.
+#pragma once
+
+#include "base/metrics.h"
+#include "cluster/member.h"
+#include "datastore/anti_entropy.h"
+#include "datastore/coordinator.h"
+#include "datastore/mover.h"
+
+namespace asterism::datastore {
+
+/// Made between Member::open() and Member::start(); registers the schema and the RPC handlers of tables.
+struct TableParts {
+  /// Ids and defects come from the member.
+  struct Options {
+    CoordinatorOptions coordinator{};
+    PurgerOptions purger{};
+    AntiEntropyOptions repair{};
+  };
+
+  /// Both must outlive it.
+  TableParts(Member& member, Replica& replica, Options options);
+  void report(MetricsPage& page);
+
+  Replica& replica;
+  Schema schema;
+  ReplicaService service;
+  Hints hints;
+  Coordinator coordinator;
+  Purger purger;
+  AntiEntropy anti_entropy;
+  Mover mover;
+};
+
+}  // namespace asterism::datastore

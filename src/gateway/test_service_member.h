@@ -1,0 +1,28 @@
+// A member on a simulated machine with the context that a service needs, for tests.
+#pragma once
+
+#include "cluster/test_member.h"
+#include "gateway/service.h"
+
+namespace asterism {
+
+class TestServiceMember : public TestMember {
+ public:
+  explicit TestServiceMember(sim::Machine& on, TestMachines founders = {}) : TestMember(on, founders) {
+    metadata.state().add_section(AccessState::section_name, access_);
+  }
+  ServiceContext& context() { return context_; }
+
+ private:
+  AccessState access_;
+  HttpGuard http_guard_;
+  ServiceContext context_{.member = *this,
+                          .clients = ports.network,
+                          .plain_clients = ports.network,
+                          .access = access_,
+                          .http_guard = http_guard_,
+                          .outside = &ports.network,
+                          .log = options.log};
+};
+
+}  // namespace asterism
