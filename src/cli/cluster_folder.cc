@@ -9,35 +9,46 @@
 namespace asterism {
 namespace {
 
-Result<uint16_t> port_of(const char* name, std::optional<int> chosen, int standard, int offset) {
-  const int port = chosen.value_or(standard) + offset;
+Result<uint16_t> port_of(std::string_view name, int port) {
   if (port >= 1 && port <= UINT16_MAX) return static_cast<uint16_t>(port);
-  return fail(ErrorCode::invalid_argument, "the {} port would be {}: choose one from 1 to 65535", name, port);
+  return fail(ErrorCode::invalid_argument, "the port for {} would be {}: choose one from 1 to 65535", name, port);
+}
+
+void apply_settings(ServiceSettings& settings, const ClusterOptions& options) {
+  for (const ServiceSetting* setting : all_settings()) {
+    if (const auto given = options.settings.find(setting); given != options.settings.end())
+      settings.set(*setting, given->second);
+    else if (options.settings.contains(setting->needs))
+      settings.set(*setting, setting->standard);
+  }
+}
+
+bool changes_ports(const ClusterOptions& options) {
+  const auto follows_option = [&](const DeclaredPort& each) { return options.settings.contains(each.port.setting); };
+  return options.http_port || options.rpc_port || options.port_offset || !options.service_ports.empty() ||
+         !options.services.empty() || std::ranges::any_of(all_ports(), follows_option);
 }
 
 Status apply_ports(NodeConfig& config, const ClusterOptions& options) {
   const NodeConfig standard;
   const int offset = options.port_offset.value_or(0);
-  TRY(config.cql_port, port_of("CQL", options.cql_port, standard.cql_port, offset));
-  TRY(config.http_port, port_of("HTTP", options.http_port, standard.http_port, offset));
-  TRY(config.rpc_port, port_of("RPC", options.rpc_port, standard.rpc_port, offset));
-  std::set taken{config.cql_port, config.http_port, config.rpc_port};
-  if (!options.ethereum_mining.empty()) config.ethereum_mining = options.ethereum_mining;
-  for (size_t i = 0; i < service_ports.size(); ++i) {
-    const ServicePort& port = service_ports[i];
-    const bool is_of_miners = port.name == "ethereum_p2p" && config.ethereum_mining == "work";
-    const int usual = is_of_miners ? mined_chain_port : port.standard;
-    const auto chosen = options.service_ports.find(std::string(port.name));
+  TRY(config.http_port, port_of("HTTP", options.http_port.value_or(standard.http_port) + offset));
+  TRY(config.rpc_port, port_of("RPC", options.rpc_port.value_or(standard.rpc_port) + offset));
+  std::set<int> taken{config.http_port, config.rpc_port};
+  apply_settings(config.settings, options);
+  for (const auto& [service, port] : all_ports()) {
+    const auto given = options.service_ports.find(std::string(port.name));
+    const bool chosen = given != options.service_ports.end();
+    const bool with_setting = port.setting != nullptr && config.settings.is_set(*port.setting);
+    const int number = offset + (chosen ? given->second : with_setting ? port.standard_with_setting : port.standard);
     const bool named =
-        options.services.empty() || std::ranges::find(options.services, port.service) != options.services.end();
-    const int number = chosen == options.service_ports.end() ? usual + offset : chosen->second + offset;
-    config.faces[i].port = 0;
-    if (!named || number == offset) continue;
-    // One that nobody chose yields to the others.
-    if (chosen == options.service_ports.end() && (number > UINT16_MAX || taken.contains(static_cast<uint16_t>(number))))
-      continue;
-    TRY(config.faces[i].port, port_of(std::string(port.clients).c_str(), number - offset, 0, offset));
-    taken.insert(config.faces[i].port);
+        options.services.empty() || std::ranges::find(options.services, service.name) != options.services.end();
+    const bool yields = !chosen && (number > UINT16_MAX || taken.contains(number));
+    uint16_t& result = config.faces.at(port.name).port;
+    result = 0;
+    if (!service.required && (!named || number == offset || yields)) continue;
+    TRY(result, port_of(port.clients, number));
+    taken.insert(number);
   }
   return {};
 }
@@ -168,9 +179,7 @@ Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& opti
   TRY(std::string data, absolute_path(options.data));
   TRY(std::vector<NodeConfig> nodes, read_cluster(data));
   const bool known = !nodes.empty();
-  const bool new_ports = !options.ethereum_mining.empty() || options.cql_port || options.http_port ||
-                         options.rpc_port || !options.service_ports.empty() || !options.services.empty() ||
-                         options.port_offset;
+  const bool new_ports = changes_ports(options);
   if (known) TRY_STATUS(check_datacenter(nodes, options));
   if (known && has_changed(data, nodes)) {
     if (new_ports && std::ranges::any_of(nodes, [&](const NodeConfig& node) {
@@ -207,7 +216,6 @@ Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& opti
     config.place = known ? before.front().seeds[k - 1].place : place_of(k, datacenter, options);
     if (!known || new_ports) TRY_STATUS(apply_ports(config, options));
     if (known && !new_ports) {
-      config.cql_port = before.front().cql_port;
       config.http_port = before.front().http_port;
       config.rpc_port = before.front().rpc_port;
       config.faces = before.front().faces;
@@ -230,10 +238,7 @@ Status change_settings(std::vector<NodeConfig>& nodes, const ClusterOptions& opt
   for (NodeConfig& node : nodes) {
     NodeConfig changed = node;
     changed.memory_mib = options.memory_mib.value_or(node.memory_mib);
-    if (options.fork_url) {
-      changed.ethereum_fork_url = *options.fork_url;
-      changed.ethereum_fork_block = options.fork_block;
-    }
+    apply_settings(changed.settings, options);
     if (changed == node) continue;
     if (running_process(node))
       return fail(ErrorCode::already_exists, "{} is running, so that its settings cannot be changed: stop it first",

@@ -24,17 +24,15 @@ struct ClusterOptions {
   std::optional<int> nodes;               // 3 where nothing says otherwise
   std::optional<int> racks, datacenters;  // 1 where nothing says otherwise
   std::string datacenter;                 // the first one's name; dc1 where nothing says otherwise
-  std::optional<int> cql_port, http_port, rpc_port;
+  std::optional<int> http_port, rpc_port;
   std::map<std::string, int> service_ports;  // by their names; 0: the service is off
   std::vector<std::string> services;         // all where none is named; tables are always there
-  std::optional<int> port_offset;            // added to all ports
-  std::string ethereum_mining;               // as in NodeConfig; empty: as it is
-  bool authentication = false;               // turns it on; a cluster that has it keeps it
+  std::map<const ServiceSetting*, std::string> settings;
+  std::optional<int> port_offset;  // added to all ports
+  bool authentication = false;     // turns it on; a cluster that has it keeps it
   std::string admin_password_file;
-  bool tls = false;                     // likewise
-  std::optional<uint32_t> memory_mib;   // of each node
-  std::optional<std::string> fork_url;  // NodeConfig::ethereum_fork_url, with the block that follows
-  std::optional<uint64_t> fork_block;
+  bool tls = false;                    // likewise
+  std::optional<uint32_t> memory_mib;  // of each node
 };
 inline constexpr int max_local_nodes = 32;
 

@@ -25,7 +25,7 @@ void add_data_option(CLI::App& command, std::string& data, const char* help) {
   command.add_option("--data", data, help)->capture_default_str();
 }
 
-int run_command(int count, char** arguments) {
+int run_command(int count, char** arguments, void (*add_more)(CLI::App&, Chosen&)) {
   CLI::App app("Asterism: many computers that act as one.", "asterism");
   app.set_version_flag("--version", std::string("asterism ") + version());
   app.require_subcommand(1);
@@ -35,6 +35,7 @@ int run_command(int count, char** arguments) {
   add_files_commands(app, chosen);
   add_ledger_commands(app, chosen);
   add_log_commands(app, chosen);
+  if (add_more != nullptr) add_more(app, chosen);
   add_test(app, chosen);
   add_sim(app, chosen);
   add_version(app, chosen);

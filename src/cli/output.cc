@@ -36,12 +36,8 @@ JsonLine& JsonLine::raw(std::string_view name, std::string_view value) {
 
 std::string node_json(const NodeConfig& config, int pid) {
   JsonLine line;
-  line.text("name", config.name)
-      .number("pid", pid)
-      .text("address", config.address)
-      .number("cql", config.cql_port)
-      .number("http", config.http_port);
-  for (const ServicePort& port : service_ports) {
+  line.text("name", config.name).number("pid", pid).text("address", config.address).number("http", config.http_port);
+  for (const auto& [service, port] : all_ports()) {
     const uint16_t number = config.service_address(port.name).port;
     line.raw(port.name, number != 0 ? std::to_string(number) : "null");
   }

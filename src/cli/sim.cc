@@ -6,6 +6,7 @@
 
 #include "cli/commands.h"
 #include "cli/output.h"
+#include "node/services.h"
 #include "node/simulation/mining.h"
 #include "runtime/real/core.h"
 #include "runtime/real/process.h"
@@ -33,7 +34,7 @@ struct SimOptions {
   bool tells_all() const { return story == all_events; }
   Defects defects() const {
     Defects defects;
-    for (const std::string& name : plant) defects.plant(*parse_defect(name));
+    for (const std::string& name : plant) defects.plant(*find_defect(name));
     return defects;
   }
 };
@@ -288,8 +289,7 @@ int SimRunner::run() {
 
 std::string known_defects() {
   std::string names;
-  for (size_t i = 0; i < static_cast<size_t>(Defect::count); ++i)
-    names += fmt::format("{}{}", i == 0 ? "" : ", ", to_string(static_cast<Defect>(i)));
+  for (const Defect& defect : all_defects()) names += fmt::format("{}{}", names.empty() ? "" : ", ", defect.name);
   return names;
 }
 
@@ -311,7 +311,7 @@ void add_sim(CLI::App& app, Chosen& chosen) {
       ->capture_default_str()
       ->check(CLI::Range(1, max_jobs));
   sim->add_option("--plant", options->plant, "Plant a bug that the checks must find: " + known_defects())
-      ->check([](const std::string& name) { return parse_defect(name) ? "" : "no such defect: " + name; });
+      ->check([](const std::string& name) { return find_defect(name) ? "" : "no such defect: " + name; });
   sim->add_flag("--until-failure", options->until_failure, "Stop after the first seed that fails");
   sim->add_flag("--miners", options->miners, "Run Bitcoin's miners, whose network is cut, instead of clusters");
   sim->add_option("--story", options->story,

@@ -47,7 +47,7 @@ void GroupKeeper::start() {
 }
 
 Task<void> GroupKeeper::learn_past() {
-  if (!defects_.has(Defect::end_unknown_groups)) co_await metadata_.know_past();
+  if (!defects_.has(defect::end_unknown_groups)) co_await metadata_.know_past();
   started_at_ = metadata_.applied_index();
   for (ShardId id : host_.unclaimed_groups())
     if (const GroupInfo* group = cluster_.groups().find(id); group == nullptr || !group->holds(self_))

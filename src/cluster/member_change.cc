@@ -197,7 +197,7 @@ void ClusterState::aim(Shard& shard, std::vector<NodeId> replicas) {
 }
 
 void ClusterState::raise_epoch(Shard& shard) const {
-  if (!defects_.has(Defect::keep_epoch)) ++shard.epoch.value;
+  if (!defects_.has(defect::keep_epoch)) ++shard.epoch.value;
 }
 
 void ClusterState::note_caught_up(ShardId id, Epoch epoch, NodeId node) {

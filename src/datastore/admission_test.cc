@@ -1,4 +1,5 @@
 // Requests that a replica refuses: of another epoch, or after it lost its fence.
+#include "datastore/defects.h"
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
@@ -6,7 +7,7 @@ namespace admission_test {
 
 TEST(ReplicaService, RequestsOfAnEarlierEpochAreRefusedAndThoseOfALaterOneWait) {
   for (bool planted : {false, true}) {
-    SimulatedReplicas cluster(1, planted ? std::optional(Defect::accept_wrong_epoch) : std::nullopt);
+    SimulatedReplicas cluster(1, planted ? std::optional(defect::accept_wrong_epoch) : std::nullopt);
     auto& node = cluster.node(1);
     const Shard* shard = node.cluster.find("ks", 5);
     TablePtr table = node.schema.table("ks", "t");

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "base/hash.h"
+#include "datastore/defects.h"
 #include "datastore/merge_results.h"
 
 namespace asterism::datastore {
@@ -208,9 +209,9 @@ static std::optional<Bytes> without_heads(const Bytes& mutation) {
 /// Takes out what planted bugs forget. False: nothing is left.
 bool AntiEntropy::spoil(Bytes& mutation) const {
   std::optional<Bytes> left;
-  if (options_.defects.has(Defect::repair_ignores_tombstones)) {
+  if (options_.defects.has(defect::repair_ignores_tombstones)) {
     left = without_tombstones(mutation);
-  } else if (options_.defects.has(Defect::range_tombstones_not_repaired)) {
+  } else if (options_.defects.has(defect::range_tombstones_not_repaired)) {
     left = without_heads(mutation);
   } else {
     return true;

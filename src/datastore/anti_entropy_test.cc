@@ -1,4 +1,5 @@
 // Replicas that differ become equal without reads.
+#include "datastore/defects.h"
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
@@ -6,7 +7,7 @@ namespace anti_entropy_test {
 
 TEST(AntiEntropy, MakesReplicasEqualToTheByte) {
   for (bool planted : {false, true}) {
-    DivergedReplicas cluster(planted ? std::optional(Defect::repair_ignores_tombstones) : std::nullopt);
+    DivergedReplicas cluster(planted ? std::optional(defect::repair_ignores_tombstones) : std::nullopt);
     auto before = cluster.run(0, cluster.node(0).anti_entropy.verify(cluster.machine(0).executor().now() + 60s));
     ASSERT_TRUE(before);
     EXPECT_FALSE(before->empty());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "datastore/defects.h"
 #include "datastore/merge_results.h"
 #include "runtime/timeout.h"
 
@@ -54,10 +55,10 @@ RequestView Coordinator::view_of(std::span<const Shard* const> shards) const {
 
 /// What planted bugs make of a requirement.
 void Coordinator::spoil(Requirement& requirement) const {
-  if (options_.defects.has(Defect::quorum_off_by_one))
+  if (options_.defects.has(defect::quorum_off_by_one))
     for (size_t i = 0; i < requirement.present; ++i)
       if (requirement.quorums[i].required > 1) --requirement.quorums[i].required;
-  if (options_.defects.has(Defect::forget_double_write)) requirement.quorums.resize(requirement.present);
+  if (options_.defects.has(defect::forget_double_write)) requirement.quorums.resize(requirement.present);
 }
 
 Result<Coordinator::Route> Coordinator::route(const std::string& keyspace, int64_t token, Consistency consistency,
@@ -660,7 +661,7 @@ Task<Served<ReadPage>> Coordinator::read_once(const TablePtr& table, ReadCommand
   }
 
   if (state->has_long_answer()) co_await long_turn();
-  if (!state->equal() && !options_.defects.has(Defect::stale_read_repair)) {
+  if (!state->equal() && !options_.defects.has(defect::stale_read_repair)) {
     ++counters_.digest_mismatches;
     co_return co_await reconcile(state, *route, deadline, retry);
   }

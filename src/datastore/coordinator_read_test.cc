@@ -1,4 +1,5 @@
 // Reads of slow replicas, of replicas that differ, and of ranges.
+#include "datastore/defects.h"
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
@@ -37,12 +38,12 @@ TEST(Coordinator, ReadsGoOnWhereAFullDiskCannotBeRepaired) {
 }
 
 TEST(Coordinator, StaleReadRepairIsSeen) {
-  DivergedReplicas cluster(Defect::stale_read_repair);
+  DivergedReplicas cluster(defect::stale_read_repair);
   EXPECT_EQ(cluster.read(2, "old", Consistency::quorum).value_or("none"), "1");
 }
 
 TEST(Coordinator, QuorumOffByOneIsSeen) {
-  DivergedReplicas cluster(Defect::quorum_off_by_one);
+  DivergedReplicas cluster(defect::quorum_off_by_one);
   EXPECT_EQ(cluster.read(2, "old", Consistency::quorum).value_or("none"), "1");
 }
 

@@ -1,4 +1,5 @@
 // Writes that reach replicas late, and versions of rows written as they are.
+#include "datastore/defects.h"
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
@@ -8,7 +9,7 @@ using Kind = RequestFailure::Kind;
 
 TEST(Coordinator, HintsArriveWhenTheReplicaIsBackEvenAfterARestartOfTheirHolder) {
   for (bool dropped : {false, true}) {
-    SimulatedReplicas cluster(1, dropped ? std::optional(Defect::drop_hint) : std::nullopt);
+    SimulatedReplicas cluster(1, dropped ? std::optional(defect::drop_hint) : std::nullopt);
     cluster.down(2);
     for (int i = 0; i < 300; ++i) ASSERT_TRUE(cluster.write(0, fmt::format("k{}", i), "v", Consistency::quorum));
     ASSERT_TRUE(cluster.write(0, "k7", "", Consistency::quorum));

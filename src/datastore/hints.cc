@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "datastore/defects.h"
 #include "runtime/channel.h"
 
 namespace asterism::datastore {
@@ -82,7 +83,7 @@ Task<Status> Hints::store(NodeId target, Bytes mutation) {
 }
 
 Task<Status> Hints::store_all(NodeId target, std::vector<Bytes> mutations) {
-  if (options_.defects.has(Defect::drop_hint)) co_return Status{};
+  if (options_.defects.has(defect::drop_hint)) co_return Status{};
   if (refusing_) co_return fail(ErrorCode::unavailable, "this node leaves the cluster");
   uint64_t bytes = 0;
   for (const Bytes& mutation : mutations) bytes += mutation.size() + sizeof(uint64_t);

@@ -17,7 +17,7 @@ class Mover {
   Mover(Member& member, const Schema& schema, AntiEntropy& anti_entropy, Hints& hints, Coordinator& coordinator,
         Replica& replica);
 
-  /// Whether nothing beside tables keeps this node in the cluster.
+  /// Whether no other service keeps this node in the cluster.
   using MayLeave = std::function<Task<bool>()>;
   /// Once this node serves.
   void start(MayLeave may_leave = {});

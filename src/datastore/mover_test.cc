@@ -1,4 +1,5 @@
 // Shards that move to a node that joins.
+#include "datastore/defects.h"
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
@@ -32,7 +33,7 @@ TEST(Mover, AShardThatMovesIsWrittenTwiceAndReadWhereItWas) {
 }
 
 TEST(Mover, ForgettingTheSecondWriteIsSeen) {
-  SimulatedReplicas cluster(31, Defect::forget_double_write, 2);
+  SimulatedReplicas cluster(31, defect::forget_double_write, 2);
   cluster.add_third();
   const std::string key = cluster.key_that_moves();
   ASSERT_TRUE(cluster.write(0, key, "v", Consistency::quorum));
@@ -41,7 +42,7 @@ TEST(Mover, ForgettingTheSecondWriteIsSeen) {
 
 TEST(Mover, ARequestFromBeforeTheMoveIsRefused) {
   for (const bool planted : {false, true}) {
-    SimulatedReplicas cluster(35, planted ? std::optional(Defect::keep_epoch) : std::nullopt, 2);
+    SimulatedReplicas cluster(35, planted ? std::optional(defect::keep_epoch) : std::nullopt, 2);
     const ClusterState& state = cluster.node(0).cluster;
     std::map<std::string, Shard> before;
     for (int i = 0; i < 200; ++i) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "datastore/anti_entropy.h"
+#include "datastore/defects.h"
 #include "runtime/timeout.h"
 
 namespace asterism::datastore {
@@ -29,7 +30,7 @@ Purger::Purger(PurgerOptions options, Member& member, const Schema& schema, Repl
       log_(member.options.log.child("purger")),
       steady_since_(member.ports.executor.now()),
       tasks_(member.ports.executor) {
-  if (options_.defects.has(Defect::purge_before_all_know)) options_.delay = options_.again_after = Duration{0};
+  if (options_.defects.has(defect::purge_before_all_know)) options_.delay = options_.again_after = Duration{0};
   member.rpc.handle(rpc_method::oldest_waiting,
                     [this](RpcRequest request) { return serve_oldest_waiting(std::move(request)); });
   member.rpc.handle(rpc_method::purge, [this](RpcRequest request) { return serve_purge(std::move(request)); });
@@ -42,7 +43,7 @@ Purger::~Purger() { tasks_.cancel(); }
 // What the node does that compares the replicas of a shard.
 
 int64_t Purger::grace_s(const Table& table) const {
-  if (options_.defects.has(Defect::purge_before_all_know)) return 0;
+  if (options_.defects.has(defect::purge_before_all_know)) return 0;
   const int64_t least = std::chrono::ceil<std::chrono::seconds>(options_.least_grace).count();
   return std::max(least, table.number_option("gc_grace_seconds", 864'000));
 }
@@ -66,7 +67,7 @@ bool Purger::steady(const Shard& shard, Instant since) const {
   const Shard* now = cluster_.shard(shard.id);
   if (cluster_.level() < purge_feature_level || cluster_.change() || now == nullptr || now->epoch != shard.epoch)
     return false;
-  if (options_.defects.has(Defect::purge_before_all_know)) return true;
+  if (options_.defects.has(defect::purge_before_all_know)) return true;
   return steady_since_ < since &&
          std::ranges::all_of(cluster_.nodes(), [&](const auto& entry) { return liveness_.up(entry.first); });
 }
@@ -113,7 +114,7 @@ Task<void> Purger::compared(Shard shard, Instant began) {
 
 /// How old the oldest write is that waits on any member. Replicas note that they have been compared.
 Task<Result<Duration>> Purger::ask_all(const Shard& shard, Instant deadline) {
-  if (options_.defects.has(Defect::purge_before_all_know)) co_return Duration{0};
+  if (options_.defects.has(defect::purge_before_all_know)) co_return Duration{0};
   const RequestView view{metadata_.applied_index(), {{shard.id, shard.epoch}}};
   std::vector<NodeId> members;
   for (const auto& [id, node] : cluster_.nodes()) members.push_back(id);

@@ -1,6 +1,7 @@
 // Deletions are forgotten once nothing can bring back what they deleted, and not before.
 #include "datastore/purger.h"
 
+#include "datastore/defects.h"
 #include "datastore/simulated_replicas.h"
 
 namespace asterism::datastore {
@@ -64,8 +65,8 @@ TEST(Purger, ForgetsRowsAndPartitionsThatWereDeleted) {
 /// A node is down while a row is deleted, and no hint tells it.
 TEST(Purger, WaitsForAReplicaThatMayNotKnow) {
   for (const bool planted : {false, true}) {
-    std::vector<Defect> defects{Defect::drop_hint};
-    if (planted) defects.push_back(Defect::purge_before_all_know);
+    std::vector<Defect> defects{defect::drop_hint};
+    if (planted) defects.push_back(defect::purge_before_all_know);
     PurgingReplicas cluster(defects);
     ASSERT_TRUE(cluster.write(0, "row", "v", Consistency::all));
     cluster.down(2);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "datastore/defects.h"
 #include "datastore/purge.h"
 
 namespace asterism::datastore {
@@ -61,7 +62,7 @@ Status Replica::replay(const Record& record) {
 }
 
 Task<Status> Replica::start(WriteAheadLog& wal) {
-  if (options_.defects.has(Defect::forget_replay) && !pending_.empty()) pending_.pop_back();
+  if (options_.defects.has(defect::forget_replay) && !pending_.empty()) pending_.pop_back();
   while (true) {
     apply_stored();
     if (failure_) co_return fail(*failure_);
@@ -166,7 +167,7 @@ Task<Status> Replica::append(uint8_t kind, Bytes payload, Durability durability)
   pending_bytes_ += payload.size();
   OneShot<void> done;
   pending_.push_back({position, kind, std::move(payload), done.sender()});
-  if (options_.defects.has(Defect::acknowledge_before_durable)) {
+  if (options_.defects.has(defect::acknowledge_before_durable)) {
     apply_stored();
   } else {
     expect_stored();
@@ -186,7 +187,7 @@ void Replica::expect_stored() {
 
 /// Applies what the log has stored, in its order, many records with one write of the store.
 void Replica::apply_stored() {
-  const bool all = wal_ == nullptr || options_.defects.has(Defect::acknowledge_before_durable);
+  const bool all = wal_ == nullptr || options_.defects.has(defect::acknowledge_before_durable);
   while (!pending_.empty() && !failure_) {
     size_t taken = 0;
     Position last;

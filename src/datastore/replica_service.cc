@@ -1,5 +1,6 @@
 #include "datastore/replica_service.h"
 
+#include "datastore/defects.h"
 #include "runtime/timeout.h"
 
 namespace asterism::datastore {
@@ -139,10 +140,10 @@ Task<Status> ReplicaService::store_fence(uint64_t index) {
 }
 
 Status ReplicaService::check(const RequestView& view, bool (Shard::*serves)(NodeId) const) const {
-  if (defects_.has(Defect::accept_wrong_epoch)) return {};
+  if (defects_.has(defect::accept_wrong_epoch)) return {};
   for (const auto& [id, epoch] : view.shards) {
     const Shard* shard = cluster_.shard(id);
-    const bool serving = shard != nullptr && (defects_.has(Defect::keep_epoch) || (shard->*serves)(self_));
+    const bool serving = shard != nullptr && (defects_.has(defect::keep_epoch) || (shard->*serves)(self_));
     if (!serving || shard->epoch != epoch)
       return fail(ErrorCode::wrong_epoch, "shard {} is not at epoch {} on node {}", id, epoch, self_);
   }
@@ -150,7 +151,7 @@ Status ReplicaService::check(const RequestView& view, bool (Shard::*serves)(Node
 }
 
 bool ReplicaService::knows(const RequestView& view) const {
-  if (defects_.has(Defect::accept_wrong_epoch)) return true;
+  if (defects_.has(defect::accept_wrong_epoch)) return true;
   return metadata_.applied_index() >= std::max(view.metadata_index, fence_) &&
          std::ranges::all_of(view.shards,
                              [this](const auto& shard) { return cluster_.has_reached(shard.first, shard.second); });

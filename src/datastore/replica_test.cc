@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "datastore/defects.h"
 #include "datastore/merge_results.h"
 #include "datastore/read_page.h"
 #include "datastore/table_service.h"
@@ -221,8 +222,8 @@ TEST(Replica, ForgottenReplayAndEarlyAcknowledgementAreSeen) {
     }
     return runs;
   };
-  EXPECT_GT(lost(Defect::forget_replay), 0);
-  EXPECT_GT(lost(Defect::acknowledge_before_durable), 0);
+  EXPECT_GT(lost(defect::forget_replay), 0);
+  EXPECT_GT(lost(defect::acknowledge_before_durable), 0);
   EXPECT_EQ(lost(std::nullopt), 0);
 }
 

@@ -1,4 +1,5 @@
 #include "datastore/simulated_replicas.h"
+#include "datastore/defects.h"
 
 #include <algorithm>
 
@@ -175,7 +176,7 @@ std::map<Bytes, Bytes> SimulatedReplicas::rows_of(size_t at, const std::string& 
   return rows;
 }
 
-DivergedReplicas::DivergedReplicas(std::optional<Defect> more) : SimulatedReplicas(3, Defect::drop_hint) {
+DivergedReplicas::DivergedReplicas(std::optional<Defect> more) : SimulatedReplicas(3, defect::drop_hint) {
   EXPECT_TRUE(write(0, "old", "1", Consistency::all));
   EXPECT_TRUE(write(0, "gone", "1", Consistency::all));
   down(2);
@@ -183,7 +184,7 @@ DivergedReplicas::DivergedReplicas(std::optional<Defect> more) : SimulatedReplic
   EXPECT_TRUE(write(0, "gone", "", Consistency::quorum));
   for (int i = 0; i < 100; ++i) EXPECT_TRUE(write(0, fmt::format("n{}", i), "v", Consistency::quorum));
   Defects defects;
-  defects.plant(Defect::drop_hint);
+  defects.plant(defect::drop_hint);
   if (more) defects.plant(*more);
   set_defects(defects);
   for (uint32_t i = 0; i < machines; ++i) {

@@ -4,6 +4,7 @@
 
 #include "filesystem/cluster_reader.h"
 #include "filesystem/cluster_writer.h"
+#include "filesystem/defects.h"
 #include "runtime/io.h"
 
 namespace asterism {
@@ -204,7 +205,7 @@ Task<Status> ClusterFiles::rename(FileUser user, std::string from, std::string t
   step.set_path(std::move(from));
   step.mutable_rename()->set_replace(replace);
   step.mutable_rename()->set_keep(keep);
-  if (context_.defects.has(Defect::rename_in_two_steps)) {
+  if (context_.defects.has(defect::rename_in_two_steps)) {
     step.mutable_rename()->set_to(to + "~");
     CO_TRY_STATUS(co_await change(user, step));
     step.set_path(to + "~");

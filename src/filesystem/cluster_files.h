@@ -5,6 +5,7 @@
 
 #include "filesystem/names_client.h"
 #include "filesystem/piece_network.h"
+#include "filesystem/settings.h"
 
 namespace asterism {
 
@@ -50,7 +51,7 @@ class ClusterFiles final : public Files {
   Task<Status> set_attribute(FileUser user, std::string path, std::string name, std::optional<Bytes> value) override;
   Task<Result<Bytes>> read_piece(uint64_t piece, uint64_t offset, size_t size) override;
   Task<Space> space() override;
-  std::chrono::minutes trash_kept() const override { return context_.trash_kept; }
+  std::chrono::minutes trash_kept() const override { return trash_time(context_.settings); }
 
   // For its writers.
 

@@ -427,7 +427,7 @@ TEST(ClusterFiles, StraysAreRemovedWhenNoNodeMayNeedThem) {
 TEST(ClusterFiles, TrashIsRemovedWhenItIsOld) {
   Cluster cluster(3);
   const auto kept = std::chrono::minutes(2);
-  for (size_t i = 0; i < 3; ++i) cluster.node(i).context().trash_kept = kept;
+  for (size_t i = 0; i < 3; ++i) cluster.node(i).context().settings.set(trash_minutes, std::to_string(kept / 1min));
   const std::string trash = "/user/ann/.Trash";
   for (const char* path : {"/Current/f", "/own/g"})
     ASSERT_TRUE(cluster.run(0, Cluster::write(cluster.files(0), trash + path, "text")));

@@ -1,4 +1,5 @@
 #include "filesystem/cluster_writer.h"
+#include "filesystem/defects.h"
 
 namespace asterism {
 
@@ -45,7 +46,7 @@ Task<Status> ClusterWriter::commit(files::proto::Step::Write write, uint64_t off
   *step.mutable_write() = std::move(write);
   step.mutable_write()->set_file(entry_.id);
   step.mutable_write()->set_writer(writer_);
-  if (step.write().close() && files_.context().defects.has(Defect::close_uncommitted)) {
+  if (step.write().close() && files_.context().defects.has(defect::close_uncommitted)) {
     files_.run(tell(files_.names(), std::move(step)));
     co_return Status();
   }
@@ -152,7 +153,7 @@ Task<Status> ClusterWriter::flush() {
 }
 
 Task<Status> ClusterWriter::sync() {
-  if (files_.context().defects.has(Defect::sync_in_memory)) co_return co_await flush();
+  if (files_.context().defects.has(defect::sync_in_memory)) co_return co_await flush();
   const auto turn = co_await turn_.acquire();
   if (error_) co_return fail(*error_);
   if (bytes_ == committed_bytes_) co_return Status();

@@ -1,12 +1,15 @@
 #include "filesystem/files_service.h"
 
 #include "filesystem/cluster_files.h"
+#include "filesystem/defects.h"
 #include "filesystem/file_browser.h"
 #include "filesystem/hdfs/server.h"
 #include "filesystem/lost_files.h"
 #include "filesystem/piece_verifier.h"
+#include "filesystem/settings.h"
 #include "filesystem/upkeep.h"
 #include "filesystem/webhdfs/server.h"
+#include "filesystem/workload.h"
 
 namespace asterism {
 
@@ -60,8 +63,22 @@ class FilesService final : public Service {
 
 }  // namespace
 
-std::unique_ptr<Service> make_files_service(ServiceContext context) {
-  return std::make_unique<FilesService>(std::move(context));
+ServiceDescriptor describe_files() {
+  return {
+      .name = "files",
+      .ports = {{.name = "hdfs",
+                 .standard = 8020,
+                 .clients = "HDFS clients",
+                 .plain = true,
+                 .example = "hdfs dfs -fs hdfs://{} -ls /",
+                 .use = "lists files; any HDFS client works"},
+                {.name = "hdfs_data", .standard = 9866, .clients = "contents of files for HDFS clients", .plain = true},
+                {.name = "webhdfs", .standard = 9870, .clients = "WebHDFS clients"}},
+      .settings = {&trash_minutes},
+      .data_folder = files_folder,
+      .defects = defect::of_files,
+      .make = make_service<FilesService>,
+      .make_workload = simulation::make_workload<simulation::FileLoad>};
 }
 
 }  // namespace asterism

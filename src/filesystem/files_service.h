@@ -1,10 +1,10 @@
 // The service "files": a replicated file system, served by HDFS's protocol.
 #pragma once
 
-#include "gateway/service.h"
+#include "gateway/service_descriptor.h"
 
 namespace asterism {
 
-std::unique_ptr<Service> make_files_service(ServiceContext context);
+ServiceDescriptor describe_files();
 
 }  // namespace asterism

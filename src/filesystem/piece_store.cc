@@ -132,43 +132,43 @@ Task<Result<std::shared_ptr<PieceStore::Readable>>> PieceStore::open(uint64_t pi
     co_return known->second;
   }
   if (open_.contains(piece)) co_return fail(ErrorCode::not_found, "piece {} is still being written", piece);
-  CO_TRY(auto readable, co_await load(piece));
-  if (readable_.emplace(piece, readable).second) recent_.push_front(piece);
+  CO_TRY(auto loaded, co_await load(piece));
+  if (readable_.emplace(piece, loaded).second) recent_.push_front(piece);
   if (recent_.size() > readable_max) {
     readable_.erase(recent_.back());
     recent_.pop_back();
   }
-  co_return readable;
+  co_return loaded;
 }
 
 Task<Result<std::shared_ptr<PieceStore::Readable>>> PieceStore::load(uint64_t piece) {
-  auto readable = std::make_shared<Readable>();
-  CO_TRY(readable->file, co_await asterism::open(disk_, path_of(piece), OpenMode::read));
-  File& file = *readable->file;
+  auto loaded = std::make_shared<Readable>();
+  CO_TRY(loaded->file, co_await asterism::open(disk_, path_of(piece), OpenMode::read));
+  File& file = *loaded->file;
   if (file.size() < trailer_bytes) co_return damaged(piece);
   CO_TRY(const Bytes trailer, co_await read_at(file, file.size() - trailer_bytes, trailer_bytes));
   ByteReader in(trailer);
   const bool known = in.raw(magic.size()) == magic && in.u32_be() == format_version;
-  readable->bytes = in.u64_be();
+  loaded->bytes = in.u64_be();
   const uint32_t checksum = in.u32_be();
-  if (!known || in.failed() || readable->bytes > piece_bytes_max) co_return damaged(piece);
-  const uint64_t checksums = chunks_of(readable->bytes) * checksum_bytes;
-  if (file.size() != readable->bytes + checksums + trailer_bytes) co_return damaged(piece);
-  CO_TRY(readable->checksums, co_await read_at(file, readable->bytes, checksums));
+  if (!known || in.failed() || loaded->bytes > piece_bytes_max) co_return damaged(piece);
+  const uint64_t checksums = chunks_of(loaded->bytes) * checksum_bytes;
+  if (file.size() != loaded->bytes + checksums + trailer_bytes) co_return damaged(piece);
+  CO_TRY(loaded->checksums, co_await read_at(file, loaded->bytes, checksums));
   const BytesView before_checksum = BytesView(trailer).substr(0, trailer_bytes - sizeof(uint32_t));
-  if (crc32c(before_checksum, crc32c(readable->checksums)) != checksum) co_return damaged(piece);
-  co_return readable;
+  if (crc32c(before_checksum, crc32c(loaded->checksums)) != checksum) co_return damaged(piece);
+  co_return loaded;
 }
 
 Task<Result<Bytes>> PieceStore::read(uint64_t piece, uint64_t offset, size_t size) {
-  CO_TRY(const auto readable, co_await open(piece));
-  if (offset >= readable->bytes) co_return Bytes();
-  const uint64_t end = std::min(readable->bytes, offset + size);
+  CO_TRY(const auto loaded, co_await open(piece));
+  if (offset >= loaded->bytes) co_return Bytes();
+  const uint64_t end = std::min(loaded->bytes, offset + size);
   const uint64_t begin = offset - offset % chunk_bytes;
-  const uint64_t checked_end = std::min(readable->bytes, chunks_of(end) * chunk_bytes);
-  CO_TRY(Bytes bytes, co_await read_at(*readable->file, begin, checked_end - begin));
+  const uint64_t checked_end = std::min(loaded->bytes, chunks_of(end) * chunk_bytes);
+  CO_TRY(Bytes bytes, co_await read_at(*loaded->file, begin, checked_end - begin));
   if (bytes.size() != checked_end - begin) co_return damaged(piece);
-  const char* checksum = readable->checksums.data() + begin / chunk_bytes * checksum_bytes;
+  const char* checksum = loaded->checksums.data() + begin / chunk_bytes * checksum_bytes;
   for (BytesView left = bytes; !left.empty(); checksum += checksum_bytes) {
     const BytesView chunk = left.substr(0, chunk_bytes);
     if (crc32c(chunk) != load_big_endian<uint32_t>(checksum)) co_return damaged(piece);
@@ -180,13 +180,13 @@ Task<Result<Bytes>> PieceStore::read(uint64_t piece, uint64_t offset, size_t siz
 }
 
 Task<Result<uint64_t>> PieceStore::size_of(uint64_t piece) {
-  CO_TRY(const auto readable, co_await open(piece));
-  co_return readable->bytes;
+  CO_TRY(const auto loaded, co_await open(piece));
+  co_return loaded->bytes;
 }
 
 Task<Result<uint64_t>> PieceStore::digest(uint64_t piece) {
-  CO_TRY(const auto readable, co_await open(piece));
-  co_return readable->bytes << 32 | crc32c(readable->checksums);
+  CO_TRY(const auto loaded, co_await open(piece));
+  co_return loaded->bytes << 32 | crc32c(loaded->checksums);
 }
 
 Task<Status> PieceStore::remove(uint64_t piece) {

@@ -1,4 +1,5 @@
 #include "filesystem/trash_emptier.h"
+#include "filesystem/settings.h"
 
 #include <algorithm>
 #include <utility>
@@ -28,9 +29,9 @@ bool is_checkpoint(const std::string& name) {
 }  // namespace
 
 Task<void> TrashEmptier::tend() {
-  if (context_.trash_kept == 0min) co_return;
+  if (trash_time(context_.settings) == 0min) co_return;
   const int64_t period =
-      context_.clock.wall_now().us / (std::min<Duration>(context_.trash_kept, checkpoint_every) / 1us);
+      context_.clock.wall_now().us / (std::min<Duration>(trash_time(context_.settings), checkpoint_every) / 1us);
   if (std::exchange(period_, period).value_or(period) == period) co_return;
   std::string after;
   for (bool more = true; more;) {
@@ -56,7 +57,8 @@ Task<void> TrashEmptier::tend(std::string trash) {
   const auto found = co_await names_.ask(administrator, std::move(question));
   if (!found) co_return;
   for (const auto& checkpoint : found->entries()) {
-    if (!is_checkpoint(checkpoint.name()) || checkpoint.changed_us() + context_.trash_kept / 1us > now.us) continue;
+    if (!is_checkpoint(checkpoint.name()) || checkpoint.changed_us() + trash_time(context_.settings) / 1us > now.us)
+      continue;
     NamesClient::Step step;
     step.set_path(trash + "/" + checkpoint.name());
     step.mutable_remove()->set_recursive(true);

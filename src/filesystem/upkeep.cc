@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "filesystem/cluster_files.h"
+#include "filesystem/defects.h"
 
 namespace asterism {
 
@@ -260,7 +261,7 @@ Task<Status> Upkeep::take_inventory() {
     }
   }
   pieces_.set_used_bytes(used_bytes);
-  if (context_.defects.has(Defect::remove_claimed_pieces))
+  if (context_.defects.has(defect::remove_claimed_pieces))
     for (const uint64_t piece : strays) (void)co_await pieces_.store().remove(piece);
   if (!strays.empty() && co_await leave_claimed(strays)) {
     co_await sleep_for(stray_patience);

@@ -73,6 +73,9 @@ class AccessState final : public MetadataSection {
   /// Whether somebody can log in who may do everything.
   bool has_superuser() const;
   const JoinTokens& tokens() const { return tokens_; }
+  /// See ServiceDescriptor::resources. Not stored: each node declares them as it starts.
+  void declare_resources(std::string_view root) { service_resources_.emplace(root); }
+  bool has_resources(std::string_view root) const { return service_resources_.contains(root); }
 
   // Encoded commands for MetadataService::propose. Outcomes: already_exists, not_found, invalid_argument, too_large.
   static Bytes create(const Role& role);
@@ -101,6 +104,7 @@ class AccessState final : public MetadataSection {
 
   std::map<std::string, Role, std::less<>> roles_;
   JoinTokens tokens_;
+  std::set<std::string, std::less<>> service_resources_;
   uint64_t version_ = 1;
   mutable std::map<std::string, RightsPtr, std::less<>> rights_;  // of this version
 };

@@ -47,7 +47,6 @@ class PermissionSet {
 /// on a path covers everything below it. Parts hold no '/'.
 inline constexpr char resource_separator = '/';
 inline constexpr std::string_view role_resources = "roles";
-inline constexpr std::string_view topic_resources = "topics";  // of the log
 
 /// Calls `visit` for the path and each of its parents, the path first, until it returns true. Whether one did.
 template <class Visit>
@@ -62,10 +61,6 @@ bool any_of_path(std::string_view path, Visit&& visit) {
 
 inline std::string role_resource(std::string_view role) {
   return std::string(role_resources) + resource_separator + std::string(role);
-}
-
-inline std::string topic_resource(std::string_view topic) {
-  return std::string(topic_resources) + resource_separator + std::string(topic);
 }
 
 /// Names of roles: 1 to 128 bytes, no '/', no control characters. Errors: invalid_argument.

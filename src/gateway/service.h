@@ -1,4 +1,4 @@
-// What a service gets from its node, and what the node wants of it: how services beside tables move in.
+// A running service, and the context that its node gives it.
 #pragma once
 
 #include <memory>
@@ -12,6 +12,7 @@
 #include "gateway/authenticator.h"
 #include "gateway/http.h"
 #include "gateway/http_guard.h"
+#include "gateway/service_descriptor.h"
 
 namespace asterism {
 
@@ -21,8 +22,6 @@ struct ServiceContext {
   Network& clients;          // with TLS where clients have it
   bool clients_tls = false;  // they have
   Network& plain_clients;    // for protocols that know no TLS
-  /// Ethereum's chain is mined among strangers, instead of being the cluster's.
-  bool ethereum_mined = false;
   const AccessState& access;
   Authenticator* logins = nullptr;  // null: nobody has to log in
   HttpGuard& http_guard;
@@ -31,12 +30,8 @@ struct ServiceContext {
   /// where there is no way to them.
   Network* outside = nullptr;
   Network* outside_tls = nullptr;
-  /// Where the developers' chain of Ethereum begins: another one's JSON-RPC, empty for none, and a block of it; none:
-  /// the latest.
-  std::string ethereum_fork_url{};
-  std::optional<uint64_t> ethereum_fork_block{};
+  ServiceSettings settings{};
   Log log;
-  std::chrono::minutes trash_kept{};  // of files that users removed; 0: they have no trash
 
   // Short names for parts of the member.
   const NodeId self = member.options.self;
@@ -59,7 +54,7 @@ struct ServiceRoute {
 class Service {
  public:
   virtual ~Service() = default;
-  /// Serves clients at this address. `port`: one of the service's in node/service_ports.h. Errors: those of
+  /// Serves clients at this address. `port`: a name from its descriptor. Errors: those of
   /// Network::listen.
   virtual Status listen(std::string_view port, const Address& address) = 0;
   /// Serves nobody any more.
@@ -73,5 +68,11 @@ class Service {
   /// Whether the cluster lacks nothing when this node leaves it, groups aside: they move by themselves.
   virtual Task<bool> may_leave() { co_return true; }
 };
+
+/// For ServiceDescriptor::make.
+template <class Kind>
+std::unique_ptr<Service> make_service(ServiceContext context) {
+  return std::make_unique<Kind>(std::move(context));
+}
 
 }  // namespace asterism

@@ -1,11 +1,14 @@
 #include "ledger/ledger_service.h"
 
 #include "ledger/bitcoin/service.h"
+#include "ledger/defects.h"
 #include "ledger/ethereum/mining/node.h"
 #include "ledger/ethereum/replicated_chain.h"
 #include "ledger/ethereum/server.h"
 #include "ledger/ledger_service_peers.h"
 #include "ledger/ledger_service_routes.h"
+#include "ledger/settings.h"
+#include "ledger/workload.h"
 
 namespace asterism::ledger {
 
@@ -26,7 +29,7 @@ class LedgerService final : public Service {
   explicit LedgerService(ServiceContext context)
       : context_(std::move(context)),
         chain_(context_),
-        miner_(context_.ethereum_mined ? make_miner() : nullptr),
+        miner_(context_.settings.text(ethereum_mining) == "work" ? make_miner() : nullptr),
         ethereum_(context_, served()),
         bitcoin_(bitcoin::make_bitcoin_service(context_)) {
     if (!miner_) return;
@@ -88,8 +91,26 @@ class LedgerService final : public Service {
 
 }  // namespace
 
-std::unique_ptr<Service> make_ledger_service(ServiceContext context) {
-  return std::make_unique<LedgerService>(std::move(context));
+ServiceDescriptor describe_ledgers() {
+  return {.name = "ledgers",
+          .ports = {{.name = "ethereum",
+                     .standard = 8545,
+                     .clients = "Ethereum clients",
+                     .example = "cast block-number --rpc-url http://{}",
+                     .use = "asks the developers' chain; ethers, viem and hardhat work"},
+                    {.name = miner_protocol,
+                     .clients = "peers in a chain of Ethereum that nodes mine",
+                     .plain = true,
+                     .setting = &ethereum_mining,
+                     .standard_with_setting = 30303},
+                    {.name = "bitcoin", .standard = 18443, .clients = "Bitcoin clients"},
+                    {.name = "bitcoin_p2p", .standard = 18444, .clients = "peers in Bitcoin's network", .plain = true},
+                    {.name = "bitcoin_zmq", .clients = "subscribers by ZMQ to Bitcoin's blocks", .plain = true}},
+          .settings = {&ethereum_mining, &ethereum_fork_url, &ethereum_fork_block},
+          .data_folder = ledgers_folder,
+          .defects = defect::of_ledgers,
+          .make = make_service<LedgerService>,
+          .make_workload = simulation::make_workload<simulation::PaymentLoad>};
 }
 
 }  // namespace asterism::ledger

@@ -1,10 +1,10 @@
 // The service "ledgers": chains that the clients of their protocols believe in.
 #pragma once
 
-#include "gateway/service.h"
+#include "gateway/service_descriptor.h"
 
 namespace asterism::ledger {
 
-std::unique_ptr<Service> make_ledger_service(ServiceContext context);
+ServiceDescriptor describe_ledgers();
 
 }  // namespace asterism::ledger

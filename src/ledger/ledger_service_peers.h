@@ -5,7 +5,7 @@
 
 namespace asterism::ledger {
 
-/// Where others that are up listen at this port (node/service_ports.h): in a ring of all nodes those that are 1, 2, 4,
+/// Where others that are up listen at this port: in a ring of all nodes those that are 1, 2, 4,
 /// 8… places away, so that any two nodes are a few hops apart.
 std::vector<asterism::Address> neighbours(const ServiceContext& context, const std::string& port);
 

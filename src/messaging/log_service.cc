@@ -1,9 +1,11 @@
 #include "messaging/log_service.h"
 
+#include "messaging/defects.h"
 #include "messaging/kafka/server.h"
 #include "messaging/log_report.h"
 #include "messaging/log_verify.h"
 #include "messaging/partitioned_log.h"
+#include "messaging/workload.h"
 
 namespace asterism::messaging {
 
@@ -30,8 +32,19 @@ class LogService final : public Service {
 
 }  // namespace
 
-std::unique_ptr<Service> make_log_service(ServiceContext context) {
-  return std::make_unique<LogService>(std::move(context));
+ServiceDescriptor describe_log() {
+  return {.name = "log",
+          .ports = {{.name = "kafka",
+                     .standard = 9092,
+                     .clients = "Kafka clients",
+                     .example = "kcat -b {} -L",
+                     .use = "lists topics; any Kafka client works"}},
+          .resources = {topic_resources},
+          .data_folder = partitions_folder,
+          .defects = defect::of_log,
+          .make = make_service<LogService>,
+          .make_workload = simulation::make_workload<simulation::TopicLoad>,
+          .workload_weight = 2};
 }
 
 }  // namespace asterism::messaging

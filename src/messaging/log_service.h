@@ -1,10 +1,10 @@
 // The service "log": topics and partitions, served by Kafka's protocol.
 #pragma once
 
-#include "gateway/service.h"
+#include "gateway/service_descriptor.h"
 
 namespace asterism::messaging {
 
-std::unique_ptr<Service> make_log_service(ServiceContext context);
+ServiceDescriptor describe_log();
 
 }  // namespace asterism::messaging

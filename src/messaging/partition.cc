@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "messaging/defects.h"
 #include "messaging/kafka/record_scan.h"
 #include "runtime/timeout.h"
 
@@ -66,7 +67,7 @@ Task<Answer<void>> Partition::become_ready(Instant deadline) {
   ready_in_ = term;
   next_offset_ = log_.next_record();
   under_way_.clear();
-  if (defects_.has(Defect::forget_producers)) producers_.clear();
+  if (defects_.has(defect::forget_producers)) producers_.clear();
   co_return Answer<void>();
 }
 
@@ -89,7 +90,7 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append(BytesView 
 
 /// Consumers would never get past records that they cannot read.
 Task<Answer<void>> Partition::check_records(const RecordBatch& header, BytesView batch) {
-  if (defects_.has(Defect::store_unchecked_batches)) co_return Answer<void>();
+  if (defects_.has(defect::store_unchecked_batches)) co_return Answer<void>();
   if (header.records != int64_t{header.last_offset_delta} + 1) co_return refuse(LogError::invalid_record);
   kafka::RecordScan scan(header, batch);
   const Status read = co_await walk(scan);
@@ -167,7 +168,7 @@ Task<Answer<void>> Partition::finish(Appending& appending, Instant deadline) {
     }
     co_return Answer<void>();
   }
-  if (defects_.has(Defect::acknowledge_uncommitted)) co_return Answer<void>();
+  if (defects_.has(defect::acknowledge_uncommitted)) co_return Answer<void>();
   auto committed = co_await with_deadline(
       deadline, [](OneShot<raft::Host::Committed>& outcome) -> Task<Result<raft::Host::Committed>> {
         co_return co_await outcome.receive();

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "base/hash.h"
+#include "messaging/defects.h"
 #include "runtime/io.h"
 #include "runtime/timeout.h"
 
@@ -15,8 +16,6 @@ constexpr int32_t partitions_unless_told = 1, copies_unless_told = 3;
 constexpr uint32_t producer_ids_at_once = 1000;
 constexpr Duration leader_poll = 5ms;
 constexpr Duration tidy_pause = 30s, tidy_limit = 5s;
-
-constexpr const char* partitions_folder = "log";
 
 std::string folder_of(ShardId group) { return fmt::format("{}/{}", partitions_folder, group); }
 
@@ -91,7 +90,7 @@ Task<void> PartitionedLog::erase(std::shared_ptr<Partition> partition, std::shar
 
 /// Deletes the files of partitions that ended or moved away while this node was down.
 Task<void> PartitionedLog::remove_ended() {
-  if (context_.defects.has(Defect::keep_deleted_partitions)) co_return;
+  if (context_.defects.has(defect::keep_deleted_partitions)) co_return;
   const auto folders = co_await list(context_.disk, partitions_folder);
   if (!folders) co_return;  // there never was a partition
   for (const DirectoryEntry& folder : *folders) {
@@ -150,7 +149,7 @@ Status PartitionedLog::check(const NewTopic& topic) const {
 }
 
 Task<Status> PartitionedLog::drop(std::string topic, Instant deadline) {
-  if (context_.defects.has(Defect::revoke_after_delete)) {
+  if (context_.defects.has(defect::revoke_after_delete)) {
     CO_TRY_STATUS(co_await propose(Topics::drop(topic), deadline));
     co_return co_await propose_record(
         MetadataState::encode_record(AccessState::section_name, AccessState::forget(topic_resource(topic))), deadline);
@@ -174,7 +173,7 @@ Task<Status> PartitionedLog::propose_record(Bytes record, Instant deadline) {
 
 /// Clients may come before this node has heard how many members there are.
 Task<Status> PartitionedLog::know_members(Instant deadline) {
-  if (context_.defects.has(Defect::count_members_early)) co_return Status();
+  if (context_.defects.has(defect::count_members_early)) co_return Status();
   CO_TRY_STATUS(co_await context_.member.metadata.barrier(deadline));
   while (context_.member.cluster.nodes().empty() && context_.executor.now() < deadline) co_await sleep_for(leader_poll);
   co_return Status();

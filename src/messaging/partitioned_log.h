@@ -10,6 +10,8 @@
 
 namespace asterism::messaging {
 
+inline constexpr const char* partitions_folder = "log";
+
 /// A partition's placement, as clients are told it.
 struct PartitionPlace {
   NodeId leader;  // 0: none is known that is up

@@ -6,10 +6,17 @@
 #include <vector>
 
 #include "cluster/cluster_state.h"
+#include "gateway/permission.h"
 #include "messaging/kafka/codec.h"
 #include "messaging/topic_settings.h"
 
 namespace asterism::messaging {
+
+/// Resources that permissions are granted on.
+inline constexpr std::string_view topic_resources = "topics";
+inline std::string topic_resource(std::string_view topic) {
+  return std::string(topic_resources) + resource_separator + std::string(topic);
+}
 
 using kafka::Uuid;
 

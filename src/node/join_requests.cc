@@ -195,7 +195,7 @@ Task<Result<HttpResponse>> JoinRequests::give_settings(Joiner joiner) {
                                    {"known", known},
                                    {"cluster", own.cluster_name},
                                    {"authentication", own.authentication},
-                                   {"cql", own.cql_port},
+                                   {"cql", own.cql().port},
                                    {"http", own.http_port},
                                    {"rpc", own.rpc_port},
                                    {"datacenter", own.place.datacenter},

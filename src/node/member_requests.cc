@@ -46,7 +46,7 @@ std::optional<NodeInfo> read_joining_node(const boost::json::object& object) {
   check.address = *address;
   check.place = {*datacenter, *rack};
   check.rpc_port = static_cast<uint16_t>(*rpc);
-  check.cql_port = static_cast<uint16_t>(*cql);
+  check.faces.at("cql").port = static_cast<uint16_t>(*cql);
   check.http_port = static_cast<uint16_t>(*http);
   check.seeds = {{check.id, check.name, check.address, check.rpc_port, check.place}};
   if (!check_node_config(check)) return std::nullopt;
@@ -55,7 +55,7 @@ std::optional<NodeInfo> read_joining_node(const boost::json::object& object) {
   node.name = check.name;
   node.host = check.address;
   node.rpc_port = check.rpc_port;
-  node.endpoints = {{"cql", check.cql_port}, {"http", check.http_port}};
+  node.endpoints = {{"cql", check.cql().port}, {"http", check.http_port}};
   node.place = check.place;
   return node;
 }

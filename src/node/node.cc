@@ -1,3 +1,4 @@
+#include "datastore/defects.h"
 #include "node/node_parts.h"
 #include "node/node_rpc.h"
 #include "node/services.h"
@@ -64,22 +65,23 @@ void Node::Parts::make_services() {
   if (config.authentication)
     *http_guard =
         HttpGuard(*authenticator, access, tuning.environment != nullptr ? tuning.environment->folder_secret() : "");
-  for (const ServiceKind& kind : service_kinds())
-    services[kind.name] = kind.make({.member = *member,
-                                     .clients = ports.clients(),
-                                     .clients_tls = config.tls.enabled(),
-                                     .plain_clients = ports.plain_clients(),
-                                     .ethereum_mined = config.ethereum_mining == "work",
-                                     .access = access,
-                                     .logins = config.authentication ? authenticator.get() : nullptr,
-                                     .http_guard = *http_guard,
-                                     .memory_bytes = tuning.pending_bytes,
-                                     .outside = ports.outside,
-                                     .outside_tls = ports.outside_tls,
-                                     .ethereum_fork_url = config.ethereum_fork_url,
-                                     .ethereum_fork_block = config.ethereum_fork_block,
-                                     .log = log.child(kind.name),
-                                     .trash_kept = std::chrono::minutes(config.trash_minutes)});
+  for (const ServiceDescriptor& service : all_services()) {
+    for (const std::string_view resources : service.resources) access.declare_resources(resources);
+    if (service.required) continue;
+    const std::string name(service.name);
+    services[name] = service.make({.member = *member,
+                                   .clients = ports.clients(),
+                                   .clients_tls = config.tls.enabled(),
+                                   .plain_clients = ports.plain_clients(),
+                                   .access = access,
+                                   .logins = config.authentication ? authenticator.get() : nullptr,
+                                   .http_guard = *http_guard,
+                                   .memory_bytes = tuning.pending_bytes,
+                                   .outside = ports.outside,
+                                   .outside_tls = ports.outside_tls,
+                                   .settings = config.settings,
+                                   .log = log.child(name)});
+  }
 }
 
 Task<bool> Node::Parts::may_leave() {
@@ -88,12 +90,11 @@ Task<bool> Node::Parts::may_leave() {
   co_return true;
 }
 
-/// A port that somebody else has is no reason not to serve tables.
+/// Notes the served ports in `own`. A port that is taken is logged and left out.
 void Node::Parts::listen_for_services(NodeInfo& own) {
-  own.endpoints = {{"cql", config.cql_port}, {"http", config.http_port}};
-  for (size_t i = 0; i < service_ports.size(); ++i) {
-    const ServicePort& port = service_ports[i];
-    const auto served = services.find(port.service);
+  own.endpoints = {{"cql", config.cql().port}, {"http", config.http_port}};
+  for (const auto& [service, port] : all_ports()) {
+    const auto served = services.find(service.name);
     const Address address = config.service_address(port.name);
     if (served == services.end() || address.port == 0) continue;
     if (Status listening = served->second->listen(port.name, address); !listening) {
@@ -102,7 +103,7 @@ void Node::Parts::listen_for_services(NodeInfo& own) {
     }
     const std::string name(port.name);
     own.endpoints[name] = address.port;
-    if (Address elsewhere = config.faces[i].advertised; !elsewhere.host.empty()) {
+    if (Address elsewhere = config.faces.at(port.name).advertised; !elsewhere.host.empty()) {
       if (elsewhere.port == 0) elsewhere.port = address.port;
       own.advertised[name] = std::move(elsewhere);
     }
@@ -111,7 +112,7 @@ void Node::Parts::listen_for_services(NodeInfo& own) {
 
 /// Those go first that were dropped before this process started and are still there.
 Task<void> Node::Parts::remove_dropped_rows() {
-  const bool planted = tuning.defects.has(Defect::drop_unknown_tables);
+  const bool planted = tuning.defects.has(defect::drop_unknown_tables);
   if (!planted) co_await member->metadata.know_past();
   size_t done = 0;
   while (true) {
@@ -257,17 +258,11 @@ raft::Host& Node::raft_host() { return parts_->member->host; }
 Authenticator& Node::authenticator() { return *parts_->authenticator; }
 HttpGuard& Node::http_guard() { return *parts_->http_guard; }
 
-/// Where none of its ports is open on this node, the console does not serve it either.
-static bool is_turned_off(const NodeConfig& config, std::string_view service) {
-  for (size_t i = 0; i < service_ports.size(); ++i)
-    if (service_ports[i].service == service && config.faces[i].port != 0) return false;
-  return true;
-}
-
 std::vector<ServiceRoute> Node::service_routes() {
   std::vector<ServiceRoute> all;
-  for (auto& [name, service] : parts_->services)
-    if (!is_turned_off(parts_->config, name)) std::ranges::move(service->routes(), std::back_inserter(all));
+  for (const ServiceDescriptor& service : all_services())
+    if (!service.required && !parts_->config.is_off(service))
+      std::ranges::move(parts_->services.find(service.name)->second->routes(), std::back_inserter(all));
   return all;
 }
 

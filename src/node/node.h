@@ -151,7 +151,7 @@ class Node {
   Snapshots& snapshots();
   Authenticator& authenticator();
   HttpGuard& http_guard();
-  /// Of all services beside tables.
+  /// Of the services that have a port open on this node.
   std::vector<ServiceRoute> service_routes();
   /// By service: what its replicas hold that differs, in words.
   Task<std::vector<std::pair<std::string, std::string>>> verify_services(Instant deadline);

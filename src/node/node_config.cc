@@ -4,9 +4,9 @@
 #include <charconv>
 #include <map>
 #include <set>
+#include <sstream>
 
 #include "gateway/scram.h"
-#include "gateway/url.h"
 
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
@@ -190,19 +190,60 @@ Result<Address> read_advertised(std::string_view setting, std::string_view text)
               setting, text);
 }
 
-/// Where nobody chose its port, a service yields to what another setting has there.
-Result<decltype(NodeConfig::faces)> read_faces(TableReader& in, std::set<uint16_t> taken) {
-  auto faces = NodeConfig::standard_faces();
-  for (size_t i = 0; i < faces.size(); ++i) {
-    const std::string port = fmt::format("{}_port", service_ports[i].name);
-    const std::string address = fmt::format("{}_address", service_ports[i].name);
-    const uint16_t standard = taken.contains(faces[i].port) ? uint16_t{0} : faces[i].port;
-    TRY(faces[i].port, in.service_port(port, standard));
-    TRY(const std::string advertised, in.text_or(address, ""));
+/// A port that was not chosen is off if one of the node's required ports has its number.
+Result<NodeConfig::Faces> read_faces(TableReader& in, std::set<uint16_t> taken) {
+  NodeConfig::Faces faces;
+  for (const auto& [service, port] : all_ports()) {
+    NodeConfig::ServiceFace& face = faces[port.name];
+    const std::string port_key = fmt::format("{}_port", port.name), address_key = fmt::format("{}_address", port.name);
+    if (service.required) {
+      TRY(face.port, in.port(port_key));
+      taken.insert(face.port);
+      continue;
+    }
+    TRY(face.port, in.service_port(port_key, taken.contains(port.standard) ? uint16_t{0} : port.standard));
+    TRY(const std::string advertised, in.text_or(address_key, ""));
     if (advertised.empty()) continue;
-    TRY(faces[i].advertised, read_advertised(address, advertised));
+    TRY(face.advertised, read_advertised(address_key, advertised));
   }
   return faces;
+}
+
+Result<ServiceSettings> read_settings(TableReader& in) {
+  ServiceSettings settings;
+  for (const ServiceSetting* setting : all_settings()) {
+    if (setting->type == ServiceSetting::Type::number) {
+      TRY(const auto number, in.count_if_any(setting->name));
+      if (number) settings.set(*setting, std::to_string(*number));
+    } else {
+      TRY(const std::string text, in.text_or(setting->name, std::string(setting->standard)));
+      settings.set(*setting, text);
+    }
+  }
+  return settings;
+}
+
+/// Older versions reject settings that they do not know, so defaults are left out.
+std::string format_services(const NodeConfig& config) {
+  std::string text;
+  for (const auto& [service, port] : all_ports()) {
+    const auto& [number, advertised] = config.faces.at(port.name);
+    if (service.required || number != port.standard) text += fmt::format("{}_port = {}\n", port.name, number);
+    if (!advertised.host.empty())
+      text += fmt::format("{}_address = \"{}\"\n", port.name,
+                          advertised.port != 0 ? advertised.to_string() : advertised.host);
+  }
+  for (const ServiceSetting* setting : all_settings()) {
+    if (!config.settings.is_set(*setting)) continue;
+    std::ostringstream value;
+    if (setting->type == ServiceSetting::Type::number)
+      value << config.settings.text(*setting);
+    else
+      value << toml::toml_formatter(toml::value<std::string>(config.settings.text(*setting)),
+                                    toml::format_flags::allow_unicode_strings);
+    text += fmt::format("{} = {}\n", setting->name, value.str());
+  }
+  return text;
 }
 
 Result<MemberConfig> read_member(const toml::table& table) {
@@ -226,23 +267,26 @@ Address NodeConfig::http() const {
   return {open ? address : "127.0.0.1", http_port};
 }
 
-std::array<NodeConfig::ServiceFace, service_ports.size()> NodeConfig::standard_faces() {
-  std::array<ServiceFace, service_ports.size()> faces;
-  std::ranges::transform(service_ports, faces.begin(),
-                         [](const ServicePort& port) { return ServiceFace{port.standard}; });
+NodeConfig::Faces NodeConfig::standard_faces() {
+  Faces faces;
+  for (const auto& [service, port] : all_ports()) faces[port.name].port = port.standard;
   return faces;
 }
 
 Address NodeConfig::service_address(std::string_view port) const {
-  const size_t i = port_index(port);
+  const ServiceFace& face = faces.at(port);
+  const auto is_plain = [&](const DeclaredPort& each) { return each.port.name == port && each.port.plain; };
   const bool may_serve =
-      !service_ports[i].plain || insecure || is_loopback(address) || !faces[i].advertised.host.empty();
-  return {address, may_serve ? faces[i].port : uint16_t{0}};
+      insecure || is_loopback(address) || !face.advertised.host.empty() || std::ranges::none_of(all_ports(), is_plain);
+  return {address, may_serve ? face.port : uint16_t{0}};
 }
 
-void NodeConfig::turn_off(std::string_view service) {
-  for (size_t i = 0; i < faces.size(); ++i)
-    if (service_ports[i].service == service) faces[i].port = 0;
+void NodeConfig::turn_off(const ServiceDescriptor& service) {
+  for (const ServicePort& port : service.ports) faces.at(port.name).port = 0;
+}
+
+bool NodeConfig::is_off(const ServiceDescriptor& service) const {
+  return std::ranges::all_of(service.ports, [&](const ServicePort& port) { return faces.at(port.name).port == 0; });
 }
 
 static Status check_ports(const NodeConfig& config) {
@@ -252,10 +296,9 @@ static Status check_ports(const NodeConfig& config) {
     if (free || port == 0) return {};
     return fail(ErrorCode::invalid_argument, "{}_port and {}_port must differ", other->second, name);
   };
-  TRY_STATUS(take(config.cql_port, "cql"));
+  for (const auto& [service, port] : all_ports()) TRY_STATUS(take(config.faces.at(port.name).port, port.name));
   TRY_STATUS(take(config.http_port, "http"));
   TRY_STATUS(take(config.rpc_port, "rpc"));
-  for (size_t i = 0; i < service_ports.size(); ++i) TRY_STATUS(take(config.faces[i].port, service_ports[i].name));
   return {};
 }
 
@@ -273,19 +316,12 @@ Status check_node_config(const NodeConfig& config) {
   const auto levels = {"debug", "info", "warning", "error"};
   if (std::ranges::none_of(levels, [&](std::string_view level) { return level == config.log_level; }))
     return invalid(fmt::format("log_level '{}' must be debug, info, warning or error", config.log_level));
-  if (config.ethereum_mining != "instant" && config.ethereum_mining != "work")
-    return invalid(fmt::format("ethereum_mining '{}' must be instant or work", config.ethereum_mining));
   if (config.memory_mib < least_memory_mib || config.memory_mib > most_memory_mib)
     return invalid(
         fmt::format("memory_mib {} must be from {} to {}", config.memory_mib, least_memory_mib, most_memory_mib));
   if (!config.admin.empty() && !parse_verifier(config.admin))
     return invalid("admin must be a password's verifier, as asterism up writes it");
-  if (!config.ethereum_fork_url.empty()) {
-    if (const auto url = parse_url(config.ethereum_fork_url); !url)
-      return invalid("ethereum_fork_url: " + url.error().message);
-  } else if (config.ethereum_fork_block) {
-    return invalid("ethereum_fork_block needs ethereum_fork_url, whose block it is");
-  }
+  for (const ServiceSetting* setting : all_settings()) TRY_STATUS(config.settings.check(*setting));
   TRY_STATUS(check_tls(config.tls));
   std::set<NodeId> ids;
   std::set<std::string> names;
@@ -332,16 +368,12 @@ Result<NodeConfig> parse_node_config(std::string_view text) {
   TRY(config.name, in.text("name"));
   TRY(config.cluster_name, in.text("cluster_name"));
   TRY(config.address, in.text("address"));
-  TRY(config.cql_port, in.port("cql_port"));
   TRY(config.http_port, in.port("http_port"));
   TRY(config.rpc_port, in.port("rpc_port"));
-  TRY(config.faces, read_faces(in, {config.cql_port, config.http_port, config.rpc_port}));
-  TRY(config.ethereum_mining, in.text_or("ethereum_mining", config.ethereum_mining));
-  TRY(config.ethereum_fork_url, in.text_or("ethereum_fork_url", ""));
-  TRY(config.ethereum_fork_block, in.count_if_any("ethereum_fork_block"));
+  TRY(config.faces, read_faces(in, {config.http_port, config.rpc_port}));
+  TRY(config.settings, read_settings(in));
   TRY(config.log_level, in.text("log_level"));
   TRY(config.memory_mib, in.number_or("memory_mib", most_memory_mib, config.memory_mib));
-  TRY(config.trash_minutes, in.number_or("trash_minutes", most_trash_minutes, config.trash_minutes));
   TRY(config.place, read_place(in));
   TRY(config.authentication, in.flag_or("authentication", config.authentication));
   TRY(config.admin, in.text_or("admin", config.admin));
@@ -359,29 +391,15 @@ Result<NodeConfig> parse_node_config(std::string_view text) {
   return config;
 }
 
-// Names, places, addresses and URLs hold no character that TOML would need escaped: check_node_config sees to it.
+// Names, places and addresses hold no character that TOML would need escaped: check_node_config sees to it.
 std::string format_node_config(const NodeConfig& config) {
   std::string text = "# Written by `asterism up`. Change it while the node is stopped.\n";
   text +=
       fmt::format("node_id = {}\nname = \"{}\"\ncluster_name = \"{}\"\n", config.id, config.name, config.cluster_name);
-  text += fmt::format("address = \"{}\"\ncql_port = {}\nhttp_port = {}\nrpc_port = {}\nlog_level = \"{}\"\n",
-                      config.address, config.cql_port, config.http_port, config.rpc_port, config.log_level);
-  // Versions that know nothing of them refuse these settings, so they are there only where somebody changed them.
-  for (size_t i = 0; i < service_ports.size(); ++i) {
-    const auto& [name, service, standard, clients, plain, example, use] = service_ports[i];
-    const auto& [port, advertised] = config.faces[i];
-    if (port != standard) text += fmt::format("{}_port = {}\n", name, port);
-    if (!advertised.host.empty())
-      text +=
-          fmt::format("{}_address = \"{}\"\n", name, advertised.port != 0 ? advertised.to_string() : advertised.host);
-  }
-  if (config.ethereum_mining != NodeConfig().ethereum_mining)
-    text += fmt::format("ethereum_mining = \"{}\"\n", config.ethereum_mining);
-  if (!config.ethereum_fork_url.empty()) text += fmt::format("ethereum_fork_url = \"{}\"\n", config.ethereum_fork_url);
-  if (config.ethereum_fork_block) text += fmt::format("ethereum_fork_block = {}\n", *config.ethereum_fork_block);
+  text += fmt::format("address = \"{}\"\n{}http_port = {}\nrpc_port = {}\nlog_level = \"{}\"\n", config.address,
+                      format_services(config), config.http_port, config.rpc_port, config.log_level);
   text += fmt::format("memory_mib = {}\n", config.memory_mib);
   text += format_place(config.place);
-  if (config.trash_minutes != 0) text += fmt::format("trash_minutes = {}\n", config.trash_minutes);
   if (config.authentication) text += "authentication = true\n";
   if (!config.admin.empty()) text += fmt::format("admin = \"{}\"\n", config.admin);
   if (config.insecure) text += "insecure = true\n";

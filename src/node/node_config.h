@@ -10,13 +10,12 @@
 #include "base/result.h"
 #include "cluster/feature_level.h"
 #include "cluster/ring.h"
-#include "node/service_ports.h"
+#include "node/services.h"
 #include "ports/network.h"
 
 namespace asterism {
 
 inline constexpr uint32_t least_memory_mib = 64, most_memory_mib = 1 << 20;
-inline constexpr uint32_t most_trash_minutes = 5'256'000;  // ten years
 inline constexpr const char* admin_role = "admin";
 inline const NodePlace default_place{"dc1", "rack1"};
 
@@ -54,33 +53,24 @@ struct NodeConfig {
   std::string data_folder;  // absolute; not part of node.toml, because the folder may be moved
   std::string cluster_name = "asterism";
   std::string address = "127.0.0.1";  // a literal IP address: where every port listens and what peers are told
-  uint16_t cql_port = 9042;
   uint16_t http_port = 7070;
   uint16_t rpc_port = 7000;  // between nodes
-  /// In the order of `service_ports`.
   struct ServiceFace {
     uint16_t port = 0;     // 0: its service is off
     Address advertised{};  // where clients elsewhere reach it, if not here; a host without a port has this one
     bool operator==(const ServiceFace&) const = default;
   };
-  std::array<ServiceFace, service_ports.size()> faces = standard_faces();
-  /// What makes Ethereum's blocks: "instant", the cluster's one chain, or "work", miners that are strangers to one
-  /// another.
-  std::string ethereum_mining = "instant";
+  /// One for each of all_ports(), by its name.
+  using Faces = std::map<std::string_view, ServiceFace>;
+  Faces faces = standard_faces();
+  ServiceSettings settings;
   /// Names of 1 to 64 of [A-Za-z0-9_-]. Replicas are placed by them, so they never change once the cluster is founded.
   NodePlace place = default_place;
   std::vector<MemberConfig> seeds;  // this node included, in order of their ids
   bool joined = false;              // this node came to a cluster that was there; else it is a founding member
   std::string log_level = "info";   // debug, info, warning or error
-  /// JSON-RPC of the chain from which the developers' chain of Ethereum begins, and a block of it: the latest where it
-  /// says none. Empty: it begins with nothing. The same on every node.
-  std::string ethereum_fork_url;
-  std::optional<uint64_t> ethereum_fork_block;
   /// What the node may take of the machine's memory, in MiB (NodeTuning::within).
   uint32_t memory_mib = 256;
-  /// How long users can get files back that they removed, at most most_trash_minutes. 0: they cannot. The same on every
-  /// node.
-  uint32_t trash_minutes = 0;
   /// Clients must log in. The same on every node.
   bool authentication = false;
   /// The password of role `admin_role` in the form of RFC 5803 (gateway/scram.h), for a cluster in which no superuser
@@ -95,13 +85,14 @@ struct NodeConfig {
   /// Listens on an address that others reach although something there is not protected.
   bool insecure = false;
 
-  Address cql() const { return {address, cql_port}; }
+  Address cql() const { return {address, faces.at("cql").port}; }
   /// On 127.0.0.1 where clients must log in and others could reach the address: HTTP knows no login.
   Address http() const;
-  /// Of a port in `service_ports`; port 0 where nobody is served there.
+  /// Of one of all_ports(); port 0 if it is off.
   Address service_address(std::string_view port) const;
-  void turn_off(std::string_view service);
-  static std::array<ServiceFace, service_ports.size()> standard_faces();
+  void turn_off(const ServiceDescriptor& service);
+  bool is_off(const ServiceDescriptor& service) const;
+  static Faces standard_faces();
   Address rpc() const { return {address, rpc_port}; }
   bool operator==(const NodeConfig&) const = default;
 };

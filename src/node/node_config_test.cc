@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "filesystem/settings.h"
+#include "ledger/settings.h"
+
 namespace asterism {
 namespace node_config_test {
 
@@ -28,7 +31,7 @@ TEST(NodeConfig, ANodeThatJoinedSaysSo) {
   config.tls.certificate = "node.pem";
   config.tls.key = "node.key";
   config.most_feature_level = 1;
-  config.trash_minutes = 1440;
+  config.settings.set(trash_minutes, "1440");
   auto read = parse_node_config(format_node_config(config));
   ASSERT_TRUE(read) << read.error().to_string();
   EXPECT_EQ(*read, config);
@@ -41,14 +44,26 @@ TEST(NodeConfig, ANodeThatJoinedSaysSo) {
 
 TEST(NodeConfig, ABeginningOfTheChainIsAUrl) {
   NodeConfig config = example();
-  config.ethereum_fork_block = 0;
+  config.settings.set(ledger::ethereum_fork_block, "0");
   EXPECT_FALSE(check_node_config(config));
-  config.ethereum_fork_url = "https://example.org/v3/key?a=b";
+  config.settings.set(ledger::ethereum_fork_url, "https://example.org/v3/key?a=b");
   const auto read = parse_node_config(format_node_config(config));
   ASSERT_TRUE(read) << read.error().to_string();
   EXPECT_EQ(*read, config);
-  config.ethereum_fork_url = "https://example.org/\"";
+  config.settings.set(ledger::ethereum_fork_url, "https://example.org/\"");
   EXPECT_FALSE(check_node_config(config));
+}
+
+TEST(NodeConfig, SettingsOfServicesHaveTypesAndRanges) {
+  const auto message = [](const std::string& line) {
+    const auto read = parse_node_config(line + "\n" + format_node_config(example()));
+    return read ? "" : read.error().message;
+  };
+  EXPECT_EQ(message("trash_minutes = 0"), "");
+  EXPECT_EQ(message("trash_minutes = 5256001"), "trash_minutes must be a number from 0 to 5256000");
+  EXPECT_EQ(message("trash_minutes = '1'"), "node.toml line 1: trash_minutes must be a number, and not below 0");
+  EXPECT_EQ(message("ethereum_mining = 'fast'"), "ethereum_mining 'fast' must be instant or work");
+  EXPECT_EQ(message("ethereum_mining = 1"), "node.toml line 1: ethereum_mining must be a text");
 }
 
 TEST(NodeConfig, RefusesUnknownMissingAndWrongSettingsByName) {
@@ -112,7 +127,7 @@ TEST(NodeConfig, RefusesMembersThatLackTheNodeOrAreThereTwice) {
   config.name = "N 2\"";
   EXPECT_FALSE(check_node_config(config));
   config = example();
-  config.rpc_port = config.cql_port;
+  config.rpc_port = config.cql().port;
   EXPECT_FALSE(check_node_config(config));
 }
 

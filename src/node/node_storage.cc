@@ -3,11 +3,13 @@
 
 #include <algorithm>
 
+#include "datastore/descriptor.h"
 #include "runtime/io.h"
 
 namespace asterism {
 
-constexpr const char* store_folder = "store";
+using datastore::store_folder;
+
 constexpr const char* damaged_log_mark = "log-damaged";  // the log, not set aside yet
 constexpr Duration room_poll = 500ms;
 
@@ -62,7 +64,7 @@ MemberOptions Node::Parts::member_options() const {
                         .log = log};
   options.raft.tick = tuning.raft_tick;
   options.raft.snapshot_after_bytes = tuning.snapshot_after_bytes;
-  options.raft.record_bytes = tuning.defects.has(Defect::uncut_records) ? SIZE_MAX : tuning.wal_record_bytes / 8;
+  options.raft.record_bytes = tuning.defects.has(defect::uncut_records) ? SIZE_MAX : tuning.wal_record_bytes / 8;
   options.raft.recovering = log_lost;
   options.wal.segment_bytes = tuning.wal_segment_bytes;
   options.wal.max_record_bytes = tuning.wal_record_bytes;

@@ -1,15 +1,45 @@
 #include "node/services.h"
 
+#include "datastore/descriptor.h"
 #include "filesystem/files_service.h"
 #include "ledger/ledger_service.h"
 #include "messaging/log_service.h"
 
 namespace asterism {
 
-const std::vector<ServiceKind>& service_kinds() {
-  static const std::vector<ServiceKind> kinds{
-      {"files", make_files_service}, {"ledgers", ledger::make_ledger_service}, {"log", messaging::make_log_service}};
-  return kinds;
+std::vector<ServiceDescriptor>& all_services() {
+  static std::vector<ServiceDescriptor> services{
+      datastore::describe_tables(),
+      messaging::describe_log(),
+      describe_files(),
+      ledger::describe_ledgers(),
+  };
+  return services;
+}
+
+std::vector<DeclaredPort> all_ports() {
+  std::vector<DeclaredPort> all;
+  for (const ServiceDescriptor& service : all_services())
+    for (const ServicePort& port : service.ports) all.push_back({service, port});
+  return all;
+}
+
+std::vector<const ServiceSetting*> all_settings() {
+  std::vector<const ServiceSetting*> all;
+  for (const ServiceDescriptor& service : all_services()) std::ranges::copy(service.settings, std::back_inserter(all));
+  return all;
+}
+
+std::vector<Defect> all_defects() {
+  std::vector<Defect> all(std::begin(defect::of_engine), std::end(defect::of_engine));
+  for (const ServiceDescriptor& service : all_services()) std::ranges::copy(service.defects, std::back_inserter(all));
+  return all;
+}
+
+std::optional<Defect> find_defect(std::string_view name) {
+  for (const Defect& defect : all_defects())
+    if (defect.name == name) return defect;
+  return std::nullopt;
 }
 
 }  // namespace asterism

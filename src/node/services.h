@@ -1,18 +1,21 @@
-// The services beside tables that a node runs.
+// The services that a node runs, and lookups over their descriptors.
 #pragma once
 
-#include <functional>
-#include <vector>
-
-#include "gateway/service.h"
+#include "gateway/service_descriptor.h"
 
 namespace asterism {
 
-struct ServiceKind {
-  std::string name;  // as in service_ports.h
-  std::function<std::unique_ptr<Service>(ServiceContext)> make;
-};
+/// A program with further services adds them before it does anything else.
+std::vector<ServiceDescriptor>& all_services();
 
-const std::vector<ServiceKind>& service_kinds();
+struct DeclaredPort {
+  const ServiceDescriptor& service;
+  const ServicePort& port;
+};
+std::vector<DeclaredPort> all_ports();
+std::vector<const ServiceSetting*> all_settings();
+/// The engine's too.
+std::vector<Defect> all_defects();
+std::optional<Defect> find_defect(std::string_view name);
 
 }  // namespace asterism

@@ -599,7 +599,7 @@ Task<Result<Host::Committed>> Host::propose(ShardId id, Bytes payload) {
 Task<Status> Host::read_barrier(ShardId id) {
   Group* group = find(id);
   if (group == nullptr || stopped()) co_return fail(ErrorCode::unavailable, "group {} does not run here", id);
-  if (options_.defects.has(Defect::read_without_asking)) co_return Status{};
+  if (options_.defects.has(defect::read_without_asking)) co_return Status{};
   make_up_ticks();
   const uint64_t context = next_context_++;
   CO_TRY_STATUS(group->raft->read_index(context));
@@ -619,7 +619,7 @@ void Host::fail_waiters(Group& group, ErrorCode code, const char* why) {
 /// answers anything. Followers need not: a late election is a safe one.
 void Host::make_up_ticks() {
   const Instant now = executor_.now();
-  if (options_.defects.has(Defect::lease_outlives_freeze)) return;
+  if (options_.defects.has(defect::lease_outlives_freeze)) return;
   if (awake_.empty() || now < next_tick_ + options_.tick) return;
   const int64_t missed = (now - next_tick_) / options_.tick;
   next_tick_ = next_tick_ + missed * options_.tick;

@@ -238,7 +238,7 @@ Task<Status> SegmentedLog::roll() {
 
 Task<Status> SegmentedLog::sync_held() {
   if (!writer_ || durable_position_ == writer_->index.end_position) co_return Status();
-  if (!options_.defects.has(Defect::skip_sync)) CO_TRY_STATUS(broken(co_await asterism::sync(*writer_->file)));
+  if (!options_.defects.has(defect::skip_sync)) CO_TRY_STATUS(broken(co_await asterism::sync(*writer_->file)));
   durable_ = end_;
   durable_position_ = writer_->index.end_position;
   co_return Status();

@@ -365,7 +365,7 @@ TEST(SegmentedLogCrash, NorDoFailingWritesAndSyncs) {
 }
 
 TEST(SegmentedLogCrash, PlantedBugsAreSeen) {
-  for (Defect defect : {Defect::skip_sync, Defect::forget_replay}) {
+  for (Defect defect : {defect::skip_sync, defect::forget_replay}) {
     Defects defects;
     defects.plant(defect);
     size_t caught = 0;

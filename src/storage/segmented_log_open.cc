@@ -157,7 +157,7 @@ Task<Status> SegmentedLog::Opening::walk_last() {
       co_return log_.damaged(header_.base, walked.position,
                              fmt::format("no whole batch begins there, but byte {} proves that one did", *proof));
   }
-  const bool forgets = log_.options_.defects.has(Defect::forget_replay);
+  const bool forgets = log_.options_.defects.has(defect::forget_replay);
   if (forgets && !doubtful_.empty()) {
     index_.end_offset = doubtful_.back().offset;
     doubtful_.pop_back();

@@ -23,7 +23,7 @@ PURE = [
     r"filesystem/(names(_records|_quota|_removed)?|piece_places)\.(h|cc)",
     r"ledger/(evm/|bitcoin/(?!node|service|publisher)|"
     r"ethereum/(?!replicated_chain|served_chain|server|source_chain|subscriptions|test_ledger))?"
-    r"(?!ledger_service|peer_connections|peer_node|test_peer_network)[a-z_0-9]+\.(h|cc)",
+    r"(?!ledger_service|workload|peer_connections|peer_node|test_peer_network)[a-z_0-9]+\.(h|cc)",
     r"ledger/ethereum/mining/(?!node)[a-z_0-9]+\.(h|cc)",
 ]
 
@@ -123,10 +123,10 @@ def wrong_runtimes(tree):
                 own = name.split("/")[2]
                 if (simulated and own != "sim") or (real and own != "real"):
                     wrong.append(f"{name}: includes {include}")
-            elif is_equipment(name) or name.startswith("src/node/simulation"):
+            elif is_equipment(name) or name.startswith("src/node/simulation") or pathlib.Path(name).stem == "workload":
                 continue
             elif (simulated or real) and here != "cli":
-                wrong.append(f"{name}: includes {include}: only cli, node/simulation and tests choose a runtime")
+                wrong.append(f"{name}: includes {include}: only cli, node/simulation, workloads and tests choose a runtime")
             if is_equipment("src/" + include):
                 wrong.append(f"{name}: includes {include}, which is equipment of tests")
     return wrong

@@ -221,8 +221,8 @@ Result<NodePlace> place_at(const boost::json::object& object) {
 Status take_settings(Joining& joining, const boost::json::object& said) {
   NodeConfig& config = joining.config;
   TRY(config.id.value, required_number(said, "id", UINT32_MAX - 1));
-  for (auto [name, port] :
-       {std::pair("cql", &config.cql_port), std::pair("http", &config.http_port), std::pair("rpc", &config.rpc_port)}) {
+  for (auto [name, port] : {std::pair("cql", &config.faces.at("cql").port), std::pair("http", &config.http_port),
+                            std::pair("rpc", &config.rpc_port)}) {
     TRY(const uint32_t number, required_number(said, name, UINT16_MAX));
     *port = static_cast<uint16_t>(number);
   }

@@ -43,7 +43,7 @@ Result<std::unique_ptr<NodeLaunch>> NodeLaunch::start(RealCore& core, const Node
   options.program = own_program();
   options.arguments = {"node", "run", "--name", config.name, "--data", config.data_folder, "--report"};
   if (config.insecure) options.arguments.push_back("--insecure");
-  for (const ServicePort& port : service_ports)
+  for (const auto& [service, port] : all_ports())
     if (config.service_address(port.name).port == 0) {
       options.arguments.emplace_back("--without");
       options.arguments.emplace_back(port.name);

@@ -104,7 +104,7 @@ void print_change_outcome(const MemberCommandOptions& options, const char* event
   JsonLine line;
   line.text("event", event).text("name", config.name);
   if (const auto process = running_process(config)) line.number("pid", process->pid);
-  line.text("address", config.address).number("cql", config.cql_port).number("http", config.http_port);
+  line.text("address", config.address).number("cql", config.cql().port).number("http", config.http_port);
   print_line(line.number("shards_moved", static_cast<int64_t>(watched.shards)).str());
 }
 
@@ -248,7 +248,7 @@ boost::json::object introduction(const NodeConfig& config) {
           {"name", config.name},
           {"address", config.address},
           {"rpc", config.rpc_port},
-          {"cql", config.cql_port},
+          {"cql", config.cql().port},
           {"http", config.http_port},
           {"datacenter", config.place.datacenter},
           {"rack", config.place.rack}};

@@ -54,9 +54,9 @@ struct NodeProcess {
       return fail(ErrorCode::invalid_argument, "{} belongs to {}, not to {}", options.data, config.name, options.name);
     config.insecure |= options.insecure;
     for (const std::string& port : options.without) {
-      const size_t i = port_index(port);
-      if (i == config.faces.size()) return fail(ErrorCode::invalid_argument, "no service has a port '{}'", port);
-      config.faces[i].port = 0;
+      const auto face = config.faces.find(port);
+      if (face == config.faces.end()) return fail(ErrorCode::invalid_argument, "no service has a port '{}'", port);
+      face->second.port = 0;
     }
     TRY_STATUS(check_exposure(config));
     auto locked = FileLock::acquire(config.data_folder + "/node.lock");

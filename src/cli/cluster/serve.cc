@@ -68,7 +68,10 @@ class RestartingNode final : public ServingNode {
       log_.warning("makes no join tokens: {}", published.error().to_string());
     CO_TRY(clients_, listening_tls(core_, config_));
     CO_TRY(nodes_, nodes_tls(core_, config_));
-    if (!config_.ethereum_fork_url.empty()) {
+    const auto reaches_outside = [&](const ServiceSetting* each) {
+      return each->reaches_outside && config_.settings.is_set(*each);
+    };
+    if (std::ranges::any_of(all_settings(), reaches_outside)) {
       outside_ = make_named_network(core_);
       CO_TRY(outside_tls_, outside_tls(core_, *outside_));
     }

@@ -28,7 +28,7 @@ boost::json::object node_object(const NodeAnswer& answer, const std::vector<Node
                            {"rack", config.place.rack},
                            {"state", state_word(answer, answers)},
                            {"pid", nullptr},
-                           {"cql", config.cql_port},
+                           {"cql", config.cql().port},
                            {"http", config.http_port}};
   if (answer.process) node["pid"] = answer.process->pid;
   if (auto bytes = resident(answer)) node["resident_bytes"] = *bytes;

@@ -60,22 +60,26 @@ Status Supervisor::prepare() {
   return watch_all();
 }
 
-/// Where somebody else has a port of a service on one address, it is off on all: each node has a part in it. That is an
-/// error where somebody wants it, or stored something there.
+/// A service whose port is taken on one node is off on all, since each has a part in it. That is an error if the
+/// service was asked for, or holds data.
 Status Supervisor::find_service_ports() {
   if (std::ranges::any_of(nodes_, [](const Node& node) { return node.watch != nullptr; })) return {};
-  for (const ServicePort& port : service_ports) {
+  for (const auto& [service, port] : all_ports()) {
+    if (service.required) continue;
+    const auto holds_data = [&](const Node& node) {
+      return file_exists(fmt::format("{}/data/{}", node.config.data_folder, service.data_folder));
+    };
     for (const Node& node : nodes_) {
       const Address address = node.config.service_address(port.name);
       if (address.port == 0 || core_.network().listen(address)) continue;
       const std::string taken = fmt::format("{} is taken, so {} are not served: {} chooses another port",
                                             address.to_string(), port.clients, port.option());
-      const bool wanted = std::ranges::find(options_.services, port.service) != options_.services.end() ||
+      const bool wanted = std::ranges::find(options_.services, service.name) != options_.services.end() ||
                           options_.service_ports.contains(std::string(port.name)) ||
-                          file_exists(fmt::format("{}/data/{}", node.config.data_folder, port.service));
+                          std::ranges::any_of(nodes_, holds_data);
       if (wanted) return fail(ErrorCode::unavailable, "{}", taken);
       services_off_.push_back(taken);
-      for (Node& each : nodes_) each.config.turn_off(port.service);
+      for (Node& each : nodes_) each.config.turn_off(service);
       break;
     }
   }
@@ -294,7 +298,7 @@ void Supervisor::announce_ready() {
                            (node.config.tls.enabled() ? "https://" : "http://") + node.config.http().to_string(),
                            node.watch->process().pid));
   const NodeConfig& first = nodes_.front().config;
-  const std::string port = first.cql_port == NodeConfig().cql_port ? "" : fmt::format(" {}", first.cql_port);
+  const std::string port = first.cql().port == NodeConfig().cql().port ? "" : fmt::format(" {}", first.cql().port);
   std::vector<std::pair<std::string, std::string>> hints;
   const auto hint = [&](std::string command, std::string_view what) { hints.emplace_back(std::move(command), what); };
   hint((first.tls.enabled() ? "https://" : "http://") + first.http().to_string(),
@@ -304,9 +308,9 @@ void Supervisor::announce_ready() {
   if (first.authentication) {
     hint(as_typed("asterism user add NAME"), "makes a user for clients of all services");
   } else {
-    for (const ServicePort& service : service_ports)
-      if (const Address address = first.service_address(service.name); !service.example.empty() && address.port != 0)
-        hint(fmt::format(fmt::runtime(service.example), address.to_string()), service.use);
+    for (const auto& [service, face] : all_ports())
+      if (const Address address = first.service_address(face.name); !face.example.empty() && address.port != 0)
+        hint(fmt::format(fmt::runtime(face.example), address.to_string()), face.use);
   }
   if (first.tls.enabled() && file_exists(authority_path(options_.data)))
     hint(authority_path(options_.data), "is what clients must trust");

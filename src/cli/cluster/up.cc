@@ -1,12 +1,37 @@
-#include <fmt/ranges.h>
-
 #include <CLI/CLI.hpp>
-#include <algorithm>
 
 #include "cli/cluster/commands.h"
 #include "cli/cluster/supervisor.h"
 
 namespace asterism {
+
+static void add_setting_option(CLI::App& up, const ServiceSetting& setting, ClusterOptions& cluster) {
+  const std::string name(setting.option), help(setting.help);
+  const auto take = [&setting, &cluster](const auto& value) { cluster.settings[&setting] = fmt::to_string(value); };
+  CLI::Option* option = setting.type == ServiceSetting::Type::number
+                            ? up.add_option_function<uint64_t>(name, take, help)
+                            : up.add_option_function<std::string>(name, take, help);
+  if (!setting.choices.empty())
+    option->check(CLI::IsMember(std::vector<std::string>(setting.choices.begin(), setting.choices.end())));
+  if (setting.needs != nullptr) option->needs(std::string(setting.needs->option));
+}
+
+static void add_service_options(CLI::App& up, ClusterOptions& cluster) {
+  for (const auto& [service, port] : all_ports()) {
+    const auto take = [&cluster, name = std::string(port.name)](int number) { cluster.service_ports[name] = number; };
+    const std::string help = port.standard == 0 ? fmt::format("Port for {} (none)", port.clients)
+                                                : fmt::format("Port for {} ({}){}", port.clients, port.standard,
+                                                              service.required ? "" : "; 0: none");
+    up.add_option_function<int>(port.option(), take, help)->check(CLI::Range(service.required ? 1 : 0, 65535));
+  }
+  std::vector<std::string> names;
+  for (const ServiceDescriptor& service : all_services()) names.emplace_back(service.name);
+  up.add_option("--services", cluster.services, "The services to serve; tables always are (all)")
+      ->delimiter(',')
+      ->check(CLI::IsMember(names));
+  for (const ServiceSetting* setting : all_settings())
+    if (!setting->option.empty()) add_setting_option(up, *setting, cluster);
+}
 
 void add_up(CLI::App& app, Chosen& chosen) {
   struct Options {
@@ -25,28 +50,9 @@ void add_up(CLI::App& app, Chosen& chosen) {
   up->add_option("--datacenter", options->cluster.datacenter,
                  "The name of a new cluster's datacenter, such as datacenter1; of several, the first (dc1)");
   add_data_option(*up, options->cluster.data, "The cluster's folder; made where it is missing");
-  up->add_option("--cql-port", options->cluster.cql_port, "Port for CQL clients (9042)")->check(CLI::Range(1, 65535));
   up->add_option("--http-port", options->cluster.http_port, "Port for HTTP (7070)")->check(CLI::Range(1, 65535));
   up->add_option("--rpc-port", options->cluster.rpc_port, "Port between nodes (7000)")->check(CLI::Range(1, 65535));
-  std::vector<std::string> services{"tables"};
-  for (const ServicePort& port : service_ports) {
-    if (std::ranges::find(services, port.service) == services.end()) services.emplace_back(port.service);
-    std::string name(port.name);
-    up->add_option_function<int>(
-          port.option(), [options, name](int number) { options->cluster.service_ports[name] = number; },
-          port.standard == 0 ? fmt::format("Port for {} (none)", port.clients)
-                             : fmt::format("Port for {} ({}); 0: none", port.clients, port.standard))
-        ->check(CLI::Range(0, 65535));
-  }
-  up->add_option("--services", options->cluster.services,
-                 "What to serve beside tables (all): " + fmt::format("{}", fmt::join(services, ",")))
-      ->delimiter(',')
-      ->check(CLI::IsMember(services));
-  up->add_option(
-        "--mining", options->cluster.ethereum_mining,
-        "What makes Ethereum's blocks: instant, one chain of the cluster, or work, a chain that its nodes mine "
-        "as strangers (instant)")
-      ->check(CLI::IsMember({"instant", "work"}));
+  add_service_options(*up, options->cluster);
   up->add_option("--port-offset", options->cluster.port_offset, "Added to all ports")->check(CLI::Range(0, 65535));
   CLI::Option* authentication =
       up->add_flag("--authentication", options->cluster.authentication,
@@ -58,10 +64,6 @@ void add_up(CLI::App& app, Chosen& chosen) {
                "Clients and nodes speak TLS; certificates come from an authority of the cluster's own, ca.pem");
   up->add_option("--memory", options->cluster.memory_mib, "The memory budget of each node, in MiB (256)")
       ->check(CLI::Range(least_memory_mib, most_memory_mib));
-  CLI::Option* fork = up->add_option("--fork-url", options->cluster.fork_url,
-                                     "JSON-RPC of another chain, from whose state the developers' chain begins");
-  up->add_option("--fork-block-number", options->cluster.fork_block, "After which of its blocks (the latest)")
-      ->needs(fork);
   up->add_flag("--json", options->json, "Print lines of JSON: one when all nodes serve, then one per event");
   up->callback(
       [options, &chosen] { chosen = [options] { return Supervisor(options->cluster, options->json).run(); }; });

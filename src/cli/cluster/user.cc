@@ -181,19 +181,31 @@ Status list(const UserOptions& options) {
   return {};
 }
 
-constexpr const char* on_help =
-    "KEYSPACE, KEYSPACE.TABLE, \"topic NAME\", \"role NAME\", \"all keyspaces\", \"all topics\" or \"all roles\"";
+std::vector<std::string_view> resource_plurals() {
+  std::vector<std::string_view> plurals{"roles"};
+  for (const ServiceDescriptor& service : all_services())
+    std::ranges::copy(service.resources, std::back_inserter(plurals));
+  return plurals;
+}
 
-/// "shop", "shop.orders", "topic clicks", "all roles" and so on as CQL names them.
+std::string on_help() {
+  std::string help = R"(KEYSPACE, KEYSPACE.TABLE, "all keyspaces")";
+  for (const std::string_view plural : resource_plurals())
+    help += fmt::format(R"(, "{} NAME", "all {}")", plural.substr(0, plural.size() - 1), plural);
+  return help;
+}
+
+/// "shop", "shop.orders", "role ada", "all roles" and so on as CQL names them.
 Result<std::string> resource_of(const std::string& on) {
-  if (on == "all keyspaces") return "ALL KEYSPACES";
-  if (on == "all roles") return "ALL ROLES";
-  if (on == "all topics") return "ALL TOPICS";
-  if (on.starts_with("role ") && on.size() > 5) return "ROLE " + identifier(on.substr(5));
-  if (on.starts_with("topic ") && on.size() > 6) return "TOPIC " + identifier(on.substr(6));
+  if (on == "all keyspaces") return on;
+  for (const std::string_view plural : resource_plurals()) {
+    if (on == fmt::format("all {}", plural)) return on;
+    const std::string kind = fmt::format("{} ", plural.substr(0, plural.size() - 1));
+    if (on.starts_with(kind) && on != kind) return kind + identifier(on.substr(kind.size()));
+  }
   const size_t dot = on.find('.');
   if (on.empty() || dot == 0 || dot + 1 == on.size() || on.find('.', dot + 1) != std::string::npos || on.contains(' '))
-    return fail(ErrorCode::invalid_argument, "--on takes {}", on_help);
+    return fail(ErrorCode::invalid_argument, "--on takes {}", on_help());
   if (dot == std::string::npos) return "KEYSPACE " + identifier(on);
   return "TABLE " + identifier(on.substr(0, dot)) + "." + identifier(on.substr(dot + 1));
 }
@@ -266,7 +278,7 @@ void add_user(CLI::App& app, Chosen& chosen) {
         ->transform(
             CLI::IsMember({"all", "alter", "authorize", "create", "describe", "drop", "execute", "modify", "select"},
                           CLI::ignore_case));
-    command->add_option("--on", options->on, on_help);
+    command->add_option("--on", options->on, on_help());
     command->add_option("--role", options->role, "Instead of permissions: all that this role has");
   }
 }

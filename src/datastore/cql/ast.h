@@ -176,9 +176,10 @@ struct GrantRole {
 };
 
 struct ResourceName {
-  enum class Kind : uint8_t { all_keyspaces, keyspace, table, all_roles, role, all_topics, topic };
+  enum class Kind : uint8_t { all_keyspaces, keyspace, table, all_roles, role, all_of_service, of_service };
   Kind kind = Kind::table;
-  QualifiedName name;  // of the table; a keyspace, role or topic: in name.name
+  QualifiedName name;  // of the table; anything else: in name.name
+  std::string plural;  // of another service's kind of resources
 };
 struct GrantPermissions {
   PermissionSet permissions;  // of ALL: every one

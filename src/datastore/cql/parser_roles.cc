@@ -152,19 +152,16 @@ bool Parser::resource(ResourceName& out) {
     out.kind = Kind::role;
     return role_name(out.name.name);
   }
-  // Topics of the log are no words of CQL's own, so tables may be called so, too.
-  const auto is_word = [](const Token& token, std::string_view word) {
-    return token.kind == Token::Kind::word && token.content() == word;
-  };
-  if (token_.is(Keyword::k_all) && is_word(after, "topics")) {
-    out.kind = Kind::all_topics;
+  // Resources of other services are no words of CQL's own, so tables may have their names.
+  if (token_.is(Keyword::k_all) && after.kind == Token::Kind::word && after.is_name()) {
+    out.kind = Kind::all_of_service;
     advance();
-    advance();
-    return true;
+    return name(out.plural);
   }
-  if (is_word(token_, "topic") && names_role) {
+  if (token_.kind == Token::Kind::word && token_.is_name() && names_role) {
+    out.kind = Kind::of_service;
+    out.plural = token_.content() + 's';
     advance();
-    out.kind = Kind::topic;
     return role_name(out.name.name);
   }
   out.kind = Kind::table;

@@ -9,13 +9,13 @@ namespace {
 
 /// How many parts a path has, and what it is one of.
 struct Shape {
-  bool data = false, roles = false, topics = false;
+  bool data = false, roles = false, of_service = false;
   size_t parts = 1;
 };
 
 Shape shape_of(std::string_view resource) {
   const std::string_view first = resource.substr(0, resource.find(resource_separator));
-  return {first == data_resources, first == role_resources, first == topic_resources,
+  return {first == data_resources, first == role_resources, first != data_resources && first != role_resources,
           static_cast<size_t>(std::ranges::count(resource, resource_separator)) + 1};
 }
 
@@ -31,8 +31,9 @@ std::string resource_name(std::string_view resource) {
   const Shape shape = shape_of(resource);
   const size_t first = resource.find(resource_separator);
   const std::string_view rest = first == std::string_view::npos ? "" : resource.substr(first + 1);
-  if (shape.roles) return shape.parts == 1 ? "<all roles>" : fmt::format("<role {}>", rest);
-  if (shape.topics) return shape.parts == 1 ? "<all topics>" : fmt::format("<topic {}>", rest);
+  if (!shape.data)
+    return shape.parts == 1 ? fmt::format("<all {}>", resource)
+                            : fmt::format("<{} {}>", resource.substr(0, first - 1), rest);
   if (shape.parts == 1) return "<all keyspaces>";
   if (shape.parts == 2) return fmt::format("<keyspace {}>", rest);
   const size_t second = rest.find(resource_separator);
@@ -46,8 +47,8 @@ PermissionSet permissions_of(std::string_view resource) {
   if (shape.data && shape.parts == 3) return {alter, drop, read, write, authorize};
   if (shape.roles && shape.parts == 1) return {create, alter, drop, authorize, describe};
   if (shape.roles && shape.parts == 2) return {alter, drop, authorize};
-  if (shape.topics && shape.parts == 1) return {create, alter, drop, read, write, authorize, describe};
-  if (shape.topics && shape.parts == 2) return {alter, drop, read, write, authorize, describe};
+  if (shape.of_service && shape.parts == 1) return {create, alter, drop, read, write, authorize, describe};
+  if (shape.of_service && shape.parts == 2) return {alter, drop, read, write, authorize, describe};
   return {};
 }
 

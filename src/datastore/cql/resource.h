@@ -20,9 +20,9 @@ inline std::string table_resource(std::string_view keyspace, std::string_view ta
 /// "SELECT", "MODIFY", …
 std::string_view permission_name(Permission permission);
 /// "<all keyspaces>", "<keyspace shop>", "<table shop.orders>", "<all roles>", "<role ada>",
-/// "<all topics>", "<topic orders>".
+/// and the like for other services' resources.
 std::string resource_name(std::string_view resource);
-/// The permissions that mean something for it; none for a path that is no resource of CQL.
+/// The permissions that mean something for it.
 PermissionSet permissions_of(std::string_view resource);
 
 /// A permission that a statement needs.

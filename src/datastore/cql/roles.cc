@@ -21,10 +21,10 @@ Answer<std::string> resource_of(const ResourceName& name, const std::string& ses
       return std::string(role_resources);
     case Kind::role:
       return role_resource(name.name.name);
-    case Kind::all_topics:
-      return std::string(topic_resources);
-    case Kind::topic:
-      return topic_resource(name.name.name);
+    case Kind::all_of_service:
+      return name.plural;
+    case Kind::of_service:
+      return name.plural + resource_separator + name.name.name;
     case Kind::table:
       break;
   }
@@ -199,6 +199,7 @@ class RoleStatements::Run {
   }
 
   Task<Answer<Outcome>> operator()(const GrantPermissions& statement) {
+    CO_TRY_STATUS(is_declared(statement.on));
     CO_TRY(const std::string resource, resource_of(statement.on, request_.keyspace));
     if (access_.role(statement.role) == nullptr && may(Permission::authorize, resource))
       co_return invalid("Role {} doesn't exist", statement.role);
@@ -239,6 +240,7 @@ class RoleStatements::Run {
   Task<Answer<Outcome>> operator()(const ListPermissions& statement) {
     std::optional<std::string> resource;
     if (statement.on) {
+      CO_TRY_STATUS(is_declared(*statement.on));
       CO_TRY(resource, resource_of(*statement.on, request_.keyspace));
       CO_TRY_STATUS(exists(*statement.on, *resource));
     }
@@ -295,6 +297,12 @@ class RoleStatements::Run {
     if (access_.rights(statement.name)->superuser)
       return refuse("Only superusers can alter a role with superuser status");
     return need(Permission::alter, role_resource(statement.name));
+  }
+
+  Answer<void> is_declared(const ResourceName& name) const {
+    if (name.plural.empty() || access_.has_resources(name.plural)) return {};
+    return std::unexpected(wire::ErrorResponse{
+        wire::CqlErrorCode::syntax_error, fmt::format("Permissions cannot be granted on {:.64}", name.plural), {}});
   }
 
   Answer<void> exists(const ResourceName& name, const std::string& resource) const {

@@ -1,4 +1,5 @@
 #include "ledger/bitcoin/blockchain.h"
+#include "ledger/defects.h"
 
 namespace asterism::bitcoin {
 namespace {
@@ -88,7 +89,7 @@ Status Blockchain::reconsider(const Hash& id) {
 Status Blockchain::follow(const Steps& steps) {
   if (steps.disconnect.empty() && steps.connect.empty()) return {};
   std::vector<Transaction> returned;
-  for (size_t i = steps.disconnect.size(); i-- > 0 && !defects_.has(Defect::forget_undone_payments);) {
+  for (size_t i = steps.disconnect.size(); i-- > 0 && !defects_.has(defect::forget_undone_payments);) {
     TRY(const auto block, store_.block(steps.disconnect[i]->id));
     returned.insert(returned.end(), block->transactions.begin() + 1, block->transactions.end());
   }

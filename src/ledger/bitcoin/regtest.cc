@@ -4,6 +4,7 @@
 
 #include "ledger/bitcoin/evaluation.h"
 #include "ledger/bitcoin/signature_operations.h"
+#include "ledger/defects.h"
 
 namespace asterism::bitcoin {
 namespace {
@@ -193,7 +194,7 @@ Result<RegtestRules::Undo> RegtestRules::connect(const Block& block, const Block
     cost += signature_operations_cost(transaction, std::span(undo).subspan(spent_before));
     if (cost > signature_operations_cost_max) return refuse(bad("bad-blk-sigops"));
   }
-  if (created > allowed && !defects_.has(Defect::accept_any_reward)) return refuse(bad("bad-cb-amount"));
+  if (created > allowed && !defects_.has(defect::accept_any_reward)) return refuse(bad("bad-cb-amount"));
   return undo;
 }
 
@@ -226,7 +227,7 @@ void RegtestRules::disconnect(std::span<const Transaction> transactions, const U
   for (size_t i = transactions.size(); i-- > 0;) {
     const Transaction& transaction = transactions[i];
     OutPoint place{.transaction = txid(transaction)};
-    const uint32_t kept = defects_.has(Defect::keep_undone_outputs) && !transaction.is_coinbase() ? 1 : 0;
+    const uint32_t kept = defects_.has(defect::keep_undone_outputs) && !transaction.is_coinbase() ? 1 : 0;
     for (place.index = kept; place.index < transaction.outputs.size(); ++place.index) outputs_.remove(place);
     if (transaction.is_coinbase()) continue;
     ASSERT(left >= transaction.inputs.size());

@@ -1,5 +1,6 @@
 #include "ledger/ethereum/replicated_chain.h"
 
+#include "ledger/defects.h"
 #include "ledger/ethereum/attempt_format.h"
 #include "raft/frozen_map.h"
 #include "runtime/io.h"
@@ -108,7 +109,7 @@ ReplicatedChain::~ReplicatedChain() = default;
 
 Task<Result<Bytes>> ReplicatedChain::propose(CommandKind what) {
   const auto* transaction = std::get_if<command::SendSigned>(&what);
-  if (transaction == nullptr || !context_.defects.has(Defect::answer_unreplicated))
+  if (transaction == nullptr || !context_.defects.has(defect::answer_unreplicated))
     co_return co_await replicate(std::move(what));
   const Hash hash = keccak256(transaction->transaction);
   tasks_.spawn([](ReplicatedChain& self, CommandKind later) -> Task<void> {
@@ -135,7 +136,7 @@ Task<Result<Bytes>> ReplicatedChain::propose_once(const CommandKind& what, Insta
   CO_TRY_STATUS(co_await group_.create(deadline));
   const bool keeps_names = context_.member.cluster.level() >= forks_feature_level;
   const Bytes command = encode_record(Command{.now_ms = now_ms(), .what = what, .keeps_names = keeps_names});
-  while (context_.defects.has(Defect::pay_again) && context_.executor.now() + pay_again_after < deadline) {
+  while (context_.defects.has(defect::pay_again) && context_.executor.now() + pay_again_after < deadline) {
     auto outcome = co_await group_.propose(command, context_.executor.now() + pay_again_after);
     if (outcome || outcome.error().code != ErrorCode::timeout) co_return outcome;
   }
@@ -147,7 +148,7 @@ Task<Result<Bytes>> ReplicatedChain::ask(std::string method, Bytes parameters) {
   const Bytes question =
       encode_record(Question{.method = std::move(method), .parameters = std::move(parameters), .now_ms = now_ms()});
   while (true) {
-    auto encoded = group_.machine<Replica>() && context_.defects.has(Defect::ask_own_replica)
+    auto encoded = group_.machine<Replica>() && context_.defects.has(defect::ask_own_replica)
                        ? co_await answer_as_leader(question)
                        : co_await group_.query(question, deadline);
     CO_TRY(Attempt attempt, decode_attempt(std::move(encoded)));

@@ -2,6 +2,7 @@
 
 #include "gateway/http_client.h"
 #include "ledger/ethereum/development_accounts.h"
+#include "ledger/settings.h"
 #include "ledger/shown.h"
 #include "runtime/task_group.h"
 
@@ -34,15 +35,18 @@ struct SourceChain::Question {
 };
 
 Result<std::unique_ptr<SourceChain>> SourceChain::make(const ServiceContext& context) {
-  if (context.ethereum_fork_url.empty()) return std::unique_ptr<SourceChain>();
-  TRY(Url url, parse_url(context.ethereum_fork_url));
+  if (!context.settings.is_set(ethereum_fork_url)) return std::unique_ptr<SourceChain>();
+  TRY(Url url, parse_url(context.settings.text(ethereum_fork_url)));
   Network* network = url.tls ? context.outside_tls : context.outside;
   if (network == nullptr) return fail(ErrorCode::unsupported, "there is no way to other chains here");
   return std::unique_ptr<SourceChain>(new SourceChain(context, *network, std::move(url)));
 }
 
 SourceChain::SourceChain(const ServiceContext& context, Network& network, Url url)
-    : executor_(context.executor), network_(network), url_(std::move(url)), block_(context.ethereum_fork_block) {}
+    : executor_(context.executor),
+      network_(network),
+      url_(std::move(url)),
+      block_(context.settings.number(ethereum_fork_block)) {}
 
 /// A response of JSON-RPC. Words about failures name the host alone: the rest of the URL often is a key.
 Task<Result<json::object>> SourceChain::call(std::string method, json::array parameters) {

@@ -7,6 +7,7 @@
 #include "gateway/test_service_member.h"
 #include "ledger/ethereum/rpc_call.h"
 #include "ledger/ledger_service.h"
+#include "ledger/settings.h"
 
 namespace asterism::ledger {
 
@@ -17,7 +18,7 @@ struct LedgerProcess final : TestServiceMember {
 
   LedgerProcess(sim::Machine& on, TestMachines founders, const std::string& fork_url)
       : TestServiceMember(on, founders) {
-    context().ethereum_fork_url = fork_url;
+    context().settings.set(ethereum_fork_url, fork_url);
     boot(run());
   }
   ~LedgerProcess() override {
@@ -26,7 +27,7 @@ struct LedgerProcess final : TestServiceMember {
   }
   Task<Status> run() {
     CO_TRY_STATUS(co_await open());
-    service = make_ledger_service(context());
+    service = describe_ledgers().make(context());
     CO_TRY_STATUS(co_await start_and_join());
     co_return service->listen("ethereum", machine.address(client_port));
   }

@@ -33,7 +33,7 @@ struct Client {
 
   /// Rights are those of the cluster's roles: `read` to consume, `write` to produce, and so on.
   bool may(Permission permission, std::string_view topic) const {
-    return !principal || principal->may(permission, topic_resource(topic));
+    return !principal || principal->may(permission, messaging::topic_resource(topic));
   }
   /// A topic is visible to a client with any permission on it.
   bool knows(std::string_view topic) const;

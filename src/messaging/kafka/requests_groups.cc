@@ -29,7 +29,7 @@ Response not_coordinator() {
 
 /// Needs the permission on all topics: a group may have offsets of any.
 bool may_delete(const Client& client) {
-  return !client.principal || client.principal->may(Permission::drop, topic_resources);
+  return !client.principal || client.principal->may(Permission::drop, messaging::topic_resources);
 }
 
 bool contains(const std::vector<std::string>& wanted, std::string_view text) {

@@ -91,7 +91,8 @@ Task<void> Broker::own(const Client& client, std::string topic, Instant deadline
   using enum Permission;
   const PermissionSet all{alter, drop, read, write, authorize, describe};
   (void)co_await context().member.metadata.propose(
-      AccessState::section_name, AccessState::permit(client.principal->role(), topic_resource(topic), all), deadline);
+      AccessState::section_name, AccessState::permit(client.principal->role(), messaging::topic_resource(topic), all),
+      deadline);
 }
 
 Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request) {

@@ -29,27 +29,27 @@ struct ClusterShape {
   bool skip_sync = false;                              // the planted defect of that name
 };
 
-class SimulatedCluster {
+class SimulatedCluster final : public ClientView {
  public:
   /// Adds and starts the machines. What it is given must outlive the simulation's machines.
   SimulatedCluster(sim::Simulation& simulation, ClusterShape shape, JournalChecker& checker);
   /// Ends every process first: nothing of a machine runs any more.
   ~SimulatedCluster();
 
-  sim::Simulation& simulation() { return simulation_; }
+  sim::Simulation& simulation() override { return simulation_; }
   /// Machines for nodes: those that founded the cluster, then spare ones.
   size_t nodes() const { return shape_.nodes + shape_.spares; }
   size_t founders() const { return shape_.nodes; }
   /// Whether it takes part: it should serve when all is well.
   bool present(size_t node) const { return present_[node]; }
   void set_present(size_t node, bool present) { present_[node] = present; }
-  /// One that takes part.
-  size_t some_node(Random& random) const;
+  size_t some_node(Random& random) const override;
+  Address address(size_t node, std::string_view port) const override { return config(node).service_address(port); }
   /// The one after it that takes part.
   size_t node_after(size_t node) const;
-  size_t clients() const { return shape_.clients; }
+  size_t clients() const override { return shape_.clients; }
   sim::Machine& node_machine(size_t node) { return simulation_.machine(node); }
-  sim::Machine& client_machine(size_t client) { return simulation_.machine(nodes() + client); }
+  sim::Machine& client_machine(size_t client) override { return simulation_.machine(nodes() + client); }
   ClientProcess& client(size_t client) { return static_cast<ClientProcess&>(*client_machine(client).process()); }
   std::vector<sim::Machine*> node_machines();
 

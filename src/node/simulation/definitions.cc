@@ -21,27 +21,25 @@ std::string describe(const Definition::State& state) {
 
 }  // namespace
 
-DefinitionLoad::DefinitionLoad(SimulatedCluster& cluster, Verdict& verdict, bool active)
-    : ClientLoad(cluster, verdict, 90) {
+DefinitionLoad::DefinitionLoad(SimulatedCluster& cluster, Verdict& verdict)
+    : Workload(cluster, verdict, 90), nodes_(cluster) {
   // All on the machine that runs the final check.
-  for (size_t i = 0; active && i < client_count; ++i)
+  for (size_t i = 0; i < client_count; ++i)
     clients_.push_back({cluster, verdict, cluster.client_machine(0), add_session(cluster, 0, random_.next()),
                         sim::SeededRandom(random_.next()), long_comments});
 }
 
-void DefinitionLoad::start_early() {
-  if (!clients_.empty()) add_client(0, create_early());
-}
+void DefinitionLoad::start_early() { add_client(0, create_early()); }
 
 Task<void> DefinitionLoad::create_early() {
   Definition::Client& client = clients_.front();
-  const Address address = cluster_.config(client.session.node()).service_address("kafka");
+  const Address address = nodes_.config(client.session.node()).service_address("kafka");
   while (goes_on() && !co_await connect(client.machine.network(), address)) co_await sleep_for(1ms);
   co_await step(tracked_.emplace_back(client, make_topic_definition(client, "early")));
 }
 
 Task<Result<Bytes>> DefinitionLoad::change_access(size_t node, Bytes command) {
-  return call_node<Bytes>(cluster_, node, Definition::patience,
+  return call_node<Bytes>(nodes_, node, Definition::patience,
                           [command = std::move(command)](Node& on, NodeProcess&, Instant deadline) {
                             return on.metadata().propose(AccessState::section_name, command, deadline);
                           });
@@ -50,7 +48,7 @@ Task<Result<Bytes>> DefinitionLoad::change_access(size_t node, Bytes command) {
 Task<void> DefinitionLoad::set_up() {
   Role role;
   role.name = role_name;
-  while (!clients_.empty()) {
+  while (true) {
     const auto made = co_await change_access(0, AccessState::create(role));
     if (made || made.error().code == ErrorCode::already_exists) co_return;
     co_await sleep_for(100ms);
@@ -67,7 +65,7 @@ Task<void> DefinitionLoad::work(Definition::Client& client, bool topics) {
   while (goes_on()) {
     co_await sleep_for(sim::random_between(client.random, 1ms, think_most));
     client.session.move();
-    if (!co_await catch_up(cluster_, client.session.node(), 300ms)) continue;
+    if (!co_await catch_up(nodes_, client.session.node(), 300ms)) continue;
     if (current == nullptr) current = &tracked_.emplace_back(client, make(client, fmt::format("d{}", tracked_.size())));
     // A step without an answer may take effect at any later time, so no other follows it.
     if (!co_await step(*current) || current->attempted.comment_bytes > 0 || client.random.chance(keep_share))
@@ -95,11 +93,11 @@ Task<bool> DefinitionLoad::step(Tracked& tracked) {
 Task<bool> DefinitionLoad::check(Tracked& tracked) {
   tracked.client.session.move();
   const size_t node = tracked.client.session.node();
-  if (!co_await catch_up(cluster_, node, Definition::patience)) co_return false;
+  if (!co_await catch_up(nodes_, node, Definition::patience)) co_return false;
   auto found = co_await tracked.definition->observe();
-  if (!found || cluster_.serving(node) == nullptr) co_return false;
+  if (!found || nodes_.serving(node) == nullptr) co_return false;
   const std::string resource = tracked.definition->resource();
-  found->granted = cluster_.serving(node)->access().rights(role_name)->allow(Permission::read, resource);
+  found->granted = nodes_.serving(node)->access().rights(role_name)->allow(Permission::read, resource);
   if (*found != tracked.acknowledged && *found != tracked.attempted)
     verdict_.fail(fmt::format("{} is {}; acknowledged was {}, and attempted {}", resource, describe(*found),
                               describe(tracked.acknowledged), describe(tracked.attempted)));
@@ -107,26 +105,26 @@ Task<bool> DefinitionLoad::check(Tracked& tracked) {
 }
 
 void DefinitionLoad::check_disk(size_t node) {
-  auto& disk = cluster_.node_machine(node).disk().store();
+  auto& disk = nodes_.node_machine(node).disk().store();
   for (const DirectoryEntry& folder : disk.list("log").value_or(std::vector<DirectoryEntry>())) {
     const auto files = disk.list("log/" + folder.name);
     const ShardId group{std::stoull(folder.name)};
-    if (files && !files->empty() && cluster_.serving(node)->cluster().groups().find(group) == nullptr)
+    if (files && !files->empty() && nodes_.serving(node)->cluster().groups().find(group) == nullptr)
       verdict_.fail(fmt::format("n{} keeps the files of group {}, whose topic was deleted", node + 1, group));
   }
 }
 
 Task<void> DefinitionLoad::final_check() {
   for (Tracked& tracked : tracked_) {
-    const Instant until = cluster_.simulation().now() + definitions_check_limit;
+    const Instant until = nodes_.simulation().now() + definitions_check_limit;
     while (!co_await check(tracked)) {
-      if (cluster_.simulation().now() >= until)
+      if (nodes_.simulation().now() >= until)
         co_return verdict_.fail(tracked.definition->resource() + " cannot be read");
       co_await sleep_for(200ms);
     }
   }
-  for (size_t node = 0; node < cluster_.nodes(); ++node)
-    if (cluster_.present(node) && cluster_.serving(node) != nullptr) check_disk(node);
+  for (size_t node = 0; node < nodes_.nodes(); ++node)
+    if (nodes_.present(node) && nodes_.serving(node) != nullptr) check_disk(node);
 }
 
 }  // namespace asterism::simulation

@@ -4,7 +4,7 @@
 
 #include <deque>
 
-#include "node/simulation/client_load.h"
+#include "node/simulation/cluster.h"
 #include "node/simulation/session.h"
 
 namespace asterism::simulation {
@@ -47,20 +47,21 @@ class Definition {
 std::unique_ptr<Definition> make_keyspace_definition(Definition::Client& client, std::string name);
 std::unique_ptr<Definition> make_topic_definition(Definition::Client& client, std::string name);
 
-class DefinitionLoad : public ClientLoad {
+class DefinitionLoad : public Workload {
  public:
   /// Nodes get this limit for records of their write-ahead log. One long comment fits into a record; all do not.
   static constexpr uint64_t wal_record_bytes = 128 << 10;
 
-  DefinitionLoad(SimulatedCluster& cluster, Verdict& verdict, bool active);
+  DefinitionLoad(SimulatedCluster& cluster, Verdict& verdict);
+  std::string describe() const override { return "definitions come and go"; }
 
   /// Asks for a topic as soon as a node accepts connections, before the cluster is formed.
   void start_early();
   /// Creates the role that rights are granted to.
-  Task<void> set_up();
-  void start();
+  Task<void> set_up() override;
+  void start() override;
   /// On a cluster that is whole again. No node may keep files of a deleted topic either.
-  Task<void> final_check();
+  Task<void> final_check() override;
 
  private:
   struct Tracked {
@@ -76,7 +77,8 @@ class DefinitionLoad : public ClientLoad {
   Task<bool> check(Tracked& tracked);
   void check_disk(size_t node);
 
-  std::deque<Definition::Client> clients_;  // none where the load is not active
+  SimulatedCluster& nodes_;
+  std::deque<Definition::Client> clients_;
   std::deque<Tracked> tracked_;
 };
 

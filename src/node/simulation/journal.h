@@ -6,22 +6,9 @@
 #include <vector>
 
 #include "cluster/metadata_log.h"
+#include "gateway/workload.h"
 
 namespace asterism::simulation {
-
-/// The first broken promise of a run.
-class Verdict {
- public:
-  /// Only the first counts.
-  void fail(std::string what) {
-    if (what_.empty()) what_ = std::move(what);
-  }
-  bool failed() const { return !what_.empty(); }
-  const std::string& what() const { return what_; }
-
- private:
-  std::string what_;
-};
 
 /// What all nodes together have applied. Entries are numbers, each proposed once.
 class JournalChecker {

@@ -164,7 +164,7 @@ Task<bool> MemberLoad::begin(MemberStep what, size_t subject, size_t replaced) {
   info.name = config.name;
   info.host = config.address;
   info.rpc_port = config.rpc_port;
-  info.endpoints = {{"cql", config.cql_port}, {"http", config.http_port}};
+  info.endpoints = {{"cql", config.cql().port}, {"http", config.http_port}};
   info.place = config.place;
   const std::function<Task<Status>(Node&, Instant)> request = [=](Node& node, Instant deadline) {
     if (what == MemberStep::decommission) return node.remove_member(id, deadline);

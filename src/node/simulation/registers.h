@@ -1,8 +1,8 @@
-// Registers on Raft groups of their own, beside the tables: what clients read, write and compare-and-set through the
+// Registers on Raft groups of their own: what clients read, write and compare-and-set through the
 // nodes' Raft hosts must be linearizable.
 #pragma once
 
-#include "node/simulation/client_load.h"
+#include "gateway/workload.h"
 #include "runtime/sim/linearizability.h"
 
 namespace asterism::simulation {

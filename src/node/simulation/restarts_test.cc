@@ -182,7 +182,7 @@ TEST(Restarts, ANodeThatStartsAloneKeepsPartitionsThatItsMetadataDoesNotNameYet)
   size_t lost = 0;
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     EXPECT_TRUE(keeps_partition(seed)) << seed;
-    lost += !keeps_partition(seed, Defect::end_unknown_groups);
+    lost += !keeps_partition(seed, defect::end_unknown_groups);
   }
   EXPECT_GT(lost, 0u) << "the planted bug is not found";
 }

@@ -6,13 +6,10 @@
 
 #include "node/simulation/definitions.h"
 #include "node/simulation/disk_damage.h"
-#include "node/simulation/files.h"
 #include "node/simulation/load.h"
 #include "node/simulation/members.h"
 #include "node/simulation/node_call.h"
-#include "node/simulation/payments.h"
 #include "node/simulation/registers.h"
-#include "node/simulation/topics.h"
 #include "runtime/sim/faults.h"
 
 namespace asterism::simulation {
@@ -24,9 +21,7 @@ constexpr Duration converge_limit = 120s;
 constexpr Duration check_limit = 300s, verify_limit = 60s;
 constexpr double members_share = 0.35;      // of runs in which members change
 constexpr double purges_share = 0.3;        // of runs in which deletions are forgotten
-constexpr double topics_share = 0.5;        // of runs with a topic
-constexpr double files_share = 0.5;         // of the others: with files; the rest has a chain
-constexpr double definitions_share = 0.35;  // of runs in which keyspaces, topics and rights come and go
+constexpr double definitions_share = 0.35;  // of runs in which definitions and rights come and go
 
 /// Faults of kinds that say nothing of how hard a run was.
 bool is_fault(sim::Fault fault) {
@@ -77,18 +72,19 @@ class Run {
 
  private:
   void all();
-  void end(bool comparable);
+  void end();
   void load_for(Duration time);
-  bool wait(const char* what, const std::function<bool()>& condition, Duration limit);
+  bool wait(std::string_view what, const std::function<bool()>& condition, Duration limit);
   std::shared_ptr<bool> spawn(Task<void> task);
-  bool await(const char* what, Task<void> task, Duration limit);
+  bool await(std::string_view what, Task<void> task, Duration limit);
   bool change_late();
   bool cut_off_only_replica();
   bool restart_all();
   bool converge();
+  void add_service_workload(sim::SeededRandom random);
   bool set_up_loads();
   bool loads_ended() const;
-  void check_services(bool comparable);
+  void check_services();
   void tell_of_nodes();
   void count_purged();
   Task<void> look_for_differences(std::string& found, bool& done);
@@ -103,10 +99,7 @@ class Run {
   std::unique_ptr<SimulatedCluster> cluster_;
   std::unique_ptr<Load> load_;
   std::unique_ptr<RegisterLoad> registers_;
-  std::unique_ptr<TopicLoad> topics_;
-  std::unique_ptr<FileLoad> files_;
-  std::unique_ptr<PaymentLoad> payments_;
-  std::unique_ptr<DefinitionLoad> definitions_;
+  std::vector<std::unique_ptr<Workload>> workloads_;
   std::unique_ptr<sim::Nemesis> nemesis_;
   std::unique_ptr<DiskDamage> damage_;
   std::unique_ptr<MemberLoad> members_;
@@ -123,7 +116,7 @@ Run::Run(const RunOptions& options)
                   }()),
       random_(simulation_.stream(1)) {}
 
-bool Run::wait(const char* what, const std::function<bool()>& condition, Duration limit) {
+bool Run::wait(std::string_view what, const std::function<bool()>& condition, Duration limit) {
   const bool came = simulation_.run_until([&] { return verdict_.failed() || condition(); }, limit);
   if (!came) verdict_.fail(fmt::format("{} did not happen within {} s", what, limit.count() / 1'000'000'000));
   return !verdict_.failed();
@@ -139,17 +132,19 @@ std::shared_ptr<bool> Run::spawn(Task<void> task) {
   return done;
 }
 
-bool Run::await(const char* what, Task<void> task, Duration limit) {
+bool Run::await(std::string_view what, Task<void> task, Duration limit) {
   return wait(what, [done = spawn(std::move(task))] { return *done; }, limit);
 }
 
 /// Nodes that restart now may not know yet what is changed here.
 bool Run::change_late() {
   if (!await("a late table", load_->add_late_table(), set_up_limit)) return false;
-  const auto done = spawn(topics_->add_late_topic());
-  if (random_.chance(0.3) && !wait("a late topic", [&] { return *done || cut_off_only_replica(); }, set_up_limit))
-    return false;
-  return wait("a late topic", [&] { return *done; }, set_up_limit);
+  return std::ranges::all_of(workloads_, [&](const auto& workload) {
+    const auto done = spawn(workload->change_late());
+    if (random_.chance(0.3) && !wait("a late change", [&] { return *done || cut_off_only_replica(); }, set_up_limit))
+      return false;
+    return wait("a late change", [&] { return *done; }, set_up_limit);
+  });
 }
 
 /// Cuts off the first node that runs a group alone, before it has stored that the group's creation is committed.
@@ -214,7 +209,7 @@ Task<void> Run::look_for_differences(std::string& found, bool& done) {
   }
 }
 
-/// What `asterism verify` says of all services beside tables.
+/// As `asterism verify` does.
 Task<void> Run::compare_services() {
   using Differences = std::vector<std::pair<std::string, std::string>>;
   const auto found =
@@ -255,18 +250,12 @@ bool Run::converge() {
 void Run::load_for(Duration time) {
   load_->start();
   registers_->start();
-  topics_->start();
-  files_->start();
-  payments_->start();
-  definitions_->start();
+  for (const auto& workload : workloads_) workload->start();
   members_->start();
   wait("", [&, end = simulation_.now() + time] { return simulation_.now() >= end; }, time + 1s);
   load_->stop();
   registers_->stop();
-  topics_->stop();
-  files_->stop();
-  payments_->stop();
-  definitions_->stop();
+  for (const auto& workload : workloads_) workload->stop();
   members_->stop();
   if (damage_) damage_->stop();
   count_purged();
@@ -279,26 +268,30 @@ void Run::count_purged() {
     if (const Node* node = cluster_->serving(i)) purged_ += node->purger().counters().keys;
 }
 
+/// Of one service, chosen by the weights of all.
+void Run::add_service_workload(sim::SeededRandom random) {
+  std::vector<const ServiceDescriptor*> lots;
+  for (const ServiceDescriptor& service : all_services())
+    if (service.make_workload != nullptr) lots.insert(lots.end(), service.workload_weight, &service);
+  workloads_.push_back(lots[random.below(lots.size())]->make_workload(*cluster_, verdict_, random));
+}
+
 bool Run::set_up_loads() {
-  return await("the set-up", load_->set_up(), set_up_limit) && await("the topic", topics_->set_up(), set_up_limit) &&
-         await("the directories", files_->set_up(), set_up_limit) &&
-         await("the chain", payments_->set_up(), set_up_limit) &&
-         await("the role", definitions_->set_up(), set_up_limit);
+  return await("the set-up", load_->set_up(), set_up_limit) &&
+         std::ranges::all_of(workloads_, [&](const auto& workload) {
+           return await("the set-up of " + workload->describe(), workload->set_up(), set_up_limit);
+         });
 }
 
 bool Run::loads_ended() const {
-  return load_->ended() && registers_->ended() && topics_->ended() && files_->ended() && payments_->ended() &&
-         definitions_->ended();
+  return load_->ended() && registers_->ended() && std::ranges::all_of(workloads_, &Workload::ended);
 }
 
-/// `comparable`: every node has them, on a disk that was not damaged.
-void Run::check_services(bool comparable) {
-  if (await("the final check of registers", registers_->final_check(), check_limit) &&
-      await("the final check of the topic", topics_->final_check(), check_limit) &&
-      await("the final check of files", files_->final_check(), check_limit) &&
-      await("the final check of the chain", payments_->final_check(), check_limit) &&
-      await("the final check of definitions", definitions_->final_check(), check_limit) && comparable)
-    await("a comparison of services", compare_services(), check_limit);
+void Run::check_services() {
+  if (!await("the final check of registers", registers_->final_check(), check_limit)) return;
+  for (const auto& workload : workloads_)
+    if (!await("the final check of " + workload->describe(), workload->final_check(), check_limit)) return;
+  if (!workloads_.empty()) await("a comparison of services", compare_services(), check_limit);
 }
 
 void Run::all() {
@@ -312,7 +305,7 @@ void Run::all() {
     shape.disk.sync_base = sim::random_between(random_, 1ms, 20ms);
     shape.disk.sync_tail = sim::random_between(random_, 1ms, 20ms);
   }
-  shape.skip_sync = options_.defects.has(Defect::skip_sync);
+  shape.skip_sync = options_.defects.has(defect::skip_sync);
   bool damage = random_.chance(0.35);
   // Drawn beside the other choices, which so stay what they are in runs without changes of members.
   sim::SeededRandom member_random = simulation_.stream(80);
@@ -334,28 +327,22 @@ void Run::all() {
   if (member_plan.calm) faults = {};
   sim::SeededRandom purge_random = simulation_.stream(81);
   const bool purges = choose_purges(purge_random, plan, shape.tuning, faults);
-  // A partition whose files are damaged is not repaired yet, and older versions have no topics.
-  sim::SeededRandom topic_random = simulation_.stream(83);
-  const bool has_topic = topic_random.chance(topics_share) && !damage && !member_plan.upgrades();
-  const TopicPlan topic_plan = has_topic ? TopicPlan::from(topic_random) : TopicPlan();
-  const bool may_have_more = !has_topic && !damage && !member_plan.upgrades();
-  const bool has_files = topic_random.chance(files_share);
-  const FilePlan file_plan = may_have_more && has_files ? FilePlan::from(topic_random) : FilePlan();
-  const PaymentPlan payment_plan = may_have_more && !has_files ? PaymentPlan::from(topic_random) : PaymentPlan();
-  const bool has_definitions =
-      !damage && !member_plan.upgrades() && choose_definitions(simulation_.stream(91), shape.tuning);
-  simulation_.tell(
-      sim::Simulation::no_machine,
-      fmt::format("{} nodes; {}; {}; {}; {}; {}; {}", nodes_, plan.describe(), register_plan.describe(),
-                  topic_plan.describe(), file_plan.describe(), payment_plan.describe(), member_plan.describe()));
+  // Not every service repairs damaged files, and versions of the first feature level have tables only.
+  const bool has_services = !damage && !member_plan.upgrades();
+  const bool has_definitions = has_services && choose_definitions(simulation_.stream(91), shape.tuning);
   cluster_ = std::make_unique<SimulatedCluster>(simulation_, shape, journal_);
   load_ = std::make_unique<Load>(*cluster_, journal_, verdict_, plan);
   registers_ = std::make_unique<RegisterLoad>(*cluster_, verdict_, register_plan);
-  topics_ = std::make_unique<TopicLoad>(*cluster_, verdict_, topic_plan);
-  files_ = std::make_unique<FileLoad>(*cluster_, verdict_, file_plan);
-  payments_ = std::make_unique<PaymentLoad>(*cluster_, verdict_, payment_plan);
-  definitions_ = std::make_unique<DefinitionLoad>(*cluster_, verdict_, has_definitions);
-  definitions_->start_early();
+  if (has_services) add_service_workload(simulation_.stream(83));
+  if (has_definitions) {
+    auto definitions = std::make_unique<DefinitionLoad>(*cluster_, verdict_);
+    definitions->start_early();
+    workloads_.push_back(std::move(definitions));
+  }
+  std::string story =
+      fmt::format("{} nodes; {}; {}; {}", nodes_, plan.describe(), register_plan.describe(), member_plan.describe());
+  for (const auto& workload : workloads_) story += "; " + workload->describe();
+  simulation_.tell(sim::Simulation::no_machine, story);
   nemesis_ = std::make_unique<sim::Nemesis>(simulation_, cluster_->node_machines(), faults, (nodes_ - 1) / 2);
   if (!wait("every node serving", [&] { return cluster_->all_serving(); }, form_limit)) return;
   if (!set_up_loads()) return;
@@ -367,18 +354,18 @@ void Run::all() {
   members_ = std::make_unique<MemberLoad>(*cluster_, verdict_, member_plan,
                                           [this](size_t node, Duration time) { load_->write_by(node, time); });
   load_for(purges ? 2 * options_.faults_for : options_.faults_for);
-  end(has_topic || may_have_more);
+  end();
 }
 
 /// Restarts all nodes, and compares everything with what was acknowledged.
-void Run::end(bool comparable) {
+void Run::end() {
   if (verdict_.failed() || !wait("the end of all requests", [&] { return loads_ended(); }, 120s)) return;
   if (!wait("the end of the change of members", [&] { return members_->ended(); }, 300s)) return;
   if (!change_late() || !restart_all() || !converge()) return;
   simulation_.run_for(15s);  // rows with a time to live are gone by then, whatever the clocks are off by
   count_purged();
   if (!await("the final check", load_->final_check(), check_limit)) return;
-  check_services(comparable);
+  check_services();
 }
 
 /// What each node knows at the end of a run that failed.
@@ -415,8 +402,8 @@ RunResult Run::go() {
   result.trace = simulation_.trace_hash();
   result.purged = purged_;
   if (load_) {
-    result.operations = load_->operations() + registers_->operations() + topics_->operations() + files_->operations() +
-                        payments_->operations() + definitions_->operations();
+    result.operations = load_->operations() + registers_->operations();
+    for (const auto& workload : workloads_) result.operations += workload->operations();
     result.refused = load_->refusals();
     result.unknown = load_->unknowns();
   }
@@ -430,10 +417,7 @@ RunResult Run::go() {
   cluster_.reset();
   load_.reset();
   registers_.reset();
-  topics_.reset();
-  files_.reset();
-  payments_.reset();
-  definitions_.reset();
+  workloads_.clear();
   members_.reset();
   return result;
 }

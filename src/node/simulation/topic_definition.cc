@@ -1,6 +1,7 @@
 // The life of a topic with one partition, by Kafka's protocol, with some requests that must be rejected.
 #include "messaging/kafka/client.h"
 #include "messaging/kafka/record_batch.h"
+#include "messaging/topics.h"
 #include "node/simulation/definitions.h"
 #include "node/simulation/node_call.h"
 
@@ -18,7 +19,7 @@ class TopicDefinition final : public Definition {
  public:
   using Definition::Definition;
 
-  std::string resource() const override { return topic_resource(name_); }
+  std::string resource() const override { return messaging::topic_resource(name_); }
 
   Task<bool> step(State& state) override {
     if (!std::exchange(state.exists, true)) co_return co_await create({name_, -1, -1, {}, {}});

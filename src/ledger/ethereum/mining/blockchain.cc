@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "ledger/defects.h"
 #include "ledger/ethereum/development_accounts.h"
 #include "ledger/ethereum/fill.h"
 #include "ledger/ethereum/mining/work.h"
@@ -65,7 +66,7 @@ Result<bool> Blockchain::add(Block block) {
 void Blockchain::follow(const Steps& steps) {
   if (steps.disconnect.empty() && steps.connect.empty()) return;
   forget_outdated();
-  for (size_t i = steps.disconnect.size(); i-- > 0 && !defects_.has(Defect::forget_undone_payments);) {
+  for (size_t i = steps.disconnect.size(); i-- > 0 && !defects_.has(defect::forget_undone_payments);) {
     const auto undone = block(steps.disconnect[i]->id);
     if (!undone) return;  // which the store remembers as its failure
     for (const Transaction& transaction : (*undone)->transactions) (void)take(transaction, Origin::undone_block);

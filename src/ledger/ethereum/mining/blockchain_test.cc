@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "ledger/defects.h"
 #include "ledger/ethereum/mining/test_miner.h"
 
 namespace asterism::ledger::mining {
@@ -168,7 +169,7 @@ TEST_F(MinedChainTest, MinesSomeHoursAheadOfTheClock) {
 /// Shows that the check of the reorganisation test can fail.
 TEST_F(MinedChainTest, APlantedDefectForgetsUndonePayments) {
   Defects defects;
-  defects.plant(Defect::forget_undone_payments);
+  defects.plant(defect::forget_undone_payments);
   InMemoryMap other_map = map;
   const auto other = Blockchain::open(other_map, clock, to_address(0xc0ffee), defects).value();
   ASSERT_TRUE(other->accept(pay(0, 0, bob, ether)));

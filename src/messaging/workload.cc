@@ -1,4 +1,4 @@
-#include "node/simulation/topics.h"
+#include "messaging/workload.h"
 
 #include "messaging/kafka/client.h"
 
@@ -28,7 +28,6 @@ TopicPlan TopicPlan::from(Random& random) {
 }
 
 std::string TopicPlan::describe() const {
-  if (partitions == 0) return "no topic";
   return fmt::format("a topic with {} partitions, {} producers, {} consumers", partitions, producers, consumers);
 }
 
@@ -45,8 +44,8 @@ class TopicLoad::Session {
     if (!connection_ || node != node_) {
       connection_.reset();
       node_ = node;
-      CO_TRY(connection_, co_await kafka::KafkaClient::connect(
-                              machine_.network(), load_.cluster_.config(node).service_address("kafka"), deadline));
+      CO_TRY(connection_,
+             co_await kafka::KafkaClient::connect(machine_.network(), load_.cluster_.address(node, "kafka"), deadline));
     }
     auto response = co_await connection_->ask<Response>(std::move(request), deadline, version);
     if (response)
@@ -87,21 +86,19 @@ class TopicLoad::Session {
   std::unique_ptr<kafka::KafkaClient> connection_;
 };
 
-TopicLoad::TopicLoad(SimulatedCluster& cluster, Verdict& verdict, TopicPlan plan)
-    : ClientLoad(cluster, verdict, 82),
-      plan_(plan),
-      partitions_(plan.partitions),
-      leaders_(plan.partitions + 1),
-      seen_(plan.partitions + 1),
-      sent_(plan.producers, std::vector<int32_t>(plan.partitions + 1)) {}
+TopicLoad::TopicLoad(ClientView& cluster, Verdict& verdict, Random& plan)
+    : Workload(cluster, verdict, 82),
+      plan_(TopicPlan::from(plan)),
+      partitions_(plan_.partitions),
+      leaders_(plan_.partitions + 1),
+      seen_(plan_.partitions + 1),
+      sent_(plan_.producers, std::vector<int32_t>(plan_.partitions + 1)) {}
 
 TopicLoad::Place TopicLoad::place(size_t partition) const {
   return partition < plan_.partitions ? Place{first_topic, static_cast<int32_t>(partition)} : Place{late_topic, 0};
 }
 
-Task<void> TopicLoad::set_up() {
-  if (plan_.partitions > 0) co_await create(first_topic, plan_.partitions, 3);
-}
+Task<void> TopicLoad::set_up() { co_await create(first_topic, plan_.partitions, 3); }
 
 Task<void> TopicLoad::create(const char* topic, uint32_t partitions, int16_t copies) {
   Session session(*this, 0);
@@ -125,7 +122,6 @@ Task<void> TopicLoad::create(const char* topic, uint32_t partitions, int16_t cop
 }
 
 void TopicLoad::start() {
-  if (plan_.partitions == 0) return;
   for (uint32_t i = 0; i < plan_.producers; ++i) add_client(i, produce(i));
   for (uint32_t i = 0; i < plan_.consumers; ++i) add_client(i, consume(i));
 }
@@ -162,8 +158,7 @@ Task<void> TopicLoad::produce_batch(Session& session, uint32_t producer, int64_t
   while (!verdict_.failed() && !co_await send(session, partition, batch)) co_await session.find_leaders();
 }
 
-Task<void> TopicLoad::add_late_topic() {
-  if (plan_.partitions == 0) co_return;
+Task<void> TopicLoad::change_late() {
   co_await create(late_topic, 1, 1);
   partitions_ = plan_.partitions + 1;
   Session session(*this, 0);

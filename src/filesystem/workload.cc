@@ -1,4 +1,4 @@
-#include "node/simulation/files.h"
+#include "filesystem/workload.h"
 
 #include <algorithm>
 #include <set>
@@ -38,10 +38,7 @@ FilePlan FilePlan::from(Random& random) {
   return plan;
 }
 
-std::string FilePlan::describe() const {
-  if (writers == 0) return "no files";
-  return fmt::format("files of {} writers, {} readers", writers, readers);
-}
+std::string FilePlan::describe() const { return fmt::format("files of {} writers, {} readers", writers, readers); }
 
 /// A client on one machine, with a connection to the node that it asked last.
 class FileLoad::Session {
@@ -52,9 +49,9 @@ class FileLoad::Session {
   /// Through some node. False after a pause: none was reached.
   Task<bool> connect() {
     if (client_ && !random.chance(0.2)) co_return true;
-    auto connected = co_await hdfs::Client::connect(
-        machine_.network(), load_.cluster_.config(load_.cluster_.some_node(random)).service_address("hdfs"),
-        fmt::format("client-{:x}", random.next()), deadline());
+    auto connected = co_await hdfs::Client::connect(machine_.network(),
+                                                    load_.cluster_.address(load_.cluster_.some_node(random), "hdfs"),
+                                                    fmt::format("client-{:x}", random.next()), deadline());
     client_ = connected ? std::move(*connected) : nullptr;
     if (!client_) co_await sleep_for(sim::random_between(random, 10ms, pause_most));
     co_return client_ != nullptr;
@@ -80,11 +77,10 @@ class FileLoad::Session {
   std::unique_ptr<hdfs::Client> client_;
 };
 
-FileLoad::FileLoad(SimulatedCluster& cluster, Verdict& verdict, FilePlan plan)
-    : ClientLoad(cluster, verdict, 84), plan_(plan) {}
+FileLoad::FileLoad(ClientView& cluster, Verdict& verdict, Random& plan)
+    : Workload(cluster, verdict, 84), plan_(FilePlan::from(plan)) {}
 
 Task<void> FileLoad::set_up() {
-  if (plan_.writers == 0) co_return;
   Session session(*this, 0);
   const Instant until = cluster_.simulation().now() + files_set_up_limit;
   std::string why = "no node was reached";
@@ -106,7 +102,7 @@ Task<void> FileLoad::set_up() {
 
 void FileLoad::start() {
   for (uint32_t i = 0; i < plan_.writers; ++i) add_client(i, write(i));
-  for (uint32_t i = 0; plan_.writers > 0 && i < plan_.readers; ++i) add_client(i, read(i));
+  for (uint32_t i = 0; i < plan_.readers; ++i) add_client(i, read(i));
 }
 
 // Writers.
@@ -287,7 +283,6 @@ Task<bool> FileLoad::list(Session& session, size_t directory, std::set<std::stri
 }
 
 Task<void> FileLoad::final_check() {
-  if (plan_.writers == 0) co_return;
   Session session(*this, 0);
   const Instant until = cluster_.simulation().now() + files_check_limit;
   const auto late = [&](const std::string& what) {

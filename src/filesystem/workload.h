@@ -1,16 +1,16 @@
-// Files beside the tables. Clients write, append to, rename, remove and read them by HDFS's protocol through any node:
+// Files in the simulator. Clients write, append to, rename, remove and read them by HDFS's protocol through any node:
 // bytes that were synced or closed are in every later read, and a renamed file has one of its names at every moment.
 #pragma once
 
 #include <set>
 
-#include "node/simulation/client_load.h"
+#include "gateway/workload.h"
 
 namespace asterism::simulation {
 
 /// How busy the files of a run are.
 struct FilePlan {
-  uint32_t writers = 0;  // 0: there are no files
+  uint32_t writers = 1;
   uint32_t readers = 1;
   double large_share = 0.1;  // of writes that are too large to lie with the file's name
   Duration think_most = 100ms;
@@ -20,15 +20,16 @@ struct FilePlan {
   std::string describe() const;
 };
 
-class FileLoad : public ClientLoad {
+class FileLoad : public Workload {
  public:
-  FileLoad(SimulatedCluster& cluster, Verdict& verdict, FilePlan plan);
+  FileLoad(ClientView& cluster, Verdict& verdict, Random& plan);
+  std::string describe() const override { return plan_.describe(); }
 
   /// Fails the verdict where that takes more than the limit.
-  Task<void> set_up();
-  void start();
+  Task<void> set_up() override;
+  void start() override;
   /// On a cluster that is whole again: every file is there once, with its content, and nothing else is.
-  Task<void> final_check();
+  Task<void> final_check() override;
 
  private:
   class Session;

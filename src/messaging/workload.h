@@ -1,15 +1,15 @@
-// A topic beside the tables. Idempotent producers write and consumers read by Kafka's protocol over the network; every
+// A topic in the simulator. Idempotent producers write and consumers read by Kafka's protocol over the network; every
 // record must be stored once, in its producer's order, and stay where a consumer saw it.
 #pragma once
 
+#include "gateway/workload.h"
 #include "messaging/kafka/record_batch.h"
-#include "node/simulation/client_load.h"
 
 namespace asterism::simulation {
 
 /// How busy the topic of a run is.
 struct TopicPlan {
-  uint32_t partitions = 0;  // 0: there is no topic
+  uint32_t partitions = 1;
   uint32_t producers = 2, consumers = 1;
   Duration think_most = 50ms;
   Duration patience = 1s;  // for one request
@@ -18,17 +18,18 @@ struct TopicPlan {
   std::string describe() const;
 };
 
-class TopicLoad : public ClientLoad {
+class TopicLoad : public Workload {
  public:
-  TopicLoad(SimulatedCluster& cluster, Verdict& verdict, TopicPlan plan);
+  TopicLoad(ClientView& cluster, Verdict& verdict, Random& plan);
+  std::string describe() const override { return plan_.describe(); }
 
   /// Fails the verdict where that takes more than the limit.
-  Task<void> set_up();
-  void start();
+  Task<void> set_up() override;
+  void start() override;
   /// Makes one more topic, with a single replica, and writes to it: nodes that restart now may not know it yet.
-  Task<void> add_late_topic();
+  Task<void> change_late() override;
   /// On a cluster that is whole again: reads everything and compares it with what was sent.
-  Task<void> final_check();
+  Task<void> final_check() override;
 
  private:
   class Session;

@@ -1,4 +1,4 @@
-#include "node/simulation/payments.h"
+#include "ledger/workload.h"
 
 #include "gateway/http_client.h"
 #include "ledger/ethereum/development_accounts.h"
@@ -48,10 +48,7 @@ PaymentPlan PaymentPlan::from(Random& random) {
   return plan;
 }
 
-std::string PaymentPlan::describe() const {
-  if (payers == 0) return "no chain";
-  return fmt::format("a chain with {} payers, {} readers", payers, readers);
-}
+std::string PaymentPlan::describe() const { return fmt::format("a chain with {} payers, {} readers", payers, readers); }
 
 /// A client on one machine, which asks another node each time.
 class PaymentLoad::Session {
@@ -67,11 +64,10 @@ class PaymentLoad::Session {
   Task<Answer> ask(const char* method, json::array parameters) {
     const json::object request{{"jsonrpc", "2.0"}, {"id", 1}, {"method", method}, {"params", std::move(parameters)}};
     const size_t node = load_.cluster_.some_node(random);
-    const auto response =
-        co_await http_call(machine_.network(), {.to = load_.cluster_.config(node).service_address("ethereum"),
-                                                .method = HttpMethod::post,
-                                                .body = json::serialize(request),
-                                                .limit = load_.plan_.patience});
+    const auto response = co_await http_call(machine_.network(), {.to = load_.cluster_.address(node, "ethereum"),
+                                                                  .method = HttpMethod::post,
+                                                                  .body = json::serialize(request),
+                                                                  .limit = load_.plan_.patience});
     Answer answer;
     if (!response || response->status != 200) co_return answer;
     json::error_code error;
@@ -95,8 +91,8 @@ class PaymentLoad::Session {
   sim::Machine& machine_;
 };
 
-PaymentLoad::PaymentLoad(SimulatedCluster& cluster, Verdict& verdict, PaymentPlan plan)
-    : ClientLoad(cluster, verdict, 85), plan_(plan) {}
+PaymentLoad::PaymentLoad(ClientView& cluster, Verdict& verdict, Random& plan)
+    : Workload(cluster, verdict, 85), plan_(PaymentPlan::from(plan)) {}
 
 /// Nothing where the limit passed, or the run has failed.
 Task<std::optional<PaymentLoad::Json>> PaymentLoad::ask_until_answered(Session& session, const char* method,
@@ -113,14 +109,13 @@ Task<std::optional<PaymentLoad::Json>> PaymentLoad::ask_until_answered(Session& 
 }
 
 Task<void> PaymentLoad::set_up() {
-  if (plan_.payers == 0) co_return;
   Session session(*this, 0);
   (void)co_await ask_until_answered(session, "eth_blockNumber", {});
 }
 
 void PaymentLoad::start() {
   for (uint32_t i = 0; i < plan_.payers; ++i) add_client(i, pay(i));
-  for (uint32_t i = 0; plan_.payers > 0 && i < plan_.readers; ++i) add_client(i, read(i));
+  for (uint32_t i = 0; i < plan_.readers; ++i) add_client(i, read(i));
 }
 
 // Payers.
@@ -218,7 +213,6 @@ void PaymentLoad::see_block(const json::object& block, uint64_t number, Json& pa
 }
 
 Task<void> PaymentLoad::final_check() {
-  if (plan_.payers == 0) co_return;
   Session session(*this, 0);
   const auto head = co_await ask_until_answered(session, "eth_blockNumber", {});
   Json parent;

@@ -1,15 +1,15 @@
-// Payments on the developers' chain, beside the tables. Clients send them by JSON-RPC through any node: each one that
+// Payments on the developers' chain in the simulator. Clients send them by JSON-RPC through any node: each one that
 // was acknowledged is in the chain once, and everybody who asks later sees it.
 #pragma once
 
+#include "gateway/workload.h"
 #include "ledger/ethereum/rpc_call.h"
-#include "node/simulation/client_load.h"
 
 namespace asterism::simulation {
 
 /// How busy the chain of a run is.
 struct PaymentPlan {
-  uint32_t payers = 0;  // 0: there is no chain
+  uint32_t payers = 1;
   uint32_t readers = 1;
   double unsigned_share = 0.2;  // of payments that a node signs, and that nobody can repeat
   Duration think_most = 200ms;
@@ -19,16 +19,17 @@ struct PaymentPlan {
   std::string describe() const;
 };
 
-class PaymentLoad : public ClientLoad {
+class PaymentLoad : public Workload {
  public:
-  PaymentLoad(SimulatedCluster& cluster, Verdict& verdict, PaymentPlan plan);
+  PaymentLoad(ClientView& cluster, Verdict& verdict, Random& plan);
+  std::string describe() const override { return plan_.describe(); }
 
   /// Has the chain made. Fails the verdict where that takes more than the limit.
-  Task<void> set_up();
-  void start();
+  Task<void> set_up() override;
+  void start() override;
   /// On a cluster that is whole again: the blocks link, and the payments in them and the balances are those that were
   /// sent.
-  Task<void> final_check();
+  Task<void> final_check() override;
 
  private:
   class Session;

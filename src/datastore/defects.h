@@ -1,0 +1,35 @@
+// Planted bugs of tables.
+#pragma once
+
+#include "base/defects.h"
+
+namespace asterism::defect {
+
+/// A coordinator is content with one acknowledgement too few.
+inline constexpr Defect quorum_off_by_one{"quorum_off_by_one"};
+/// A mutation for a replica that was down is forgotten.
+inline constexpr Defect drop_hint{"drop_hint"};
+/// A node that starts deletes the rows of tables that it does not know yet.
+inline constexpr Defect drop_unknown_tables{"drop_unknown_tables"};
+/// Replicas exchange live cells only.
+inline constexpr Defect repair_ignores_tombstones{"repair_ignores_tombstones"};
+/// A replica serves requests of another epoch.
+inline constexpr Defect accept_wrong_epoch{"accept_wrong_epoch"};
+/// A replica answers before its log is synced.
+inline constexpr Defect acknowledge_before_durable{"acknowledge_before_durable"};
+/// A read returns the first answer without comparing digests.
+inline constexpr Defect stale_read_repair{"stale_read_repair"};
+/// Replicas exchange rows without the deletions of ranges and partitions.
+inline constexpr Defect range_tombstones_not_repaired{"range_tombstones_not_repaired"};
+/// Writes to a shard that moves go to its old replicas only.
+inline constexpr Defect forget_double_write{"forget_double_write"};
+/// Tombstones are forgotten at once, although a replica may lack them.
+inline constexpr Defect purge_before_all_know{"purge_before_all_know"};
+
+inline constexpr Defect of_tables[] = {quorum_off_by_one,   drop_hint,
+                                       drop_unknown_tables, repair_ignores_tombstones,
+                                       accept_wrong_epoch,  acknowledge_before_durable,
+                                       stale_read_repair,   range_tombstones_not_repaired,
+                                       forget_double_write, purge_before_all_know};
+
+}  // namespace asterism::defect

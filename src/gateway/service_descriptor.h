@@ -1,0 +1,63 @@
+// How a service declares itself. node/services.cc lists the descriptors; node.toml, the options of `up`, reports,
+// grants and the simulator's runs follow from that list.
+#pragma once
+
+#include <algorithm>
+#include <memory>
+#include <vector>
+
+#include "base/defects.h"
+#include "gateway/service_settings.h"
+
+namespace asterism {
+
+class Random;
+class Service;
+struct ServiceContext;
+
+namespace simulation {
+class ClientView;
+class Verdict;
+class Workload;
+}  // namespace simulation
+
+struct ServicePort {
+  /// The key in JSON; it names the option --NAME-port and the settings NAME_port and NAME_address.
+  std::string_view name;
+  uint16_t standard = 0;     // 0: off unless a port is chosen
+  std::string_view clients;  // "Kafka clients"
+  /// The protocol has no TLS. Beyond loopback it is served only with NAME_address or `insecure`.
+  bool plain = false;
+  /// The port is of use only while this setting is set. `up` then chooses `standard_with_setting`.
+  const ServiceSetting* setting = nullptr;
+  uint16_t standard_with_setting = 0;
+  /// A command that `up` suggests, {} being the address, and what it does.
+  std::string_view example{}, use{};
+
+  std::string option() const {
+    std::string text = "--" + std::string(name) + "-port";
+    std::ranges::replace(text, '_', '-');
+    return text;
+  }
+};
+
+struct ServiceDescriptor {
+  std::string_view name;  // in --services and in reports
+  /// The node itself depends on the service, and makes it: its ports cannot be off, and it has no `make`.
+  bool required = false;
+  std::vector<ServicePort> ports;
+  std::vector<const ServiceSetting*> settings{};
+  /// Plural nouns that end in s. With "topics", permissions are granted ON TOPIC x (the resource "topics/x") and ON ALL
+  /// TOPICS.
+  std::vector<std::string_view> resources{};
+  /// The service holds data if any node has this folder on its disk. A taken port is then an error of `up`.
+  std::string_view data_folder;
+  std::span<const Defect> defects{};
+  std::unique_ptr<Service> (*make)(ServiceContext context) = nullptr;
+  /// A simulated run has the workload of at most one service, chosen by these weights. `plan` decides how busy it is.
+  std::unique_ptr<simulation::Workload> (*make_workload)(simulation::ClientView& cluster, simulation::Verdict& verdict,
+                                                         Random& plan) = nullptr;
+  uint32_t workload_weight = 1;
+};
+
+}  // namespace asterism

@@ -1,0 +1,36 @@
+// The settings of ledgers. Each is the same on every node.
+#pragma once
+
+#include "gateway/service_settings.h"
+#include "gateway/url.h"
+
+namespace asterism::ledger {
+
+inline constexpr std::string_view mining_modes[] = {"instant", "work"};
+inline constexpr ServiceSetting ethereum_mining{
+    .name = "ethereum_mining",
+    .standard = "instant",
+    .choices = mining_modes,
+    .option = "--mining",
+    .help =
+        "How Ethereum's blocks are made: instant, one chain of the cluster, or work, a chain that its nodes mine as "
+        "untrusted peers (instant)"};
+
+inline Status check_fork_url(std::string_view text) {
+  TRY_STATUS(parse_url(text));
+  return {};
+}
+inline constexpr ServiceSetting ethereum_fork_url{
+    .name = "ethereum_fork_url",
+    .check = check_fork_url,
+    .reaches_outside = true,
+    .option = "--fork-url",
+    .help = "JSON-RPC of another chain, from whose state the developers' chain begins"};
+
+inline constexpr ServiceSetting ethereum_fork_block{.name = "ethereum_fork_block",
+                                                    .type = ServiceSetting::Type::number,
+                                                    .needs = &ethereum_fork_url,
+                                                    .option = "--fork-block-number",
+                                                    .help = "After which of its blocks (the latest)"};
+
+}  // namespace asterism::ledger

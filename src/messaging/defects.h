@@ -1,0 +1,24 @@
+// Planted bugs of the log.
+#pragma once
+
+#include "base/defects.h"
+
+namespace asterism::defect {
+
+/// A partition's leader acknowledges records that no other replica may have.
+inline constexpr Defect acknowledge_uncommitted{"acknowledge_uncommitted"};
+/// A partition's new leader does not know which batches the one before has stored.
+inline constexpr Defect forget_producers{"forget_producers"};
+/// A topic's grants are removed by a second proposal.
+inline constexpr Defect revoke_after_delete{"revoke_after_delete"};
+/// Replicas of a new topic are counted before the members are known.
+inline constexpr Defect count_members_early{"count_members_early"};
+/// Files of a topic that was deleted while the node was down stay.
+inline constexpr Defect keep_deleted_partitions{"keep_deleted_partitions"};
+/// A batch with malformed records is acknowledged.
+inline constexpr Defect store_unchecked_batches{"store_unchecked_batches"};
+
+inline constexpr Defect of_log[] = {acknowledge_uncommitted, forget_producers,        revoke_after_delete,
+                                    count_members_early,     keep_deleted_partitions, store_unchecked_batches};
+
+}  // namespace asterism::defect
