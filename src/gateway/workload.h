@@ -42,7 +42,7 @@ class Workload {
   virtual ~Workload() = default;
   /// For the story of the run.
   virtual std::string describe() const = 0;
-  virtual Task<void> set_up() = 0;
+  virtual Task<void> set_up() { co_return; }
   /// Adds the clients.
   virtual void start() = 0;
   /// Makes a change that nodes may not know yet when they restart.

@@ -7,13 +7,13 @@
 
 namespace asterism::raft {
 
-namespace simulated_group_test {
+namespace {
 
 std::string nodes_text(const std::vector<NodeId>& nodes) { return fmt::format("{}", fmt::join(nodes, ",")); }
 
 uint64_t digest_of(const Entry& entry) { return hash_combine(xxh3(entry.bytes()), static_cast<uint64_t>(entry.kind)); }
 
-}  // namespace simulated_group_test
+}  // namespace
 
 std::string describe(const Configuration& c) {
   std::string text = fmt::format("voters={}", nodes_text(c.voters));

@@ -370,7 +370,7 @@ TEST(SegmentedLogCrash, PlantedBugsAreSeen) {
     defects.plant(defect);
     size_t caught = 0;
     for (uint64_t seed = 1; seed <= 20; ++seed) caught += CrashRun(seed, defects).run(6).empty() ? 0 : 1;
-    EXPECT_GT(caught, 10u) << to_string(defect);
+    EXPECT_GT(caught, 10u) << defect.name;
   }
   size_t caught = 0;
   for (uint64_t seed = 1; seed <= 20; ++seed) {

@@ -9,8 +9,8 @@
 namespace asterism::cql {
 namespace parser_test {
 
-using testing::ElementsAre;
-using testing::HasSubstr;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 
 template <class Body>
 Body parsed(std::string_view text) {

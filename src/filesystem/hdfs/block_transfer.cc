@@ -9,7 +9,7 @@ namespace asterism::hdfs {
 namespace {
 
 constexpr size_t block_read_bytes = 1 << 20;
-const FileUser reader{.name = {}, .groups = {}, .administrator = true};
+const FileUser block_reader{.name = {}, .groups = {}, .administrator = true};
 
 }  // namespace
 
@@ -137,7 +137,7 @@ Task<bool> BlockTransfer::refuse_token() {
 Task<Result<Bytes>> BlockTransfer::read_block(const proto::Block& block, uint64_t offset, size_t size) {
   if (block.pool() == piece_pool) co_return co_await files_.read_piece(block.id(), offset, size);
   if (file_ == nullptr) {
-    CO_TRY(file_, co_await files_.open(reader, block.pool()));
+    CO_TRY(file_, co_await files_.open(block_reader, block.pool()));
   }
   if (file_->entry().id != block.id()) co_return fail(ErrorCode::not_found, "{} is another file now", block.pool());
   const uint64_t begin = (std::max<uint64_t>(block.generation(), 1) - 1) * block_bytes_max;

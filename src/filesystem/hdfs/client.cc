@@ -13,10 +13,10 @@ namespace {
 constexpr size_t answer_length_bytes = 4;
 constexpr size_t received_at_once = 256 << 10;
 constexpr size_t answer_bytes_max = 64 << 20;
-constexpr BytesView preamble{"hrpc\x09\0\0", 7};
+constexpr BytesView client_preamble{"hrpc\x09\0\0", 7};
 constexpr int32_t context_call_id = -3;
-constexpr const char* user = "ada";
-constexpr uint64_t block_bytes = 128 << 20;
+constexpr const char* client_user = "ada";
+constexpr uint64_t wanted_block_bytes = 128 << 20;
 /// Until a Hadoop NameNode has heard of the block from a datanode.
 constexpr Duration complete_again_after = 2ms;
 
@@ -133,9 +133,9 @@ Status Client::read_response(BytesView answer, google::protobuf::MessageLite& re
 Task<Result<Bytes>> Client::exchange(std::string_view method, Bytes request) {
   Bytes bytes;
   if (!std::exchange(begun_, true)) {
-    bytes = preamble;
+    bytes = client_preamble;
     proto::ConnectionContext context;
-    context.mutable_user()->set_effective(user);
+    context.mutable_user()->set_effective(client_user);
     put_call(bytes, context_call_id, context, {});
   }
   proto::CallHeader call;
@@ -175,7 +175,7 @@ Task<Status> Client::create(std::string path, Bytes content, Instant deadline, c
   request.set_flags(proto::CREATE);
   request.set_create_parent(true);
   request.set_replication(3);
-  request.set_block_bytes(block_bytes);
+  request.set_block_bytes(wanted_block_bytes);
   CO_TRY(std::ignore, co_await ask<Create>(std::move(request), deadline));
   co_return co_await write_and_complete(std::move(path), std::move(content), deadline, syncs);
 }
@@ -282,7 +282,7 @@ Task<Result<Bytes>> Client::read_block(const proto::LocatedBlock& block, const p
   CO_TRY_STATUS(check(response));
 
   Bytes content;
-  content.reserve(std::min<uint64_t>(block.block().bytes(), block_bytes));
+  content.reserve(std::min<uint64_t>(block.block().bytes(), wanted_block_bytes));
   for (bool last = false; !last;) {
     CO_TRY_STATUS(co_await incoming.next([&](BytesView& in) -> Result<bool> {
       TRY(const auto packet, take_packet(in));

@@ -8,6 +8,7 @@
 #include "messaging/kafka/login.h"
 #include "messaging/kafka/messages.h"
 #include "messaging/partition.h"
+#include "messaging/topics.h"
 #include "ports/network.h"
 
 namespace asterism {

@@ -1,6 +1,7 @@
 // What clients do that Kafka's own never would, and what happens at the same time elsewhere.
 #include <gtest/gtest.h>
 
+#include "messaging/kafka/error_codes.h"
 #include "messaging/kafka/record_batch.h"
 #include "messaging/kafka/test_broker.h"
 
@@ -113,7 +114,7 @@ TEST(KafkaBroker, ABatchThatNoGroupTakesIsRefusedAtOnce) {
     messaging::TopicSettings settings;
     settings.max_message_bytes = 64 << 20;
     const auto appended = co_await to.append(batch, settings, until);
-    co_return appended ? Error::none : appended.error();
+    co_return appended ? Error::none : code_of(appended.error());
   };
   const Bytes batch = write_batch({{0, 1, "key", Bytes(raft::max_entry_bytes, 'x'), {}}});
   const Instant until = log.context().executor.now() + 1s;

@@ -13,7 +13,7 @@ constexpr int long_comments = 5;
 constexpr double grant_share = 0.3, keep_share = 0.1;  // of steps
 constexpr Duration think_most = 150ms, definitions_check_limit = 60s;
 
-std::string describe(const Definition::State& state) {
+std::string describe_state(const Definition::State& state) {
   return fmt::format("(exists {}, granted {}, table {}, column {}, comment of {} bytes, values [{}])", state.exists,
                      state.granted, state.has_table, state.has_column, state.comment_bytes,
                      fmt::join(state.values, " "));
@@ -99,8 +99,8 @@ Task<bool> DefinitionLoad::check(Tracked& tracked) {
   const std::string resource = tracked.definition->resource();
   found->granted = nodes_.serving(node)->access().rights(role_name)->allow(Permission::read, resource);
   if (*found != tracked.acknowledged && *found != tracked.attempted)
-    verdict_.fail(fmt::format("{} is {}; acknowledged was {}, and attempted {}", resource, describe(*found),
-                              describe(tracked.acknowledged), describe(tracked.attempted)));
+    verdict_.fail(fmt::format("{} is {}; acknowledged was {}, and attempted {}", resource, describe_state(*found),
+                              describe_state(tracked.acknowledged), describe_state(tracked.attempted)));
   co_return true;
 }
 

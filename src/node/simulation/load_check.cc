@@ -82,10 +82,10 @@ Task<void> Load::add_late_table() {
   for (int32_t row = 0; row < 3; ++row) co_await write(worker, late, "late", row, false, Consistency::quorum);
 }
 
-Task<bool> Load::read_surely(Session& session, ReadRequest request, std::vector<SeenRow>& rows) {
+Task<bool> Load::read_surely(Session& session, ReadRequest request, std::vector<SeenRow>& seen_rows) {
   std::string why;
   for (int attempt = 0; attempt < 3; ++attempt) {
-    const Answer answer = co_await session.read(request, 10s, rows);
+    const Answer answer = co_await session.read(request, 10s, seen_rows);
     count(answer);
     if (answer.done()) co_return true;
     why = answer.message;

@@ -24,7 +24,7 @@ std::string RegisterPlan::describe() const {
 }
 
 RegisterLoad::RegisterLoad(SimulatedCluster& cluster, Verdict& verdict, RegisterPlan plan)
-    : ClientLoad(cluster, verdict, 79), plan_(plan) {}
+    : Workload(cluster, verdict, 79), nodes_(cluster), plan_(plan) {}
 
 void RegisterLoad::start() {
   for (uint32_t i = 0; i < plan_.workers; ++i) add_client(i, work(sim::SeededRandom(random_.next())));
@@ -52,9 +52,9 @@ RegisterLoad::Request RegisterLoad::choose(sim::SeededRandom& random) {
     if (luck >= 0.75) operation.expected = known_[operation.key];
   }
   // Everybody answers reads; only the leader takes the rest, and a random node says who that is.
-  request.node = random.below(cluster_.nodes());
+  request.node = random.below(nodes_.nodes());
   if (operation.write || random.chance(0.5)) {
-    if (Node* node = cluster_.serving(request.node))
+    if (Node* node = nodes_.serving(request.node))
       if (const NodeId leader = node->raft_host().leader(request.group)) request.node = leader.value - 1;
   }
   return request;
@@ -72,15 +72,15 @@ Task<Result<Bytes>> RegisterLoad::ask(const Request& request, Duration limit) {
                                group, RegisterMachine::encode(operation.key, operation.value, operation.expected)));
     co_return std::move(committed.outcome);
   };
-  co_return co_await call_node<Bytes>(cluster_, request.node, limit, std::move(work));
+  co_return co_await call_node<Bytes>(nodes_, request.node, limit, std::move(work));
 }
 
 Task<void> RegisterLoad::one(Request request) {
   sim::RegisterOperation operation = request.operation;
-  operation.start = cluster_.simulation().now();
+  operation.start = nodes_.simulation().now();
   auto held = co_await ask(request, plan_.patience);
   if (held) {
-    operation.end = cluster_.simulation().now();
+    operation.end = nodes_.simulation().now();
     if (operation.write && operation.expected.value_or(*held) != *held) {
       // Nothing was changed: it told what the register holds.
       operation.write = false;
@@ -99,16 +99,16 @@ Task<void> RegisterLoad::one(Request request) {
 }
 
 Task<bool> RegisterLoad::read_surely(ShardId group, size_t node, const std::string& key) {
-  const Instant until = cluster_.simulation().now() + read_limit;
+  const Instant until = nodes_.simulation().now() + read_limit;
   Request request{group, node, {}};
   request.operation.key = key;
-  request.operation.start = cluster_.simulation().now();
+  request.operation.start = nodes_.simulation().now();
   std::string why;
-  while (cluster_.simulation().now() < until) {
+  while (nodes_.simulation().now() < until) {
     auto held = co_await ask(request, 2s);
     if (held) {
       request.operation.value = *held;
-      request.operation.end = cluster_.simulation().now();
+      request.operation.end = nodes_.simulation().now();
       history_.push_back(request.operation);
       ++operations_;
       co_return true;
@@ -121,12 +121,12 @@ Task<bool> RegisterLoad::read_surely(ShardId group, size_t node, const std::stri
 }
 
 Task<bool> RegisterLoad::compare_nodes(ShardId group) {
-  const uint64_t registers = (requests_[group] / (requests_per_register * registers_at_once) + 1) * registers_at_once;
-  for (size_t node = 0; node < cluster_.nodes(); ++node)
-    for (uint64_t i = 0; i < registers; ++i)
+  const uint64_t count = (requests_[group] / (requests_per_register * registers_at_once) + 1) * registers_at_once;
+  for (size_t node = 0; node < nodes_.nodes(); ++node)
+    for (uint64_t i = 0; i < count; ++i)
       if (!co_await read_surely(group, node, register_name(group, i))) co_return false;
-  for (size_t node = 1; node < cluster_.nodes(); ++node)
-    if (cluster_.process(node)->registers(group).snapshot() != cluster_.process(0)->registers(group).snapshot()) {
+  for (size_t node = 1; node < nodes_.nodes(); ++node)
+    if (nodes_.process(node)->registers(group).snapshot() != nodes_.process(0)->registers(group).snapshot()) {
       verdict_.fail(fmt::format("nodes 1 and {} hold different registers in group {}", node + 1, group));
       co_return false;
     }

@@ -2,7 +2,7 @@
 // nodes' Raft hosts must be linearizable.
 #pragma once
 
-#include "gateway/workload.h"
+#include "node/simulation/cluster.h"
 #include "runtime/sim/linearizability.h"
 
 namespace asterism::simulation {
@@ -18,13 +18,14 @@ struct RegisterPlan {
   std::string describe() const;
 };
 
-class RegisterLoad : public ClientLoad {
+class RegisterLoad : public Workload {
  public:
   RegisterLoad(SimulatedCluster& cluster, Verdict& verdict, RegisterPlan plan);
 
-  void start();
+  std::string describe() const override { return plan_.describe(); }
+  void start() override;
   /// On a cluster that is whole again: every node reads the same, and the whole history is linearizable.
-  Task<void> final_check();
+  Task<void> final_check() override;
 
  private:
   struct Request {
@@ -40,6 +41,7 @@ class RegisterLoad : public ClientLoad {
   Task<bool> read_surely(ShardId group, size_t node, const std::string& key);
   Task<bool> compare_nodes(ShardId group);
 
+  SimulatedCluster& nodes_;
   RegisterPlan plan_;
   std::map<ShardId, uint64_t> requests_;      // of each group so far
   std::map<std::string, std::string> known_;  // by register: the value that was last heard of

@@ -98,11 +98,11 @@ class Run {
   uint32_t nodes_ = 3;
   std::unique_ptr<SimulatedCluster> cluster_;
   std::unique_ptr<Load> load_;
-  std::unique_ptr<RegisterLoad> registers_;
   std::vector<std::unique_ptr<Workload>> workloads_;
   std::unique_ptr<sim::Nemesis> nemesis_;
   std::unique_ptr<DiskDamage> damage_;
   std::unique_ptr<MemberLoad> members_;
+  bool has_services_ = false;
   uint64_t purged_ = 0;
 };
 
@@ -249,12 +249,10 @@ bool Run::converge() {
 /// Until then everything goes wrong; then nothing does any more.
 void Run::load_for(Duration time) {
   load_->start();
-  registers_->start();
   for (const auto& workload : workloads_) workload->start();
   members_->start();
   wait("", [&, end = simulation_.now() + time] { return simulation_.now() >= end; }, time + 1s);
   load_->stop();
-  registers_->stop();
   for (const auto& workload : workloads_) workload->stop();
   members_->stop();
   if (damage_) damage_->stop();
@@ -283,15 +281,12 @@ bool Run::set_up_loads() {
          });
 }
 
-bool Run::loads_ended() const {
-  return load_->ended() && registers_->ended() && std::ranges::all_of(workloads_, &Workload::ended);
-}
+bool Run::loads_ended() const { return load_->ended() && std::ranges::all_of(workloads_, &Workload::ended); }
 
 void Run::check_services() {
-  if (!await("the final check of registers", registers_->final_check(), check_limit)) return;
   for (const auto& workload : workloads_)
     if (!await("the final check of " + workload->describe(), workload->final_check(), check_limit)) return;
-  if (!workloads_.empty()) await("a comparison of services", compare_services(), check_limit);
+  if (has_services_) await("a comparison of services", compare_services(), check_limit);
 }
 
 void Run::all() {
@@ -328,19 +323,18 @@ void Run::all() {
   sim::SeededRandom purge_random = simulation_.stream(81);
   const bool purges = choose_purges(purge_random, plan, shape.tuning, faults);
   // Not every service repairs damaged files, and versions of the first feature level have tables only.
-  const bool has_services = !damage && !member_plan.upgrades();
-  const bool has_definitions = has_services && choose_definitions(simulation_.stream(91), shape.tuning);
+  has_services_ = !damage && !member_plan.upgrades();
+  const bool has_definitions = has_services_ && choose_definitions(simulation_.stream(91), shape.tuning);
   cluster_ = std::make_unique<SimulatedCluster>(simulation_, shape, journal_);
   load_ = std::make_unique<Load>(*cluster_, journal_, verdict_, plan);
-  registers_ = std::make_unique<RegisterLoad>(*cluster_, verdict_, register_plan);
-  if (has_services) add_service_workload(simulation_.stream(83));
+  workloads_.push_back(std::make_unique<RegisterLoad>(*cluster_, verdict_, register_plan));
+  if (has_services_) add_service_workload(simulation_.stream(83));
   if (has_definitions) {
     auto definitions = std::make_unique<DefinitionLoad>(*cluster_, verdict_);
     definitions->start_early();
     workloads_.push_back(std::move(definitions));
   }
-  std::string story =
-      fmt::format("{} nodes; {}; {}; {}", nodes_, plan.describe(), register_plan.describe(), member_plan.describe());
+  std::string story = fmt::format("{} nodes; {}; {}", nodes_, plan.describe(), member_plan.describe());
   for (const auto& workload : workloads_) story += "; " + workload->describe();
   simulation_.tell(sim::Simulation::no_machine, story);
   nemesis_ = std::make_unique<sim::Nemesis>(simulation_, cluster_->node_machines(), faults, (nodes_ - 1) / 2);
@@ -402,7 +396,7 @@ RunResult Run::go() {
   result.trace = simulation_.trace_hash();
   result.purged = purged_;
   if (load_) {
-    result.operations = load_->operations() + registers_->operations();
+    result.operations = load_->operations();
     for (const auto& workload : workloads_) result.operations += workload->operations();
     result.refused = load_->refusals();
     result.unknown = load_->unknowns();
@@ -416,7 +410,6 @@ RunResult Run::go() {
   nemesis_.reset();
   cluster_.reset();
   load_.reset();
-  registers_.reset();
   workloads_.clear();
   members_.reset();
   return result;
