@@ -39,17 +39,7 @@ elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
   endif()
   add_compile_options(-fprofile-use=${profile} -Wno-profile-instr-out-of-date -Wno-profile-instr-unprofiled
                       -Wno-backend-plugin ${profile_names})
-  # Objects hold code and, for whom optimise_whole() names, what the linker needs to compile them together.
-  add_compile_options(-flto=thin -ffat-lto-objects)
 endif()
-
-# The program is optimised across its sources as it is linked. Tests are not: they link twenty times sooner.
-function(optimise_whole target)
-  if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT ASTERISM_COUNTING)
-    target_link_options(${target} PRIVATE -flto=thin -Wl,--fat-lto-objects
-                        -Wl,--thinlto-cache-dir=${CMAKE_BINARY_DIR}/linked,--thinlto-cache-policy=cache_size_bytes=500m)
-  endif()
-endfunction()
 
 # Fuzzers need coverage feedback from the code they exercise.
 if(ASTERISM_FUZZERS)

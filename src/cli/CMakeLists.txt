@@ -7,7 +7,6 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "Sanitize")
   target_link_libraries(asterism PRIVATE ${MIMALLOC_LIBRARY})
   target_compile_definitions(asterism PRIVATE ASTERISM_MIMALLOC)
 endif()
-optimise_whole(asterism)
 set_target_properties(asterism PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 target_compile_definitions(asterism_cli PRIVATE ASTERISM_VERSION="${PROJECT_VERSION}")
 
