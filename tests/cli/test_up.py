@@ -182,6 +182,22 @@ def test_a_port_in_use_is_named_with_what_to_try(data):
         assert up.nodes[0]["cql"] == CQL + 1
 
 
+def test_a_taken_port_is_an_error_once_a_small_file_is_stored(data, tmp_path):
+    hdfs = "127.0.0.1", 8020 + OFFSET
+    with socket.create_server(hdfs), Up(data, "--nodes", 1, "--port-offset", OFFSET) as up:
+        assert up.nodes[0]["hdfs"] is None
+        assert command("verify", "--data", data).returncode == 0
+        up.stop()
+    assert not (data / "n1/data/files").exists()
+    (tmp_path / "small").write_text("a few bytes")
+    with Up(data) as up:
+        assert command("fs", "put", tmp_path / "small", "/small", "--data", data).returncode == 0
+        up.stop()
+    with socket.create_server(hdfs):
+        refused = command("up", "--data", data)
+    assert refused.returncode == 1 and "--hdfs-port chooses another port" in refused.stderr
+
+
 def test_one_port_of_a_service_may_be_off(data):
     with Up(data, "--nodes", 1, "--port-offset", OFFSET, "--bitcoin-port", 0) as up:
         assert up.nodes[0]["bitcoin"] is None and answers(up.nodes[0], "ethereum")

@@ -306,6 +306,46 @@ def long_functions(tree, exempt):
     return wrong
 
 
+# service: (its own files, the words that name it)
+SERVICE_NAMES = {
+    "tables": (r"src/(datastore|cli/tables)/|console/src/(tables|levels)\.", r"datastore|cql|tables_commands|cli/tables"),
+    "log": (r"src/(messaging|cli/log)/|console/src/log\.", r"messaging|kafka|topic|log_commands|cli/log/|LogPage"),
+    "files": (r"src/(filesystem|cli/fs|cli/mount)/|console/src/files\.",
+              r"filesystem/|hdfs|trash|describe_files|files_commands|cli/fs/|FilesPage"),
+    "ledgers": (r"src/(ledger|cli/ledger)/|console/src/(bitcoin|ethereum|chain\w+)\.", r"ledger|ethereum|bitcoin|ChainsPage"),
+}
+
+
+def count_service_names(tree):
+    """{"service file": lines of product code that name the service}, for files that are not its own."""
+    found = {}
+    for name in tree.sources() + [name for name in tree.files if name.endswith(".ts")]:
+        code = [] if is_equipment(name) else [line.split("// ")[0] for line in tree.text(name).splitlines()]
+        for service, (own, words) in SERVICE_NAMES.items():
+            # Ethereum's events and ZMQ have topics of their own.
+            if re.match(own, name) or (service == "log" and re.match(SERVICE_NAMES["ledgers"][0], name)):
+                continue
+            if lines := len(list(filter(re.compile(words, re.I).search, code))):
+                found[f"{service} {name}"] = lines
+    return found
+
+
+def named_services(tree, allowed):
+    """The places that name a service outside its folders, against the frozen list, which may only shrink."""
+    found = count_service_names(tree)
+    return [f"{key}: named in {found.get(key, 0)} lines, and {allowed.get(key, 0)} are listed: " +
+            ("use the service's descriptor" if found.get(key, 0) > allowed.get(key, 0) else "shorten the list")
+            for key in sorted(found | allowed) if found.get(key) != allowed.get(key)]
+
+
+def handmade_nodes(tree):
+    """Only cluster/member owns the parts of a member."""
+    part = r"(?:Host|MetadataService|GroupKeeper|GroupClient|GroupVerifier)"
+    owned = re.compile(rf"<(?:raft::)?{part}>|^ *(?:raft::)?{part} \w+[;({{]", re.M)
+    return [f"{name}: makes a part of a member: use Member or TestMember" for name in tree.files
+            if name.endswith((".h", ".cc")) and not name.startswith("src/cluster/member.") and owned.search(tree.text(name))]
+
+
 # In pieces, so that this file passes its own test.
 FORBIDDEN = {
     "an absolute path of one machine": re.compile(r"(?<![\w.~}$-])/(" + "work|root|" + r"home/\w+)/"),

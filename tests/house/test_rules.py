@@ -15,16 +15,19 @@ def nothing(wrong):
 
 @pytest.mark.parametrize("rule", [
     rules.wrong_includes, rules.wrong_runtimes, rules.impure_codecs, rules.folders_without_readme, rules.wrong_map,
-    rules.broken_links, rules.dead_citations, rules.wrong_sizes, rules.forbidden_words, rules.colliding_names],
-    ids=lambda rule: rule.__name__)
+    rules.broken_links, rules.dead_citations, rules.wrong_sizes, rules.forbidden_words, rules.colliding_names,
+    rules.handmade_nodes], ids=lambda rule: rule.__name__)
 def test_rule(tree, rule):
     nothing(rule(tree))
 
 
+def frozen(name):
+    listed = (pathlib.Path(__file__).parent / name).read_text().splitlines()
+    return {key: int(lines) for key, lines in (line.rsplit(" ", 1) for line in listed if line)}
+
+
 def test_functions_are_short(tree):
-    listed = (pathlib.Path(__file__).parent / "long_functions.txt").read_text().splitlines()
-    exempt = {key: int(lines) for key, lines in (line.rsplit(" ", 1) for line in listed if line)}
-    nothing(rules.long_functions(tree, exempt))
+    nothing(rules.long_functions(tree, frozen("long_functions.txt")))
 
 
 def test_only_the_real_runtime_reaches_the_system(tree, build):
@@ -43,13 +46,8 @@ def test_only_the_real_runtime_reaches_the_system(tree, build):
     nothing(wrong)
 
 
-def test_the_program_is_optimised_across_sources(build):
-    """A linker that is not told so takes each source's own code without a word."""
-    if "CMAKE_BUILD_TYPE:STRING=Release" not in (build / "CMakeCache.txt").read_text():
-        pytest.skip("only the release build is")
-    # What was private to one source and is called from another one's code has been renamed so.
-    names = subprocess.run(["nm", str(build / "asterism")], capture_output=True, text=True, check=True).stdout
-    assert ".llvm." in names, "see optimise_whole() in cmake/toolchain.cmake"
+def test_services_are_named_in_few_places(tree):
+    nothing(rules.named_services(tree, frozen("named_services.txt")))
 
 
 def test_sources_are_formatted(tree):

@@ -31,6 +31,19 @@ def test_private_names_that_collide(plant):
     assert rules.colliding_names(tree) == [f"src/raft/b.cc: {name} is also defined in src/raft/a.cc" for name in "fk"]
 
 
+def test_a_service_that_is_named_outside_its_folder(plant):
+    tree = plant({"src/node/a.cc": "int kafka_port;\n// Kafka\n", "src/messaging/b.cc": "int kafka_port;\n"})
+    assert rules.named_services(tree, {"log src/node/a.cc": 1}) == []
+    assert "use the service's descriptor" in rules.named_services(tree, {})[0]
+    assert "shorten the list" in rules.named_services(tree, {"log src/node/a.cc": 2})[0]
+
+
+def test_a_node_that_is_put_together_by_hand(plant):
+    tree = plant({"src/raft/a_test.cc": "  raft::Host host;\n", "src/raft/b.h": "std::unique_ptr<GroupKeeper> k;\n",
+                  "src/raft/c.h": "  raft::Host& host;\n", "src/cluster/member.h": "  raft::Host host;\n"})
+    assert [line.split(":")[0] for line in rules.handmade_nodes(tree)] == ["src/raft/a_test.cc", "src/raft/b.h"]
+
+
 def test_services_that_know_one_another(plant):
     tree = plant({"src/messaging/a.cc": '#include "datastore/b.h"\n', "src/datastore/b.h": ""})
     assert "services do not know one another" in rules.wrong_includes(tree)[0]

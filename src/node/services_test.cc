@@ -1,0 +1,69 @@
+#include "node/services.h"
+
+#include <gtest/gtest.h>
+
+#include <fstream>
+#include <set>
+
+namespace asterism::services_test {
+
+using Rows = std::vector<std::string>;
+
+/// The rows of the table below a heading of docs/cluster.md, without backquotes and without the last column.
+Rows documented(std::string_view heading) {
+  std::ifstream page("docs/cluster.md");
+  std::string line;
+  while (std::getline(page, line) && line != heading) continue;
+  while (std::getline(page, line) && !line.starts_with("|---")) continue;
+  Rows rows;
+  while (std::getline(page, line) && line.starts_with('|')) {
+    std::erase(line, '`');
+    rows.push_back(line.substr(2, line.rfind(" | ") - 2));
+  }
+  return rows;
+}
+
+TEST(Services, TheDocsListExactlyTheirPorts) {
+  Rows rows;
+  for (const auto& [service, port] : all_ports()) {
+    std::string standard = std::to_string(port.standard);
+    if (port.setting != nullptr)
+      standard += fmt::format("; {} by {}", port.standard_with_setting, port.setting->option);
+    rows.push_back(fmt::format("{} | {}_port | {} | {}", service.name, port.name, port.option(), standard));
+  }
+  EXPECT_EQ(documented("### Ports of services"), rows);
+}
+
+TEST(Services, TheDocsListExactlyTheirSettings) {
+  Rows rows;
+  const auto or_none = [](std::string_view text) { return text.empty() ? "none" : text; };
+  for (const ServiceSetting* setting : all_settings()) {
+    std::string values = setting->choices.empty() ? "text" : fmt::to_string(fmt::join(setting->choices, ", "));
+    if (setting->type == ServiceSetting::Type::number)
+      values = fmt::format("{} {}", setting->least,
+                           setting->most == INT64_MAX ? "or more" : fmt::format("to {}", setting->most));
+    rows.push_back(
+        fmt::format("{} | {} | {} | {}", setting->name, or_none(setting->option), values, or_none(setting->standard)));
+  }
+  EXPECT_EQ(documented("### Settings of services"), rows);
+}
+
+TEST(Services, NoTwoDeclareTheSame) {
+  std::set<std::string> seen;
+  const auto once = [&](const char* kind, const auto& name) {
+    EXPECT_TRUE(seen.insert(fmt::format("{} {}", kind, name)).second) << kind << " " << name;
+  };
+  for (const ServiceDescriptor& service : all_services()) {
+    once("service", service.name);
+    once("folder", service.data_folder);
+    for (const std::string_view resources : service.resources) once("resources", resources);
+  }
+  for (const auto& [service, port] : all_ports()) {
+    once("port", port.name);
+    if (port.standard != 0) once("port", port.standard);
+  }
+  for (const ServiceSetting* setting : all_settings()) once("setting", setting->name);
+  for (const Defect& defect : all_defects()) once("defect", defect.name);
+}
+
+}  // namespace asterism::services_test
