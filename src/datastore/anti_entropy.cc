@@ -425,7 +425,7 @@ Task<void> AntiEntropy::rounds() {
     for (const auto& [id, shard] : cluster_.shards()) {
       if (!looks_after(shard)) continue;
       auto known = seen_.find(id);
-      // A replica that is alone differs from nobody, and what it may forget is old: even the first look can wait.
+      // A sole replica has no peer to differ from, and purges only old data: even the first look can wait.
       if (known == seen_.end() && shard.replicas.size() == 1)
         known = seen_.emplace(id, Seen{executor_.now(), UINT64_MAX}).first;
       if (known != seen_.end() && (known->second.writes == writes || shard.replicas.size() == 1) &&

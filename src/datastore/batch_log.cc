@@ -111,14 +111,14 @@ Task<Result<BatchLog::Entry>> BatchLog::keep(Bytes batch, Instant deadline) {
   Status kept = co_await with_deadline(deadline, store(entry.id, batch));
   co_await elsewhere.join();
   if (kept) co_return entry;
-  forget(entry);  // it may be written down all the same, and would be finished in a later life
+  forget(entry);  // it may be stored all the same, and would be replayed after a restart
   co_return fail(kept.error());
 }
 
 void BatchLog::forget(Entry entry) {
   tasks_.spawn([](BatchLog& self, Entry one) -> Task<void> {
     if (co_await self.forget_now(one)) co_return;
-    self.log_.warning("a batch that is finished stays written down, and is finished again");
+    self.log_.warning("cannot remove a finished batch from the batch log; it will be replayed");
     self.finish(one);
   }(*this, entry));
 }
@@ -213,7 +213,7 @@ Task<Result<Bytes>> BatchLog::serve_forget(RpcRequest request) {
   ByteReader in(request.payload);
   const uint64_t id = in.u64_le();
   if (in.failed()) co_return fail(ErrorCode::invalid_argument, "a malformed batch id");
-  // What could not be removed is taken over when it is due.
+  // A batch that could not be removed is taken over when it is due.
   CO_TRY_STATUS(co_await remove(id));
   if (auto held = foreign_.extract(id)) foreign_bytes_ -= held.mapped();
   co_return Bytes{};

@@ -35,16 +35,16 @@ class BatchLog {
            Replica& replica, Write write, Log log);
   ~BatchLog();
 
-  /// Begins to finish what an earlier life held, and what other nodes leave behind.
+  /// Begins to finish batches from before the restart, and those that other nodes leave behind.
   Status start();
   static Bytes encode(std::span<const BytesView> mutations);
-  /// From then on nothing is kept: not for others, and whoever coordinates asks refusing() first.
+  /// From then on nothing is kept: not for others, and the coordinator asks refusing() first.
   void refuse(bool refuse) { refusing_ = refuse; }
   bool refusing() const { return refusing_; }
   /// Errors: those of the store.
   Result<bool> holds_any() const;
   /// When the first of the batches that are being finished here was left behind; never() where there is none, and far
-  /// back for those of an earlier life. While hints wait, one that was finished may be among them, and still counts.
+  /// back for those from before a restart. While hints wait, one that was finished may be among them, and still counts.
   Instant finishing_since(bool hints_wait);
   /// Durable here, and on another node where one is up that takes it within half a second. After an error the batch
   /// may be finished all the same. Errors: timeout, and those of Replica::write_own.

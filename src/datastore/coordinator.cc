@@ -259,8 +259,8 @@ class Coordinator::Parts {
 
 struct Coordinator::WriteState : Tally {
   bool hint_counts = false;  // ANY
-  /// This node's own copy is awaited where it would answer a read of the same level: who writes and then reads here
-  /// finds what he wrote, although another replica was faster.
+  /// This node's own copy is awaited where it would answer a read of the same level: a client then reads its own writes
+  /// here, even if another replica was faster.
   bool own_awaited = false;
   RequestView view;
   Writes writes;

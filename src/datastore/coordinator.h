@@ -29,7 +29,7 @@ class Coordinator final : public TableService {
               Replica& replica, Hints& hints);
   ~Coordinator() override;
 
-  /// Begins to finish logged batches of an earlier life, and those that other nodes leave behind.
+  /// Begins to finish logged batches from before the restart, and those that other nodes leave behind.
   Status start();
 
   Task<Served<void>> write(TablePtr table, Mutation mutation, Consistency consistency, Instant deadline) override;
@@ -39,7 +39,7 @@ class Coordinator final : public TableService {
                               Instant deadline) override;
   void prefetch(const ReadCommand& command) override { replicas_.prefetch(command); }
 
-  /// Versions of rows as another cluster or an earlier life of this one had them: encoded mutations of one table, which
+  /// Versions of rows from another cluster or from this one's past: encoded mutations of one table, which
   /// have been checked (MutationView::decode), at least one, and whose tokens lie in one shard. Otherwise as write().
   /// Fails as a timeout where the shards change meanwhile: find them anew then, and write all of it again.
   Task<Served<void>> write_versions(TablePtr table, std::vector<Bytes> mutations, Consistency consistency,

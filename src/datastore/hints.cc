@@ -130,7 +130,7 @@ Task<void> Hints::deliver_loop() {
   }
 }
 
-/// What waits for a node that is gone goes to those that took its place.
+/// Hints for a removed node go to the nodes that took its place.
 bool Hints::reachable(NodeId target) const { return liveness_.up(target) || cluster_.node(target) == nullptr; }
 
 Task<void> Hints::deliver(NodeId target) {

@@ -22,7 +22,7 @@ class Hints {
  public:
   Hints(HintsOptions options, Member& member, const Schema& schema, Replica& replica);
 
-  /// Finds the hints of an earlier life and begins to deliver.
+  /// Loads the hints from before the restart and begins to deliver.
   Status start();
   /// Completes when the hint is durable here.
   Task<Status> store(NodeId target, Bytes mutation);
@@ -37,7 +37,7 @@ class Hints {
   const Counters& counters() const { return counters_; }
   /// Hints that wait, for every target.
   uint64_t waiting() const;
-  /// All that wait were stored after this moment; without an earlier bound where some are of an earlier life.
+  /// All that wait were stored after this moment; without an earlier bound where some predate the restart.
   Instant waiting_since() const;
   /// Those of each target that has any: how far it lags behind what this node coordinated.
   std::map<NodeId, uint64_t> waiting_for() const;

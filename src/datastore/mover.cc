@@ -146,11 +146,11 @@ Task<void> Mover::tell_caught_up() {
 
 Task<bool> Mover::propose(Bytes command) {
   auto told = co_await metadata_.tell(ClusterState::section_name, std::move(command), executor_.now() + propose_limit);
-  if (!told) log_.debug("the metadata log does not take news of a move: {}", told.error().to_string());
+  if (!told) log_.debug("cannot record a move's progress in the metadata log: {}", told.error().to_string());
   co_return told.has_value();
 }
 
-/// The node that comes serves by now. The one that leaves may go when nobody waits for what it holds for others.
+/// A joining node serves by now. A leaving node may go when no peer waits for writes that it holds.
 Task<void> Mover::say_ready() {
   const auto& change = cluster_.change();
   if (!change || change->ready || change->cancelled || change->subject() != self_) co_return;

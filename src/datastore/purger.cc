@@ -144,7 +144,7 @@ Task<void> Purger::tell(const Shard& shard, const std::vector<std::pair<uint32_t
   }
   const std::vector<NodeId> replicas = shard.replicas;
   for (NodeId replica : replicas) {
-    // Who does not hear of it is told again, because it has something left.
+    // A replica that misses the request is told again, because it has something left.
     if (!liveness_.up(replica)) continue;
     const auto told =
         co_await rpc_.call(replica, rpc_method::purge, request, executor_.now() + purge_rpc_timeout, RpcPriority::bulk);
@@ -194,7 +194,8 @@ Task<Result<Bytes>> Purger::serve_oldest_waiting(RpcRequest request) {
   if (shard.replicas.size() > 1 && shard.holds(self_)) CO_TRY_STATUS(co_await replica_.note_shared(ranges_of(shard)));
   const Duration oldest = coordinator_.oldest_waiting();
   if (oldest == Duration::max())
-    co_return fail(ErrorCode::unavailable, "writes of an earlier life wait on node {}", self_);
+    co_return fail(ErrorCode::unavailable, "node {} still has undelivered hints or batches from before its restart",
+                   self_);
   Bytes reply;
   ByteWriter(reply).u32_le(static_cast<uint32_t>(std::chrono::ceil<std::chrono::seconds>(oldest).count()));
   co_return reply;
@@ -240,7 +241,7 @@ struct Purger::Sweep {
   Bytes head;  // its partition is not over yet
 };
 
-/// Some keys more. What hides rows goes after them.
+/// Some keys more. Tombstones are purged after the rows that they hide.
 Status Purger::look(Sweep& sweep, std::vector<Replica::Purged>& found) {
   auto it = replica_.iterate({sweep.at, sweep.to, false});
   size_t keys = 0;

@@ -35,7 +35,7 @@ class Purger {
 
   /// Up to when deletions do not count when this replica is compared: others may have forgotten them.
   int64_t until_s(const Shard& shard, uint32_t table) const;
-  /// The same for a comparison by somebody who was told nothing.
+  /// The same for a comparison by a node that was told no limit.
   int64_t latest_until_s(const Table& table) const;
   /// A replica has something that was deleted, or expires, at `first_s`, and nothing earlier.
   void found(ShardId shard, uint32_t table, int64_t first_s);

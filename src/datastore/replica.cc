@@ -322,7 +322,7 @@ Status Replica::add_shared(KeyValueStore::Batch& batch, BytesView payload) {
   return {};
 }
 
-/// Where a cache knows what is stored, it gets the merged value, and so does the store: then nobody has to merge there
+/// Where a cache knows what is stored, it gets the merged value, and so does the store: then the store need not merge
 /// again. Otherwise the store collects versions.
 Status Replica::add_change(KeyValueStore::Batch& batch, BytesView key, size_t prefix_size,
                            const MutationView::Change& change) {
@@ -370,7 +370,7 @@ void Replica::clear_caches() {
   slices_.clear();
 }
 
-/// What they do not use is the memtable's meanwhile.
+/// The memtable borrows the memory that the caches do not use.
 void Replica::trim_caches() {
   while (cache_.bytes() + slices_.bytes() > options_.caches_bytes)
     cache_.oldest_use() < slices_.oldest_use() ? cache_.forget_oldest() : slices_.forget_oldest();

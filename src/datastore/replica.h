@@ -35,7 +35,7 @@ struct ReplicaOptions {
   Duration slice_time = std::chrono::milliseconds(1);  // for which a long read holds the core
   uint64_t row_cache_bytes = 8 << 20;
   uint64_t slice_cache_bytes = 8 << 20;
-  uint64_t caches_bytes = 16 << 20;  // of both together: what was used longest ago goes first, in either
+  uint64_t caches_bytes = 16 << 20;  // of both together: the least recently used entry is evicted first
   /// The store was lost with what the log has let go: what the log still holds is a part of what there was.
   bool lost_rows = false;
   Defects defects;
@@ -106,7 +106,7 @@ class Replica {
   uint64_t file_bytes_between(BytesView from, BytesView to) const { return store_.file_bytes_between(from, to); }
 
   /// Removes all rows of the tables whose numbers were dropped, those of writes under way included. A crash may bring
-  /// them back: whoever starts a replica calls this once.
+  /// them back: call this once when a replica starts.
   Task<Status> drop_tables(std::function<bool(uint32_t number)> was_dropped);
 
   struct Counters {
@@ -148,7 +148,7 @@ class Replica {
   Result<PartitionTop> top_of(BytesView prefix);
   Result<BytesView> row_at(BytesView key);
   void clear_caches();
-  /// After what was put there, when nobody looks into them any more.
+  /// Evicts entries over the limit. Call after insertions, once no view into the caches is in use.
   void trim_caches();
   bool wants_flush() const;
   Task<void> keep_short();

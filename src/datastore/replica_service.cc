@@ -115,7 +115,7 @@ Status ReplicaService::start() {
 
 Task<Status> ReplicaService::fence() {
   if (fence_ == unknown_fence)
-    co_return fail(ErrorCode::unavailable, "node {} does not know yet what it once knew of the metadata", self_);
+    co_return fail(ErrorCode::unavailable, "node {} has not recovered its metadata index yet", self_);
   const uint64_t index = metadata_.applied_index();
   if (fence_ < index) co_return co_await store_fence(index);
   co_return Status{};
@@ -246,7 +246,7 @@ Status ReplicaService::leave_out_purged(const RequestView& view, std::vector<Byt
 
 Status ReplicaService::check_readable(const ReadCommand& command) const {
   if (metadata_.applied_index() < fence_)
-    return fail(ErrorCode::unavailable, "node {} has forgotten some of the metadata", self_);
+    return fail(ErrorCode::unavailable, "node {} has not caught up with the metadata since its restart", self_);
   if (rebuilding_) return fail(ErrorCode::unavailable, "node {} is being rebuilt", self_);
   if (schema_.keyspace_of(command.table) == nullptr) return fail(ErrorCode::not_found, "the table was dropped");
   return {};

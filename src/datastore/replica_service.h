@@ -52,7 +52,7 @@ class ReplicaService {
   /// The same for several of one shard. Some may have been done where it fails, but not with overloaded.
   Task<Status> write_batch(const RequestView& view, std::vector<Bytes> mutations, Instant deadline);
   /// Likewise for those that come from a backup or another replica: what clients do not ask for counts
-  /// for no load. What this replica has been told to forget is left out.
+  /// for no load. Data that this replica was told to purge is left out.
   Task<Status> write_repair(const RequestView& view, std::vector<Bytes> mutations, Instant deadline);
   /// The encoded result, or its digest in 8 bytes.
   Task<Result<Bytes>> read(const RequestView& view, const ReadCommand& command, bool digest_only, Instant deadline);
@@ -65,7 +65,7 @@ class ReplicaService {
   Result<bool> begin_read(ReplicaRead& reading);
   /// Reads what is left, in turns with other long reads. In each of them the request must still belong here. True.
   Task<Result<bool>> finish_read(ReplicaRead& reading, const RequestView& view, Instant deadline);
-  /// Finds the fence of an earlier life. Before any request is served.
+  /// Loads the metadata index that was persisted before the restart. Call before any request is served.
   Status start();
   /// Makes durable that this node knows as much of the metadata as it knows now: whatever it forgets in a crash, it
   /// takes no request before it knows that much again. Errors: those of the replica, unavailable (fence_lost()).

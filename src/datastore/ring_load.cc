@@ -8,7 +8,7 @@ namespace asterism::datastore {
 constexpr Duration least_interval = std::chrono::seconds(1);
 constexpr size_t cells_of_a_range = 64;          // at most, that one range is noted in
 constexpr uint32_t most_table_number = 1 << 20;  // that is found without a look into the schema
-constexpr float idle = 1e-3f;                    // work a second that nobody misses
+constexpr float idle = 1e-3f;                    // work a second that is negligible
 
 RingLoad::Grid* RingLoad::find_grid(uint32_t table) {
   const Keyspace* keyspace = schema_.keyspace_of(table);
@@ -42,7 +42,7 @@ void RingLoad::advance(Instant now) {
     grid_of_table_.clear();
   }
   if (!advanced_) {
-    // Nobody knows in which time it was done.
+    // Discards the first counts: their interval is unknown.
     for (const auto& grid : grids_) grid->lately.fill(0);
     advanced_ = now;
     return;

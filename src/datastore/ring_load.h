@@ -12,13 +12,13 @@
 namespace asterism::datastore {
 
 /// The ring is cut into cells of one width, whatever the shards are, so that what is known of a cell outlives their
-/// moves, and what it says does not depend on who serves it. Keyspaces whose replicas are placed by the same rule are
-/// counted together. Used by one core. The schema must outlive it.
+/// moves, and what it says does not depend on which node serves it. Keyspaces whose replicas are placed by the same
+/// rule are counted together. Used by one core. The schema must outlive it.
 class RingLoad {
  public:
   static constexpr size_t cell_bits = 11, cells = 1 << cell_bits;
   static constexpr size_t most_rules = 64;  // work of keyspaces with further ones is not counted
-  /// What was done so long ago counts half.
+  /// Work of this age counts half.
   static constexpr Duration half_life = std::chrono::minutes(3);
   /// A node that counts for less long is taken to have been idle before, so that a moment's work is no load.
   static constexpr Duration least_time = std::chrono::minutes(1);
@@ -40,7 +40,7 @@ class RingLoad {
   /// Work that was spread between two tokens, the first of which is not behind the second.
   void add_between(uint32_t table, int64_t first, int64_t last, uint32_t work);
 
-  /// Takes what was counted into the means. Called at least every half minute or so by somebody; no timer of its own.
+  /// Takes what was counted into the means. Call it at least every half minute or so; no timer of its own.
   void advance(Instant now);
 
   /// Work a second in each cell, ascending by token, in reads of a small row; as of advance().

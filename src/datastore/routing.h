@@ -1,4 +1,4 @@
-// Who has to answer for a consistency level to be reached.
+// The replicas that have to answer for a consistency level to be reached.
 #pragma once
 
 #include <boost/container/small_vector.hpp>
@@ -27,7 +27,7 @@ struct Requirement {
 
   /// Whether that node's answer alone is enough.
   bool enough(NodeId node) const;
-  /// Everybody whose answer counts, each once; those that count twice first.
+  /// All nodes whose answers count, each once; those that count twice first.
   std::vector<NodeId> all_counted() const;
 };
 

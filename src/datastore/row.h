@@ -63,7 +63,7 @@ struct Row {
   std::vector<Cell> cells;                      // ascending by before(), one for each place
 
   bool empty() const { return !has_marker && deletion.none() && collections.empty() && cells.empty(); }
-  /// Whether a reader sees the row at all, who does not see the columns `dropped`.
+  /// Whether the row is visible at all, ignoring the columns `dropped`.
   bool is_live(int64_t now_s, std::span<const uint32_t> dropped = {}) const;
   /// Takes out what `by` hides.
   void hide(const DeletionTime& by);

@@ -25,7 +25,7 @@ class RowCache {
   RowCache(uint64_t max_bytes, uint64_t& uses);
   RowCache(const RowCache&) = delete;
 
-  /// The caller's hash, always the same for the same bytes: who looks ahead knows it before he has those.
+  /// The caller's hash, always the same for the same bytes: a prefetch knows the hash before the bytes.
   struct Key {
     BytesView bytes;
     uint32_t hash;

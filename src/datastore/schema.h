@@ -1,4 +1,4 @@
-// Keyspaces and tables, as the metadata log has them. Deterministic; read freely by everybody on the core.
+// Keyspaces and tables, as the metadata log has them. Deterministic; read freely by all code on the core.
 #pragma once
 
 #include <boost/unordered/unordered_flat_map.hpp>
@@ -107,7 +107,7 @@ class Schema final : public MetadataSection {
   TablePtr table(uint32_t number) const;
   /// The keyspace of the table with this number; null where there is no such table.
   const Keyspace* keyspace_of(uint32_t number) const;
-  /// What a new definition makes of the replication that somebody `wanted`, as Cassandra 5 does: without a factor as
+  /// What a new definition makes of the replication that the client `wanted`, as Cassandra 5 does: without a factor as
   /// many replicas as the keyspace has, or 1; `replication_factor` and no datacenter at all mean every one that there
   /// is. For proposals alone: what the log and snapshots hold is taken as it is. Errors: invalid_argument where no
   /// request could succeed, such as with a datacenter that there is not.

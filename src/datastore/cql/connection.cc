@@ -51,7 +51,7 @@ std::optional<PlainCredentials> decode_plain(BytesView token) {
   const size_t second = first == BytesView::npos ? first : token.find('\0', first + 1);
   if (second == BytesView::npos) return std::nullopt;
   const BytesView acts_for = token.substr(0, first), name = token.substr(first + 1, second - first - 1);
-  // Nobody acts for somebody else here.
+  // Acting as another user is not supported.
   if (name.empty() || (!acts_for.empty() && acts_for != name)) return std::nullopt;
   return PlainCredentials{std::string(name), std::string(token.substr(second + 1))};
 }
@@ -129,8 +129,7 @@ void Connection::look_ahead() {
   if (server_.prepared_.prefetch(id)) next_statement_ = id;
 }
 
-/// Lets others have the core. Who asks for far more than is taken on waits for a turn among his like: else the refusals
-/// alone, which cost little each, would take most of it.
+/// Yields. A connection that keeps exceeding the limit is paused: rejecting its requests would use most of the core.
 Task<void> Connection::pause() {
   if (std::exchange(refused_, 0) < refused_most) {
     co_await yield_now();
@@ -308,7 +307,7 @@ Task<void> Connection::run_request([[maybe_unused]] std::shared_ptr<Connection> 
   Ran ran{.begun = server_.executor_.now()};
   bool statement = true;
   if (closed_) {
-    statement = false;  // Nobody waits for it, and it has not begun.
+    statement = false;  // The client is gone, and the statement has not begun.
   } else if (auto* query = std::get_if<wire::Query>(&message)) {
     co_await run_query(*query, stream, ran);
   } else if (auto* execute = std::get_if<wire::Execute>(&message)) {

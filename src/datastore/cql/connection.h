@@ -25,7 +25,7 @@ struct Ran {
   bool failed = true;
 };
 
-/// Reads requests and starts them. What they answer is collected until the loop has looked for new work once more and
+/// Reads requests and starts them. Their answers are collected until the loop has looked for new work once more and
 /// all that is ready has run, but for no longer than answers_wait_most while later requests keep the core busy. A
 /// request that has been started runs to its end even where the client goes away, as its effects may be half done; it
 /// then holds only itself.

@@ -19,7 +19,7 @@ bool same_column(const Column& a, const Column& b) {
          a.descending == b.descending;
 }
 
-/// TRUNCATE changes a table's number only, which is nobody's business.
+/// TRUNCATE changes a table's number only, which clients do not see.
 bool same_table(const Table& a, const Table& b) {
   return a.options == b.options && a.dropped.size() == b.dropped.size() &&
          std::ranges::equal(a.columns, b.columns, same_column);

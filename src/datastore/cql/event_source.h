@@ -18,7 +18,7 @@ std::vector<wire::SchemaChange> schema_changes(const Keyspaces& before, const Ke
 /// Used by one core.
 class EventSource {
  public:
-  /// `tell` receives every event. What is referred to must outlive it.
+  /// `tell` receives every event. The references must outlive it.
   EventSource(NodeId self, Duration up_event_delay, Executor& executor, const ClusterState& cluster,
               const datastore::Schema& schema, const Liveness& liveness, std::function<void(const wire::Event&)> tell);
 

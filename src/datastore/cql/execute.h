@@ -22,10 +22,10 @@ class MetadataService;
 
 namespace asterism::cql {
 
-/// Who gets an answer.
+/// The client that gets an answer.
 class Recipient {
  public:
-  /// Nobody waits for it any more.
+  /// The client no longer waits for the answer.
   virtual bool gone() const = 0;
   /// Earlier answers have to be taken first; `taken` is woken whenever some were.
   virtual bool full() const = 0;
@@ -37,7 +37,7 @@ class Recipient {
 
 /// What a request says beside its statement.
 struct QueryOptions {
-  /// Who asks, where somebody logged in; must outlive the execution.
+  /// The logged-in user, if any; must outlive the execution.
   const Principal* principal = nullptr;
   wire::Consistency consistency = wire::Consistency::one;
   std::optional<wire::Consistency> serial_consistency;
@@ -49,8 +49,7 @@ struct QueryOptions {
   std::optional<int32_t> now_in_seconds;  // v5: instead of the node's clock for expiry
   int64_t now_s(int64_t now_us) const { return now_in_seconds ? *now_in_seconds : now_us / 1'000'000; }
   Instant deadline = Instant::never();
-  /// What a SELECT that reads several times has for each of them, also behind the deadline: who counts a large table
-  /// waits for it.
+  /// Time for each read of a SELECT with several, even past the deadline, so that a large table can be counted.
   Duration read_limit{0};
   /// A SELECT does not begin while it is full, and reads no more once it is gone. Must outlive the execution.
   Recipient* recipient = nullptr;
@@ -91,7 +90,7 @@ class SchemaChanges {
 };
 std::unique_ptr<SchemaChanges> make_schema_changes(MetadataService& metadata);
 
-/// Executes statements for all sessions of a core. What it is given must outlive it, and it must outlive its tasks.
+/// Executes statements for all sessions of a core. Its arguments must outlive it, and it must outlive its tasks.
 class StatementExecutor {
  public:
   StatementExecutor(Catalog catalog, datastore::TableService& tables, SchemaChanges& changes, const Clock& clock,
@@ -99,9 +98,9 @@ class StatementExecutor {
 
   const Catalog& catalog() const { return catalog_; }
 
-  /// From now on nothing is executed for those who have not logged in.
+  /// From now on nothing is executed for clients that have not logged in.
   void require_principals() { principals_required_ = true; }
-  /// Why `principal` may not execute the plan; null stands for somebody who has not logged in. execute() asks itself.
+  /// Why `principal` may not execute the plan; null is a client that has not logged in. execute() asks itself.
   std::optional<wire::ErrorResponse> refusal(const Plan& plan, const Principal* principal) const;
 
   /// SELECT, INSERT, UPDATE, DELETE, BATCH, USE and schema statements. Plan and options must outlive the task.

@@ -30,7 +30,7 @@ struct JsonQueryContext {
   std::string cluster_name;
   Executor& executor;
   Audit audit = {};
-  const Principal* principal = nullptr;  // who asks; null where nobody has to log in
+  const Principal* principal = nullptr;  // the caller; null where no login is required
   Address from = {};
 };
 

@@ -38,7 +38,7 @@ struct UsePlan {
 /// Immutable; shared by any number of executions at once. It keeps the Table it was made for, so it stays usable after
 /// the schema changed, but describes and reads what was: a server makes a new plan where is_current() is false.
 struct Plan {
-  // What every execution looks at comes first: with many statements in turn each line of memory costs time.
+  // Fields that every execution reads come first: with many statements in turn each line of memory costs time.
   /// Schema::version_index() when it was made.
   uint64_t schema_version = 0;
   std::variant<std::shared_ptr<const SelectPlan>, std::shared_ptr<const WritePlan>, std::shared_ptr<const BatchPlan>,
@@ -47,7 +47,7 @@ struct Plan {
   /// One for each bind marker, in the order of the text. The names are Cassandra's: the column's, "[limit]",
   /// "in(col)", "value(col)", "partition key token" and so on.
   std::vector<wire::ColumnSpec> bind_markers;
-  /// What whoever executes it must be allowed; nothing for USE and for the system tables that everybody reads.
+  /// Permissions that the caller needs; none for USE and for public system tables.
   std::vector<Need> needs;
   /// `result`, for the answers.
   wire::EncodedMetadata encoded_result;

@@ -27,8 +27,8 @@ struct SchemaStep {
 Answer<SchemaStep> make_schema_step(const SchemaPlan& plan, const Catalog& catalog, Random& random,
                                     int64_t timestamp_us);
 
-/// What changes for users in the same step: whoever makes something may do everything with it, and grants on what is
-/// dropped go. A command of AccessState, or empty.
+/// Changes of permissions in the same step: the creator of a resource gets all of them, and grants on a dropped one are
+/// revoked. A command of AccessState, or empty.
 Bytes access_command(const SchemaPlan& plan, const Principal* principal);
 /// "CREATE TABLE <table shop.orders>", for the audit log.
 std::string summary(const SchemaPlan& plan);

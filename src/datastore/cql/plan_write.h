@@ -18,7 +18,7 @@ struct ColumnChange {
   Expression value;    // null deletes
 
   /// Whether the collection must be read first: a list to find elements, a set or map to find what is stored in other
-  /// spellings of the same keys. So equal values are one element, whoever wrote 1.50 and whoever says 1.5 now.
+  /// spellings of the same keys. So equal values are one element, even if written as 1.50 and as 1.5.
   bool reads() const {
     if (!column->type.is_multi_cell()) return false;
     if (column->type.kind() == TypeKind::list) return kind == Kind::element || kind == Kind::remove;

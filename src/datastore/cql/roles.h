@@ -6,9 +6,9 @@
 
 namespace asterism::cql {
 
-/// Who asks, and how the answer is written.
+/// The caller, and how the answer is written.
 struct RoleRequest {
-  const Principal* principal = nullptr;  // null: nobody has to log in, and everybody may do everything
+  const Principal* principal = nullptr;  // null: no login is required, and everything is allowed
   Address from;
   std::string keyspace;  // the session's
   Instant deadline = Instant::never();
@@ -17,7 +17,7 @@ struct RoleRequest {
 };
 
 /// Not prepared and not planned: checked against users and schema of the moment. Rules and texts are Cassandra's, and
-/// where it would let somebody make himself a superuser, stricter. What it is given must outlive it.
+/// where it would let a role make itself a superuser, stricter. Its arguments must outlive it.
 class RoleStatements {
  public:
   RoleStatements(Catalog catalog, const AccessState& access, SchemaChanges& changes, Authenticator& authenticator)
@@ -38,7 +38,7 @@ class RoleStatements {
 /// "CREATE ROLE <role ada>", for the audit log: without passwords.
 std::string summary(const RoleStatement& statement, const std::string& keyspace);
 
-/// Nothing where the plan changes no schema. `principal` is null where nobody has to log in.
+/// Nothing where the plan changes no schema. `principal` is null where no login is required.
 void audit_schema_change(const Audit& audit, const Principal* principal, const Address& from, const Plan& plan,
                          const Outcome& outcome);
 

@@ -64,18 +64,18 @@ struct CqlCounters {
   uint64_t events_sent = 0;
 };
 
-/// Who may use the server. What it refers to must outlive it.
+/// The server's access control. Its references must outlive it.
 struct CqlAccess {
   const AccessState& state;
   Authenticator& authenticator;
-  bool required = false;            // clients must log in; otherwise everybody may do everything
+  bool required = false;            // clients must log in; otherwise everything is allowed
   RequestLimits* limits = nullptr;  // of users; may be null
 };
 
 class Connection;
 class EventSource;
 
-/// Used by one core. What it is given must outlive it; its catalog is that of `statements`. Names and addresses of
+/// Used by one core. Its arguments must outlive it; its catalog is that of `statements`. Names and addresses of
 /// nodes come from `cluster`: endpoint "cql" is the port that clients are told.
 class CqlServer {
  public:
@@ -88,7 +88,7 @@ class CqlServer {
 
   /// May be called for several addresses. Errors: those of Network::listen.
   Status listen(const Address& address);
-  /// Serves nobody any more: every connection ends.
+  /// Stops serving: every connection ends.
   void stop();
   /// For a node that is about to stop: takes no new connections; answers every new request with IsBootstrapping, which
   /// has drivers ask another node. Requests under way go on.

@@ -65,7 +65,7 @@ Result<datastore::DataType> data_type_of(const WireType& type);
 /// The first version that has an id for the type and all that is in it.
 Version first_version(const WireType& type);
 
-/// What `version` has no id for is sent as a custom type by its class, which its drivers know.
+/// A type that `version` has no id for is sent as a custom type by its class, which its drivers know.
 /// Errors: invalid_argument where the parameters do not fit the id, too_large where a count or string does not fit.
 Status encode_type(const WireType& type, Version version, ByteWriter& out);
 /// Errors: corrupt, unsupported (an unknown id), too_large (depth).
