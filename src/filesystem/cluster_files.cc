@@ -14,7 +14,7 @@ namespace {
 constexpr uint32_t piece_ids_at_once = 100;
 constexpr Duration renew_every = FileWriter::lease / 3;
 
-/// Who makes a path below his home before that is there may not write to the directory above.
+/// Creating a path below a missing home can be unauthorized: the user may not write to the directory above.
 bool may_lack_home(const Error& error) {
   return error.code == ErrorCode::not_found || error.code == ErrorCode::unauthorized;
 }

@@ -67,7 +67,7 @@ class ClusterFiles final : public Files {
   /// Of a piece that a quota kept out of its file no copy stays.
   void drop_refused(const Error& error, const files::proto::Piece& piece);
   std::set<ClusterWriter*>& writers() { return writers_; }
-  /// Runs on after whoever asked for it is gone.
+  /// The task continues after its caller is gone.
   void run(Task<void> task) { tasks_.spawn(std::move(task)); }
 
  private:

@@ -42,7 +42,7 @@ json::object to_json(std::string_view name, const Names::Entry& entry) {
 FileUser FileBrowser::user_of(const HttpRequest& request) const {
   if (context_.logins == nullptr) return FileUser::named("console");
   const auto login = credentials_of(request);
-  if (!login) return FileUser::named("root");  // who knows the folder's secret
+  if (!login) return FileUser::named("root");  // the caller knows the folder's secret
   return FileUser::of(Principal(context_.access, login->name));
 }
 

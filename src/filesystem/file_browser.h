@@ -8,7 +8,7 @@
 
 namespace asterism {
 
-/// Whoever has logged in acts in his own name, a superuser as an administrator; where nobody has to, everybody is
+/// Requests run as the logged-in user, a superuser as an administrator; where no login is required, as
 /// "console". Used by one core.
 class FileBrowser {
  public:

@@ -14,7 +14,7 @@
 
 namespace asterism {
 
-/// In whose name something is done. Whether he is that user is the protocol's business.
+/// The user of an operation. Authentication is left to the protocol.
 struct FileUser {
   std::string name;
   std::vector<std::string> groups;
@@ -22,8 +22,7 @@ struct FileUser {
   /// What a client asks again elsewhere, where the first node does not answer, takes effect once. 0: it does not.
   uint64_t request = 0;
 
-  /// For protocols that believe what clients say: "root" and "hdfs" are administrators, everybody has a group of his
-  /// own.
+  /// For protocols that believe what clients say: "root" and "hdfs" are administrators, each user has its own group.
   static FileUser named(std::string name);
   /// A role that logged in: the roles that it is a member of are its groups, and superusers are administrators.
   static FileUser of(const Principal& login);
@@ -34,7 +33,7 @@ class FileReader {
  public:
   static constexpr size_t read_bytes_max = 1 << 20;
 
-  /// Where a part of the content lies, for those who work beside their data.
+  /// Where a part of the content lies, for clients that work beside their data.
   struct Part {
     uint64_t offset = 0, bytes = 0;
     uint64_t piece = 0;         // that it is the beginning of; 0: it is read through the file, at any node
@@ -49,7 +48,7 @@ class FileReader {
   virtual Task<Result<Bytes>> read(uint64_t offset, size_t size) = 0;
 };
 
-/// The one writer of a file. What it writes goes behind what is there. Others see the file grow in pieces, and whole
+/// The one writer of a file. It appends. Others see the file grow in pieces, and whole
 /// once it is closed. Calls of one writer do not overlap, but for flush() and sync().
 ///
 /// The file is the writer's as long as the object and its node live, and free for others at most `lease` later. A
@@ -122,13 +121,13 @@ class Files {
   /// What a directory may hold, and what is there. That takes time as summarize() does where there is no quota.
   virtual Task<Result<Names::Quota>> quota(FileUser user, std::string path) = 0;
 
-  /// Errors: also already_exists where somebody else writes the file.
+  /// Errors: also already_exists where another client writes the file.
   virtual Task<Result<std::shared_ptr<FileWriter>>> create(FileUser user, std::string path, Creation creation) = 0;
   virtual Task<Result<std::shared_ptr<FileWriter>>> append(FileUser user, std::string path) = 0;
   virtual Task<Status> truncate(FileUser user, std::string path, uint64_t bytes) = 0;
   /// Writes anywhere in a file, all at once. `next` gives the bytes of all ranges, in any portions. Completes when they
   /// outlive the loss of power everywhere. The owner may, whatever the mode says. Errors: also already_exists where
-  /// somebody writes the file.
+  /// a client writes the file.
   virtual Task<Result<Names::Entry>> edit(FileUser user, std::string path, Edit edit,
                                           std::function<Task<Result<Bytes>>()> next) = 0;
   virtual Task<Result<Names::Entry>> make(FileUser user, std::string path, New made) = 0;

@@ -109,7 +109,7 @@ Status Names::make_directory(const Caller& caller, BytesView path, uint16_t mode
   for (const Bytes& name : found.missing) {
     above.record.count(1, true, caller);
     changes.push_back(above.put());
-    // Whoever makes directories above another can enter them.
+    // The caller can enter the parent directories that it creates.
     const uint16_t own = &name == &found.missing.back() ? 0 : 0300;
     Place made{{}, Record::make(caller, Kind::directory, id++, mode | own, above.record.entry)};
     made.move(changes, key_of('e', above.record.entry.id, name));
@@ -159,7 +159,7 @@ Result<Names::Entry> Names::link(const Caller& caller, BytesView from, BytesView
   if (target.missing.size() > 1) return fail(ErrorCode::not_found, "{}: its directory does not exist", to);
   Place& directory = target.last();
   if (!may(caller, directory.record.entry, writable)) return denied(caller, to, "make it in its directory");
-  // Else anybody could keep what others remove.
+  // Else any user could keep files that others remove.
   if (caller.user != entry.owner && !may(caller, entry, readable | writable))
     return denied(caller, from, "link it without the rights to read and write it");
   if (entry.links >= links_max) return fail(ErrorCode::too_large, "{}: a file has at most {} names", from, links_max);

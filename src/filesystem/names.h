@@ -57,7 +57,7 @@ class Names {
   /// for directories with a quota, and its steps do what older replicas would do in another way.
   static constexpr uint8_t first_format = 1, links_format = 2, steps_format = 3;
 
-  /// Who takes a step, and when.
+  /// The user and the time of a step.
   struct Caller {
     std::string user;
     std::vector<std::string> groups;
@@ -79,7 +79,7 @@ class Names {
     uint8_t copies = 0;     // of a file's pieces; 0: as many as usual
     uint64_t version = 0;   // of a file's content: each change makes another
     uint64_t device = 0;    // the number of a device
-    /// Names of a file; 0: it was removed while somebody had it open, by `remover`. Of a directory 2 and one for each
+    /// Names of a file; 0: it was removed while a client had it open, by `remover`. Of a directory 2 and one for each
     /// directory in it, or 1 where these were not counted.
     uint64_t links = 1;
     std::string remover{};
@@ -134,14 +134,14 @@ class Names {
   /// The content of a symbolic link is where it leads.
   Result<Entry> make_file(const Caller& caller, BytesView path, uint16_t mode, const Content& content,
                           Kind kind = Kind::file, uint64_t device = 0);
-  /// Gives a file another name: all of them are equal. For whoever may read and write it, or owns it.
+  /// Gives a file another name: all of them are equal. Needs ownership, or read and write permission.
   Result<Entry> link(const Caller& caller, BytesView from, BytesView to);
   /// Replaces the content of a file.
   Status write(const Caller& caller, BytesView path, const Content& content);
   /// `recursive`: also a directory that is not empty, whose entries are gone at once and swept later. Only the rights
   /// to the directory above are asked for.
-  /// `keep`: somebody has the file open. It is found by its id until it is removed again, or forsaken, by who removed
-  /// it, its owner and administrators.
+  /// `keep`: a client has the file open. It is found by its id until it is removed again, or forsaken, by its remover,
+  /// its owner and administrators.
   Status remove(const Caller& caller, BytesView path, bool recursive, bool keep = false);
   /// `replace`: a file may take the place of a file, and a directory that of an empty one. Nothing happens to two names
   /// of one file. `keep`: the replaced file, as above.
@@ -151,7 +151,7 @@ class Names {
   Status set_mode(const Caller& caller, BytesView path, uint16_t mode);
   /// Empty ones stay as they are. Owners may choose among their groups; the rest is for administrators.
   Status set_owner(const Caller& caller, BytesView path, const std::string& owner, const std::string& group);
-  /// For whoever may write it, as are times and attributes; times for its owner too. Errors: invalid_argument for a
+  /// For users with write access, as are times and attributes; times for its owner too. Errors: invalid_argument for a
   /// directory.
   Status set_copies(const Caller& caller, BytesView path, uint8_t copies);
   Status set_times(const Caller& caller, BytesView path, WallTime modified, WallTime accessed);

@@ -31,7 +31,7 @@ class NamesClient {
   /// Up to `max` pieces of which the node should have copies, ascending from `from` on. Errors: unavailable, timeout.
   Task<Result<std::vector<uint64_t>>> held_by(NodeId node, uint64_t from, uint32_t max);
 
-  /// What this node leads; null where another does, or nobody.
+  /// The state machine if this node is the leader, else null.
   const NamesMachine* led() const;
   ServiceGroup& group() { return group_; }
   bool exists() const { return bool(group_.id()); }

@@ -18,7 +18,7 @@ class NamesMachine final : public raft::StoredMachine {
   static constexpr uint16_t root_mode = 01777;
   /// By one step: all replicas have to agree on them.
   static constexpr size_t entries_swept_at_once = 500, leases_ended_at_once = 500;
-  /// A removed file that somebody has open, who touches it more often than that.
+  /// How long a removed, open file is kept; its client touches it more often than that.
   static constexpr Duration unlinked_kept = std::chrono::hours(24);
 
   NamesMachine(StateStore& store, ShardId group) : StoredMachine(store, group) {}
@@ -69,7 +69,7 @@ class NamesMachine final : public raft::StoredMachine {
     WallTime until;
   };
   Result<std::optional<Lease>> lease_of(uint64_t file) const;
-  /// Errors: already_exists where somebody writes it.
+  /// Errors: already_exists where the file has a writer.
   Status check_unwritten(uint64_t file, std::string_view path, WallTime now) const;
   Status take_lease(uint64_t file, uint64_t writer, std::string_view path, WallTime now);
   Status put_lease(uint64_t file, uint64_t writer, WallTime now);

@@ -1,4 +1,4 @@
-// What clients do to the contents of files, and who may write them.
+// Changes to the contents of files, and writers' leases.
 #include "filesystem/files.h"
 #include "filesystem/names_machine.h"
 
@@ -7,7 +7,7 @@ namespace asterism {
 namespace {
 
 // Keys beside those of Names and PiecePlaces:
-//   w <file>  who writes it
+//   w <file>  the writer's lease
 Bytes lease_key(uint64_t file) {
   Bytes key = "w";
   ByteWriter(key).u64_be(file);
@@ -139,7 +139,7 @@ Status NamesMachine::truncate(const Names::Caller& caller, const std::string& pa
   return names_.write(caller, path, content);
 }
 
-/// The owner may, whatever the mode says: it was checked when he opened the file.
+/// The owner may, whatever the mode says: it was checked when the file was opened.
 Result<NamesMachine::Answer> NamesMachine::edit(const Names::Caller& caller, const Step& step) {
   const std::string& path = step.path();
   const auto& edit = step.edit();

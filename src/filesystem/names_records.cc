@@ -334,7 +334,7 @@ Result<Names::Walk> Names::descend(const Caller& caller, BytesView path, const s
     TRY(const auto value, map_.get(key));
     if (!value || names.size() > 1) return fail(ErrorCode::not_found, "{} does not exist", path);
     TRY(Record record, Record::decode(key, *value));
-    // Where nobody knows who removed it, its mode has to do.
+    // If the remover is unknown, the mode alone decides.
     if (caller.format >= steps_format && record.entry.links == 0 && !keeps(caller, record.entry))
       return denied(caller, path, "use it, as it was removed");
     walk.found.push_back({std::move(key), std::move(record)});

@@ -36,7 +36,7 @@ OrderedMap::Change located(uint64_t id, BytesView entry_key);
 
 Names::Entry take_entry(ByteReader& in);
 std::unexpected<Error> malformed(BytesView key);
-/// Which nobody has to store.
+/// The default link count, which need not be stored.
 uint64_t usual_links(const Names::Entry& entry);
 
 /// Those pieces of a content that another one does not have.
@@ -47,7 +47,7 @@ void release(std::vector<OrderedMap::Change>& changes, const Names::Content& con
 std::string shown(BytesView path);
 bool belongs_to(const Names::Caller& caller, BytesView group);
 bool may(const Names::Caller& caller, const Names::Entry& entry, uint16_t access);
-/// Of a file that was removed while it was open: whether it is his still.
+/// Of a file that was removed while it was open: whether the caller may still use it.
 bool keeps(const Names::Caller& caller, const Names::Entry& removed);
 std::unexpected<Error> denied(const Names::Caller& caller, BytesView path, std::string_view what);
 

@@ -1,4 +1,4 @@
-// What removed names leave: entries of directories, pieces, files that somebody has open.
+// Remains of removed names: entries of directories, pieces, files that are still open.
 #include "base/assert.h"
 #include "filesystem/names_records.h"
 

@@ -12,7 +12,7 @@ namespace {
 constexpr size_t message_bytes = 1 << 20;
 constexpr Duration write_limit = 10s, finish_limit = 60s, read_limit = 5s, copy_limit = 120s, space_limit = 2s;
 constexpr Duration claims_limit = 10s;
-/// A piece that nobody writes to for longer is given up by its nodes.
+/// Keep-alive interval: nodes abandon a piece that gets no writes.
 constexpr Duration keep_every = 30s;
 /// A node that is late with a copy that is not needed at once.
 constexpr Duration straggler_patience = 2s;

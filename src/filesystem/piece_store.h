@@ -17,7 +17,7 @@ inline constexpr const char* files_folder = "files";
 /// A piece is written once, in order, and never changes after finish(). Used by one core.
 ///
 /// On disk it is its bytes, a CRC-32C for each `chunk_bytes` of them, and a trailer with the format's version. A file
-/// without whole trailer is what a crash left of a piece that nobody waits for.
+/// without whole trailer is an unfinished piece left by a crash.
 class PieceStore {
  public:
   static constexpr uint64_t piece_bytes_max = 64 << 20;
@@ -34,14 +34,14 @@ class PieceStore {
 
   /// The next bytes; a piece begins with those at 0. They are with the operating system when it completes.
   /// Errors: invalid_argument where they are not the next ones, already_exists where the piece is finished,
-  /// overloaded, no_space, io. What fails while it is written is given up.
+  /// overloaded, no_space, io. A piece whose write fails is abandoned.
   Task<Status> write(uint64_t piece, uint64_t offset, Bytes bytes);
   /// Completes when the piece is on disk. Errors: not_found, closed where it was given up meanwhile, no_space, io.
   Task<Status> finish(uint64_t piece);
   bool writes(uint64_t piece) const { return open_.contains(piece); }
   /// Gives up what is written.
   Task<void> abandon(uint64_t piece);
-  /// The same for those to which nobody wrote, not even nothing, during the last idle_turns_max calls.
+  /// The same for pieces that got no write, not even an empty one, during the last idle_turns_max calls.
   Task<void> abandon_idle();
   static constexpr int idle_turns_max = 3;
 

@@ -13,7 +13,7 @@ class PieceVerifier {
   /// Registers its RPC handler. All must outlive it.
   PieceVerifier(ServiceContext& context, NamesClient& names, PieceNetwork& pieces);
 
-  /// What was not compared counts as a difference. Each in words.
+  /// A copy that was not compared counts as a difference. Each in words.
   Task<std::vector<std::string>> verify(Instant deadline);
 
  private:

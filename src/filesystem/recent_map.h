@@ -8,7 +8,7 @@
 
 namespace asterism {
 
-/// Nobody else may change the keys that are asked for through it, but for those who call forget(). Used by one core.
+/// Other code that changes keys read through this map must call forget(). Used by one core.
 class RecentMap final : public OrderedMap {
  public:
   static constexpr size_t entries_max = 4096;

@@ -240,7 +240,7 @@ class Model {
   static void need(Reasons& reasons, bool allowed) {
     if (!allowed) reasons.insert(ErrorCode::unauthorized);
   }
-  /// Nobody here has a group.
+  /// The model's users have no groups.
   static bool may(const Caller& caller, const Node& node, uint16_t right) {
     return caller.administrator || ((caller.user == node.owner ? node.mode >> 6 : node.mode) & right) == right;
   }

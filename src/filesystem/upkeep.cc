@@ -72,7 +72,7 @@ Task<void> Upkeep::forget_released() {
     if (const auto place = machine->places().find(piece.id); place && *place)
       for (const NodeId node : (*place)->nodes) by_node[node].push_back(piece.id);
   }
-  // Who does not hear it finds out when he looks through his disk.
+  // A node that misses the request finds the stray pieces when it scans its disk.
   if (co_await names_.take(administrator, std::move(step)))
     for (const auto& [node, pieces] : by_node) pieces_.drop(node, pieces);
 }
@@ -158,7 +158,7 @@ Task<void> Upkeep::copy_lacking() {
 /// Errors: not_leader; unavailable where there is no node to copy it from or to; those of the copy.
 Task<Status> Upkeep::add_copy(uint64_t piece) {
   const NamesMachine* machine = names_.led();
-  if (machine == nullptr) co_return fail(ErrorCode::not_leader, "the names are led elsewhere");
+  if (machine == nullptr) co_return fail(ErrorCode::not_leader, "this node does not lead the group of names");
   const auto place = machine->places().find(piece);
   if (!place || !*place) co_return fail(ErrorCode::not_found, "piece {} is not needed any more", piece);
   const NodeId target = choose_target((*place)->nodes);
@@ -215,7 +215,7 @@ Task<void> Upkeep::see_to_disk() {
     co_await pieces_.store().abandon_idle();
     if (context_.executor.now() >= next_inventory && names_.exists()) {
       if (const Status taken = co_await take_inventory(); !taken)
-        context_.log.warning("pieces on disk were not looked through: {}", taken.error().message);
+        context_.log.warning("cannot scan the pieces on disk: {}", taken.error().message);
       next_inventory = context_.executor.now() + inventory_every;
     }
     co_await sleep_for(disk_look_every);
@@ -280,7 +280,8 @@ Task<bool> Upkeep::leave_claimed(std::vector<uint64_t>& strays) {
     if (claimed)
       std::erase_if(strays, [&](uint64_t piece) { return claimed->contains(piece); });
     else
-      asked = fail(ErrorCode::unavailable, "node {} does not say what it claims: {}", node, claimed.error().message);
+      asked =
+          fail(ErrorCode::unavailable, "node {} did not report its claimed pieces: {}", node, claimed.error().message);
   }
   if (!asked) context_.log.info("{} pieces without a file stay on disk: {}", strays.size(), asked.error().message);
   co_return asked.has_value();

@@ -1,4 +1,4 @@
-// What nobody waits for: lost copies are made again, what no file needs any more is removed, and bytes are balanced.
+// Background work: repairs, balancing, removal.
 #pragma once
 
 #include "filesystem/names_client.h"

@@ -117,7 +117,7 @@ Task<void> FileLoad::write(uint32_t writer) {
       file = files_.emplace_back(std::make_unique<File>()).get();
       file->paths = {fmt::format("{}/{}-{}", directory_path(session.random.below(directories)), writer, made++)};
     }
-    // What became of it stays open: nobody changes it any more.
+    // The file is not changed again after an unknown outcome.
     if (co_await change(session, *file) == Outcome::unknown) file = nullptr;
     co_await sleep_for(sim::random_between(session.random, 0ns, plan_.think_most));
   }
@@ -130,7 +130,7 @@ Task<FileLoad::Outcome> FileLoad::change(Session& session, File& file) {
   return what < 5 ? rename(session, file) : append(session, file);
 }
 
-/// A file is there, or not, whoever is asked: what a change says of it must agree.
+/// The result of a change must agree with whether the file exists, through any node.
 FileLoad::Outcome FileLoad::judge(const File& file, const char* what, const Status& done) {
   if (done) return Outcome::done;
   if (done.error().code == ErrorCode::not_found || done.error().code == ErrorCode::already_exists)
@@ -301,7 +301,7 @@ Task<void> FileLoad::final_check() {
         std::ranges::count_if(file->paths, [&](const std::string& path) { return found.erase(path) > 0; });
     if (names > 1) verdict_.fail(fmt::format("{} has both names", fmt::join(file->paths, " or ")));
   }
-  if (!found.empty()) verdict_.fail(fmt::format("{} is there, and nobody made it", *found.begin()));
+  if (!found.empty()) verdict_.fail(fmt::format("{} exists, but no client created it", *found.begin()));
 }
 
 }  // namespace asterism::simulation

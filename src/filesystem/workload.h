@@ -34,7 +34,7 @@ class FileLoad : public Workload {
  private:
   class Session;
 
-  /// What may be found. While something is done to a file, and ever after where nobody said whether it was done, that
+  /// What may be found. While something is done to a file, and ever after where the outcome is unknown, that
   /// is its state before and after, and of what is written any part.
   struct File {
     std::vector<std::string> paths{};  // one of them; where it moves, the old one first

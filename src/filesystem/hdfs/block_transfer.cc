@@ -131,7 +131,7 @@ bool BlockTransfer::may_read(const proto::BlockHeader& header) const {
 }
 
 Task<bool> BlockTransfer::refuse_token() {
-  return refuse(proto::ERROR_ACCESS_TOKEN, "the block's token is none, or too old");
+  return refuse(proto::ERROR_ACCESS_TOKEN, "the block's token is invalid or expired");
 }
 
 Task<Result<Bytes>> BlockTransfer::read_block(const proto::Block& block, uint64_t offset, size_t size) {

@@ -11,15 +11,15 @@
 
 namespace asterism::hdfs {
 
-/// Used by one core. What it gets must outlive it.
+/// Used by one core. Its arguments must outlive it.
 class BlockTransfer {
  public:
   /// A small file is kept in memory until it is complete. If the client pauses for so long in the middle, it is given
   /// to other nodes at once, so that nothing acknowledged is lost with this one.
   static constexpr Duration small_file_pause = 20ms;
 
-  /// `tokens`: null where nobody has to log in. Else blocks are read with a token each; whoever writes one shows by its
-  /// id, which cannot be guessed, that he may.
+  /// `tokens`: null where no login is required. Else blocks are read with a token each; a write is authorized by the
+  /// block's id, which cannot be guessed.
   BlockTransfer(Files& files, OpenWrites& writes, const Tokens* tokens, Executor& executor,
                 std::unique_ptr<Stream> stream)
       : files_(files), writes_(writes), tokens_(tokens), executor_(executor), stream_(std::move(stream)) {}

@@ -213,7 +213,7 @@ Task<Status> Client::complete(proto::CompleteRequest request, Instant deadline) 
 }
 
 Task<Status> Client::write_block(const proto::LocatedBlock& block, const Bytes& content, const Syncs* syncs) {
-  if (block.datanodes().empty()) co_return fail(ErrorCode::internal, "nobody takes the block");
+  if (block.datanodes().empty()) co_return fail(ErrorCode::internal, "no datanode was assigned to the block");
   CO_TRY(const auto stream, co_await dial(network_, address_of(block.datanodes(0))));
   proto::WriteBlock operation;
   set_header(*operation.mutable_header(), block, name_);

@@ -11,7 +11,7 @@
 namespace asterism::hdfs {
 
 /// Errors of all calls: timeout, closed, io, corrupt: what was asked for may have been done, and the client is of no
-/// use any more. What the service refuses is not_found, already_exists or, for any other Java class, internal.
+/// use any more. A refusal by the service is not_found, already_exists or, for any other Java class, internal.
 class Client {
  public:
   /// `name`: by which the service knows what the client writes. The network must outlive it.

@@ -9,16 +9,16 @@
 
 namespace asterism::hdfs {
 
-/// One login, as the server sees it. Who logs in is named by `username` of the client's answer, in Base64.
+/// One login, as the server sees it. The user is named by `username` of the client's answer, in Base64.
 class DigestLogin {
  public:
   static constexpr std::string_view mechanism = "DIGEST-MD5", server_id = "default";
 
-  /// `nonce`: letters and digits that nobody can foresee.
+  /// `nonce`: unpredictable letters and digits.
   explicit DigestLogin(std::string nonce) : nonce_(std::move(nonce)) {}
 
   Bytes challenge() const;
-  /// `password_of` knows the password of who logs in. What the client is to get: a proof that the server knows it too.
+  /// `password_of` looks up the user's password. Returns the reply: a proof that the server knows it too.
   /// Errors: unauthorized; those of `password_of`.
   Result<Bytes> check(BytesView answer, const std::function<Result<Bytes>(BytesView username)>& password_of) const;
 

@@ -27,7 +27,7 @@ std::string_view class_of(const Error& error) {
     case ErrorCode::no_space:
       if (error.message.starts_with(Names::names_quota)) return java::names_quota_exceeded;
       return error.message.starts_with(Names::bytes_quota) ? java::bytes_quota_exceeded : java::io;
-    case ErrorCode::timeout:  // it may have happened: nobody repeats it unasked
+    case ErrorCode::timeout:  // it may have happened: clients must not retry automatically
     case ErrorCode::closed:
     case ErrorCode::corrupt:
     case ErrorCode::io:

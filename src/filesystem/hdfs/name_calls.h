@@ -14,13 +14,13 @@ namespace asterism::hdfs {
 /// file's id, and as their generation, from 1 on, which block_bytes_max of it they are.
 inline constexpr std::string_view piece_pool = "pieces";
 
-/// Who calls, and from where.
+/// The user and the origin of a call.
 struct Caller {
   FileUser user;
   DataAddress here;  // where this client reaches this node's blocks
 };
 
-/// Used by one core. What it gets must outlive it.
+/// Used by one core. Its arguments must outlive it.
 class NameCalls {
  public:
   template <class Call>
@@ -28,7 +28,7 @@ class NameCalls {
   /// Where clients reach the blocks of other nodes: those that are up.
   using Others = std::function<std::map<NodeId, DataAddress>()>;
 
-  /// `tokens`: null where nobody has to log in.
+  /// `tokens`: null where no login is required.
   NameCalls(NodeId self, Files& files, OpenWrites& writes, const Tokens* tokens, Others others)
       : self_(self), files_(files), writes_(writes), tokens_(tokens), others_(std::move(others)) {}
 

@@ -162,7 +162,7 @@ Status RpcConnection::negotiate(BytesView body, Bytes& answers) {
   if (request.state() != proto::RpcSasl::INITIATE || request.auths_size() != 1 || request.auths(0).method() != method)
     return end_unauthorized(answers, fmt::format("{} is the only authentication here", method));
   if (tokens_ != nullptr) return log_in(request.token(), answers);
-  return {};  // whoever chooses SIMPLE expects no answer
+  return {};  // a client that chooses SIMPLE expects no answer
 }
 
 Status RpcConnection::log_in(const Bytes& answer, Bytes& answers) {

@@ -13,7 +13,7 @@ namespace asterism::hdfs {
 
 struct RpcCall {
   int32_t id = 0;        // of the connection; the answer repeats it
-  std::string user;      // as the client says, or who logged in
+  std::string user;      // as the client says, or the logged-in role
   std::string protocol;  // the Java interface that declares the method, such as client_protocol
   std::string method;
   Bytes request;
@@ -33,7 +33,7 @@ class RpcConnection {
   /// Appends whole calls to `calls`, and to `answers` what is to be sent at once. An error means that the connection is
   /// over: it is to be closed when the answers are sent.
   Status receive(BytesView bytes, std::vector<RpcCall>& calls, Bytes& answers);
-  /// Who has logged in, or tried to; "" before that, and where nobody has to.
+  /// The role that logged in, or tried to; "" before that, and where no login is required.
   const std::string& login() const { return role_; }
 
  private:

@@ -8,14 +8,14 @@
 
 namespace asterism::hdfs {
 
-/// Used by one core. What it gets must outlive it.
+/// Used by one core. Its arguments must outlive it.
 class Server {
  public:
   static constexpr size_t connections_max = 10'000;
   /// Of one connection, under way. More are not read before others are answered.
   static constexpr size_t calls_max = 100;
 
-  /// `tokens`: null where nobody has to log in.
+  /// `tokens`: null where no login is required.
   Server(ServiceContext& context, Files& files, const Tokens* tokens);
   ~Server();
 

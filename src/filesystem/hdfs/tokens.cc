@@ -98,8 +98,8 @@ Result<proto::Token> Tokens::issue(const std::string& role, const std::string& s
   Bytes identifier;
   ByteWriter(identifier).u8(identifier_version);
   put_text(identifier, role);
-  put_text(identifier, "");  // who may renew it
-  put_text(identifier, "");  // who acts for the role
+  put_text(identifier, "");  // the renewer
+  put_text(identifier, "");  // the real user behind a proxy
   put_number(identifier, now_ms());
   put_number(identifier, now_ms() + std::chrono::milliseconds(lifetime).count());
   put_number(identifier, 0);
@@ -120,7 +120,7 @@ Result<Tokens::Holder> Tokens::holder_of(BytesView identifier) const {
   take_text(in);
   take_number(in);
   const int64_t ends = take_number(in);
-  if (in.failed() || version != identifier_version) return invalid_token("is none of this cluster");
+  if (in.failed() || version != identifier_version) return invalid_token("is not valid in this cluster");
   TRY(holder.password, derive(holder.role, kind, identifier));
   if (ends < now_ms()) return invalid_token("is too old");
   return holder;
@@ -132,7 +132,7 @@ Result<std::string> Tokens::role_of(std::string_view url_text) const {
   const BytesView identifier = take_text(in), password = take_text(in);
   if (in.failed()) return invalid_token("is malformed");
   TRY(Holder holder, holder_of(identifier));
-  if (!equal_in_constant_time(holder.password, password)) return invalid_token("is none of this cluster");
+  if (!equal_in_constant_time(holder.password, password)) return invalid_token("is not valid in this cluster");
   return std::move(holder.role);
 }
 

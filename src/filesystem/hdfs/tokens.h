@@ -30,7 +30,7 @@ class Tokens {
   /// Whose token the text is that to_url() made of it. Errors: unauthorized.
   Result<std::string> role_of(std::string_view url_text) const;
 
-  /// Whoever has the block's token may read that block.
+  /// Any client with the block's token may read that block.
   void sign(const std::string& role, proto::LocatedBlock& located) const;
   bool allow(const proto::Token& token, const proto::Block& block) const;
 

@@ -15,7 +15,7 @@ namespace json = boost::json;
 using hdfs::RemoteException;
 namespace java = hdfs::java;
 
-/// What Hadoop calls whoever says no name.
+/// Hadoop's name for an anonymous user.
 constexpr const char* nameless = "dr.who";
 constexpr uint16_t permission_max = 07777;
 

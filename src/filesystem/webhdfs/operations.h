@@ -14,7 +14,7 @@ struct Environment {
   Files& files;
   /// All that are up, and where they serve HDFS's clients.
   std::function<std::map<NodeId, Address>()> nodes;
-  const hdfs::Tokens* tokens;  // null where nobody has to log in
+  const hdfs::Tokens* tokens;  // null where no login is required
 };
 
 using Outcome = std::expected<HttpResponse, hdfs::RemoteException>;

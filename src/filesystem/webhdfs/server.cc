@@ -80,7 +80,7 @@ Task<Status> Server::serve(HttpExchange& exchange) {
   co_return co_await respond(exchange, co_await write(exchange, call));
 }
 
-/// Where people log in, it is they who call, whatever name the call has. What to refuse the request with, if anything.
+/// The logged-in user overrides the name in the call. Returns the refusal, if any.
 Task<std::optional<HttpResponse>> Server::identify(const HttpRequest& request, Call& call) {
   std::optional<Principal> sender;
   if (const std::string& token = call.text("delegation"); !token.empty() && environment_.tokens != nullptr) {

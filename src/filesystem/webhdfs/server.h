@@ -12,7 +12,7 @@ class Server {
  public:
   static constexpr size_t connections_max = 1000;
 
-  /// All must outlive it. `tokens`: null where nobody has to log in.
+  /// All must outlive it. `tokens`: null where no login is required.
   Server(ServiceContext& context, Files& files, const hdfs::Tokens* tokens = nullptr);
 
   /// Errors: those of Network::listen.
