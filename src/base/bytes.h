@@ -9,7 +9,7 @@
 
 namespace asterism {
 
-/// An owned run of bytes, and a view of one that somebody else keeps alive. They hold any byte, not only text.
+/// An owned run of bytes, and a view of one that its owner keeps alive. They hold any byte, not only text.
 using Bytes = std::string;
 using BytesView = std::string_view;
 

@@ -16,7 +16,7 @@ struct StrongId {
   constexpr explicit operator bool() const { return value != Rep{}; }
 };
 
-/// A node of the cluster. 0 is nobody; ids are never used again.
+/// A node of the cluster. 0 means no node; ids are never used again.
 using NodeId = StrongId<struct NodeIdTag, uint32_t>;
 
 /// A shard: the unit of placement. A shard in consensus mode is a Raft group of the same number. 0 is the metadata log.

@@ -88,7 +88,7 @@ class MetricsPage {
   std::map<std::string, Family, std::less<>> families_;
 };
 
-/// Who reports when somebody asks.
+/// The sources that report metrics on request.
 class MetricsRegistry {
  public:
   using Report = std::function<void(MetricsPage&)>;

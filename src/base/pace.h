@@ -7,7 +7,7 @@
 
 namespace asterism {
 
-/// Work that is done side by side shares one pace. What was not used is not saved up. The rate may change with each
+/// Work that is done side by side shares one pace. Unused allowance is not saved up. The rate may change with each
 /// use.
 class Pace {
  public:
