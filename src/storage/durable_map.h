@@ -1,4 +1,4 @@
-// An ordered map in a folder of its own, for whoever has no consensus group to keep his changes.
+// An ordered map in a folder of its own, for callers with no consensus group to keep their changes.
 #pragma once
 
 #include <memory>
@@ -26,7 +26,7 @@ class DurableMap final : public OrderedMap {
 
   Result<std::optional<Bytes>> get(BytesView key) const override { return store_->get(key); }
   Status scan(BytesView from, BytesView to, const Visit& visit) const override;
-  /// Errors: overloaded where nobody waited for room(), and what broke the log or the store.
+  /// Errors: overloaded where the caller did not wait for room(), and what broke the log or the store.
   Status apply(std::span<const Change> changes) override;
 
   /// As it is now.

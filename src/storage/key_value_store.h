@@ -17,7 +17,7 @@ namespace asterism {
 
 /// Folds operands, oldest first, into `existing` (none: there is no value below them, or it is not known yet) and
 /// writes the outcome to `merged`, which is empty. Must be associative: what it writes must serve as an operand as well
-/// as a value; an operand alone is the value that it is. False: the bytes are malformed, and whoever reads the key gets
+/// as a value; an operand alone is the value that it is. False: the bytes are malformed, and a read of the key gets
 /// `corrupt`. Pure: called from any thread.
 using MergeFunction = std::function<bool(BytesView key, const std::optional<BytesView>& existing,
                                          std::span<const BytesView> operands, Bytes& merged)>;
@@ -40,7 +40,7 @@ class KeyValueStore {
     uint32_t bloom_bits_per_key = 10;
     /// RocksDB compacts in a thread of its own. Off where runs must repeat exactly: then compact() is the only way.
     bool background_compaction = true;
-    /// Off where the owner bounds what he writes: then apply() never answers `overloaded`.
+    /// Off where the owner bounds its writes: then apply() never answers `overloaded`.
     bool refuses = true;
     MergeFunction merge;            // without it Batch::merge is refused
     SupersedesFunction supersedes;  // without it every operand is kept until it is merged

@@ -7,8 +7,8 @@
 
 namespace asterism {
 
-/// Others wait meanwhile. A change whose task is destroyed before its end leaves the log broken: nobody knows what of
-/// it took place.
+/// Others wait meanwhile. A change whose task is destroyed before its end leaves the log broken: any part of
+/// it may have taken place.
 class SegmentedLog::Change {
  public:
   explicit Change(SegmentedLog& log) : log_(&log) { log.busy_ = true; }

@@ -26,7 +26,7 @@ struct OpenSegment {
 };
 
 /// Shared by the logs of one core, which it must outlive. Keeps files open between uses and closes those that were not
-/// used for longest: logs that nobody uses hold none. What is in use at the moment may go beyond the bound.
+/// used for longest: idle logs hold none. Files in use at the moment may go beyond the bound.
 class LogFiles {
  public:
   /// The disk and the clock must outlive it.

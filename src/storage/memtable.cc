@@ -116,8 +116,8 @@ class Memtable final : public rocksdb::MemTableRep {
   MemtableTree tree_;
 };
 
-/// Holds a run of entries, which never change or go away while the memtable is there. What is inserted into the run
-/// meanwhile is newer than whoever reads by this iterator.
+/// Holds a run of entries, which never change or go away while the memtable is there. An entry inserted into the run
+/// meanwhile is newer than this iterator's reader.
 class Memtable::Cursor final : public rocksdb::MemTableRep::Iterator {
  public:
   /// Of the table's iterators, or with none for lookups that end before the next write.
@@ -171,7 +171,7 @@ class Memtable::Cursor final : public rocksdb::MemTableRep::Iterator {
   void step(Direction direction) {
     const char* from = key();
     if (direction == direction_ && ++at_ < count_) {
-      // Entries lie where they were written: whoever walks over a memtable, as a flush does, would wait for each.
+      // Entries lie where they were written: a scan of a memtable, such as a flush, would wait for each.
       if (at_ + ahead < count_) __builtin_prefetch(run_[at_ + ahead]);
       return;
     }

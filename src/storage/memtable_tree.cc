@@ -155,7 +155,7 @@ const char* MemtableTree::insert(const char* entry, const std::function<bool(con
   Leaf* leaf = descend(probe, &path_);
   const size_t at = lower_bound(*leaf, 0, probe);
   // Nodes above know a leaf by its first entry. That one stays: what comes before it has its place at the end of the
-  // leaf before. Only in the first leaf it may go, because nobody compares with what the first child begins with.
+  // leaf before. Only in the first leaf it may go, because no search compares with the first child's first entry.
   if (may_go && at < leaf->count && leaf->prefixes[at] == probe.prefix &&
       EntryKey::of(leaf->entries[at]).user == key.user && may_go(leaf->entries[at]))
     return std::exchange(leaf->entries[at], entry);

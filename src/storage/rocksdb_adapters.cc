@@ -24,7 +24,7 @@ class SilentLogger final : public rocksdb::Logger {
   void Logv(const char*, va_list) override {}
 };
 
-/// After a failed flush or compaction RocksDB would try again from threads of its own. What to do is the owner's to
+/// After a failed flush or compaction RocksDB would retry from threads of its own. What to do is the owner's to
 /// say, and such threads follow no virtual time.
 class NoRecovery final : public rocksdb::EventListener {
  public:
@@ -35,8 +35,8 @@ class NoRecovery final : public rocksdb::EventListener {
 };
 
 /// Lets others have the processor after each block that a flush or a compaction writes. The kernel ends a synced write
-/// in a thread that is bound to one processor, and leaves whoever computes there alone until the next tick: up to 4 ms,
-/// for which everybody waits who writes.
+/// in a thread that is bound to one processor, and does not preempt the thread there until the next tick: up to 4 ms,
+/// for which all writers wait.
 class GivesWay final : public rocksdb::TablePropertiesCollector {
  public:
   void BlockAdd(uint64_t, uint64_t, uint64_t) override { std::this_thread::yield(); }

@@ -59,7 +59,7 @@ Task<Result<SegmentedLog::Change>> SegmentedLog::begin() {
   co_return Change(*this);
 }
 
-/// Nobody knows any more what is on the disk.
+/// The state on disk is unknown from here on.
 Status SegmentedLog::broken(Status status) {
   if (!status && !failure_) failure_ = status.error();
   return status;
@@ -129,7 +129,7 @@ Task<Result<uint64_t>> SegmentedLog::append_held(std::vector<NewBatch>& batches,
   co_return first;
 }
 
-/// What could be written of it is taken back where it fails.
+/// A partial write is undone on failure.
 Task<Status> SegmentedLog::write_batches(std::vector<Bytes> pieces, uint64_t bytes) {
   File& file = *writer_->file;
   const uint64_t before = writer_->index.end_position;

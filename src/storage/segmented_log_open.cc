@@ -172,7 +172,7 @@ Task<Status> SegmentedLog::Opening::seal_previous() {
   Segment& previous = log_.segments_[count - 2];
   CO_TRY(auto file, co_await asterism::open(log_.files_.disk(), log_.path_of(previous.base), OpenMode::read));
   auto header = co_await log_.read_header(*file, previous.base);
-  // Damage there is for those to find who read it.
+  // Damage there is reported when that segment is read.
   if (!header) co_return Status();
   CO_TRY(const SegmentIndex stored, co_await log_.stored_index(*header));
   if (stored.sealed) co_return Status();

@@ -7,8 +7,8 @@
 
 namespace asterism {
 
-/// Flushes when it is time, or when somebody wants to know that his changes are durable; whoever wants to know at the
-/// same time shares a flush. What was not flushed comes again from the groups' logs. Used by one core.
+/// Flushes when it is time, or when a caller needs its changes durable; callers that ask at the
+/// same time share a flush. Unflushed changes are replayed from the groups' logs. Used by one core.
 class StateStore {
  public:
   /// Errors: those of KeyValueStore::open.
@@ -19,7 +19,7 @@ class StateStore {
   void apply(KeyValueStore::Batch& batch);
   /// Calls back when everything that was applied before is durable.
   void sync(Callback<void> done);
-  /// Flushes lag behind: whoever proposes changes should wait.
+  /// Flushes lag behind: callers that propose changes should wait.
   bool behind() const { return store_->should_flush() && flushing_; }
   const std::optional<Error>& failure() const { return failure_ ? failure_ : store_->damage(); }
 

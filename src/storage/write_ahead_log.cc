@@ -9,8 +9,8 @@ namespace asterism {
 // Of zeros ahead of the records. Larger batches cost so much more than their sync that they get none.
 constexpr uint64_t reserve_max = 1u << 20, reserving_batch_max = 32u << 10;
 // A batch of so many records never waits for more; a smaller one at most so long.
-constexpr uint32_t company_enough = 16;
-constexpr Duration company_max = std::chrono::microseconds(200);
+constexpr uint32_t batch_records_wanted = 16;
+constexpr Duration batch_wait_max = std::chrono::microseconds(200);
 
 WriteAheadLog::WriteAheadLog(Disk& disk, Executor& executor, Options options)
     : disk_(disk), executor_(executor), options_(std::move(options)), tasks_(executor) {}
@@ -104,7 +104,7 @@ Task<void> WriteAheadLog::write_batches() {
       idle_.wake_all();
       room_.wake_all();
       if (late_.empty()) co_await work_.wait();
-    } else if (!pending_.empty() && waits_for_company()) {  // NOLINT(bugprone-branch-clone): the order of cases counts
+    } else if (!pending_.empty() && should_wait_for_more_records()) {  // NOLINT(bugprone-branch-clone): order counts
       co_await work_.wait();
     } else if (!pending_.empty()) {
       co_await write_first_batch();
@@ -121,20 +121,20 @@ Task<void> WriteAheadLog::write_batches() {
   }
 }
 
-/// Who was just answered often has more to write at once, and a sync costs as much for one record as for many. So a
-/// batch waits until it has as many records as the last one, for at most twice as long as that one took. Who writes one
-/// thing after the other never waits.
-bool WriteAheadLog::waits_for_company() {
+/// A caller often writes again once acknowledged, and a sync costs as much for one record as for many. So a
+/// batch waits until it has as many records as the last one, for at most twice as long as that one took. A lone,
+/// sequential writer never waits.
+bool WriteAheadLog::should_wait_for_more_records() {
   const Batch& next = pending_.front();
   const bool can_grow = next.synced && pending_.size() == 1 && !closing_;
-  if (!can_grow || next.records >= std::min(latest_records_, company_enough)) return false;
-  if (executor_.now() >= company_until_) return false;
-  if (!company_.armed()) company_.arm(company_until_, [this] { work_.wake_one(); });
+  if (!can_grow || next.records >= std::min(latest_records_, batch_records_wanted)) return false;
+  if (executor_.now() >= batch_deadline_) return false;
+  if (!batch_timer_.armed()) batch_timer_.arm(batch_deadline_, [this] { work_.wake_one(); });
   return true;
 }
 
 Task<void> WriteAheadLog::write_first_batch() {
-  company_.cancel();
+  batch_timer_.cancel();
   const Instant begun = executor_.now();
   if (std::exchange(sync_wanted_, false)) pending_.front().synced = true;
   writing_ = true;
@@ -149,7 +149,7 @@ Task<void> WriteAheadLog::write_first_batch() {
   stored_ = batch.end;
   latest_records_ = batch.records;
   const Instant now = executor_.now();
-  company_until_ = now + std::min<Duration>(2 * (now - begun), company_max);
+  batch_deadline_ = now + std::min<Duration>(2 * (now - begun), batch_wait_max);
   pending_bytes_ -= batch.end.value - batch.base.value - mark_bytes;
   room_.wake_all();
   if (batch.synced) now_durable(stored_);
@@ -158,7 +158,7 @@ Task<void> WriteAheadLog::write_first_batch() {
   for (auto& waiting : batch.waiting) waiting.second({});
 }
 
-/// Everything before `end` is; nobody in unsynced_ waits for more.
+/// Everything before `end` is durable; no caller in unsynced_ waits for more.
 void WriteAheadLog::now_durable(Position end) {
   durable_ = end;
   sync_wanted_ = false;
@@ -244,8 +244,8 @@ Task<Status> WriteAheadLog::create_segment(SegmentHeader header) {
   co_return Status();
 }
 
-/// Started behind the sync, so that nobody waits for it. A sync of bytes that lie in what was reserved has no new file
-/// size to make durable.
+/// Started behind the sync, so that no writer waits for it. A sync of bytes that lie in what was reserved has no new
+/// file size to make durable.
 void WriteAheadLog::reserve_ahead(uint64_t batch_bytes) {
   const uint64_t step = std::min(reserve_max, options_.segment_bytes / 8), end = file_->size();
   if (batch_bytes > reserving_batch_max || end >= options_.segment_bytes) return;
@@ -360,7 +360,7 @@ Task<void> WriteAheadLog::give_up_released() {
   while (true) {
     const bool free =
         segments_.size() > 1 && segments_.front().holders.empty() && segments_[1].base <= created_ && !failure_;
-    // What cannot be given up now is tried again at the next release.
+    // Segments that cannot be given up now are retried at the next release.
     if (!free || !co_await give_up_oldest()) co_await released_.wait();
   }
 }

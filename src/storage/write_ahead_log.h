@@ -34,7 +34,7 @@ enum class Durability : uint8_t { synced, relaxed };
 /// leaves is always a beginning of what was appended. Used by one core only.
 ///
 /// Any error of a write or sync makes the log refuse everything that would change it from then on: after a failed sync
-/// nobody knows what is on the disk, so the only way on is to open the log again.
+/// the state on disk is unknown, so the only way on is to open the log again.
 class WriteAheadLog {
  public:
   struct Options {
@@ -99,11 +99,11 @@ class WriteAheadLog {
 
   /// The owner needs none of its records before `before` any more; Position::last() means none written so far.
   /// Releases are not stored: after open() the owners say again what they do not need. Segments are given up from
-  /// the oldest on, as soon as nobody holds a record in them.
+  /// the oldest on, as soon as no owner holds a record in them.
   void release(ShardId owner, Position before);
   struct Oldest {
     Position begin, end;           // of the oldest segment
-    std::vector<ShardId> holders;  // who must release (by a flush or a snapshot) before it can go; ascending
+    std::vector<ShardId> holders;  // owners that must release (by a flush or a snapshot) before it can go; ascending
   };
   Oldest oldest_live() const;
   /// Bytes of all segments, and how many there are.
@@ -131,7 +131,7 @@ class WriteAheadLog {
     uint64_t sequence = 0;
     std::unordered_map<ShardId, Position> holders;  // the last record of each owner that has not released it
   };
-  /// A file that nobody needs any more, for a segment to overwrite. Segments go several at a time, so several are kept:
+  /// A file that is no longer needed, for a segment to overwrite. Segments go several at a time, so several are kept:
   /// as many as make `files_most` with those in use.
   struct Spare {
     std::string path;
@@ -159,7 +159,7 @@ class WriteAheadLog {
   Batch& open_batch(bool in_new_segment);
   void start_tasks();
   Task<void> write_batches();
-  bool waits_for_company();
+  bool should_wait_for_more_records();
   Task<void> write_first_batch();
   Task<void> sync_stored();
   Task<void> mark_end();
@@ -192,8 +192,8 @@ class WriteAheadLog {
   uint64_t pending_bytes_ = 0;
   uint64_t latest_batch_bytes_ = 0;  // what the next one is likely to need
   uint32_t latest_records_ = 0;      // of the batch that was stored last
-  Instant company_until_{};          // until when the next batch may wait for as many
-  Timer company_{executor_};
+  Instant batch_deadline_{};         // until when the next batch may wait for as many
+  Timer batch_timer_{executor_};
   std::deque<Batch> pending_;                            // the first one is under way where writing_
   std::vector<std::pair<Callback<void>, Status>> late_;  // to be called in the next turn
   std::vector<Callback<void>> unsynced_;                 // wait for a sync of what is stored, or being stored, unsynced
