@@ -1,8 +1,8 @@
 // What a Raft is made with: its settings, what the host found on disk, and the host's view of the stored log.
 //
 // Recovery from amnesia. A node whose disk was lost must not vote twice in a term nor let an acknowledgement that it
-// forgot be counted. It starts with Config::recovering and a life number above every earlier one, and until it has
-// recovered it neither votes nor campaigns and its replies carry `recovering`, so that nobody counts them. It recovers
+// forgot be counted. It starts with Config::recovering and a new, higher incarnation (life number), and until it has
+// recovered it neither votes nor campaigns and its replies carry `recovering`, so that no peer counts them. It recovers
 // when (a) a majority of the OTHER voters have answered `recover` with their terms, and (b) its durable log reaches the
 // commit index that a leader named in such an answer, the leader's term being at least every term learnt and the
 // leader having committed an entry of that term.
@@ -13,9 +13,9 @@
 //    Where that leader is the one of T itself, answering `recover` made it drop what it believed this node had stored.
 //  - Forgotten vote for candidate c in term T: c's voters without this node and the majority in (a) share a node s.
 //    If s took part in T before it answered, the answer's term is >= T, and this node moves past T's election. If s
-//    answered first, it durably remembers this node's new life before it answers and says so in its later vote for c;
-//    c then drops the vote of the older life. The same holds with s = c.
-//  - A late reply of an older life is recognised by its life number and ignored.
+//    answered first, it durably remembers this node's incarnation before it answers and says so in its later vote for
+//    c; c then drops the vote of the older incarnation. The same holds with s = c.
+//  - A late reply of an older incarnation is recognised by its life number and ignored.
 // The life number and the recovering mark are part of HardState, so a restart in the middle changes nothing.
 #pragma once
 

@@ -8,7 +8,7 @@ namespace asterism::raft {
 /// No list of a configuration may be longer.
 inline constexpr size_t max_members = 64;
 
-/// What somebody wants the group to become. Lists need not be sorted.
+/// The requested configuration of the group. Lists need not be sorted.
 struct ConfigurationTarget {
   std::vector<NodeId> voters{};
   std::vector<NodeId> learners{};

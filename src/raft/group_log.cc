@@ -158,7 +158,7 @@ Status GroupLog::replay_piece(BytesView payload) {
 }
 
 Status GroupLog::replay(GroupRecord kind, BytesView payload) {
-  // What was released may still be there, but only in part.
+  // Released records may still be there, but only in part.
   if (kind == GroupRecord::write && !whole_) return {};
   if (kind == GroupRecord::base_piece) return replay_piece(payload);
   ByteReader in(payload);

@@ -104,7 +104,7 @@ Status Host::add_group(ShardId id, Configuration first, StateMachine& machine, P
     lost = !replayed.empty() &&
            !map->begin(log.snapshot_data() ? *log.snapshot_data() : Bytes(), log.snapshot_meta().index);
     if (lost) {
-      log_.error("what group {} knew is lost here; it comes from the other members", id);
+      log_.error("the state of group {} is lost here; it is recovered from the other members", id);
       log = GroupLog(log.configurations().latest().configuration);
     }
     if (replayed.empty() || lost) map->begin();
@@ -666,7 +666,7 @@ void Host::stop(const Error& error) {
   retry_timer_.cancel();
   held_timer_.cancel();
   for (auto& [id, group] : groups_) {
-    fail_waiters(*group, ErrorCode::closed, "the node's disk failed: what was proposed may be decided by the others");
+    fail_waiters(*group, ErrorCode::closed, "the node's disk failed: the other members may still commit the proposal");
     group->asked.clear();
     group->reads.clear();
   }

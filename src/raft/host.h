@@ -23,7 +23,7 @@ namespace asterism::raft {
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
-  /// Of an entry of kind normal. The outcome goes to whoever proposed it on this node.
+  /// Of an entry of kind normal. The outcome goes to the caller that proposed it on this node.
   virtual Result<Bytes> apply(const Entry& entry) = 0;
   virtual Bytes snapshot() const = 0;
   /// Errors: corrupt.
@@ -86,7 +86,7 @@ class Host {
   /// Errors: corrupt (its snapshot cannot be restored).
   Status add_group(ShardId group, Configuration first, StateMachine& machine, Past past = Past::unknown);
   /// Ends a group here, or gives up what was replayed of one, and forgets all that is stored of it. Not from inside a
-  /// call of its machine. Whoever waits for it hears `closed`.
+  /// call of its machine. Waiting callers get `closed`.
   void remove_group(ShardId group);
   bool has_group(ShardId group) const { return groups_.contains(group); }
   /// Those of which something was replayed and that were not added yet.
@@ -107,7 +107,7 @@ class Host {
   /// Completes when the entry is applied here. Errors: not_leader (message: nothing was done), unavailable (nothing
   /// was done), overloaded, closed (leadership was lost: it may or may not be applied later).
   Task<Result<Committed>> propose(ShardId group, Bytes payload);
-  /// The same, proposed before this returns: whoever calls first comes first in the log. Errors here, too_large among
+  /// The same, proposed before this returns: entries are logged in the order of calls. Errors here, too_large among
   /// them, say that nothing was done; the others are sent.
   Status propose(ShardId group, Payload payload, OneShot<Committed>::Sender outcome);
   /// Completes when this node has applied everything that was committed when it was called. Errors: not_leader,
@@ -118,7 +118,7 @@ class Host {
   /// many groups it still leads that others could.
   size_t hand_over();
 
-  /// Starts to change who takes part. Errors: those of Raft::propose_config_change.
+  /// Starts to change the membership. Errors: those of Raft::propose_config_change.
   Status change_configuration(ShardId group, ConfigurationTarget target);
 
   /// 0: unknown.

@@ -129,7 +129,7 @@ Task<void> KeptLog::carry_out_changes() {
   while (!changes_.empty()) {
     Change change = std::move(changes_.front());
     changes_.pop_front();
-    // What failed once is not tried again: nobody knows what is in the files.
+    // A failed change is not retried: the files' contents are unknown.
     if (done) {
       done = co_await carry_out(change);
       if (!done && on_failure_) on_failure_(done.error());
@@ -208,7 +208,7 @@ Task<Status> KeptLog::cut_before(uint64_t record) {
   CO_TRY_STATUS(co_await open());
   CO_TRY(const auto found, co_await log_->find_ordinal(record));
   if (!found) co_return Status();
-  // What no snapshot covers is appended again when the group starts.
+  // Entries that no snapshot covers are appended again when the group starts.
   const uint64_t place = std::min(found->offset, covered_.value);
   if (place > log_->start()) CO_TRY_STATUS(co_await log_->truncate_before(place));
   co_return co_await note_start();

@@ -19,7 +19,7 @@ enum class MessageKind : uint8_t {
   read_index,  // a follower asks its leader (6.4)
   read_index_reply,
   timeout_now,  // 3.10
-  recover,      // a node that lost its disk announces its new life; see config.h
+  recover,      // a node that lost its disk announces its new incarnation; see config.h
   recover_reply,
 };
 const char* to_string(MessageKind kind);
@@ -38,7 +38,7 @@ struct Message {
   LogIndex commit{};  // append, heartbeat
   LogIndex hint{};    // refusal of an append: the last index that may match
   uint64_t context = 0;      // heartbeat and its reply: round; read_index: the asker's context
-  uint64_t incarnation = 0;  // replies, recover: the sender's life
+  uint64_t incarnation = 0;  // replies, recover: the sender's incarnation
   uint64_t offset = 0;       // snapshot: where data starts; its reply: the next byte wanted
 
   bool reject = false;

@@ -62,7 +62,7 @@ struct Output {
   std::vector<ReadState> reads;
   /// Present where it changed.
   std::optional<SoftState> soft_state;
-  /// The configuration in force changed: who to connect to.
+  /// The configuration in force changed, and with it the peers to connect to.
   bool configuration_changed = false;
   std::vector<ReceivedChunk> received_chunks;
   std::vector<ChunkRequest> chunk_requests;

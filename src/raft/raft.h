@@ -21,7 +21,7 @@ class Raft {
 
   /// One unit of time passes. Does nothing while quiet().
   void tick();
-  /// A message for this node and group arrived. One from nobody of the group is answered but cannot do harm.
+  /// A message for this node and group arrived. One from outside the group is answered but cannot do harm.
   void step(Message message);
   /// Appends to the log; the i-th payload gets the returned index + i in term(). It is committed when `committed`
   /// holds an entry with that index and that term; an entry there of another term means that it is lost.
@@ -32,7 +32,7 @@ class Raft {
   /// has not committed in its term yet. invalid_argument, not_leader.
   Result<LogIndex> propose_config_change(ConfigurationTarget target);
   /// Asks for a linearizable read point; the answer comes as a ReadState with this context. Followers ask their leader.
-  /// not_leader: nobody known to ask. overloaded. Answers come in any order; every accepted context gets one.
+  /// not_leader: no leader is known. overloaded. Answers come in any order; every accepted context gets one.
   Status read_index(uint64_t context);
   /// Hands leadership to a voter (3.10) as soon as it has the whole log; gives up after election_ticks.
   /// not_leader, invalid_argument (not a voter).

@@ -100,7 +100,7 @@ void Raft::Machine::send_heartbeat(Progress& to, bool quiesce) {
         .quiesce = quiesce});
 }
 
-// Whether a reply may be taken into account: not one of an earlier life of its sender (config.h).
+// Whether a reply may be taken into account: not one from before its sender lost its disk (config.h).
 bool Raft::Machine::accept_reply(Progress& from, const Message& m) {
   learn_life(from.node, m.incarnation);
   if (m.incarnation < life_of(from.node)) return false;

@@ -16,7 +16,7 @@ enum class PlantedBug {
   none,
   forget_vote,        // a restart finds the term but not the vote
   lying_disk,         // persisted() is called before the write is durable
-  forged_append_ack,  // an append is acknowledged though nobody stored it: a quorum that is one short
+  forged_append_ack,  // an append is acknowledged though it was not stored: a quorum that is one short
   forged_vote,        // a refusal is turned into a vote
   count_old_terms,    // followers are told to commit whatever a majority stores (Figure 3.7)
   silent_amnesia,     // a wiped node comes back as if nothing had happened

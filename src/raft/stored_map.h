@@ -35,7 +35,7 @@ class StoredMap final : public OrderedMap {
   /// Entries up to here have taken effect.
   LogIndex applied() const { return applied_; }
   void commit(LogIndex index);
-  /// Whoever sends a copy should wait.
+  /// The sender of a copy should wait.
   bool behind() const { return store_.behind(); }
   /// Calls back when everything up to applied() is durable.
   void sync(Callback<void> done);

@@ -44,8 +44,8 @@ struct Entry {
   uint64_t cost() const { return bytes().size() + 24; }
 };
 
-/// The life of a node: raised each time a node starts over after losing its disk. Nodes absent from a list are in
-/// life 0. See recovery in config.h.
+/// A node's incarnation: raised each time a node starts over after losing its disk. Nodes absent from a list are in
+/// incarnation 0. See recovery in config.h.
 struct Incarnation {
   NodeId node;
   uint64_t life = 0;
@@ -68,7 +68,7 @@ struct Priority {
   bool operator==(const Priority&) const = default;
 };
 
-/// Who takes part. All lists are sorted and free of duplicates. While voters_outgoing is not empty the configuration is
+/// The members. All lists are sorted and free of duplicates. While voters_outgoing is not empty the configuration is
 /// joint (4.3): decisions need a majority of both voter lists.
 struct Configuration {
   std::vector<NodeId> voters{};
