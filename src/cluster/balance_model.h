@@ -94,7 +94,7 @@ class Model {
   std::vector<Group> groups_;
   Amounts load_in_all_;  // of one replica, over all groups
   std::vector<double> bytes_, load_;
-  // For one walk; who was seen in it has its number.
+  // For one walk; entries visited in it carry its number.
   uint64_t walk_ = 0;
   std::vector<uint64_t> seen_, rack_used_;
   std::vector<size_t> chosen_, found_, used_;

@@ -71,22 +71,22 @@ struct Shard {
   bool holds(NodeId node) const;
   /// Answers reads.
   bool answers(NodeId node) const;
-  /// Everybody that holds it, each once, replicas first.
+  /// All nodes that hold it, each once, replicas first.
   std::vector<NodeId> holders() const;
-  /// Who has to compare itself with the replicas before the phase ends: the new replicas, or one that stays.
+  /// Nodes that must compare data with the replicas before the phase ends: the new replicas, or one that stays.
   std::vector<NodeId> movers() const;
 };
 
 /// The one change of members, or of their tokens, that may be under way at a time.
 struct MemberChange {
   std::optional<NodeInfo> comes;  // not in nodes() yet
-  NodeId leaves;                  // 0: nobody; still in nodes()
+  NodeId leaves;                  // 0: none; still in nodes()
   bool cancelled = false;         // shards move back
   bool ready = false;             // the node says that it may come or go
   uint64_t shards = 0;            // that had to move when it began
   uint64_t began = 0;             // index in the metadata log
   bool dead = false;              // the one that only leaves does not answer, and is not asked for anything
-  NodeId moves;                   // a member that gets other tokens, while nobody comes or leaves; 0: none
+  NodeId moves;                   // a member that gets other tokens, while no node joins or leaves; 0: none
   std::vector<int64_t> tokens{};  // which it shall have
 
   bool replaces() const { return comes && leaves; }
@@ -170,7 +170,7 @@ class ClusterState final : public MetadataSection {
   // known), not_found, invalid_argument.
   static Bytes bootstrap_command(const std::vector<NodeInfo>& nodes, uint32_t tokens_per_node);
   static Bytes update_node_command(const NodeInfo& node);
-  /// A new node, with tokens that nobody has; or, with the tokens of the node that it replaces, instead of that one.
+  /// A new node, with tokens that no node has; or, with the tokens of the node that it replaces, instead of that one.
   static Bytes add_node_command(const NodeInfo& node, NodeId replaces = {});
   /// `dead`: its shards come from the replicas that stay, and it is not asked whether it is ready.
   static Bytes remove_node_command(NodeId node, bool dead = false);

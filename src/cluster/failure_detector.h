@@ -1,4 +1,4 @@
-// Suspects nodes that have fallen silent. It only suspects: who is a member is decided by the metadata log.
+// Suspects nodes that have fallen silent. It only suspects: membership is decided by the metadata log.
 #pragma once
 
 #include <array>

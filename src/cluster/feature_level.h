@@ -1,8 +1,8 @@
 // Which commands of the metadata log and RPCs nodes may use: those that every member understands.
 //
 // Each version of the program supports all levels up to its own. The cluster's active level is in the metadata log
-// (cluster_state.h) and rises by one when every member supports the next; it never falls. What a level adds is used by
-// nobody before it is active, so a command of the log never meets a node that cannot apply it.
+// (cluster_state.h) and rises by one when every member supports the next; it never falls. A level's features are used
+// by no node before it is active, so a command of the log never meets a node that cannot apply it.
 #pragma once
 
 #include <cstdint>

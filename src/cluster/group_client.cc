@@ -11,7 +11,7 @@ constexpr Duration try_again_after = 10ms;
 constexpr Duration attempt_limit = 3s;
 
 // Requests: the group as varint, then the command or question. Answers: u8 0 and the outcome, or the error's code plus
-// one and its message: errors of RPC itself say that nobody answered.
+// one and its message: errors of RPC itself say that no peer answered.
 
 Bytes encode_request(ShardId group, BytesView payload) {
   Bytes request;
@@ -48,7 +48,7 @@ GroupClient::GroupClient(NodeId self, Executor& executor, Random& random, Rpc& r
   rpc.handle(rpc_method::group_ask, [this](RpcRequest request) { return serve_ask(std::move(request)); });
 }
 
-/// Whoever leads as far as this node knows; after failures the replicas in turn.
+/// The leader as far as this node knows; after failures the replicas in turn.
 NodeId GroupClient::find_leader(ShardId id, size_t attempt) const {
   if (const NodeId leader = host_.leader(id); leader && attempt % 2 == 0) return leader;
   const GroupInfo* group = cluster_.groups().find(id);

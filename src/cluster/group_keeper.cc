@@ -93,7 +93,7 @@ void GroupKeeper::begin_and_end() {
 void GroupKeeper::begin(const GroupInfo& group) {
   const Machines* machines = machines_of(group);
   if (machines == nullptr || host_.stopped()) return;
-  raft::Configuration first;  // a group that moves here says itself who takes part
+  raft::Configuration first;  // a group that moves here brings its own configuration
   if (group.has_replica(self_)) {
     first.voters = sorted(group.replicas);
     first.priorities = {{group.replicas.front(), 1}};
@@ -108,7 +108,7 @@ void GroupKeeper::begin(const GroupInfo& group) {
   if ((group.made > started_at_ || alone) && group.replicas.front() == self_) host_.campaign(group.id);
 }
 
-/// Begins anew what the other members of the group still have. What nobody else has stays as it is, for people.
+/// Recreates damaged groups that other members still have. A sole copy is left for the operator.
 void GroupKeeper::replace_damaged() {
   for (ShardId id : std::set<ShardId>(damaged_)) {
     const GroupInfo* group = cluster_.groups().find(id);

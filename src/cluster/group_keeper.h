@@ -11,7 +11,7 @@
 namespace asterism {
 
 /// Follows the groups in ClusterState: starts and ends them here, brings their voters to where the metadata wants them,
-/// and tells it who leads. Quiet groups cost nothing. Used by one core.
+/// and tells it which node leads. Quiet groups cost nothing. Used by one core.
 class GroupKeeper {
  public:
   /// The state machines of a service's groups.

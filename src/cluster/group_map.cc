@@ -85,7 +85,7 @@ void GroupMap::aim(const Members& members, NodeId newcomer) {
     }
     total += nodes.size();
   }
-  // From whoever holds most, as long as the newcomer holds less than its share.
+  // From the node that holds most, as long as the newcomer holds less than its share.
   for (auto& [id, nodes] : wanted) {
     if (!newcomer || !members.contains(newcomer) || held[newcomer] >= total / members.size()) break;
     if (contains(nodes, newcomer) || nodes.empty()) continue;

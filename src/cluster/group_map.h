@@ -1,4 +1,4 @@
-// The consensus groups of services: partitions of topics and the like. Says where each lies, who leads it, and where it
+// The consensus groups of services: partitions of topics and the like. Says where each lies, its leader, and where it
 // moves as members change. A part of section "cluster", and as deterministic; pure.
 #pragma once
 
@@ -49,7 +49,7 @@ class GroupMap {
   /// Places each group on the members with the fewest, on distinct racks as far as there are enough.
   void create(std::vector<GroupInfo> groups, const Members& members);
   void drop(const std::string& scope);
-  /// Has groups move so that they lie on these members alone. `newcomer` gets its share of them; 0: nobody came.
+  /// Has groups move so that they lie on these members alone. `newcomer` gets its share of them; 0: no newcomer.
   void aim(const Members& members, NodeId newcomer);
   /// The group's voters are its target. Nothing happens where it has moved on since that epoch.
   void moved(ShardId id, Epoch epoch);

@@ -32,7 +32,7 @@ class IsolatingNetwork::GuardedListener final : public Listener {
 
   void accept(Callback<std::unique_ptr<Stream>> done) override {
     within_->accept([this, done = std::move(done)](Result<std::unique_ptr<Stream>> stream) mutable {
-      // Whoever was accepted meanwhile finds the connection closed; the next one may find the network healed.
+      // A peer accepted meanwhile finds the connection closed; the next one may find the network healed.
       if (stream && network_.isolated()) return accept(std::move(done));
       done(network_.guard(std::move(stream)));
     });

@@ -7,7 +7,7 @@
 
 namespace asterism {
 
-/// A network like the one within, until it is isolated: then it connects to nobody, closes what is accepted, and every
+/// A network like the one within, until it is isolated: then it connects to no peer, closes what is accepted, and every
 /// stream it gave is closed. Used by one core. Outlives its listeners and streams.
 class IsolatingNetwork final : public Network {
  public:

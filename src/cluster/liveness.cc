@@ -47,8 +47,8 @@ void Liveness::judge(NodeId node, Watched& watched) {
   const bool up = detector_.alive(node, executor_.now());
   if (up == watched.up) return;
   watched.up = up;
-  // What is under way towards a node that fell silent would wait for TCP's patience, also after it is back.
-  // Who comes back may be another version.
+  // Calls in flight to a node that fell silent would wait for TCP's timeout, also after it is back.
+  // A peer that comes back may run another version.
   if (!up) levels_.erase(node);
   if (!up) rpc_.reset(node);
   log_.info("node {} is {}", node, up ? "up" : "suspected to be down");

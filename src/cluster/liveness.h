@@ -1,4 +1,4 @@
-// Pings the other nodes and tells who is up.
+// Pings the other nodes and tells which are up.
 #pragma once
 
 #include <functional>

@@ -135,7 +135,7 @@ Status ClusterState::move_tokens(uint64_t index, NodeId node, std::vector<int64_
   change_.emplace();
   change_->moves = node;
   change_->tokens = std::move(tokens);
-  change_->ready = true;  // nobody is asked
+  change_->ready = true;  // no node is asked
   for (int64_t token : change_->tokens) split_at(token);
   begin_moves(index);
   return {};

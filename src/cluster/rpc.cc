@@ -74,7 +74,7 @@ struct Rpc::Connection {
     buffer.clear();
     spare = std::move(buffer);
   }
-  /// Whoever waits for it finds that it is over.
+  /// Waiting tasks see that it has ended.
   void end() {
     closed = true;
     writer.wake_all();
@@ -95,7 +95,7 @@ struct Rpc::Pending {
 };
 
 /// The calls to one peer that wait. An id names a slot and says how often it was used before, so that a late reply
-/// finds nobody.
+/// matches no call.
 class Rpc::PendingCalls {
  public:
   static constexpr uint64_t most_slots = uint64_t{1} << 20;
@@ -319,7 +319,7 @@ Task<void> Rpc::peer_loop(Peer& peer) {
       peer.stream = stream->get();
       Status ended = co_await converse(peer, **stream);
       peer.stream = nullptr;
-      // Whoever answers to another name has served nothing.
+      // A peer with an unexpected identity has served nothing.
       delivered = ended.error().code != ErrorCode::invalid_argument;
       if (!delivered) log_.warning("node {} is not there: {}", peer.node, ended.error().to_string());
       log_.debug("connection to node {} ended: {}", peer.node, ended.error().to_string());
@@ -368,7 +368,7 @@ Task<Status> Rpc::read_replies(Peer& peer, Stream& stream) {
         continue;
       }
       Pending* call = peer.pending.find(header.request());
-      if (call == nullptr) continue;  // its deadline has passed, or nobody waits for it any more
+      if (call == nullptr) continue;  // its deadline has passed, or the caller no longer waits
       if (header.kind() == rpc::Header::ERROR) {
         const auto code = std::min<uint32_t>(header.error_code(), static_cast<uint32_t>(ErrorCode::internal));
         call->finish(fail(Error{static_cast<ErrorCode>(code), header.error_message()}));
@@ -432,7 +432,7 @@ Task<void> Rpc::serve(std::unique_ptr<Stream> stream) {
         hello.set_cluster(options_.cluster);
         hello.set_node(options_.self.value);
         if (header.cluster() != options_.cluster || header.expected() != options_.self.value) {
-          // The caller learns who is here instead. Nothing else was written to this stream yet.
+          // The caller learns which node is here instead. Nothing else was written to this stream yet.
           auto tell = [](Stream& to, Bytes frame) -> Task<Status> { co_return co_await write(to, std::move(frame)); };
           auto told = co_await with_timeout(1s, tell(*stream, encode_rpc_head(hello, {})));
           if (told) co_await with_timeout(1s, until_closed(*stream));

@@ -45,14 +45,14 @@ class Rpc {
   Rpc(RpcOptions options, Executor& executor, Network& network, Random& random, Log log);
   ~Rpc();
 
-  /// Register all handlers before listen(). A method nobody handles answers `unsupported`.
+  /// Register all handlers before listen(). A method without a handler answers `unsupported`.
   void handle(RpcMethod method, Handler handler);
   Status listen(const Address& address);
   /// Cancels every handler and connection: nothing that a handler refers to is used after this.
   void stop();
 
-  /// Where a node is. A node that calls says where it listens, and can be called back without this: who lost what it
-  /// knew is found by the others. Calls to any other node never named fail with `not_found`.
+  /// Where a node is. A node that calls says where it listens, and can be called back without this: a node that lost
+  /// its state is found by the others. Calls to any other node never named fail with `not_found`.
   void set_peer(NodeId node, const Address& address);
   void remove_peer(NodeId node);
 

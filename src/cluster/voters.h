@@ -1,4 +1,4 @@
-// Who takes part in the metadata log's Raft group, as the members change.
+// Which nodes take part in the metadata log's Raft group, as the members change.
 #pragma once
 
 #include <functional>
