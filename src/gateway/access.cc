@@ -126,7 +126,7 @@ RightsPtr AccessState::rights(std::string_view name) const {
   if (auto it = rights_.find(name); it != rights_.end()) return it->second;
   auto made = std::make_shared<Rights>();
   const Role* self = role(name);
-  // Names that nobody has are not kept: a client chooses them.
+  // Unknown names are not cached: a client chooses them.
   if (self == nullptr) return made;
   made->exists = true;
   made->login = self->login;

@@ -70,7 +70,7 @@ class AccessState final : public MetadataSection {
   RightsPtr rights(std::string_view role) const;
   /// Changes whenever anything here changes.
   uint64_t version() const { return version_; }
-  /// Whether somebody can log in who may do everything.
+  /// Whether a superuser can log in.
   bool has_superuser() const;
   const JoinTokens& tokens() const { return tokens_; }
   /// See ServiceDescriptor::resources. Not stored: each node declares them as it starts.
@@ -109,7 +109,7 @@ class AccessState final : public MetadataSection {
   mutable std::map<std::string, RightsPtr, std::less<>> rights_;  // of this version
 };
 
-/// Somebody who logged in, as a connection holds it: always asks the latest rights. The state must outlive it.
+/// A logged-in user, as a connection holds it: always asks the latest rights. The state must outlive it.
 class Principal {
  public:
   Principal(const AccessState& state, std::string role) : state_(&state), role_(std::move(role)) {}

@@ -15,16 +15,16 @@ struct AdmissionOptions {
   Duration wait_wanted = std::chrono::microseconds(250);
 };
 
-/// For the faces of one core. While many requests are under way it measures how long what is ready waits for the core,
-/// and bounds them in proportion: who comes too many is refused while that costs little, and who was taken on is served
+/// For the faces of one core. While many requests are under way it measures how long ready tasks wait for the core,
+/// and bounds them in proportion: requests over the limit are rejected early, so that admitted ones finish
 /// in time (the idea of CoDel, RFC 8289, with a bound in place of dropping from a queue).
 class Admission {
  public:
   Admission(AdmissionOptions options, Executor& executor);
 
   /// False: the request shall be refused as overloaded. True: done() ends it. `askers_open`: how many the same
-  /// connection has under way. Beyond the bound 1,024 more are taken from those who ask little: they do not suffer for
-  /// who asks much.
+  /// connection has under way. Beyond the bound 1,024 more are admitted from connections with few requests, so that
+  /// busy ones do not starve them.
   bool admit(uint32_t askers_open);
   void done() { --open_; }
   /// Of requests that were cancelled all together.

@@ -24,7 +24,7 @@ struct AuthenticatorCounters {
   uint64_t logins = 0, refused = 0, overloaded = 0;
 };
 
-/// Used by one core. What it is given must outlive it; it must outlive its tasks. `disk` is where blocking work runs,
+/// Used by one core. Its arguments must outlive it; it must outlive its tasks. `disk` is where blocking work runs,
 /// whose few threads also serve files: so no more than one of them ever checks passwords.
 class Authenticator {
  public:

@@ -219,7 +219,7 @@ Task<bool> HttpServer::serve_one(Connection& connection) {
   co_return sent&& keep_alive;
 }
 
-/// Errors: timeout; overloaded; closed and io, with nobody to answer; else what the decoder says.
+/// Errors: timeout; overloaded; closed and io, with no client to answer; else what the decoder says.
 Task<Status> HttpServer::receive(Connection& connection, HttpRequestDecoder& decoder, std::optional<LargeBody>& large) {
   Instant deadline = executor_.now() + options_.head_limit;
   bool in_body = false;

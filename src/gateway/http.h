@@ -25,7 +25,7 @@ using WebSocketHandler = std::function<Task<void>(WebSocketConnection&)>;
 /// What to refuse a WebSocket with, if anything.
 using WebSocketGuard = std::function<Task<std::optional<HttpResponse>>(const HttpRequest&)>;
 
-/// Answers one request whose body, or response, may have any size. An error cuts the connection off, so that nobody
+/// Answers one request whose body, or response, may have any size. An error cuts the connection off, so that no client
 /// takes half a response for a whole one. Only the server's stop() ends it early.
 using HttpStreamHandler = std::function<Task<Status>(HttpExchange&)>;
 
@@ -89,9 +89,9 @@ struct HttpServerOptions {
   Duration body_limit = 30s;
   /// How long a connection may be silent between requests.
   Duration idle_limit = 60s;
-  /// What a handler may take: else 503.
+  /// How long a handler may take: else 503.
   Duration handler_limit = 60s;
-  /// What a client may take to receive a response.
+  /// How long a client may take to receive a response.
   Duration write_limit = 30s;
   /// How long a client may neither send nor receive anything while bodies of any size pass.
   Duration stream_silence_limit = 10min;

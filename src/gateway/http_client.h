@@ -19,7 +19,7 @@ struct HttpCall {
   size_t response_bytes_max = 16 << 20;
 };
 
-/// Any status is a success here. Errors: timeout, unavailable (nobody listens), closed (the answer was cut off),
+/// Any status is a success here. Errors: timeout, unavailable (no server listens), closed (the answer was cut off),
 /// corrupt (it is no HTTP), too_large. The network must outlive the task.
 Task<Result<HttpResponse>> http_call(Network& network, HttpCall call);
 

@@ -58,7 +58,7 @@ class MessageParser : public http::basic_parser<is_request> {
       headers.emplace_back(std_view(name), std_view(value));
       return;
     }
-    // The trailer of a chunked body: nobody here needs what it says.
+    // The trailer of a chunked body is ignored.
     trailer_bytes_ += name.size() + value.size();
     if (trailer_bytes_ > limits_.head_bytes_max) error = refuse(400, http::error::header_limit);
   }

@@ -89,7 +89,7 @@ Task<bool> HttpExchange::end(Duration drop_limit) {
   const bool has_body = request_.method != HttpMethod::head;
   if (!begun_ || (has_body && body_.framing == HttpFraming::known && body_.bytes > 0)) co_return false;
   if (has_body && body_.framing == HttpFraming::chunked && !co_await send(one(Bytes(http_last_chunk)))) co_return false;
-  // Closing while the client sends would reset the connection before he has seen the response.
+  // Closing while the client sends would reset the connection before the client has seen the response.
   if (!wire_.decoder.done() && !unreadable_) (void)co_await with_timeout(drop_limit, drop_body());
   co_return keep_alive_;
 }

@@ -1,4 +1,4 @@
-// Who may see over HTTP what a node tells of itself, and who may change it.
+// Authorizes HTTP requests that read a node's state or change it.
 #pragma once
 
 #include "gateway/http_login.h"
@@ -8,14 +8,14 @@ namespace asterism {
 /// Used by one core. All that it is made of outlives it.
 class HttpGuard {
  public:
-  /// Nobody has to log in.
+  /// No login is required.
   HttpGuard() = default;
-  /// `folder_secret`: whoever knows it may do everything; "": nobody knows it.
+  /// `folder_secret`: a client that knows it may do everything; "": there is none.
   HttpGuard(Authenticator& authenticator, const AccessState& access, std::string folder_secret)
       : authenticator_(&authenticator), access_(&access), folder_secret_(std::move(folder_secret)) {}
 
   bool on() const { return authenticator_ != nullptr; }
-  /// Who sends the request (http_login.h), or the answer that refuses it: 401 or 503. Nothing where nobody has to log
+  /// The request's user (http_login.h), or the answer that refuses it: 401 or 503. Nothing where no user has to log
   /// in, and for commands on this machine that can read the node's folder: they send its secret in the Bearer scheme
   /// (RFC 6750).
   Task<std::expected<std::optional<Principal>, HttpResponse>> sender(const HttpRequest& request);

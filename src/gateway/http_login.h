@@ -1,4 +1,4 @@
-// Who sends an HTTP request: the Basic scheme (RFC 7617), which browsers ask their users for by themselves.
+// Authenticates an HTTP request: the Basic scheme (RFC 7617), which browsers ask their users for by themselves.
 #pragma once
 
 #include "gateway/authenticator.h"

@@ -47,7 +47,7 @@ struct HttpResponse {
 };
 
 /// False for what a browser sends on behalf of a page from elsewhere: its Origin is not this Host, or the Host is a
-/// name (other than localhost), which anybody may point here. What no browser sent has no Origin and passes.
+/// name (other than localhost), which an attacker may point here. Other clients send no Origin and pass.
 bool is_same_origin(const HttpRequest& request);
 
 /// "Not Found"; "" for codes without a name.

@@ -1,4 +1,4 @@
-// Join tokens: who holds one may make one more machine a node. What the metadata log knows of them is part of section
+// Join tokens: each lets one more machine join as a node. What the metadata log knows of them is part of section
 // "access"; it is too little to join with.
 #pragma once
 
@@ -25,19 +25,19 @@ inline constexpr int64_t join_expiry_most_s = 30 * 24 * 3600;
 /// A token as its holder has it: "asterism1-<id>-<secret>-<authority>", all three in hexadecimal digits.
 struct JoinTokenText {
   std::string id;         // 16 digits; no secret
-  Bytes secret;           // join_secret_bytes that nobody can guess
+  Bytes secret;           // join_secret_bytes, unpredictable
   std::string authority;  // SHA-256 of the authority that signs nodes (DER), 64 digits; empty: nodes speak plainly
 
   std::string to_string() const;
 };
 /// Errors: invalid_argument, which holds nothing of the text.
 Result<JoinTokenText> parse_join_token(std::string_view text);
-/// The secret's SHA-256: it has 256 bits that nobody can guess, so nothing slower is needed.
+/// The secret's SHA-256: it has 256 unpredictable bits, so nothing slower is needed.
 Bytes hash_of_join_secret(BytesView secret);
 
 /// What the cluster remembers of one.
 struct JoinToken {
-  /// Who used it. The same one may ask again and again, because its machine may fail half-way.
+  /// The machine that used it. It may retry, because it may fail half-way.
   struct Claim {
     Bytes claimant;  // 32 bytes: the hash of what only that machine knows
     std::string name, address;
@@ -52,7 +52,7 @@ struct JoinToken {
   const Claim* claim_of(BytesView claimant) const;
 };
 
-/// Part of AccessState. Times are those of whoever proposed the command.
+/// Part of AccessState. Times are those of the node that proposed the command.
 class JoinTokens {
  public:
   const std::map<std::string, JoinToken>& all() const { return tokens_; }

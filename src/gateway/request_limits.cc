@@ -17,7 +17,7 @@ bool RequestLimits::take(const std::string& role, Instant now) {
   return false;
 }
 
-/// Who has used up what he may has still used it up.
+/// Reloads the limits; a role keeps its used-up bucket.
 void RequestLimits::refresh() {
   version_ = state_.version();
   std::map<std::string, Limit, std::less<>> before;

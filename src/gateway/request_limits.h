@@ -17,7 +17,7 @@ class RequestLimits {
  public:
   explicit RequestLimits(const AccessState& state) : state_(state) {}
 
-  /// False where the user has made too many requests lately. What a second allows may come at once.
+  /// False where the user has made too many requests lately. A second's allowance may come at once.
   bool take(const std::string& role, Instant now);
   uint64_t refused() const { return refused_; }
 

@@ -31,7 +31,7 @@ std::optional<std::string> decode_name(std::string_view text) {
 }  // namespace
 
 Result<ScramExchange> ScramExchange::begin(BytesView client_first) {
-  // "n,," or "y,,": no channel binding, and nobody else to act for.
+  // "n,," or "y,,": no channel binding, and no authorization identity.
   if (!client_first.starts_with("n,,") && !client_first.starts_with("y,,")) return malformed();
   ScramExchange exchange;
   exchange.header_ = client_first.substr(0, 3);

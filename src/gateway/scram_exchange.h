@@ -13,7 +13,7 @@ class ScramExchange {
 
   /// What to answer it with. `nonce`: random and printable, without commas.
   Bytes challenge(PasswordVerifier verifier, std::string_view nonce);
-  /// The client's last message proves that he knows the password; the answer proves the same of the server. Errors:
+  /// The client's last message proves that it knows the password; the answer proves the same of the server. Errors:
   /// invalid_argument, unauthorized.
   Result<Bytes> finish(BytesView client_final) const;
 

@@ -23,10 +23,10 @@ struct ServiceContext {
   bool clients_tls = false;  // they have
   Network& plain_clients;    // for protocols that know no TLS
   const AccessState& access;
-  Authenticator* logins = nullptr;  // null: nobody has to log in
+  Authenticator* logins = nullptr;  // null: no login is required
   HttpGuard& http_guard;
   uint64_t memory_bytes = 0;  // for what it keeps in memory
-  /// For servers beyond the cluster, whose addresses may be names; with TLS, for those whom this machine trusts. Null
+  /// For servers beyond the cluster, whose addresses may be names; with TLS, for those that this machine trusts. Null
   /// where there is no way to them.
   Network* outside = nullptr;
   Network* outside_tls = nullptr;
@@ -47,7 +47,7 @@ struct ServiceRoute {
   HttpMethod method = HttpMethod::get;
   std::string path;
   HttpHandler handler;
-  bool superuser = false;  // who may ask, where people log in
+  bool superuser = false;  // for superusers only, where login is required
 };
 
 /// Made before the metadata log is replayed: its constructor registers section and groups.
@@ -57,7 +57,7 @@ class Service {
   /// Serves clients at this address. `port`: a name from its descriptor. Errors: those of
   /// Network::listen.
   virtual Status listen(std::string_view port, const Address& address) = 0;
-  /// Serves nobody any more.
+  /// Stops serving clients.
   virtual void stop() = 0;
   virtual void report(MetricsPage& page) const = 0;
   virtual std::vector<ServiceRoute> routes() { return {}; }

@@ -170,7 +170,7 @@ std::string websocket_accept_key(std::string_view key) {
 }
 
 HttpResponse accept_websocket(const HttpRequest& request) {
-  // Whoever asks in another way is told both what to upgrade to and which version of it (RFC 9110 15.5.22, RFC
+  // A client that asks otherwise is told both what to upgrade to and which version of it (RFC 9110 15.5.22, RFC
   // 6455 4.4).
   const auto upgrade = [](const char* why) {
     HttpResponse response = HttpResponse::text(426, why);

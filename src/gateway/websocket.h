@@ -32,7 +32,7 @@ enum class WebSocketSide : uint8_t { client, server };
 /// UTF-8; lengths must be as short as they can be. Nothing is allocated for bytes that have not arrived.
 class WebSocketDecoder {
  public:
-  /// `side`: who receives. `message_bytes_max` is for one frame and for all fragments of a message together.
+  /// `side`: the receiver. `message_bytes_max` is for one frame and for all fragments of a message together.
   explicit WebSocketDecoder(WebSocketSide side, size_t message_bytes_max)
       : side_(side), bytes_max_(message_bytes_max) {}
 
@@ -60,7 +60,7 @@ class WebSocketDecoder {
   uint16_t close_code_ = 0;
 };
 
-/// One frame that is a whole message. With `mask`, as clients must have it: four bytes that nobody can foresee.
+/// One frame that is a whole message. With `mask`, as clients must have it: four unpredictable bytes.
 Bytes encode_websocket(WebSocketKind kind, BytesView payload, std::optional<uint32_t> mask = {});
 /// A close frame; `reason` is cut to the 123 bytes that it may have.
 Bytes encode_websocket_close(uint16_t code, std::string_view reason, std::optional<uint32_t> mask = {});

@@ -9,7 +9,7 @@ namespace asterism {
 
 struct WebSocketOptions {
   size_t message_bytes_max = 64 << 10;  // that the client sends
-  /// What a client may take to receive one message.
+  /// How long a client may take to receive one message.
   Duration write_limit = 30s;
 };
 

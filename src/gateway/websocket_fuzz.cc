@@ -1,4 +1,4 @@
-// The first byte says how the rest arrives in pieces and who receives it. Whatever decodes must be the same however it
+// The first byte says how the rest arrives in pieces and at which side. Whatever decodes must be the same however it
 // arrives, and what is encoded must decode.
 #include <algorithm>
 
