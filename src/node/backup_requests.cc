@@ -60,7 +60,7 @@ void BackupRequests::add(HttpRouter& router, const char* path, Answer (BackupReq
       HttpMethod::post, path,
       [this, serve](HttpRequest request) -> Task<HttpResponse> {
         if (!may(request)) {
-          const Error refused{ErrorCode::unauthorized, "only who may read the node's folder may do this"};
+          const Error refused{ErrorCode::unauthorized, "this requires read access to the node's folder"};
           audit(request, "BACKUP " + request.path, fail(refused));
           co_return refusal(refused);
         }

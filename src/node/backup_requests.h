@@ -9,7 +9,7 @@
 //   (datastore/mutation.h), each behind its length (varint): written
 //                          as they are, with their timestamps. Any part of them may have been written where it fails
 //
-// All of them are for those who may read the node's folder: the header Asterism-Secret holds what is in node.secret.
+// All of them require read access to the node's folder: the header Asterism-Secret holds what is in node.secret.
 // Statuses: 400 malformed, 403 not allowed, 409 it can never succeed, 429 and 503 another attempt may.
 #pragma once
 
@@ -18,7 +18,7 @@
 
 namespace asterism {
 
-/// Used by one core. What it is given must outlive it.
+/// Used by one core. Its arguments must outlive it.
 class BackupRequests {
  public:
   static constexpr const char* secret_header = "Asterism-Secret";

@@ -17,7 +17,7 @@ class BalanceWatch {
   };
   explicit BalanceWatch(Options options) : options_(options) {}
 
-  /// Nothing has lasted yet: nodes are down, a change is under way, or it was somebody else's to look.
+  /// Nothing has lasted yet: nodes are down, a change is under way, or it was another node's turn to look.
   void begin_anew();
   /// The step that is due. Where none helps, it is tried again as seldom as one would be made.
   std::optional<BalanceStep> look(const Ring& ring, const std::vector<BalanceScope>& scopes, Instant now);

@@ -132,7 +132,7 @@ Task<Status> JoinRequests::check_can_sign() {
   if (others.empty())
     co_return fail(
         ErrorCode::invalid_argument,
-        "no node that is up has the key of the cluster's authority (ca.key), so nobody can sign a certificate. "
+        "no node that is up has the key of the cluster's authority (ca.key), so none can sign a certificate. "
         "Put it into the cluster's folder on the machine of one of them for as long as machines join");
   co_return fail(ErrorCode::invalid_argument,
                  "{} does not have the key of the cluster's authority (ca.key), so it cannot sign a certificate: join "
@@ -243,7 +243,7 @@ Task<HttpResponse> JoinRequests::change_tokens(HttpRequest request, const char* 
   const std::string_view verb = what;
   std::string said = verb == "add" ? "CREATE JOIN TOKEN" : verb == "drop" ? "DROP JOIN TOKEN" : "LIST JOIN TOKENS";
   if (!is_same_origin(request) || !secret || !equal_in_constant_time(*secret, environment_.folder_secret())) {
-    Status refused = fail(ErrorCode::unauthorized, "only who may read the node's folder may do this");
+    Status refused = fail(ErrorCode::unauthorized, "this requires read access to the node's folder");
     node_.audit().change("", request.from, said, refused);
     co_return refusal(refused.error());
   }

@@ -1,9 +1,9 @@
 // Requests over HTTP of machines that join with a token, and of the command that makes tokens:
 //
-//   GET  /join/authority   {"cluster", "authority"}: who signs nodes, in PEM; "" where nodes speak plainly. Nothing
+//   GET  /join/authority   {"cluster", "authority"}: the nodes' CA, in PEM; "" where nodes speak plainly. Nothing
 //   secret POST /join/settings    what a machine needs to be a node, and its certificate, against the token POST
 //   /join/begin       has that node join, as POST /members/add does POST /tokens/add, /tokens/list, /tokens/drop   of
-//   whoever reads the node's own folder
+//   a caller that can read the node's own folder
 //
 // Bodies are JSON objects. A token is checked in the same time whether it exists or not, not too often for one address,
 // and every attempt is audited.
@@ -17,7 +17,7 @@
 
 namespace asterism {
 
-/// Used by one core. What it is given must outlive it.
+/// Used by one core. Its arguments must outlive it.
 class JoinRequests {
  public:
   /// How often one address may try a token.

@@ -111,7 +111,7 @@ void LiveFeed::schema_changed() {
   keyspaces_ = node_.schema().keyspaces();
 }
 
-/// What shows in counters alone is seen while somebody looks.
+/// Detects events that show only in counters, while a console is watching.
 void LiveFeed::watch_counters() {
   if (const NodeId leader = node_.metadata().leader(); leader && leader != leader_) {
     if (leader_) note("leader", fmt::format("{} leads the metadata log", node_.cluster().name_of(leader)));

@@ -6,7 +6,7 @@
 
 namespace asterism {
 
-/// Made anew from counters when somebody asks, and at most twice a second, so that any number may ask.
+/// Made anew from counters on request, and at most twice a second, so that any number may ask.
 class LoadWindow {
  public:
   static constexpr Duration least = 400ms;

@@ -111,7 +111,7 @@ enum class NodeState : uint8_t {
   serving,
   draining,  // serves no new clients
   drained,   // serves no clients and leads nothing: may be stopped
-  left,      // it is no member any more: serves nobody
+  left,      // it is no member any more: serves no clients
   full,      // its disk is full: answers reads, refuses writes, votes no more, and fails once there is room again
   failed,    // its disk failed: the node must be destroyed and made anew
 };

@@ -9,7 +9,7 @@ constexpr Duration begin_limit = 10s;
 constexpr Duration load_every = 10s;
 constexpr Duration quick = 100ms;
 constexpr int rests_for = 200;                       // times as long as measuring took
-constexpr Duration respect = std::chrono::hours(1);  // for who cancelled a step
+constexpr Duration respect = std::chrono::hours(1);  // pause after an operator cancelled a step
 
 Task<BalanceOutlook> Node::Parts::look_at_balance(size_t most_steps, Instant deadline) {
   const auto scopes = co_await shard_sizes->measure(deadline);

@@ -341,12 +341,13 @@ Status check_node_config(const NodeConfig& config) {
 Status check_exposure(const NodeConfig& config) {
   if (config.insecure || is_loopback(config.address)) return {};
   std::string wrong;
-  if (!config.authentication) wrong += "\n  Anybody there could read and write everything: set authentication = true.";
+  if (!config.authentication)
+    wrong += "\n  Any client there could read and write everything: set authentication = true.";
   if (!config.tls.enabled())
     wrong += "\n  Passwords and data would be readable on their way: add [tls] with certificate and key.";
   if (config.tls.nodes.empty())
     wrong += fmt::format(
-        "\n  Anybody who reaches {} could speak as a node: add nodes = \"ca.pem\" to [tls], an authority "
+        "\n  Any host that reaches {} could speak as a node: add nodes = \"ca.pem\" to [tls], an authority "
         "that signs\n  nothing but nodes.",
         config.rpc().to_string());
   if (wrong.empty()) return {};

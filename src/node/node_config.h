@@ -35,9 +35,9 @@ struct MemberConfig {
 /// Files in PEM; a relative path starts in the node's folder.
 struct TlsConfig {
   std::string certificate, key;  // empty: no TLS
-  std::string ca;                // who may have signed clients' certificates
+  std::string ca;                // the authorities for clients' certificates
   std::string client = "off";    // whether clients show one: off, optional, required
-  /// Who signed every node's certificate, and nobody else's: nodes then speak TLS with one another and show theirs. The
+  /// The authority that signs all nodes' certificates only: nodes then speak TLS with one another and show theirs. The
   /// same on every node. Empty: they speak plainly.
   std::string nodes;
 

@@ -23,9 +23,9 @@ class NodeEnvironment {
   /// Sends one line of JSON to the supervisor and gives its answer, likewise. Errors: unavailable, closed, timeout.
   virtual Task<Result<std::string>> ask_supervisor(std::string question) = 0;
 
-  /// What only those know who may read the node's folder.
+  /// A secret that proves read access to the node's folder.
   virtual const std::string& folder_secret() const = 0;
-  /// Who signs nodes, in PEM. Empty where nodes speak plainly with one another.
+  /// The authority that signs nodes, in PEM. Empty where nodes speak plainly with one another.
   virtual Result<std::string> authority() const = 0;
   /// Whether the authority's key is on this machine, where this node finds it.
   virtual bool can_sign() const = 0;

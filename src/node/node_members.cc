@@ -11,7 +11,7 @@ namespace asterism {
 constexpr Duration farewell = 2s;  // in which the clients of a node that has left go elsewhere
 constexpr Duration time_to_propose = 5s;
 
-/// Somebody must be able to log in to make the others.
+/// A first user must be able to log in to make the others.
 Task<void> Node::Parts::found_superuser() {
   Role admin;
   admin.name = admin_role;
@@ -43,7 +43,7 @@ Task<Status> Node::Parts::join() {
   CO_TRY_STATUS(co_await member->join([this] { return failed.is_set() ? Status(fail(*failure)) : Status(); }));
   if (config.authentication && !config.admin.empty() && !access.has_superuser()) {
     tasks.spawn(found_superuser());
-    // Who is told that the node serves may log in at once.
+    // A client that is told that the node serves may log in at once.
     for (const Instant until = ports.executor.now() + metadata_patience;
          !access.has_superuser() && ports.executor.now() < until;)
       co_await sleep_for(node_poll);
@@ -60,7 +60,7 @@ Task<void> Node::Parts::serve_clients() {
       co_await sleep_for(1s);
     }
   }
-  // Without a process around it nobody drained it before.
+  // Without a process around it, it was not drained before.
   if (tuning.environment != nullptr) tasks.spawn(tell_serving());
   co_await member->left.wait();
   log.info("this node is no member any more");

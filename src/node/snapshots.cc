@@ -1,4 +1,4 @@
-// A snapshot of all nodes: who is asked for what, and what is undone.
+// A snapshot of all nodes: the requests to each node, and their rollback.
 #include "node/snapshots.h"
 
 #include <algorithm>
@@ -261,8 +261,8 @@ Task<Status> Snapshots::remove(std::string name) {
   }
   if (!left.empty())
     co_return fail(ErrorCode::unavailable,
-                   "what there is of {} stays on {}: give the command again when it is up; the other nodes deleted it",
-                   name, left);
+                   "the data of {} stays on {}: give the command again when it is up; the other nodes deleted it", name,
+                   left);
   if (!any) co_return fail(ErrorCode::not_found, "no node has a snapshot {}: asterism snapshot list shows all", name);
   co_return Status{};
 }

@@ -20,7 +20,7 @@ void DiskDamage::stop() {
 }
 
 /// Also the victim's own earlier loss must have been made good: what it holds may be all that another lost since. And
-/// nobody else may have damage that was not found yet: once it is, what lies around it is lost too.
+/// no other node may have damage that was not found yet: once it is, what lies around it is lost too.
 bool DiskDamage::others_are_whole(size_t victim) {
   for (size_t i = 0; i < cluster_.nodes(); ++i) {
     if (!cluster_.present(i)) continue;

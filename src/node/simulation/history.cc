@@ -34,7 +34,7 @@ std::optional<std::string> RowHistory::check(int64_t floor, const std::optional<
     return std::nullopt;
   }
   auto seen = std::ranges::find_if(changes_, [&](const auto& entry) { return entry.second.value == value; });
-  if (seen == changes_.end()) return fmt::format("'{}', which nobody wrote", *value);
+  if (seen == changes_.end()) return fmt::format("'{}', which no client wrote", *value);
   if (seen->second.ending == Ending::refused)
     return fmt::format("'{}' (timestamp {}), the write of which was refused as not done", *value, seen->first);
   if (seen->first < floor)

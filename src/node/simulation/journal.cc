@@ -8,7 +8,7 @@ namespace asterism::simulation {
 
 void JournalChecker::applied(const std::string& node, uint64_t place, uint64_t index, uint64_t entry, uint64_t facts) {
   if (place > known_.size() + 1) {
-    verdict_.fail(fmt::format("{} applied metadata entry {} before anybody applied entry {}", node, place, place - 1));
+    verdict_.fail(fmt::format("{} applied metadata entry {} before any node applied entry {}", node, place, place - 1));
     return;
   }
   if (place == known_.size() + 1) {

@@ -29,7 +29,7 @@ LoadPlan LoadPlan::from(Random& random, uint32_t nodes, bool damage) {
   plan.rows = 1 + weight(4);
   plan.deletes = weight(4);
   plan.wide = weight(3);
-  // What lies on one disk only may be lost with that disk.
+  // Data on one disk only may be lost with that disk.
   plan.weak = damage ? 0 : weight(5);
   plan.weak_replicas = static_cast<uint32_t>(random.between(1, std::min(nodes, 3u)));
   plan.growing = weight(2);
@@ -338,7 +338,7 @@ Task<void> Load::read(Worker& worker, ReadRequest request, bool strong) {
                                 it->first, worker.session->node() + 1, *wrong));
   }
   if (!values.empty())
-    verdict_.fail(fmt::format("a read of {} '{}' saw row {}, which nobody wrote", request.table.to_string(),
+    verdict_.fail(fmt::format("a read of {} '{}' saw row {}, which no client wrote", request.table.to_string(),
                               request.key, values.begin()->first));
 }
 
@@ -362,7 +362,7 @@ Task<void> Load::grow(Worker& worker) {
 
 Task<void> Load::churn(Worker& worker, uint32_t number) {
   for (uint32_t i = 0; !stopping_ && !verdict_.failed(); ++i) {
-    // With one replica nobody makes good what it forgets.
+    // With one replica lost data cannot be repaired.
     const bool few_replicas = !plan_.damage && worker.random.chance(0.5);
     co_await churn_table(worker, {few_replicas ? "weak" : "strong", fmt::format("t{}_{}", number, i)});
     co_await sleep_for(sim::random_between(worker.random, 10ms, 500ms));

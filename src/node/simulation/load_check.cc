@@ -48,7 +48,7 @@ Task<void> Load::churn_table(Worker& worker, TableName name) {
     const size_t by = session.node();
     answer = co_await session.read({name, "k"}, plan_.patience, seen);
     count(answer);
-    // A write that nobody answered may have reached its coordinator after the truncation.
+    // An unanswered write may have reached its coordinator after the truncation.
     if (answer.done() && !seen.empty() && !undecided)
       co_return verdict_.fail(fmt::format("{} was truncated and n{}, which knows that, still shows {} rows",
                                           name.to_string(), by + 1, seen.size()));
@@ -66,7 +66,7 @@ Task<void> Load::churn_table(Worker& worker, TableName name) {
 Task<void> Load::add_late_table() {
   Worker& worker = *workers_[0];
   Session& session = *worker.session;
-  // With one replica nobody makes good what it forgets.
+  // With one replica lost data cannot be repaired.
   const std::string keyspace = plan_.damage ? "strong" : "weak";
   const TableName dropped{keyspace, "dropped"}, late{keyspace, "late"};
   const std::vector<std::function<Task<Answer>()>> steps{
@@ -148,7 +148,7 @@ Task<void> Load::check_partition(Session& session, const TableName& table, const
     values.erase(clustering);
   }
   if (!values.empty())
-    verdict_.fail(fmt::format("after everything healed, {} '{}' holds row {}, which nobody wrote", table.to_string(),
+    verdict_.fail(fmt::format("after everything healed, {} '{}' holds row {}, which no client wrote", table.to_string(),
                               key, values.begin()->first));
   if (partition.size() > 10) co_await check_slices(session, table, key, seen);
 }

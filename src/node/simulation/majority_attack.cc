@@ -121,7 +121,7 @@ Transaction MajorityAttack::pay_himself() {
   return again;
 }
 
-/// Whoever has more of the work finds it more often.
+/// The side with more of the work finds it more often.
 void MajorityAttack::find_block() {
   simulation_.run_for(sim::random_exponential(random_, block_every));
   if (random_.below(100) < percent_)
@@ -136,7 +136,8 @@ void MajorityAttack::find_secret_block() {
   bitcoin::Blockchain& chain = miners_.chain(attacker);
   const auto added = chain.add(chain.assemble(miners_.script(attacker), {pay_himself()}));
   if (!added) return verdict_.fail("the attacker's own block was refused: " + added.error().message);
-  tell(fmt::format("He finds his block {}. In it he pays the merchant's {} to himself.", fork_ + 1, btc(price_)));
+  tell(fmt::format("The attacker finds block {}. It pays the merchant's {} back to the attacker.", fork_ + 1,
+                   btc(price_)));
 }
 
 void MajorityAttack::find_honest_block(size_t miner) {
@@ -155,7 +156,7 @@ void MajorityAttack::find_honest_block(size_t miner) {
 
 void MajorityAttack::publish() {
   const uint64_t undone = height(0) - fork_;
-  tell(fmt::format("The attacker's branch has {} since block {}, the honest one {}. He joins the network again.",
+  tell(fmt::format("The attacker's branch has {} since block {}, the honest one {}. The attacker reconnects.",
                    blocks(height(attacker) - fork_), fork_, undone));
   miners_.node(attacker).connections().cut_off(false);
   if (!miners_.wait("all following the longest branch", [&] { return miners_.agree(miners_.all()); })) return;
@@ -197,7 +198,7 @@ void MajorityAttack::advise() {
 
 }  // namespace
 
-/// Section 11 of Bitcoin's paper: the others' blocks take as long as they should, and he finds his meanwhile.
+/// Section 11 of Bitcoin's paper: the others' blocks take as long as they should, while the attacker mines.
 double overtaking_chance(double share, uint32_t blocks) {
   const double ratio = share / (1 - share);
   if (ratio >= 1) return 1;

@@ -138,7 +138,7 @@ NodeConfig MemberLoad::joining_config(size_t machine) {
   return config;
 }
 
-/// False: it was refused. What nobody answered is asked again. A frozen node may make the request long after its caller
+/// False: it was refused. Unanswered requests are retried. A frozen node may make the request long after its caller
 /// has gone on, so it refers to nothing of the caller's.
 Task<bool> MemberLoad::ask(std::function<Task<Status>(Node&, Instant)> request) {
   auto work = [request = std::move(request)](Node& node, NodeProcess&, Instant deadline) -> Task<Result<bool>> {
@@ -173,7 +173,7 @@ Task<bool> MemberLoad::begin(MemberStep what, size_t subject, size_t replaced) {
   };
   for (int tries = 0; !verdict_.failed();) {
     const bool taken = co_await ask(request);
-    // An attempt that nobody answered may have been taken.
+    // An unanswered attempt may have been taken.
     const ClusterState* state = freshest();
     const bool begun = state != nullptr && ((state->change() && state->change()->subject() == id) ||
                                             (comes(what) && state->nodes().contains(id)) || state->removed(id));

@@ -5,7 +5,7 @@
 namespace asterism::simulation {
 namespace {
 
-constexpr Duration step_mean = 100ms;                                     // between two things that somebody does
+constexpr Duration step_mean = 100ms;                                     // between two actions
 constexpr double pay_share = 0.7, mine_share = 0.25, greed_share = 0.02;  // of these; the rest cuts the network
 constexpr size_t rewards = 3;
 constexpr size_t last_rounds_max = 50;

@@ -26,7 +26,7 @@ struct MiningStory {
 /// A miner with most of the work pays a merchant, and undoes the payment with a longer chain.
 MiningStory tell_majority_attack(uint64_t seed, Defects defects);
 
-/// How likely a miner with this share of the work overtakes the others, who are so many blocks ahead of him.
+/// How likely a miner with this share of the work overtakes the others, who are so many blocks ahead.
 double overtaking_chance(double share, uint32_t blocks);
 
 }  // namespace asterism::simulation

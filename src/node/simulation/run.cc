@@ -48,8 +48,8 @@ NodeTuning tuning_for(Random& random, Defects defects) {
   return tuning;
 }
 
-/// In some runs deletions are forgotten while faults go on, which takes longer. Clocks agree in them: nobody may have
-/// a shorter grace than his clocks differ by.
+/// In some runs deletions are forgotten while faults go on, which takes longer. Clocks agree in them: the grace must
+/// not be shorter than the clock skew.
 bool choose_purges(Random& random, LoadPlan& load, NodeTuning& tuning, sim::FaultPlan& faults) {
   if (!random.chance(purges_share)) return false;
   load.grace_s = static_cast<uint32_t>(random.between(5, 9));
@@ -260,7 +260,7 @@ void Run::load_for(Duration time) {
   nemesis_->heal();
 }
 
-/// By the nodes that run, in their present lives.
+/// By the nodes that run, since their last restart.
 void Run::count_purged() {
   for (size_t i = 0; i < cluster_->nodes(); ++i)
     if (const Node* node = cluster_->serving(i)) purged_ += node->purger().counters().keys;
@@ -307,7 +307,7 @@ void Run::all() {
   const MemberPlan member_plan = member_random.chance(members_share) ? MemberPlan::from(member_random) : MemberPlan();
   damage &= !member_plan.loses_disks() && !member_plan.calm;
   LoadPlan plan = LoadPlan::from(random_, nodes_, damage || member_plan.loses_disks());
-  // Rows with one replica have nobody who makes good what a move forgets.
+  // Rows with one replica have no copy to repair a move's losses from.
   if (!member_plan.steps.empty() && !member_plan.loses_disks() && !damage) {
     plan.weak = 8;
     plan.weak_replicas = 1;

@@ -23,7 +23,7 @@ struct RunResult {
   std::string failure;      // empty where every check passed
   uint64_t operations = 0;  // requests that were answered
   uint64_t refused = 0;     // of those: certainly not done
-  uint64_t unknown = 0;     // of those: nobody answered in time
+  uint64_t unknown = 0;     // of those: not answered in time
   uint64_t purged = 0;      // rows and partitions of which deletions were forgotten
   uint64_t faults = 0;
   std::string fault_summary;
