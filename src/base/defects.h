@@ -38,10 +38,12 @@ inline constexpr Defect lease_outlives_freeze{"lease_outlives_freeze"};
 inline constexpr Defect keep_epoch{"keep_epoch"};
 /// A Raft group's write or base is one record, however large it is.
 inline constexpr Defect uncut_records{"uncut_records"};
+/// A new replica of a group gets its vote before it has caught up.
+inline constexpr Defect promote_early{"promote_early"};
 
-inline constexpr Defect of_engine[] = {skip_sync,           end_unknown_groups,    forget_replay,
-                                       read_without_asking, lease_outlives_freeze, keep_epoch,
-                                       uncut_records};
+inline constexpr Defect of_engine[] = {promote_early, skip_sync,           end_unknown_groups,
+                                       forget_replay, read_without_asking, lease_outlives_freeze,
+                                       keep_epoch,    uncut_records};
 
 }  // namespace defect
 }  // namespace asterism

@@ -85,25 +85,29 @@ Result<Bytes> ClusterState::apply(uint64_t index, BytesView command) {
       TRY_STATUS(check_active(balance_feature_level));
       TRY_STATUS(settings_.set(parsed.set().name(), parsed.set().value()));
       return Bytes{};
-    case meta::ClusterCommand::kLed: {
-      TRY_STATUS(check_active(groups_feature_level));
-      const auto& led = parsed.led();
-      for (int i = 0; i < std::min(led.groups_size(), led.terms_size()); ++i)
-        groups_.led(ShardId{led.groups(i)}, led.terms(i), NodeId{led.node()});
+    case meta::ClusterCommand::kLed:
+    case meta::ClusterCommand::kMoved:
+      TRY_STATUS(note_groups(parsed));
       return Bytes{};
-    }
-    case meta::ClusterCommand::kMoved: {
-      TRY_STATUS(check_active(groups_feature_level));
-      const auto& moved = parsed.moved();
-      for (int i = 0; i < std::min(moved.groups_size(), moved.epochs_size()); ++i)
-        groups_.moved(ShardId{moved.groups(i)}, Epoch{moved.epochs(i)});
-      finish_if_done();
+    case meta::ClusterCommand::kGiveUp:
+      TRY_STATUS(give_up(NodeId{parsed.give_up().node()}, parsed.give_up().lose_data()));
       return Bytes{};
-    }
     case meta::ClusterCommand::COMMAND_NOT_SET:
       break;
   }
   return fail(ErrorCode::unsupported, "unknown cluster command");
+}
+
+Status ClusterState::note_groups(const meta::ClusterCommand& command) {
+  TRY_STATUS(check_active(groups_feature_level));
+  const auto& led = command.led();
+  for (int i = 0; i < std::min(led.groups_size(), led.terms_size()); ++i)
+    groups_.led(ShardId{led.groups(i)}, led.terms(i), NodeId{led.node()});
+  const auto& moved = command.moved();
+  for (int i = 0; i < std::min(moved.groups_size(), moved.epochs_size()); ++i)
+    groups_.moved(ShardId{moved.groups(i)}, Epoch{moved.epochs(i)});
+  if (command.has_moved()) finish_if_done();
+  return {};
 }
 
 Result<Bytes> ClusterState::bootstrap(const meta::ClusterCommand& command) {
@@ -167,6 +171,8 @@ Bytes ClusterState::snapshot() const {
     change.set_shards(change_->shards);
     change.set_began(change_->began);
     change.set_dead(change_->dead);
+    change.set_loses_data(change_->loses_data);
+    for (NodeId node : change_->given_up) change.add_given_up(node.value);
     change.set_moves(change_->moves.value);
     for (int64_t token : change_->tokens) change.add_tokens(token);
   }
@@ -217,6 +223,8 @@ Status ClusterState::restore(BytesView snapshot) {
     change_->shards = in.change().shards();
     change_->began = in.change().began();
     change_->dead = in.change().dead();
+    change_->loses_data = in.change().loses_data();
+    for (uint32_t node : in.change().given_up()) change_->given_up.insert(NodeId{node});
     change_->moves = NodeId{in.change().moves()};
     change_->tokens.assign(in.change().tokens().begin(), in.change().tokens().end());
   }
@@ -343,6 +351,13 @@ Bytes ClusterState::ready_command(NodeId node) {
 Bytes ClusterState::cancel_command(NodeId node) {
   meta::ClusterCommand command;
   command.set_cancel(node.value);
+  return command.SerializeAsString();
+}
+
+Bytes ClusterState::give_up_command(NodeId node, bool lose_data) {
+  meta::ClusterCommand command;
+  command.mutable_give_up()->set_node(node.value);
+  command.mutable_give_up()->set_lose_data(lose_data);
   return command.SerializeAsString();
 }
 

@@ -88,10 +88,13 @@ struct MemberChange {
   bool dead = false;              // the one that only leaves does not answer, and is not asked for anything
   NodeId moves;                   // a member that gets other tokens, while no node joins or leaves; 0: none
   std::vector<int64_t> tokens{};  // which it shall have
+  std::set<NodeId> given_up{};    // nodes that an operator has declared dead
+  bool loses_data = false;        // it goes on even if only dead nodes had some data
 
   bool replaces() const { return comes && leaves; }
   /// The node that no replica has to be compared with; 0: there is none.
   NodeId without() const { return dead || replaces() ? leaves : NodeId{}; }
+  bool is_dead(NodeId node) const { return node == without() || given_up.contains(node); }
   /// The node that people name it by.
   NodeId subject() const { return comes ? comes->id : leaves ? leaves : moves; }
 };
@@ -127,6 +130,14 @@ class ClusterState final : public MetadataSection {
   Status check_active(FeatureLevel level) const;
   /// Shards that still have to move.
   size_t moving() const;
+  using NodeTest = std::function<bool(NodeId)>;
+  /// Whether the replicas that are `asked` have every write that a quorum of the shard acknowledged. In each datacenter
+  /// that takes a majority or, if a replica there is `dead`, half of them.
+  bool has_all_writes(const Shard& shard, const NodeTest& asked, const NodeTest& dead) const;
+  /// The same for the dead nodes of a change. If it loses data, all replicas that are not dead are enough too.
+  bool may_move(const Shard& shard, const MemberChange& change, const NodeTest& asked) const;
+  /// The nodes that would get shards back if the change were cancelled.
+  std::set<NodeId> needed_to_cancel() const;
   /// Whether that node was a member, or was to be one, and is not any more.
   bool removed(NodeId id) const { return removed_.contains(id); }
   const std::set<NodeId>& removed_nodes() const { return removed_; }
@@ -180,6 +191,8 @@ class ClusterState final : public MetadataSection {
   static Bytes caught_up_command(NodeId node, const std::vector<std::pair<ShardId, Epoch>>& shards);
   static Bytes ready_command(NodeId node);
   static Bytes cancel_command(NodeId node);
+  /// The change under way no longer waits for the data of this node. With `lose_data` it cannot be cancelled any more.
+  static Bytes give_up_command(NodeId node, bool lose_data);
   /// A node leads these groups, each since a term.
   static Bytes led_command(NodeId node, const std::vector<std::pair<ShardId, uint64_t>>& groups);
   /// The voters of these groups are their targets, as they were at an epoch.
@@ -196,6 +209,8 @@ class ClusterState final : public MetadataSection {
   Status remove_member(uint64_t index, NodeId node, bool dead);
   Status move_tokens(uint64_t index, NodeId node, std::vector<int64_t> now, std::vector<int64_t> tokens);
   Status cancel_change(NodeId node);
+  Status give_up(NodeId node, bool lose_data);
+  Status note_groups(const meta::ClusterCommand& command);
   void note_caught_up(ShardId id, Epoch epoch, NodeId node);
   Status check_no_change() const;
   Ring target_ring() const;

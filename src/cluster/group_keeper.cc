@@ -1,4 +1,5 @@
 #include "cluster/group_keeper.h"
+#include "cluster/node_sets.h"
 
 #include <algorithm>
 
@@ -18,12 +19,13 @@ std::vector<NodeId> sorted(std::vector<NodeId> nodes) {
 }  // namespace
 
 GroupKeeper::GroupKeeper(NodeId self, Executor& executor, MetadataService& metadata, const ClusterState& cluster,
-                         raft::Host& host, Log log, Defects defects)
+                         raft::Host& host, const Liveness& liveness, Log log, Defects defects)
     : self_(self),
       executor_(executor),
       metadata_(metadata),
       cluster_(cluster),
       host_(host),
+      liveness_(liveness),
       log_(std::move(log)),
       defects_(defects),
       tasks_(executor) {}
@@ -65,6 +67,7 @@ Task<void> GroupKeeper::run() {
     if (std::exchange(metadata_changed_, false)) begin_and_end();
     leaders_changed_ = false;
     co_await look_at_led();
+    co_await revive_groups();
     if (moving_) co_await sleep_for(look_again_after);
   }
 }
@@ -124,6 +127,51 @@ void GroupKeeper::replace_damaged() {
   }
 }
 
+/// Every new voter must have caught up, and so must a majority of all. A voter that stays may be down, and so may one
+/// that a cancelled change returns to.
+bool GroupKeeper::may_become_voters(const raft::Raft& raft, const std::vector<NodeId>& wanted) const {
+  if (defects_.has(defect::promote_early)) return true;
+  const auto peers = raft.progress();
+  const bool goes_back = cluster_.change() && cluster_.change()->cancelled;
+  size_t caught_up = 0;
+  for (NodeId node : wanted) {
+    const auto peer = std::ranges::find(peers, node, &raft::Raft::PeerStatus::node);
+    const bool up = liveness_.up(node);
+    if (up && peer != peers.end() && !peer->recovering && peer->match.value > 0 &&
+        peer->match + entries_behind >= raft.last_index())
+      ++caught_up;
+    else if (!raft.configuration().is_voter(node) && (up || !goes_back))
+      return false;
+  }
+  return 2 * caught_up > wanted.size();
+}
+
+/// Whether the group has lost its majority to a dead node, and can go on from this node.
+bool GroupKeeper::is_last_survivor(const GroupInfo& group) const {
+  const auto& change = cluster_.change();
+  if (!change || change->is_dead(self_) || !group.moving() || !host_.has_group(group.id)) return false;
+  const auto is_gone = [&](NodeId node) {
+    return change->is_dead(node) && !liveness_.up(node) && !contains(group.target, node);
+  };
+  const std::vector<NodeId>& voters = host_.raft(group.id).configuration().voters;
+  if (voters.empty())
+    return change->loses_data && group.replicas.size() == 1 && change->is_dead(group.replicas.front());
+  return voters.size() == 2 && contains(voters, self_) && std::ranges::any_of(voters, is_gone);
+}
+
+Task<void> GroupKeeper::revive_groups() {
+  const auto& change = cluster_.change();
+  if (!change || (!change->without() && change->given_up.empty())) co_return;
+  moving_ = true;  // nothing wakes the keeper when a node goes down
+  const auto& groups = cluster_.groups().all();
+  if (std::ranges::none_of(groups, [&](const auto& entry) { return is_last_survivor(entry.second); })) co_return;
+  // An outdated view might call a node dead that is a member again.
+  if (!co_await metadata_.barrier(executor_.now() + time_to_tell)) co_return;
+  for (const auto& [id, group] : groups)
+    if (is_last_survivor(group) && host_.lead_alone(id, raft::Term{group.term}))
+      log_.warning("group {} of {} goes on without its dead replica", id, group.scope);
+}
+
 /// One step on the way to the wanted voters. False where the group has arrived.
 bool GroupKeeper::change_voters(const GroupInfo& group, Epochs& moved) {
   const raft::Raft& raft = host_.raft(group.id);
@@ -136,13 +184,9 @@ bool GroupKeeper::change_voters(const GroupInfo& group, Epochs& moved) {
     return false;
   }
   raft::ConfigurationTarget target{now.voters, now.learners, now.priorities};
-  bool ready = true;
-  for (NodeId node : wanted) {
+  for (NodeId node : wanted)
     if (!now.contains(node)) target.learners.push_back(node);
-    const auto peers = raft.progress();
-    const auto peer = std::ranges::find(peers, node, &raft::Raft::PeerStatus::node);
-    ready &= peer != peers.end() && peer->match + entries_behind >= raft.last_index();
-  }
+  const bool ready = may_become_voters(raft, wanted);
   if (ready) target = {wanted, {}, priorities};
   if (ready || target.learners != now.learners) (void)host_.change_configuration(group.id, std::move(target));
   return true;
@@ -153,9 +197,11 @@ Task<void> GroupKeeper::look_at_led() {
   Terms led;
   Epochs moved;
   moving_ = false;
+  const bool written_off = cluster_.change() && cluster_.change()->loses_data && cluster_.change()->is_dead(self_);
   for (const auto& [id, machines] : open_) {
     const GroupInfo* group = cluster_.groups().find(id);
     if (group == nullptr || !host_.is_leader(id)) continue;
+    if (written_off && group->replicas.size() == 1) continue;  // it may have begun anew elsewhere
     if (const uint64_t term = host_.raft(id).term().value; term > group->term) led.emplace_back(id, term);
     moving_ |= change_voters(*group, moved);
   }

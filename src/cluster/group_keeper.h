@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 
+#include "cluster/liveness.h"
 #include "cluster/metadata_service.h"
 
 namespace asterism {
@@ -27,7 +28,7 @@ class GroupKeeper {
 
   /// All must outlive it.
   GroupKeeper(NodeId self, Executor& executor, MetadataService& metadata, const ClusterState& cluster, raft::Host& host,
-              Log log, Defects defects = {});
+              const Liveness& liveness, Log log, Defects defects = {});
 
   /// For the groups whose scopes begin with `kind` and a slash. Before start().
   void add_machines(const std::string& kind, Machines machines) { machines_[kind] = std::move(machines); }
@@ -45,6 +46,9 @@ class GroupKeeper {
   void begin_and_end();
   void begin(const GroupInfo& group);
   void replace_damaged();
+  bool may_become_voters(const raft::Raft& raft, const std::vector<NodeId>& wanted) const;
+  bool is_last_survivor(const GroupInfo& group) const;
+  Task<void> revive_groups();
   bool change_voters(const GroupInfo& group, Epochs& moved);
   Task<void> look_at_led();
 
@@ -53,6 +57,7 @@ class GroupKeeper {
   MetadataService& metadata_;
   const ClusterState& cluster_;
   raft::Host& host_;
+  const Liveness& liveness_;
   Log log_;
   const Defects defects_;
   std::map<std::string, Machines> machines_;

@@ -56,7 +56,8 @@ Member::Member(MemberPorts its_ports, MemberOptions its_options)
       metadata(options.self, ports.executor, rpc, host, options.log.child("metadata")),
       liveness(options.self, ports.executor, rpc, options.log.child("liveness")),
       log_files(ports.disk, ports.clock),
-      keeper(options.self, ports.executor, metadata, cluster, host, options.log.child("groups"), options.defects),
+      keeper(options.self, ports.executor, metadata, cluster, host, liveness, options.log.child("groups"),
+             options.defects),
       tasks_(ports.executor) {
   rpc.handle(rpc_method::raft, [this](RpcRequest request) -> Task<Result<Bytes>> {
     host.receive(request.from, request.payload);

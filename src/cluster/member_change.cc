@@ -145,10 +145,55 @@ Status ClusterState::cancel_change(NodeId node) {
   if (!change_ || change_->subject() != node)
     return fail(ErrorCode::not_found, "node {} neither joins nor leaves nor gets other tokens", node);
   if (change_->cancelled) return {};
+  if (change_->loses_data) return fail(ErrorCode::invalid_argument, "a change with --lose-data cannot be cancelled");
   change_->cancelled = true;
   change_->ready = false;
   begin_moves(change_->began);
   return {};
+}
+
+Status ClusterState::give_up(NodeId dead, bool lose_data) {
+  TRY_STATUS(check_active(give_up_feature_level));
+  if (!change_) return {};
+  if (change_->comes && change_->comes->id == dead) TRY_STATUS(cancel_change(dead));
+  if (!change_) return {};
+  change_->given_up.insert(dead);
+  change_->loses_data |= lose_data;
+  if (!change_->comes && change_->leaves == dead && !change_->cancelled) change_->dead = change_->ready = true;
+  finish_if_done();
+  return {};
+}
+
+bool ClusterState::has_all_writes(const Shard& shard, const NodeTest& asked, const NodeTest& dead) const {
+  struct Counts {
+    size_t replicas = 0, asked = 0, dead = 0;
+  };
+  std::map<std::string_view, Counts> datacenters;
+  for (NodeId replica : shard.replicas) {
+    const NodeInfo* info = node(replica);
+    Counts& counts = datacenters[info != nullptr ? std::string_view(info->place.datacenter) : ""];
+    ++counts.replicas;
+    counts.asked += asked(replica);
+    counts.dead += dead(replica);
+  }
+  return std::ranges::all_of(datacenters, [](const auto& entry) {
+    const Counts& counts = entry.second;
+    return 2 * counts.asked > counts.replicas || (counts.dead > 0 && 2 * counts.asked == counts.replicas);
+  });
+}
+
+bool ClusterState::may_move(const Shard& shard, const MemberChange& change, const NodeTest& asked) const {
+  const auto dead = [&](NodeId node) { return change.is_dead(node); };
+  return has_all_writes(shard, asked, dead) ||
+         (change.loses_data &&
+          std::ranges::all_of(shard.replicas, [&](NodeId node) { return asked(node) || dead(node); }));
+}
+
+std::set<NodeId> ClusterState::needed_to_cancel() const {
+  std::set<NodeId> needed;
+  for (const auto& [id, shard] : shards_)
+    for (NodeId node : without(placement_(shard.scope, shard.range.to, ring_), shard.replicas)) needed.insert(node);
+  return needed;
 }
 
 void ClusterState::begin_moves(uint64_t index) {

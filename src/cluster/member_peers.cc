@@ -46,7 +46,7 @@ void Member::tend_voters() {
   VoterFacts facts;
   facts.caught_up = [&](NodeId node) {
     auto peer = std::ranges::find(progress, node, &raft::Raft::PeerStatus::node);
-    return peer != progress.end() && peer->active && !peer->recovering &&
+    return peer != progress.end() && liveness.up(node) && peer->active && !peer->recovering &&
            peer->match + voter_entries_behind >= group.last_index();
   };
   facts.may_go = [this](NodeId node) { return gone_for_good(node); };

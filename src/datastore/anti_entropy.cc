@@ -356,20 +356,12 @@ Task<Status> AntiEntropy::compare_all(const Shard& shard, NodeId peer, Instant d
   co_return Status{};
 }
 
-Task<Status> AntiEntropy::catch_up(Shard shard, NodeId dead, Instant deadline) {
-  struct Datacenter {
-    size_t replicas = 0, compared = 0;
-  };
-  std::map<std::string, Datacenter> datacenters;
-  const auto datacenter_of = [&](NodeId node) -> Datacenter& {
-    const NodeInfo* info = cluster_.node(node);
-    return datacenters[info != nullptr ? info->place.datacenter : std::string()];
-  };
-  for (NodeId node : shard.replicas) ++datacenter_of(node).replicas;
+Task<Status> AntiEntropy::catch_up(Shard shard, MemberChange change, Instant deadline) {
   CO_TRY_STATUS(co_await close_epochs(view_of(shard)));
+  std::set<NodeId> asked;
   Status last;
   for (NodeId node : shard.replicas) {
-    const bool goes = std::ranges::find(shard.target, node) == shard.target.end() && node != dead;
+    const bool goes = std::ranges::find(shard.target, node) == shard.target.end() && !change.is_dead(node);
     Status compared;
     if (node != self_ && !liveness_.up(node)) {
       compared = fail(ErrorCode::unavailable, "node {} is down", node);
@@ -378,12 +370,11 @@ Task<Status> AntiEntropy::catch_up(Shard shard, NodeId dead, Instant deadline) {
     }
     if (!compared && (goes || compared.error().code == ErrorCode::wrong_epoch)) co_return compared;
     if (compared)
-      ++datacenter_of(node).compared;
+      asked.insert(node);
     else
       last = compared;
   }
-  for (const auto& [name, datacenter] : datacenters)
-    if (datacenter.compared <= datacenter.replicas / 2) co_return last;
+  if (!cluster_.may_move(shard, change, [&](NodeId node) { return asked.contains(node); })) co_return last;
   co_return co_await replica_.sync();
 }
 

@@ -48,10 +48,10 @@ class AntiEntropy {
   Task<Status> rebuild(Instant deadline);
 
   /// For a mover of a shard: compares this node with a quorum of the replicas in each datacenter, and with those that
-  /// the shard moves away from; `dead` is one of these that need not be asked. Then everything that was acknowledged
+  /// the shard moves away from; the change's dead nodes need not be asked. Then everything that was acknowledged
   /// before the shard's present epoch is here. Rows travel at the cluster's setting move_mib_per_second at most, and
   /// clients go first. Errors: wrong_epoch (the shard changed meanwhile), unavailable.
-  Task<Status> catch_up(Shard shard, NodeId dead, Instant deadline);
+  Task<Status> catch_up(Shard shard, MemberChange change, Instant deadline);
 
   struct Counters {
     uint64_t compared = 0, differing = 0, rows_pulled = 0, rows_pushed = 0;

@@ -119,7 +119,7 @@ Task<void> Mover::catch_up_some() {
 }
 
 Task<void> Mover::catch_up_with(Shard shard) {
-  Status caught = co_await anti_entropy_.catch_up(shard, cluster_.change()->without(), executor_.now() + shard_limit);
+  Status caught = co_await anti_entropy_.catch_up(shard, *cluster_.change(), executor_.now() + shard_limit);
   if (!caught) {
     ++counters_.failed;
     log_.debug("shard {} has to catch up later: {}", shard.id, caught.error().to_string());

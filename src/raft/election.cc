@@ -45,6 +45,23 @@ void Raft::Machine::campaign(bool force) {
   become_candidate(config_.pre_vote && !force, force);
 }
 
+bool Raft::Machine::lead_alone(Term known) {
+  const Configuration& now = configuration();
+  const bool one_of_two = !now.joint() && now.voters.size() == 2 && now.is_voter(config_.id);
+  const bool never_heard = now.voters.empty() && log_.last_index() == LogIndex{0};
+  if (hard_.recovering || !(one_of_two || never_heard)) return false;
+  wake();  // a leader without a quorum steps down, and a lease runs out
+  if (sticky()) return false;
+  become_follower(std::max(hard_.term, known) + 1, {});
+  hard_.voted_for = config_.id;
+  Configuration alone;
+  alone.voters = {config_.id};
+  role_ = Role::candidate;
+  append_configuration(std::move(alone));
+  become_leader();
+  return true;
+}
+
 void Raft::Machine::become_candidate(bool pre, bool force) {
   fail_reads();
   leader_ = {};

@@ -550,6 +550,14 @@ void Host::campaign(ShardId id) {
   touch(*group);
 }
 
+bool Host::lead_alone(ShardId id, Term known) {
+  Group* group = find(id);
+  if (group == nullptr || stopped()) return false;
+  const bool leads = group->raft->lead_alone(known);
+  touch(*group);
+  return leads;
+}
+
 size_t Host::hand_over() {
   std::vector<ShardId> led;
   for (const auto& [id, group] : groups_)

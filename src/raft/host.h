@@ -104,6 +104,8 @@ class Host {
   };
   /// Stands for election now, if the group's rules allow it.
   void campaign(ShardId group);
+  /// See Raft::lead_alone.
+  bool lead_alone(ShardId group, Term known);
   /// Completes when the entry is applied here. Errors: not_leader (message: nothing was done), unavailable (nothing
   /// was done), overloaded, closed (leadership was lost: it may or may not be applied later).
   Task<Result<Committed>> propose(ShardId group, Bytes payload);

@@ -27,6 +27,7 @@ class Raft::Machine {
 
   // election.cc
   void campaign(bool force);
+  bool lead_alone(Term known);
 
   // replication.cc
   Result<LogIndex> propose(std::span<const Payload> payloads);

@@ -32,6 +32,7 @@ Result<LogIndex> Raft::propose_config_change(ConfigurationTarget target) {
 Status Raft::read_index(uint64_t context) { return machine_->read_index(context); }
 Status Raft::transfer_leadership(NodeId to) { return machine_->transfer_leadership(to); }
 void Raft::campaign() { machine_->campaign(false); }
+bool Raft::lead_alone(Term known) { return machine_->lead_alone(known); }
 void Raft::persisted(uint64_t id) { machine_->persisted(id); }
 void Raft::applied(LogIndex index) { machine_->applied(index); }
 SnapshotMeta Raft::describe_snapshot() const { return machine_->describe_snapshot(); }

@@ -39,6 +39,11 @@ class Raft {
   Status transfer_leadership(NodeId to);
   /// Campaigns now, if it may.
   void campaign();
+  /// Makes this node the leader and only voter without an election, in a term above `known`. For a group whose other
+  /// voter is dead: with two voters this node has every committed entry, and the other can commit nothing alone. For a
+  /// node that has never heard of its group, it begins the group anew. False for any other configuration, while this
+  /// node recovers, and while a leader's lease may last.
+  bool lead_alone(Term known);
 
   /// Write `id` and all before it are durable and the LogView shows them.
   void persisted(uint64_t id);
