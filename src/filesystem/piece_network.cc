@@ -17,6 +17,10 @@ constexpr Duration keep_every = 30s;
 /// A node that is late with a copy that is not needed at once.
 constexpr Duration straggler_patience = 2s;
 
+std::unexpected<Error> being_written(uint64_t piece) {
+  return fail(ErrorCode::already_exists, "piece {} is being written here", piece);
+}
+
 Bytes encode_piece(uint64_t piece) {
   Bytes bytes;
   ByteWriter(bytes).varint(piece);
@@ -36,6 +40,7 @@ void PieceNetwork::handle() {
     ByteReader in(request.payload);
     const uint64_t piece = in.varint(), offset = in.varint();
     if (in.failed()) co_return fail(ErrorCode::invalid_argument, "a malformed write of a piece");
+    if (fetching_.contains(piece)) co_return being_written(piece);
     const size_t head = request.payload.size() - in.remaining();
     request.payload.erase(0, head);
     CO_TRY_STATUS(co_await store_.write(piece, offset, std::move(request.payload)));
@@ -43,6 +48,7 @@ void PieceNetwork::handle() {
   });
   rpc.handle(rpc_method::piece_finish, [this](RpcRequest request) -> Task<Result<Bytes>> {
     const uint64_t piece = ByteReader(request.payload).varint();
+    if (fetching_.contains(piece)) co_return being_written(piece);
     CO_TRY_STATUS(co_await store_.finish(piece));
     if (const auto bytes = co_await store_.size_of(piece)) used_bytes_ += *bytes;
     co_return Bytes();
@@ -115,6 +121,14 @@ Task<Result<Bytes>> PieceNetwork::read(uint64_t piece, std::vector<NodeId> nodes
 /// Gets a copy of a piece for this node.
 Task<Result<Bytes>> PieceNetwork::fetch(uint64_t piece, const std::vector<NodeId>& from) {
   if (co_await store_.size_of(piece)) co_return Bytes();
+  if (store_.is_busy(piece) || !fetching_.insert(piece).second) co_return being_written(piece);
+  struct Fetching {
+    std::set<uint64_t>& all;
+    uint64_t piece;
+    ~Fetching() { all.erase(piece); }
+  } const fetching{fetching_, piece};
+  // Only finished pieces are copied, so the writer has given this node up.
+  if (store_.writes(piece)) co_await store_.abandon(piece);
   uint64_t offset = 0;
   while (true) {
     auto bytes = co_await read(piece, from, offset, message_bytes);
@@ -122,8 +136,6 @@ Task<Result<Bytes>> PieceNetwork::fetch(uint64_t piece, const std::vector<NodeId
       if (offset > 0) co_await store_.abandon(piece);
       co_return fail(std::move(bytes.error()));
     }
-    if (offset == 0 && store_.writes(piece))
-      co_return fail(ErrorCode::already_exists, "piece {} is being written here", piece);
     const size_t size = bytes->size();
     CO_TRY_STATUS(co_await store_.write(piece, offset, std::move(*bytes)));
     offset += size;

@@ -78,6 +78,7 @@ class PieceNetwork {
   uint64_t used_bytes_ = 0;
   bool counted_ = false;
   std::multiset<uint64_t> claimed_;
+  std::set<uint64_t> fetching_;  // late messages of their writers are rejected
 };
 
 /// Protects copies that the names do not know yet: while it lives, no node removes them as strays. The code that makes

@@ -39,6 +39,8 @@ class PieceStore {
   /// Completes when the piece is on disk. Errors: not_found, closed where it was given up meanwhile, no_space, io.
   Task<Status> finish(uint64_t piece);
   bool writes(uint64_t piece) const { return open_.contains(piece); }
+  /// Whether a write() or finish() of it waits for the disk.
+  bool is_busy(uint64_t piece) const { return writes(piece) && open_.at(piece)->busy; }
   /// Gives up what is written.
   Task<void> abandon(uint64_t piece);
   /// The same for pieces that got no write, not even an empty one, during the last idle_turns_max calls.
