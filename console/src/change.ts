@@ -62,9 +62,10 @@ export class ChangePanel {
     const steps: string[] = [];
     if (change.copying > 0) steps.push(`${change.copying} copying`);
     if (change.settling > 0) steps.push(`${change.settling} settling`);
-    if (change.moving === 0) steps.push(change.ready ? "about to end" : "waiting until the node says that it is ready");
+    if (change.waits_for) steps.push(`waiting: ${change.waits_for}`);
+    else if (change.moving === 0) steps.push(change.ready ? "about to end" : "waiting until the node says that it is ready");
     const left = this.secondsLeft(change.moving);
-    if (left !== undefined) steps.push(`about ${duration(left)} left`);
+    if (left !== undefined && !change.waits_for) steps.push(`about ${duration(left)} left`);
     say(this.detail, steps.join(" · "));
     this.draw(done);
     this.cancel.hidden = !local || change.cancelled;

@@ -14,6 +14,7 @@ const title = h("span", {class: "cluster"});
 const summary = h("p", {class: "summary"});
 const banner = h("div", {class: "banner", role: "alert", hidden: true});
 const problem = h("div", {class: "banner problem", role: "alert", hidden: true});
+const warnings = h("div", {class: "warnings", role: "alert", hidden: true});
 const events = h("ol", {class: "events", tabindex: 0, "aria-live": "polite", "aria-label": "Events"},
                  h("li", {class: "hint"}, "Nothing has happened yet."));
 const chosen = h("select", {id: "keyspace"});
@@ -58,6 +59,8 @@ function showView(news: View): void {
   const up = news.nodes.filter((node) => node.state === "up" || node.state === "leaving").length;
   const members = news.nodes.filter((node) => node.state !== "joining").length;
   say(summary, `${up} of ${members} nodes up · ${news.shards} shards · seen from ${news.self}`);
+  say(warnings, news.warnings.join("\n"));
+  warnings.hidden = news.warnings.length === 0;
   sky.setView(news);
   nodes.update(news);
   change.update(news);
@@ -133,7 +136,7 @@ document.getElementById("app")!.replaceChildren(
   h("header", {class: "top"},
     h("h1", {}, h("img", {src: "/icon.svg", alt: "", width: 26, height: 26}), "Asterism", title),
     h("nav", {"aria-label": "Pages"}, ...tabs.values()), summary),
-  banner, problem, change.element, ...mains.values());
+  banner, problem, warnings, change.element, ...mains.values());
 chosen.addEventListener("change", choose);
 window.addEventListener("hashchange", route);
 route();

@@ -45,6 +45,7 @@ export interface Change {
   copying: number;
   settling: number;
   replaces?: string;
+  waits_for?: string;
 }
 
 /** How many shards move between two nodes. */
@@ -63,6 +64,7 @@ export interface View {
   local: boolean;
   shards: number;
   nodes: ClusterNode[];
+  warnings: string[];
   change?: Change;
   moves?: Move[];
 }

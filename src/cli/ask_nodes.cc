@@ -21,7 +21,7 @@ Result<boost::json::object> object_of(Result<HttpResponse> response) {
   if (said.ends_with('\n')) said.remove_suffix(1);
   if (response->status == 401 || response->status == 403)
     return fail(ErrorCode::unauthorized, "the request needs read access to the node's folder");
-  if (response->status == 409) return fail(ErrorCode::already_exists, "{}", printable(said.substr(0, 500)));
+  if (response->status == 409) return fail(ErrorCode::already_exists, "{}", printable(said.substr(0, 4000)));
   if (response->status != 200)
     return fail(ErrorCode::internal, "it answered {} {}: {}", response->status, http_reason(response->status),
                 printable(std::string_view(response->body).substr(0, 200)));
@@ -153,7 +153,7 @@ static bool is_awaited(const NodeAnswer& answer, const std::vector<NodeAnswer>& 
 }
 
 const char* state_word(const NodeAnswer& answer, const std::vector<NodeAnswer>& all) {
-  if (!answer.status) return "down";
+  if (!answer.status) return answer.up_elsewhere ? "up" : "down";
   const boost::json::object* fresh = freshest(all);
   if (text_member(*answer.status, "state") == "left") return "left";
   const boost::json::value* node = fresh ? find_member(*fresh, "change.node") : nullptr;
@@ -161,9 +161,39 @@ const char* state_word(const NodeAnswer& answer, const std::vector<NodeAnswer>& 
     const boost::json::value* what = find_member(*fresh, "change.what");
     if (what && *what != "rebalance") return *what == "decommission" || *what == "remove" ? "leaving" : "joining";
   }
-  for (const char* word : {"draining", "drained"})
+  for (const char* word : {"draining", "drained", "full"})
     if (text_member(*answer.status, "state") == word) return word;
   return text_member(*answer.status, "state") == "serving" && !is_awaited(answer, all) ? "up" : "starting";
+}
+
+Result<boost::json::object> ask_problems(const std::vector<NodeAnswer>& answers) {
+  const boost::json::object* fresh = freshest(answers);
+  for (const NodeAnswer& answer : answers)
+    if (answer.status && &*answer.status == fresh) return ask_node(answer.config, {.target = "/problems", .limit = 2s});
+  return unanswered();
+}
+
+void add_other_members(std::vector<NodeAnswer>& answers) {
+  const boost::json::object* fresh = freshest(answers);
+  if (fresh == nullptr) return;
+  const boost::json::array members = array_member(*fresh, "nodes");
+  for (const boost::json::value& value : members) {
+    const boost::json::object* member = value.if_object();
+    if (member == nullptr) continue;
+    NodeConfig config = answers.front().config;
+    config.name = text_member(*member, "name");
+    if (std::ranges::any_of(answers, [&](const NodeAnswer& known) { return known.config.name == config.name; }))
+      continue;
+    config.id = NodeId{static_cast<uint32_t>(integer_member(*member, "id"))};
+    config.address = text_member(*member, "address");
+    config.place = {text_member(*member, "datacenter"), text_member(*member, "rack")};
+    config.data_folder.resize(config.data_folder.rfind('/') + 1);
+    config.data_folder += config.name;
+    if (const int64_t port = integer_member(*member, "cql")) config.faces.at("cql").port = static_cast<uint16_t>(port);
+    if (const int64_t port = integer_member(*member, "http")) config.http_port = static_cast<uint16_t>(port);
+    answers.push_back({std::move(config), std::nullopt, fail(ErrorCode::not_found, "its folder is not on this machine"),
+                       member->contains("up") && member->at("up") == true});
+  }
 }
 
 const boost::json::object* freshest(const std::vector<NodeAnswer>& answers) {

@@ -19,6 +19,7 @@ struct NodeAnswer {
   std::optional<ProcessName> process;
   /// The response to GET /status, or why there is no answer.
   Result<boost::json::object> status;
+  bool up_elsewhere = false;  // see add_other_members()
 };
 
 /// Asks all these nodes at once for their status, each for a second at most, while the core runs.
@@ -41,10 +42,16 @@ class StatusQuestion {
 /// cluster; those of read_cluster().
 Result<std::vector<NodeAnswer>> ask_status(const std::string& data);
 
+/// Appends the members that the cluster knows and the folder does not: those of other machines, and lost ones. They
+/// are not asked; settings that the cluster does not know are those of the first node.
+void add_other_members(std::vector<NodeAnswer>& answers);
+/// The lists `errors` and `warnings` of the freshest node. Errors: those of ask_node(); internal from an older version.
+Result<boost::json::object> ask_problems(const std::vector<NodeAnswer>& answers);
+
 /// A node's state, from its own answer and the others'. up: it serves clients. draining, drained: it gets or is
 /// ready to be stopped. starting: it answers, and does not serve yet, or not all others have seen yet that it is back,
 /// so that the next one cannot be restarted without a failed request. joining, leaving: it is the subject of the change
-/// of members that is under way. left: it is no member any more. down: it does not answer.
+/// of members that is under way. left: it is no member any more. full: its disk is. down: it does not answer.
 const char* state_word(const NodeAnswer& answer, const std::vector<NodeAnswer>& all);
 
 /// One call to one node, whose address the call need not have; with TLS where the node has it. Any status is a success.

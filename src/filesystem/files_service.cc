@@ -36,17 +36,33 @@ class FilesService final : public Service {
     auto differences = co_await files_.names().group().verify(deadline);
     std::ranges::move(co_await verifier_.verify(deadline), std::back_inserter(differences));
     if (const auto lost = co_await find_lost_pieces(files_))
-      for (const std::string& path : co_await find_files_of(files_, *lost, deadline))
+      for (const std::string& path : co_await find_files_of(files_, lost->pieces, deadline))
         differences.push_back(fmt::format("{} has lost bytes: remove the file, or write it again", path));
     co_return differences;
   }
-  Task<Result<std::vector<std::string>>> losses() override {
-    CO_TRY(const auto lost, co_await find_lost_pieces(files_));
-    if (lost.empty()) co_return std::vector<std::string>();
-    co_return std::vector{
-        fmt::format("pieces of files are lost, no copy is left of {}{}; asterism verify names the files", lost.size(),
-                    lost.size() == lost_pieces_max ? " or more" : "")};
+  Task<Result<std::vector<Problem>>> problems() override {
+    CO_TRY(const LostPieces lost, co_await find_lost_pieces(files_));
+    std::vector<Problem> found;
+    if (const size_t pieces = lost.pieces.size())
+      found.push_back({{},
+                       fmt::format("pieces of files are lost, no copy is left of {}{}; asterism verify names the files",
+                                   pieces, pieces == lost_pieces_max ? " or more" : ""),
+                       true});
+    if (const uint64_t missing = lost.missing_copies)
+      found.push_back({{},
+                       fmt::format("pieces of files that lack a copy: {}{}", missing,
+                                   missing == PiecePlaces::counted_max ? " or more" : ""),
+                       false,
+                       missing});
+    co_return found;
   }
+  Task<Status> report_cluster(MetricsPage& page, Instant) override {
+    CO_TRY(const LostPieces lost, co_await find_lost_pieces(files_));
+    page.gauge("asterism_files_copies_missing", "Pieces of files that lack a copy.",
+               static_cast<double>(lost.missing_copies + lost.pieces.size()));
+    co_return Status();
+  }
+  std::map<std::string, std::string> scope_names() const override { return {{names_scope, "the names of files"}}; }
   Task<bool> may_leave() override { return upkeep_.is_cleared(); }
 
  private:

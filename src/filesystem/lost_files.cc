@@ -18,18 +18,20 @@ Task<bool> take_pieces_of(NamesClient& names, std::string path, std::set<uint64_
 
 }  // namespace
 
-Task<Result<std::set<uint64_t>>> find_lost_pieces(ClusterFiles& files) {
+Task<Result<LostPieces>> find_lost_pieces(ClusterFiles& files) {
   const ClusterState& cluster = files.context().member.cluster;
-  std::set<uint64_t> pieces;
-  if (!files.names().exists()) co_return pieces;
+  LostPieces lost;
+  if (!files.names().exists()) co_return lost;
   files::proto::Question question;
   question.mutable_lost()->set_max(lost_pieces_max);
+  question.mutable_lost()->set_members(static_cast<uint32_t>(cluster.nodes().size()));
   for (const NodeId node : cluster.removed_nodes()) question.mutable_lost()->add_removed(node.value);
   const auto answer = co_await files.names().ask(administrator, std::move(question));
-  if (!answer && answer.error().code == ErrorCode::unsupported) co_return pieces;  // an older version leads the names
+  if (!answer && answer.error().code == ErrorCode::unsupported) co_return lost;  // an older version leads the names
   if (!answer) co_return fail(answer.error());
-  for (const auto& piece : answer->pieces()) pieces.insert(piece.id());
-  co_return pieces;
+  for (const auto& piece : answer->pieces()) lost.pieces.insert(piece.id());
+  lost.missing_copies = answer->missing_copies();
+  co_return lost;
 }
 
 Task<std::vector<std::string>> find_files_of(ClusterFiles& files, std::set<uint64_t> pieces, Instant deadline) {

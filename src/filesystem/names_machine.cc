@@ -280,6 +280,8 @@ Status NamesMachine::locate(uint64_t id, files::proto::Piece& piece) const {
 Status NamesMachine::find_lost(const Question::Lost& question, Answer& answer) const {
   std::set<NodeId> removed;
   for (const uint32_t node : question.removed()) removed.insert(NodeId{node});
+  TRY(const uint64_t missing, places_.count_missing(removed, question.members()));
+  answer.set_missing_copies(missing);
   return places_.visit_lost(removed, [&](uint64_t piece) -> Result<bool> {
     TRY(const bool released, names_.is_released(piece));
     if (!released) answer.add_pieces()->set_id(piece);

@@ -122,6 +122,16 @@ Status PiecePlaces::visit_lost(const std::set<NodeId>& removed,
   return {};
 }
 
+Result<uint64_t> PiecePlaces::count_missing(const std::set<NodeId>& removed, size_t members) const {
+  uint64_t missing = 0;
+  const auto count = [&](BytesView, BytesView) { return ++missing < counted_max; };
+  if (members > 1)
+    TRY_STATUS(map_.scan(lacking_key(1, 0), lacking_key(std::min<size_t>(members, UINT8_MAX), 0), count));
+  for (const NodeId node : removed)
+    TRY_STATUS(map_.scan(holder_key(node, 0), holder_key(NodeId{node.value + 1}, 0), count));
+  return std::min(missing, counted_max);
+}
+
 Result<std::vector<NodeId>> PiecePlaces::holders() const {
   std::vector<NodeId> nodes;
   NodeId next{0};

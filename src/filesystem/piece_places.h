@@ -37,6 +37,10 @@ class PiecePlaces {
   Result<std::vector<Lacking>> lacking(Lacking from, size_t max) const;
   /// The pieces that have no copy, or copies on `removed` nodes only, until `visit` returns false.
   Status visit_lost(const std::set<NodeId>& removed, const std::function<Result<bool>(uint64_t)>& visit) const;
+  static constexpr uint64_t counted_max = 10'000;
+  /// The pieces that lack a copy which one of so many members could take, and the copies on `removed` nodes; up to
+  /// counted_max.
+  Result<uint64_t> count_missing(const std::set<NodeId>& removed, size_t members) const;
   /// The nodes that have copies of anything.
   Result<std::vector<NodeId>> holders() const;
 

@@ -4,12 +4,13 @@
 
 #include "filesystem/cluster_files.h"
 #include "filesystem/defects.h"
+#include "runtime/timeout.h"
 
 namespace asterism {
 
 namespace {
 
-constexpr Duration look_every = 5s, leaving_look_every = 500ms, disk_look_every = 60s, first_inventory_after = 10s;
+constexpr Duration look_every = 5s, least_pause = 500ms, disk_look_every = 60s, first_inventory_after = 10s;
 constexpr Duration first_scrub_after = 60s;
 /// A step that was sent before its piece lost its claim has reached the names by then, or never does.
 constexpr Duration stray_patience = 2 * NamesClient::patience;
@@ -30,8 +31,17 @@ Upkeep::Upkeep(ServiceContext& context, NamesClient& names, PieceNetwork& pieces
 // For all pieces.
 
 Task<void> Upkeep::lead() {
-  while (true) {
-    co_await sleep_for(leaving_node(context_.member.cluster) ? leaving_look_every : look_every);
+  const auto news = [](Member& member) -> Task<Status> {
+    co_await member.news.wait();
+    co_return Status();
+  };
+  bool busy = false;
+  for (uint64_t seen = 0;;) {
+    if (!std::exchange(busy, false) && !leaving_node(context_.member.cluster) &&
+        seen == context_.member.metadata.applied_index())
+      (void)co_await with_timeout(look_every - least_pause, news(context_.member));
+    co_await sleep_for(least_pause);
+    seen = context_.member.metadata.applied_index();
     if (names_.led() == nullptr) {
       absent_since_.clear();
       released_.clear();
@@ -43,7 +53,7 @@ Task<void> Upkeep::lead() {
     co_await forget_released();
     co_await give_up_absent();
     co_await clear_leaving();
-    co_await copy_lacking();
+    if (!context_.defects.has(defect::forget_lacking_copies)) busy = co_await copy_lacking();
   }
 }
 
@@ -141,18 +151,20 @@ NodeId Upkeep::choose_target(const std::vector<NodeId>& holders) {
   return candidates.empty() ? NodeId{} : candidates[context_.random.next() % candidates.size()];
 }
 
-Task<void> Upkeep::copy_lacking() {
+/// Whether it made any copy.
+Task<bool> Upkeep::copy_lacking() {
   const NamesMachine* machine = names_.led();
-  if (machine == nullptr) co_return;
+  if (machine == nullptr) co_return false;
   const auto lacking = machine->places().lacking(std::exchange(next_lacking_, {}), pieces_at_once);
   bool copied = false;
   for (const auto& [copies, piece] : lacking.value_or(std::vector<PiecePlaces::Lacking>())) {
     const Status added = co_await add_copy(piece);
-    if (!added && added.error().code == ErrorCode::not_leader) co_return;
+    if (!added && added.error().code == ErrorCode::not_leader) co_return false;
     copied |= added.has_value();
   }
   if (!copied && lacking && !lacking->empty())
     next_lacking_ = {.copies = lacking->back().copies, .piece = lacking->back().piece + 1};
+  co_return copied;
 }
 
 /// Errors: not_leader; unavailable where there is no node to copy it from or to; those of the copy.

@@ -39,7 +39,7 @@ class Upkeep {
   Task<void> give_up_absent();
   Task<void> clear_leaving();
   Task<bool> clear(uint64_t piece, NodeId leaving);
-  Task<void> copy_lacking();
+  Task<bool> copy_lacking();
   Task<Status> add_copy(uint64_t piece);
   Task<Status> copy(uint64_t piece, const PiecePlaces::Place& place, NodeId target);
   NodeId choose_target(const std::vector<NodeId>& holders);

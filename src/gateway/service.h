@@ -7,7 +7,7 @@
 #include "base/defects.h"
 #include "base/log.h"
 #include "base/metrics.h"
-#include "cluster/member.h"
+#include "cluster/health.h"
 #include "gateway/access.h"
 #include "gateway/authenticator.h"
 #include "gateway/http.h"
@@ -63,8 +63,13 @@ class Service {
   virtual std::vector<ServiceRoute> routes() { return {}; }
   /// Compares what the replicas of everything hold, wherever they are. Each difference in words.
   virtual Task<std::vector<std::string>> verify(Instant deadline) = 0;
-  /// Data of which no copy is left, in words. Reads none of the data. Errors: unavailable, timeout.
-  virtual Task<Result<std::vector<std::string>>> losses() { co_return std::vector<std::string>(); }
+  /// Data outside its groups that has no copy left, or too few. Reads none of the data. The node fills in the service's
+  /// name. Errors: unavailable, timeout.
+  virtual Task<Result<std::vector<Problem>>> problems() { co_return std::vector<Problem>(); }
+  /// Metrics of the whole cluster, for which other nodes are asked. Errors: unavailable, timeout.
+  virtual Task<Status> report_cluster(MetricsPage&, Instant /*deadline*/) { co_return Status(); }
+  /// For operators, by the scopes of its groups: "topic orders".
+  virtual std::map<std::string, std::string> scope_names() const { return {}; }
   /// Whether the cluster lacks nothing when this node leaves it, groups aside: they move by themselves.
   virtual Task<bool> may_leave() { co_return true; }
 };

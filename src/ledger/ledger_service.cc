@@ -65,6 +65,7 @@ class LedgerService final : public Service {
     std::ranges::move(bitcoin_->routes(), std::back_inserter(all));
     return all;
   }
+  std::map<std::string, std::string> scope_names() const override { return {{chain_scope, "the developers' chain"}}; }
   Task<std::vector<std::string>> verify(Instant deadline) override { return chain_.verify(deadline); }
 
  private:

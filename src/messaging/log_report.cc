@@ -140,6 +140,24 @@ Task<json::object> LogReport::collect(Instant deadline) {
       {"topics", std::move(topics)}, {"topics_in_all", log_.topics().all().size()}, {"groups", std::move(groups)}};
 }
 
+Task<void> LogReport::report(MetricsPage& page, Instant deadline) {
+  int64_t leaderless = 0, lag_max = 0;
+  for (const auto& [name, topic] : log_.topics().all())
+    for (const ShardId group : topic.partitions) {
+      // A quiet leader does not notice that it has lost its majority.
+      const PartitionPlace place = log_.place(group);
+      leaderless += !place.leader || 2 * place.up.size() <= place.replicas.size();
+    }
+  if (!log_.topics().all().empty()) {
+    const json::object all = co_await collect(deadline);
+    for (const json::value& group : all.at("groups").as_array())
+      lag_max = std::max(lag_max, group.at("lag").as_int64());
+  }
+  page.gauge("asterism_log_partitions_leaderless", "Partitions without a leader.", static_cast<double>(leaderless));
+  page.gauge("asterism_log_group_lag_max", "Unread records of the consumer group that is furthest behind.",
+             static_cast<double>(lag_max));
+}
+
 /// The topic that the request's body names, with its partitions.
 static Result<PartitionedLog::NewTopic> named_topic(const HttpRequest& request) {
   const std::string* type = request.header("Content-Type");

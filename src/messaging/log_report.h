@@ -22,6 +22,8 @@ class LogReport {
   /// a leader. "groups": each with its members, and how many records it has yet to read. What nodes lead that do not
   /// answer is missing.
   Task<boost::json::object> collect(Instant deadline);
+  /// Partitions without a leader, and the lag of consumer groups.
+  Task<void> report(MetricsPage& page, Instant deadline);
 
  private:
   Task<boost::json::object> own();

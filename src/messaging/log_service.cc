@@ -21,6 +21,15 @@ class LogService final : public Service {
   void report(MetricsPage& page) const override { server_.report(page); }
   std::vector<ServiceRoute> routes() override { return report_.routes(); }
   Task<std::vector<std::string>> verify(Instant deadline) override { return verifier_.verify(deadline); }
+  Task<Status> report_cluster(MetricsPage& page, Instant deadline) override {
+    co_await report_.report(page, deadline);
+    co_return Status();
+  }
+  std::map<std::string, std::string> scope_names() const override {
+    std::map<std::string, std::string> names{{fmt::format("{}/", coordinator_groups), "consumer groups"}};
+    for (const auto& [name, topic] : log_.topics().all()) names[topic.scope()] = "topic " + name;
+    return names;
+  }
 
  private:
   ServiceContext context_;

@@ -31,7 +31,7 @@ std::vector<NodeId> missing(const std::vector<NodeId>& some, const std::vector<N
 
 }  // namespace
 
-std::optional<boost::json::object> change_report(const ClusterState& cluster) {
+std::optional<boost::json::object> change_report(const ClusterState& cluster, const Health& health) {
   const auto& change = cluster.change();
   if (!change) return std::nullopt;
   Phases phases;
@@ -47,6 +47,7 @@ std::optional<boost::json::object> change_report(const ClusterState& cluster) {
                           {"copying", phases.copying},
                           {"settling", phases.settling},
                           {"mib_per_second", cluster.settings().move_mib_per_second}};
+  if (const std::string waits = health.change_waits_for(); !waits.empty()) out["waits_for"] = waits;
   if (change->replaces()) out["replaces"] = cluster.name_of(change->leaves);
   if (change->comes) out["address"] = change->comes->host;
   return out;

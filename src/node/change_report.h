@@ -6,13 +6,13 @@
 
 #include <optional>
 
-#include "cluster/cluster_state.h"
+#include "cluster/health.h"
 
 namespace asterism {
 
 /// The node, what becomes of it ("add", "replace", "decommission", "remove"), and how many shards move: "shards" when
 /// it began, "moving" still, of these "copying" and "settling". Nothing where no change is under way.
-std::optional<boost::json::object> change_report(const ClusterState& cluster);
+std::optional<boost::json::object> change_report(const ClusterState& cluster, const Health& health);
 
 /// Between which nodes shards move: {"from", "to"} by id, with how many are "copying" and "settling". A shard that only
 /// gains a replica comes from its first one. Ascending by from and to.

@@ -73,6 +73,16 @@ HttpHandler ClientFaces::guarded(HttpHandler handler, bool superuser) {
   };
 }
 
+/// Needs no login, so it names services only.
+static HttpResponse health_page(Node& node) {
+  if (node.state() != NodeState::serving) return HttpResponse::text(503, std::string(to_string(node.state())) + "\n");
+  const Health health = node.health();
+  if (health.metadata_has_majority()) return HttpResponse::text(200, "serving\n");
+  std::vector<std::string> services;
+  for (const Problem& problem : health.lost_majorities()) services.push_back(problem.service);
+  return HttpResponse::text(503, fmt::format("no majority: {}\n", fmt::join(services, ", ")));
+}
+
 HttpRouter ClientFaces::routes() {
   HttpRouter router;
   const auto status = [this](HttpRequest) -> Task<HttpResponse> {
@@ -82,14 +92,12 @@ HttpRouter ClientFaces::routes() {
   router.add(HttpMethod::get, "/status", guarded(status, false));
   router.add(HttpMethod::get, "/shards", guarded(shards, false));
   router.add(HttpMethod::get, "/problems", guarded([this](HttpRequest) { return problems(); }, false));
-  router.add(HttpMethod::get, "/healthz", [this](HttpRequest) -> Task<HttpResponse> {
-    const bool serving = node_.state() == NodeState::serving;
-    co_return HttpResponse::text(serving ? 200 : 503, std::string(to_string(node_.state())) + "\n");
-  });
+  router.add(HttpMethod::get, "/healthz", [this](HttpRequest) -> Task<HttpResponse> { co_return health_page(node_); });
   router.add(HttpMethod::get, "/metrics", [this](HttpRequest) -> Task<HttpResponse> {
+    const std::string of_cluster = co_await node_.cluster_metrics();
     MetricsPage page;
     report(page);
-    HttpResponse response = HttpResponse::text(200, page.text());
+    HttpResponse response = HttpResponse::text(200, page.text() + of_cluster);
     response.headers = {{"Content-Type", MetricsPage::content_type}};
     co_return response;
   });
@@ -104,7 +112,7 @@ HttpRouter ClientFaces::routes() {
   }
   if (backups_ != nullptr) backups_->add_routes(router);
   for (const MemberAction action : {MemberAction::add, MemberAction::remove, MemberAction::remove_dead,
-                                    MemberAction::cancel, MemberAction::rebalance})
+                                    MemberAction::give_up, MemberAction::cancel, MemberAction::rebalance})
     router.add(
         HttpMethod::post, std::string("/members/") + to_string(action),
         guarded([this, action](
@@ -131,8 +139,9 @@ HttpResponse ClientFaces::begin_drain(const HttpRequest& request) {
 
 Task<HttpResponse> ClientFaces::problems() {
   boost::json::array errors, warnings;
-  for (const DataProblem& problem : co_await node_.find_problems(ports_.executor.now() + problems_limit))
-    (problem.lost ? errors : warnings).push_back({{"service", problem.service}, {"what", problem.what}});
+  for (const Problem& problem : co_await node_.find_problems(ports_.executor.now() + problems_limit))
+    (problem.lost ? errors : warnings)
+        .push_back({{"service", problem.service}, {"what", problem.what}, {"missing", problem.missing}});
   const boost::json::object answer{{"errors", std::move(errors)}, {"warnings", std::move(warnings)}};
   co_return HttpResponse::json(200, boost::json::serialize(answer));
 }
@@ -162,7 +171,7 @@ Task<HttpResponse> ClientFaces::verify(HttpRequest request) {
   }
   if (node_.state() == NodeState::rebuilding)
     found.push_back({{"service", "tables"}, {"what", node_.config().name + " is being rebuilt"}});
-  for (const DataProblem& problem : co_await node_.find_problems(deadline))
+  for (const Problem& problem : co_await node_.find_problems(deadline))
     found.push_back({{"service", problem.service}, {"what", problem.what}});
   for (const auto& [service, what] : co_await node_.verify_services(deadline))
     found.push_back({{"service", service}, {"what", what}});

@@ -235,7 +235,10 @@ std::string LiveFeed::view_message() {
                            {"local", environment_ != nullptr && environment_->is_supervised()},
                            {"shards", node_.cluster().shards().size()},
                            {"nodes", std::move(nodes)}};
-  if (auto report = change_report(node_.cluster())) {
+  const Health health = node_.health();
+  boost::json::array& warnings = view["warnings"].emplace_array();
+  for (const Problem& problem : health.lost_majorities()) warnings.emplace_back(problem.service + ": " + problem.what);
+  if (auto report = change_report(node_.cluster(), health)) {
     view["change"] = std::move(*report);
     view["moves"] = moves_between_nodes(node_.cluster());
   }

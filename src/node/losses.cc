@@ -59,10 +59,10 @@ Status Losses::restore(BytesView snapshot) {
   return {};
 }
 
-std::vector<DataProblem> Losses::report() const {
-  std::vector<DataProblem> problems;
+std::vector<Problem> Losses::report(const Health& health) const {
+  std::vector<Problem> problems;
   for (const Loss& loss : losses_) {
-    const auto add = [&](const char* service, const std::string& subject) {
+    const auto add = [&](const std::string& service, const std::string& subject) {
       problems.push_back({service,
                           fmt::format("{} are lost: {} had their only copy. Restore them, then run asterism verify "
                                       "--accept-losses",
@@ -73,7 +73,8 @@ std::vector<DataProblem> Losses::report() const {
       if (const auto table = schema_.table(static_cast<uint32_t>(loss.number)))
         add("tables", fmt::format("rows of {}.{}", table->keyspace, table->name));
     } else if (const GroupInfo* group = cluster_.groups().find(ShardId{loss.number})) {
-      add("cluster", fmt::format("records of group {} of {}", group->number, group->scope));
+      const ScopeName scope = health.name_of(group->scope);
+      add(scope.service, fmt::format("records of part {} of {}", group->number, scope.name));
     }
   }
   return problems;

@@ -3,15 +3,10 @@
 
 #include <set>
 
+#include "cluster/health.h"
 #include "datastore/schema.h"
 
 namespace asterism {
-
-/// What an operator must know about stored data.
-struct DataProblem {
-  std::string service, what;
-  bool lost = false;  // no copy is left; otherwise none can be reached now
-};
 
 /// Section "losses". A loss is reported until it is accepted, or its table or group is dropped or truncated.
 class Losses final : public MetadataSection {
@@ -24,7 +19,7 @@ class Losses final : public MetadataSection {
   /// For a node that lost its rows and, `with_groups`, its write-ahead log. Empty if all of that has other replicas.
   Bytes record_command(NodeId node, bool with_groups) const;
   static Bytes accept_command();
-  std::vector<DataProblem> report() const;
+  std::vector<Problem> report(const Health& health) const;
 
   Result<Bytes> apply(uint64_t index, BytesView command) override;
   Bytes snapshot() const override { return encode(losses_); }

@@ -72,6 +72,7 @@ Result<NodeId> find_node(const ClusterState& cluster, const std::string& name) {
 }
 
 Task<Status> carry_out(Node& node, MemberAction action, const boost::json::object& object, Instant deadline) {
+  const bool lose_data = object.contains("lose_data") && object.at("lose_data") == true;
   if (action == MemberAction::add) {
     const auto joiner = read_joining_node(object);
     if (!joiner) co_return fail(ErrorCode::corrupt, "{}", bad_request);
@@ -81,14 +82,15 @@ Task<Status> carry_out(Node& node, MemberAction action, const boost::json::objec
       if (!name) co_return fail(ErrorCode::corrupt, "{}", bad_request);
       CO_TRY(replaces, find_node(node.cluster(), *name));
     }
-    co_return co_await node.add_member(*joiner, replaces, deadline);
+    co_return co_await node.add_member(*joiner, replaces, deadline, lose_data);
   }
   if (action == MemberAction::rebalance) co_return co_await node.rebalance(deadline);
   const auto name = text_of(object, "name");
   if (!name) co_return fail(ErrorCode::corrupt, "{}", bad_request);
   CO_TRY(const NodeId id, find_node(node.cluster(), *name));
   if (action == MemberAction::remove) co_return co_await node.remove_member(id, deadline);
-  if (action == MemberAction::remove_dead) co_return co_await node.remove_dead_member(id, deadline);
+  if (action == MemberAction::remove_dead) co_return co_await node.remove_dead_member(id, deadline, lose_data);
+  if (action == MemberAction::give_up) co_return co_await node.give_up(id, deadline, lose_data);
   co_return co_await node.cancel_change(id, deadline);
 }
 
@@ -102,6 +104,8 @@ const char* to_string(MemberAction action) {
       return "remove";
     case MemberAction::remove_dead:
       return "remove_dead";
+    case MemberAction::give_up:
+      return "give_up";
     case MemberAction::cancel:
       return "cancel";
     case MemberAction::rebalance:

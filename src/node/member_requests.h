@@ -1,5 +1,5 @@
-// Requests over HTTP to change the cluster: POST /members/add, /members/remove, /members/remove_dead, /members/cancel,
-// /members/rebalance and /settings, with a JSON object. Any node takes them.
+// Requests over HTTP to change the cluster: POST /members/add, /members/remove, /members/remove_dead, /members/give_up,
+// /members/cancel, /members/rebalance and /settings, with a JSON object. Any node takes them.
 #pragma once
 
 #include "gateway/http.h"
@@ -7,12 +7,13 @@
 
 namespace asterism {
 
-enum class MemberAction : uint8_t { add, remove, remove_dead, cancel, rebalance };
+enum class MemberAction : uint8_t { add, remove, remove_dead, give_up, cancel, rebalance };
 const char* to_string(MemberAction action);
 
 /// add: {"id", "name", "address", "rpc", "cql", "http", "datacenter", "rack"} and, where it takes the place of another
-/// node, {"replaces": name}. rebalance: {}. The others: {"name"}. Answers 200 with {"ok": true} once the change has
-/// begun; 400 or 409 with a sentence where it is refused; 503 where the metadata log has no leader.
+/// node, {"replaces": name}. rebalance: {}. The others: {"name"}. Those about a dead node take {"lose_data": true}.
+/// Answers 200 with {"ok": true} once the change has begun; 400 or 409 with a sentence where it is refused; 503 where
+/// the metadata log has no leader.
 Task<HttpResponse> change_members(Node& node, Executor& executor, MemberAction action, HttpRequest request);
 
 /// GET /balance: {"ring", "unevenness", "unevenness_after", "load_mean", "load_matters", "load_excess",

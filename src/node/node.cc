@@ -87,7 +87,10 @@ void Node::Parts::make_services() {
 Task<bool> Node::Parts::may_leave() {
   for (auto& [name, each] : services)
     if (!co_await each->may_leave()) co_return false;
-  co_return true;
+  // Drivers close their connections to a node that has left, with the requests in flight.
+  about_to_leave = is_leaving();
+  member->news.wake_all();
+  co_return about_to_leave&& clients_gone;
 }
 
 /// Notes the served ports in `own`. A port that is taken is logged and left out.
@@ -216,6 +219,7 @@ Task<Status> Node::start_all() {
   parts.tables->mover.start([&parts] { return parts.may_leave(); });
   parts.tasks.spawn(parts.mark_levels());
   parts.tasks.spawn(parts.tend_load());
+  parts.tasks.spawn(parts.watch_majorities());
   parts.tasks.spawn(parts.tend_balance());
   parts.serving = true;
   if (rebuilding) parts.tasks.spawn(parts.rebuild());

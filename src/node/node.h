@@ -155,8 +155,9 @@ class Node {
   std::vector<ServiceRoute> service_routes();
   /// By service: what its replicas hold that differs, in words.
   Task<std::vector<std::pair<std::string, std::string>>> verify_services(Instant deadline);
-  /// Data of which no copy is left, or none can be reached. Reads none of the data.
-  Task<std::vector<DataProblem>> find_problems(Instant deadline);
+  Health health() const;
+  /// Lost data, lost majorities and missing replicas. Reads none of the data.
+  Task<std::vector<Problem>> find_problems(Instant deadline);
   /// Ends the reports of all that Losses has recorded.
   Task<Status> accept_losses(Instant deadline);
   /// As Coordinator::write_versions().
@@ -173,11 +174,14 @@ class Node {
 
   /// Has a node join, with tokens that are chosen here or, with `replaces`, in place of that one, which must be down.
   /// It is a member once cluster().change() is over. Errors: those of the commands of ClusterState.
-  Task<Status> add_member(NodeInfo node, NodeId replaces, Instant deadline);
+  Task<Status> add_member(NodeInfo node, NodeId replaces, Instant deadline, bool lose_data = false);
   /// Moves the shards of a member away; then it is none any more.
   Task<Status> remove_member(NodeId node, Instant deadline);
-  /// The same for a member that is down, which is not asked for anything. Errors: invalid_argument where it is up.
-  Task<Status> remove_dead_member(NodeId node, Instant deadline);
+  /// The same for a member that is down, which is not asked for anything. Errors: invalid_argument where it is up, or
+  /// has the only copy of some data and that may not be lost.
+  Task<Status> remove_dead_member(NodeId node, Instant deadline, bool lose_data = false);
+  /// Lets the change under way go on without a node that is down. Errors: likewise.
+  Task<Status> give_up(NodeId node, Instant deadline, bool lose_data);
   /// Turns the change of that node back.
   Task<Status> cancel_change(NodeId node, Instant deadline);
   /// How even the nodes are by what they store and do, and what steps would make of them.
@@ -193,6 +197,8 @@ class Node {
   std::string status_json();
   /// For GET /metrics.
   void report(MetricsPage& page) const;
+  /// More lines for it, from other nodes and the disk. Takes a second at most, and leaves out what is late.
+  Task<std::string> cluster_metrics();
 
  private:
   struct Parts;

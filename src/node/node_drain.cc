@@ -85,6 +85,17 @@ Task<Status> Node::Parts::wait_for_steady() {
   }
 }
 
+Task<void> Node::Parts::send_clients_away() {
+  faces->refuse_connections();
+  co_await tell_departure(node_goes);
+  co_await sleep_for(announcing);
+  faces->refuse_requests();
+  const Instant until = ports.executor.now() + finish_patience;
+  while (faces->cql_requests_open() > 0 && ports.executor.now() < until) co_await sleep_for(node_poll);
+  co_await sleep_for(last_words);
+  faces->close_cql();
+}
+
 Task<void> Node::Parts::drain(bool force) {
   drain_error.reset();
   if (!force) {
@@ -97,14 +108,7 @@ Task<void> Node::Parts::drain(bool force) {
   }
   log.info("serves no new clients: it is drained");
   drain_phase = DrainPhase::draining;
-  faces->refuse_connections();
-  co_await tell_departure(node_goes);
-  co_await sleep_for(announcing);
-  faces->refuse_requests();
-  const Instant until = ports.executor.now() + finish_patience;
-  while (faces->cql_requests_open() > 0 && ports.executor.now() < until) co_await sleep_for(node_poll);
-  co_await sleep_for(last_words);
-  faces->close_cql();
+  co_await send_clients_away();
   for (const Instant late = ports.executor.now() + hand_over_patience;
        member->host.hand_over() > 0 && ports.executor.now() < late;)
     co_await sleep_for(20 * node_poll);

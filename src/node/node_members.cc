@@ -51,18 +51,31 @@ Task<Status> Node::Parts::join() {
   co_return Status{};
 }
 
+bool Node::Parts::is_leaving() const {
+  const auto& change = member->cluster.change();
+  return change && change->leaves == config.id && !change->cancelled;
+}
+
 /// From when this node is a member until it is none.
 Task<void> Node::Parts::serve_clients() {
   while (!member->cluster.nodes().contains(config.id) && !member->left.is_set()) co_await member->news.wait();
-  while (!member->left.is_set() && !faces->serves_cql()) {
-    if (Status listening = faces->listen_cql(); !listening) {
+  while (!member->left.is_set()) {
+    if (Status listening = faces->serves_cql() ? Status() : faces->listen_cql(); !listening) {
       log.error("cannot serve clients: {}", listening.error().to_string());
       co_await sleep_for(1s);
+      continue;
     }
+    // Without a process around it, it was not drained before.
+    if (tuning.environment != nullptr || clients_gone) tasks.spawn(tell_serving());
+    about_to_leave = clients_gone = false;
+    while (!about_to_leave && !member->left.is_set()) co_await member->news.wait();
+    if (!about_to_leave) break;
+    co_await send_clients_away();
+    clients_gone = true;
+    // A decommission may still be cancelled.
+    while ((is_leaving() || drain_phase >= DrainPhase::draining) && !member->left.is_set())
+      co_await member->news.wait();
   }
-  // Without a process around it, it was not drained before.
-  if (tuning.environment != nullptr) tasks.spawn(tell_serving());
-  co_await member->left.wait();
   log.info("this node is no member any more");
   co_await sleep_for(farewell);
   faces->close_cql();
@@ -75,13 +88,52 @@ Task<bool> Node::Parts::is_down(NodeId node) {
   co_return !member->liveness.up(node);
 }
 
+/// Whether data goes with the node.
+Task<Result<bool>> Node::Parts::check_dead(NodeId node, const char* action, bool lose_data) {
+  const std::string name = member->cluster.name_of(node);
+  if (!co_await is_down(node))
+    co_return fail(ErrorCode::invalid_argument, "{} is up: only a dead node can be {}; decommission this one", name,
+                   action);
+  const std::string lost = health().lost_without(node);
+  if (lost.empty()) co_return false;
+  if (!lose_data)
+    co_return fail(ErrorCode::invalid_argument,
+                   "start {} again, or say --lose-data to lose for good the data that only it has of: {}", name, lost);
+  CO_TRY_STATUS(co_await member->wait_for_level(give_up_feature_level));
+  log.warning("an operator accepts to lose the data that only {} has of: {}", name, lost);
+  co_return true;
+}
+
+/// `lost`: a node whose data is given up in the same step, or 0.
+Task<Status> Node::Parts::change_members(Bytes command, NodeId lost, Instant deadline) {
+  const char* section = ClusterState::section_name;
+  Bytes record =
+      lost ? MetadataState::encode_records(section, command, section, ClusterState::give_up_command(lost, true))
+           : MetadataState::encode_record(section, command);
+  CO_TRY_STATUS(co_await member->metadata.propose_record(std::move(record), deadline));
+  co_return Status{};
+}
+
+/// A cancelled change cannot go forward again, so it must not come to depend on a node that may be dead for good.
+Status Node::Parts::check_cancel() const {
+  const auto& change = member->cluster.change();
+  if (!change || change->cancelled) return {};
+  for (NodeId node : member->cluster.needed_to_cancel())
+    if (!member->liveness.up(node) && node != change->without())
+      return fail(ErrorCode::invalid_argument,
+                  "shards cannot move back to {0}, which is down: start it, or let the change end with asterism node "
+                  "remove {0} or replace {0}",
+                  member->cluster.name_of(node));
+  return {};
+}
+
 /// Members go before tokens: a node that gets other tokens keeps those that it has, however the step began.
 Task<Status> Node::Parts::turn_rebalance_back(Instant deadline) {
   CO_TRY_STATUS(co_await member->metadata.barrier(deadline));
   while (member->cluster.change() && member->cluster.change()->moves &&
          ports.executor.now() + time_to_propose < deadline) {
     const NodeId node = member->cluster.change()->moves;
-    if (!member->cluster.change()->cancelled) {
+    if (!member->cluster.change()->cancelled && check_cancel()) {
       log.info("node {} keeps its tokens, because nodes come or leave", node);
       (void)co_await member->metadata.propose(ClusterState::section_name, ClusterState::cancel_command(node), deadline);
     }
@@ -90,12 +142,13 @@ Task<Status> Node::Parts::turn_rebalance_back(Instant deadline) {
   co_return Status{};
 }
 
-Task<Status> Node::add_member(NodeInfo node, NodeId replaces, Instant deadline) {
+Task<Status> Node::add_member(NodeInfo node, NodeId replaces, Instant deadline, bool lose_data) {
   Parts& parts = *parts_;
   CO_TRY_STATUS(co_await parts.turn_rebalance_back(deadline));
-  if (replaces && !co_await parts.is_down(replaces))
-    co_return fail(ErrorCode::invalid_argument,
-                   "node {} is up: only a dead node can be replaced; decommission this one", replaces);
+  bool loses = false;
+  if (replaces) {
+    CO_TRY(loses, co_await parts.check_dead(replaces, "replaced", lose_data));
+  }
   std::set<size_t> factors;
   for (const auto& [id, shard] : parts.member->cluster.shards()) factors.insert(shard.replicas.size());
   factors.erase(0);
@@ -105,26 +158,35 @@ Task<Status> Node::add_member(NodeInfo node, NodeId replaces, Instant deadline) 
   if (node.host_id.empty()) node.host_id = random_host_id(parts.ports.random);
   if (!replaces)
     node.tokens = joining_tokens(parts.member->cluster.ring(), node.place, count, {factors.begin(), factors.end()});
-  CO_TRY_STATUS(co_await parts.member->metadata.propose(ClusterState::section_name,
-                                                        ClusterState::add_node_command(node, replaces), deadline));
-  co_return Status{};
+  co_return co_await parts.change_members(ClusterState::add_node_command(node, replaces), loses ? replaces : NodeId{},
+                                          deadline);
 }
 
 Task<Status> Node::remove_member(NodeId node, Instant deadline) {
   CO_TRY_STATUS(co_await parts_->turn_rebalance_back(deadline));
-  CO_TRY_STATUS(co_await parts_->member->metadata.propose(ClusterState::section_name,
-                                                          ClusterState::remove_node_command(node), deadline));
-  co_return Status{};
+  co_return co_await parts_->change_members(ClusterState::remove_node_command(node), {}, deadline);
 }
 
-Task<Status> Node::remove_dead_member(NodeId node, Instant deadline) {
-  if (!co_await parts_->is_down(node))
-    co_return fail(ErrorCode::invalid_argument, "node {} is up: only a dead node can be removed; decommission this one",
-                   node);
+Task<Status> Node::remove_dead_member(NodeId node, Instant deadline, bool lose_data) {
+  CO_TRY(const bool loses, co_await parts_->check_dead(node, "removed", lose_data));
   CO_TRY_STATUS(co_await parts_->turn_rebalance_back(deadline));
-  CO_TRY_STATUS(co_await parts_->member->metadata.propose(ClusterState::section_name,
-                                                          ClusterState::remove_node_command(node, true), deadline));
-  co_return Status{};
+  co_return co_await parts_->change_members(ClusterState::remove_node_command(node, true), loses ? node : NodeId{},
+                                            deadline);
+}
+
+Task<Status> Node::give_up(NodeId node, Instant deadline, bool lose_data) {
+  CO_TRY_STATUS(co_await parts_->member->wait_for_level(give_up_feature_level));
+  CO_TRY(const bool loses, co_await parts_->check_dead(node, "given up", lose_data));
+  // Shards that are on their way to the node would never arrive.
+  const auto& change = cluster().change();
+  const auto comes_to_node = [&](const auto& entry) {
+    return entry.second.holds(node) && !entry.second.has_replica(node);
+  };
+  const bool blocks = std::ranges::any_of(cluster().shards(), comes_to_node) ||
+                      std::ranges::any_of(cluster().groups().all(), comes_to_node);
+  if (change && blocks && !change->without() && parts_->check_cancel())
+    CO_TRY_STATUS(co_await cancel_change(change->subject(), deadline));
+  co_return co_await parts_->change_members(ClusterState::give_up_command(node, loses), {}, deadline);
 }
 
 Task<Status> Node::set(std::string name, std::string value, Instant deadline) {
@@ -135,9 +197,8 @@ Task<Status> Node::set(std::string name, std::string value, Instant deadline) {
 }
 
 Task<Status> Node::cancel_change(NodeId node, Instant deadline) {
-  CO_TRY_STATUS(co_await parts_->member->metadata.propose(ClusterState::section_name,
-                                                          ClusterState::cancel_command(node), deadline));
-  co_return Status{};
+  CO_TRY_STATUS(parts_->check_cancel());
+  co_return co_await parts_->change_members(ClusterState::cancel_command(node), {}, deadline);
 }
 
 }  // namespace asterism

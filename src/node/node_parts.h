@@ -36,7 +36,8 @@ struct Node::Parts {
   Instant started;
   bool serving = false, rebuilding = false, full = false;
   bool log_lost = false;
-  bool hole_accepted = false;  // the store was set aside because it lacks what the log let go
+  bool about_to_leave = false, clients_gone = false;  // the last two steps of a decommission
+  bool hole_accepted = false;                         // the store was set aside because it lacks what the log let go
   std::optional<Error> failure;
   Event failed;
   DrainPhase drain_phase = DrainPhase::none;
@@ -59,6 +60,8 @@ struct Node::Parts {
   std::map<std::string, std::unique_ptr<Service>, std::less<>> services;
   std::unique_ptr<ClientFaces> faces;
   bool balance_cancelled = false;  // a step was, since the balancer looked
+  std::string cluster_metrics;
+  Instant cluster_metrics_until;
   TaskGroup tasks;
 
   Parts(NodeConfig of, NodePorts with, NodeTuning how, Log to)
@@ -87,6 +90,13 @@ struct Node::Parts {
   Task<void> found_superuser();
   Task<void> rebuild();
   Task<void> record_losses();
+  Health health() const;
+  Task<void> watch_majorities();
+  Task<Result<bool>> check_dead(NodeId node, const char* action, bool lose_data);
+  Task<Status> change_members(Bytes command, NodeId lost, Instant deadline);
+  Status check_cancel() const;
+  bool is_leaving() const;
+  Task<void> send_clients_away();
   FeatureLevel supported_level() const { return std::min(config.most_feature_level, tuning.feature_level); }
   Task<Status> check_level_marks();
   Task<void> mark_levels();

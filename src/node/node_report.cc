@@ -93,13 +93,16 @@ std::string Node::status_json() {
   boost::json::array nodes;
   for (const auto& [id, node] : parts.member->cluster.nodes())
     nodes.push_back({{"name", node.name},
+                     {"id", id.value},
                      {"address", node.host},
+                     {"cql", node.port("cql")},
+                     {"http", node.port("http")},
                      {"datacenter", node.place.datacenter},
                      {"rack", node.place.rack},
                      {"up", parts.member->liveness.up(id)}});
   status["nodes"] = std::move(nodes);
   status["next_node"] = parts.member->cluster.next_node().value;
-  if (auto change = change_report(parts.member->cluster)) status["change"] = std::move(*change);
+  if (auto change = change_report(parts.member->cluster, health())) status["change"] = std::move(*change);
   status["feature_level"] = {{"active", parts.member->cluster.level()}, {"supported", parts.supported_level()}};
   boost::json::object settings;
   for (const auto& [name, value] : parts.member->cluster.settings().list()) settings[name] = value;

@@ -22,7 +22,7 @@ struct MemberCommandOptions {
   std::string data = default_data_folder;
   std::string name;
   std::string datacenter, rack;
-  bool json = false, cancel = false;
+  bool json = false, cancel = false, lose_data = false;
 };
 
 /// The state of the change that a command waits for.
@@ -67,9 +67,57 @@ Result<boost::json::object> status_of_cluster(const std::string& data) {
   return *fresh;
 }
 
+/// Prints why a command waits on standard error, once that has stayed the same for some looks.
+class LastingReason {
+ public:
+  void note(const std::string& reason) {
+    constexpr int looks_before_printing = 30;
+    looks_ = std::exchange(reason_, reason) == reason ? looks_ + 1 : 0;
+    if (looks_ == looks_before_printing && !reason.empty()) print_error("waiting: " + reason);
+  }
+
+ private:
+  std::string reason_;
+  int looks_ = 0;
+};
+
+/// Until the metadata has its voters and every service its replicas, which follow the end of a change.
+Status wait_for_replicas(const MemberCommandOptions& options) {
+  ProgressBar bar(!options.json);
+  LastingReason reason;
+  const RealCore core;
+  const Instant began = core.clock().now();
+  uint64_t most = 0;
+  int silent = 0;
+  const auto outcome = look_until(any_time, [&]() -> std::optional<Status> {
+    const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
+    if (!problems && problems.error().message.starts_with("it answered 404")) return Status();  // an older version
+    silent = problems ? 0 : silent + 1;
+    if (silent > silent_looks_most)
+      return fail(ErrorCode::unavailable, "no node answers any more; replicas are made when the cluster runs");
+    if (!problems) return std::nullopt;
+    uint64_t missing = 0;
+    std::string words;
+    for (const boost::json::value& warning : array_member(*problems, "warnings")) {
+      if (!warning.is_object() || count_at(warning.get_object(), "missing") == 0) continue;
+      missing += count_at(warning.get_object(), "missing");
+      words += (words.empty() ? "" : "; ") + text_at(warning.get_object(), "what");
+    }
+    if (missing == 0) return Status();
+    reason.note(words);
+    most = std::max(most, missing);
+    if (missing < most)
+      words += fmt::format(", about {} s left", (core.clock().now() - began) / (most - missing) * missing / 1s + 1);
+    bar.show(1 - static_cast<double>(missing) / static_cast<double>(most), words);
+    return std::nullopt;
+  });
+  return outcome.value_or(fail(ErrorCode::timeout, "replicas are still missing"));
+}
+
 /// Until the change of that node is over, however long that takes.
 Status wait_for(const MemberCommandOptions& options, Watched& watched) {
   ProgressBar bar(!options.json);
+  LastingReason reason;
   int silent = 0;
   const auto outcome = look_until(any_time, [&]() -> std::optional<Status> {
     const auto answers = ask_status(options.data);
@@ -86,6 +134,7 @@ Status wait_for(const MemberCommandOptions& options, Watched& watched) {
     watched.shards = std::max(watched.shards, count_at(*change, "shards"));
     watched.cancelled |= flag_at(*change, "cancelled");
     show(bar, *change);
+    reason.note(text_at(*change, "waits_for"));
     return std::nullopt;
   });
   return outcome.value_or(fail(ErrorCode::timeout, "the change has not ended"));
@@ -94,8 +143,32 @@ Status wait_for(const MemberCommandOptions& options, Watched& watched) {
 /// Takes a node that is no member any more out of the folder, and ends its process.
 Status put_away(const NodeConfig& config) {
   // First the settings, so that `up` does not take its end for a failure.
-  TRY_STATUS(retire_node(config));
+  // They may be gone: lost with the machine, or retired by another command that waited for the same change.
+  if (Status retired = retire_node(config); !retired && retired.error().code != ErrorCode::not_found) return retired;
   return stop_process(config);
+}
+
+/// The named node, from the folder or else from the cluster's list of members.
+Result<NodeConfig> find_member_config(const MemberCommandOptions& options) {
+  if (auto local = find_node(options.data, options.name)) return local;
+  TRY(auto answers, ask_status(options.data));
+  add_other_members(answers);
+  for (NodeAnswer& answer : answers)
+    if (answer.config.name == options.name) return std::move(answer.config);
+  return find_node(options.data, options.name);
+}
+
+/// Lets another change that is under way end without the dead node: it might wait for it for ever.
+Status end_other_change(const MemberCommandOptions& options) {
+  TRY(const boost::json::object status, status_of_cluster(options.data));
+  Watched other{text_at(status, "change.node")};
+  if (other.name.empty()) return {};
+  const bool is_own = text_at(status, "change.replaces") == options.name ||
+                      (other.name == options.name && text_at(status, "change.what") == "remove");
+  if (is_own && !options.lose_data) return {};
+  TRY_STATUS(
+      post_to_cluster(options.data, "/members/give_up", {{"name", options.name}, {"lose_data", options.lose_data}}));
+  return is_own ? Status() : wait_for(options, other);
 }
 
 void print_change_outcome(const MemberCommandOptions& options, const char* event, const NodeConfig& config,
@@ -133,6 +206,7 @@ Result<NodeConfig> new_node(const MemberCommandOptions& options, const boost::js
 Status begin_local_join(const MemberCommandOptions& options, NodeConfig& config, const std::string& replaced) {
   boost::json::object body = introduction(config);
   if (!replaced.empty()) body["replaces"] = replaced;
+  if (options.lose_data) body["lose_data"] = true;
   RealCore core;
   TRY_STATUS(check_ports_free(core, config));
   if (config.tls.enabled()) TRY_STATUS(give_certificate(options.data, config));
@@ -145,17 +219,18 @@ Status begin_local_join(const MemberCommandOptions& options, NodeConfig& config,
 
 /// Adds a node or, with a name in the options, replaces that one. A change that an earlier command began goes on.
 Status join_node(const MemberCommandOptions& options) {
-  TRY(const std::vector<NodeConfig> nodes, nodes_of_cluster(options.data));
-  TRY(const boost::json::object status, status_of_cluster(options.data));
   const bool replacing = !options.name.empty();
   std::optional<NodeConfig> replaced;
   if (replacing) {
-    TRY(replaced, find_node(options.data, options.name));
+    TRY(replaced, find_member_config(options));
     if (auto process = running_process(*replaced))
       return fail(ErrorCode::invalid_argument,
                   "{} runs as process {}: only a dead node can be replaced. Decommission it, or stop it first",
                   replaced->name, process->pid);
+    TRY_STATUS(end_other_change(options));
   }
+  TRY(const std::vector<NodeConfig> nodes, nodes_of_cluster(options.data));
+  TRY(const boost::json::object status, status_of_cluster(options.data));
   Watched watched{text_at(status, "change.node")};
   const bool resumes = text_at(status, "change.what") == (replacing ? "replace" : "add") &&
                        text_at(status, "change.replaces") == options.name && !flag_at(status, "change.cancelled");
@@ -169,7 +244,10 @@ Status join_node(const MemberCommandOptions& options) {
   }
   if (!running_process(config)) {
     auto launched = launch_and_wait(config);
-    if (!launched)
+    const auto now = status_of_cluster(options.data);
+    const bool cancelled = now && (text_at(*now, "change.node") == config.name ? flag_at(*now, "change.cancelled")
+                                                                               : !is_member(*now, config.name));
+    if (!launched && !cancelled)
       return fail(launched.error().code, "{}\n  Try again, or turn the change back with asterism node cancel {}",
                   launched.error().message, config.name);
   }
@@ -178,7 +256,8 @@ Status join_node(const MemberCommandOptions& options) {
     TRY_STATUS(put_away(config));
     return fail(ErrorCode::closed, "the change was cancelled: {} is gone again", config.name);
   }
-  if (replaced && file_exists(replaced->data_folder + "/node.toml")) TRY_STATUS(put_away(*replaced));
+  if (replaced) TRY_STATUS(put_away(*replaced));
+  TRY_STATUS(wait_for_replicas(options));
   const std::string words = replacing ? fmt::format("{} has taken the place of {}: {} shards moved", config.name,
                                                     options.name, watched.shards)
                                       : fmt::format("{} is a member and serves CQL on {}: {} shards moved", config.name,
@@ -188,11 +267,11 @@ Status join_node(const MemberCommandOptions& options) {
 }
 
 Status cancel(const MemberCommandOptions& options) {
-  TRY(const NodeConfig config, find_node(options.data, options.name));
+  TRY(const NodeConfig config, find_member_config(options));
   Watched watched{options.name};
   TRY_STATUS(post_to_cluster(options.data, "/members/cancel", {{"name", options.name}}));
   TRY_STATUS(wait_for(options, watched));
-  if (!watched.member && file_exists(config.data_folder + "/node.toml")) TRY_STATUS(put_away(config));
+  if (!watched.member) TRY_STATUS(put_away(config));
   print_change_outcome(options, "change_cancelled", config, watched,
                        fmt::format("everything is back where it was: {} is {}", config.name,
                                    watched.member ? "a member as before" : "gone again"));
@@ -202,21 +281,24 @@ Status cancel(const MemberCommandOptions& options) {
 /// A node leaves: by itself or, where it is dead, without being asked.
 Status leave(const MemberCommandOptions& options, bool dead) {
   if (options.cancel) return cancel(options);
-  TRY(const NodeConfig config, find_node(options.data, options.name));
+  TRY(const NodeConfig config, find_member_config(options));
   if (const auto process = running_process(config); dead && process)
     return fail(ErrorCode::invalid_argument,
                 "{} runs as process {}: only a dead node can be removed. Decommission it, or stop it first",
                 config.name, process->pid);
+  if (dead) TRY_STATUS(end_other_change(options));
   TRY(const boost::json::object status, status_of_cluster(options.data));
   Watched watched{options.name};
   const bool resumes = text_at(status, "change.what") == (dead ? "remove" : "decommission") &&
                        text_at(status, "change.node") == options.name && !flag_at(status, "change.cancelled");
-  if (!resumes)
-    TRY_STATUS(
-        post_to_cluster(options.data, dead ? "/members/remove_dead" : "/members/remove", {{"name", options.name}}));
+  // A dead node may have gone with the other change.
+  if (!resumes && (!dead || is_member(status, options.name)))
+    TRY_STATUS(post_to_cluster(options.data, dead ? "/members/remove_dead" : "/members/remove",
+                               {{"name", options.name}, {"lose_data", options.lose_data}}));
   TRY_STATUS(wait_for(options, watched));
   if (watched.member) return fail(ErrorCode::closed, "the change was cancelled: {} is a member as before", config.name);
   TRY_STATUS(put_away(config));
+  TRY_STATUS(wait_for_replicas(options));
   print_change_outcome(options, "node_removed", config, watched,
                        fmt::format("{} has left the cluster: {} shards moved. Its folder {} can be deleted",
                                    config.name, watched.shards, config.data_folder));
@@ -234,6 +316,8 @@ void add_member_command(CLI::App& node, Chosen& chosen, const char* name, const 
   add_data_option(*command, options->data);
   command->add_flag("--json", options->json, "Print one line of JSON");
   if (run == decommission) command->add_flag("--cancel", options->cancel, "Move its shards back: it stays");
+  if (run == remove_dead || (run == join_node && name_help))
+    command->add_flag("--lose-data", options->lose_data, "Go on although only this node has some rows or records");
   if (!name_help) {
     command->add_option("--datacenter", options->datacenter, "Where it stands (where n1 does)");
     command->add_option("--rack", options->rack, "In which rack it stands (in that of n1)");
@@ -260,7 +344,7 @@ Status wait_until_member(const std::string& data, const std::string& name, bool 
   options.json = quiet;
   Watched watched{name};
   TRY_STATUS(wait_for(options, watched));
-  if (watched.member) return {};
+  if (watched.member) return wait_for_replicas(options);
   return fail(ErrorCode::closed, "the change was cancelled: {} is no member", name);
 }
 
@@ -283,8 +367,10 @@ std::string describe_change(const boost::json::object& change) {
                                           : name + " joins";
   if (back) words = name + " goes back to what it was";
   const uint64_t moving = count_at(change, "moving");
-  if (moving == 0) return words + ": all shards are where they should be";
-  words += fmt::format(": {} of {} shards still move", moving, count_at(change, "shards"));
+  words += moving == 0 ? ": all shards are where they should be"
+                       : fmt::format(": {} of {} shards still move", moving, count_at(change, "shards"));
+  if (const std::string waits = text_at(change, "waits_for"); !waits.empty()) return words + "; waiting: " + waits;
+  if (moving == 0) return words;
   const boost::json::value* rate = change.if_contains("moved_mib_s");
   const uint64_t most = count_at(change, "mib_per_second");
   if (!rate || !rate->is_number() || most == 0) return words;

@@ -45,15 +45,6 @@ boost::json::object node_object(const NodeAnswer& answer, const std::vector<Node
   return node;
 }
 
-/// The lists `errors` and `warnings` about stored data. Empty where no node answers, or only one of an older version.
-boost::json::object ask_problems(const std::vector<NodeAnswer>& answers) {
-  const boost::json::object* fresh = freshest(answers);
-  for (const NodeAnswer& answer : answers)
-    if (answer.status && &*answer.status == fresh)
-      return ask_node(answer.config, {.target = "/problems", .limit = 2s}).value_or(boost::json::object());
-  return {};
-}
-
 void print_problems(const boost::json::array& problems, const std::string& label) {
   for (const boost::json::value& problem : problems)
     if (const boost::json::object* fields = problem.if_object())
@@ -120,7 +111,7 @@ void print_table(const std::vector<NodeAnswer>& answers) {
   for (const NodeAnswer& answer : answers) {
     const std::string_view state = state_word(answer, answers);
     const std::string phase = answer.status ? text_member(*answer.status, "state") : "";
-    const std::string word = fmt::format("{:12}", phase == "rebuilding" || phase == "full" ? phase : state);
+    const std::string word = fmt::format("{:12}", phase == "rebuilding" ? phase : state);
     const Colour colour = state == "up" ? Colour::green : state == "down" ? Colour::red : Colour::yellow;
     print_line(fmt::format(fmt::runtime(row), answer.config.name, coloured(word, colour),
                            answer.config.place.datacenter + (racks ? "/" + answer.config.place.rack : ""),
@@ -150,7 +141,8 @@ int run_status(const std::string& data, bool json) {
     print_error(answers.error().message);
     return 1;
   }
-  const boost::json::object problems = ask_problems(*answers);
+  const boost::json::object problems = ask_problems(*answers).value_or(boost::json::object());
+  add_other_members(*answers);
   if (json) {
     print_json(*answers, problems);
   } else {

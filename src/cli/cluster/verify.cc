@@ -47,10 +47,11 @@ const NodeAnswer* choose(const std::vector<NodeAnswer>& answers) {
   return any;
 }
 
-Verdict verify(const std::vector<NodeAnswer>& answers, Duration limit, bool accept_losses) {
+Verdict verify(std::vector<NodeAnswer> answers, Duration limit, bool accept_losses) {
   Verdict verdict;
+  add_other_members(answers);
   for (const NodeAnswer& answer : answers)
-    if (!answer.status) verdict.unreachable.emplace_back(answer.config.name);
+    if (!answer.status && !answer.up_elsewhere) verdict.unreachable.emplace_back(answer.config.name);
   const NodeAnswer* asked = choose(answers);
   if (!asked) {
     verdict.error = "no node answers: start the cluster with asterism up";

@@ -91,7 +91,7 @@ ReplicatedChain::ReplicatedChain(ServiceContext& context)
     : ServedChain(context.disk, context.log),
       context_(context),
       group_(
-          context.member, {.section = "ledger", .scope = "chain/development", .folder = ledgers_folder},
+          context.member, {.section = "ledger", .scope = chain_scope, .folder = ledgers_folder},
           [this](StateStore&, ShardId group) { return std::make_shared<Replica>(*this, group); },
           [this](Bytes question) { return answer_as_leader(std::move(question)); }),
       tasks_(context.executor) {

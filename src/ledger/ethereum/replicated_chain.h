@@ -13,6 +13,7 @@
 namespace asterism::ledger {
 
 inline constexpr const char* ledgers_folder = "ledgers";
+inline constexpr const char* chain_scope = "chain/development";
 
 /// Used by one core.
 class ReplicatedChain final : public ServedChain {

@@ -25,8 +25,9 @@ CqlValue bigint_value(int64_t value) {
 
 bool says_that_nothing_was_done(const wire::ErrorResponse& error) {
   using Code = wire::CqlErrorCode;
-  return error.code == Code::unavailable || error.code == Code::overloaded || error.code == Code::syntax_error ||
-         error.code == Code::already_exists || error.code == Code::config_error || error.code == Code::unprepared;
+  return error.code == Code::unavailable || error.code == Code::is_bootstrapping || error.code == Code::overloaded ||
+         error.code == Code::syntax_error || error.code == Code::already_exists || error.code == Code::config_error ||
+         error.code == Code::unprepared;
 }
 
 Answer answer_of(const wire::ErrorResponse& error) {

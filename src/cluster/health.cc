@@ -1,0 +1,118 @@
+#include "cluster/health.h"
+
+#include "cluster/node_sets.h"
+#include "cluster/voters.h"
+
+namespace asterism {
+
+ScopeName Health::name_of(const std::string& scope) const {
+  const auto found = names_.find(scope);
+  return found != names_.end() ? found->second : ScopeName{"cluster", scope};
+}
+
+std::vector<NodeId> Health::down(std::vector<NodeId> nodes) const {
+  std::erase_if(nodes, [&](NodeId node) { return member_.liveness.up(node); });
+  return nodes;
+}
+
+bool Health::has_majority(const std::vector<NodeId>& nodes) const {
+  return nodes.empty() || 2 * down(nodes).size() < nodes.size();
+}
+
+std::string Health::are_down(const std::set<NodeId>& nodes) const {
+  std::vector<std::string> names;
+  for (NodeId node : nodes) names.push_back(cluster_.name_of(node));
+  return fmt::format("{} {} down", fmt::join(names, ", "), names.size() == 1 ? "is" : "are");
+}
+
+std::string Health::list(const std::set<std::string>& scopes) const {
+  constexpr size_t listed_max = 10;
+  std::vector<std::string> names;
+  for (const std::string& scope : scopes) names.push_back(name_of(scope).name);
+  std::ranges::sort(names);
+  if (names.size() <= listed_max) return fmt::to_string(fmt::join(names, ", "));
+  return fmt::format("{} and {} more", fmt::join(std::span(names).first(listed_max), ", "), names.size() - listed_max);
+}
+
+bool Health::metadata_has_majority() const {
+  return has_majority(member_.host.raft(metadata_shard).configuration().voters);
+}
+
+std::vector<Problem> Health::lost_majorities() const {
+  struct Affected {
+    std::set<std::string> scopes;
+    std::set<NodeId> nodes;
+  };
+  std::map<std::string, Affected> services;
+  const auto look_at = [&](const std::string& scope, const std::vector<NodeId>& replicas) {
+    if (has_majority(replicas)) return;
+    Affected& affected = services[name_of(scope).service];
+    affected.scopes.insert(scope);
+    for (NodeId node : down(replicas)) affected.nodes.insert(node);
+  };
+  look_at("the metadata", member_.host.raft(metadata_shard).configuration().voters);
+  for (const auto& [id, shard] : cluster_.shards()) look_at(shard.scope, shard.replicas);
+  for (const auto& [id, group] : cluster_.groups().all()) look_at(group.scope, group.replicas);
+  std::vector<Problem> problems;
+  for (const auto& [service, affected] : services)
+    problems.push_back(
+        {service, fmt::format("no majority for {}: {}", list(affected.scopes), are_down(affected.nodes))});
+  return problems;
+}
+
+bool Health::voters_are_complete() const {
+  const raft::Raft& log = member_.host.raft(metadata_shard);
+  const raft::Configuration& now = log.configuration();
+  return !now.joint() && log.configuration_index() <= log.commit_index() &&
+         now.voters.size() == std::min(cluster_.nodes().size(), max_voters) &&
+         std::ranges::all_of(now.voters, [&](NodeId node) { return cluster_.nodes().contains(node); });
+}
+
+std::string Health::change_waits_for() const {
+  if (!cluster_.change()) return {};
+  if (!metadata_has_majority()) return "the metadata has no majority";
+  const MemberChange& change = *cluster_.change();
+  std::set<NodeId> nodes;
+  std::set<std::string> scopes;
+  const auto needs = [&](const std::string& scope, NodeId node) {
+    scopes.insert(scope);
+    nodes.insert(node);
+  };
+  for (const auto& [id, shard] : cluster_.shards()) {
+    if (!shard.moving()) continue;
+    const bool enough = cluster_.may_move(shard, change, [&](NodeId node) { return member_.liveness.up(node); });
+    for (NodeId node : down(shard.movers())) needs(shard.scope, node);
+    for (NodeId node : down(shard.replicas))
+      if (!enough || (!contains(shard.target, node) && !change.is_dead(node))) needs(shard.scope, node);
+  }
+  for (const auto& [id, group] : cluster_.groups().all()) {
+    if (!group.moving()) continue;
+    for (NodeId node : down(group.target))
+      if (!has_majority(group.target) || (!group.has_replica(node) && !change.cancelled)) needs(group.scope, node);
+    if (!has_majority(group.replicas))
+      for (NodeId node : down(group.replicas)) needs(group.scope, node);
+  }
+  if (!nodes.empty()) return fmt::format("{}, needed for {}", are_down(nodes), list(scopes));
+  if (cluster_.moving() > 0 || change.ready || change.cancelled) return {};
+  if (!member_.liveness.up(change.subject())) return are_down({change.subject()});
+  if (change.comes) return {};
+  for (const auto& [id, node] : cluster_.nodes())
+    if (!member_.liveness.up(id)) nodes.insert(id);
+  const std::string words = cluster_.name_of(change.leaves) + " hands over its hints, files and clients";
+  return nodes.empty() ? words : fmt::format("{}; {}", words, are_down(nodes));
+}
+
+std::string Health::lost_without(NodeId node) const {
+  const auto dead = [&](NodeId each) {
+    return each == node || (cluster_.change() && cluster_.change()->is_dead(each));
+  };
+  std::set<std::string> scopes;
+  for (const auto& [id, shard] : cluster_.shards())
+    if (!cluster_.has_all_writes(shard, std::not_fn(dead), dead)) scopes.insert(shard.scope);
+  for (const auto& [id, group] : cluster_.groups().all())
+    if (2 * static_cast<size_t>(std::ranges::count_if(group.replicas, dead)) > group.replicas.size())
+      scopes.insert(group.scope);
+  return list(scopes);
+}
+
+}  // namespace asterism
