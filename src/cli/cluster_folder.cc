@@ -156,6 +156,9 @@ Status retire_node(const NodeConfig& config) {
 /// Members came or went since the cluster was founded: it is complete as it is.
 static bool has_changed(const std::string& data, const std::vector<NodeConfig>& nodes) {
   if (std::ranges::any_of(nodes, &NodeConfig::joined)) return true;
+  // Founding writes all settings before any node starts. So this member was lost, and must not come back empty.
+  const auto has_run = [](const NodeConfig& node) { return file_exists(node.data_folder + "/data"); };
+  if (nodes.size() < nodes.front().seeds.size() && std::ranges::any_of(nodes, has_run)) return true;
   auto names = list_folder(data);
   return names && std::ranges::any_of(*names, [&](const std::string& name) {
            return file_exists(data + "/" + name + "/node.toml.left");

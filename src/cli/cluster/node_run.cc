@@ -28,11 +28,18 @@ LogLevel level_of(const std::string& name) {
 std::string served_path(const NodeConfig& config) { return config.data_folder + "/node.served"; }
 bool has_served(const NodeConfig& config) { return read_file(served_path(config)) == std::to_string(config.id.value); }
 
-/// Without the mark, a node whose data was deleted would count as a complete replica with no rows.
-Status mark_deleted_data(const NodeConfig& config) {
+/// A node that has forgotten its log would vote for leaders that lack acknowledged entries. One that has lost only its
+/// rows is marked, or it would count as a complete replica.
+Status check_deleted_data(const NodeConfig& config) {
   const std::string data = config.data_folder + "/data";
-  if (!has_served(config) || file_exists(data + "/store")) return {};
-  TRY_STATUS(make_folders(data));
+  if (!has_served(config)) return {};
+  if (!file_exists(data + "/" + Member::wal_folder))
+    return fail(
+        ErrorCode::invalid_argument,
+        "it was a member with data, and {0} is gone. Put that back; or delete {1}, start the other nodes and run "
+        "asterism node replace {2}",
+        data + "/" + Member::wal_folder, config.data_folder, config.name);
+  if (file_exists(data + "/store")) return {};
   return write_file(data + "/" + rebuilding_mark, "");
 }
 
@@ -69,7 +76,7 @@ struct NodeProcess {
       sink = std::make_unique<DescriptorLogSink>(2);
     }
     TRY(audit_sink, FileLogSink::open(audit_path(config)));
-    TRY_STATUS(mark_deleted_data(config));
+    TRY_STATUS(check_deleted_data(config));
     TRY(disk, core.open_disk(config.data_folder + "/data"));
     return {};
   }
