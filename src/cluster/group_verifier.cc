@@ -11,7 +11,7 @@ namespace asterism {
 
 namespace {
 
-constexpr Duration poll = 2ms;
+constexpr Duration poll = 2ms, standstill_max = 1s, opening_pause = 100ms;
 constexpr int tries = 20;  // while it is written to
 
 /// On any thread.
@@ -33,28 +33,38 @@ GroupVerifier::GroupVerifier(Executor& executor, Disk& disk, Rpc& rpc, const Clu
 }
 
 // Request: the group and the index at which the map is wanted, 0 for now, as varints. Answer: the index as varint and a
-// checksum; `wrong_epoch` where the map is beyond that index already.
+// checksum; `wrong_epoch` where the map is beyond that index already, or stands still before it.
 
 Task<Result<Bytes>> GroupVerifier::serve_digest(RpcRequest request) {
   ByteReader in(request.payload);
   const ShardId group{in.varint()};
   const raft::LogIndex wanted{in.varint()};
-  const raft::StoredMap* map = host_.stored_map(group);
-  while (map != nullptr && map->applied() < wanted) {
-    if (executor_.now() >= request.deadline) co_return fail(ErrorCode::timeout, "it lags behind");
-    co_await sleep_for(poll);
-    map = host_.stored_map(group);
-  }
-  if (in.failed() || map == nullptr) co_return fail(ErrorCode::not_found, "the group does not run there");
-  if (wanted.value != 0 && map->applied() != wanted) co_return fail(ErrorCode::wrong_epoch, "it changes all the time");
-  Bytes answer;
-  ByteWriter out(answer);
-  out.varint(map->applied().value);
   struct Work {
     raft::FrozenMap map;
+    raft::LogIndex index;
     uint64_t digest = 0;
   };
-  const auto work = std::make_shared<Work>(Work{raft::FrozenMap(store_, group, *map)});
+  std::shared_ptr<Work> work;
+  const auto freeze = std::make_shared<raft::Host::AtIndex>([&](const raft::StoredMap& map) {
+    work = std::make_shared<Work>(Work{raft::FrozenMap(store_, group, map), map.applied()});
+  });
+  host_.at_index(group, wanted, freeze);
+  raft::LogIndex seen;
+  for (Instant until = executor_.now() + standstill_max; !work;) {
+    const raft::StoredMap* map = host_.stored_map(group);
+    if (in.failed() || map == nullptr) co_return fail(ErrorCode::not_found, "the group does not run there");
+    if (wanted.value == 0 || map->applied() == wanted) {
+      (*freeze)(*map);
+      break;
+    }
+    if (map->applied() > wanted) co_return fail(ErrorCode::wrong_epoch, "it changes all the time");
+    if (std::exchange(seen, map->applied()) != map->applied()) until = executor_.now() + standstill_max;
+    if (executor_.now() >= std::min(until, request.deadline)) co_return fail(ErrorCode::wrong_epoch, "it lags behind");
+    co_await sleep_for(poll);
+  }
+  Bytes answer;
+  ByteWriter out(answer);
+  out.varint(work->index.value);
   CO_TRY_STATUS(co_await run_blocking(disk_, [work] {
     work->digest = digest_of(work->map);
     return Status();
@@ -76,6 +86,7 @@ Task<Result<Bytes>> GroupVerifier::ask(NodeId node, ShardId group, raft::LogInde
 Task<std::string> GroupVerifier::compare(ShardId id, Instant deadline) {
   const auto name_of = [this](NodeId node) { return cluster_.name_of(node); };
   std::string problem;
+  uint64_t before = 0;
   for (int attempt = 0; attempt < tries; ++attempt) {
     const GroupInfo* group = cluster_.groups().find(id);
     if (group == nullptr) co_return std::string();
@@ -84,18 +95,28 @@ Task<std::string> GroupVerifier::compare(ShardId id, Instant deadline) {
     // The leader is ahead, so that the others reach its index.
     if (const auto leader = std::ranges::find(replicas, group->leader); leader != replicas.end())
       std::iter_swap(replicas.begin(), leader);
-    const auto first = co_await ask(replicas.front(), id, {}, deadline);
-    if (!first) co_return fmt::format("{} on {}: {}", scope, name_of(replicas.front()), first.error().message);
-    problem.clear();
-    bool again = false;
-    for (size_t i = 1; i < replicas.size() && problem.empty(); ++i) {
-      const auto other = co_await ask(replicas[i], id, raft::LogIndex{ByteReader(*first).varint()}, deadline);
-      again = !other && other.error().code == ErrorCode::wrong_epoch;
-      if (!other) problem = fmt::format("{} on {}: {}", scope, name_of(replicas[i]), other.error().message);
-      if (other && *other != *first)
-        problem = fmt::format("{} on {} differs from that on {}", scope, name_of(replicas[i]), name_of(replicas[0]));
+    std::vector<Result<Bytes>> digests(replicas.size());
+    digests[0] = co_await ask(replicas.front(), id, {}, deadline);
+    if (digests[0]) {
+      // A busy group is past that index by now: all replicas get one that lies ahead, at the pace since the last
+      // attempt.
+      const uint64_t index = ByteReader(*digests[0]).varint();
+      const uint64_t ahead = attempt % 2 == 1 && before != 0 && index > before ? (index - before) * (attempt + 1) : 0;
+      before = index;
+      TaskGroup asking(executor_);
+      for (size_t i = ahead > 0 ? 0 : 1; i < replicas.size(); ++i)
+        asking.spawn([](Task<Result<Bytes>> asked, Result<Bytes>& into) -> Task<void> {
+          into = co_await std::move(asked);
+        }(ask(replicas[i], id, raft::LogIndex{index + ahead}, deadline), digests[i]));
+      co_await asking.join();
     }
-    if (!again) break;
+    const auto odd = std::ranges::find_if(digests, [&](const auto& each) { return !each || *each != *digests[0]; });
+    if (odd == digests.end()) co_return std::string();
+    const std::string name = name_of(replicas[odd - digests.begin()]);
+    if (*odd) co_return fmt::format("{} on {} differs from that on {}", scope, name, name_of(replicas[0]));
+    problem = fmt::format("{} on {}: {}", scope, name, odd->error().message);
+    if (odd->error().code != ErrorCode::wrong_epoch && odd->error().code != ErrorCode::not_found) break;
+    if (odd->error().code == ErrorCode::not_found) co_await sleep_for(opening_pause);
   }
   co_return problem;
 }

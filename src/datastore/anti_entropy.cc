@@ -438,39 +438,56 @@ Task<void> AntiEntropy::rounds() {
   }
 }
 
-Task<Result<std::vector<Difference>>> AntiEntropy::verify(Instant deadline) {
+Task<Result<std::vector<Difference>>> AntiEntropy::verify_once(Suspect& suspect, Instant deadline) {
   std::vector<Difference> found;
-  std::vector<ShardId> all;
-  for (const auto& [id, shard] : cluster_.shards()) all.push_back(id);
-  for (ShardId id : all) {
-    const Shard* current = cluster_.shard(id);
-    if (current == nullptr) continue;
-    const Shard shard = *current;
-    const Keyspace* keyspace = schema_.keyspace(shard.scope);
-    if (keyspace == nullptr) continue;
-    std::vector<TablePtr> tables;
-    for (const auto& [name, table] : keyspace->tables) tables.push_back(table);
-    for (const TablePtr& table : tables) {
-      const int64_t until_s = purger_.latest_until_s(*table);
-      std::optional<std::pair<NodeId, std::vector<uint64_t>>> first;
-      for (NodeId node : shard.replicas) {
-        auto hashed = co_await hashes(node, view_of(shard), table->number, shard.range, until_s, deadline);
-        if (!hashed) {
-          if (executor_.now() >= deadline) co_return fail(ErrorCode::timeout, "verifying took too long");
-          found.push_back({id, table->keyspace, table->name, node, node, 0, hashed.error().to_string()});
-          continue;
-        }
-        if (!first) {
-          first = {node, std::move(hashed->leaves)};
-          continue;
-        }
-        uint64_t ranges = 0;
-        for (size_t leaf = 0; leaf < leaves; ++leaf) ranges += first->second[leaf] != hashed->leaves[leaf];
-        if (ranges > 0) found.push_back({id, table->keyspace, table->name, first->first, node, ranges, ""});
-      }
+  const TablePtr table = schema_.table(suspect.table);
+  if (cluster_.shard(suspect.shard) == nullptr || table == nullptr) co_return found;
+  const Shard shard = *cluster_.shard(suspect.shard);
+  const int64_t until_s = purger_.latest_until_s(*table);
+  std::optional<std::pair<NodeId, std::vector<uint64_t>>> first;
+  for (NodeId node : shard.replicas) {
+    auto hashed = co_await hashes(node, view_of(shard), table->number, shard.range, until_s, deadline);
+    if (!hashed) {
+      if (executor_.now() >= deadline) co_return fail(ErrorCode::timeout, "verifying took too long");
+      found.push_back({shard.id, table->keyspace, table->name, node, node, 0, hashed.error().to_string()});
+      continue;
     }
+    if (!first) {
+      first = {node, std::move(hashed->leaves)};
+      continue;
+    }
+    std::vector<bool>& differs = suspect.leaves.try_emplace({first->first, node}, leaves, true).first->second;
+    for (size_t leaf = 0; leaf < leaves; ++leaf)
+      differs[leaf] = differs[leaf] && first->second[leaf] != hashed->leaves[leaf];
+    if (const auto ranges = static_cast<uint64_t>(std::ranges::count(differs, true)))
+      found.push_back({shard.id, table->keyspace, table->name, first->first, node, ranges, ""});
   }
   co_return found;
+}
+
+Task<Result<std::vector<Difference>>> AntiEntropy::verify(Instant deadline, Duration patience) {
+  constexpr Duration between_looks = 100ms;
+  constexpr int looks_least = 4;
+  std::vector<Suspect> suspects;
+  for (const auto& [id, shard] : cluster_.shards())
+    if (const Keyspace* keyspace = schema_.keyspace(shard.scope))
+      for (const auto& [name, table] : keyspace->tables) suspects.push_back({id, table->number, {}});
+  Instant until;
+  for (int look = 1;; ++look) {
+    const Instant began = executor_.now();
+    std::vector<Difference> found;
+    for (Suspect& suspect : std::exchange(suspects, {})) {
+      CO_TRY(const auto differences, co_await verify_once(suspect, deadline));
+      if (!differences.empty()) suspects.push_back(std::move(suspect));
+      std::ranges::copy(differences, std::back_inserter(found));
+    }
+    const Instant now = executor_.now();
+    if (look == 1) until = now + patience;
+    const bool is_down = std::ranges::any_of(found, [&](const Difference& each) { return !liveness_.up(each.b); });
+    const bool has_time = patience > 0s && (now < until || look < looks_least) && now + 2 * (now - began) < deadline;
+    if (found.empty() || is_down || !has_time) co_return found;
+    co_await sleep_for(between_looks);
+  }
 }
 
 }  // namespace asterism::datastore

@@ -41,8 +41,9 @@ class AntiEntropy {
 
   /// Begins to go round the shards whose first live replica this node is.
   void start();
-  /// Compares all replicas of every shard, without changing anything.
-  Task<Result<std::vector<Difference>>> verify(Instant deadline);
+  /// Compares all replicas of every shard, without changing anything. With `patience` it looks again for about that
+  /// long, and reports only ranges that differ each time: writes in flight make them differ for a moment.
+  Task<Result<std::vector<Difference>>> verify(Instant deadline, Duration patience = {});
   /// Compares every shard that this node replicates with all its other replicas, which must be up, and fetches what is
   /// missing here. Errors: unavailable (one is down: try again).
   Task<Status> rebuild(Instant deadline);
@@ -67,6 +68,12 @@ class AntiEntropy {
   Progress progress() const;
 
  private:
+  struct Suspect {
+    ShardId shard;
+    uint32_t table = 0;
+    std::map<std::pair<NodeId, NodeId>, std::vector<bool>> leaves;  // those that have differed at every look
+  };
+  Task<Result<std::vector<Difference>>> verify_once(Suspect& suspect, Instant deadline);
   struct Seen {
     Instant at;
     uint64_t writes = 0;  // that this replica had taken; UINT64_MAX: not compared yet, or in vain

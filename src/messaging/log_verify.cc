@@ -13,6 +13,8 @@ constexpr Duration poll = 10ms;
 
 }  // namespace
 
+constexpr Duration verify_poll = 50ms;
+
 LogVerifier::LogVerifier(PartitionedLog& log) : log_(log) {
   log.context().member.rpc.handle(log_digest, [this](RpcRequest request) { return serve_digest(std::move(request)); });
 }
@@ -64,12 +66,23 @@ Task<Result<Bytes>> LogVerifier::ask(NodeId node, ShardId group, uint64_t from, 
   co_return co_await log_.context().member.rpc.call(node, log_digest, std::move(request), deadline, RpcPriority::bulk);
 }
 
-Task<std::vector<std::string>> LogVerifier::verify_partition(std::string what, ShardId group, Instant deadline) {
+Task<std::vector<std::string>> LogVerifier::verify_partition(std::string what, ShardId group, Duration& patience,
+                                                             Instant deadline) {
   std::vector<std::string> differences;
-  const PartitionPlace place = log_.place(group);
   const auto name_of = [&](NodeId node) { return log_.context().member.cluster.name_of(node); };
+  PartitionPlace place;
+  Result<Bytes> led;
+  // After a start the partition may still be electing its leader.
+  for (;; co_await sleep_for(verify_poll)) {
+    place = log_.place(group);
+    if (place.leader) led = co_await ask(place.leader, group, 0, to_the_end, deadline);
+    const bool elects =
+        !place.leader ||
+        (!led && (led.error().code == ErrorCode::not_leader || led.error().code == ErrorCode::not_found));
+    if (!elects || patience <= 0s) break;
+    patience -= verify_poll;
+  }
   if (!place.leader) co_return std::vector{what + " has no leader"};
-  const auto led = co_await ask(place.leader, group, 0, to_the_end, deadline);
   if (!led) co_return std::vector{fmt::format("{} on {}: {}", what, name_of(place.leader), led.error().message)};
   ByteReader in(*led);
   const uint64_t from = in.varint(), to = in.varint();
@@ -90,8 +103,9 @@ Task<std::vector<std::string>> LogVerifier::verify(Instant deadline) {
     for (size_t i = 0; i < topic.partitions.size(); ++i)
       partitions.emplace_back(fmt::format("topic {}, partition {}", name, i), topic.partitions[i]);
   std::vector<std::string> differences;
+  Duration patience = 5s;  // for all elections together
   for (auto& [what, group] : partitions) {
-    auto found = co_await verify_partition(std::move(what), group, deadline);
+    auto found = co_await verify_partition(std::move(what), group, patience, deadline);
     std::ranges::move(found, std::back_inserter(differences));
   }
   co_return differences;

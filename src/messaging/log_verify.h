@@ -16,7 +16,8 @@ class LogVerifier {
 
  private:
   Task<Result<Bytes>> serve_digest(RpcRequest request);
-  Task<std::vector<std::string>> verify_partition(std::string what, ShardId group, Instant deadline);
+  Task<std::vector<std::string>> verify_partition(std::string what, ShardId group, Duration& patience,
+                                                  Instant deadline);
   Task<Result<Bytes>> ask(NodeId node, ShardId group, uint64_t from, uint64_t to, Instant deadline);
 
   PartitionedLog& log_;

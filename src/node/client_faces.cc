@@ -9,6 +9,8 @@ namespace asterism {
 
 constexpr size_t max_prepared = 10'000, max_prepared_bytes = 32 << 20;
 constexpr Duration verify_limit = 55s, problems_limit = 1s;
+/// How long verify looks again at rows that differ, and waits for replicas that are being made.
+constexpr Duration rows_patience = 2s, replicas_patience = 7s;
 constexpr size_t join_connections_max = 32;
 
 static cql::CqlServerOptions cql_options(const NodeConfig& config) {
@@ -146,13 +148,21 @@ Task<HttpResponse> ClientFaces::problems() {
   co_return HttpResponse::json(200, boost::json::serialize(answer));
 }
 
+static Task<std::vector<Problem>> lasting_problems(Node& node, Executor& executor, Instant deadline) {
+  for (const Instant until = executor.now() + replicas_patience;; co_await sleep_for(200ms)) {
+    auto problems = co_await node.find_problems(deadline);
+    const auto may_pass = [](const Problem& problem) { return problem.missing > 0; };
+    if (problems.empty() || !std::ranges::all_of(problems, may_pass) || executor.now() >= until) co_return problems;
+  }
+}
+
 Task<HttpResponse> ClientFaces::verify(HttpRequest request) {
   if (!is_same_origin(request)) co_return HttpResponse::text(403, "only pages of this server may do this\n");
   const Instant deadline = ports_.executor.now() + verify_limit;
   if (const std::string* accept = request.parameter("accept_losses"); accept != nullptr && *accept == "true")
     if (const Status accepted = co_await node_.accept_losses(deadline); !accepted)
       co_return HttpResponse::text(503, accepted.error().to_string() + "\n");
-  auto differences = co_await node_.anti_entropy().verify(deadline);
+  auto differences = co_await node_.anti_entropy().verify(deadline, rows_patience);
   if (!differences) co_return HttpResponse::text(503, differences.error().to_string() + "\n");
   boost::json::array found;
   const auto name_of = [&](NodeId id) {
@@ -171,7 +181,7 @@ Task<HttpResponse> ClientFaces::verify(HttpRequest request) {
   }
   if (node_.state() == NodeState::rebuilding)
     found.push_back({{"service", "tables"}, {"what", node_.config().name + " is being rebuilt"}});
-  for (const Problem& problem : co_await node_.find_problems(deadline))
+  for (const Problem& problem : co_await lasting_problems(node_, ports_.executor, deadline))
     found.push_back({{"service", problem.service}, {"what", problem.what}});
   for (const auto& [service, what] : co_await node_.verify_services(deadline))
     found.push_back({{"service", service}, {"what", what}});

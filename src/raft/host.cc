@@ -188,6 +188,11 @@ const StoredMap* Host::stored_map(ShardId id) const {
   return group ? group->machine.stored_map() : nullptr;
 }
 
+void Host::at_index(ShardId group, LogIndex index, std::weak_ptr<AtIndex> listener) {
+  std::erase_if(at_index_, [](const auto& entry) { return entry.second.expired(); });
+  at_index_.emplace(std::pair(group, index), std::move(listener));
+}
+
 bool Host::recovering() const {
   return std::ranges::any_of(groups_, [](const auto& entry) { return entry.second->raft->recovering(); });
 }
@@ -368,6 +373,12 @@ void Host::apply(Group& group, std::vector<Entry> entries) {
     Result<Bytes> outcome = Bytes{};
     const bool known = map != nullptr && entry.index <= map->applied();
     if (entry.kind == EntryKind::normal && !known) outcome = group.machine.apply(entry);
+    while (map != nullptr && !known) {
+      const auto waiting = at_index_.extract({group.id, entry.index});
+      if (waiting.empty()) break;
+      map->commit(entry.index);
+      if (const auto listener = waiting.mapped().lock()) (*listener)(*map);
+    }
     auto proposal = group.proposals.extract(entry.index);
     if (proposal.empty()) continue;
     if (proposal.mapped().term == entry.term) {

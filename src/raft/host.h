@@ -129,6 +129,9 @@ class Host {
   const Raft& raft(ShardId group) const;
   /// Null where the group does not run here, or has none.
   const StoredMap* stored_map(ShardId group) const;
+  /// Calls the listener when the group's stored map is exactly at that index, unless the listener is destroyed before.
+  using AtIndex = std::function<void(const StoredMap&)>;
+  void at_index(ShardId group, LogIndex index, std::weak_ptr<AtIndex> listener);
   /// Whether any group still makes good a lost disk.
   bool recovering() const;
   /// Called after a group's leader, term or configuration changed.
@@ -192,6 +195,7 @@ class Host {
   std::set<ShardId> awake_;           // are ticked
   std::vector<ShardId> touched_;      // have output to carry out
   std::map<NodeId, Bytes> outgoing_;  // batches of this turn
+  std::multimap<std::pair<ShardId, LogIndex>, std::weak_ptr<AtIndex>> at_index_;
   std::function<void(ShardId)> on_change_, on_damage_;
   std::deque<Append> backlog_;              // what the write-ahead log had no room for, in order
   std::map<ShardId, Message> held_chunks_;  // of copies, for which the store has no room yet
