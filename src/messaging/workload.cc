@@ -24,6 +24,7 @@ TopicPlan TopicPlan::from(Random& random) {
   plan.consumers = static_cast<uint32_t>(random.between(1, 2));
   plan.think_most = sim::random_between(random, 10ms, 100ms);
   plan.patience = sim::random_between(random, 300ms, 2s);
+  if (random.chance(0.25)) plan.copies = 2;
   return plan;
 }
 
@@ -98,7 +99,7 @@ TopicLoad::Place TopicLoad::place(size_t partition) const {
   return partition < plan_.partitions ? Place{first_topic, static_cast<int32_t>(partition)} : Place{late_topic, 0};
 }
 
-Task<void> TopicLoad::set_up() { co_await create(first_topic, plan_.partitions, 3); }
+Task<void> TopicLoad::set_up() { co_await create(first_topic, plan_.partitions, plan_.copies); }
 
 Task<void> TopicLoad::create(const char* topic, uint32_t partitions, int16_t copies) {
   Session session(*this, 0);

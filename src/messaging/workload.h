@@ -10,6 +10,7 @@ namespace asterism::simulation {
 /// How busy the topic of a run is.
 struct TopicPlan {
   uint32_t partitions = 1;
+  int16_t copies = 3;
   uint32_t producers = 2, consumers = 1;
   Duration think_most = 50ms;
   Duration patience = 1s;  // for one request

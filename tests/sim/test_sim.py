@@ -42,6 +42,8 @@ FOUND_WITHIN = {
     "keep_deleted_partitions": 40,
     "store_unchecked_batches": 30,
     "answer_unreplicated": 20,
+    "promote_early": 90,
+    "forget_lacking_copies": 200,
     "pay_again": 20,
     "ask_own_replica": 20,
 }

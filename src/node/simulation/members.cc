@@ -45,6 +45,7 @@ MemberPlan MemberPlan::from(Random& random) {
       plan.steps.push_back({MemberStep::rebalance, maybe_cancelled()});
     return plan;
   }
+  if (random.chance(0.4)) plan.pause_most = 0s;
   plan.steps.push_back({random.chance(0.7) ? MemberStep::add : MemberStep::replace, maybe_cancelled()});
   for (uint64_t more = random.below(3); more > 0; --more) {
     const MemberStep what = random.chance(0.4)   ? MemberStep::decommission
@@ -105,7 +106,7 @@ void MemberLoad::start() {
 
 Task<void> MemberLoad::work() {
   for (const MemberPlan::Step& step : plan_.steps) {
-    co_await sleep_for(sim::random_between(random_, 100ms, plan_.pause_most));
+    co_await sleep_for(sim::random_between(random_, 0ms, plan_.pause_most));
     if (stopping_ || verdict_.failed()) break;
     if (step.what == MemberStep::upgrade)
       co_await upgrade();
@@ -113,6 +114,7 @@ Task<void> MemberLoad::work() {
       co_await rebalance(step);
     else
       co_await carry_out(step);
+    if (step.what != MemberStep::upgrade && step.what != MemberStep::rebalance) co_await wait_for_replicas();
   }
   working_ = false;
 }
@@ -310,6 +312,33 @@ Task<void> MemberLoad::upgrade() {
   (void)co_await reaches_level(newest_feature_level);
 }
 
+/// No group that moves may count on the vote of a node that has never run.
+Task<void> MemberLoad::start_late(size_t subject) {
+  co_await sleep_for(sim::random_between(random_, 100ms, 1500ms));
+  if (cluster_.node_machine(subject).running()) co_return;
+  const NodeId id = cluster_.config(subject).id;
+  for (size_t i = 0; i < cluster_.nodes(); ++i) {
+    Node* node = cluster_.serving(i);
+    if (node == nullptr) continue;
+    for (const auto& [number, group] : node->cluster().groups().all())
+      if (group.moving() && !group.has_replica(id) && node->raft_host().has_group(number) &&
+          node->raft_host().raft(number).configuration().is_voter(id))
+        verdict_.fail(fmt::format("n{} votes in group {} before it has started", id, number));
+  }
+  cluster_.node_machine(subject).start();
+}
+
+/// As the commands do: only then may the next node be lost.
+Task<void> MemberLoad::wait_for_replicas() {
+  const auto none_missing = [](Node& node, Instant deadline) -> Task<Status> {
+    CO_TRY_STATUS(co_await node.metadata().barrier(deadline));
+    for (const Problem& problem : co_await node.find_problems(deadline))
+      if (problem.missing > 0) co_return fail(ErrorCode::unavailable, "{}", problem.what);
+    co_return Status();
+  };
+  while (!verdict_.failed() && !co_await ask(none_missing)) co_await sleep_for(100ms);
+}
+
 Task<void> MemberLoad::carry_out(MemberPlan::Step step) {
   size_t subject = cluster_.some_node(random_), replaced = 0;
   while (freshest() == nullptr) co_await sleep_for(100ms);
@@ -318,8 +347,10 @@ Task<void> MemberLoad::carry_out(MemberPlan::Step step) {
     replaced = subject;
     subject = cluster_.founders() + used_++;
     cluster_.set_config(subject, joining_config(subject));
-    cluster_.node_machine(subject).start();
   }
+  // As `node add` does, some nodes start only when their change has begun.
+  const bool starts_late = comes(step.what) && random_.chance(0.5);
+  if (comes(step.what) && !starts_late) cluster_.node_machine(subject).start();
   const bool kills = step.what == MemberStep::replace || step.what == MemberStep::remove;
   const size_t dead = step.what == MemberStep::replace ? replaced : subject;
   if (kills) {
@@ -328,6 +359,7 @@ Task<void> MemberLoad::carry_out(MemberPlan::Step step) {
     if (machine.running()) machine.crash(random_.chance(0.5) ? sim::Crash::kill : sim::Crash::power);
   }
   const bool begun = co_await begin(step.what, subject, replaced);
+  if (begun && starts_late) co_await start_late(subject);
   if (begun) {
     cluster_.set_present(subject, step.what != MemberStep::remove);
     cluster_.simulation().tell(sim::Simulation::no_machine, fmt::format("the change of n{} has begun", subject + 1));

@@ -48,6 +48,8 @@ class MemberLoad {
  private:
   Task<void> work();
   Task<void> carry_out(MemberPlan::Step step);
+  Task<void> start_late(size_t subject);
+  Task<void> wait_for_replicas();
   Task<void> upgrade();
   Task<void> rebalance(MemberPlan::Step step);
   std::vector<int64_t> other_tokens(const std::vector<int64_t>& tokens);
