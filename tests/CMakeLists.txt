@@ -41,6 +41,7 @@ python_test(fault.long_reads 240 fault cluster tests/fault/test_long_reads.py)
 python_test(fault.overload 90 fault cluster tests/fault/test_overload.py)
 python_test(fault.rolling 120 fault cluster tests/fault/test_rolling.py)
 python_test(fault.members 240 fault cluster tests/fault/test_members.py)
+python_test(fault.emergencies 600 fault cluster tests/fault/test_emergencies.py)
 python_test(fault.balance 360 fault cluster tests/fault/test_balance.py)
 
 # ./asterism test -C long -L long: ten minutes of faults, 50 crashes, a minute of overload, what idle nodes cost, what

@@ -224,6 +224,33 @@ TEST(RaftHost, ElectsProposesAndReadsEverywhere) {
   EXPECT_EQ(cluster.write(leader, 77, "c").error().code, ErrorCode::unavailable);
 }
 
+TEST(RaftHost, TheSurvivorOfTwoLeadsAloneWithEverythingCommitted) {
+  for (const bool leader_dies : {true, false}) {
+    Cluster cluster({.machines = 2});
+    const int leader = cluster.leader();
+    ASSERT_TRUE(cluster.write(leader, 0, "a"));
+    const size_t dead = leader_dies ? leader : 1 - leader, survivor = 1 - dead;
+    cluster.machine(dead).crash(sim::Crash::power);
+    EXPECT_FALSE(cluster.node(survivor).host.lead_alone(ShardId{0}, {})) << "a lease may still last";
+    cluster.simulation.run_for(3s);
+    ASSERT_TRUE(cluster.node(survivor).host.lead_alone(ShardId{0}, {}));
+    EXPECT_EQ(cluster.write(survivor, 0, "b").value(), "a");
+    cluster.machine(survivor).crash(sim::Crash::power);
+    for (size_t i = 0; i < 2; ++i) cluster.machine(i).start();
+    cluster.simulation.run_for(5s);
+    EXPECT_FALSE(cluster.write(dead, 0, "stale"));
+    EXPECT_EQ(cluster.read(survivor, 0).value(), "b");
+  }
+}
+
+TEST(RaftHost, OneOfThreeDoesNotLeadAlone) {
+  Cluster cluster;
+  ASSERT_GE(cluster.leader(), 0);
+  for (size_t i = 1; i < 3; ++i) cluster.machine(i).crash(sim::Crash::kill);
+  cluster.simulation.run_for(3s);
+  EXPECT_FALSE(cluster.node(0).host.lead_alone(ShardId{0}, {}));
+}
+
 TEST(RaftHost, AcknowledgedWritesSurviveThePowerLossOfAll) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     Cluster cluster({}, seed);

@@ -35,6 +35,19 @@ def test_it_shows_the_cluster_without_complaints(page, shop):
     assert page.complaints() == []
 
 
+def test_a_lost_majority_is_a_warning(page, shop):
+    page.open(*at(shop))
+    wait_until(lambda: all_up(page), 20, "three nodes up")
+    try:
+        shop.freeze(1)
+        shop.freeze(2)
+        wait_until(lambda: "tables: no majority for keyspace shop: n2, n3 are down" in page.text(".warnings"), 20, "a warning")
+    finally:
+        shop.thaw(1)
+        shop.thaw(2)
+    wait_until(lambda: all_up(page) and not page.text(".warnings"), 20, "the warning to go")
+
+
 def test_a_killed_node_is_seen_within_two_seconds_and_starts_again(page, shop):
     page.open(*at(shop))
     wait_until(lambda: all_up(page), 20, "three nodes up")

@@ -37,7 +37,9 @@ def fill(path):
 
 
 def phases(cluster):
-    return [node.get("phase") for node in json.loads(command("status", "--data", cluster.data, "--json").stdout)["nodes"]]
+    nodes = json.loads(command("status", "--data", cluster.data, "--json").stdout)["nodes"]
+    assert all((node["state"] == "full") == (node.get("phase") == "full") for node in nodes), nodes
+    return [node.get("phase") for node in nodes]
 
 
 def test_a_full_disk_refuses_writes_and_serves_reads(small_disk):

@@ -46,7 +46,11 @@ def damage_log(data):
     segment.write_bytes(content)
 
 
-@pytest.mark.parametrize("destroy", [damage_log, shutil.rmtree])
+def delete_store(data):
+    shutil.rmtree(data / "store")
+
+
+@pytest.mark.parametrize("destroy", [damage_log, delete_store])
 def test_rows_with_one_replica(tmp_path, destroy):
     with Cluster(tmp_path / "data") as cluster:
         fill_tables(cluster)
@@ -89,7 +93,7 @@ def test_records_with_one_replica(tmp_path):
         cluster.kill(1)
         damage_log(cluster.data / "n2" / "data")
         cluster.start(1)
-        assert "of topic/" in wait_until(lambda: errors(cluster), 30, "an error")
+        assert "of topic single" in wait_until(lambda: errors(cluster), 30, "an error")
         assert run(cluster, "verify").returncode == 1
         assert run(cluster, "topic", "delete", "single").returncode == 0
         wait_for_ok(cluster)
