@@ -245,6 +245,13 @@ Status ClusterState::check_active(FeatureLevel level) const {
               "this needs feature level {}, and the cluster is at {} until every node supports more", level, level_);
 }
 
+std::vector<const NodeInfo*> ClusterState::nodes_and_joiner() const {
+  std::vector<const NodeInfo*> all;
+  for (const auto& [id, node] : nodes_) all.push_back(&node);
+  if (change_ && change_->comes) all.push_back(&*change_->comes);
+  return all;
+}
+
 const NodeInfo* ClusterState::node(NodeId id) const {
   if (change_ && change_->comes && change_->comes->id == id) return &*change_->comes;
   auto it = nodes_.find(id);

@@ -114,6 +114,8 @@ class ClusterState final : public MetadataSection {
 
   /// The members, as clients see them: one that comes is not among them yet, one that leaves still is.
   const std::map<NodeId, NodeInfo>& nodes() const { return nodes_; }
+  /// The members and the node that comes, which leads groups before it is one.
+  std::vector<const NodeInfo*> nodes_and_joiner() const;
   /// A member or the node that comes.
   const NodeInfo* node(NodeId id) const;
   /// For people; "node 7" where it is unknown.

@@ -96,14 +96,14 @@ Task<json::object> LogReport::collect(Instant deadline) {
   ServiceContext& context = log_.context();
   std::vector<json::object> reports;
   TaskGroup asking(context.executor);
-  for (const auto& [id, node] : context.member.cluster.nodes())
-    if (id == context.self || context.member.liveness.up(id))
+  for (const NodeInfo* node : context.member.cluster.nodes_and_joiner())
+    if (context.member.liveness.up(node->id))
       asking.spawn([](Rpc& rpc, NodeId to, Instant until, std::vector<json::object>& into) -> Task<void> {
         const auto told = co_await rpc.call(to, log_leads, {}, until);
         json::error_code bad;
         json::value report = told ? json::parse(*told, bad) : json::value();
         if (!bad && report.is_object()) into.push_back(std::move(report.get_object()));
-      }(context.member.rpc, id, deadline, reports));
+      }(context.member.rpc, node->id, deadline, reports));
   co_await asking.join();
 
   struct Sum {

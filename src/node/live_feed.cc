@@ -224,9 +224,7 @@ boost::json::object LiveFeed::node_object(const NodeInfo& node) {
 
 std::string LiveFeed::view_message() {
   boost::json::array nodes;
-  for (const auto& [id, node] : node_.cluster().nodes()) nodes.push_back(node_object(node));
-  const auto& change = node_.cluster().change();
-  if (change && change->comes) nodes.push_back(node_object(*change->comes));
+  for (const NodeInfo* node : node_.cluster().nodes_and_joiner()) nodes.push_back(node_object(*node));
   const NodeId leader = node_.metadata().leader();
   boost::json::object view{{"type", "view"},
                            {"self", node_.config().name},

@@ -51,9 +51,9 @@ Task<ApiVersionsResponse> Broker::serve(Client&, ApiVersionsRequest) {
 
 std::vector<MetadataResponse::Broker> Broker::brokers() const {
   std::vector<MetadataResponse::Broker> found;
-  for (const auto& [id, node] : context().member.cluster.nodes())
-    if (const Address address = node.client_address(endpoint); address.port != 0)
-      found.push_back({static_cast<int32_t>(id.value), address.host, address.port, node.place.rack});
+  for (const NodeInfo* node : context().member.cluster.nodes_and_joiner())
+    if (const Address address = node->client_address(endpoint); address.port != 0)
+      found.push_back({static_cast<int32_t>(node->id.value), address.host, address.port, node->place.rack});
   return found;
 }
 
