@@ -446,6 +446,10 @@ Task<Result<std::vector<Difference>>> AntiEntropy::verify_once(Suspect& suspect,
   const int64_t until_s = purger_.latest_until_s(*table);
   std::optional<std::pair<NodeId, std::vector<uint64_t>>> first;
   for (NodeId node : shard.replicas) {
+    if (!liveness_.up(node)) {
+      found.push_back({shard.id, table->keyspace, table->name, node, node, 0, "unavailable: it is down"});
+      continue;
+    }
     auto hashed = co_await hashes(node, view_of(shard), table->number, shard.range, until_s, deadline);
     if (!hashed) {
       if (executor_.now() >= deadline) co_return fail(ErrorCode::timeout, "verifying took too long");

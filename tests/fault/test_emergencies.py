@@ -53,7 +53,7 @@ def file_url(cluster, address, path, operation):
 
 
 def upload(cluster, path, content=CONTENT):
-    requests.put(file_url(cluster, "127.0.0.1", path, "CREATE"), data=content, timeout=60).raise_for_status()
+    requests.put(file_url(cluster, "127.0.0.1", path, "CREATE&data=true"), data=content, timeout=60).raise_for_status()
 
 
 def produce(cluster):
