@@ -243,6 +243,21 @@ TEST(RaftHost, TheSurvivorOfTwoLeadsAloneWithEverythingCommitted) {
   }
 }
 
+TEST(RaftHost, RecoversTwiceAlthoughItsClockWentBack) {
+  Cluster cluster;
+  const int leader = cluster.leader();
+  ASSERT_TRUE(cluster.write(leader, 0, "a"));
+  Node& node = cluster.node((leader + 1) % 3);
+  for (int loss = 0; loss < 2; ++loss) {
+    node.host.remove_group(ShardId{0});
+    Register& state = node.registers[ShardId{0}] = Register();
+    ASSERT_TRUE(node.host.add_group(ShardId{0}, node.seeds().first_configuration(), state, Host::Past::lost));
+    EXPECT_TRUE(cluster.simulation.run_until([&] { return !node.host.recovering() && state.value == "a"; }, 20s))
+        << loss;
+    node.machine.clock().step_wall(-1h);
+  }
+}
+
 TEST(RaftHost, OneOfThreeDoesNotLeadAlone) {
   Cluster cluster;
   ASSERT_GE(cluster.leader(), 0);

@@ -38,7 +38,10 @@ void Raft::Machine::tick_recovery() {
 
 void Raft::Machine::on_recover(const Message& m) {
   bool news = learn_life(m.from, m.incarnation);
-  if (m.incarnation == 0 || m.incarnation < life_of(m.from)) return;
+  if (m.incarnation == 0) return;
+  // Incarnations come from wall clocks, which may step back between two losses of a disk.
+  if (m.incarnation < life_of(m.from))
+    return send({.kind = MessageKind::recover_reply, .to = m.from, .incarnation = life_of(m.from)});
   Progress* peer = is_leader() ? find_progress(m.from) : nullptr;
   if (peer != nullptr) {
     if (!peer->recovering && !news) peer->forget(log_.last_index() + 1);
@@ -55,6 +58,10 @@ void Raft::Machine::on_recover(const Message& m) {
 }
 
 void Raft::Machine::on_recover_reply(const Message& m) {
+  if (hard_.recovering && m.incarnation > life_of(config_.id)) {
+    learn_life(config_.id, m.incarnation + 1);
+    recovery_answers_ = {};
+  }
   if (!hard_.recovering || m.incarnation != life_of(config_.id)) return;
   if (m.term > hard_.term) become_follower(m.term, {});
   auto found = std::ranges::find(recovery_answers_, m.from, &RecoveryAnswer::node);
