@@ -142,7 +142,7 @@ TEST(Coordinator, AFailureNamesTheReplicasThatRefused) {
   Served<void> written;
   for (int i = 0; written && i < 100; ++i) written = cluster.write(0, "k", large, Consistency::all);
   ASSERT_FALSE(written);
-  for (int i = 0; written.error().failed.size() < 2 && i < 100; ++i)
+  for (int i = 0; written.error().kind != RequestFailure::Kind::failure && i < 100; ++i)
     written = cluster.write(0, "k", large, Consistency::all);
   EXPECT_EQ(written.error().kind, RequestFailure::Kind::failure);
   EXPECT_THAT(written.error().failed, testing::IsSupersetOf({"10.0.0.2", "10.0.0.3"}));

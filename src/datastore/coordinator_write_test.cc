@@ -66,12 +66,20 @@ TEST(Coordinator, AWriteWaitsForASyncWhereTheKeyspaceSaysSo) {
   EXPECT_EQ(cluster.read(0, "relaxed49", Consistency::quorum), "v");
 }
 
+/// The second node is no voter for a moment, and applies an entry only once it is on its slow disk.
+void add_third_unseen_by_second(SimulatedReplicas& cluster) {
+  raft::Host& host = cluster.node(0).member.host;
+  ASSERT_TRUE(host.change_configuration(metadata_shard, {{NodeId{1}}, {NodeId{2}}, {}}));
+  ASSERT_TRUE(cluster.simulation.run_until([&] { return !host.raft(metadata_shard).configuration().joint(); }, 1s));
+  cluster.machine(1).disk().set_slowness(20'000);
+  cluster.add_third();
+  cluster.machine(1).disk().set_slowness(1);
+}
+
 TEST(Coordinator, AWriteWithOldMetadataIsRepeatedWhenTheNewsIsHereAndNotBefore) {
   SimulatedReplicas cluster(2, std::nullopt, 2);
   ASSERT_NE(cluster.node(0).metadata.leader(), NodeId{2});
-  cluster.machine(1).disk().set_slowness(20'000);  // what was agreed on is applied once it is on the disk
-  cluster.add_third();
-  cluster.machine(1).disk().set_slowness(1);
+  add_third_unseen_by_second(cluster);
   const std::string key = cluster.key_that_moves();
   SimulatedServices& late = cluster.node(1);
   ASSERT_LT(late.metadata.applied_index(), cluster.node(0).metadata.applied_index());
@@ -180,9 +188,7 @@ TEST(Coordinator, ABatchReachesItsReplicasAlthoughItsShardsWereCutMeanwhile) {
   ASSERT_NE(cluster.node(0).metadata.leader(), NodeId{2});
   const ClusterState& known = cluster.node(1).cluster;
   const size_t shards = known.shards_of("ks").size();
-  cluster.machine(1).disk().set_slowness(20'000);  // what was agreed on is applied once it is on the disk
-  cluster.add_third();
-  cluster.machine(1).disk().set_slowness(1);
+  add_third_unseen_by_second(cluster);
   ASSERT_EQ(known.shards_of("ks").size(), shards);
   constexpr int rows = 300;
   ASSERT_TRUE(write_batch(cluster, 1, rows, Consistency::quorum, 60s));
