@@ -25,29 +25,20 @@ void add_data_option(CLI::App& command, std::string& data, const char* help) {
   command.add_option("--data", data, help)->capture_default_str();
 }
 
-int run_command(int count, char** arguments, void (*add_more)(CLI::App&, Chosen&)) {
-  CLI::App app("Asterism: many computers that act as one.", "asterism");
+void add_commands(CLI::App& app, Chosen& chosen) {
   app.set_version_flag("--version", std::string("asterism ") + version());
   app.require_subcommand(1);
-  Chosen chosen;
   add_cluster_commands(app, chosen);
   add_tables_commands(app, chosen);
   add_files_commands(app, chosen);
   add_ledger_commands(app, chosen);
   add_log_commands(app, chosen);
-  if (add_more != nullptr) add_more(app, chosen);
   add_test(app, chosen);
   add_sim(app, chosen);
   add_version(app, chosen);
   add_completion(app, chosen);
   add_man(app, chosen);
   add_worker(app, chosen);
-  try {
-    app.parse(count, arguments);
-  } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? 0 : 2;
-  }
-  return chosen();
 }
 
 }  // namespace asterism

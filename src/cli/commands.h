@@ -26,9 +26,8 @@ void add_completion(CLI::App& app, Chosen& chosen);
 void add_worker(CLI::App& app, Chosen& chosen);
 void add_man(CLI::App& app, Chosen& chosen);
 
-/// Parses the command line and runs the chosen command. Returns the exit code. `add_more` is for programs with further
-/// services.
-int run_command(int count, char** arguments, void (*add_more)(CLI::App&, Chosen&) = nullptr);
+/// All commands of the program.
+void add_commands(CLI::App& app, Chosen& chosen);
 
 const char* version();
 

@@ -1,4 +1,4 @@
-#include "cli/commands.h"
+#include "cli/run_command.h"
 
 #ifdef ASTERISM_MIMALLOC
 #include <mimalloc.h>

@@ -2,9 +2,9 @@
 #include <CLI/CLI.hpp>
 
 #include "cli/cluster_folder.h"
-#include "cli/commands.h"
 #include "cli/open_cluster.h"
 #include "cli/output.h"
+#include "cli/run_command.h"
 #include "cli/run_task.h"
 #include "counter.h"
 #include "node/services.h"

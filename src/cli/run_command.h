@@ -1,0 +1,25 @@
+// The body of main(). It is no part of the library, since parsing uses the standard streams and the environment.
+#pragma once
+
+#include <CLI/CLI.hpp>
+
+#include "cli/commands.h"
+
+namespace asterism {
+
+/// Parses the command line and runs the chosen command. Returns the exit code. `add_more` is for programs with further
+/// services.
+inline int run_command(int count, char** arguments, void (*add_more)(CLI::App&, Chosen&) = nullptr) {
+  CLI::App app("Asterism: many computers that act as one.", "asterism");
+  Chosen chosen;
+  add_commands(app, chosen);
+  if (add_more != nullptr) add_more(app, chosen);
+  try {
+    app.parse(count, arguments);
+  } catch (const CLI::ParseError& error) {
+    return app.exit(error) == 0 ? 0 : 2;
+  }
+  return chosen();
+}
+
+}  // namespace asterism
