@@ -189,8 +189,11 @@ void add_other_members(std::vector<NodeAnswer>& answers) {
     config.place = {text_member(*member, "datacenter"), text_member(*member, "rack")};
     config.data_folder.resize(config.data_folder.rfind('/') + 1);
     config.data_folder += config.name;
-    if (const int64_t port = integer_member(*member, "cql")) config.faces.at("cql").port = static_cast<uint16_t>(port);
-    if (const int64_t port = integer_member(*member, "http")) config.http_port = static_cast<uint16_t>(port);
+    if (const boost::json::value* ports = member->if_contains("ports"); ports != nullptr && ports->is_object()) {
+      config.http_port = static_cast<uint16_t>(integer_member(ports->get_object(), "http"));
+      for (auto& [name, face] : config.faces)
+        face.port = static_cast<uint16_t>(integer_member(ports->get_object(), name));
+    }
     answers.push_back({std::move(config), std::nullopt, fail(ErrorCode::not_found, "its folder is not on this machine"),
                        member->contains("up") && member->at("up") == true});
   }

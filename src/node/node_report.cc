@@ -95,8 +95,7 @@ std::string Node::status_json() {
     nodes.push_back({{"name", node.name},
                      {"id", id.value},
                      {"address", node.host},
-                     {"cql", node.port("cql")},
-                     {"http", node.port("http")},
+                     {"ports", boost::json::value_from(node.endpoints)},
                      {"datacenter", node.place.datacenter},
                      {"rack", node.place.rack},
                      {"up", parts.member->liveness.up(id)}});
