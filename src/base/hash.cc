@@ -55,7 +55,14 @@ int64_t murmur3_token(BytesView key) {
   const size_t left = key.size() % 16;
   for (size_t i = left; i > 8; --i) k2 ^= tail(i - 1) << ((i - 9) * 8);
   if (left > 8) h2 ^= std::rotl(k2 * c2, 33) * c1;
-  for (size_t i = left < 8 ? left : 8; i > 0; --i) k1 ^= tail(i - 1) << ((i - 1) * 8);
+  if (left >= 8) {
+    // Each byte is inverted once for each negative byte before it.
+    constexpr uint64_t ones = 0x0101010101010101;
+    k1 = load_little_endian<uint64_t>(key.data() + blocks * 16);
+    k1 ^= (((k1 >> 7 & ones) * (ones << 8)) & ones) * 0xff;
+  } else {
+    for (size_t i = left; i > 0; --i) k1 ^= tail(i - 1) << ((i - 1) * 8);
+  }
   if (left > 0) h1 ^= std::rotl(k1 * c1, 31) * c2;
 
   h1 ^= key.size();

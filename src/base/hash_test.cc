@@ -16,6 +16,18 @@ TEST(Murmur3Token, MatchesCassandra) {
   EXPECT_EQ(murmur3_token("9223372036854775807"), 7162290910810015547);
 }
 
+// The sum is that of the Python driver's murmur3() over the same keys.
+TEST(Murmur3Token, MatchesForEveryPatternOfSignsInTheTail) {
+  uint64_t sum = 0;
+  for (int size = 1; size <= 33; ++size)
+    for (int signs = 0; signs < 256; ++signs) {
+      Bytes key;
+      for (int i = 0; i < size; ++i) key += static_cast<char>((i * 37 + size) % 128 | (signs >> i % 8 & 1) << 7);
+      sum = sum * 31 + static_cast<uint64_t>(murmur3_token(key));
+    }
+  EXPECT_EQ(sum, 13384572143041307092u);
+}
+
 TEST(Xxh3, MatchesReference) { EXPECT_EQ(xxh3(""), 0x2d06800538d394c2ULL); }
 
 // RFC 3720, appendix B.4, whose bytes of the checksums are in the order of little endian.

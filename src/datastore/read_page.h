@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "datastore/read_result.h"
+#include "runtime/frame_memory.h"
 
 namespace asterism::datastore {
 
@@ -26,7 +27,7 @@ struct LivePartition {
 
 /// A page of a read. `next` continues it: pass it to resume() for the following page.
 struct ReadPage {
-  std::vector<LivePartition> partitions;  // those with anything live
+  std::vector<LivePartition, FrameAllocator<LivePartition>> partitions;  // those with anything live
   bool complete = true;
   Bytes next;
   Bytes storage;  // what the partitions point into; not to be changed

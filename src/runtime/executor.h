@@ -40,7 +40,9 @@ class Timer {
   explicit Timer(Executor& executor) : executor_(executor) {}
   Timer(const Timer&) = delete;
   Timer& operator=(const Timer&) = delete;
-  ~Timer() { cancel(); }
+  ~Timer() {
+    if (armed()) cancel();
+  }
 
   void arm(Instant at, std::move_only_function<void()> function);
   void cancel();

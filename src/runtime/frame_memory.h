@@ -48,4 +48,16 @@ class FrameMemory {
   static thread_local constinit inline std::array<Line, lines> of_thread_{};
 };
 
+/// For containers that live no longer than a request.
+template <class T>
+struct FrameAllocator {
+  using value_type = T;
+  FrameAllocator() = default;
+  template <class Other>
+  explicit FrameAllocator(FrameAllocator<Other>) {}
+  T* allocate(size_t count) { return static_cast<T*>(FrameMemory::take(count * sizeof(T))); }
+  void deallocate(T* memory, size_t count) { FrameMemory::give(memory, count * sizeof(T)); }
+  bool operator==(const FrameAllocator&) const = default;
+};
+
 }  // namespace asterism
