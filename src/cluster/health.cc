@@ -98,7 +98,7 @@ std::string Health::change_waits_for() const {
   if (change.comes) return {};
   for (const auto& [id, node] : cluster_.nodes())
     if (!member_.liveness.up(id)) nodes.insert(id);
-  const std::string words = cluster_.name_of(change.leaves) + " hands over its hints, files and clients";
+  const std::string words = cluster_.name_of(change.leaves) + " hands over its hints and files";
   return nodes.empty() ? words : fmt::format("{}; {}", words, are_down(nodes));
 }
 

@@ -87,10 +87,7 @@ void Node::Parts::make_services() {
 Task<bool> Node::Parts::may_leave() {
   for (auto& [name, each] : services)
     if (!co_await each->may_leave()) co_return false;
-  // Drivers close their connections to a node that has left, with the requests in flight.
-  about_to_leave = is_leaving();
-  member->news.wake_all();
-  co_return about_to_leave&& clients_gone;
+  co_return true;
 }
 
 /// Notes the served ports in `own`. A port that is taken is logged and left out.

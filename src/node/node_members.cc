@@ -8,7 +8,7 @@
 
 namespace asterism {
 
-constexpr Duration farewell = 2s;  // in which the clients of a node that has left go elsewhere
+constexpr Duration farewell = 500ms;  // in which drivers hear that a node has left, and go by themselves
 constexpr Duration time_to_propose = 5s;
 
 /// A first user must be able to log in to make the others.
@@ -51,34 +51,21 @@ Task<Status> Node::Parts::join() {
   co_return Status{};
 }
 
-bool Node::Parts::is_leaving() const {
-  const auto& change = member->cluster.change();
-  return change && change->leaves == config.id && !change->cancelled;
-}
-
 /// From when this node is a member until it is none.
 Task<void> Node::Parts::serve_clients() {
   while (!member->cluster.nodes().contains(config.id) && !member->left.is_set()) co_await member->news.wait();
-  while (!member->left.is_set()) {
-    if (Status listening = faces->serves_cql() ? Status() : faces->listen_cql(); !listening) {
+  while (!member->left.is_set() && !faces->serves_cql()) {
+    if (Status listening = faces->listen_cql(); !listening) {
       log.error("cannot serve clients: {}", listening.error().to_string());
       co_await sleep_for(1s);
-      continue;
     }
-    // Without a process around it, it was not drained before.
-    if (tuning.environment != nullptr || clients_gone) tasks.spawn(tell_serving());
-    about_to_leave = clients_gone = false;
-    while (!about_to_leave && !member->left.is_set()) co_await member->news.wait();
-    if (!about_to_leave) break;
-    co_await send_clients_away();
-    clients_gone = true;
-    // A decommission may still be cancelled.
-    while ((is_leaving() || drain_phase >= DrainPhase::draining) && !member->left.is_set())
-      co_await member->news.wait();
   }
+  // Without a process around it, it was not drained before.
+  if (tuning.environment != nullptr) tasks.spawn(tell_serving());
+  co_await member->left.wait();
   log.info("this node is no member any more");
   co_await sleep_for(farewell);
-  faces->close_cql();
+  co_await send_clients_away();
 }
 
 /// A node that was just killed is noticed within a moment.

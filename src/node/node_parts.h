@@ -36,8 +36,7 @@ struct Node::Parts {
   Instant started;
   bool serving = false, rebuilding = false, full = false;
   bool log_lost = false;
-  bool about_to_leave = false, clients_gone = false;  // the last two steps of a decommission
-  bool hole_accepted = false;                         // the store was set aside because it lacks what the log let go
+  bool hole_accepted = false;  // the store was set aside because it lacks what the log let go
   std::optional<Error> failure;
   Event failed;
   DrainPhase drain_phase = DrainPhase::none;
@@ -95,7 +94,6 @@ struct Node::Parts {
   Task<Result<bool>> check_dead(NodeId node, const char* action, bool lose_data);
   Task<Status> change_members(Bytes command, NodeId lost, Instant deadline);
   Status check_cancel() const;
-  bool is_leaving() const;
   Task<void> send_clients_away();
   FeatureLevel supported_level() const { return std::min(config.most_feature_level, tuning.feature_level); }
   Task<Status> check_level_marks();

@@ -15,7 +15,7 @@ import pytest
 import requests
 
 from cluster import ASTERISM, Cluster, command, wait_until
-from cql import Writers, connect, keyspace
+from cql import Raw, Writers, connect, keyspace
 
 ROWS, RECORDS, FILES = 60, 80, 12
 CONTENT = os.urandom(200_000)
@@ -188,6 +188,23 @@ def test_a_node_without_its_data_does_not_start(cluster):
     assert "n2 does not answer" in run(cluster, "verify").stderr
     replace(cluster, "n2")
     assert counts(cluster) == (ROWS, RECORDS)
+
+
+def test_a_node_that_leaves_answers_every_request_before_it_closes(cluster):
+    def write_until_refused(connection):
+        with connection:
+            while (answer := connection.query("INSERT INTO shop.t (k) VALUES (1)")) and answer[1] == 8:
+                pass
+            return Raw.error_of(answer)
+
+    fill(cluster, replicas=2)
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        ends = pool.map(write_until_refused, [Raw("127.0.0.1", cluster.port, 30).startup() for _ in range(8)])
+        try:
+            must(cluster, "node", "decommission", "n1")
+        finally:
+            cluster.kill(0)
+        assert set(ends) == {(0x1002, "This node is about to stop: ask another one")}
 
 
 def test_a_lost_majority_is_reported_everywhere(cluster):

@@ -100,6 +100,10 @@ def test_join_and_leave(tmp_path):
         wait_until(lambda: len(driver.metadata.all_hosts()) == 3, 10, "the driver to learn that the first node left")
         assert {host.address for host in driver.metadata.all_hosts()} == {"127.0.0.2", "127.0.0.3", "127.0.0.4"}
         time.sleep(0.5)
+        # A driver that hears of the end closes its own connections, requests under way included: its retry policy, which
+        # is off here, would send these few to another node.
+        writers.errors = [error for error in writers.errors
+                          if error[2] != "ConnectionShutdown: Connection to 127.0.0.1:%d was closed" % cluster.port]
         check(cluster, writers, session)
         # What `up` finds in the folder afterwards are the nodes that are members.
         cluster.end()

@@ -148,6 +148,14 @@ Status put_away(const NodeConfig& config) {
   return stop_process(config);
 }
 
+/// A node that has left answers the requests that it took on, and then closes its connections.
+void wait_for_last_clients(const NodeConfig& config) {
+  (void)look_until(15s, [&]() -> std::optional<Status> {
+    const auto status = ask_node(config, {.target = "/status", .limit = 1s});
+    return status && count_at(*status, "load.connections") > 0 ? std::nullopt : std::optional(Status());
+  });
+}
+
 /// The named node, from the folder or else from the cluster's list of members.
 Result<NodeConfig> find_member_config(const MemberCommandOptions& options) {
   if (auto local = find_node(options.data, options.name)) return local;
@@ -297,6 +305,7 @@ Status leave(const MemberCommandOptions& options, bool dead) {
                                {{"name", options.name}, {"lose_data", options.lose_data}}));
   TRY_STATUS(wait_for(options, watched));
   if (watched.member) return fail(ErrorCode::closed, "the change was cancelled: {} is a member as before", config.name);
+  if (running_process(config)) wait_for_last_clients(config);
   TRY_STATUS(put_away(config));
   TRY_STATUS(wait_for_replicas(options));
   print_change_outcome(options, "node_removed", config, watched,

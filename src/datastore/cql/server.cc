@@ -59,7 +59,6 @@ CqlServer::~CqlServer() {
 Status CqlServer::listen(const Address& address) {
   TRY(auto listener, network_.listen(address));
   log_.info("CQL clients are served at {}", listener->local_address().to_string());
-  refusing_ = false;
   listeners_.push_back(std::move(listener));
   accepting_.spawn(accept_loop(*listeners_.back()));
   return {};
