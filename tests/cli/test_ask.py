@@ -50,7 +50,7 @@ def test_status_of_a_cluster_where_nobody_answers(cluster):
 def test_a_node_that_answers_nonsense_is_down(cluster, answer):
     data, _ = cluster(serving("n1"), {("GET", "/status"): answer})
     states = [node["state"] for node in json.loads(command("status", "--data", data, "--json").stdout)["nodes"]]
-    assert states == ["up", "down"]
+    assert states == ["up", "down", "up"], "n3 is on another machine"
 
 
 def test_a_node_that_says_nothing_is_down_after_a_second(cluster):
@@ -63,7 +63,7 @@ def test_a_node_that_says_nothing_is_down_after_a_second(cluster):
         toml.write_text("\n".join(f"http_port = {silent.getsockname()[1]}" if line.startswith("http_port") else line
                                   for line in lines))
         done = command("status", "--data", data, "--json", timeout=5)
-    assert [node["state"] for node in json.loads(done.stdout)["nodes"]] == ["up", "down"]
+    assert [node["state"] for node in json.loads(done.stdout)["nodes"]] == ["up", "down", "up"]
 
 
 # Long after its start it is the network that keeps them apart.
@@ -75,7 +75,7 @@ def test_a_node_is_up_again_once_the_others_know(cluster, uptime_s, seen, state)
     data, _ = cluster({("GET", "/status"): (200, status_of("n1") | {"uptime_s": uptime_s})},
                       {("GET", "/status"): (200, other)})
     done = command("status", "--data", data, "--json")
-    assert [node["state"] for node in json.loads(done.stdout)["nodes"]] == [state, "up"]
+    assert [node["state"] for node in json.loads(done.stdout)["nodes"]] == [state, "up", "up"]
 
 
 def test_verify_asks_the_first_node_that_serves(cluster):
