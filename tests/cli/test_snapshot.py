@@ -368,4 +368,4 @@ def test_with_users_and_tls(tmp_path):
         os.chmod(secret, 0o600)
         secret.write_text("0" * len(right))
         refused = run(data, "snapshot", "list")
-        assert refused.returncode == 1 and "read the node's folder" in refused.stderr
+        assert refused.returncode == 1 and "read access to the node's folder" in refused.stderr

@@ -246,9 +246,8 @@ def test_the_feature_level_rises_with_the_last_node(tmp_path):
         wait_until(lambda: level(cluster) == NEWEST_LEVEL, 10, "the level that a new cluster has")
     with Cluster(tmp_path / "old") as cluster:
         cluster.end()
-    for path in (tmp_path / "old").glob("n*/data"):
-        # As a cluster that older versions founded: nothing of the first start stays.
-        subprocess.run(["rm", "-r", str(path)], check=True)
+    # As a cluster that older versions founded: nothing of the first start stays.
+    subprocess.run(["rm", "-r", *cluster.data.glob("n*/data"), *cluster.data.glob("n*/node.served")], check=True)
     for i in range(3):
         hold_back(cluster, i, 1)
     cluster.begin()
