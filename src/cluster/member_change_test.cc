@@ -277,7 +277,6 @@ TEST(MemberChange, AMemberGetsOtherTokens) {
 TEST(MemberChange, OtherTokensHaveAWayBack) {
   Members cluster(5);
   const std::vector<int64_t> before = cluster.state.node(NodeId{2})->tokens;
-  const Bytes whole = cluster.state.snapshot();
   ASSERT_TRUE(cluster.apply(ClusterState::move_tokens_command(NodeId{2}, before, shifted(before, 4))));
   cluster.catch_up();
   ASSERT_TRUE(cluster.apply(ClusterState::cancel_command(NodeId{2})));

@@ -130,7 +130,8 @@ TEST(ReplicaRead, BoundsCutTheSameWithAndWithoutCaches) {
   no_caches.row_cache_bytes = no_caches.slice_cache_bytes = 0;
   Replica plain(no_caches, rig.executor(), *rig.store, Log());
   for (const ReplicaRead::Bounds bounds : {ReplicaRead::Bounds{1 << 20, 1000}, {2000, UINT32_MAX}, {1, 1}}) {
-    for (ReadCommand command : all_kinds()) {
+    for (const ReadCommand& kind : all_kinds()) {
+      ReadCommand command = kind;
       if (command.row_limit != UINT32_MAX) continue;
       const bool tiny = bounds.steps == 1;
       if (tiny && command.single) command.slices.resize(std::min<size_t>(command.slices.size(), 20));

@@ -37,14 +37,14 @@ class FreeEntries {
     const size_t at = rounded(bytes) / grain;
     if (at >= first_.size() || first_[at] == nullptr) return nullptr;
     char* taken = first_[at];
-    std::memcpy(&first_[at], taken, sizeof(char*));
+    std::memcpy(static_cast<void*>(&first_[at]), taken, sizeof(char*));
     return taken;
   }
   /// False if it is too large to be kept.
   bool add(char* entry, size_t bytes) {
     const size_t at = rounded(bytes) / grain;
     if (at >= first_.size()) return false;
-    std::memcpy(entry, &first_[at], sizeof(char*));
+    std::memcpy(entry, static_cast<const void*>(&first_[at]), sizeof(char*));
     first_[at] = entry;
     return true;
   }

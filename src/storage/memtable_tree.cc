@@ -271,7 +271,7 @@ void MemtableTree::prefetch(std::span<const KeyPrefix> keys) const {
       const size_t at =
           static_cast<size_t>(std::lower_bound(leaf.prefixes, leaf.prefixes + leaf.count, keys[i]) - leaf.prefixes);
       near[i].entry = at < leaf.count ? &leaf.entries[at] : nullptr;
-      if (near[i].entry != nullptr) __builtin_prefetch(near[i].entry, 1);
+      if (near[i].entry != nullptr) __builtin_prefetch(static_cast<const void*>(near[i].entry), 1);
     }
     for (size_t i = 0; i < count; ++i)
       for (size_t line = 0; near[i].entry != nullptr && line < entry_lines; ++line)

@@ -28,7 +28,7 @@ std::string history_entry(std::string text) {
 }
 
 std::string prompt_of(const CqlShell& shell, const StatementSplitter& typed) {
-  const std::string prompt = shell.keyspace().empty() ? "cql> " : fmt::format("cql:{}> ", printable(shell.keyspace()));
+  std::string prompt = shell.keyspace().empty() ? "cql> " : fmt::format("cql:{}> ", printable(shell.keyspace()));
   if (typed.idle()) return prompt;
   return fmt::format("{:>{}}", "... ", prompt.size());
 }

@@ -71,8 +71,8 @@ void DirectWrites::collect() {
   timespec now{};
   const long count = syscall(SYS_io_getevents, context_, 0, events.size(), events.data(), &now);
   for (long i = 0; i < count; ++i) {
-    const auto* ended = reinterpret_cast<const Write*>(events[static_cast<size_t>(i)].data);
-    const auto found = std::ranges::find(started_, ended, &std::unique_ptr<Write>::get);
+    const auto address_of = [](const auto& each) { return reinterpret_cast<uintptr_t>(each.get()); };
+    const auto found = std::ranges::find(started_, events[static_cast<size_t>(i)].data, address_of);
     const auto write = std::move(*found);
     started_.erase(found);
     write->done(events[static_cast<size_t>(i)].res);

@@ -90,6 +90,7 @@ void release_code_pages() {
       const auto page = static_cast<uintptr_t>(getpagesize());
       const uintptr_t from = (object->dlpi_addr + segment.p_vaddr + page - 1) / page * page;
       const uintptr_t to = (object->dlpi_addr + segment.p_vaddr + segment.p_filesz) / page * page;
+      // NOLINTNEXTLINE(performance-no-int-to-ptr): the loader gives addresses as integers
       if (from < to) (void)madvise(reinterpret_cast<void*>(from), to - from, MADV_DONTNEED);
     }
     return 0;
