@@ -43,6 +43,10 @@ bool Liveness::up(NodeId node) const {
   return it != watched_.end() && it->second.up;
 }
 
+bool Liveness::awaits_first_ping() const {
+  return std::ranges::any_of(watched_, [](const auto& entry) { return !entry.second.pinged; });
+}
+
 void Liveness::judge(NodeId node, Watched& watched) {
   const bool up = detector_.alive(node, executor_.now());
   if (up == watched.up) return;
@@ -78,6 +82,7 @@ Task<void> Liveness::ping_loop(NodeId node, Watched& watched) {
       // The other end may be gone without a word: a new connection finds out.
       rpc_.reset(node);
     }
+    watched.pinged = true;
     judge(node, watched);
     co_await sleep_for(watched.up ? ping_every : ping_down_every);
   }

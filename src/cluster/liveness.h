@@ -33,6 +33,8 @@ class Liveness {
   void forget(NodeId node);
   /// Oneself is always up.
   bool up(NodeId node) const;
+  /// Whether a watched node counts as down only because its first ping is under way, for ping_timeout at most.
+  bool awaits_first_ping() const;
   /// Nodes of which `is_gone` says so are told that they are no members any more; `told` is called where this node is.
   void on_removal(std::function<bool(NodeId)> is_gone, std::function<void()> told) {
     is_gone_ = std::move(is_gone);
@@ -43,7 +45,7 @@ class Liveness {
 
  private:
   struct Watched {
-    bool up = false;
+    bool up = false, pinged = false;
     uint32_t silent_pings = 0;
     TaskGroup tasks;
     explicit Watched(Executor& executor) : tasks(executor) {}

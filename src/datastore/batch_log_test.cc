@@ -132,7 +132,7 @@ TEST(Coordinator, ABatchLogThatCannotBeWrittenIsATimeoutOfItsOwn) {
   EXPECT_EQ(written.error().kind, RequestFailure::Kind::timeout);
   EXPECT_TRUE(written.error().of_batch_log);
   EXPECT_EQ(written.error().required, 1u);
-  EXPECT_EQ(written.error().message, "the batch log could not be written");
+  EXPECT_EQ(written.error().message, "the batch log could not be written: on n1 the disk is full");
 }
 
 TEST(Coordinator, AFailureNamesTheReplicasThatRefused) {
@@ -140,12 +140,11 @@ TEST(Coordinator, AFailureNamesTheReplicasThatRefused) {
   fill_disks(cluster, {1, 2});
   const std::string large(1 << 20, 'x');
   Served<void> written;
-  for (int i = 0; written && i < 100; ++i) written = cluster.write(0, "k", large, Consistency::all);
+  for (int i = 0; written && i < 100; ++i) written = cluster.write(0, "k", large, Consistency::quorum);
   ASSERT_FALSE(written);
-  for (int i = 0; written.error().kind != RequestFailure::Kind::failure && i < 100; ++i)
-    written = cluster.write(0, "k", large, Consistency::all);
   EXPECT_EQ(written.error().kind, RequestFailure::Kind::failure);
-  EXPECT_THAT(written.error().failed, testing::IsSupersetOf({"10.0.0.2", "10.0.0.3"}));
+  EXPECT_THAT(written.error().failed, testing::UnorderedElementsAre("10.0.0.2", "10.0.0.3"));
+  EXPECT_EQ(written.error().message, "too few replicas took the write: on n2, n3 the disk is full");
 }
 
 }  // namespace batch_log_test

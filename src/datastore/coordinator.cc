@@ -12,6 +12,7 @@ namespace asterism::datastore {
 constexpr size_t part_bytes = 64 << 10;      // of a batch: what a replica takes without holding its core for long
 constexpr size_t max_shards_at_once = 1024;  // of a range read; a request may name four times as many
 constexpr size_t long_answer_bytes = 32 << 10;
+constexpr Duration first_ping_poll = 5ms;
 
 static RequestFailure failure(RequestFailure::Kind kind, std::string message) {
   RequestFailure out;
@@ -96,6 +97,14 @@ static RequestFailure failure_of(const Error& error) {
   }
 }
 
+static std::string full_disks(std::vector<NodeId> nodes, const ClusterState& cluster) {
+  std::ranges::sort(nodes);
+  std::vector<std::string> names;
+  names.reserve(nodes.size());
+  for (NodeId node : nodes) names.push_back(cluster.name_of(node));
+  return fmt::format("on {} {}", fmt::join(names, ", "), disk_is_full);
+}
+
 /// Counts the answers that a request waits for. Shared by the waiting request and the tasks that talk to replicas,
 /// some of which end after it.
 struct Tally {
@@ -106,7 +115,7 @@ struct Tally {
     bool reached() const { return received >= required; }
   };
   boost::container::small_vector<Quota, 2> quotas;
-  std::vector<NodeId> failed;
+  std::vector<NodeId> failed, full;
   uint32_t outstanding = 0, timeouts = 0;
   bool wrong_epoch = false, overloaded = false, gone = false;
   WaitQueue changed;
@@ -142,6 +151,7 @@ struct Tally {
     wrong_epoch |= error.code == ErrorCode::wrong_epoch;
     overloaded |= error.code == ErrorCode::overloaded;
     gone |= error.code == ErrorCode::not_found;
+    if (error.code == ErrorCode::no_space) full.push_back(node);
     // A connection that broke says as little as silence.
     const bool unknown = error.code == ErrorCode::timeout || error.code == ErrorCode::closed ||
                          error.code == ErrorCode::unavailable || error.code == ErrorCode::wrong_epoch;
@@ -166,6 +176,7 @@ struct Tally {
       out.failed.push_back(known != nullptr ? known->host : "");
     }
     out.message = gone ? "the table was dropped" : "too few replicas answered";
+    if (!gone && !full.empty()) out.message = "too few replicas took the write: " + full_disks(full, cluster);
     return out;
   }
 };
@@ -368,14 +379,21 @@ Task<Served<void>> Coordinator::write_until(TablePtr table, Writes writes, Consi
     one.count_error(options_.self, written.error());
     co_return std::unexpected(one.describe(consistency, cluster_));
   }
-  for (bool sent_before = false;; sent_before = true) {
+  for (bool sent_before = false;;) {
     const uint64_t known = metadata_.applied_index();
     bool retry = false;
     auto served = co_await write_once(table, writes, consistency, deadline, retry);
     if (served) co_return served;
-    // Replicas got an earlier attempt, and may have taken it.
-    if (sent_before && served.error().kind == RequestFailure::Kind::unavailable)
-      served.error().kind = RequestFailure::Kind::timeout;
+    if (served.error().kind == RequestFailure::Kind::unavailable) {
+      // The missing replica may be a joining node of which this one has just learned.
+      if (liveness_.awaits_first_ping() && executor_.now() + first_ping_poll < deadline) {
+        co_await sleep_for(first_ping_poll);
+        continue;
+      }
+      // Replicas got an earlier attempt, and may have taken it.
+      if (sent_before) served.error().kind = RequestFailure::Kind::timeout;
+    }
+    sent_before = true;
     if (!retry || !co_await metadata_.applied(known + 1, deadline)) {
       ++counters_.failures;
       co_return served;
@@ -432,6 +450,7 @@ Task<Served<void>> Coordinator::write_batch(std::vector<TableMutation> mutations
     if (!kept) {
       // It may be written down all the same, here or on another node: a timeout, after which clients try again.
       RequestFailure failed = failure(RequestFailure::Kind::timeout, "the batch log could not be written");
+      if (kept.error().code == ErrorCode::no_space) failed.message += ": " + full_disks({options_.self}, cluster_);
       failed.required = 1;
       failed.of_batch_log = true;
       co_return std::unexpected(std::move(failed));

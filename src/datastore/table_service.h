@@ -31,6 +31,9 @@ struct RequestFailure {
   bool of_batch_log = false;        // timeout: none of the mutations was sent
   std::string message;
 };
+/// The message of a failure ends so where replicas refused a write because their disks are full.
+inline constexpr std::string_view disk_is_full = "the disk is full";
+
 template <class T>
 using Served = std::expected<T, RequestFailure>;
 

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 
 import pytest
@@ -74,6 +75,12 @@ def test_a_full_disk_refuses_writes_and_serves_reads(small_disk):
         for k in acknowledged:
             assert session.execute(select, (k,)).one().v.startswith(f"{k} ")
         assert not write(5000)
+        inserted = command("cql", "--data", cluster.data, "-e", "INSERT INTO brim.t (k) VALUES (5001)")
+        rows = small_disk.parent / "rows.csv"
+        rows.write_text("5002,a\n")
+        imported = command("import", "brim.t", rows, "--data", cluster.data, timeout=20)
+        for done in inserted, imported:
+            assert done.returncode == 1 and re.search(r"on n\d(, n\d)* the disk is full", done.stderr), done.stderr
         ballast.unlink()
         wait_until(lambda: phases(cluster) == ["serving"] * 3, 30, "the nodes to go on")
         wait_until(lambda: write(6000), 20, "a write that succeeds")

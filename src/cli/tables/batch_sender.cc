@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "cli/output.h"
+#include "datastore/table_service.h"
+
 namespace asterism {
 namespace {
 
@@ -11,7 +14,7 @@ namespace wire = cql::wire;
 constexpr wire::Version batch_version = wire::Version::v4;  // without checksums over what TCP or TLS checks anyway
 constexpr Duration sender_connect_limit = 3s, sender_reconnect_every = 250ms, avoid_for = 3s;
 constexpr Duration batch_backoff_least = 20ms, batch_backoff_most = 2s;
-constexpr Duration run_time = 1s;
+constexpr Duration run_time = 1s, full_disk_patience = 2s;
 constexpr size_t type_offset = wire::envelope_header_size, count_offset = type_offset + 1;
 constexpr uint8_t prepared_kind = 1, with_timestamp = 0x20;
 
@@ -184,9 +187,11 @@ Task<bool> BatchSender::attempt(Node& node, const Batch& batch) {
   const wire::ErrorResponse* error = reply->error();
   if (!error) {
     latest_answer_ = core_.executor().now();
+    latest_error_.clear();
     for (const BatchPart& part : batch.parts) acknowledged_(part);
     co_return true;
   }
+  latest_error_ = printable(error->message);
   if (error->code == wire::CqlErrorCode::unprepared) {
     const auto prepared = co_await client->prepare(options_.statement, core_.executor().now() + options_.request_limit);
     if (prepared && prepared->error() && !may_succeed_later(prepared->error()->code))
@@ -200,10 +205,11 @@ Task<bool> BatchSender::attempt(Node& node, const Batch& batch) {
 Task<void> BatchSender::deliver(size_t first, Batch batch, [[maybe_unused]] Permits permits) {
   Duration backoff = batch_backoff_least;
   for (uint32_t tried = 0; !failure_; ++tried) {
-    if (core_.executor().now() - latest_answer_ > options_.give_up_after) {
-      give_up({ErrorCode::unavailable,
-               fmt::format("nothing was acknowledged for {} s",
-                           std::chrono::duration_cast<std::chrono::seconds>(options_.give_up_after).count())});
+    const Duration patience =
+        latest_error_.ends_with(datastore::disk_is_full) ? full_disk_patience : options_.give_up_after;
+    if (core_.executor().now() - latest_answer_ > patience) {
+      give_up({ErrorCode::unavailable, fmt::format("nothing was acknowledged for {} s{}{}", patience / 1s,
+                                                   latest_error_.empty() ? "" : ": ", latest_error_)});
       break;
     }
     if (Node* node = choose(first, tried)) {

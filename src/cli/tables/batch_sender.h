@@ -103,6 +103,7 @@ class BatchSender {
   Bytes prepared_id_;
   Semaphore batches_, bytes_;
   Instant latest_answer_{0};
+  std::string latest_error_;  // since latest_answer_
   uint64_t retries_ = 0;
   std::optional<Error> failure_;
   TaskGroup deliveries_;
