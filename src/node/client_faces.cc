@@ -21,6 +21,16 @@ static cql::CqlServerOptions cql_options(const NodeConfig& config) {
   return options;
 }
 
+/// Under the names of cassandra.yaml.
+static std::map<std::string, std::string> shown_settings(const NodeConfig& config) {
+  return {{"authenticator", config.authentication ? "PasswordAuthenticator" : "AllowAllAuthenticator"},
+          {"client_encryption_options_enabled", config.tls.enabled() ? "true" : "false"},
+          {"listen_address", config.address},
+          {"native_transport_port", std::to_string(config.faces.at("cql").port)},
+          {"rpc_address", config.address},
+          {"storage_port", std::to_string(config.rpc_port)}};
+}
+
 ClientFaces::ClientFaces(Node& node, NodePorts ports, NodeEnvironment* environment, Log log)
     : node_(node),
       ports_(ports),
@@ -39,6 +49,7 @@ ClientFaces::ClientFaces(Node& node, NodePorts ports, NodeEnvironment* environme
       console_(node, ports.executor, environment, statements_, roles_, authenticator_, limits_, guard_) {
   cql::add_system_tables(virtual_tables_,
                          {node.config().id, node.config().cluster_name, node.cluster(), node.schema(), prepared_});
+  add_system_views(virtual_tables_, cql_, node.schema(), shown_settings(node.config()));
   if (environment == nullptr) return;
   joins_ = std::make_unique<JoinRequests>(node, ports_.executor, ports_.clock, *environment);
   backups_ = std::make_unique<BackupRequests>(node, ports_.executor, *environment);
@@ -193,36 +204,7 @@ Task<HttpResponse> ClientFaces::verify(HttpRequest request) {
 }
 
 void ClientFaces::report(MetricsPage& page) const {
-  const cql::CqlCounters& cql = cql_.counters();
-  page.gauge("asterism_cql_connections", "Open CQL connections.", static_cast<double>(cql.connections_open));
-  page.gauge("asterism_cql_requests_open", "CQL requests under way.", static_cast<double>(cql_.admission().open()));
-  page.gauge("asterism_cql_requests_limit", "CQL requests that may be under way at the core's present pace.",
-             static_cast<double>(cql_.admission().limit()));
-  page.counter("asterism_cql_requests_refused_total", "CQL requests refused because too many were under way.",
-               cql_.admission().refused());
-  page.gauge("asterism_cql_request_bytes_open", "Bytes of CQL requests under way.",
-             static_cast<double>(cql.request_bytes_open));
-  page.counter("asterism_cql_connections_refused_total", "CQL connections beyond the bound of the node.",
-               cql.connections_refused);
-  page.counter("asterism_cql_connections_accepted_total", "CQL connections accepted.", cql.connections_accepted);
-  page.counter("asterism_cql_received_bytes_total", "Bytes received from CQL clients.", cql.bytes_received);
-  page.counter("asterism_cql_sent_bytes_total", "Bytes sent to CQL clients.", cql.bytes_sent);
-  for (const auto& [opcode, count] : cql.requests)
-    page.counter("asterism_cql_requests_total", "CQL requests by opcode.", count,
-                 {{"opcode", cql::wire::to_string(opcode)}});
-  for (const auto& [code, count] : cql.errors)
-    page.counter("asterism_cql_errors_total", "CQL error answers by code.", count,
-                 {{"code", fmt::format("{:#06x}", static_cast<uint32_t>(code))}});
-  for (size_t i = 0; i < cql::statement_kinds; ++i) {
-    const cql::StatementCounters& statements = cql.statements[i];
-    const char* kind = to_string(static_cast<cql::StatementKind>(i));
-    const char* help = "CQL statements by kind and result.";
-    page.counter("asterism_cql_statements_total", help, statements.time.count() - statements.failed,
-                 {{"kind", kind}, {"result", "ok"}});
-    page.counter("asterism_cql_statements_total", help, statements.failed, {{"kind", kind}, {"result", "error"}});
-    page.histogram("asterism_cql_statement_seconds", "From the whole CQL request to the whole answer, by kind.",
-                   statements.time, {{"kind", kind}});
-  }
+  cql_.report(page);
   const AuthenticatorCounters& logins = authenticator_.counters();
   page.counter("asterism_logins_total", "Logins that succeeded.", logins.logins);
   page.counter("asterism_logins_refused_total", "Logins that were refused.", logins.refused);

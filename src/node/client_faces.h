@@ -1,8 +1,8 @@
 // What clients of a node see: the CQL server, and HTTP for status, metrics and administration.
 #pragma once
 
-#include "datastore/cql/server.h"
 #include "datastore/cql/system_tables.h"
+#include "datastore/cql/system_views.h"
 #include "gateway/http.h"
 #include "gateway/http_guard.h"
 #include "node/backup_requests.h"

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "base/utf8.h"
 #include "datastore/cql/system_tables.h"
 #include "runtime/timeout.h"
 
@@ -26,6 +27,7 @@ constexpr Duration part_time = 500ms;
 constexpr size_t part_bytes_max = 4 << 20;
 // Of a request before its client has logged in.
 constexpr uint32_t stranger_body_size_max = 64 << 10;
+constexpr size_t driver_text_bytes_max = 128;
 constexpr const char* authenticator_name = "org.apache.cassandra.auth.PasswordAuthenticator";
 
 wire::Supported supported() {
@@ -81,6 +83,19 @@ void Connection::close() {
   framed_ = unframed_ = Bytes();
   room_.wake_all();
   sent_.wake_all();
+}
+
+ClientInfo Connection::info() const {
+  return {.address = stream_->remote_address(),
+          .stage = state_ == State::starting ? "established"
+                   : state_ == State::ready  ? "ready"
+                                             : "authenticating",
+          .version = version_,
+          .driver_name = driver_name_,
+          .driver_version = driver_version_,
+          .keyspace = keyspace_,
+          .user = principal_ ? principal_->role() : "",
+          .requests = requests_taken_};
 }
 
 bool Connection::full() const { return !closed_ && backlog() >= server_.options_.backlog_bytes_max; }
@@ -176,6 +191,7 @@ bool Connection::take(wire::Envelope&& envelope) {
     return true;
   }
   ++server_.counters_.requests[header.opcode];
+  ++requests_taken_;
   if (!check_state(*work)) return true;
   const auto& message = work->request->message;
   if (std::holds_alternative<wire::Options>(message)) {
@@ -227,6 +243,8 @@ void Connection::start_up(const wire::Startup& startup, int16_t stream) {
       return send_error(CqlErrorCode::protocol_error, fmt::format("Unknown compression algorithm: {}", *name), stream);
     compression = wire::Compression::lz4;
   }
+  driver_name_ = to_utf8(startup.find("DRIVER_NAME").value_or("").substr(0, driver_text_bytes_max));
+  driver_version_ = to_utf8(startup.find("DRIVER_VERSION").value_or("").substr(0, driver_text_bytes_max));
   if (server_.access_.required) {
     state_ = State::authenticating;
     send(wire::Authenticate{authenticator_name}, stream);

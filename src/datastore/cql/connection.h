@@ -39,6 +39,7 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   void send_event(const wire::Event& event);
   /// Ends the connection now. May be called again.
   void close();
+  ClientInfo info() const;
 
  private:
   bool gone() const override { return closed_; }
@@ -103,7 +104,8 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   bool closed_ = false;
   bool parting_ = false;  // nothing more is taken; backlog_timer_ closes
   uint8_t events_ = 0;    // bits by EventType
-  std::string keyspace_;
+  std::string keyspace_, driver_name_, driver_version_;
+  uint64_t requests_taken_ = 0;
   std::optional<Principal> principal_;  // where logging in is required: from then on
 
   Bytes next_statement_;  // the id that was looked ahead for last

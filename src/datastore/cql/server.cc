@@ -83,6 +83,45 @@ Address CqlServer::local_address() const {
   return listeners_.empty() ? Address{} : listeners_.front()->local_address();
 }
 
+std::vector<ClientInfo> CqlServer::clients() const {
+  std::vector<ClientInfo> all;
+  all.reserve(connections_.size());
+  for (const auto& [id, connection] : connections_) all.push_back(connection->info());
+  return all;
+}
+
+void CqlServer::report(MetricsPage& page) const {
+  page.gauge("asterism_cql_connections", "Open CQL connections.", static_cast<double>(counters_.connections_open));
+  page.gauge("asterism_cql_requests_open", "CQL requests under way.", static_cast<double>(admission_.open()));
+  page.gauge("asterism_cql_requests_limit", "CQL requests that may be under way at the core's present pace.",
+             static_cast<double>(admission_.limit()));
+  page.counter("asterism_cql_requests_refused_total", "CQL requests refused because too many were under way.",
+               admission_.refused());
+  page.gauge("asterism_cql_request_bytes_open", "Bytes of CQL requests under way.",
+             static_cast<double>(counters_.request_bytes_open));
+  page.counter("asterism_cql_connections_refused_total", "CQL connections beyond the bound of the node.",
+               counters_.connections_refused);
+  page.counter("asterism_cql_connections_accepted_total", "CQL connections accepted.", counters_.connections_accepted);
+  page.counter("asterism_cql_received_bytes_total", "Bytes received from CQL clients.", counters_.bytes_received);
+  page.counter("asterism_cql_sent_bytes_total", "Bytes sent to CQL clients.", counters_.bytes_sent);
+  for (const auto& [opcode, count] : counters_.requests)
+    page.counter("asterism_cql_requests_total", "CQL requests by opcode.", count,
+                 {{"opcode", wire::to_string(opcode)}});
+  for (const auto& [code, count] : counters_.errors)
+    page.counter("asterism_cql_errors_total", "CQL error answers by code.", count,
+                 {{"code", fmt::format("{:#06x}", static_cast<uint32_t>(code))}});
+  for (size_t i = 0; i < statement_kinds; ++i) {
+    const StatementCounters& statements = counters_.statements[i];
+    const char* kind = to_string(static_cast<StatementKind>(i));
+    const char* help = "CQL statements by kind and result.";
+    page.counter("asterism_cql_statements_total", help, statements.time.count() - statements.failed,
+                 {{"kind", kind}, {"result", "ok"}});
+    page.counter("asterism_cql_statements_total", help, statements.failed, {{"kind", kind}, {"result", "error"}});
+    page.histogram("asterism_cql_statement_seconds", "From the whole CQL request to the whole answer, by kind.",
+                   statements.time, {{"kind", kind}});
+  }
+}
+
 Task<void> CqlServer::accept_loop(Listener& listener) {
   constexpr Duration pause = 100ms;
   while (true) {

@@ -72,6 +72,15 @@ struct CqlAccess {
   RequestLimits* limits = nullptr;  // of users; may be null
 };
 
+/// One open connection. Texts are UTF-8, and empty where unknown.
+struct ClientInfo {
+  Address address;
+  const char* stage = "";  // established, authenticating or ready
+  std::optional<wire::Version> version;
+  std::string driver_name, driver_version, keyspace, user;
+  uint64_t requests = 0;
+};
+
 class Connection;
 class EventSource;
 
@@ -100,6 +109,8 @@ class CqlServer {
   /// With the real port where 0 was asked for.
   Address local_address() const;
 
+  std::vector<ClientInfo> clients() const;
+  void report(MetricsPage& page) const;
   const CqlCounters& counters() const { return counters_; }
   const CqlServerOptions& options() const { return options_; }
   const Admission& admission() const { return admission_; }

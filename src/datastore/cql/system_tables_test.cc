@@ -1,6 +1,7 @@
 #include "datastore/cql/system_tables.h"
 
 #include "datastore/cql/server_test.h"
+#include "datastore/cql/system_views.h"
 
 namespace asterism::cql::testing {
 namespace system_tables_test {
@@ -56,6 +57,20 @@ TEST_F(SystemTablesTest, SchemaTablesListWhatThereIs) {
   EXPECT_EQ(run("SELECT table_name FROM system_virtual_schema.tables"), "columns\nkeyspaces\ntables\n");
   run("ALTER TABLE ks.t DROP v");
   EXPECT_EQ(run("SELECT table_name, column_name, kind, type FROM system_schema.dropped_columns"), "t|v|regular|text\n");
+}
+
+TEST_F(SystemTablesTest, ViewsShowClientsSettingsAndRequests) {
+  add_system_views(virtual_tables_, *server_, schema_, {{"storage_port", "7000"}});
+  auto second = connect();
+  EXPECT_EQ(run("SELECT hostname, connection_stage FROM system_views.clients"),
+            fmt::format("{0}|ready\n{0}|ready\n", client_machine_.host()));
+  second.reset();
+  simulation_.run_for(1s);
+  EXPECT_EQ(run("SELECT connection_stage FROM system_views.clients"), "ready\n");
+  EXPECT_EQ(run("SELECT value FROM system_views.settings WHERE name = 'write_request_timeout'"), "5000ms\n");
+  EXPECT_EQ(run("SELECT value FROM system_views.settings WHERE name = 'storage_port'"), "7000\n");
+  EXPECT_EQ(run("SELECT name, CAST(active_tasks AS text) FROM system_views.thread_pools"),
+            "Native-Transport-Requests|1\n");
 }
 
 TEST_F(SystemTablesTest, PreparedStatementsAreListed) {

@@ -1,0 +1,13 @@
+// The keyspace system_views: this node's clients, settings and requests under way, under Cassandra 4.1's names.
+#pragma once
+
+#include "datastore/cql/server.h"
+
+namespace asterism::cql {
+
+/// Adds the tables, unless users have a keyspace of that name, which earlier versions allowed. `server` must outlive
+/// every read of them. `node_settings` are shown beside the server's own.
+void add_system_views(VirtualTables& tables, const CqlServer& server, const datastore::Schema& schema,
+                      std::map<std::string, std::string> node_settings);
+
+}  // namespace asterism::cql
