@@ -142,7 +142,6 @@ Task<void> Connection::run_execute(wire::Execute& request, int16_t stream, Ran& 
   auto options = options_for(*statement.plan, request.parameters, stream, ran.begun);
   if (!options) co_return send(std::move(options.error()), stream);
   if (statement.plan->is_select()) {
-    // The result of a conditional write is known only when it ran, so it always describes its columns.
     if (version() < wire::Version::v5)
       options->skip_metadata = request.parameters.skip_metadata && !statement.columns_changed;
     else if (request.result_metadata_id != statement.result_metadata_id)

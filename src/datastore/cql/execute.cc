@@ -78,6 +78,7 @@ Task<Outcome> StatementExecutor::execute(const Plan& plan, const QueryOptions& o
 
 Task<Outcome> StatementExecutor::change_schema(const Plan& plan, const QueryOptions& options) {
   const auto& schema_plan = *std::get<std::shared_ptr<const SchemaPlan>>(plan.body);
+  const uint64_t checked_version = catalog_.schema.version_index();
   auto step = make_schema_step(schema_plan, catalog_, random_, next_timestamp_us());
   if (!step) co_return refused(std::move(step.error()));
   if (!step->command.empty()) {
@@ -89,11 +90,15 @@ Task<Outcome> StatementExecutor::change_schema(const Plan& plan, const QueryOpti
     auto applied = co_await changes_.propose(std::move(record), options.deadline);
     if (!applied) {
       const ErrorCode code = applied.error().code;
-      // Another node may have been first.
+      // Another change was first. The newer schema decides what is left to do, or which error it is.
+      const bool conflict = code == ErrorCode::already_exists || code == ErrorCode::not_found;
+      if (conflict && catalog_.schema.version_index() != checked_version && clock_.now() < options.deadline)
+        co_return co_await change_schema(plan, options);
       const bool fine = (code == ErrorCode::already_exists && step->exists_is_fine) ||
                         (code == ErrorCode::not_found && step->missing_is_fine);
       if (fine) co_return Outcome{wire::VoidResult(), {}};
-      if (code == ErrorCode::already_exists) co_return refused(already_exists(plan.keyspace, plan.table));
+      if (code == ErrorCode::already_exists && !std::holds_alternative<AlterTable>(schema_plan.statement))
+        co_return refused(already_exists(plan.keyspace, plan.table));
       co_return refused(to_error(applied.error()));
     }
   }

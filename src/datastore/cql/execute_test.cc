@@ -4,6 +4,9 @@
 
 #include <algorithm>
 
+#include "datastore/cql/paging.h"
+#include "datastore/cql/plan_schema.h"
+
 namespace asterism::cql::testing {
 namespace execute_test {
 
@@ -391,6 +394,86 @@ TEST_F(Execute, PagingStatesOfOthersAreRefused) {
     options.paging_state = damaged;
     EXPECT_EQ(error_of("SELECT * FROM t", options).message, "Invalid value for the paging state");
   }
+}
+
+TEST_F(Execute, PagingGoesOnWhileColumnsAreAddedAndDropped) {
+  run("CREATE TABLE t (k int, c int, old int, PRIMARY KEY (k, c))");
+  for (int c = 0; c < 5; ++c) run(fmt::format("INSERT INTO t (k, c, old) VALUES (1, {}, 7)", c));
+  std::optional<Bytes> state;
+  const auto next_page = [&] {
+    const PlanPtr planned = plan("SELECT * FROM t");
+    QueryOptions options;
+    options.page_size = 1;
+    if (state) options.paging_state = *state;
+    Outcome outcome = execute(planned, options);
+    return print(*planned, outcome, &state);
+  };
+  EXPECT_EQ(next_page(), "1|0|7\n");
+  run("ALTER TABLE t ADD young int");
+  EXPECT_EQ(next_page(), "1|1|7|null\n");
+  run("ALTER TABLE t DROP old");
+  EXPECT_EQ(next_page(), "1|2|null\n");
+  PagingState earlier = *PagingState::decode(*state);
+  earlier.stable_fingerprint = 0;
+  state = earlier.encode();
+  EXPECT_EQ(next_page(), "1|3|null\n") << "a state of an earlier version";
+}
+
+TEST_F(Execute, StaticContentAloneComesFirstInTheTablesOrderAndLastAgainstIt) {
+  run("CREATE TABLE up (a int, b int, s int STATIC, PRIMARY KEY (a, b))");
+  run("CREATE TABLE down (a int, b int, s int STATIC, PRIMARY KEY (a, b)) WITH CLUSTERING ORDER BY (b DESC)");
+  for (const char* table : {"up", "down"})
+    for (const char* values : {"(a, b) VALUES (1, 1)", "(a, s) VALUES (2, 0)", "(a, b) VALUES (3, 3)"})
+      run(fmt::format("INSERT INTO {} {}", table, values));
+  EXPECT_EQ(run("SELECT b FROM up WHERE a IN (1, 2, 3) ORDER BY b"), "null\n1\n3\n");
+  EXPECT_EQ(run("SELECT b FROM up WHERE a IN (1, 2, 3) ORDER BY b DESC"), "3\n1\nnull\n");
+  EXPECT_EQ(run("SELECT b FROM down WHERE a IN (1, 2, 3) ORDER BY b DESC"), "null\n3\n1\n");
+  EXPECT_EQ(run("SELECT b FROM down WHERE a IN (1, 2, 3) ORDER BY b"), "1\n3\nnull\n");
+}
+
+TEST_F(Execute, UnsupportedStatementsCannotBePrepared) {
+  run("CREATE TABLE t (k int PRIMARY KEY, v int)");
+  for (const char* text :
+       {"INSERT INTO t (k) VALUES (?) IF NOT EXISTS", "UPDATE t SET v = ? WHERE k = ? IF EXISTS",
+        "DELETE FROM t WHERE k = ? IF EXISTS", "BEGIN BATCH INSERT INTO t (k) VALUES (?) IF NOT EXISTS APPLY BATCH",
+        "CREATE TABLE c (k int PRIMARY KEY, n counter)", "ALTER TABLE t ADD n counter"}) {
+    const auto made = make_plan(text, keyspace_, executor_.catalog());
+    ASSERT_FALSE(made.has_value()) << text;
+    EXPECT_TRUE(made.error().message.ends_with("not supported yet")) << made.error().message;
+  }
+}
+
+/// Another client's statement is committed between the check of a schema change and its own commit.
+class RacingSchemaChanges : public Fixture {
+ protected:
+  std::string run_behind(const char* rival, const char* own) {
+    const auto planned = std::get<std::shared_ptr<const SchemaPlan>>(plan(rival)->body);
+    rival_ = make_schema_step(*planned, executor_.catalog(), random_, 1)->command;
+    QueryOptions options;
+    options.deadline = Instant::never();
+    return run(own, options);
+  }
+  Task<Result<Bytes>> propose(Bytes record, Instant deadline) override {
+    if (!rival_.empty())
+      (void)metadata_.apply(++schema_index_,
+                            MetadataState::encode_record(datastore::Schema::section_name, std::exchange(rival_, {})));
+    return Fixture::propose(std::move(record), deadline);
+  }
+
+ private:
+  Bytes rival_;
+};
+
+TEST_F(RacingSchemaChanges, TheLaterOneIsAnsweredAsIfItHadBegunLater) {
+  run("CREATE TABLE t (k int PRIMARY KEY)");
+  EXPECT_EQ(run_behind("ALTER TABLE t ADD a int", "ALTER TABLE t ADD a int"),
+            "error: Column with name 'a' already exists");
+  EXPECT_EQ(run_behind("ALTER TABLE t ADD b int", "ALTER TABLE t ADD IF NOT EXISTS (b int, c int)"), "applied");
+  EXPECT_EQ(run_behind("ALTER TABLE t DROP a", "ALTER TABLE t DROP IF EXISTS a"), "applied");
+  EXPECT_EQ(run("INSERT INTO t (k, b, c) VALUES (1, 2, 3)"), "ok");
+  EXPECT_EQ(run_behind("CREATE TABLE u (k int PRIMARY KEY)", "CREATE TABLE u (k int PRIMARY KEY)"),
+            "error: Table 'ks.u' already exists");
+  EXPECT_EQ(run_behind("DROP TABLE u", "ALTER TABLE IF EXISTS u ADD v int"), "ok");
 }
 
 TEST_F(Execute, OrderOverSeveralPartitions) {

@@ -19,7 +19,6 @@ class WriteRun {
 
   /// Adds what a statement changes that need not read first. `values` and the plan must outlive the run.
   Answer<void> add_at_once(const WritePlan& plan, std::span<const wire::Value> values) {
-    if (plan.conditional) return invalid("{}", no_transactions);
     const Bindings bound = bindings(values);
     const WriteContext context = write_context();
     WriteBuilder builder(plan, bound, context);
@@ -28,7 +27,6 @@ class WriteRun {
   }
   /// The same of one that reads first.
   Task<Answer<void>> read_and_add(const WritePlan& plan, std::span<const wire::Value> values) {
-    if (plan.conditional) co_return add_at_once(plan, values);
     const Bindings bound = bindings(values);
     const WriteContext context = write_context();
     WriteBuilder builder(plan, bound, context);

@@ -2,7 +2,9 @@
 
 namespace asterism::cql {
 
-// Encoding: format (u8), the fields as varints and sized bytes, then the XXH3 of all of it (u64).
+// Encoding: format (u8), the fields as varints and sized bytes, then the XXH3 of all of it (u64). The stable
+// fingerprint is the upper half of the last varint, which earlier versions ignore: during an upgrade any node can
+// continue any other's page.
 
 constexpr uint8_t format_version = 1;
 
@@ -19,7 +21,7 @@ Bytes PagingState::encode() const {
     out.sized(partition->bytes);
   }
   out.varint(partition_rows);
-  out.varint(remaining);
+  out.varint(uint64_t{stable_fingerprint} << 32 | remaining);
   out.u64_be(xxh3(bytes));
   return bytes;
 }
@@ -44,7 +46,9 @@ Result<PagingState> PagingState::decode(BytesView bytes) {
   }
   state.partition_seen = (flags & 2) != 0;
   state.partition_rows = static_cast<uint32_t>(in.varint());
-  state.remaining = static_cast<uint32_t>(in.varint());
+  const uint64_t halves = in.varint();
+  state.remaining = static_cast<uint32_t>(halves);
+  state.stable_fingerprint = static_cast<uint32_t>(halves >> 32);
   if (in.failed() || !in.at_end() || flags > 3) return malformed();
   return state;
 }

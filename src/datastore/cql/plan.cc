@@ -158,6 +158,7 @@ class Planner {
       need_for(statement);
       planned->statement = statement;
     }
+    TRY_STATUS(refuse_unsupported(*planned));
     plan_->body = std::move(planned);
     return {};
   }

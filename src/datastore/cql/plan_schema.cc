@@ -59,7 +59,6 @@ class TableMaker {
           "characters (got \"{}\")",
           table_.name);
     }
-    if (statement_.compact_storage) return invalid("COMPACT STORAGE tables are not allowed");
     TRY_STATUS(types());
     if (statement_.primary_keys == 0) {
       return invalid("No PRIMARY KEY specifed for table '{}' (exactly one required)", table_.name);
@@ -84,7 +83,6 @@ class TableMaker {
       column.name = name;
       column.type = column_types_.at(name);
       column.kind = definition->is_static ? ColumnKind::static_ : ColumnKind::regular;
-      if (column.type.kind() == TypeKind::counter) return invalid("Counter columns are not supported yet");
       table_.columns.push_back(std::move(column));
     }
     TRY(table_.options, table_options(statement_.options, nullptr));
@@ -324,7 +322,6 @@ class StepMaker {
       Column column;
       column.name = definition.name;
       TRY(column.type, answer(DataType::parse(definition.type.text)));
-      if (column.type.kind() == TypeKind::counter) return invalid("Counter columns are not supported yet");
       if (definition.is_static && table.clustering_size() == 0) {
         return invalid(
             "Static columns are only useful (and thus allowed) if the table has at least one clustering column");
@@ -401,6 +398,20 @@ std::string changed_resource(const SchemaPlan& plan) {
 }
 
 }  // namespace
+
+Answer<void> refuse_unsupported(const SchemaPlan& plan) {
+  const auto* create = std::get_if<CreateTable>(&plan.statement);
+  const auto* alter = std::get_if<AlterTable>(&plan.statement);
+  if (!create && !alter) return {};
+  if (create && create->compact_storage) return invalid("COMPACT STORAGE tables are not allowed");
+  for (const ColumnDefinition& column : create ? create->columns : alter->add) {
+    const auto type = DataType::parse(column.type.text);
+    const bool key = create && (std::ranges::count(create->partition_key, column.name) > 0 ||
+                                std::ranges::count(create->clustering_key, column.name) > 0);
+    if (type && type->kind() == TypeKind::counter && !key) return invalid("Counter columns are not supported yet");
+  }
+  return {};
+}
 
 Bytes access_command(const SchemaPlan& plan, const Principal* principal) {
   const bool creates =

@@ -24,7 +24,8 @@ class SelectPlanner {
     TRY_STATUS(limits());
     TRY_STATUS(distinct());
     TRY_STATUS(order_by());
-    plan_->fingerprint = fingerprint();
+    plan_->fingerprint = fingerprint(true);
+    plan_->stable_fingerprint = fingerprint(!select_.selectors.empty());
     return std::shared_ptr<const SelectPlan>(std::move(plan_));
   }
 
@@ -175,10 +176,11 @@ class SelectPlanner {
     return {};
   }
 
-  uint64_t fingerprint() const {
+  uint64_t fingerprint(bool with_columns) const {
     Bytes text = plan_->table->id;
     ByteWriter out(text);
-    for (const Selection& selection : plan_->selections) out.sized(selection.name);
+    if (with_columns)
+      for (const Selection& selection : plan_->selections) out.sized(selection.name);
     for (const Relation& relation : select_.where) {
       out.u8(static_cast<uint8_t>(relation.op));
       for (const std::string& column : relation.columns) out.sized(column);

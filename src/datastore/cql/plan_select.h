@@ -48,6 +48,7 @@ struct SelectPlan {
   std::vector<Selection> selections;
   /// Tells paging states of different queries apart.
   uint64_t fingerprint = 0;
+  uint64_t stable_fingerprint = 0;  // the same without the columns behind *, which may change between two pages
 
   bool aggregated() const { return !aggregates.empty() || !group_by.empty(); }
 };

@@ -36,14 +36,10 @@ struct WritePlan {
   int64_t default_ttl_s = 0;  // of the table; without `ttl`
   /// All clustering columns are fixed: rows are addressed one by one. Otherwise ranges or the static row.
   bool addresses_rows = false;
-  /// IF [NOT] EXISTS: may be prepared, so that programs which seldom use it start, and is refused when executed.
-  bool conditional = false;
 
   /// Whether it changes something by what is stored.
   bool reads() const { return std::ranges::any_of(changes, &ColumnChange::reads); }
 };
-
-inline constexpr const char* no_transactions = "Lightweight transactions are not supported yet";
 
 struct BatchPlan {
   Batch::Kind kind = Batch::Kind::logged;

@@ -154,7 +154,9 @@ Answer<void> SelectRun::prepare_reads() {
 
 Answer<void> SelectRun::resume_page() {
   auto state = PagingState::decode(*options_.paging_state);
-  if (!state || state->fingerprint != fingerprint() || state->stage > commands_.size()) return bad_paging_state();
+  if (!state || state->stage > commands_.size()) return bad_paging_state();
+  if (state->stable_fingerprint != stable_fingerprint() && state->fingerprint != fingerprint(plan_.fingerprint))
+    return bad_paging_state();
   stage_ = state->stage;
   next_ = std::move(state->next);
   if (stage_ < commands_.size() && !commands_[stage_].single && !next_.empty()) {
@@ -169,10 +171,10 @@ Answer<void> SelectRun::resume_page() {
   return {};
 }
 
-uint64_t SelectRun::fingerprint() const {
+uint64_t SelectRun::fingerprint(uint64_t of_plan) const {
   Bytes text;
   ByteWriter out(text);
-  out.u64_be(plan_.fingerprint);
+  out.u64_be(of_plan);
   for (const wire::Value& value : options_.values) {
     out.u8(static_cast<uint8_t>(value.kind));
     out.sized(value.bytes);
@@ -182,7 +184,8 @@ uint64_t SelectRun::fingerprint() const {
 
 Bytes SelectRun::paging_state() const {
   PagingState state;
-  state.fingerprint = fingerprint();
+  state.fingerprint = fingerprint(plan_.fingerprint);
+  state.stable_fingerprint = stable_fingerprint();
   state.stage = static_cast<uint32_t>(stage_);
   state.next = next_;
   if (stage_ < commands_.size() && !commands_[stage_].single && !next_.empty()) state.next.erase(0, 4);
@@ -448,9 +451,9 @@ Answer<void> SelectRun::emit(const RowValues& row, const std::vector<MaybeBytes>
 Answer<void> SelectRun::collect(const RowValues& row) {
   Bytes order;
   for (const auto& [column, descending] : plan_.order_by) {
-    // Static content without rows has no clustering values and comes first.
+    // Static content without rows has no clustering values and comes first in the table's own order.
     const MaybeView value = row.value_of(*column);
-    order.push_back(value ? 1 : 0);
+    order.push_back(value.has_value() != plan_.reversed ? 1 : 0);
     if (value) encode_ordered(column->type, *value, descending, order);
   }
   std::vector<MaybeBytes> cells;
