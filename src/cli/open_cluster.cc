@@ -1,8 +1,27 @@
 #include "cli/open_cluster.h"
 
 #include "cli/node_tls.h"
+#include "cli/run_task.h"
+#include "runtime/io.h"
+#include "runtime/timeout.h"
 
 namespace asterism {
+
+/// Whether the node refuses connections. Its process alone does not tell, since it may run in another container.
+static Task<Result<bool>> refuses_connections(Network& network, Address address) {
+  const auto stream = co_await connect(network, address);
+  co_return !stream && stream.error().code == ErrorCode::unavailable;
+}
+
+static Task<bool> all_are_stopped(RealCore& core, const std::vector<NodeConfig>& nodes, std::string_view port) {
+  for (const NodeConfig& node : nodes) {
+    if (running_process(node)) co_return false;
+    const auto refuses = co_await with_deadline(core.executor().now() + 1s,
+                                                refuses_connections(core.network(), node.service_address(port)));
+    if (!refuses.value_or(false)) co_return false;
+  }
+  co_return true;
+}
 
 Result<std::vector<OpenedNode>> open_cluster(RealCore& core, const std::string& data) {
   TRY(std::vector<NodeConfig> configs, nodes_of_cluster(data));
@@ -20,6 +39,8 @@ Result<OpenedService> open_service(RealCore& core, const std::string& data, std:
   TRY(auto tls, asking_tls(core, nodes.front()));
   std::erase_if(nodes, [&](const NodeConfig& node) { return node.service_address(port).port == 0; });
   if (nodes.empty()) return fail(ErrorCode::unavailable, "the nodes in {} {}", data, when_off);
+  if (run_task(core, all_are_stopped(core, nodes, port)).value_or(false))
+    return fail(ErrorCode::unavailable, "no node of the cluster runs: start it with asterism up --data {}", data);
   return OpenedService{std::move(nodes), std::move(tls)};
 }
 

@@ -24,7 +24,8 @@ struct OpenedService {
   std::unique_ptr<Network> tls;   // of the folder's first node; null without TLS
 };
 
-/// The nodes that serve the named port. Errors: likewise; unavailable if none does: "the nodes in DATA `when_off`".
+/// The nodes that serve the named port. Errors: likewise; unavailable if none does: "the nodes in DATA `when_off`",
+/// or if all of them are stopped.
 Result<OpenedService> open_service(RealCore& core, const std::string& data, std::string_view port,
                                    std::string_view when_off);
 

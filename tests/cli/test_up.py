@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from cluster import is_alive, wait_until
+from cluster import Cluster, is_alive, wait_until
 
 ASTERISM = os.environ.get("ASTERISM", "./asterism")
 # Ports of their own, so that a cluster of the developer's is not in the way.
@@ -265,3 +265,11 @@ def test_usage(tmp_path):
     script.write_text(command("completion", "bash").stdout)
     ask = f"source {script}; COMP_WORDS=(asterism node st); COMP_CWORD=2; _asterism; echo ${{COMPREPLY[@]}}"
     assert subprocess.run(["bash", "-c", ask], capture_output=True, text=True).stdout.split() == ["start", "stop"]
+
+
+def test_commands_say_that_no_cluster_runs(tmp_path):
+    with Cluster(tmp_path / "data", 1, OFFSET) as stopped:
+        address = f"127.0.0.1:{stopped.port}"
+    for words in ["cql", address], ["fs", "ls", "/"], ["topic", "list"], ["chain", "status"]:
+        done = command(*words, "--data", stopped.data)
+        assert done.returncode == 1 and "no node" in done.stderr and "asterism up" in done.stderr, done.stderr

@@ -160,6 +160,9 @@ Task<Result<std::unique_ptr<CqlClient>>> CqlCluster::connect(Duration limit, cql
     }
     if (is_final(client.error()) || nodes_.size() == 1) {
       if (!is_final(client.error()) && !data_.empty()) break;
+      if (client.error().code == ErrorCode::unavailable)
+        client.error().message =
+            fmt::format("no node answers at {}: start a cluster with asterism up", nodes_[at].to_string());
       co_return client;
     }
     tried += (tried.empty() ? "" : ", ") + nodes_[at].to_string();
