@@ -147,6 +147,58 @@ def test_what_has_two_readings_is_refused_with_the_option_that_decides(orders, t
     assert len(stored) <= 1
 
 
+DSBULK = r"""k,b,m,l,s,t,v
+1,AP8=,"{\"a\":1}","[\"x\",\"y\"]","[2,1]","[1,\"z\"]",C:\temp
+2,AAAA,{},[],[],,"say \"C:\\temp\""
+"""
+DSBULK_JSON = r"""{"k":1,"b":"AP8=","m":{"a":1},"l":["x","y"],"s":[2,1],"t":[1,"z"],"v":"C:\\temp"}
+{"k":2,"b":"AAAA","m":{},"l":[],"s":[],"t":null,"v":"say \"C:\\temp\""}
+"""
+
+
+@pytest.mark.parametrize("name, content", [("unloaded.csv", DSBULK), ("unloaded.json", DSBULK_JSON)])
+def test_files_of_dsbulk_need_no_option(cluster, tmp_path, name, content):
+    table = "shop." + name.replace(".", "_")
+    cql(cluster, "-e", f"CREATE TABLE {table} (k int PRIMARY KEY, b blob, m map<text, int>, l list<text>, s set<int>, "
+        "t tuple<int, text>, v text)")
+    (tmp_path / name).write_text(content)
+    done = run(cluster, "import", table, tmp_path / name)
+    assert done.returncode == 0 and "base64" in done.stderr, done.stderr
+    assert rows(cluster, f"SELECT b, m, l, s, t, v FROM {table} WHERE k = 1") == [
+        {"b": "0x00ff", "m": {"a": 1}, "l": ["x", "y"], "s": [1, 2], "t": [1, "z"], "v": "C:\\temp"}]
+    assert rows(cluster, f"SELECT b, v FROM {table} WHERE k = 2") == [{"b": "0x000000", "v": 'say "C:\\temp"'}]
+
+
+@pytest.mark.parametrize("kind", ["int", "date", "timestamp", "uuid", "boolean", "blob", "inet", "list<int>"])
+def test_a_word_for_null_names_its_option(cluster, kind):
+    table = "shop.null_" + kind.split("<")[0]
+    cql(cluster, "-e", f"CREATE TABLE {table} (k int PRIMARY KEY, v {kind})")
+    refused = run(cluster, "import", table, "-", input="1,NULL\n")
+    assert refused.returncode == 1 and "--null 'NULL'" in refused.stderr, refused.stderr
+    assert run(cluster, "import", table, "-", "--null", "NULL", input="1,NULL\n").returncode == 0
+
+
+def test_formulas_stay_text_in_spreadsheets_and_come_back(cluster, tmp_path):
+    texts = ["=1+1", "+49 30", "-x", "@SUM(A1,A2)", "'=quoted", "'tis", '5" pipe']
+    cql(cluster, "-e", 'CREATE TABLE shop.cells (k int PRIMARY KEY, "=v" text)')
+    lines = "".join(json.dumps({"k": -k, "=v": text}) + "\n" for k, text in enumerate(texts))
+    assert run(cluster, "import", "shop.cells", "-", "--format", "jsonl", input=lines).returncode == 0
+    stored = rows(cluster, "SELECT * FROM shop.cells")
+    for options in [], ["--spreadsheet"]:
+        path = tmp_path / f"cells{len(options)}.csv"
+        done = run(cluster, "export", "shop.cells", path, "--header", *options)
+        assert done.returncode == 0 and ("as formulas: 5. --spreadsheet" in done.stderr) == (not options), done.stderr
+        cells = dict(csv.reader(path.read_text("utf-8-sig").splitlines()))
+        assert [cells[str(-k)] for k in range(7)] == (["'" + text for text in texts[:5]] + texts[5:] if options else texts)
+        assert cells["k"] == ("'=v" if options else "=v")
+        cql(cluster, "-e", "TRUNCATE shop.cells")
+        assert run(cluster, "import", "shop.cells", path).returncode == 0
+        assert rows(cluster, "SELECT * FROM shop.cells") == stored
+    cql(cluster, "-e", "TRUNCATE shop.cells")
+    assert run(cluster, "import", "shop.cells", path, "--no-spreadsheet").returncode == 0
+    assert rows(cluster, 'SELECT "=v" FROM shop.cells WHERE k = 0') == [{"=v": "'=1+1"}]
+
+
 @pytest.mark.parametrize("name, encoding, begin, row, separator, end", [
     ("wide.csv", "utf-16", "k;v\r\n", "{k};ü{k}\r\n", "", ""), ("old.csv", "utf-8", "", "{k}|ü{k}\r", "", ""),
     ("array.json", "utf-8", "[", '{{"k":{k},\n"v":"ü{k}"}}', ",", "]")])

@@ -6,6 +6,8 @@ namespace asterism {
 namespace {
 
 constexpr const char* too_long = "a record of over 16 MiB";
+constexpr const char* escaped_quote =
+    "a quote behind a backslash: --escape '\\' reads such files; --escape dsbulk where only quoted fields have escapes";
 
 bool is_blank(char c) { return c == ' ' || c == '\t'; }
 bool is_blank(const char* from, const char* to) {
@@ -78,7 +80,8 @@ size_t unescape(char* text, size_t size, char escape) {
 }
 
 CsvReader::CsvReader(CsvDialect dialect) : dialect_(dialect) {
-  for (char c : {dialect.delimiter, dialect.escape, '"', '\n', '\r'}) special_[static_cast<uint8_t>(c)] = true;
+  for (char c : {dialect.delimiter, '"', '\n', '\r'}) special_[static_cast<uint8_t>(c)] = true;
+  if (!dialect.in_quotes_only) special_[static_cast<uint8_t>(dialect.escape)] = true;
 }
 
 CsvReader::Found CsvReader::take(char* data, size_t size, bool last) {
@@ -128,15 +131,17 @@ CsvReader::Found CsvReader::scan(const Window& in) {
 
 const char* CsvReader::take_plain(const Window& in, const char* at, Raw& raw, Found& found) {
   const char* const field = at;
-  while (true) {
+  for (bool first = true;; first = false) {
     while (at < in.end && !special_[static_cast<uint8_t>(*at)]) ++at;
     if (at == in.end || *at == dialect_.delimiter || *at == '\n' || *at == '\r') break;
     if (*at == '"') {
-      if (is_blank(field, at)) return take_quoted(in, at, raw, found);
-      found = bad(in, at,
-                  at[-1] == '\\' && !escapes() ? "a quote behind a backslash: --escape '\\' reads such files"
-                                               : "a quote within a field that does not begin with one");
-      return nullptr;
+      if (first && is_blank(field, at)) return take_quoted(in, at, raw, found);
+      if (at[-1] == '\\' && !escapes()) {
+        found = bad(in, at, escaped_quote);
+        return nullptr;
+      }
+      ++at;
+      continue;
     }
     raw.escaped = true;
     at = std::min(at + 2, in.end);
@@ -169,7 +174,7 @@ const char* CsvReader::take_quoted(const Window& in, const char* at, Raw& raw, F
   if (at == in.end || *at == dialect_.delimiter || *at == '\n' || *at == '\r') return at;
   found =
       bad(in, closed,
-          closed[-2] == '\\' && !escapes() ? "a quote behind a backslash: --escape '\\' reads such files"
+          closed[-2] == '\\' && !escapes() ? escaped_quote
                                            : "a closing quote must be followed by a delimiter or the end of the line");
   return nullptr;
 }
@@ -227,6 +232,11 @@ CsvReader::Found CsvReader::bad(const Window& in, const char* at, std::string re
   next_line_ += count_lines(in.begin, behind);
   consumed_ = static_cast<size_t>(behind - in.data);
   return Found::bad;
+}
+
+bool needs_text_mark(BytesView text) {
+  const size_t first = text.find_first_not_of(text_mark);
+  return first != BytesView::npos && BytesView("=+-@\t\r").contains(text[first]);
 }
 
 void append_csv(BytesView text, CsvDialect dialect, bool quotes, std::string& out) {

@@ -1,6 +1,6 @@
 // CSV as RFC 4180 has it, and as people write it: records end with LF, CRLF or CR; a quoted field may hold delimiters,
 // line ends and quotes, doubled or behind an escape character. A quote within a field that does not begin with one is
-// an error. Lines that are empty, or hold nothing but blanks and delimiters, are no records. Pure.
+// text. Lines that are empty, or hold nothing but blanks and delimiters, are no records. Pure.
 #pragma once
 
 #include <array>
@@ -21,6 +21,8 @@ struct CsvDialect {
   char escape = '"';
   /// Fields are escaped once more, as cqlsh's COPY TO does.
   bool twice = false;
+  /// The escape character is text outside of quotes, as in the files of dsbulk.
+  bool in_quotes_only = false;
   bool operator==(const CsvDialect&) const = default;
 };
 
@@ -95,6 +97,12 @@ class CsvReader {
 
 /// Removes each `escape` in place; the size that is left. Where it is \, its letters become what they stand for.
 size_t unescape(char* text, size_t size, char escape);
+
+/// Spreadsheets run a cell that begins with =, +, - or @ as a formula, unless this mark is in front.
+inline constexpr char text_mark = '\'';
+/// Also true where marks are in front already, so that removing one mark always gives the text back.
+bool needs_text_mark(BytesView text);
+inline bool has_text_mark(BytesView text) { return text.starts_with(text_mark) && needs_text_mark(text); }
 
 /// Appends the field, in quotes where it needs them or `quotes` wants them.
 void append_csv(BytesView text, CsvDialect dialect, bool quotes, std::string& out);

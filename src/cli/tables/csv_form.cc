@@ -142,6 +142,20 @@ Reading best_reading(const Sample& sample, const TableInfo& table, const CsvForm
   return std::move(*best);
 }
 
+/// Of a file in which collections are JSON with backslashes before its quotes. Nothing where that explains no error.
+std::optional<Reading> dsbulk_reading(const Reading& usual, const Sample& sample, const TableInfo& table,
+                                      CsvFormAsked asked) {
+  const auto is_nested = [](const TableColumn& column) { return !column.type.arguments().empty(); };
+  if (asked.escape_said || !usual.error || std::ranges::none_of(table.columns, is_nested)) return std::nullopt;
+  if (!sample.text.contains(R"("{\")") && !sample.text.contains(R"("[\")") && !sample.text.contains(R"(\"]")"))
+    return std::nullopt;
+  asked.dialect.escape = '\\';
+  asked.dialect.in_quotes_only = true;
+  Reading reading = best_reading(sample, table, asked);
+  if (reading.records.size() <= usual.records.size()) return std::nullopt;
+  return reading;
+}
+
 /// Whether records in front of the header could be rows too.
 bool rows_above(const Reading& reading, const TableInfo& table, const CsvFormAsked& asked) {
   auto encoder = encoder_for(table, asked.columns, asked.rows);
@@ -198,7 +212,7 @@ void note_quotes(const Reading& reading, const CsvFormAsked& asked, CsvForm& for
 void note_escapes(BytesView sample, const CsvFormAsked& asked, CsvForm& form) {
   if (asked.dialect.escape != '"' && asked.dialect.escape != '\\') return;
   const size_t each = asked.dialect.escape == '"' ? 2 : 4;
-  if (asked.dialect.twice) return;
+  if (asked.dialect.twice || asked.dialect.in_quotes_only) return;
   bool any = false;
   for (size_t at = sample.find('\\'); at != BytesView::npos; at = sample.find('\\', at)) {
     const size_t end = std::min(sample.find_first_not_of('\\', at), sample.size());
@@ -227,7 +241,12 @@ Result<std::optional<CsvForm>> find_csv_form(BytesView sample, bool whole, const
     form.line = 2;
     sample.remove_prefix(form.begin);
   }
-  const Reading reading = best_reading({sample, whole, form.line}, table, known);
+  Reading reading = best_reading({sample, whole, form.line}, table, known);
+  if (auto other = dsbulk_reading(reading, {sample, whole, form.line}, table, known)) {
+    reading = std::move(*other);
+    known.dialect = reading.dialect;
+    form.notes.emplace_back("collections are JSON with escaped quotes, as with --escape dsbulk");
+  }
   if (reading.records.empty() && !reading.error && !whole) return std::nullopt;
   form.dialect = reading.dialect;
   form.names = asked.columns;

@@ -21,7 +21,7 @@ struct CsvForm {
 /// The settings given by options.
 struct CsvFormAsked {
   CsvDialect dialect;
-  bool delimiter_said = false;
+  bool delimiter_said = false, escape_said = false;
   std::optional<bool> header;
   std::vector<std::string> columns;
   RowEncoderOptions rows;

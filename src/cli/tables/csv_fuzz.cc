@@ -48,5 +48,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   }
   ASSERT(records_of(written, written.size() + 1, dialect) == records);
   (void)records_of(text, text.size() + 1, {',', false, '\\', true});
+  (void)records_of(text, text.size() + 1, {.escape = '\\', .in_quotes_only = true});
   return 0;
 }

@@ -55,6 +55,8 @@ TEST(Csv, RecordsAsPeopleWriteThem) {
         << "blank lines are none";
     EXPECT_EQ(read("a, \"b, c\" , d\n", piece), (Records{{"a", "b, c'", " d"}}))
         << "blanks around quotes belong to no field";
+    EXPECT_EQ(read("1,5\" pipe,a \"\"b\"\n2,6\"", piece), (Records{{"1", "5\" pipe", "a \"\"b\""}, {"2", "6\""}}))
+        << "a quote within a field is text";
     EXPECT_EQ(read("\"\"\n\" \",\n", piece), (Records{{"'"}, {" '", ""}})) << "quotes say that a blank is meant";
   }
 }
@@ -73,6 +75,8 @@ TEST(Csv, EscapesOfTheDialect) {
         << "letters mean something behind \\ only";
     EXPECT_EQ(read(R"(C:\\\\temp,a\\nb,\\xa0)", piece, {',', false, '\\', true}),
               (Records{{"C:\\temp", "a\nb", "\u00a0"}}));
+    EXPECT_EQ(read(R"(C:\temp\,"\"C:\\temp\"")", piece, {.escape = '\\', .in_quotes_only = true}),
+              (Records{{"C:\\temp\\", "\"C:\\temp\"'"}}));
   }
   CsvReader reader;
   for (std::string text : {R"(a,say \"hi\")", R"("say \"hi\"",a)"}) {
@@ -86,7 +90,7 @@ TEST(Csv, EscapesOfTheDialect) {
 
 TEST(Csv, ErrorsNameLineAndColumnAndReadingGoesOn) {
   for (size_t piece : {size_t{1}, size_t{4}, SIZE_MAX}) {
-    EXPECT_EQ(read("a\nb,c\"d\ne\n", piece), (Records{{"a"}, {"!2:4"}, {"e"}}));
+    EXPECT_EQ(read("a\nb,c\\\"d\ne\n", piece), (Records{{"a"}, {"!2:5"}, {"e"}}));
     EXPECT_EQ(read("\"x\ny\"z,1\nok\n", piece), (Records{{"!2:3"}, {"ok"}}));
     EXPECT_EQ(read("a\nb,\"c\nd\ne", piece), (Records{{"a"}, {"!2:3"}, {"d"}, {"e"}})) << "a quote that never closes";
   }

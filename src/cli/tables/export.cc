@@ -13,6 +13,7 @@
 #include "datastore/cql/parser.h"
 #include "runtime/real/files.h"
 #include "runtime/real/system_file.h"
+#include "runtime/real/text_decoder.h"
 
 namespace asterism {
 namespace {
@@ -28,7 +29,7 @@ constexpr int range_bits = 58;  // no range is wider than this many bits of toke
 struct ExportOptions {
   CqlAccessOptions access;
   std::string table, file, format, columns, delimiter = ",", escape = "\"", null_text, consistency = "LOCAL_QUORUM";
-  bool header = false, json = false;
+  bool header = false, json = false, spreadsheet = false;
   uint32_t concurrency = 8;
 
   bool to_stdout() const { return file == "-"; }
@@ -55,6 +56,8 @@ class ExportRun {
 
   Task<Status> run();
   std::string summary() const;
+  /// Cells that a spreadsheet would run.
+  uint64_t formulas() const { return formulas_; }
 
  private:
   struct Node {
@@ -72,6 +75,7 @@ class ExportRun {
   Task<Status> export_range(TokenRange range);
   Task<Result<cql::CqlReply>> page(const TokenRange& range, const std::string& text, cql::CqlQueryOptions query);
   void append_header();
+  void protect(std::string& text);
   void append_rows(const wire::Rows& rows);
   void append_row(const std::vector<std::optional<BytesView>>& cells);
   void show();
@@ -90,7 +94,7 @@ class ExportRun {
   size_t next_range_ = 0, ranges_done_ = 0;
   Descriptor part_;
   std::string out_;
-  uint64_t rows_ = 0, bytes_ = 0;
+  uint64_t rows_ = 0, bytes_ = 0, formulas_ = 0;
   std::optional<Error> failure_;
   Instant begun_{0}, shown_{0};
   ProgressBar bar_;
@@ -206,11 +210,22 @@ Task<void> ExportRun::work() {
   }
 }
 
+void ExportRun::protect(std::string& text) {
+  if (!needs_text_mark(text)) return;
+  if (options_.spreadsheet)
+    text.insert(text.begin(), text_mark);
+  else if (text[0] != text_mark)
+    ++formulas_;
+}
+
 void ExportRun::append_header() {
+  if (options_.spreadsheet) out_ += byte_order_mark;
   if (!options_.header || options_.jsonl()) return;
   for (size_t i = 0; i < columns_.size(); ++i) {
     if (i > 0) out_ += options_.delimiter;
-    append_csv(columns_[i].name, options_.dialect(), false, out_);
+    std::string name = columns_[i].name;
+    protect(name);
+    append_csv(name, options_.dialect(), false, out_);
   }
   out_ += '\n';
 }
@@ -241,7 +256,9 @@ void ExportRun::append_row(const std::vector<std::optional<BytesView>>& cells) {
       out_ += options_.null_text;
       continue;
     }
-    const std::string text = csv_value(column.type, *cells[i]);
+    std::string text = csv_value(column.type, *cells[i]);
+    const datastore::TypeKind kind = column.type.kind();
+    if (kind == datastore::TypeKind::text || kind == datastore::TypeKind::ascii) protect(text);
     // A record of nothing but blanks is none, unless it has quotes.
     append_csv(text, dialect, trimmed(text).empty() || text == options_.null_text, out_);
   }
@@ -307,6 +324,10 @@ int run_export(ExportOptions& options) {
     print_error("--escape takes one character, such as '\\'");
     return 2;
   }
+  if (options.spreadsheet && options.jsonl()) {
+    print_error("--spreadsheet is for CSV, and the format is JSON lines");
+    return 2;
+  }
   RealCore core;
   ExportRun run(core, options);
   bool interrupted = false;
@@ -320,6 +341,9 @@ int run_export(ExportOptions& options) {
     print_error(done->error().message);
     return 1;
   }
+  if (run.formulas() > 0)
+    print_error(fmt::format("cells that a spreadsheet would run as formulas: {}. --spreadsheet marks them as text",
+                            with_commas(run.formulas())));
   // Standard output is the rows' where they go there.
   options.to_stdout() ? (void)write_descriptor(2, run.summary() + "\n") : print_line(run.summary());
   return 0;
@@ -337,6 +361,8 @@ void add_export(CLI::App& app, Chosen& chosen) {
   command->add_option("--format", options->format, "csv or jsonl (by the file's name; else csv)")
       ->check(CLI::IsMember({"csv", "jsonl"}));
   command->add_flag("--header", options->header, "Name the columns in the first record of the CSV");
+  command->add_flag("--spreadsheet", options->spreadsheet,
+                    "Put ' in front of text that a spreadsheet would run as a formula; import removes it again");
   command->add_option("--columns", options->columns, "a,b,c: these columns (all: key first, then by name)");
   command->add_option("--delimiter", options->delimiter, "Between the fields of CSV; \\t for tabs")
       ->capture_default_str();

@@ -12,7 +12,7 @@ namespace {
 struct ImportArguments {
   ImportOptions options;
   std::string consistency = "LOCAL_QUORUM";
-  bool header = false, no_header = false;
+  bool header = false, no_header = false, spreadsheet = false, no_spreadsheet = false;
 };
 
 /// One character, also where \t stands for a tab and two backslashes for one. Empty: it is none.
@@ -27,6 +27,7 @@ Status check_import(ImportArguments& given) {
   ImportOptions& options = given.options;
   InputForm& form = options.form;
   if (given.header || given.no_header) options.header = given.header;
+  if (given.spreadsheet || given.no_spreadsheet) form.marks = given.spreadsheet ? "removed" : "kept";
   if (!form.delimiter.empty()) {
     const bool blank = form.delimiter.size() > 1 && form.delimiter.ends_with(' ');
     if (blank) form.delimiter.pop_back();
@@ -36,10 +37,10 @@ Status check_import(ImportArguments& given) {
                   "--delimiter takes one character, such as ; or \\t, and a blank where one is behind each");
     if (blank) form.delimiter += ' ';
   }
-  if (!form.escape.empty() && form.escape != cqlsh_escape) {
+  if (!form.escape.empty() && form.escape != cqlsh_escape && form.escape != dsbulk_escape) {
     form.escape = one_character(form.escape);
     if (form.escape.empty() || form.escape == form.delimiter)
-      return fail(ErrorCode::invalid_argument, "--escape takes one character, such as '\\', or cqlsh");
+      return fail(ErrorCode::invalid_argument, "--escape takes one character, such as '\\', or cqlsh or dsbulk");
   }
   if (!cql::wire::parse(given.consistency, options.consistency))
     return fail(ErrorCode::invalid_argument, "{} is no consistency level: try ONE, QUORUM or LOCAL_QUORUM",
@@ -66,6 +67,39 @@ int run_import(ImportArguments& given) {
   return 1;
 }
 
+/// The options that say how the file is written.
+void add_form_options(CLI::App& import, ImportArguments& given) {
+  ImportOptions& options = given.options;
+  import.add_option("--delimiter", options.form.delimiter,
+                    "Between the fields of CSV; \\t for tabs (found among , ; tab and |)");
+  import.add_option(
+      "--escape", options.form.escape,
+      "The character that escapes quotes in CSV, such as '\\'; cqlsh or dsbulk for their files (quotes are doubled)");
+  import.add_option("--encoding", options.form.encoding,
+                    "Of the text, such as windows-1252 (UTF-8, or what its byte order mark says)");
+  import
+      .add_option("--decimal", options.form.decimal,
+                  "The decimal separator: with , 1.234,50 is 1234.50 (a point, and no thousands)")
+      ->check(CLI::IsMember({",", "."}));
+  import
+      .add_option(
+          "--dates", options.form.dates,
+          "iso, dmy (31/12/2026), mdy, serial (46387, as spreadsheets count days) or unix (seconds); without it "
+          "an ambiguous date is an error")
+      ->check(CLI::IsMember({"iso", "dmy", "mdy", "serial", "unix"}));
+  import
+      .add_option(
+          "--null", options.null_text,
+          "The unquoted CSV field that leaves its column as it is; with '\"\"' quoted ones that are empty do, too")
+      ->capture_default_str();
+  import.add_option("--blobs", options.form.blobs, "hex or base64 (found in the first records; else hex)")
+      ->check(CLI::IsMember({"hex", "base64"}));
+  CLI::Option* spreadsheet =
+      import.add_flag("--spreadsheet", given.spreadsheet,
+                      "Remove the ' in front of text that looks like a formula (where the file has a byte order mark)");
+  import.add_flag("--no-spreadsheet", given.no_spreadsheet, "Keep it")->excludes(spreadsheet);
+}
+
 }  // namespace
 
 void add_import(CLI::App& app, Chosen& chosen) {
@@ -85,28 +119,7 @@ void add_import(CLI::App& app, Chosen& chosen) {
   import->add_option("--columns", options.columns,
                      "a,b,c: the columns of the fields (the header's; else all, key first, then by name)");
   import->add_flag("--skip-unknown", options.skip_unknown, "Leave out columns of the file that the table lacks");
-  import->add_option("--delimiter", options.form.delimiter,
-                     "Between the fields of CSV; \\t for tabs (found among , ; tab and |)");
-  import->add_option(
-      "--escape", options.form.escape,
-      "The character that escapes quotes in CSV, such as '\\'; cqlsh for files of its COPY TO (quotes are doubled)");
-  import->add_option("--encoding", options.form.encoding,
-                     "Of the text, such as windows-1252 (UTF-8, or what its byte order mark says)");
-  import
-      ->add_option("--decimal", options.form.decimal,
-                   "The decimal separator: with , 1.234,50 is 1234.50 (a point, and no thousands)")
-      ->check(CLI::IsMember({",", "."}));
-  import
-      ->add_option(
-          "--dates", options.form.dates,
-          "iso, dmy (31/12/2026), mdy, serial (46387, as spreadsheets count days) or unix (seconds); without it "
-          "an ambiguous date is an error")
-      ->check(CLI::IsMember({"iso", "dmy", "mdy", "serial", "unix"}));
-  import
-      ->add_option(
-          "--null", options.null_text,
-          "The unquoted CSV field that leaves its column as it is; with '\"\"' quoted ones that are empty do, too")
-      ->capture_default_str();
+  add_form_options(*import, *given);
   import->add_flag("--resume", options.resume, "Go on with an import of this file that did not end");
   import->add_option("--max-errors", options.errors_max, "Rows that may be rejected before the import stops")
       ->capture_default_str();

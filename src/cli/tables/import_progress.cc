@@ -20,7 +20,8 @@ std::string text_in(const boost::json::value* value, bool& ok) {
 
 constexpr std::pair<const char*, std::string InputForm::*> form_members[] = {
     {"encoding", &InputForm::encoding}, {"delimiter", &InputForm::delimiter}, {"escape", &InputForm::escape},
-    {"decimal", &InputForm::decimal},   {"dates", &InputForm::dates},         {"layout", &InputForm::layout}};
+    {"decimal", &InputForm::decimal},   {"dates", &InputForm::dates},         {"layout", &InputForm::layout},
+    {"blobs", &InputForm::blobs},       {"marks", &InputForm::marks}};
 
 }  // namespace
 
@@ -87,7 +88,8 @@ Result<ImportRecord> ImportRecord::parse(BytesView text) {
   if (const boost::json::value* form = object->if_contains("form"); ok && form && form->is_object()) {
     record.form.emplace();
     for (const auto& [name, member] : form_members)
-      (*record.form).*member = text_in(form->get_object().if_contains(name), ok);
+      if (const boost::json::value* said = form->get_object().if_contains(name))
+        (*record.form).*member = text_in(said, ok);
   }
   if (!ok || version != 1) return fail(ErrorCode::corrupt, "its members are not those of an import's progress");
   return record;

@@ -21,9 +21,11 @@ struct ImportPosition {
 
 /// How the input is written: as given by options or detected. Empty means the default: UTF-8, a comma, doubled
 /// quotes and values as CQL has them.
-inline constexpr const char* cqlsh_escape = "cqlsh";  // backslashes, twice
+inline constexpr const char* cqlsh_escape = "cqlsh";    // backslashes, twice
+inline constexpr const char* dsbulk_escape = "dsbulk";  // backslashes, within quotes
 struct InputForm {
-  std::string encoding{}, delimiter{}, escape{}, decimal{}, dates{};
+  std::string encoding{}, delimiter{}, escape{}, decimal{}, dates{}, blobs{};
+  std::string marks{};   // in front of formulas: "removed" or "kept"
   std::string layout{};  // of JSON: "lines" or "elements"
 
   /// " encoding=windows-1252 delimiter=;", as far as it is said.

@@ -11,7 +11,7 @@ namespace asterism {
 namespace {
 
 constexpr size_t piece_bytes = 1 << 20, stretch_bytes = 256 << 10;
-constexpr size_t stretches_max = 64, rejected_bytes_shown = 200;
+constexpr size_t stretches_max = 64, rejected_bytes_shown = 200, sampled_records = 100;
 constexpr Duration input_wait = 100ms;
 constexpr size_t mark_bytes_max = 4;
 
@@ -109,6 +109,7 @@ Task<Status> ImportRun::take_header() {
   if (marked) {
     at_ += byte_order_mark.size();
     offset_ += byte_order_mark.size();
+    if (form_.marks.empty() && !jsonl_) form_.marks = "removed";
   }
   record_.columns = split_names(options_.columns);
   if (!jsonl_ && options_.format.empty() && folded(options_.file).ends_with(".json"))
@@ -123,6 +124,7 @@ Task<Status> ImportRun::take_csv_header() {
   CsvFormAsked asked;
   asked.dialect = dialect();
   asked.delimiter_said = !form_.delimiter.empty();
+  asked.escape_said = !form_.escape.empty();
   asked.header = options_.header;
   asked.columns = record_.columns;
   asked.rows = row_options();
@@ -133,6 +135,7 @@ Task<Status> ImportRun::take_csv_header() {
       CsvForm& form = **found;
       for (const std::string& words : form.notes) note(words);
       form_.delimiter = std::string(1, form.dialect.delimiter) + (form.dialect.blank ? " " : "");
+      if (form.dialect.in_quotes_only) form_.escape = dsbulk_escape;
       record_.columns = std::move(form.names);
       names_line_ = form.names_line;
       at_ += form.begin;
@@ -142,6 +145,50 @@ Task<Status> ImportRun::take_csv_header() {
     }
     CO_TRY_STATUS(co_await fill());
   }
+}
+
+/// Of the first records, with blobs read in that form.
+size_t ImportRun::rows_that_fit(ValueForms::Blobs blobs) const {
+  RowEncoderOptions rows = row_options();
+  rows.forms.blobs = blobs;
+  auto columns = match_columns(table_, record_.columns, rows);
+  auto encoder = columns ? RowEncoder::create(table_, std::move(*columns), std::move(rows)) : fail(columns.error());
+  if (!encoder) return 0;
+  std::string sample = window_.substr(at_);
+  CsvReader csv(dialect());
+  JsonReader json(form_.layout != "elements");
+  size_t fit = 0;
+  for (size_t at = 0, count = 0; count < sampled_records; ++count) {
+    if (jsonl_) {
+      if (json.take(std::string_view(sample).substr(at), last_) != JsonReader::Found::record) break;
+      at += json.consumed();
+      fit += encoder->encode_json(json.text()) ? 1 : 0;
+    } else {
+      if (csv.take(sample.data() + at, sample.size() - at, last_) != CsvReader::Found::record) break;
+      at += csv.consumed();
+      fit += encoder->encode_csv(csv.fields()) ? 1 : 0;
+    }
+  }
+  return fit;
+}
+
+/// One form holds for the whole file, since some values are both hex and base64.
+void ImportRun::find_blobs() {
+  const auto has_blobs = [](const TableColumn& column) { return column.type.mentions(datastore::TypeKind::blob); };
+  if (!form_.blobs.empty() || std::ranges::none_of(table_.columns, has_blobs)) return;
+  const size_t as_hex = rows_that_fit(ValueForms::Blobs::hex);
+  const size_t as_base64 = rows_that_fit(ValueForms::Blobs::likely_base64);
+  if (as_base64 < as_hex || (as_base64 == as_hex && form_.escape != dsbulk_escape)) return;
+  form_.blobs = "base64";
+  note("blobs are read as base64 (--blobs decides)");
+}
+
+void ImportRun::note_text_marks() {
+  marks_noted_ = true;
+  if (!options_.form.marks.empty()) return;
+  note(fmt::format("line {} has a ' in front of a formula: {}", csv_.line(),
+                   form_.marks == "removed" ? "such marks are removed (--no-spreadsheet keeps them)"
+                                            : "such marks are kept (--spreadsheet removes them)"));
 }
 
 Task<Status> ImportRun::send_rows() {
@@ -195,7 +242,9 @@ ImportRun::Step ImportRun::next_csv() {
   if (found == CsvReader::Found::nothing) return Step::nothing;
   if (found == CsvReader::Found::bad)
     return reject(csv_.error().line, csv_.error().column, "", csv_.error().reason, {data, size});
-  if (encoder_->encode_csv(csv_.fields())) return Step::row;
+  const bool encoded = encoder_->encode_csv(csv_.fields());
+  if (encoder_->saw_text_mark() && !marks_noted_) note_text_marks();
+  if (encoded) return Step::row;
   return reject(csv_.line(), 0, encoder_->error().column, encoder_->error().reason, line_of(csv_.fields(), dialect()));
 }
 

@@ -63,7 +63,8 @@ CsvDialect ImportRun::dialect() const {
   if (!form_.delimiter.empty()) dialect.delimiter = form_.delimiter[0];
   dialect.blank = form_.delimiter.size() > 1;
   dialect.twice = form_.escape == cqlsh_escape;
-  if (!form_.escape.empty()) dialect.escape = dialect.twice ? '\\' : form_.escape[0];
+  dialect.in_quotes_only = form_.escape == dsbulk_escape;
+  if (!form_.escape.empty()) dialect.escape = form_.escape.size() > 1 ? '\\' : form_.escape[0];
   return dialect;
 }
 
@@ -72,6 +73,8 @@ RowEncoderOptions ImportRun::row_options() const {
   rows.null_text = options_.null_text;
   if (!form_.decimal.empty()) rows.forms.decimal = form_.decimal[0];
   rows.forms.dates = parse_dates(form_.dates).value_or(ValueForms::Dates::unsaid);
+  if (form_.blobs == "base64") rows.forms.blobs = ValueForms::Blobs::base64;
+  rows.remove_text_marks = form_.marks == "removed";
   rows.skip_unknown = options_.skip_unknown;
   return rows;
 }
@@ -188,6 +191,7 @@ Task<Status> ImportRun::run() {
   uint64_t line = record_.position.line;
   if (!resumed_) {
     CO_TRY_STATUS(co_await take_header());
+    find_blobs();
     line = csv_.next_line();
   }
   csv_ = CsvReader(dialect());

@@ -72,6 +72,9 @@ class ImportRun {
   /// Finds how the input is written, and goes behind its header.
   Task<Status> take_header();
   Task<Status> take_csv_header();
+  void find_blobs();
+  size_t rows_that_fit(ValueForms::Blobs blobs) const;
+  void note_text_marks();
   void note(std::string_view words) const;
   Task<Status> send_rows();
   enum class Step : uint8_t { row, rejected, nothing };
@@ -109,6 +112,7 @@ class ImportRun {
   Channel<Bytes> pieces_{2};
   std::optional<Error> read_error_;
   bool jsonl_ = false;
+  bool marks_noted_ = false;
   InputForm form_;
   TextDecoder decoder_;
   uint64_t names_line_ = 0;  // of the header; 0: there is none

@@ -157,9 +157,24 @@ bool RowEncoder::put(size_t at, BytesView bytes) {
   return true;
 }
 
+/// Collections and tuples are written as in CQL, or as JSON.
+Result<Bytes> RowEncoder::read_field(const datastore::DataType& type, BytesView text) {
+  auto bytes = read_value(type, text, options_.forms);
+  if (bytes) return bytes;
+  if (is_null_word(trimmed(text)))
+    return fail(ErrorCode::invalid_argument, "{}; --null '{}' takes it for nothing", bytes.error().message, text);
+  const boost::json::value* json = type.arguments().empty() ? nullptr : json_.parse(text);
+  if (json != nullptr && json->is_structured()) return from_json(type, *json, options_.forms);
+  return bytes;
+}
+
 bool RowEncoder::put_text(size_t at, BytesView text) {
   Column& column = columns_[at];
   const TypeKind kind = column.column.type.kind();
+  if ((kind == TypeKind::text || kind == TypeKind::ascii) && has_text_mark(text)) {
+    saw_text_mark_ = true;
+    if (options_.remove_text_marks) text.remove_prefix(1);
+  }
   const size_t begin = values_.size();
   if (append_fast(kind, text, values_)) {
     column.begin = begin + 4;
@@ -169,7 +184,7 @@ bool RowEncoder::put_text(size_t at, BytesView text) {
   values_.resize(begin);
   if (trimmed(text).empty() && kind != TypeKind::text && kind != TypeKind::ascii && kind != TypeKind::blob)
     return put_null(at);
-  const auto bytes = read_value(column.column.type, text, options_.forms);
+  const auto bytes = read_field(column.column.type, text);
   if (!bytes) return wrong(at, seen_utf8_ && !is_utf8(text) ? no_utf8(text, true) : bytes.error().message);
   seen_utf8_ |= kind == TypeKind::text;  // ASCII took the fast path
   return put(at, *bytes);

@@ -27,6 +27,7 @@ struct RowEncoderOptions {
   ValueForms forms{};
   bool skip_unknown = false;  // skips fields without a column, instead of failing
   std::vector<SkippedField> skipped{};
+  bool remove_text_marks = false;  // of CSV: see text_mark
 };
 
 /// The columns that fields with these names mean, which puts those that are none's into `options`; all of the table's
@@ -53,6 +54,8 @@ class RowEncoder {
   int64_t token() const;
   /// Why the latest row is none.
   const RowError& error() const { return error_; }
+  /// Whether a text of any row so far had a text_mark, removed or not.
+  bool saw_text_mark() const { return saw_text_mark_; }
 
  private:
   RowEncoder() = default;
@@ -66,6 +69,7 @@ class RowEncoder {
   bool is_null(const CsvField& field) const;
   bool put_null(size_t at);
   bool put_text(size_t at, BytesView text);
+  Result<Bytes> read_field(const datastore::DataType& type, BytesView text);
   bool put(size_t at, BytesView bytes);
   bool wrong(size_t at, std::string reason);
   bool check_key();
@@ -77,6 +81,7 @@ class RowEncoder {
   TableInfo table_;
   Bytes values_;
   RowError error_;
+  bool saw_text_mark_ = false;
   bool seen_utf8_ = false;  // text that is no ASCII
   std::vector<CsvField> kept_;
   JsonParser json_;

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "cli/output.h"
+#include "cli/tables/csv.h"
 #include "cli/tables/text_value.h"
 #include "datastore/cql/lexer.h"
 #include "datastore/cql/parser.h"
@@ -120,6 +121,7 @@ const TableColumn* find_column(const TableInfo& table, std::string_view name) {
     return found == table.columns.end() ? nullptr : &*found;
   };
   if (const TableColumn* column = exact(name)) return column;
+  if (const TableColumn* column = has_text_mark(name) ? exact(name.substr(1)) : nullptr) return column;
   const cql::Token token = cql::Lexer(name).next();
   if (token.is_name() && token.text.size() == name.size())
     if (const TableColumn* column = exact(token.content())) return column;

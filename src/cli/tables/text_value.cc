@@ -12,6 +12,7 @@
 #include "datastore/calendar.h"
 #include "datastore/literal.h"
 #include "datastore/number.h"
+#include "gateway/base64.h"
 
 namespace asterism {
 namespace {
@@ -119,11 +120,7 @@ Result<Bytes> read_written_number(const DataType& type, std::string_view text, c
   if (as_point && *point == text) return point_number(type, text);
   if (as_comma || as_point)
     return wrong("'{}' is {} with --decimal {}", text, as_comma ? *comma : *point, as_comma ? ',' : '.');
-  auto value = point_number(type, text);
-  for (std::string_view word : {"null", "none", "nil", "n/a", "na", "#n/a", "\\n", "-"})
-    if (!value && folded(text) == word)
-      return wrong("{}; --null '{}' takes it for nothing", value.error().message, text);
-  return value;
+  return point_number(type, text);
 }
 
 // --------------------------------------------------------------------------------------------------------- dates
@@ -249,6 +246,17 @@ Result<Bytes> read_boolean(const DataType& type, std::string_view text) {
   return datastore::from_text(type, text);
 }
 
+Result<Bytes> read_blob(std::string_view text, ValueForms::Blobs form) {
+  using enum ValueForms::Blobs;
+  Bytes decoded;
+  if (form == base64 || text.empty())
+    return text.empty() || from_base64(text, decoded, text.size()) ? Result<Bytes>(std::move(decoded))
+                                                                   : wrong("'{}' is no base64", text);
+  auto value = form == hex ? datastore::from_text(TypeKind::blob, text) : wrong("'{}' is no base64", text);
+  if (value || text.starts_with("0x") || is_null_word(text) || !from_base64(text, decoded, text.size())) return value;
+  return form == hex ? wrong("'{}' is no hex: --blobs base64 reads it", text) : Result<Bytes>(std::move(decoded));
+}
+
 /// Of text in UTF-8.
 Result<Bytes> read_valid(const DataType& type, std::string_view text, const ValueForms& forms) {
   const TypeKind kind = type.kind();
@@ -261,6 +269,7 @@ Result<Bytes> read_valid(const DataType& type, std::string_view text, const Valu
   if (is_whole(kind) || is_fraction(kind)) return read_written_number(type, text, forms.decimal);
   if (kind == TypeKind::date || kind == TypeKind::timestamp) return read_date(type, text, forms.dates);
   if (kind == TypeKind::boolean) return read_boolean(type, text);
+  if (kind == TypeKind::blob) return read_blob(text, forms.blobs);
   auto value = datastore::from_text(type, text);
   if (!value && kind == TypeKind::time)
     if (auto minutes = datastore::from_text(type, std::string(text) + ":00")) return minutes;
@@ -291,6 +300,11 @@ std::string_view trimmed(std::string_view text) {
   while (const size_t size = blank_at(false)) text.remove_prefix(size);
   while (const size_t size = blank_at(true)) text.remove_suffix(size);
   return text;
+}
+
+bool is_null_word(std::string_view text) {
+  constexpr std::string_view words[] = {"null", "none", "nil", "n/a", "na", "#n/a", "\\n", "-"};
+  return text.size() <= 4 && std::ranges::count(words, folded(text)) > 0;
 }
 
 std::string likely_encoding(std::string_view text) {

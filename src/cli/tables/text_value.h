@@ -18,6 +18,9 @@ struct ValueForms {
   /// dmy, mdy: day or month first; serial: days since 1899-12-30, as spreadsheets count them; unix: seconds since 1970.
   enum class Dates : uint8_t { unsaid, iso, dmy, mdy, serial, unix };
   Dates dates = Dates::unsaid;
+  /// likely_base64, for finding the form of a file: base64, but for values that look like hex or like null.
+  enum class Blobs : uint8_t { hex, base64, likely_base64 };
+  Blobs blobs = Blobs::hex;
   bool operator==(const ValueForms&) const = default;
 };
 /// "dmy" and the like; nothing where it is none.
@@ -25,6 +28,9 @@ std::optional<ValueForms::Dates> parse_dates(std::string_view word);
 
 /// Without blanks at either end, no-break ones included.
 std::string_view trimmed(std::string_view text);
+
+/// NULL, None, N/A and the like, in any letter case.
+bool is_null_word(std::string_view text);
 
 /// Errors: invalid_argument, which names the option that decides where one does.
 Result<Bytes> read_value(const datastore::DataType& type, std::string_view text, const ValueForms& forms);

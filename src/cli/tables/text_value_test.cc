@@ -32,6 +32,16 @@ TEST(TextValue, NumbersWithOneReading) {
   EXPECT_EQ(read("time", "14:05"), "'14:05:00.000000000'");
 }
 
+TEST(TextValue, BlobsAreHexOrBase64) {
+  const ValueForms base64{.blobs = ValueForms::Blobs::base64};
+  EXPECT_EQ(read("blob", "cafe"), "0xcafe");
+  EXPECT_EQ(read("blob", "cafe", base64), "0x71a7de");
+  EXPECT_EQ(read("blob", "AP8=", base64), "0x00ff");
+  EXPECT_TRUE(names(read("blob", "AP8="), "--blobs base64"));
+  EXPECT_TRUE(names(read("blob", "AP8", base64), "no base64"));
+  EXPECT_FALSE(names(read("blob", "0xZZ"), "base64"));
+}
+
 TEST(TextValue, NumbersWithTwoReadingsNameTheOption) {
   EXPECT_TRUE(names(read("decimal", "12,50"), "is 12.50 with --decimal ,"));
   EXPECT_TRUE(names(read("decimal", "1,234"), "may be 1.234 or 1234"));
@@ -39,7 +49,6 @@ TEST(TextValue, NumbersWithTwoReadingsNameTheOption) {
   EXPECT_TRUE(names(read("double", "1,234.5"), "is 1234.5 with --decimal ."));
   EXPECT_TRUE(names(read("int", "1.000"), "--decimal"));
   EXPECT_TRUE(names(read("bigint", "1.23457E+12"), "lost digits"));
-  EXPECT_TRUE(names(read("int", "NULL"), "--null 'NULL'"));
   const ValueForms comma{.decimal = ','}, point{.decimal = '.'};
   EXPECT_EQ(read("decimal", "-1.234.567,80", comma), "-1234567.80");
   EXPECT_EQ(read("decimal",
