@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "base/result.h"
@@ -28,6 +29,9 @@ void add_man(CLI::App& app, Chosen& chosen);
 
 /// All commands of the program.
 void add_commands(CLI::App& app, Chosen& chosen);
+
+/// After parsing failed: names the first word that is no command or option, and the nearest one that is.
+std::optional<std::string> explain_unknown_word(const CLI::App& app);
 
 const char* version();
 

@@ -4,6 +4,7 @@
 #include <CLI/CLI.hpp>
 
 #include "cli/commands.h"
+#include "cli/output.h"
 
 namespace asterism {
 
@@ -17,7 +18,10 @@ inline int run_command(int count, char** arguments, void (*add_more)(CLI::App&, 
   try {
     app.parse(count, arguments);
   } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? 0 : 2;
+    const auto explained = error.get_exit_code() != 0 ? explain_unknown_word(app) : std::nullopt;
+    if (!explained) return app.exit(error) == 0 ? 0 : 2;
+    print_error(*explained);
+    return 2;
   }
   return chosen();
 }

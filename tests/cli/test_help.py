@@ -81,3 +81,20 @@ def test_fish_reads_its_completions(tmp_path):
     ask = f"source {tmp_path / 'asterism.fish'}; complete -C 'asterism node st'"
     shown = subprocess.run(["fish", "-c", ask], capture_output=True, text=True, check=True)
     assert "start" in shown.stdout
+
+
+@pytest.mark.parametrize("typed, said", [
+    ("stauts", "'stauts' is no command of asterism. Did you mean asterism status?"),
+    ("topic lst", "'lst' is no command of asterism topic. Did you mean asterism topic list?"),
+    ("cqlsh", "Did you mean asterism cql?"),
+    ("decommission n2", "Did you mean asterism node decommission?"),
+    ("repair -pr", "asterism verify compares them"),
+    ("flush", "are on disk already"),
+    ("node xyzzy", "Its commands are start, "),
+    ("up --node 3", "--node is no option of asterism up. Did you mean --nodes?"),
+    ("import a.b c --dilimiter=;", "Did you mean --delimiter?"),
+    ("status --xyzzy", "--help lists them"),
+    ("import a.b", "file is required")])
+def test_a_mistyped_word_is_named_with_the_nearest_one(typed, said):
+    done = subprocess.run([ASTERISM, *typed.split()], capture_output=True, text=True, timeout=30)
+    assert done.returncode == 2 and said in done.stderr, done.stderr
