@@ -4,7 +4,7 @@ import {h, options, put, say} from "./dom";
 import {Levels} from "./levels";
 import {Live} from "./live";
 import type {ClusterEvent, Keyspace, Message, View} from "./model";
-import {changeMembers, Nodes} from "./nodes";
+import {askAndAct, Nodes} from "./nodes";
 import {makePages} from "./pages";
 import {Sky} from "./sky";
 
@@ -28,9 +28,9 @@ function complain(text: string | undefined): void {
   hideProblem = window.setTimeout(() => (problem.hidden = true), 6000);
 }
 const nodes = new Nodes(complain);
-const change = new ChangePanel(async (node) => complain(await changeMembers(node, "cancel")));
+const change = new ChangePanel(async (node) => complain(await askAndAct(node, "cancel")));
 const add = h("button", {type: "button", class: "add", hidden: true, "aria-label": "Add a node"}, "Add a node");
-add.addEventListener("click", async () => complain(await changeMembers("new", "add")));
+add.addEventListener("click", async () => complain(await askAndAct("new", "add")));
 const sky = new Sky((id) => nodes.mark(id));
 const levels = new Levels();
 const pages = makePages(complain);

@@ -122,7 +122,7 @@ export class FilesPage {
 
   private showList(entries: Entry[], more: boolean): void {
     rows(this.entries, entries, this.after ? "There is nothing more." : "This directory is empty.", (entry) => [
-      h("a", {href: address(this.within(entry.name))}, entry.directory ? `${entry.name}/` : entry.name),
+      h("a", {href: address(this.within(entry.name)), title: entry.name}, entry.directory ? `${entry.name}/` : entry.name),
       size(entry), copies(entry), entry.owner, time(entry),
       h("span", {}, h("button", {type: "button", "aria-label": `Rename ${entry.name}`, onclick: () => void this.rename(entry)}, "Rename"),
         h("button", {type: "button", "aria-label": `Delete ${entry.name}`, onclick: () => void this.remove(entry)}, "Delete"))]);

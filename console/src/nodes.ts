@@ -28,10 +28,13 @@ class Sparkline {
 class Toggle {
   readonly element = h("button", {type: "button"});
   private action = "";
+  /** Faults happen without a question only in a trial. */
+  trial = true;
   constructor(private readonly node: string, onError: (text: string) => void) {
     this.element.addEventListener("click", async () => {
       this.element.classList.add("busy");
-      const error = await (this.action in questions ? changeMembers : act)(this.node, this.action);
+      const asks = this.action in questions && !(this.trial && faults.includes(this.action));
+      const error = await (asks ? askAndAct : act)(this.node, this.action);
       this.element.classList.remove("busy");
       if (error) onError(error);
     });
@@ -47,15 +50,19 @@ class Toggle {
   }
 }
 
+const faults = ["kill", "freeze", "cut-off"];
 const questions: Record<string, [question: string, detail: string, yes: string]> = {
+  kill: ["Kill {}?", "Its process ends at once, and its clients lose their connections.", "Kill it"],
+  freeze: ["Freeze {}?", "It answers no request until it is thawed.", "Freeze it"],
+  "cut-off": ["Cut {} off?", "It reaches no other node until it is healed.", "Cut it off"],
   decommission: ["Shall {} leave the cluster?", "Its shards move to the other nodes, then its process ends. Until then it can be turned back.", "Let it leave"],
   remove: ["Remove {}, which is down?", "Its shards come from the other replicas. Data that only it stored is lost.", "Remove it"],
   cancel: ["Turn the change of {} back?", "Shards that have moved move back.", "Turn it back"],
   add: ["Add a node?", "One more process starts on this machine, and some shards of each node move to it.", "Add it"],
 };
 
-/** Begins a change of members after a question. Returns the error, if any. */
-export async function changeMembers(node: string, action: string): Promise<string | undefined> {
+/** Acts on a node after a question. Returns the error, if any. */
+export async function askAndAct(node: string, action: string): Promise<string | undefined> {
   const [question, detail, yes] = questions[action]!;
   return (await confirmed(question.replace("{}", node), detail, yes)) ? act(node, action) : undefined;
 }
@@ -141,7 +148,8 @@ class Card {
   }
 
   private offer(node: ClusterNode, view: View): void {
-    const process = node.process;
+    const process = node.process, trial = view.nodes.every((other) => /^(127\.|::1$)/.test(other.address));
+    for (const toggle of this.toggles) toggle.trial = trial;
     if (!process) return void this.toggles.forEach((toggle) => (toggle.element.disabled = true));
     const alive = process.state !== "down", frozen = process.state === "frozen";
     this.toggles[0]!.set(alive ? "kill" : "start", process.state !== "starting");

@@ -2,6 +2,7 @@
 import {h, options, put, say} from "./dom";
 import {run, type Answer, type Request} from "./live";
 import {milliseconds, type Keyspace} from "./model";
+import {splitStatements} from "./statements";
 
 const consistencies = ["ONE", "TWO", "THREE", "QUORUM", "ALL", "LOCAL_ONE", "LOCAL_QUORUM", "ANY"];
 const historyMax = 100;
@@ -26,6 +27,9 @@ export class Tables {
   private last?: Request;
   private body?: HTMLTableSectionElement;
   private count = 0;
+  /** Of the statement that ran last: the prompt's text in front of it, and which one it is. */
+  private before = "";
+  private place = "";
 
   constructor() {
     options(this.consistency, consistencies);
@@ -34,7 +38,7 @@ export class Tables {
     this.more.hidden = true;
     this.result.hidden = true;
     const form = h("form", {class: "prompt"},
-      h("label", {for: "statement"}, "CQL statement"), this.statement,
+      h("label", {for: "statement"}, "CQL statements"), this.statement,
       h("div", {class: "controls"},
         h("label", {for: "prompt-keyspace"}, "Keyspace"), this.keyspace,
         h("label", {for: "consistency"}, "Consistency"), this.consistency,
@@ -53,7 +57,8 @@ export class Tables {
   setSchema(keyspaces: Keyspace[]): void {
     options(this.keyspace, ["", ...keyspaces.map((keyspace) => keyspace.name)]);
     const open = new Set([...this.tree.querySelectorAll("details[open]")].map((item) => item.getAttribute("data-key")));
-    const first = this.tree.childElementCount === 0 || this.tree.firstElementChild?.tagName === "P";
+    const isNew = this.tree.childElementCount === 0 || this.tree.firstElementChild?.tagName === "P";
+    const first = isNew && keyspaces.length === 1;
     const detail = (key: string, isOpen: boolean, summary: HTMLElement, ...content: HTMLElement[]) =>
         h("details", {"data-key": key, open: isOpen || open.has(key)}, summary, ...content);
     this.tree.replaceChildren(...keyspaces.map((keyspace) => {
@@ -100,17 +105,23 @@ export class Tables {
     if (this.history[this.history.length - 1] !== statement) this.history.push(statement);
     if (this.history.length > historyMax) this.history.shift();
     this.at = this.history.length;
-    this.last = {statement, keyspace: this.keyspace.value, consistency: this.consistency.value, page_size: 100};
-    this.body = undefined;
-    this.count = 0;
-    await this.send(this.last);
+    const statements = splitStatements(statement);
+    for (const [i, {text, offset}] of statements.entries()) {
+      this.last = {statement: text, keyspace: this.keyspace.value, consistency: this.consistency.value, page_size: 100};
+      this.body = undefined;
+      this.count = 0;
+      this.before = statement.slice(0, offset);
+      this.place = statements.length > 1 ? `Statement ${i + 1} of ${statements.length}: ` : "";
+      if (!await this.send(this.last)) return;
+    }
   }
 
   private async next(): Promise<void> {
     if (this.last) await this.send(this.last);
   }
 
-  private async send(request: Request): Promise<void> {
+  /** False after an error. */
+  private async send(request: Request): Promise<boolean> {
     this.runButton.disabled = this.more.disabled = true;
     const answer = await run(request);
     this.runButton.disabled = this.more.disabled = false;
@@ -118,14 +129,22 @@ export class Tables {
     if (answer.kind === "rows") this.rows(answer);
     else if (answer.kind === "error") this.error(answer, request.statement);
     else this.done(answer);
+    return answer.kind !== "error";
   }
 
   private done(answer: Answer): void {
     this.result.hidden = true;
-    if (answer.kind === "keyspace") this.keyspace.value = answer.keyspace ?? "";
+    if (answer.kind === "keyspace") this.use(answer.keyspace ?? "");
     const what = answer.kind === "schema" ? `${[answer.keyspace, answer.name].filter(Boolean).join(".")} ${answer.change}`
                : answer.kind === "keyspace" ? `keyspace ${answer.keyspace}` : "Done";
     this.tell("good", [`${what} in ${milliseconds(answer.ms)}`, ...(answer.warnings ?? [])].join(" · "));
+  }
+
+  /** The keyspace may be newer than the list. */
+  private use(keyspace: string): void {
+    if (![...this.keyspace.options].some((option) => option.value === keyspace))
+      this.keyspace.append(h("option", {value: keyspace}, keyspace));
+    this.keyspace.value = keyspace;
   }
 
   private rows(answer: Answer): void {
@@ -148,20 +167,22 @@ export class Tables {
   }
 
   private error(answer: Answer, statement: string): void {
-    const place = answer.line ? ` at line ${answer.line}, column ${answer.column}` : "";
+    const above = this.before.split("\n"), left = answer.line === 1 ? above[above.length - 1] ?? "" : "";
+    const column = new TextEncoder().encode(left).length + (answer.column ?? 1);
+    const place = answer.line ? ` at line ${above.length - 1 + answer.line}, column ${column}` : "";
     const numbers = (answer as {required?: number; alive?: number});
     const needed = numbers.required === undefined ? "" : ` (${numbers.required} replicas are needed, ${numbers.alive} live)`;
     this.tell("bad", `${answer.name}${place}: ${(answer.message ?? "").replace(/^line \d+:\d+ /, "")}${needed}`);
     this.result.hidden = !answer.line;
     if (!answer.line) return;
     // Columns count bytes, as the parser does.
-    const line = statement.split("\n")[answer.line - 1] ?? "";
-    const before = new TextDecoder().decode(new TextEncoder().encode(line).slice(0, (answer.column ?? 1) - 1));
+    const line = left + (statement.split("\n")[answer.line - 1] ?? "");
+    const before = new TextDecoder().decode(new TextEncoder().encode(line).slice(0, column - 1));
     this.result.replaceChildren(h("pre", {class: "where"}, `${line}\n${" ".repeat([...before].length)}^`));
   }
 
   private tell(kind: string, text: string): void {
     put(this.note, "class", `note ${kind}`);
-    say(this.note, text);
+    say(this.note, this.place + text);
   }
 }

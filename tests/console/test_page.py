@@ -126,6 +126,38 @@ def test_the_prompt_shows_rows_pages_and_where_an_error_is(page, shop):
     assert page.complaints() == []
 
 
+def test_the_prompt_runs_statements_in_turn_up_to_an_error(page, shop):
+    page.open(*at(shop), "/#tables")
+    statement = page.find("#statement")[0]
+    statement.send_keys("CREATE KEYSPACE turns WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};\n"
+                        "USE turns; CREATE TABLE t (k text PRIMARY KEY); -- it's a comment; still\n"
+                        "BEGIN BATCH INSERT INTO t (k) VALUES ('a;''b'); APPLY BATCH;; SELECT * FROM t; /* ; */",
+                        Keys.CONTROL, Keys.ENTER)
+    wait_until(lambda: page.text(".note").startswith("Statement 5 of 5: 1 row"), 20, "the last answer")
+    assert page.texts(".result td") == ["a;'b"]
+    page.open(*at(shop), "/#tables")
+    assert len(page.find(".tree > details")) == 2 and not page.find(".tree details[open]")
+    page.find("#statement")[0].send_keys("DROP KEYSPACE turns;\nUSE shop; SELEC 1; DROP KEYSPACE shop", Keys.CONTROL, Keys.ENTER)
+    wait_until(lambda: "Statement 3 of 4: SyntaxError at line 2, column 11" in page.text(".note"), 20, "the error")
+    assert page.text("pre.where") == "USE shop; SELEC 1\n          ^"
+    wait_until(lambda: [key.get_attribute("data-key") for key in page.find(".tree > details")] == ["shop"], 20, "one keyspace")
+
+
+def test_a_fault_needs_a_confirmation_where_nodes_are_not_on_loopback(page, shop):
+    elsewhere = page.driver.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": """
+        const parse = JSON.parse;
+        JSON.parse = (text) => parse(text.replaceAll('"address":"127.', '"address":"10.'));"""})
+    try:
+        page.open(*at(shop))
+    finally:
+        page.driver.execute_cdp_cmd("Page.removeScriptToEvaluateOnNewDocument", elsewhere)
+    page.press("Kill n3")
+    wait_until(lambda: page.text("dialog h2") == "Kill n3?", 20, "the question")
+    page.find("dialog button")[0].click()
+    wait_until(lambda: not page.find("dialog, button.busy"), 20, "the question to go")
+    assert answers(*at(shop, 2))
+
+
 def focus(page):
     return page.driver.execute_script("""
         const it = document.activeElement;
@@ -163,6 +195,7 @@ def test_a_phone_needs_no_sideways_scrolling(page, shop):
         wait_until(lambda: page.find(".shard") or path != "/", 20, "the shards")
         width = page.driver.execute_script("return document.documentElement.scrollWidth")
         assert width <= 360, f"{path} is {width} pixels wide"
+    assert page.find("#statement")[0].location["y"] < page.find(".tree")[0].location["y"]
 
 
 def test_pictures(page, shop, tmp_path_factory, request):
