@@ -24,8 +24,10 @@ Entry decode_stored(const SegmentedLog::StoredBatch& batch) {
   return entry;
 }
 
-bool holds_records(const SegmentedLog::StoredBatch& batch) {
-  return static_cast<EntryKind>(batch.payload[0]) == EntryKind::normal;
+/// The state machine's own commands are normal entries too.
+bool holds_records(const SegmentedLog::StoredBatch& batch, const KeptLog::Measure& measure) {
+  return static_cast<EntryKind>(batch.payload[0]) == EntryKind::normal &&
+         measure(batch.payload.substr(entry_head_bytes)).records > 0;
 }
 
 }  // namespace
@@ -189,7 +191,7 @@ Task<Result<KeptLog::Batches>> KeptLog::read(uint64_t record, uint64_t max_bytes
     CO_TRY(found.stored, co_await log_->read(place, {.max_bytes = max_bytes, .before = applied_.value}));
     if (found.stored->batches.empty()) break;
     for (const auto& batch : found.stored->batches)
-      if (holds_records(batch))
+      if (holds_records(batch, measure_))
         found.batches.push_back(
             {LogIndex{batch.offset + 1}, batch.ordinal, batch.timestamp_ms, batch.payload.substr(entry_head_bytes)});
     place = found.stored->next;
