@@ -26,7 +26,7 @@ inline constexpr FeatureLevel groups_feature_level = 5;
 inline constexpr FeatureLevel links_feature_level = 6, forks_feature_level = 6;
 /// The names' steps `Write` with an offset and `Append` with a tail; the section "losses".
 inline constexpr FeatureLevel sync_feature_level = 7, losses_feature_level = 7;
-/// Section cluster's command `give_up`.
+/// Section cluster's command `give_up`. Services name what they add at this level and later ones in their own headers.
 inline constexpr FeatureLevel give_up_feature_level = 8;
 inline constexpr FeatureLevel newest_feature_level = 8;
 
