@@ -31,14 +31,14 @@ Task<kafka::OffsetCommitResponse> Coordinator::commit(kafka::OffsetCommitRequest
       auto& result = answered.partitions.emplace_back();
       result.index = each.index;
       result.error = kafka::code_of(error);
-      GroupOffset offset{{}, each.index, each.offset, each.leader_epoch, each.metadata.value_or("")};
+      GroupOffset offset{{}, each.index, each.offset, each.leader_epoch, each.metadata.value_or(""), each.offset < 0};
       size += offset.bytes();
       if (error != LogError::none) continue;
       if (topic == nullptr || each.index < 0 || static_cast<size_t>(each.index) >= topic->partitions.size())
         result.error = kafka::code_of(LogError::unknown_partition);
       else if (offset.metadata.size() > metadata_bytes_max)
         result.error = kafka::code_of(LogError::offset_metadata_too_large);
-      else if (each.offset < 0 || !has_room(size))
+      else if ((offset.negative && context_.member.cluster.level() < negative_offsets_level) || !has_room(size))
         result.error = kafka::code_of(LogError::offset_rejected);
       if (result.error != accepted) continue;
       offset.topic = topic->id;

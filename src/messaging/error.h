@@ -18,6 +18,7 @@ enum class LogError : uint8_t {
   unsupported_batch_format,
   batch_too_large,
   invalid_record,
+  invalid_timestamp,  // it is further from now than the topic allows
   sequence_out_of_order,
   stale_producer_epoch,
 
@@ -40,7 +41,7 @@ enum class LogError : uint8_t {
   // Committed offsets.
   unknown_partition,
   offset_metadata_too_large,
-  offset_rejected,  // it is negative, or the coordinator is full
+  offset_rejected,  // the coordinator is full, or older nodes could not store it
   topic_subscribed,
 };
 

@@ -12,7 +12,6 @@ namespace json = boost::json;
 namespace {
 
 constexpr RpcMethod log_leads = 200;  // what a node leads of the log, as JSON
-constexpr Duration answer_limit = 2s, change_limit = 20s;
 
 /// By topic's name and partition.
 using Ends = std::map<std::pair<std::string, int64_t>, int64_t>;
@@ -26,13 +25,17 @@ Ends ends_of(const std::vector<json::object>& reports) {
   return ends;
 }
 
-json::object describe(const json::value& group, const Ends& ends) {
+/// With its lag in the topics that `counts` accepts.
+json::object describe(const json::value& group, const Ends& ends, const LogReport::TopicFilter& counts) {
   int64_t lag = 0;
   json::array topics;
   for (const json::value& offset : group.at("offsets").as_array()) {
     const std::string topic(offset.at("topic").as_string());
+    if (!counts(topic)) continue;
     const auto end = ends.find({topic, offset.at("index").as_int64()});
-    if (end != ends.end()) lag += std::max<int64_t>(0, end->second - offset.at("offset").as_int64());
+    // An offset below 0 names no record.
+    const int64_t next = offset.at("offset").as_int64();
+    if (end != ends.end() && next >= 0) lag += std::max<int64_t>(0, end->second - next);
     if (topics.empty() || topics.back() != json::string(topic)) topics.emplace_back(topic);
   }
   return {{"name", group.at("name")},
@@ -40,11 +43,6 @@ json::object describe(const json::value& group, const Ends& ends) {
           {"members", group.at("members")},
           {"topics", std::move(topics)},
           {"lag", lag}};
-}
-
-HttpResponse answer(const Status& done) {
-  if (done) return HttpResponse::json(200, "{}");
-  return HttpResponse::json(409, json::serialize(json::object{{"error", done.error().message}}));
 }
 
 }  // namespace
@@ -92,7 +90,7 @@ Task<json::object> LogReport::own() {
   co_return json::object{{"partitions", std::move(partitions)}, {"groups", std::move(groups)}};
 }
 
-Task<json::object> LogReport::collect(Instant deadline) {
+Task<std::vector<json::object>> LogReport::gather(Instant deadline) {
   ServiceContext& context = log_.context();
   std::vector<json::object> reports;
   TaskGroup asking(context.executor);
@@ -105,7 +103,11 @@ Task<json::object> LogReport::collect(Instant deadline) {
         if (!bad && report.is_object()) into.push_back(std::move(report.get_object()));
       }(context.member.rpc, node->id, deadline, reports));
   co_await asking.join();
+  co_return reports;
+}
 
+Task<json::object> LogReport::collect(Instant deadline, TopicFilter visible) {
+  const std::vector<json::object> reports = co_await gather(deadline);
   struct Sum {
     int64_t records = 0, taken = 0, bytes = 0, led = 0;
   };
@@ -120,8 +122,9 @@ Task<json::object> LogReport::collect(Instant deadline) {
       ++sum.led;
     }
   json::array topics, groups;
+  size_t topics_in_all = 0;
   for (const auto& [name, topic] : log_.topics().all()) {
-    if (topics.size() == topics_most) break;
+    if (!visible(name) || ++topics_in_all > topics_most) continue;
     const Sum& sum = sums[name];
     const auto partitions = static_cast<int64_t>(topic.partitions.size());
     topics.push_back({{"name", name},
@@ -135,9 +138,45 @@ Task<json::object> LogReport::collect(Instant deadline) {
   const Ends ends = ends_of(reports);
   for (const json::object& report : reports)
     for (const json::value& group : report.at("groups").as_array())
-      if (groups.size() < groups_most) groups.push_back(describe(group, ends));
+      if (groups.size() < groups_most) groups.push_back(describe(group, ends, visible));
   co_return json::object{
-      {"topics", std::move(topics)}, {"topics_in_all", log_.topics().all().size()}, {"groups", std::move(groups)}};
+      {"topics", std::move(topics)}, {"topics_in_all", topics_in_all}, {"groups", std::move(groups)}};
+}
+
+Task<Result<json::object>> LogReport::collect_topic(std::string name, Instant deadline) {
+  const std::vector<json::object> reports = co_await gather(deadline);
+  const Topic* topic = log_.topics().find(name);
+  if (topic == nullptr) co_return fail(ErrorCode::not_found, "there is no topic {}", name);
+  std::map<NodeId, std::string> names;
+  for (const NodeInfo* node : log_.context().member.cluster.nodes_and_joiner()) names[node->id] = node->name;
+  json::array partitions, settings, groups;
+  for (const ShardId group : topic->partitions) {
+    const PartitionPlace place = log_.place(group);
+    json::array replicas;
+    for (const NodeId node : place.replicas) replicas.emplace_back(names[node]);
+    partitions.emplace_back(
+        json::object{{"index", partitions.size()}, {"leader", names[place.leader]}, {"replicas", std::move(replicas)}});
+  }
+  for (const SettingKind& kind : topic_settings())
+    settings.emplace_back(json::object{{"name", kind.name},
+                                       {"value", to_utf8(kind.value_in(topic->settings))},
+                                       {"set", topic->settings.contains(kind.name)},
+                                       {"meaning", kind.meaning}});
+  const Ends ends = ends_of(reports);
+  for (const json::object& report : reports) {
+    for (const json::value& led : report.at("partitions").as_array()) {
+      const auto index = static_cast<size_t>(led.at("index").as_int64());
+      if (std::string_view(led.at("topic").as_string()) != name || index >= partitions.size()) continue;
+      for (const char* key : {"start", "end", "bytes"}) partitions[index].as_object()[key] = led.at(key);
+    }
+    for (const json::value& group : report.at("groups").as_array()) {
+      json::object described = describe(group, ends, [&](std::string_view read) { return read == name; });
+      if (!described.at("topics").as_array().empty() && groups.size() < groups_most)
+        groups.emplace_back(std::move(described));
+    }
+  }
+  co_return json::object{
+      {"partitions", std::move(partitions)}, {"settings", std::move(settings)}, {"groups", std::move(groups)}};
 }
 
 Task<void> LogReport::report(MetricsPage& page, Instant deadline) {
@@ -149,54 +188,13 @@ Task<void> LogReport::report(MetricsPage& page, Instant deadline) {
       leaderless += !place.leader || 2 * place.up.size() <= place.replicas.size();
     }
   if (!log_.topics().all().empty()) {
-    const json::object all = co_await collect(deadline);
+    const json::object all = co_await collect(deadline, [](std::string_view) { return true; });
     for (const json::value& group : all.at("groups").as_array())
       lag_max = std::max(lag_max, group.at("lag").as_int64());
   }
   page.gauge("asterism_log_partitions_leaderless", "Partitions without a leader.", static_cast<double>(leaderless));
   page.gauge("asterism_log_group_lag_max", "Unread records of the consumer group that is furthest behind.",
              static_cast<double>(lag_max));
-}
-
-/// The topic that the request's body names, with its partitions.
-static Result<PartitionedLog::NewTopic> named_topic(const HttpRequest& request) {
-  const std::string* type = request.header("Content-Type");
-  json::error_code bad;
-  const json::value body = json::parse(request.body, bad);
-  const json::object* object = bad ? nullptr : body.if_object();
-  const json::value* name = object ? object->if_contains("name") : nullptr;
-  // No form of another page can send this type.
-  if (!is_same_origin(request) || type == nullptr || !type->starts_with("application/json") || !name ||
-      !name->is_string())
-    return fail(ErrorCode::invalid_argument, "send JSON with the topic's name");
-  PartitionedLog::NewTopic topic;
-  topic.name = name->as_string();
-  if (const json::value* partitions = object->if_contains("partitions"); partitions && partitions->is_int64())
-    topic.partitions = static_cast<int32_t>(std::clamp<int64_t>(partitions->as_int64(), 0, INT32_MAX));
-  return topic;
-}
-
-Task<HttpResponse> LogReport::create(HttpRequest request) {
-  auto topic = named_topic(request);
-  if (!topic) co_return answer(fail(topic.error()));
-  const auto made = co_await log_.create(std::move(*topic), log_.context().executor.now() + change_limit);
-  co_return answer(made ? Status() : Status(fail(made.error())));
-}
-
-Task<HttpResponse> LogReport::remove(HttpRequest request) {
-  auto topic = named_topic(request);
-  if (!topic) co_return answer(fail(topic.error()));
-  co_return answer(co_await log_.drop(topic->name, log_.context().executor.now() + change_limit));
-}
-
-std::vector<ServiceRoute> LogReport::routes() {
-  const auto show = [this](HttpRequest) -> Task<HttpResponse> {
-    const json::object report = co_await collect(log_.context().executor.now() + answer_limit);
-    co_return HttpResponse::json(200, json::serialize(report));
-  };
-  return {{HttpMethod::get, "/log", show},
-          {HttpMethod::post, "/log/create", [this](HttpRequest request) { return create(std::move(request)); }, true},
-          {HttpMethod::post, "/log/delete", [this](HttpRequest request) { return remove(std::move(request)); }, true}};
 }
 
 }  // namespace asterism::messaging

@@ -7,7 +7,7 @@
 
 namespace asterism::messaging {
 
-/// Serves the console. Used by one core; the log must outlive it.
+/// Used by one core; the log must outlive it.
 class LogReport {
  public:
   static constexpr size_t topics_most = 1000, groups_most = 1000;
@@ -15,20 +15,19 @@ class LogReport {
   /// Registers its RPC handler.
   explicit LogReport(PartitionedLog& log);
 
-  /// GET /log; POST /log/create and /log/delete with the topic's name.
-  std::vector<ServiceRoute> routes();
-
+  using TopicFilter = std::function<bool(std::string_view topic)>;
   /// "topics": each with the records and bytes that it holds, how many records it ever took, and its partitions without
   /// a leader. "groups": each with its members, and how many records it has yet to read. What nodes lead that do not
   /// answer is missing.
-  Task<boost::json::object> collect(Instant deadline);
+  Task<boost::json::object> collect(Instant deadline, TopicFilter visible);
+  /// One topic's "partitions", "settings" and the "groups" that have offsets of it. Errors: not_found.
+  Task<Result<boost::json::object>> collect_topic(std::string name, Instant deadline);
   /// Partitions without a leader, and the lag of consumer groups.
   Task<void> report(MetricsPage& page, Instant deadline);
 
  private:
   Task<boost::json::object> own();
-  Task<HttpResponse> create(HttpRequest request);
-  Task<HttpResponse> remove(HttpRequest request);
+  Task<std::vector<boost::json::object>> gather(Instant deadline);
 
   PartitionedLog& log_;
 };

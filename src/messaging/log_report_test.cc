@@ -22,7 +22,7 @@ TEST(LogReport, NamesThatAreNoTextBreakNothing) {
   ASSERT_EQ(committed.topics.at(0).partitions.at(0).error, kafka::Error::none);
 
   const auto collect = [](LogReport& from, Instant until) -> Task<Result<boost::json::object>> {
-    co_return co_await from.collect(until);
+    co_return co_await from.collect(until, [](std::string_view) { return true; });
   };
   const auto shown = broker.run(collect(report, broker.node().log().context().executor.now() + 10s), 0);
   ASSERT_TRUE(shown);

@@ -2,6 +2,7 @@
 
 #include "messaging/defects.h"
 #include "messaging/kafka/server.h"
+#include "messaging/log_console.h"
 #include "messaging/log_report.h"
 #include "messaging/log_verify.h"
 #include "messaging/partitioned_log.h"
@@ -14,12 +15,17 @@ namespace {
 class LogService final : public Service {
  public:
   explicit LogService(ServiceContext context)
-      : context_(std::move(context)), log_(context_), report_(log_), verifier_(log_), server_(log_) {}
+      : context_(std::move(context)),
+        log_(context_),
+        report_(log_),
+        console_(log_, report_),
+        verifier_(log_),
+        server_(log_) {}
 
   Status listen(std::string_view, const Address& address) override { return server_.listen(address); }
   void stop() override { server_.stop(); }
   void report(MetricsPage& page) const override { server_.report(page); }
-  std::vector<ServiceRoute> routes() override { return report_.routes(); }
+  std::vector<ServiceRoute> routes() override { return console_.routes(); }
   Task<std::vector<std::string>> verify(Instant deadline) override { return verifier_.verify(deadline); }
   Task<Status> report_cluster(MetricsPage& page, Instant deadline) override {
     co_await report_.report(page, deadline);
@@ -35,6 +41,7 @@ class LogService final : public Service {
   ServiceContext context_;
   PartitionedLog log_;
   LogReport report_;
+  LogConsole console_;
   LogVerifier verifier_;
   kafka::Server server_;
 };
@@ -48,6 +55,7 @@ ServiceDescriptor describe_log() {
                      .clients = "Kafka clients",
                      .example = "kcat -b {} -L",
                      .use = "lists topics; any Kafka client works"}},
+          .settings = {&num_partitions},
           .resources = {topic_resources},
           .data_folder = partitions_folder,
           .defects = defect::of_log,

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "messaging/defects.h"
-#include "messaging/kafka/record_scan.h"
 #include "runtime/timeout.h"
 
 namespace asterism::messaging {
@@ -19,6 +18,7 @@ constexpr Duration overload_pause = 2ms;
 constexpr Duration catch_up_limit = 1s;
 /// How long records are unpacked before others have the core.
 constexpr Duration longest_turn = 1ms;
+constexpr uint64_t search_bytes = 1 << 20;
 
 raft::EntryShape measure(BytesView payload) {
   if (payload.starts_with(command_mark)) return {};
@@ -84,19 +84,25 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append(BytesView 
   if (header->bytes != records.size() || !kafka::batch_is_whole(*header, records))
     co_return refuse(LogError::corrupt_batch);
   if (header->control || header->transactional) co_return refuse(LogError::invalid_record);
-  if (const auto good = co_await check_records(*header, records); !good) co_return refuse(good.error());
-  co_return co_await append_in_turn(records, *header, settings.log_append_time, deadline);
+  const auto latest_ms = co_await check_records(*header, records, settings);
+  if (!latest_ms) co_return refuse(latest_ms.error());
+  co_return co_await append_in_turn(records, *header, settings.log_append_time, *latest_ms, deadline);
 }
 
-/// Consumers would never get past records that they cannot read.
-Task<Answer<void>> Partition::check_records(const RecordBatch& header, BytesView batch) {
-  if (defects_.has(defect::store_unchecked_batches)) co_return Answer<void>();
+/// Consumers would never get past records that they cannot read. Returns the latest timestamp of the records, which
+/// some producers leave out of the header.
+Task<Answer<int64_t>> Partition::check_records(const RecordBatch& header, BytesView batch,
+                                               const TopicSettings& settings) {
+  if (defects_.has(defect::store_unchecked_batches)) co_return header.max_timestamp;
   if (header.records != int64_t{header.last_offset_delta} + 1) co_return refuse(LogError::invalid_record);
   kafka::RecordScan scan(header, batch);
   const Status read = co_await walk(scan);
-  if (read) co_return Answer<void>();
   // Java's producers divide what is too large, and send it again.
-  co_return refuse(read.error().code == ErrorCode::too_large ? LogError::batch_too_large : LogError::invalid_record);
+  if (!read && read.error().code == ErrorCode::too_large) co_return refuse(LogError::batch_too_large);
+  if (!read || !scan.latest()) co_return refuse(LogError::invalid_record);
+  if (!settings.allows_times(scan.earliest(), scan.latest()->timestamp, clock_.wall_now().us / 1000))
+    co_return refuse(LogError::invalid_timestamp);
+  co_return scan.latest()->timestamp;
 }
 
 /// To the end, or to what it looks for.
@@ -114,7 +120,7 @@ Task<Status> Partition::walk(kafka::RecordScan& scan) {
 
 Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_in_turn(BytesView records,
                                                                               const RecordBatch& header, bool stamp,
-                                                                              Instant deadline) {
+                                                                              int64_t latest_ms, Instant deadline) {
   auto appending = std::make_unique<Appending>();
   bool still_leads = false;  // as a majority of the replicas said
   while (true) {
@@ -130,13 +136,18 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_in_turn(By
     }
     if (check.verdict == Producers::Verdict::out_of_order) co_return refuse(LogError::sequence_out_of_order);
     if (check.verdict == Producers::Verdict::old_epoch) co_return refuse(LogError::stale_producer_epoch);
+    if (stamp) appending->append_time_ms = clock_.wall_now().us / 1000;
     if (check.verdict == Producers::Verdict::repeated) {
       appending->offset = check.offset;
       appending->repeated = true;
       co_return appending;
     }
     Bytes batch(records);
-    if (stamp) kafka::stamp_batch(batch, clock_.wall_now().us / 1000);
+    if (stamp) {
+      kafka::stamp_batch(batch, appending->append_time_ms);
+    } else if (latest_ms != header.max_timestamp) {
+      kafka::set_max_timestamp(batch, latest_ms);
+    }
     kafka::place_batch(batch.data(), static_cast<int64_t>(next_offset_), static_cast<int32_t>(ready_in_.value));
     OneShot<raft::Host::Committed>& outcome = appending->outcome;
     const Status proposed = host_.propose(group_, raft::make_payload(std::move(batch)), outcome.sender());
@@ -157,17 +168,23 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_in_turn(By
   co_return appending;
 }
 
-Task<Answer<void>> Partition::finish(Appending& appending, Instant deadline) {
-  if (appending.repeated) {
-    // The first one may be under way still.
-    const raft::Term term = ready_in_;
-    while (end() <= appending.offset) {
-      if (!leads() || ready_in_ != term) co_return refuse(LogError::not_leader);
-      if (executor_.now() >= deadline) co_return refuse(LogError::timed_out);
-      co_await sleep_for(overload_pause);
-    }
-    co_return Answer<void>();
+/// The first copy of the batch may still be under way.
+Task<Answer<void>> Partition::finish_repeated(Appending& appending, Instant deadline) {
+  const raft::Term term = ready_in_;
+  while (end() <= appending.offset) {
+    if (!leads() || ready_in_ != term) co_return refuse(LogError::not_leader);
+    if (executor_.now() >= deadline) co_return refuse(LogError::timed_out);
+    co_await sleep_for(overload_pause);
   }
+  if (appending.append_time_ms < 0) co_return Answer<void>();
+  Fetched stored;
+  if (!co_await fetch(appending.offset, 1, stored) || stored.batches.empty()) co_return Answer<void>();  // deleted
+  appending.append_time_ms = measure(stored.batches.front()).timestamp_ms;
+  co_return Answer<void>();
+}
+
+Task<Answer<void>> Partition::finish(Appending& appending, Instant deadline) {
+  if (appending.repeated) co_return co_await finish_repeated(appending, deadline);
   if (defects_.has(defect::acknowledge_uncommitted)) co_return Answer<void>();
   auto committed = co_await with_deadline(
       deadline, [](OneShot<raft::Host::Committed>& outcome) -> Task<Result<raft::Host::Committed>> {
@@ -289,32 +306,86 @@ Task<Answer<void>> Partition::fetch(uint64_t offset, uint64_t max_bytes, Fetched
   co_return Answer<void>();
 }
 
-Task<Answer<Partition::Found>> Partition::find_time(int64_t timestamp_ms) {
-  Fetched fetched;
-  auto stored = co_await log_.find_time(timestamp_ms);
+/// Reads on from an offset to the first record whose timestamp is at least `enough_ms`. Where there is none, returns
+/// the latest of those whose timestamp is at least `least_ms`.
+Task<Answer<Partition::Found>> Partition::search(uint64_t from, int64_t least_ms, int64_t enough_ms, Instant deadline) {
+  Found best;
+  // The first batch is the right one, unless the index of the files pointed to deleted records.
+  for (uint64_t bytes = 1; std::max(from, start_) < end(); bytes = search_bytes) {
+    if (bytes > 1 && executor_.now() >= deadline) co_return refuse(LogError::timed_out);
+    co_await long_turn();  // a request may ask for many times
+    Fetched fetched;
+    from = std::max(from, start_);
+    if (const auto got = co_await fetch(from, bytes, fetched); !got) co_return refuse(got.error());
+    if (fetched.batches.empty()) break;
+    for (BytesView batch : fetched.batches) {
+      const auto header = kafka::read_batch_header(batch);
+      if (!header) co_return refuse(LogError::storage_failed);
+      const auto first = static_cast<int64_t>(std::exchange(from, static_cast<uint64_t>(header->next_offset())));
+      if (header->max_timestamp < least_ms) continue;
+      kafka::RecordScan scan(*header, batch);
+      scan.look_for(enough_ms, first);
+      const Status read = co_await walk(scan);
+      auto place = scan.found() ? scan.found() : scan.latest();
+      if (!read && !scan.found()) place = {first, header->max_timestamp};
+      if (!place || place->timestamp < least_ms) continue;
+      best = {place->offset, place->timestamp, epoch_of(static_cast<uint64_t>(place->offset))};
+      if (best.timestamp >= enough_ms) co_return best;
+      least_ms = best.timestamp + 1;
+    }
+  }
+  co_return best;
+}
+
+Task<Answer<Partition::Found>> Partition::find_time(int64_t timestamp_ms, Instant deadline) {
+  const auto stored = co_await log_.find_time(timestamp_ms);
   if (!stored) co_return refuse(LogError::storage_failed);
   // The latest batches may not be in the files yet.
-  auto recent = std::ranges::find_if(
+  const auto recent = std::ranges::find_if(
       recent_, [&](const Recent& batch) { return measure(*batch.batch).timestamp_ms >= timestamp_ms; });
-  if (*stored || recent != recent_.end()) {
-    const uint64_t offset = *stored ? (*stored)->first_record : recent->first;
-    auto got = co_await fetch(std::max(offset, start_), 1, fetched);
-    if (!got) co_return refuse(got.error());
-  }
-  for (BytesView batch : fetched.batches) {
-    const auto header = kafka::read_batch_header(batch);
-    if (!header) co_return refuse(LogError::storage_failed);
-    const auto start = static_cast<int64_t>(start_);
-    kafka::RecordScan scan(*header, batch);
-    scan.look_for(timestamp_ms, start);
-    co_await long_turn();  // a request may ask for many times
-    const Status read = co_await walk(scan);
-    auto place = scan.found();
-    if (!read && !place) place = {std::max(header->base_offset, start), header->max_timestamp};
-    if (place) co_return Found{place->offset, place->timestamp, epoch_of(static_cast<uint64_t>(place->offset))};
-  }
-  co_return Found{};
+  if (!*stored && recent == recent_.end()) co_return Found{};
+  co_return co_await search(*stored ? (*stored)->first_record : recent->first, timestamp_ms, timestamp_ms, deadline);
 }
+
+Task<Answer<Partition::Found>> Partition::find_latest_time(Instant deadline) {
+  // Bisects with the files' index of times: no batch is later than `most`.
+  int64_t latest = 0, most = INT64_MAX;
+  for (const Recent& batch : recent_) latest = std::max(latest, measure(*batch.batch).timestamp_ms);
+  for (bool first = true; latest < most; first = false) {
+    const int64_t tried = latest + 1 + (first ? 0 : (most - latest - 1) / 2);
+    const auto stored = co_await log_.find_time(tried);
+    if (!stored) co_return refuse(LogError::storage_failed);
+    if (*stored)
+      latest = (*stored)->timestamp_ms;
+    else
+      most = tried - 1;
+  }
+  const auto found = co_await find_time(latest, deadline);
+  if (!found || found->offset >= 0) co_return found;
+  co_return co_await search(start_, 0, INT64_MAX, deadline);  // that record is deleted
+}
+
+Task<Answer<std::vector<kafka::RecordScan::Sample>>> Partition::sample(uint64_t offset, size_t count) {
+  std::vector<kafka::RecordScan::Sample> samples;
+  while (samples.size() < count && offset < end()) {
+    Fetched fetched;
+    if (const auto got = co_await fetch(offset, search_bytes, fetched); !got) co_return refuse(got.error());
+    if (fetched.batches.empty()) break;
+    for (BytesView batch : fetched.batches) {
+      const auto header = kafka::read_batch_header(batch);
+      if (!header) co_return refuse(LogError::storage_failed);
+      kafka::RecordScan scan(*header, batch);
+      scan.sample(static_cast<int64_t>(offset), static_cast<int64_t>(count - samples.size()));
+      if (!co_await walk(scan)) co_return refuse(LogError::corrupt_batch);
+      samples.insert(samples.end(), scan.samples().begin(), scan.samples().end());
+      if (samples.size() == count) break;
+      offset = static_cast<uint64_t>(header->next_offset());
+    }
+  }
+  co_return samples;
+}
+
+Task<bool> Partition::open_files() { co_return (co_await log_.read(UINT64_MAX, 0)).has_value(); }
 
 int32_t Partition::epoch_of(uint64_t offset) const {
   int32_t epoch = -1;
@@ -324,13 +395,13 @@ int32_t Partition::epoch_of(uint64_t offset) const {
 }
 
 Partition::Found Partition::end_of_epoch(int32_t epoch) const {
-  Found found;
   const auto& terms = log_.terms();
-  for (size_t i = 0; i < terms.size() && terms[i].term.value <= static_cast<uint64_t>(std::max(epoch, 0)); ++i) {
-    found.leader_epoch = static_cast<int32_t>(terms[i].term.value);
-    found.offset = static_cast<int64_t>(i + 1 < terms.size() ? std::min(terms[i + 1].first_record, end()) : end());
-  }
-  return found;
+  const auto asked = static_cast<uint64_t>(epoch);
+  if (epoch < 0 || terms.empty() || asked > terms.back().term.value) return {};
+  const auto next = std::ranges::find_if(terms, [&](const auto& run) { return run.term.value > asked; });
+  const uint64_t ended = next == terms.end() ? end() : std::min(next->first_record, end());
+  if (next == terms.begin()) return {static_cast<int64_t>(std::max(ended, start_)), -1, epoch};
+  return {static_cast<int64_t>(ended), -1, static_cast<int32_t>(std::prev(next)->term.value)};
 }
 
 }  // namespace asterism::messaging

@@ -5,14 +5,11 @@
 #include <vector>
 
 #include "messaging/error.h"
+#include "messaging/kafka/record_scan.h"
 #include "messaging/producers.h"
 #include "messaging/recent_batches.h"
 #include "messaging/topic_settings.h"
 #include "raft/host.h"
-
-namespace asterism::kafka {
-class RecordScan;
-}  // namespace asterism::kafka
 
 namespace asterism::messaging {
 
@@ -41,10 +38,11 @@ class Partition final : public raft::StateMachine {
   struct Appending {
     uint64_t offset = 0;  // of its first record
     bool repeated = false;
+    int64_t append_time_ms = -1;  // with LogAppendTime, once finish() is done: the time that its records carry
     OneShot<raft::Host::Committed> outcome;
   };
   /// Takes the one batch that `records` are, which has its place in the log when this completes: those of two calls are
-  /// in their order. Errors: not_leader, corrupt_batch, invalid_record, batch_too_large,
+  /// in their order. Errors: not_leader, corrupt_batch, invalid_record, invalid_timestamp, batch_too_large,
   /// timed_out, and those of idempotent producers.
   Task<Answer<std::unique_ptr<Appending>>> append(BytesView records, TopicSettings settings, Instant deadline);
   /// Completes when the batch is on the disks of a majority.
@@ -75,10 +73,16 @@ class Partition final : public raft::StateMachine {
     int32_t leader_epoch = -1;
   };
   /// The first record whose timestamp is at or after this; offset -1 where there is none. Of a batch that cannot be
-  /// read its beginning and its latest timestamp. Errors: storage_failed.
-  Task<Answer<Found>> find_time(int64_t timestamp_ms);
-  /// The leader epoch of a record, and the latest epoch not after this one with the offset at which it ended.
+  /// read its beginning and its latest timestamp. Errors: storage_failed, timed_out.
+  Task<Answer<Found>> find_time(int64_t timestamp_ms, Instant deadline);
+  /// Likewise the first record with the latest timestamp.
+  Task<Answer<Found>> find_latest_time(Instant deadline);
+  /// At most `count` records from `offset` on, shortened for display. Errors: those of fetch(), corrupt_batch.
+  Task<Answer<std::vector<kafka::RecordScan::Sample>>> sample(uint64_t offset, size_t count);
+  /// The leader epoch of a record.
   int32_t epoch_of(uint64_t offset) const;
+  /// The latest epoch not after this one, and the offset at which it ended. As in Kafka, an epoch before all known ones
+  /// ended where the first of them begins, and one behind them is not found.
   Found end_of_epoch(int32_t epoch) const;
 
   /// Gives up the records before `offset`, on all replicas. Errors: offset_out_of_range, and those of append().
@@ -87,7 +91,11 @@ class Partition final : public raft::StateMachine {
   /// Once in a while: the leader has all replicas give up what the topic's settings do not keep.
   Task<void> tidy(TopicSettings settings, Instant deadline);
 
+  const Producers& producers() const { return producers_; }
+  /// 0 until its files are open, which they are after a read, a write or open_files().
   uint64_t stored_bytes() const { return log_.stored_bytes(); }
+  /// False where they cannot be read.
+  Task<bool> open_files();
   /// Deletes what it stores.
   Task<Status> erase() { return log_.erase(); }
 
@@ -104,10 +112,12 @@ class Partition final : public raft::StateMachine {
     raft::Payload batch;
   };
 
-  Task<Answer<void>> check_records(const kafka::RecordBatch& header, BytesView batch);
+  Task<Answer<int64_t>> check_records(const kafka::RecordBatch& header, BytesView batch, const TopicSettings& settings);
   Task<Status> walk(kafka::RecordScan& scan);
   Task<Answer<std::unique_ptr<Appending>>> append_in_turn(BytesView records, const kafka::RecordBatch& header,
-                                                          bool stamp, Instant deadline);
+                                                          bool stamp, int64_t latest_ms, Instant deadline);
+  Task<Answer<void>> finish_repeated(Appending& appending, Instant deadline);
+  Task<Answer<Found>> search(uint64_t from, int64_t least_ms, int64_t enough_ms, Instant deadline);
   Task<void> cut_files();
   void remember(const raft::Entry& entry, uint64_t first, uint64_t end);
 

@@ -1,6 +1,7 @@
 #include "messaging/partitioned_log.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 
 #include "base/hash.h"
@@ -12,7 +13,7 @@ namespace asterism::messaging {
 
 namespace {
 
-constexpr int32_t partitions_unless_told = 1, copies_unless_told = 3;
+constexpr int32_t copies_unless_told = 3;
 constexpr uint32_t producer_ids_at_once = 1000;
 constexpr Duration leader_poll = 5ms;
 constexpr Duration tidy_pause = 30s, tidy_limit = 5s;
@@ -28,6 +29,13 @@ std::optional<ShardId> group_of_folder(const std::string& name) {
 }
 
 }  // namespace
+
+bool may_see(const std::optional<Principal>& user, std::string_view topic) {
+  using enum Permission;
+  return !user || std::ranges::any_of(std::array{describe, read, write, alter, drop}, [&](Permission permission) {
+    return user->may(permission, topic_resource(topic));
+  });
+}
 
 PartitionedLog::PartitionedLog(ServiceContext& context)
     : context_(context), topics_(context.member.cluster), recent_(context.memory_bytes), tasks_(context.executor) {
@@ -133,6 +141,10 @@ PartitionPlace PartitionedLog::place(ShardId id) const {
   return place;
 }
 
+int32_t PartitionedLog::default_copies() const {
+  return std::min(copies_unless_told, static_cast<int32_t>(context_.member.cluster.nodes().size()));
+}
+
 Status PartitionedLog::check(const NewTopic& topic) const {
   TRY_STATUS(check_topic_name(topic.name));
   const auto members = static_cast<int32_t>(context_.member.cluster.nodes().size());
@@ -185,10 +197,9 @@ Task<Result<const Topic*>> PartitionedLog::create(NewTopic wanted, Instant deadl
   Topic topic;
   topic.name = wanted.name;
   topic.id = {context_.random.next(), context_.random.next()};
-  const auto members = static_cast<int32_t>(context_.member.cluster.nodes().size());
-  topic.copies = static_cast<uint32_t>(wanted.copies != -1 ? wanted.copies : std::min(copies_unless_told, members));
+  topic.copies = static_cast<uint32_t>(wanted.copies != -1 ? wanted.copies : default_copies());
   topic.settings = std::move(wanted.settings);
-  const auto partitions = static_cast<uint32_t>(wanted.partitions != -1 ? wanted.partitions : partitions_unless_told);
+  const auto partitions = static_cast<uint32_t>(wanted.partitions != -1 ? wanted.partitions : default_partitions());
   CO_TRY_STATUS(co_await propose(Topics::create(topic, partitions), deadline));
   (void)co_await with_deadline(deadline, [](PartitionedLog& log, std::string name) -> Task<Status> {
     co_await log.wait_for_leaders(std::move(name));
@@ -256,6 +267,14 @@ Task<NodeId> PartitionedLog::find_coordinator(std::string consumer_group, Instan
     co_await sleep_for(leader_poll);
   }
   co_return NodeId{};
+}
+
+Task<bool> PartitionedLog::wait_for_coordinators(Instant deadline) {
+  while (!std::ranges::all_of(topics_.coordinators(), [&](ShardId group) { return bool(place(group).leader); })) {
+    if (context_.executor.now() >= deadline) co_return false;
+    co_await sleep_for(leader_poll);
+  }
+  co_return true;
 }
 
 }  // namespace asterism::messaging

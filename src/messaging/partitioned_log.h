@@ -12,6 +12,17 @@ namespace asterism::messaging {
 
 inline constexpr const char* partitions_folder = "log";
 
+inline constexpr ServiceSetting num_partitions{.name = "num_partitions",
+                                               .type = ServiceSetting::Type::number,
+                                               .standard = "1",
+                                               .least = 1,
+                                               .most = Topics::partitions_max,
+                                               .option = "--num-partitions",
+                                               .help = "Partitions of a topic that is created without a number (1)"};
+
+/// A topic is visible to a user with any permission on it. No user: logins are off.
+bool may_see(const std::optional<Principal>& user, std::string_view topic);
+
 /// A partition's placement, as clients are told it.
 struct PartitionPlace {
   NodeId leader;  // 0: none is known that is up
@@ -35,6 +46,10 @@ class PartitionedLog {
     int32_t partitions = -1, copies = -1;  // -1: as the cluster has it
     SettingValues settings;
   };
+  int32_t default_partitions() const {
+    return static_cast<int32_t>(context_.settings.number(num_partitions).value_or(1));
+  }
+  int32_t default_copies() const;
   /// Errors: invalid_argument, already_exists, too_large, and those of MetadataService::propose.
   Status check(const NewTopic& topic) const;
   /// Completes when its partitions have leaders, or at the deadline.
@@ -51,6 +66,8 @@ class PartitionedLog {
   std::vector<std::shared_ptr<Coordinator>> coordinators() const;
   /// The node that coordinates a consumer group; 0: none does by the deadline. Makes coordinators at first use.
   Task<NodeId> find_coordinator(std::string consumer_group, Instant deadline);
+  /// Waits until every coordinator has a leader that is up; false at the deadline.
+  Task<bool> wait_for_coordinators(Instant deadline);
 
  private:
   Task<Status> know_members(Instant deadline);

@@ -41,6 +41,12 @@ void Producers::forget(const kafka::RecordBatch& batch) {
   if (it->second.latest.back().last == batch.last_sequence()) producers_.erase(it);
 }
 
+std::vector<Producers::Latest> Producers::latest() const {
+  std::vector<Latest> all;
+  for (const auto& [id, producer] : producers_) all.push_back({id, producer.epoch, producer.latest.back().last});
+  return all;
+}
+
 void Producers::encode(ByteWriter& out) const {
   out.varint(producers_.size());
   for (const auto& [id, producer] : producers_) {

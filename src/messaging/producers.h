@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <map>
+#include <vector>
 
 #include "messaging/kafka/record_batch.h"
 
@@ -29,6 +30,13 @@ class Producers {
   /// Forgets the producer where this batch is its latest.
   void forget(const kafka::RecordBatch& batch);
   void clear() { producers_.clear(); }
+
+  struct Latest {
+    int64_t producer = 0;
+    int16_t epoch = 0;
+    int32_t sequence = 0;  // of its latest record
+  };
+  std::vector<Latest> latest() const;
 
   void encode(ByteWriter& out) const;
   /// Errors: corrupt.

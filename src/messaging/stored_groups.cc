@@ -58,7 +58,7 @@ void StoredGroups::apply(GroupChange change) {
       bytes_ -= old->second.bytes();
       group.offsets.erase(old);
     }
-    if (offset.offset < 0) continue;
+    if (offset.offset < 0 && !offset.negative) continue;
     bytes_ += offset.bytes();
     group.offsets.emplace(place, std::move(offset));
   }

@@ -5,17 +5,26 @@
 #include <string>
 #include <vector>
 
+#include "cluster/feature_level.h"
 #include "messaging/consumer_group.h"
 
 namespace asterism::messaging {
 
+inline constexpr FeatureLevel negative_offsets_level = 8;
+
 struct GroupOffset {
   kafka::Uuid topic;
   int32_t partition = 0;
-  int64_t offset = -1;  // that is read next; -1: none
+  int64_t offset = -1;  // that is read next; below 0: none, unless `negative`
   int32_t leader_epoch = -1;
-  std::string metadata;  // the client's own text
-  void fields(auto& io) { io(topic, partition, offset, leader_epoch, metadata); }
+  std::string metadata;   // the client's own text
+  bool negative = false;  // the client committed an offset below 0; from negative_offsets_level on
+  void fields(auto& io) {
+    io(topic, partition, offset, leader_epoch, metadata);
+    io.tagged([&](auto&& field) {
+      if (negative || std::is_same_v<decltype(io), kafka::Decoder&>) field(0, negative);
+    });
+  }
   /// Approximate size in memory; the encoding is smaller.
   size_t bytes() const;
 };

@@ -39,6 +39,16 @@ TEST(StoredGroups, AreGoneWithTheirLastOffsetAndMember) {
   EXPECT_EQ(groups.bytes(), 0u);
 }
 
+TEST(StoredGroups, KeepNegativeOffsetsThatClientsCommitted) {
+  StoredGroups groups, restored;
+  ASSERT_TRUE(groups.apply(GroupChange{"g", 1, false, {}, {{topic, 0, -2, -1, "", true}}}.encode()));
+  ASSERT_TRUE(restored.restore(groups.snapshot()));
+  EXPECT_EQ(restored.find("g")->offsets.at({topic, 0}).offset, -2);
+  // Other offsets have no tagged field, as in earlier releases.
+  EXPECT_TRUE(
+      to_hex(GroupChange{"g", 1, false, {}, {{topic, 0, 7, 1, "a"}}}.encode()).ends_with("000000070000000102610000"));
+}
+
 TEST(StoredGroups, DoNotEndWhereTheyHaveChangedSince) {
   StoredGroups groups;
   ASSERT_TRUE(groups.apply(GroupChange{"g", 5, false, {}, {{topic, 0, 10, 1, ""}}}.encode()));

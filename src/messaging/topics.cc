@@ -29,6 +29,10 @@ constexpr uint32_t coordinator_copies = 3;
 }  // namespace
 
 Status check_topic_name(std::string_view name) {
+  // Clients and tools take what these hold for the broker's own records.
+  for (const char* reserved :
+       {"__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata"})
+    if (name == reserved) return fail(ErrorCode::invalid_argument, "Topic name {} is reserved for internal use", name);
   const auto allowed = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_' ||
            c == '-';

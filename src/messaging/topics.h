@@ -85,7 +85,7 @@ class Topics final : public MetadataSection {
   uint64_t next_producer_id_ = 0;
 };
 
-/// 1 to 249 of [A-Za-z0-9._-], and neither "." nor "..". Errors: invalid_argument.
+/// 1 to 249 of [A-Za-z0-9._-], neither "." nor "..", and none of Kafka's internal topics. Errors: invalid_argument.
 Status check_topic_name(std::string_view name);
 
 }  // namespace asterism::messaging

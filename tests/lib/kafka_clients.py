@@ -1,5 +1,7 @@
 """Kafka's clients as Debian has them, with one face: confluent (librdkafka) and python (kafka-python)."""
 
+import socket
+import struct
 import threading
 
 import confluent_kafka
@@ -12,6 +14,23 @@ def bootstrap(cluster, node=None):
     """Of one node, or of all."""
     nodes = cluster.nodes if node is None else [cluster.nodes[node]]
     return ",".join(f"{each['address']}:{each.get('kafka', 9092)}" for each in nodes)
+
+
+def ask(cluster, api, version, body, tagged=False, node=0):
+    """What follows the response's header. `tagged`: the version is a flexible one, whose headers end with a 0."""
+    host, port = bootstrap(cluster, node).rsplit(":", 1)
+    end = b"\0" if tagged else b""
+    request = struct.pack(">hhih", api, version, 7, -1) + end + body
+    with socket.create_connection((host, int(port)), 20) as connection, connection.makefile("rb") as answers:
+        connection.sendall(struct.pack(">i", len(request)) + request)
+        (size,) = struct.unpack(">i", answers.read(4))
+        answer = answers.read(size)
+    assert answer.startswith(struct.pack(">i", 7) + end)
+    return answer[4 + len(end):]
+
+
+def text(value):
+    return struct.pack(">h", len(value)) + value
 
 
 class Confluent:

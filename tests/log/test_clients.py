@@ -1,17 +1,19 @@
 """Kafka's clients, unchanged, through each of the three nodes; and requests that none of these sends, byte by byte."""
 
-import socket
 import struct
 import subprocess
 import threading
+import time
 
 import confluent_kafka
+import kafka
 import pytest
+from confluent_kafka.admin import ConfigResource, NewTopic
 
 from cluster import is_alive, wait_until
-from kafka_clients import Confluent, Member, Python, bootstrap
+from kafka_clients import Confluent, Member, Python, ask, bootstrap, text
 
-FETCH, METADATA, CREATE_TOPICS = 1, 3, 19  # APIs
+FETCH, METADATA, OFFSET_FETCH, CREATE_TOPICS = 1, 3, 9, 19  # APIs
 UNKNOWN_TOPIC_OR_PARTITION, INVALID_CONFIG = 3, 40  # errors
 
 nodes = pytest.mark.parametrize("node", range(3))
@@ -154,29 +156,87 @@ def test_transactions_are_refused(cluster):
     with pytest.raises(confluent_kafka.KafkaException) as refused:
         producer.init_transactions(10)
     assert refused.value.args[0].code() == confluent_kafka.KafkaError.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+    assert refused.value.args[0].fatal() and "Transactions are not supported" in refused.value.args[0].str()
 
 
-def ask(cluster, api, version, body, tagged=False):
-    """What follows the response's header. `tagged`: the version is a flexible one, whose headers end with a 0."""
-    host, port = bootstrap(cluster, 0).rsplit(":", 1)
-    end = b"\0" if tagged else b""
-    request = struct.pack(">hhih", api, version, 7, -1) + end + body
-    with socket.create_connection((host, int(port)), 20) as connection, connection.makefile("rb") as answers:
-        connection.sendall(struct.pack(">i", len(request)) + request)
-        (size,) = struct.unpack(">i", answers.read(4))
-        answer = answers.read(size)
-    assert answer.startswith(struct.pack(">i", 7) + end)
-    return answer[4 + len(end):]
+def test_negative_offsets_are_stored(cluster):
+    """Kafkajs resets a group by committing -2 for the start and -1 for the end."""
+    client, name = Python(bootstrap(cluster)), "reset"
+    client.create(name, 2)
+    places = [kafka.TopicPartition(name, i) for i in range(2)]
+    consumer = kafka.KafkaConsumer(bootstrap_servers=client.servers, group_id=name, enable_auto_commit=False)
+    for offsets in ([5, 6], [-2, -1]):
+        consumer.commit({place: kafka.OffsetAndMetadata(offset, "") for place, offset in zip(places, offsets)})
+        committed = client.admin.list_consumer_group_offsets(name)
+        assert [committed[place].offset for place in places] == offsets
+    consumer.close()
 
 
-def text(value):
-    return struct.pack(">h", len(value)) + value
+def test_the_delivery_report_has_the_log_append_time(cluster):
+    client = Confluent(bootstrap(cluster))
+    client.admin.create_topics([NewTopic("stamped", 1, config={"message.timestamp.type": "LogAppendTime"})])["stamped"].result(20)
+    producer, reports, before = confluent_kafka.Producer({"bootstrap.servers": client.servers}), [], time.time()
+    producer.produce("stamped", b"x", timestamp=1000, on_delivery=lambda _, message: reports.append(message.timestamp()))
+    assert producer.flush(20) == 0
+    assert reports[0][0] == confluent_kafka.TIMESTAMP_LOG_APPEND_TIME and reports[0][1] >= int(before * 1000)
+
+
+def test_settings_of_topics_are_kept_unless_they_cannot_be_honoured(cluster):
+    client = Confluent(bootstrap(cluster))
+    settings = {"flush.ms": "1000", "unclean.leader.election.enable": "false", "segment.jitter.ms": "5",
+                "min.cleanable.dirty.ratio": "0.1", "compression.type": "zstd"}
+    client.admin.create_topics([NewTopic("settings", 1, config=settings)])["settings"].result(20)
+    wait_until(lambda: all(Confluent(bootstrap(cluster, i)).partitions("settings") for i in range(3)), 20, "the topic")
+    assert {name: client.setting("settings", name) for name in settings} == settings
+    with pytest.raises(confluent_kafka.KafkaException, match="INVALID_CONFIG.*compact is not supported"):
+        client.admin.create_topics([NewTopic("compacted", 1, config={"cleanup.policy": "compact"})])["compacted"].result(20)
+    with pytest.raises(confluent_kafka.KafkaException, match="INVALID_CONFIG.*compact is not supported"):
+        client.configure("settings", "cleanup.policy", "delete,compact")
+
+
+def test_settings_of_brokers_and_of_other_resources(cluster):
+    admin = Confluent(bootstrap(cluster)).admin
+
+    def describe(kind, name):
+        (answer,) = admin.describe_configs([ConfigResource(kind, name)]).values()
+        return {name: entry.value for name, entry in answer.result(20).items()}
+    wanted = {"node.id": "2", "num.partitions": "1", "default.replication.factor": "3", "min.insync.replicas": "1",
+              "advertised.listeners": f"PLAINTEXT://{bootstrap(cluster, 1)}"}
+    assert wanted.items() <= describe("broker", "2").items()
+    with pytest.raises(confluent_kafka.KafkaException, match="INVALID_REQUEST.*only supported for topics and brokers"):
+        describe("group", "readers")
+
+
+def test_a_group_with_too_long_a_name_gets_an_error(cluster):
+    client = Confluent(bootstrap(cluster))
+    client.create("long-group", 1)
+    consumer = client.consumer("g" * 256, "long-group")
+    assert "Invalid group.id" in consumer.poll(20).error().str()
+    with pytest.raises(confluent_kafka.KafkaException, match="INVALID_GROUP_ID"):
+        consumer.committed([confluent_kafka.TopicPartition("long-group", 0)], 20)
+    consumer.close()
+
+
+def test_internal_topics_of_kafka_are_reserved(cluster):
+    client = Confluent(bootstrap(cluster))
+    with pytest.raises(confluent_kafka.KafkaException, match="reserved"):
+        client.create("__consumer_offsets", 1)
+    asked = confluent_kafka.Producer({"bootstrap.servers": client.servers}).list_topics("__consumer_offsets", 20)
+    assert asked.topics["__consumer_offsets"].error.code() == confluent_kafka.KafkaError.TOPIC_EXCEPTION
+    assert client.partitions("__consumer_offsets") == 0
 
 
 def test_bytes_behind_a_request(cluster):
     """Librdkafka from 2.2 on asks for all topics so: the count has three bytes too many."""
     Confluent(bootstrap(cluster)).create("behind", 1)
     assert b"behind" in ask(cluster, METADATA, 12, b"\0\0\0\0" b"\1" b"\0" b"\0", tagged=True)
+
+
+def test_a_repeated_partition_does_not_multiply_the_answer(cluster):
+    def offsets(times):
+        return ask(cluster, OFFSET_FETCH, 1, text(b"g") + struct.pack(">i", 1) + text(b"t") + struct.pack(">i", times) +
+                   bytes(4 * times))
+    assert len(offsets(1000)) == len(offsets(1))
 
 
 def test_an_error_that_quotes_a_long_name(cluster):

@@ -7,14 +7,15 @@ import time
 
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from cluster import wait_until
-from kafka_clients import Confluent, Member, bootstrap
+from cluster import command, wait_until
+from kafka_clients import Confluent, Member, Python, ask, bootstrap, text
 from kafka_load import Producer
 
 PARTITIONS = 4
 SECONDS = 20
 EVERY_S, DOWN_S = 4, 1.5
 NOT_LEADER, OUT_OF_ORDER = 6, 45
+DELETE_RECORDS, OFFSET_FOR_LEADER_EPOCH, DESCRIBE_CLUSTER = 21, 23, 60  # APIs
 
 
 def test_leaders_are_killed(cluster):
@@ -92,3 +93,50 @@ def test_a_batch_behind_one_that_came_before_the_election_is_not_out_of_order(cl
     for node in nodes.values():
         node.close()
     cluster.start(old)
+
+
+def test_a_dead_node_is_not_named_and_all_groups_are_listed(cluster):
+    client, groups = Confluent(bootstrap(cluster, 0)), [f"listed{i}" for i in range(12)]
+    client.create("listed", 1)
+    for group in groups:
+        assert command("group", "reset", group, "listed", "--to", "0", "--data", cluster.data).returncode == 0
+    cluster.kill(2)
+    wait_until(lambda: sorted(client.admin.list_topics(timeout=20).brokers) == [1, 2], 20, "two brokers")
+    described = ask(cluster, DESCRIBE_CLUSTER, 0, b"\0\0", tagged=True)
+    assert [node["address"].encode() in described for node in cluster.nodes] == [True, True, False]
+    listed = command("group", "list", "--data", cluster.data)
+    assert set(groups) <= set(listed.stdout.split()), listed.stderr
+    assert set(groups) <= {name for name, _ in Python(bootstrap(cluster, 0)).admin.list_consumer_groups()}
+    cluster.start(2)
+    wait_until(lambda: len(client.admin.list_topics(timeout=20).brokers) == 3, 20, "three brokers")
+
+
+def test_an_epoch_whose_records_are_deleted_ends_where_the_next_begins(cluster):
+    """Told that it is unknown, Java's consumer would reset its position and skip records."""
+    client = Confluent(bootstrap(cluster))
+    client.create("epochs", 1)
+    client.produce("epochs", [b"old"] * 100, 1)
+    partition = struct.pack(">i", 1) + text(b"epochs") + struct.pack(">ii", 1, 0)
+
+    def end_of(epoch, nodes=range(3)):
+        """The leader, and the epoch and offset that it answers."""
+        for node in nodes:
+            answer = ask(cluster, OFFSET_FOR_LEADER_EPOCH, 2, partition + struct.pack(">ii", -1, epoch), node=node)
+            error, _, found, offset = struct.unpack(">hiiq", answer[-18:])
+            if error == 0:
+                return node, found, offset
+
+    epoch = wait_until(lambda: next((i for i in range(1, 10) if (end_of(i) or [0])[-1] == 100), None), 20, "its epoch")
+    for _ in range(2):
+        leader = wait_until(lambda: end_of(epoch), 20, "a leader")[0]
+        cluster.kill(leader)
+        wait_until(lambda: end_of(epoch, {0, 1, 2} - {leader}), 20, "another leader")
+        cluster.start(leader)
+    client.produce("epochs", [b"x" * 100_000] * 60, 1)  # enough for a snapshot, without which old epochs are kept
+
+    def deleted():
+        answers = [ask(cluster, DELETE_RECORDS, 0, partition + struct.pack(">qi", 100, 10_000), node=i) for i in range(3)]
+        return struct.pack(">qh", 100, 0) in [answer[-10:] for answer in answers]
+    wait_until(deleted, 20, "the old records to be deleted")
+    wait_until(lambda: (end_of(0) or [0])[-1] == 100, 20, "an answer for an epoch before all")
+    assert wait_until(lambda: end_of(epoch), 20, "a leader")[1:] == (epoch, 100)

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import urllib.error
 import urllib.request
 
 import confluent_kafka
@@ -9,7 +10,7 @@ import confluent_kafka.admin
 import kafka
 import pytest
 
-from cluster import Cluster, command
+from cluster import Cluster, command, wait_until
 from kafka_clients import bootstrap
 
 PASSWORD = "a long password"
@@ -19,7 +20,7 @@ PASSWORD = "a long password"
 def cluster(tmp_path_factory):
     folder = tmp_path_factory.mktemp("login")
     (folder / "password").write_text(PASSWORD + "\n")
-    with Cluster(folder / "data", authentication=True, admin_password_file=folder / "password") as running:
+    with Cluster(folder / "data", authentication=True, admin_password_file=folder / "password", num_partitions=2) as running:
         running.password_file = folder / "password"
         user(running, "add", "ada", "--password-file", running.password_file)
         yield running
@@ -101,6 +102,44 @@ def test_rights_end_with_their_topic(cluster):
         {"Content-Type": "application/json", "Authorization": f"Basic {login}"}), timeout=30)
     assert produce(cluster, "renewed", name="admin") is None
     assert produce(cluster, "renewed") == "TOPIC_AUTHORIZATION_FAILED"
+
+
+def console(cluster, name, path, body=None):
+    """The status and the JSON of the answer."""
+    node, login = cluster.nodes[0], base64.b64encode(f"{name}:{PASSWORD}".encode()).decode()
+    request = urllib.request.Request(f"http://{node['address']}:{node['http']}{path}", body and json.dumps(body).encode(),
+                                     {"Content-Type": "application/json", "Authorization": f"Basic {login}"})
+    try:
+        with urllib.request.urlopen(request, timeout=30) as answer:
+            return answer.status, json.load(answer)
+    except urllib.error.HTTPError as refused:
+        return refused.code, None
+
+
+def test_the_console_shows_what_a_user_may_see(cluster):
+    topic = {"name": "secret"}
+    assert produce(cluster, "secret", name="admin") is None
+    wait_until(lambda: console(cluster, "admin", "/log/topic", topic)[0] == 200, 20, "the topic")
+
+    def allowed():
+        return ["secret" in [each["name"] for each in console(cluster, "ada", "/log")[1]["topics"]],
+                console(cluster, "ada", "/log/topic", topic)[0], console(cluster, "ada", "/log/records", topic)[0]]
+    assert console(cluster, "nobody", "/log/records", topic)[0] == 401
+    assert allowed() == [False, 403, 403]
+    user(cluster, "grant", "ada", "describe", "--on", "topic secret")
+    wait_until(lambda: allowed() == [True, 200, 403], 20, "the topic without its records")
+    user(cluster, "grant", "ada", "select", "--on", "topic secret")
+    wait_until(lambda: allowed() == [True, 200, 200], 20, "its records")
+    pages = [console(cluster, "ada", "/log/records", {**topic, "partition": i})[1] for i in range(2)]
+    assert [record["value"]["text"] for page in pages for record in page["records"]] == ["x"]
+    for wrong in ({"partition": 2}, {"offset": -1}, {"time": "noon"}, {"offset": 0, "time": 0}):
+        assert console(cluster, "ada", "/log/records", {**topic, **wrong})[0] == 409
+
+
+def test_a_topic_made_at_first_use_has_num_partitions(cluster):
+    producer = confluent_kafka.Producer(settings(cluster, name="admin"))
+    assert len(producer.list_topics("first-use", 20).topics["first-use"].partitions) == 2
+    assert "num_partitions = 2" in (cluster.data / "n1" / "node.toml").read_text()
 
 
 def test_commands_log_in(cluster):

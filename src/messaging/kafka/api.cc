@@ -14,7 +14,7 @@ constexpr int16_t never = INT16_MAX;
 constexpr std::array served{
     Api{ApiKey::produce, "Produce", 3, 9, 9, 0},
     Api{ApiKey::fetch, "Fetch", 4, 13, 12, 4},
-    Api{ApiKey::list_offsets, "ListOffsets", 1, 6, 6, 1},
+    Api{ApiKey::list_offsets, "ListOffsets", 1, 9, 6, 1},
     Api{ApiKey::metadata, "Metadata", 0, 12, 9, 0},
     Api{ApiKey::offset_commit, "OffsetCommit", 2, 8, 8, 2},
     Api{ApiKey::offset_fetch, "OffsetFetch", 1, 8, 6, 1},
@@ -32,14 +32,17 @@ constexpr std::array served{
     Api{ApiKey::delete_records, "DeleteRecords", 0, 2, 2, 0},
     Api{ApiKey::init_producer_id, "InitProducerId", 0, 4, 2, 0},
     Api{ApiKey::offset_for_leader_epoch, "OffsetForLeaderEpoch", 2, 4, 4, 2},
+    Api{ApiKey::describe_acls, "DescribeAcls", 0, 3, 2, 0},
     Api{ApiKey::describe_configs, "DescribeConfigs", 1, 4, 4, 1},
     Api{ApiKey::alter_configs, "AlterConfigs", 0, 2, 2, 0},
+    Api{ApiKey::describe_log_dirs, "DescribeLogDirs", 0, 4, 2, 0},
     Api{ApiKey::sasl_authenticate, "SaslAuthenticate", 0, 2, 2, 0},
     Api{ApiKey::create_partitions, "CreatePartitions", 0, 3, 2, 0},
     Api{ApiKey::delete_groups, "DeleteGroups", 0, 2, 2, 0},
     Api{ApiKey::incremental_alter_configs, "IncrementalAlterConfigs", 0, 1, 1, 0},
     Api{ApiKey::offset_delete, "OffsetDelete", 0, 0, never, 0},
     Api{ApiKey::describe_cluster, "DescribeCluster", 0, 1, 0, 0},
+    Api{ApiKey::describe_producers, "DescribeProducers", 0, 0, 0, 0},
 };
 static_assert(std::ranges::is_sorted(served, {}, &Api::key));
 

@@ -31,14 +31,17 @@ enum class ApiKey : int16_t {
   delete_records = 21,
   init_producer_id = 22,
   offset_for_leader_epoch = 23,
+  describe_acls = 29,
   describe_configs = 32,
   alter_configs = 33,
+  describe_log_dirs = 35,
   sasl_authenticate = 36,
   create_partitions = 37,
   delete_groups = 42,
   incremental_alter_configs = 44,
   offset_delete = 47,
   describe_cluster = 60,
+  describe_producers = 61,
 };
 
 struct Api {
@@ -97,7 +100,8 @@ enum class Error : int16_t {
   out_of_order_sequence_number = 45,
   duplicate_sequence_number = 46,
   invalid_producer_epoch = 47,
-  transactional_id_authorization_failed = 53,  // clients try again for ever after any other refusal of transactions
+  transactional_id_authorization_failed = 53,
+  security_disabled = 54,
   storage_error = 56,
   sasl_authentication_failed = 58,
   unknown_producer_id = 59,
@@ -116,6 +120,7 @@ enum class Error : int16_t {
   invalid_record = 87,
   throttling_quota_exceeded = 89,
   unknown_topic_id = 100,
+  mismatched_endpoint_type = 114,
 };
 
 }  // namespace asterism::kafka

@@ -1,8 +1,5 @@
 #include "messaging/kafka/broker.h"
 
-#include <algorithm>
-#include <array>
-
 #include "messaging/kafka/api.h"
 #include "messaging/partitioned_log.h"
 
@@ -23,11 +20,7 @@ Bytes frame(const RequestHeader& header, Response& response) {
 
 ServiceContext& Broker::context() const { return log_.context(); }
 
-bool Client::knows(std::string_view topic) const {
-  using enum Permission;
-  return std::ranges::any_of(std::array{describe, read, write, alter, drop},
-                             [&](Permission permission) { return may(permission, topic); });
-}
+bool Client::knows(std::string_view topic) const { return messaging::may_see(principal, topic); }
 
 /// Clients log in where they find that they can.
 bool Broker::is_announced(const Api& api) const {
@@ -61,7 +54,7 @@ Task<Result<Bytes>> Broker::answer(Client& client, const RequestHeader& header, 
   } else if constexpr (std::is_same_v<Request, ProduceRequest>) {
     auto response = co_await serve(client, std::move(request));
     co_return response ? frame(header, *response) : Bytes();
-  } else if constexpr (std::is_same_v<Request, JoinGroupRequest> || std::is_same_v<Request, LeaveGroupRequest>) {
+  } else if constexpr (requires { serve(client, std::move(request), header.api_version); }) {
     auto response = co_await serve(client, std::move(request), header.api_version);
     co_return frame(header, response);
   } else {
@@ -148,6 +141,12 @@ Task<Result<Bytes>> Broker::serve(Client& client, BytesView request) {
       co_return co_await answer<InitProducerIdRequest>(client, header, request);
     case ApiKey::delete_records:
       co_return co_await answer<DeleteRecordsRequest>(client, header, request);
+    case ApiKey::describe_log_dirs:
+      co_return co_await answer<DescribeLogDirsRequest>(client, header, request);
+    case ApiKey::describe_producers:
+      co_return co_await answer<DescribeProducersRequest>(client, header, request);
+    case ApiKey::describe_acls:
+      co_return co_await answer<DescribeAclsRequest>(client, header, request);
     case ApiKey::api_versions:
       co_return co_await answer<ApiVersionsRequest>(client, header, request);
     case ApiKey::metadata:

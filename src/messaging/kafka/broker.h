@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "gateway/access.h"
 #include "messaging/kafka/fetch_sessions.h"
@@ -36,6 +37,8 @@ struct Client {
   bool may(Permission permission, std::string_view topic) const {
     return !principal || principal->may(permission, messaging::topic_resource(topic));
   }
+  /// As above, on all topics.
+  bool may(Permission permission) const { return !principal || principal->may(permission, messaging::topic_resources); }
   /// A topic is visible to a client with any permission on it.
   bool knows(std::string_view topic) const;
 };
@@ -66,9 +69,11 @@ class Broker {
   Task<OffsetForLeaderEpochResponse> serve(Client& client, OffsetForLeaderEpochRequest request);
   Task<InitProducerIdResponse> serve(Client& client, InitProducerIdRequest request);
   Task<DeleteRecordsResponse> serve(Client& client, DeleteRecordsRequest request);
+  Task<DescribeLogDirsResponse> serve(Client& client, DescribeLogDirsRequest request);
+  Task<DescribeProducersResponse> serve(Client& client, DescribeProducersRequest request);
 
   // requests_groups.cc
-  Task<FindCoordinatorResponse> serve(Client& client, FindCoordinatorRequest request);
+  Task<FindCoordinatorResponse> serve(Client& client, FindCoordinatorRequest request, int16_t version);
   Task<JoinGroupResponse> serve(Client& client, JoinGroupRequest request, int16_t version);
   Task<SyncGroupResponse> serve(Client& client, SyncGroupRequest request);
   Task<HeartbeatResponse> serve(Client& client, HeartbeatRequest request);
@@ -82,18 +87,21 @@ class Broker {
 
   // requests_topics.cc
   Task<ApiVersionsResponse> serve(Client& client, ApiVersionsRequest request);
-  Task<MetadataResponse> serve(Client& client, MetadataRequest request);
+  Task<MetadataResponse> serve(Client& client, MetadataRequest request, int16_t version);
   Task<DescribeClusterResponse> serve(Client& client, DescribeClusterRequest request);
   Task<CreateTopicsResponse> serve(Client& client, CreateTopicsRequest request);
   Task<DeleteTopicsResponse> serve(Client& client, DeleteTopicsRequest request);
   Task<CreatePartitionsResponse> serve(Client& client, CreatePartitionsRequest request);
-  Task<DescribeConfigsResponse> serve(Client& client, DescribeConfigsRequest request);
-  Task<AlterConfigsResponse> serve(Client& client, AlterConfigsRequest request);
-  Task<IncrementalAlterConfigsResponse> serve(Client& client, IncrementalAlterConfigsRequest request);
+  Task<DescribeAclsResponse> serve(Client& client, DescribeAclsRequest request);
   std::vector<MetadataResponse::Broker> brokers() const;
   int32_t controller() const;
   MetadataResponse::Topic describe(const messaging::Topic& topic) const;
   Task<void> own(const Client& client, std::string topic, Instant deadline);
+
+  // requests_configs.cc
+  Task<DescribeConfigsResponse> serve(Client& client, DescribeConfigsRequest request);
+  Task<AlterConfigsResponse> serve(Client& client, AlterConfigsRequest request);
+  Task<IncrementalAlterConfigsResponse> serve(Client& client, IncrementalAlterConfigsRequest request);
 
   template <class Request>
   Task<Result<Bytes>> answer(Client& client, const RequestHeader& header, BytesView body);
@@ -101,6 +109,31 @@ class Broker {
   messaging::PartitionedLog& log_;
   FetchSessions sessions_;
 };
+
+inline constexpr const char* endpoint_name = "kafka";
+inline constexpr const char* no_transactions = "Transactions are not supported.";
+inline constexpr Duration topic_timeout = 10s;
+
+/// Kafka's operations, as the bits of the fields `authorized_operations`.
+namespace operation {
+inline constexpr int32_t read = 1 << 3, write = 1 << 4, create = 1 << 5, drop = 1 << 6, alter = 1 << 7,
+                         describe = 1 << 8, describe_configs = 1 << 10, alter_configs = 1 << 11,
+                         idempotent_write = 1 << 12;
+}  // namespace operation
+
+/// Keeps the first of the items with the same key: repeating a short name must not multiply a long answer.
+template <class Item, class Key>
+void drop_repeats(std::vector<Item>& items, Key key) {
+  std::set<std::decay_t<std::invoke_result_t<Key, const Item&>>> seen;
+  std::vector<Item> kept;
+  for (Item& item : items)
+    if (seen.insert(std::invoke(key, item)).second) kept.push_back(std::move(item));
+  items = std::move(kept);
+}
+
+inline ConfigSource source_of(const messaging::SettingValues& values, const messaging::SettingKind& kind) {
+  return values.contains(kind.name) ? ConfigSource::topic : ConfigSource::default_value;
+}
 
 /// For errors of requests that change topics.
 Error error_of(const asterism::Error& error);

@@ -23,6 +23,8 @@ Error code_of(messaging::LogError error) {
       return Error::message_too_large;
     case LogError::invalid_record:
       return Error::invalid_record;
+    case LogError::invalid_timestamp:
+      return Error::invalid_timestamp;
     case LogError::sequence_out_of_order:
       return Error::out_of_order_sequence_number;
     case LogError::stale_producer_epoch:

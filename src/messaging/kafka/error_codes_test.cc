@@ -18,6 +18,7 @@ TEST(KafkaErrorCodes, AreTheNumbersOfTheProtocol) {
       {unsupported_batch_format, 43},
       {batch_too_large, 10},
       {invalid_record, 87},
+      {invalid_timestamp, 32},
       {sequence_out_of_order, 45},
       {stale_producer_epoch, 47},
       {not_coordinator, 16},

@@ -101,6 +101,9 @@ BOTH_WAYS(DeleteGroups)
 BOTH_WAYS(IncrementalAlterConfigs)
 BOTH_WAYS(OffsetDelete)
 BOTH_WAYS(DescribeCluster)
+BOTH_WAYS(DescribeAcls)
+BOTH_WAYS(DescribeLogDirs)
+BOTH_WAYS(DescribeProducers)
 
 #undef BOTH_WAYS
 

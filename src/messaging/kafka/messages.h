@@ -178,6 +178,7 @@ struct FetchResponse {
 };
 
 inline constexpr int64_t latest_timestamp = -1, earliest_timestamp = -2, max_timestamp = -3;
+inline constexpr int64_t earliest_local_timestamp = -4, latest_tiered_timestamp = -5;
 
 struct ListOffsetsRequest {
   static constexpr ApiKey api = ApiKey::list_offsets;
@@ -1163,6 +1164,104 @@ struct DescribeClusterResponse {
     if (io.version >= 1) io(endpoint_type);
     io(cluster_id, controller_id, brokers, cluster_authorized_operations);
   }
+};
+
+struct DescribeAclsRequest {
+  static constexpr ApiKey api = ApiKey::describe_acls;
+  int8_t resource_type = 0, pattern_type = 0, operation = 0, permission_type = 0;
+  std::optional<std::string> resource_name, principal, host;
+  void fields(auto& io) {
+    io(resource_type, resource_name);
+    if (io.version >= 1) io(pattern_type);
+    io(principal, host, operation, permission_type);
+  }
+};
+
+struct DescribeAclsResponse {
+  static constexpr ApiKey api = ApiKey::describe_acls;
+  int32_t throttle_time_ms = 0;
+  Error error = Error::none;
+  std::optional<std::string> error_message;
+  std::vector<int8_t> resources;  // always empty
+  void fields(auto& io) { io(throttle_time_ms, error, error_message, resources); }
+};
+
+struct TopicPartitions {
+  std::string name;
+  std::vector<int32_t> partitions;
+  void fields(auto& io) { io(name, partitions); }
+};
+
+struct DescribeLogDirsRequest {
+  static constexpr ApiKey api = ApiKey::describe_log_dirs;
+  std::optional<std::vector<TopicPartitions>> topics;  // null: all
+  void fields(auto& io) { io(topics); }
+};
+
+struct DescribeLogDirsResponse {
+  static constexpr ApiKey api = ApiKey::describe_log_dirs;
+  struct Partition {
+    int32_t index = 0;
+    int64_t size = 0, offset_lag = 0;
+    bool is_future = false;
+    void fields(auto& io) { io(index, size, offset_lag, is_future); }
+  };
+  struct Topic {
+    std::string name;
+    std::vector<Partition> partitions;
+    void fields(auto& io) { io(name, partitions); }
+  };
+  struct Directory {
+    Error error = Error::none;
+    std::string path;
+    std::vector<Topic> topics;
+    int64_t total_bytes = -1, usable_bytes = -1;
+    void fields(auto& io) {
+      io(error, path, topics);
+      if (io.version >= 4) io(total_bytes, usable_bytes);
+    }
+  };
+  int32_t throttle_time_ms = 0;
+  Error error = Error::none;
+  std::vector<Directory> directories;
+  void fields(auto& io) {
+    io(throttle_time_ms);
+    if (io.version >= 3) io(error);
+    io(directories);
+  }
+};
+
+struct DescribeProducersRequest {
+  static constexpr ApiKey api = ApiKey::describe_producers;
+  std::vector<TopicPartitions> topics;
+  void fields(auto& io) { io(topics); }
+};
+
+struct DescribeProducersResponse {
+  static constexpr ApiKey api = ApiKey::describe_producers;
+  struct Producer {
+    int64_t id = 0;
+    int32_t epoch = 0, last_sequence = -1;
+    int64_t last_timestamp = -1;
+    int32_t coordinator_epoch = -1;
+    int64_t transaction_start_offset = -1;
+    void fields(auto& io) { io(id, epoch, last_sequence, last_timestamp, coordinator_epoch, transaction_start_offset); }
+  };
+  struct Partition {
+    int32_t index = 0;
+    Error error = Error::none;
+    std::optional<std::string> error_message;
+    std::vector<Producer> producers;
+    void fields(auto& io) { io(index, error, error_message, producers); }
+  };
+  struct Topic {
+    std::string name;
+    std::vector<Partition> partitions;
+    void fields(auto& io) { io(name, partitions); }
+  };
+  int32_t throttle_time_ms = 0;
+  std::vector<Topic> topics;
+  void fields(auto& io) { io(throttle_time_ms, topics); }
 };
 
 }  // namespace asterism::kafka

@@ -31,6 +31,7 @@ void check_records(BytesView in) {
   Bytes batch(in.substr(0, header->bytes));
   number_batch(batch, header->producer_id, header->producer_epoch, header->base_sequence);  // for the checksum
   RecordScan scan(*header, batch, 1 << 20);
+  if (header->base_offset >= 0 && header->base_offset < 100) scan.sample(1, 2);
   Result<bool> more = true;
   while (more && *more) more = scan.step();
   ASSERT(!more || read_records(batch).has_value());
@@ -55,7 +56,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
             DescribeGroupsRequest, ListGroupsRequest, SaslHandshakeRequest, ApiVersionsRequest, CreateTopicsRequest,
             DeleteTopicsRequest, DeleteRecordsRequest, InitProducerIdRequest, OffsetForLeaderEpochRequest,
             DescribeConfigsRequest, AlterConfigsRequest, SaslAuthenticateRequest, CreatePartitionsRequest,
-            DeleteGroupsRequest, IncrementalAlterConfigsRequest, OffsetDeleteRequest, DescribeClusterRequest>(in,
-                                                                                                              *header);
+            DeleteGroupsRequest, IncrementalAlterConfigsRequest, OffsetDeleteRequest, DescribeClusterRequest,
+            DescribeAclsRequest, DescribeLogDirsRequest, DescribeProducersRequest>(in, *header);
   return 0;
 }

@@ -101,6 +101,9 @@ TEST(KafkaMessages, ComeBackAsTheyWereSentInEveryVersion) {
   expect_round_trips<DeleteTopicsResponse>();
   expect_round_trips<DescribeConfigsResponse>();
   expect_round_trips<IncrementalAlterConfigsRequest>();
+  expect_round_trips<DescribeAclsRequest>();
+  expect_round_trips<DescribeLogDirsResponse>();
+  expect_round_trips<DescribeProducersResponse>();
 }
 
 Bytes bytes(std::string_view hex) {

@@ -126,6 +126,10 @@ void place_batch(char* batch, int64_t base_offset, int32_t leader_epoch) {
 void stamp_batch(Bytes& batch, int64_t timestamp_ms) {
   const auto attributes = load_big_endian<uint16_t>(batch.data() + at_attributes);
   store_big_endian(batch.data() + at_attributes, static_cast<uint16_t>(attributes | append_time_bit));
+  set_max_timestamp(batch, timestamp_ms);
+}
+
+void set_max_timestamp(Bytes& batch, int64_t timestamp_ms) {
   store_big_endian(batch.data() + at_max_timestamp, timestamp_ms);
   seal(batch);
 }

@@ -1,5 +1,5 @@
 // Record batches of format 2, the only one that clients since Kafka 0.11 write. They are stored and sent as they came;
-// a broker changes the two fields that their checksum leaves out.
+// a broker changes only their headers.
 #pragma once
 
 #include <cstdint>
@@ -51,6 +51,8 @@ bool batch_is_whole(const RecordBatch& header, BytesView in);
 void place_batch(char* batch, int64_t base_offset, int32_t leader_epoch);
 /// Has all of its records carry this time, and renews the checksum.
 void stamp_batch(Bytes& batch, int64_t timestamp_ms);
+/// Corrects the latest timestamp that its header names, and renews the checksum.
+void set_max_timestamp(Bytes& batch, int64_t timestamp_ms);
 /// Makes it a batch of an idempotent producer, and renews the checksum.
 void number_batch(Bytes& batch, int64_t producer_id, int16_t producer_epoch, int32_t base_sequence);
 

@@ -21,7 +21,12 @@ bool RecordScan::walk(BytesView piece) {
   while (!in.at_end()) {
     const size_t before = in.remaining();
     if (skipped_ > 0) {
-      skipped_ -= in.raw(std::min<uint64_t>(skipped_, before)).size();
+      const BytesView passed = in.raw(std::min<uint64_t>(skipped_, before));
+      skipped_ -= passed.size();
+      if (excerpt_left_ == 0) continue;
+      const BytesView kept = passed.substr(0, excerpt_left_);
+      *excerpt_ += kept;
+      excerpt_left_ -= kept.size();
       continue;
     }
     const std::optional<uint64_t> number = read_number(in);
@@ -56,7 +61,35 @@ bool RecordScan::skip(int64_t bytes) {
   return true;
 }
 
+void RecordScan::begin_record(int64_t offset) {
+  const Place place{offset, timestamp_};
+  if (timestamp_ != -1) earliest_ = std::min(earliest_, timestamp_);
+  if (!wanted_ || offset >= wanted_->offset) {
+    if (!latest_ || timestamp_ > latest_->timestamp) latest_ = place;
+    if (wanted_ && !found_ && timestamp_ >= wanted_->timestamp) found_ = place;
+  }
+  sampling_ = wanted_ && !found_ && offset >= sampled_from_;
+  if (sampling_) samples_.emplace_back().place = place;
+}
+
+/// Adds the field whose size or count was just read to the current sample.
+void RecordScan::keep(int64_t size) {
+  Sample& sample = samples_.back();
+  const auto fill = [&](Excerpt& excerpt, size_t most) {
+    excerpt.size = std::max<int64_t>(size, -1);
+    excerpt_ = &excerpt.begin;
+    excerpt_left_ = std::min(static_cast<size_t>(std::max<int64_t>(size, 0)), most);
+  };
+  if (field_ == Field::key) fill(sample.key, sample_bytes_max);
+  if (field_ == Field::value) fill(sample.value, sample_bytes_max);
+  if (field_ == Field::headers) sample.headers_in_all = size;
+  if (sample.headers_in_all - headers_ >= static_cast<int64_t>(sample_headers_max)) return;
+  if (field_ == Field::header_key) fill(sample.headers.emplace_back().first, sample_header_bytes_max);
+  if (field_ == Field::header_value) fill(sample.headers.back().second, sample_header_bytes_max);
+}
+
 bool RecordScan::take(int64_t number) {
+  if (sampling_) keep(number);
   switch (field_) {
     case Field::size:
       if (number < 0 || records_ == header_.records) return false;
@@ -69,9 +102,7 @@ bool RecordScan::take(int64_t number) {
       return true;
     case Field::offset:
       if (number != records_) return false;
-      if (const int64_t offset = wrapping_sum(header_.base_offset, number);
-          wanted_ && !found_ && timestamp_ >= wanted_->timestamp && offset >= wanted_->offset)
-        found_ = Place{offset, timestamp_};
+      begin_record(wrapping_sum(header_.base_offset, number));
       field_ = Field::key;
       return true;
     case Field::key:

@@ -78,5 +78,26 @@ TEST(RecordScan, StopsAtItsLimit) {
   }
 }
 
+TEST(RecordScan, SamplesAreShortened) {
+  std::vector<Record> records(5, Record{0, 7, std::nullopt, Bytes(200'000, 'v'), {}});
+  records[2].key = "key";
+  records[2].headers.assign(20, {Bytes(300, 'h'), std::nullopt});
+  const Bytes batch = write_batch(records, Compression::gzip);
+  RecordScan scan(read_batch_header(batch).value(), batch);
+  scan.sample(1, 2);
+  while (!scan.found()) ASSERT_TRUE(scan.step().value());
+  ASSERT_EQ(scan.samples().size(), 2u);
+  EXPECT_EQ(scan.samples()[0].key.size, -1);
+  const RecordScan::Sample& sample = scan.samples()[1];
+  EXPECT_EQ(sample.place.offset, 2);
+  EXPECT_EQ(sample.key.begin, "key");
+  EXPECT_EQ(sample.value.size, 200'000);
+  EXPECT_EQ(sample.value.begin, Bytes(RecordScan::sample_bytes_max, 'v'));
+  EXPECT_EQ(sample.headers_in_all, 20);
+  ASSERT_EQ(sample.headers.size(), RecordScan::sample_headers_max);
+  EXPECT_EQ(sample.headers.back().first.begin, Bytes(RecordScan::sample_header_bytes_max, 'h'));
+  EXPECT_EQ(sample.headers.back().second.size, -1);
+}
+
 }  // namespace record_scan_test
 }  // namespace asterism::kafka

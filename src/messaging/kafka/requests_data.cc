@@ -5,6 +5,7 @@
 #include "messaging/kafka/broker.h"
 #include "messaging/kafka/error_codes.h"
 #include "messaging/partitioned_log.h"
+#include "runtime/io.h"
 #include "runtime/timeout.h"
 
 namespace asterism::kafka {
@@ -54,6 +55,31 @@ Error rejection(Client& client, ShardId partition, BytesView records, Error erro
   return error;
 }
 
+/// The answer to ListOffsets for a time, or for one of the numbers below 0 that name a place.
+Task<std::expected<Partition::Found, Error>> offset_of(Partition& partition, int64_t timestamp, Instant deadline) {
+  if (timestamp < latest_tiered_timestamp) co_return std::unexpected(Error::unsupported_version);
+  if (const auto ready = co_await partition.become_ready(deadline); !ready)
+    co_return std::unexpected(code_of(ready.error()));
+  messaging::Answer<Partition::Found> found;
+  if (timestamp >= 0) {
+    found = co_await partition.find_time(timestamp, deadline);
+  } else if (timestamp == max_timestamp) {
+    found = co_await partition.find_latest_time(deadline);
+  } else if (timestamp != latest_tiered_timestamp) {
+    const uint64_t offset = timestamp == latest_timestamp ? partition.end() : partition.start();
+    found = Partition::Found{static_cast<int64_t>(offset), -1, partition.epoch_of(offset)};
+  }
+  if (!found) co_return std::unexpected(code_of(found.error()));
+  co_return *found;
+}
+
+/// Each partition once, by the name of its topic.
+std::map<std::string, std::set<int32_t>> distinct(const std::vector<TopicPartitions>& topics) {
+  std::map<std::string, std::set<int32_t>> all;
+  for (const auto& topic : topics) all[topic.name].insert(topic.partitions.begin(), topic.partitions.end());
+  return all;
+}
+
 /// Waits for any of some partitions to be written to.
 class Poll final : public messaging::Watcher {
  public:
@@ -100,7 +126,10 @@ Task<std::optional<ProduceResponse>> Broker::serve(Client& client, ProduceReques
       std::shared_ptr<Partition> partition;
       result.error = find_led(log_, client, Permission::write, topic, each.index, no_epoch, partition);
       if (!acks_known) result.error = Error::invalid_required_acks;
-      if (request.transactional_id) result.error = Error::transactional_id_authorization_failed;
+      if (request.transactional_id) {
+        result.error = Error::unsupported_version;
+        result.error_message = no_transactions;
+      }
       const BytesView records = each.records.pieces.empty() ? BytesView() : each.records.pieces.front();
       if (result.error != Error::none) {
         if (partition) result.error = rejection(client, partition->group(), records, result.error);
@@ -119,6 +148,7 @@ Task<std::optional<ProduceResponse>> Broker::serve(Client& client, ProduceReques
     result.error = done ? Error::none : code_of(done.error());
     if (!done) continue;
     result.base_offset = static_cast<int64_t>(each.appending->offset);
+    result.log_append_time_ms = each.appending->append_time_ms;
     result.log_start_offset = static_cast<int64_t>(each.to->start());
   }
   if (request.acks == 0) co_return std::nullopt;
@@ -201,19 +231,9 @@ Task<ListOffsetsResponse> Broker::serve(Client& client, ListOffsetsRequest reque
       result.error = find_led(log_, client, Permission::read, log_.topics().find(asked.name), each.index,
                               each.current_leader_epoch, partition);
       if (result.error != Error::none) continue;
-      if (const auto ready = co_await partition->become_ready(deadline); !ready) {
-        result.error = code_of(ready.error());
-        continue;
-      }
-      if (each.timestamp == latest_timestamp || each.timestamp == earliest_timestamp) {
-        const uint64_t offset = each.timestamp == latest_timestamp ? partition->end() : partition->start();
-        result.offset = static_cast<int64_t>(offset);
-        result.leader_epoch = partition->epoch_of(offset);
-        continue;
-      }
-      const auto found = co_await partition->find_time(each.timestamp);
+      const auto found = co_await offset_of(*partition, each.timestamp, deadline);
       if (!found) {
-        result.error = code_of(found.error());
+        result.error = found.error();
         continue;
       }
       result.offset = found->offset;
@@ -226,6 +246,7 @@ Task<ListOffsetsResponse> Broker::serve(Client& client, ListOffsetsRequest reque
 
 Task<OffsetForLeaderEpochResponse> Broker::serve(Client& client, OffsetForLeaderEpochRequest request) {
   OffsetForLeaderEpochResponse response;
+  const Instant deadline = context().executor.now() + catch_up_limit;
   for (const auto& asked : request.topics) {
     auto& answered = response.topics.emplace_back();
     answered.name = asked.name;
@@ -236,6 +257,11 @@ Task<OffsetForLeaderEpochResponse> Broker::serve(Client& client, OffsetForLeader
       result.error = find_led(log_, client, Permission::read, log_.topics().find(asked.name), each.index,
                               each.current_leader_epoch, partition);
       if (result.error != Error::none) continue;
+      // A new leader that has not applied everything would name too early an end, and consumers would go back.
+      if (const auto ready = co_await partition->become_ready(deadline); !ready) {
+        result.error = code_of(ready.error());
+        continue;
+      }
       const Partition::Found found = partition->end_of_epoch(each.leader_epoch);
       result.leader_epoch = found.leader_epoch;
       result.end_offset = found.offset;
@@ -247,7 +273,7 @@ Task<OffsetForLeaderEpochResponse> Broker::serve(Client& client, OffsetForLeader
 Task<InitProducerIdResponse> Broker::serve(Client&, InitProducerIdRequest request) {
   InitProducerIdResponse response;
   if (request.transactional_id) {
-    response.error = Error::transactional_id_authorization_failed;
+    response.error = Error::unsupported_version;
     co_return response;
   }
   const auto producer = co_await log_.new_producer(context().executor.now() + least_timeout * 5);
@@ -279,6 +305,48 @@ Task<DeleteRecordsResponse> Broker::serve(Client& client, DeleteRecordsRequest r
         result.low_watermark = static_cast<int64_t>(partition->start());
       else
         result.error = code_of(cut.error());
+    }
+  }
+  co_return response;
+}
+
+/// The replicas on this node.
+Task<DescribeLogDirsResponse> Broker::serve(Client& client, DescribeLogDirsRequest request) {
+  DescribeLogDirsResponse response;
+  auto& directory = response.directories.emplace_back();
+  directory.path = messaging::partitions_folder;
+  if (const auto room = co_await free_space(context().disk)) directory.usable_bytes = static_cast<int64_t>(*room);
+  auto asked = distinct(request.topics.value_or(std::vector<TopicPartitions>()));
+  if (!request.topics)
+    for (const auto& [name, topic] : log_.topics().all())
+      for (size_t i = 0; i < topic.partitions.size(); ++i) asked[name].insert(static_cast<int32_t>(i));
+  for (const auto& [name, indexes] : asked) {
+    if (!client.knows(name)) continue;
+    DescribeLogDirsResponse::Topic answered{name, {}};
+    for (const int32_t index : indexes) {
+      const Topic* topic = log_.topics().find(name);
+      const auto partition = topic ? log_.partition(*topic, index) : nullptr;
+      if (partition == nullptr || !co_await partition->open_files()) continue;
+      answered.partitions.push_back({index, static_cast<int64_t>(partition->stored_bytes())});
+    }
+    if (!answered.partitions.empty()) directory.topics.push_back(std::move(answered));
+  }
+  co_return response;
+}
+
+Task<DescribeProducersResponse> Broker::serve(Client& client, DescribeProducersRequest request) {
+  DescribeProducersResponse response;
+  for (const auto& [name, indexes] : distinct(request.topics)) {
+    auto& answered = response.topics.emplace_back();
+    answered.name = name;
+    for (const int32_t index : indexes) {
+      auto& result = answered.partitions.emplace_back();
+      result.index = index;
+      std::shared_ptr<Partition> partition;
+      result.error = find_led(log_, client, Permission::read, log_.topics().find(name), index, no_epoch, partition);
+      if (result.error != Error::none) continue;
+      for (const auto& each : partition->producers().latest())
+        result.producers.push_back({each.producer, each.epoch, each.sequence});
     }
   }
   co_return response;

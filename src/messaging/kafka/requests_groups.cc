@@ -13,7 +13,7 @@ using messaging::Coordinator;
 namespace {
 
 constexpr Duration find_timeout = 5s;
-constexpr int16_t many_leave_version = 3;
+constexpr int16_t many_leave_version = 3, many_keys_version = 4;
 
 template <class Response>
 Response refused(Error error) {
@@ -28,9 +28,7 @@ Response not_coordinator() {
 }
 
 /// Needs the permission on all topics: a group may have offsets of any.
-bool may_delete(const Client& client) {
-  return !client.principal || client.principal->may(Permission::drop, messaging::topic_resources);
-}
+bool may_delete(const Client& client) { return client.may(Permission::drop); }
 
 bool contains(const std::vector<std::string>& wanted, std::string_view text) {
   return wanted.empty() || std::ranges::any_of(wanted, [&](const std::string& each) {
@@ -40,28 +38,37 @@ bool contains(const std::vector<std::string>& wanted, std::string_view text) {
 
 }  // namespace
 
-Task<FindCoordinatorResponse> Broker::serve(Client&, FindCoordinatorRequest request) {
+/// Many clients repeat this request after any error. So it names a node even for a group whose name is too long, or for
+/// a transaction, and that node refuses the next request.
+Task<FindCoordinatorResponse> Broker::serve(Client&, FindCoordinatorRequest request, int16_t version) {
   FindCoordinatorResponse response;
   const Instant deadline = context().executor.now() + find_timeout;
   for (const std::string& key : request.keys) {
-    FindCoordinatorResponse::Coordinator answered;
+    auto& answered = response.coordinators.emplace_back();
     answered.key = key;
-    answered.error = Error::coordinator_not_available;
-    if (request.kind != CoordinatorKind::group) {
+    if (request.kind == CoordinatorKind::transaction && version < many_keys_version) {
+      // Librdkafka, which asks in these versions, gives up after no other error, here or in InitProducerId.
       answered.error = Error::transactional_id_authorization_failed;
-      answered.error_message = "Transactions are not supported.";
-    } else if (key.empty() || key.size() > Coordinator::id_bytes_max) {
-      answered.error = Error::invalid_group_id;
-    } else if (const NodeId node = co_await log_.find_coordinator(key, deadline)) {
-      for (const auto& broker : brokers())
-        if (broker.node_id == static_cast<int32_t>(node.value)) {
-          answered.node_id = broker.node_id;
-          answered.host = broker.host;
-          answered.port = broker.port;
-          answered.error = Error::none;
-        }
+      answered.error_message = no_transactions;
+      continue;
     }
-    response.coordinators.push_back(std::move(answered));
+    if (request.kind != CoordinatorKind::transaction && request.kind != CoordinatorKind::group) {
+      answered.error = Error::invalid_request;
+      answered.error_message = "Only coordinators of consumer groups are supported.";
+      continue;
+    }
+    NodeId found = context().self;
+    if (request.kind == CoordinatorKind::group) found = co_await log_.find_coordinator(key, deadline);
+    Address address;
+    for (const NodeInfo* node : context().member.cluster.nodes_and_joiner())
+      if (node->id == found) address = node->client_address(endpoint_name);
+    if (address.port == 0) {
+      answered.error = Error::coordinator_not_available;
+      continue;
+    }
+    answered.node_id = static_cast<int32_t>(found.value);
+    answered.host = address.host;
+    answered.port = address.port;
   }
   co_return response;
 }
@@ -125,7 +132,14 @@ Task<OffsetCommitResponse> Broker::serve(Client& client, OffsetCommitRequest req
 
 Task<OffsetFetchResponse> Broker::serve(Client&, OffsetFetchRequest request) {
   OffsetFetchResponse response;
+  drop_repeats(request.groups, &OffsetFetchRequest::Group::id);
   for (auto& asked : request.groups) {
+    if (asked.topics) {
+      std::map<std::string_view, std::set<int32_t>> seen;
+      for (auto& topic : *asked.topics)
+        std::erase_if(topic.partitions,
+                      [&known = seen[topic.name]](int32_t index) { return !known.insert(index).second; });
+    }
     if (const auto coordinator = log_.coordinator(asked.id)) {
       response.groups.push_back(co_await coordinator->offsets(std::move(asked)));
       continue;
@@ -153,11 +167,15 @@ Task<OffsetDeleteResponse> Broker::serve(Client& client, OffsetDeleteRequest req
 
 // For people.
 
-Task<DescribeGroupsResponse> Broker::serve(Client&, DescribeGroupsRequest request) {
+Task<DescribeGroupsResponse> Broker::serve(Client& client, DescribeGroupsRequest request) {
   DescribeGroupsResponse response;
+  drop_repeats(request.groups, std::identity());
   for (const std::string& id : request.groups) {
     if (const auto coordinator = log_.coordinator(id)) {
       response.groups.push_back(co_await coordinator->describe(id));
+      if (request.include_authorized_operations)
+        response.groups.back().authorized_operations =
+            operation::read | operation::describe | (may_delete(client) ? operation::drop : 0);
       continue;
     }
     response.groups.push_back(not_coordinator<DescribeGroupsResponse::Group>());
@@ -168,6 +186,9 @@ Task<DescribeGroupsResponse> Broker::serve(Client&, DescribeGroupsRequest reques
 
 /// Clients ask every node: each names the groups that it coordinates.
 Task<ListGroupsResponse> Broker::serve(Client&, ListGroupsRequest request) {
+  // During an election no node would name the groups of that coordinator.
+  if (!co_await log_.wait_for_coordinators(context().executor.now() + find_timeout))
+    co_return refused<ListGroupsResponse>(Error::coordinator_not_available);
   ListGroupsResponse response;
   std::vector<ListGroupsResponse::Group> found;
   for (const auto& coordinator : log_.coordinators())

@@ -7,36 +7,21 @@
 namespace asterism::kafka {
 
 using messaging::PartitionedLog;
-using messaging::SettingValues;
 using messaging::Topic;
 
 namespace {
 
-constexpr const char* endpoint = "kafka";
-constexpr Duration topic_timeout = 10s;
-
-ConfigSource source_of(const Topic& topic, const std::string& name) {
-  return topic.settings.contains(name) ? ConfigSource::topic : ConfigSource::default_value;
+int32_t topic_operations(const Client& client, std::string_view topic) {
+  const auto if_may = [&](Permission permission, int32_t bits) { return client.may(permission, topic) ? bits : 0; };
+  return operation::describe | operation::describe_configs | if_may(Permission::read, operation::read) |
+         if_may(Permission::write, operation::write) | if_may(Permission::create, operation::create) |
+         if_may(Permission::drop, operation::drop) |
+         if_may(Permission::alter, operation::alter | operation::alter_configs);
 }
 
-std::string value_of(const Topic& topic, const messaging::SettingKind& kind) {
-  auto it = topic.settings.find(kind.name);
-  return it == topic.settings.end() ? kind.otherwise : it->second;
-}
-
-/// Proposes the change, unless `done` says already what is wrong with it, and answers.
-Task<void> configure(PartitionedLog& log, const Client& client, AlterConfigsResponse::Resource& answered, Status done,
-                     Bytes command, bool validate_only) {
-  if (!client.may(Permission::alter, answered.name)) {
-    answered.error = Error::topic_authorization_failed;
-    co_return;
-  }
-  if (answered.kind != ResourceKind::topic)
-    done = fail(ErrorCode::invalid_argument, "only topics have settings that clients change");
-  if (done && !validate_only) done = co_await log.propose(command, log.context().executor.now() + topic_timeout);
-  if (done) co_return;
-  answered.error = done.error().code == ErrorCode::invalid_argument ? Error::invalid_config : error_of(done.error());
-  answered.error_message = done.error().message;
+int32_t cluster_operations(const Client& client) {
+  return operation::describe | operation::describe_configs | operation::idempotent_write |
+         (client.may(Permission::create) ? operation::create : 0);
 }
 
 }  // namespace
@@ -49,10 +34,16 @@ Task<ApiVersionsResponse> Broker::serve(Client&, ApiVersionsRequest) {
   co_return response;
 }
 
+/// The nodes that are up. A node that sees no majority names all: it may be the one that is cut off, or has just
+/// started, and its clients must not forget the others.
 std::vector<MetadataResponse::Broker> Broker::brokers() const {
+  const auto nodes = context().member.cluster.nodes_and_joiner();
+  const auto is_up = [&](const NodeInfo* node) { return context().member.liveness.up(node->id); };
+  const bool sees_majority = 2 * static_cast<size_t>(std::ranges::count_if(nodes, is_up)) > nodes.size();
   std::vector<MetadataResponse::Broker> found;
-  for (const NodeInfo* node : context().member.cluster.nodes_and_joiner())
-    if (const Address address = node->client_address(endpoint); address.port != 0)
+  for (const NodeInfo* node : nodes)
+    if (const Address address = node->client_address(endpoint_name);
+        address.port != 0 && (is_up(node) || !sees_majority))
       found.push_back({static_cast<int32_t>(node->id.value), address.host, address.port, node->place.rack});
   return found;
 }
@@ -95,16 +86,25 @@ Task<void> Broker::own(const Client& client, std::string topic, Instant deadline
       deadline);
 }
 
-Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request) {
+Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request, int16_t version) {
   MetadataResponse response;
   response.brokers = brokers();
   response.cluster_id = context().member.options.cluster_name;
   response.controller_id = controller();
-  if (!request.topics) {
+  if (request.include_cluster_authorized_operations)
+    response.cluster_authorized_operations = cluster_operations(client);
+  const auto add = [&](const Topic& topic) {
+    auto& described = response.topics.emplace_back(describe(topic));
+    if (request.include_topic_authorized_operations)
+      described.authorized_operations = topic_operations(client, topic.name);
+  };
+  if (!request.topics || (version == 0 && request.topics->empty())) {
     for (const auto& [name, topic] : log_.topics().all())
-      if (client.knows(name)) response.topics.push_back(describe(topic));
+      if (client.knows(name)) add(topic);
     co_return response;
   }
+  drop_repeats(*request.topics,
+               [](const auto& asked) { return std::pair(asked.name, asked.name ? Uuid() : asked.id); });
   for (const auto& asked : *request.topics) {
     const Topic* topic = asked.name ? log_.topics().find(*asked.name) : log_.topics().find(asked.id);
     Error error = asked.name ? Error::unknown_topic_or_partition : Error::unknown_topic_id;
@@ -121,7 +121,7 @@ Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request) {
       if (!made && made.error().code == ErrorCode::invalid_argument) error = Error::invalid_topic;
     }
     if (topic != nullptr) {
-      response.topics.push_back(describe(*topic));
+      add(*topic);
       continue;
     }
     auto& unknown = response.topics.emplace_back();
@@ -129,11 +129,19 @@ Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request) {
     unknown.name = asked.name;
     unknown.id = asked.id;
   }
+  response.brokers = brokers();  // again: a leader of a new topic may have come up meanwhile
   co_return response;
 }
 
-Task<DescribeClusterResponse> Broker::serve(Client&, DescribeClusterRequest) {
+Task<DescribeClusterResponse> Broker::serve(Client& client, DescribeClusterRequest request) {
   DescribeClusterResponse response;
+  if (request.endpoint_type != response.endpoint_type) {
+    response.error = Error::mismatched_endpoint_type;
+    response.error_message = "Endpoints of controllers are not supported: connect to the brokers.";
+    co_return response;
+  }
+  if (request.include_cluster_authorized_operations)
+    response.cluster_authorized_operations = cluster_operations(client);
   response.cluster_id = context().member.options.cluster_name;
   response.controller_id = controller();
   for (auto& broker : brokers()) response.brokers.push_back({broker.node_id, broker.host, broker.port, broker.rack});
@@ -187,8 +195,8 @@ Task<CreateTopicsResponse> Broker::serve(Client& client, CreateTopicsRequest req
     answered.replication_factor = static_cast<int16_t>((*made)->copies);
     answered.configs.emplace();
     for (const auto& kind : messaging::topic_settings())
-      answered.configs->push_back(
-          {kind.name, value_of(**made, kind), false, static_cast<int8_t>(source_of(**made, kind.name)), false});
+      answered.configs->push_back({kind.name, kind.value_in((*made)->settings), false,
+                                   static_cast<int8_t>(source_of((*made)->settings, kind)), false});
   }
   co_return response;
 }
@@ -232,6 +240,8 @@ Task<CreatePartitionsResponse> Broker::serve(Client& client, CreatePartitionsReq
     else if (asked.count <= static_cast<int32_t>(topic->partitions.size()))
       done = fail(ErrorCode::too_large, "Topic currently has {} partitions, which is not fewer than the requested {}.",
                   topic->partitions.size(), asked.count);
+    else if (asked.assignments && !asked.assignments->empty())
+      done = fail(ErrorCode::invalid_argument, "Replicas are placed by the cluster");
     else if (!request.validate_only)
       done = co_await log_.propose(messaging::Topics::extend(asked.name, static_cast<uint32_t>(asked.count)),
                                    context().executor.now() + topic_timeout);
@@ -242,76 +252,11 @@ Task<CreatePartitionsResponse> Broker::serve(Client& client, CreatePartitionsReq
   co_return response;
 }
 
-Task<DescribeConfigsResponse> Broker::serve(Client& client, DescribeConfigsRequest request) {
-  DescribeConfigsResponse response;
-  for (const auto& asked : request.resources) {
-    auto& answered = response.resources.emplace_back();
-    answered.kind = asked.kind;
-    answered.name = asked.name;
-    if (asked.kind == ResourceKind::broker) continue;  // node.toml is not for clients
-    const Topic* topic = asked.kind == ResourceKind::topic ? log_.topics().find(asked.name) : nullptr;
-    const bool hidden = !client.knows(asked.name);
-    if (topic == nullptr || hidden) {
-      answered.error = hidden ? Error::topic_authorization_failed : Error::unknown_topic_or_partition;
-      continue;
-    }
-    for (const auto& kind : messaging::topic_settings()) {
-      if (asked.keys && std::ranges::find(*asked.keys, kind.name) == asked.keys->end()) continue;
-      auto& config = answered.configs.emplace_back();
-      config.name = kind.name;
-      config.value = value_of(*topic, kind);
-      config.source = source_of(*topic, kind.name);
-      config.type = static_cast<int8_t>(kind.type);
-      if (request.include_documentation) config.documentation = kind.meaning;
-      if (request.include_synonyms && config.source == ConfigSource::topic)
-        config.synonyms.push_back({kind.name, config.value, ConfigSource::topic});
-      if (request.include_synonyms) config.synonyms.push_back({kind.name, kind.otherwise, ConfigSource::default_value});
-    }
-  }
-  co_return response;
-}
-
-Task<AlterConfigsResponse> Broker::serve(Client& client, AlterConfigsRequest request) {
-  AlterConfigsResponse response;
-  for (const auto& asked : request.resources) {
-    auto& answered = response.resources.emplace_back();
-    answered.kind = asked.kind;
-    answered.name = asked.name;
-    SettingValues values;
-    Status done;
-    for (const auto& config : asked.configs) {
-      if (done) done = messaging::check_setting(config.name, config.value.value_or(""));
-      values[config.name] = config.value.value_or("");
-    }
-    Bytes command = messaging::Topics::configure(asked.name, values, {}, true);
-    co_await configure(log_, client, answered, std::move(done), std::move(command), request.validate_only);
-  }
-  co_return response;
-}
-
-Task<IncrementalAlterConfigsResponse> Broker::serve(Client& client, IncrementalAlterConfigsRequest request) {
-  IncrementalAlterConfigsResponse response;
-  for (const auto& asked : request.resources) {
-    auto& answered = response.resources.emplace_back();
-    answered.kind = asked.kind;
-    answered.name = asked.name;
-    SettingValues values;
-    std::vector<std::string> reset;
-    Status done;
-    for (const auto& config : asked.configs) {
-      if (config.operation == ConfigOperation::remove) {
-        // Unknown settings are skipped, however many are named: no topic has them.
-        if (messaging::find_setting(config.name)) reset.push_back(config.name);
-        continue;
-      }
-      if (done) done = messaging::check_setting(config.name, config.value.value_or(""));
-      if (config.operation != ConfigOperation::set)
-        done = fail(ErrorCode::invalid_argument, "{} cannot be appended to", config.name);
-      values[config.name] = config.value.value_or("");
-    }
-    Bytes command = messaging::Topics::configure(asked.name, values, reset, false);
-    co_await configure(log_, client, answered, std::move(done), std::move(command), request.validate_only);
-  }
+/// Tools take this error to mean that they should hide their pages of ACLs.
+Task<DescribeAclsResponse> Broker::serve(Client&, DescribeAclsRequest) {
+  DescribeAclsResponse response;
+  response.error = Error::security_disabled;
+  response.error_message = "ACLs are not supported: permissions are granted with `asterism user grant`.";
   co_return response;
 }
 

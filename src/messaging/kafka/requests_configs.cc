@@ -1,0 +1,214 @@
+// Requests about the settings of topics and brokers.
+#include <algorithm>
+
+#include "messaging/kafka/broker.h"
+#include "messaging/kafka/server.h"
+#include "messaging/partitioned_log.h"
+
+namespace asterism::kafka {
+
+using messaging::PartitionedLog;
+using messaging::SettingKind;
+using messaging::SettingType;
+using messaging::SettingValues;
+
+namespace {
+
+using Configs = std::vector<DescribeConfigsResponse::Config>;
+
+constexpr const char* only_topics =
+    "Changing settings is only supported for topics; those of a node are in its node.toml.";
+
+Configs topic_configs(const SettingValues& values) {
+  Configs configs;
+  for (const SettingKind& kind : messaging::topic_settings()) {
+    auto& config = configs.emplace_back();
+    config.name = kind.name;
+    config.value = kind.value_in(values);
+    config.source = source_of(values, kind);
+    config.type = static_cast<int8_t>(kind.type);
+    config.documentation = kind.meaning;
+    if (config.source == ConfigSource::topic) config.synonyms.push_back({kind.name, config.value, ConfigSource::topic});
+    config.synonyms.push_back({kind.name, kind.otherwise, ConfigSource::default_value});
+  }
+  return configs;
+}
+
+/// This node's settings and limits, under the names that they have in Kafka.
+Configs broker_configs(PartitionedLog& log, const NodeInfo& node) {
+  using enum SettingType;
+  using messaging::ConsumerGroup;
+  using messaging::Coordinator;
+  const ServiceContext& context = log.context();
+  Configs configs;
+  const auto add = [&](const char* name, SettingType type, const auto& value, bool is_default = true) {
+    const ConfigSource source = is_default ? ConfigSource::default_value : ConfigSource::static_broker;
+    const std::string shown = fmt::format("{}", value);
+    configs.push_back({name, shown, true, source, false, {{name, shown, source}}, static_cast<int8_t>(type), {}});
+  };
+  const char* protocol = context.logins != nullptr ? (context.clients_tls ? "SASL_SSL" : "SASL_PLAINTEXT")
+                                                   : (context.clients_tls ? "SSL" : "PLAINTEXT");
+  const Address listens{node.host, node.port(endpoint_name)};
+  add("node.id", number, node.id.value, false);
+  add("broker.id", number, node.id.value, false);
+  add("broker.rack", text, node.place.rack, false);
+  add("listeners", text, fmt::format("{}://{}", protocol, listens.to_string()), false);
+  add("advertised.listeners", text, fmt::format("{}://{}", protocol, node.client_address(endpoint_name).to_string()),
+      false);
+  add("log.dirs", text, messaging::partitions_folder);
+  add("num.partitions", number, log.default_partitions(), !context.settings.is_set(messaging::num_partitions));
+  add("default.replication.factor", number, log.default_copies());
+  add("auto.create.topics.enable", boolean, true);
+  add("delete.topic.enable", boolean, true);
+  add("log.cleaner.enable", boolean, false);
+  add("log.retention.hours", number, messaging::TopicSettings::of({}).retention_ms / (1h / 1ms));
+  add("socket.request.max.bytes", number, Server::request_bytes_max);
+  add("max.connections", number, Server::connections_max);
+  add("group.initial.rebalance.delay.ms", number, ConsumerGroup::first_quiet / 1ms);
+  add("group.min.session.timeout.ms", number, ConsumerGroup::shortest_session / 1ms);
+  add("group.max.session.timeout.ms", number, ConsumerGroup::longest_session / 1ms);
+  add("group.max.size", number, ConsumerGroup::members_max);
+  add("offset.metadata.max.bytes", number, Coordinator::metadata_bytes_max);
+  add("offsets.retention.minutes", number, Coordinator::kept_for / 1min);
+  for (const SettingKind& kind : messaging::topic_settings())
+    if (kind.broker_name != nullptr) add(kind.broker_name, kind.type, kind.otherwise);
+  std::ranges::sort(configs, {}, &DescribeConfigsResponse::Config::name);
+  return configs;
+}
+
+/// Fills in all settings of the resource that `answered` names, or the error.
+void find_configs(PartitionedLog& log, const Client& client, DescribeConfigsResponse::Resource& answered) {
+  if (answered.kind == ResourceKind::topic) {
+    const messaging::Topic* topic = log.topics().find(answered.name);
+    if (!client.knows(answered.name))
+      answered.error = Error::topic_authorization_failed;
+    else if (topic == nullptr)
+      answered.error = Error::unknown_topic_or_partition;
+    else
+      answered.configs = topic_configs(topic->settings);
+    return;
+  }
+  const NodeId self = log.context().self;
+  if (answered.kind != ResourceKind::broker) {
+    answered.error = Error::invalid_request;
+    answered.error_message = "Settings are only supported for topics and brokers.";
+  } else if (answered.name == std::to_string(self.value)) {
+    for (const NodeInfo* node : log.context().member.cluster.nodes_and_joiner())
+      if (node->id == self) answered.configs = broker_configs(log, *node);
+  } else if (!answered.name.empty()) {  // no name: what clients have set for all brokers, which is nothing
+    answered.error = Error::invalid_request;
+    answered.error_message =
+        fmt::format("Unexpected broker id, expected {} or empty string, but received {}", self.value, answered.name);
+  }
+}
+
+/// The topic that `answered` names. Null, with the error filled in, where the client cannot change its settings.
+const messaging::Topic* find_alterable(PartitionedLog& log, const Client& client,
+                                       AlterConfigsResponse::Resource& answered) {
+  const messaging::Topic* topic = log.topics().find(answered.name);
+  if (answered.kind != ResourceKind::topic) {
+    answered.error = Error::invalid_request;
+    answered.error_message = only_topics;
+  } else if (!client.may(Permission::alter, answered.name)) {
+    answered.error = Error::topic_authorization_failed;
+  } else if (topic == nullptr) {
+    answered.error = Error::unknown_topic_or_partition;
+    answered.error_message = fmt::format("there is no topic {}", answered.name);
+  }
+  return answered.error == Error::none ? topic : nullptr;
+}
+
+struct SettingsChange {
+  SettingValues set;
+  std::vector<std::string> reset;
+  bool replace = false;
+};
+
+Result<SettingsChange> read_change(const AlterConfigsRequest::Resource& asked, const SettingValues&) {
+  SettingsChange change{{}, {}, true};
+  for (const auto& config : asked.configs) {
+    if (!config.value && messaging::find_setting(config.name)) continue;  // null: the default
+    TRY_STATUS(messaging::check_setting(config.name, config.value.value_or("")));
+    change.set[config.name] = config.value.value_or("");
+  }
+  return change;
+}
+
+Result<SettingsChange> read_change(const IncrementalAlterConfigsRequest::Resource& asked, const SettingValues& now) {
+  SettingsChange change;
+  for (const auto& config : asked.configs) {
+    const SettingKind* kind = messaging::find_setting(config.name);
+    if (config.operation == ConfigOperation::remove) {
+      // Unknown settings are skipped, however many are named: no topic has them.
+      if (kind != nullptr) change.reset.push_back(config.name);
+      continue;
+    }
+    std::string value = config.value.value_or("");
+    if (kind != nullptr && config.operation != ConfigOperation::set) {
+      const bool appends = config.operation == ConfigOperation::append;
+      if (kind->type != SettingType::list || (!appends && config.operation != ConfigOperation::subtract))
+        return fail(ErrorCode::invalid_argument, "{} can only be set or deleted", config.name);
+      if (value.size() <= messaging::setting_bytes_max)
+        value = messaging::change_list(kind->value_in(now), value, appends);
+    }
+    TRY_STATUS(messaging::check_setting(config.name, value));
+    change.set[config.name] = std::move(value);
+  }
+  return change;
+}
+
+template <class Response, class Request>
+Task<Response> alter_topics(PartitionedLog& log, const Client& client, Request request) {
+  Response response;
+  for (const auto& asked : request.resources) {
+    auto& answered = response.resources.emplace_back();
+    answered.kind = asked.kind;
+    answered.name = asked.name;
+    const messaging::Topic* topic = find_alterable(log, client, answered);
+    if (topic == nullptr) continue;
+    const auto change = read_change(asked, topic->settings);
+    if (!change) {
+      answered.error = Error::invalid_config;
+      answered.error_message = change.error().message;
+    }
+    if (!change || request.validate_only) continue;
+    const Bytes command = messaging::Topics::configure(asked.name, change->set, change->reset, change->replace);
+    const Status done = co_await log.propose(command, log.context().executor.now() + topic_timeout);
+    if (done) continue;
+    answered.error = error_of(done.error());
+    answered.error_message = done.error().message;
+  }
+  co_return response;
+}
+
+}  // namespace
+
+Task<DescribeConfigsResponse> Broker::serve(Client& client, DescribeConfigsRequest request) {
+  DescribeConfigsResponse response;
+  drop_repeats(request.resources, [](const auto& asked) { return std::pair(asked.kind, asked.name); });
+  for (const auto& asked : request.resources) {
+    auto& answered = response.resources.emplace_back();
+    answered.kind = asked.kind;
+    answered.name = asked.name;
+    find_configs(log_, client, answered);
+    if (asked.keys && !asked.keys->empty())
+      std::erase_if(answered.configs, [&](const auto& config) {
+        return std::ranges::find(*asked.keys, config.name) == asked.keys->end();
+      });
+    for (auto& config : answered.configs) {
+      if (!request.include_documentation) config.documentation.reset();
+      if (!request.include_synonyms) config.synonyms.clear();
+    }
+  }
+  co_return response;
+}
+
+Task<AlterConfigsResponse> Broker::serve(Client& client, AlterConfigsRequest request) {
+  return alter_topics<AlterConfigsResponse>(log_, client, std::move(request));
+}
+
+Task<IncrementalAlterConfigsResponse> Broker::serve(Client& client, IncrementalAlterConfigsRequest request) {
+  return alter_topics<IncrementalAlterConfigsResponse>(log_, client, std::move(request));
+}
+
+}  // namespace asterism::kafka

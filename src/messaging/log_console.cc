@@ -1,0 +1,193 @@
+#include "messaging/log_console.h"
+
+#include <boost/json.hpp>
+
+#include "base/utf8.h"
+#include "gateway/base64.h"
+
+namespace asterism::messaging {
+
+namespace json = boost::json;
+
+namespace {
+
+/// To a partition's leader. Request: the group, a ReadFrom and its number, as varints. Answer: JSON.
+constexpr RpcMethod log_records = 202;
+enum class ReadFrom : uint8_t { latest, offset, time };
+
+constexpr Duration report_limit = 2s, records_limit = 5s, change_limit = 20s;
+
+/// Its "size", and its beginning as "text" or, where that is no text, as "base64". "cut": there is more.
+json::value to_json(const kafka::RecordScan::Excerpt& excerpt) {
+  if (excerpt.size < 0) return nullptr;
+  const bool cut = excerpt.begin.size() < static_cast<uint64_t>(excerpt.size);
+  json::object object{{"size", excerpt.size}, {"cut", cut}};
+  // The last character may be cut in two.
+  const BytesView text = cut ? cut_utf8(excerpt.begin, excerpt.begin.size() - 1) : BytesView(excerpt.begin);
+  if (is_utf8(text))
+    object["text"] = text;
+  else
+    object["base64"] = to_base64(excerpt.begin);
+  return object;
+}
+
+json::object to_json(const kafka::RecordScan::Sample& sample) {
+  json::array headers;
+  for (const auto& [key, value] : sample.headers)
+    headers.emplace_back(json::object{{"key", to_json(key)}, {"value", to_json(value)}});
+  return {{"offset", sample.place.offset}, {"time", sample.place.timestamp},
+          {"key", to_json(sample.key)},    {"value", to_json(sample.value)},
+          {"headers", std::move(headers)}, {"headers_in_all", sample.headers_in_all}};
+}
+
+std::unexpected<Error> unreadable(LogError error) {
+  if (error == LogError::storage_failed || error == LogError::corrupt_batch)
+    return fail(ErrorCode::corrupt, "the records at this offset cannot be read");
+  return fail(ErrorCode::unavailable, "the partition changed while it was read: try again");
+}
+
+}  // namespace
+
+struct LogConsole::Call {
+  std::optional<Principal> user;  // none where logins are off
+  json::object body;
+  std::string name;  // of the topic
+
+  /// Errors: invalid_argument.
+  Status read(const HttpRequest& request) {
+    const std::string* type = request.header("Content-Type");
+    json::error_code bad;
+    json::value parsed = json::parse(request.body, bad);
+    if (!bad && parsed.is_object()) body = std::move(parsed.get_object());
+    const json::value* named = body.if_contains("name");
+    // No form of another page can send this type.
+    if (!is_same_origin(request) || type == nullptr || !type->starts_with("application/json") || !named ||
+        !named->is_string())
+      return fail(ErrorCode::invalid_argument, "send JSON with the topic's name");
+    name = named->as_string();
+    return {};
+  }
+
+  /// None where the body lacks it. Errors: invalid_argument.
+  Result<std::optional<uint64_t>> number(std::string_view key) const {
+    const json::value* value = body.if_contains(key);
+    if (value == nullptr) return std::nullopt;
+    if (!value->is_int64() || value->get_int64() < 0)
+      return fail(ErrorCode::invalid_argument, "{} must be a whole number, 0 or more", key);
+    return static_cast<uint64_t>(value->get_int64());
+  }
+};
+
+LogConsole::LogConsole(PartitionedLog& log, LogReport& report) : log_(log), report_(report) {
+  log.context().member.rpc.handle(log_records,
+                                  [this](RpcRequest request) { return serve_records(std::move(request)); });
+}
+
+std::vector<ServiceRoute> LogConsole::routes() {
+  const auto to = [this](Handler handler) -> HttpHandler {
+    return [this, handler](HttpRequest request) { return serve(std::move(request), handler); };
+  };
+  return {{HttpMethod::get, "/log", to(&LogConsole::list)},
+          {HttpMethod::post, "/log/topic", to(&LogConsole::topic)},
+          {HttpMethod::post, "/log/records", to(&LogConsole::records)},
+          {HttpMethod::post, "/log/create", to(&LogConsole::create), true},
+          {HttpMethod::post, "/log/delete", to(&LogConsole::remove), true}};
+}
+
+Task<HttpResponse> LogConsole::serve(HttpRequest request, Handler handler) {
+  const auto refused = [](const Error& error) {
+    return HttpResponse::json(error.code == ErrorCode::unauthorized ? 403 : 409,
+                              json::serialize(json::object{{"error", error.message}}));
+  };
+  auto sender = co_await log_.context().http_guard.sender(request);
+  if (!sender) co_return std::move(sender).error();
+  Call call{std::move(*sender), {}, {}};
+  if (request.method == HttpMethod::post)
+    if (const Status read = call.read(request); !read) co_return refused(read.error());
+  const auto answered = co_await (this->*handler)(call);
+  co_return answered ? HttpResponse::json(200, json::serialize(*answered)) : refused(answered.error());
+}
+
+Task<Result<json::object>> LogConsole::list(const Call& call) {
+  co_return co_await report_.collect(log_.context().executor.now() + report_limit,
+                                     [&call](std::string_view name) { return may_see(call.user, name); });
+}
+
+Task<Result<json::object>> LogConsole::create(const Call& call) {
+  CO_TRY(const auto partitions, call.number("partitions"));
+  PartitionedLog::NewTopic wanted;
+  wanted.name = call.name;
+  if (partitions) wanted.partitions = static_cast<int32_t>(std::min<uint64_t>(*partitions, INT32_MAX));
+  CO_TRY(std::ignore, co_await log_.create(std::move(wanted), log_.context().executor.now() + change_limit));
+  co_return json::object();
+}
+
+Task<Result<json::object>> LogConsole::remove(const Call& call) {
+  CO_TRY_STATUS(co_await log_.drop(call.name, log_.context().executor.now() + change_limit));
+  co_return json::object();
+}
+
+Task<Result<json::object>> LogConsole::topic(const Call& call) {
+  if (call.user && !may_see(call.user, call.name))
+    co_return fail(ErrorCode::unauthorized, "{} has no permission on topic {}", call.user->role(), call.name);
+  co_return co_await report_.collect_topic(call.name, log_.context().executor.now() + report_limit);
+}
+
+Task<Result<json::object>> LogConsole::records(const Call& call) {
+  if (call.user && !call.user->may(Permission::read, topic_resource(call.name)))
+    co_return fail(ErrorCode::unauthorized, "{} needs the permission select on topic {} to read its records",
+                   call.user->role(), call.name);
+  CO_TRY(const auto partition, call.number("partition"));
+  CO_TRY(const auto offset, call.number("offset"));
+  CO_TRY(const auto time, call.number("time"));
+  if (offset && time) co_return fail(ErrorCode::invalid_argument, "give an offset or a time, not both");
+  const Topic* found = log_.topics().find(call.name);
+  if (found == nullptr) co_return fail(ErrorCode::not_found, "there is no topic {}", call.name);
+  const uint64_t index = partition.value_or(0);
+  if (index >= found->partitions.size())
+    co_return fail(ErrorCode::not_found, "topic {} has partitions 0 to {}", call.name, found->partitions.size() - 1);
+  const ShardId group = found->partitions[index];
+  const NodeId leader = log_.place(group).leader;
+  if (!leader) co_return fail(ErrorCode::unavailable, "partition {} has no leader", index);
+  Bytes request;
+  ByteWriter out(request);
+  out.varint(group.value);
+  out.varint(static_cast<uint8_t>(offset ? ReadFrom::offset : time ? ReadFrom::time : ReadFrom::latest));
+  out.varint(offset.value_or(time.value_or(0)));
+  const auto told = co_await log_.context().member.rpc.call(leader, log_records, std::move(request),
+                                                            log_.context().executor.now() + records_limit);
+  if (!told && told.error().code == ErrorCode::unsupported)
+    co_return fail(ErrorCode::unsupported, "the leader of partition {} runs a version that cannot show records", index);
+  if (!told) co_return fail(told.error());
+  json::error_code bad;
+  json::value page = json::parse(*told, bad);
+  if (bad || !page.is_object()) co_return fail(ErrorCode::corrupt, "a malformed page of records");
+  co_return std::move(page.get_object());
+}
+
+/// An offset outside the partition stands for its start or its end.
+Task<Result<Bytes>> LogConsole::serve_records(RpcRequest request) {
+  ByteReader in(request.payload);
+  const auto partition = log_.partition(ShardId{in.varint()});
+  const auto kind = static_cast<ReadFrom>(in.varint());
+  uint64_t from = in.varint();
+  if (in.failed()) co_return fail(ErrorCode::corrupt, "a malformed request for records");
+  if (partition == nullptr) co_return unreadable(LogError::not_leader);
+  if (const auto ready = co_await partition->become_ready(request.deadline); !ready)
+    co_return unreadable(ready.error());
+  if (kind == ReadFrom::latest) from = partition->end() - std::min<uint64_t>(partition->end(), records_most);
+  if (kind == ReadFrom::time) {
+    const auto found = co_await partition->find_time(static_cast<int64_t>(from), request.deadline);
+    if (!found) co_return unreadable(found.error());
+    from = found->offset < 0 ? partition->end() : static_cast<uint64_t>(found->offset);
+  }
+  from = std::min(std::max(from, partition->start()), partition->end());
+  const auto samples = co_await partition->sample(from, records_most);
+  if (!samples) co_return unreadable(samples.error());
+  json::array shown;
+  for (const auto& sample : *samples) shown.emplace_back(to_json(sample));
+  co_return json::serialize(json::object{
+      {"start", partition->start()}, {"end", partition->end()}, {"from", from}, {"records", std::move(shown)}});
+}
+
+}  // namespace asterism::messaging

@@ -1,0 +1,37 @@
+// The HTTP routes of the console's page "Log".
+#pragma once
+
+#include "messaging/log_report.h"
+
+namespace asterism::messaging {
+
+/// Users see the topics on which they have any permission, and the records of those that they may consume. Used by one
+/// core; the log and the report must outlive it.
+class LogConsole {
+ public:
+  static constexpr size_t records_most = 50;  // of one answer
+
+  /// Registers its RPC handler.
+  LogConsole(PartitionedLog& log, LogReport& report);
+
+  /// GET /log. POST, with JSON that has the topic's "name": /log/create ("partitions"), /log/delete, /log/topic, and
+  /// /log/records ("partition", and "offset" or "time" in milliseconds; with neither, the latest records).
+  std::vector<ServiceRoute> routes();
+
+ private:
+  struct Call;
+  using Handler = Task<Result<boost::json::object>> (LogConsole::*)(const Call& call);
+
+  Task<HttpResponse> serve(HttpRequest request, Handler handler);
+  Task<Result<boost::json::object>> list(const Call& call);
+  Task<Result<boost::json::object>> create(const Call& call);
+  Task<Result<boost::json::object>> remove(const Call& call);
+  Task<Result<boost::json::object>> topic(const Call& call);
+  Task<Result<boost::json::object>> records(const Call& call);
+  Task<Result<Bytes>> serve_records(RpcRequest request);
+
+  PartitionedLog& log_;
+  LogReport& report_;
+};
+
+}  // namespace asterism::messaging
