@@ -71,6 +71,29 @@ def test_keys_headers_and_bytes_survive_a_copy(cluster):
     assert "line 1: no JSON object" in run(cluster, "produce", "copied", "--format", "jsonl", text="nonsense\n", fails=True)
 
 
+def test_a_users_own_json_lines_go_in_as_they_are(cluster, tmp_path):
+    file = tmp_path / "events.jsonl"
+    consumed = '{"partition":0,"offset":0,"time":"2026-01-31T12:00:00.000Z","key":null,"value":"v","headers":{"h_base64":"/w=="}}'
+    for i, lines in enumerate([['{"sensor":"a","value":12.5}'], ['{"key":"k","value":"v"}'],
+                               [consumed, consumed[:-1] + ',"more":1}']]):
+        file.write_text("\n".join(lines))
+        assert f"created topic events{i} with 1 partition\n" in run(cluster, "produce", f"events{i}", file)
+        assert run(cluster, "consume", f"events{i}").splitlines() == lines
+    file.write_text(consumed + "\n")
+    assert rows(cluster, "produce", "copy", file) == [{"topic": "copy", "records": 1, "created": True}]
+    assert run(cluster, "consume", "copy", "--json") == consumed + "\n"
+    asked = ("produce", "copy", "--format", "jsonl")
+    assert run(cluster, *asked, text='{"value":12.5}\n{"value":{"a":[0.10,1e400,"x"]}}\n') == "2 records in copy\n"
+    assert run(cluster, "consume", "copy", "--from", 1).splitlines() == ["12.5", '{"a":[0.10,1e400,"x"]}']
+    assert 'line 1: "sensor" is none of' in run(cluster, *asked, text='{"sensor":"a","value":1}\n', fails=True)
+    assert "Kafka's own" in run(cluster, "produce", "__consumer_offsets", text="x\n", fails=True)
+
+
+def test_many_short_lines_fit_into_batches(cluster, tmp_path):
+    (tmp_path / "short").write_text("x\n" * 300_000)
+    assert "300,000 records" in run(cluster, "produce", "many", tmp_path / "short")
+
+
 def test_a_follower_sees_what_comes_while_nodes_die(cluster):
     run(cluster, "topic", "create", "followed", "--partitions", 2)
     follower = subprocess.Popen([ASTERISM, "consume", "followed", "-f", "--data", str(cluster.data)],

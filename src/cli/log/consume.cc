@@ -84,7 +84,7 @@ class ConsumeRun {
   LogAccess::Topic topic_;
   std::vector<Reading> readings_;
   uint64_t printed_ = 0;
-  bool moved_ = false;  // some partition has another leader than was known
+  bool moved_ = false;  // some partition has no leader, or another than was known
 };
 
 /// Finds out where to begin and to end.
@@ -109,9 +109,13 @@ Task<Status> ConsumeRun::run() {
   CO_TRY_STATUS(co_await begin());
   while (!complete()) {
     std::set<Address> leaders;
-    for (const Reading& reading : readings_)
-      if (const auto& leader = topic_.leaders[reading.partition]; leader && reading.next < reading.end)
+    for (const Reading& reading : readings_) {
+      if (reading.next >= reading.end) continue;
+      if (const auto& leader = topic_.leaders[reading.partition])
         leaders.insert(*leader);
+      else
+        moved_ = true;
+    }
     Status read;
     TaskGroup tasks(core_.executor());
     for (const Address& leader : leaders)
@@ -120,7 +124,7 @@ Task<Status> ConsumeRun::run() {
       }(*this, leader, read));
     co_await tasks.join();
     CO_TRY_STATUS(std::move(read));
-    if (!std::exchange(moved_, false) && !leaders.empty()) continue;
+    if (!std::exchange(moved_, false)) continue;
     co_await sleep_for(fetch_retry_pause);
     if (auto found = co_await log_.find_topic(options_.topic); found && found->leaders.size() >= topic_.leaders.size())
       topic_ = std::move(*found);

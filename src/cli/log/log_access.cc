@@ -1,6 +1,7 @@
 #include "cli/log/log_access.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <charconv>
 
 #include "cli/commands.h"
@@ -15,6 +16,8 @@
 namespace asterism {
 
 constexpr Duration answer_limit = 30s, try_again_after = 100ms;
+/// Nodes of earlier releases serve no later one.
+constexpr int16_t list_offsets_version = 6;
 
 void add_access_options(CLI::App& command, LogAccessOptions& options) {
   add_data_option(command, options.data);
@@ -48,6 +51,13 @@ Result<std::unique_ptr<LogAccess>> LogAccess::open(RealCore& core, const LogAcce
 
 Instant LogAccess::deadline() const { return core_.executor().now() + answer_limit; }
 
+std::vector<Address> LogAccess::brokers_to_try() const {
+  std::vector<Address> all = brokers_;
+  for (const Address& broker : known_)
+    if (std::ranges::find(brokers_, broker) == brokers_.end()) all.push_back(broker);
+  return all;
+}
+
 Task<Result<kafka::KafkaClient*>> LogAccess::connection(const Address& broker) {
   auto& known = connections_[broker];
   if (!known) {
@@ -63,6 +73,7 @@ Task<Result<kafka::KafkaClient*>> LogAccess::connection(const Address& broker) {
 Task<Result<std::vector<LogAccess::Topic>>> LogAccess::ask_for_topics(kafka::MetadataRequest request) {
   CO_TRY(const auto response, co_await ask_any<kafka::MetadataResponse>(std::move(request)));
   std::map<int32_t, Address> places;
+  known_.insert(brokers_.begin(), brokers_.end());
   brokers_.clear();
   for (const auto& broker : response.brokers) {
     places[broker.node_id] = {broker.host, static_cast<uint16_t>(broker.port)};
@@ -102,11 +113,12 @@ Result<LogAccess::Place> LogAccess::parse_place(const std::string& text) const {
   if (text == "end") return Place{{}, kafka::latest_timestamp};
   int64_t offset = 0;
   const char* end = text.data() + text.size();
-  if (const auto [at, error] = std::from_chars(text.data(), end, offset); error == std::errc() && at == end)
+  if (const auto [at, error] = std::from_chars(text.data(), end, offset);
+      error == std::errc() && at == end && offset >= 0)
     return Place{offset};
   const auto since = parse_since(text, core_.clock().wall_now().us);
   if (!since) return fail(ErrorCode::invalid_argument, "'{}' is none of: {}", printable(text), place_help);
-  return Place{{}, *since / 1000};
+  return Place{{}, std::max<int64_t>(*since / 1000, 0)};
 }
 
 Task<Result<int64_t>> LogAccess::ask_for_offset(const Topic& topic, size_t partition, int64_t time) {
@@ -114,7 +126,7 @@ Task<Result<int64_t>> LogAccess::ask_for_offset(const Topic& topic, size_t parti
   if (!leader) co_return fail(ErrorCode::unavailable, "partition {} has no leader", partition);
   kafka::ListOffsetsRequest request;
   request.topics.push_back({topic.name, {{static_cast<int32_t>(partition), -1, time}}});
-  CO_TRY(const auto response, co_await ask<kafka::ListOffsetsResponse>(*leader, request));
+  CO_TRY(const auto response, co_await ask<kafka::ListOffsetsResponse>(*leader, request, list_offsets_version));
   if (response.topics.size() != 1 || response.topics[0].partitions.size() != 1)
     co_return fail(ErrorCode::corrupt, "the log answered something else");
   CO_TRY_STATUS(check(response.topics[0].partitions[0].error));
@@ -148,6 +160,16 @@ Status check(kafka::Error error, const std::optional<std::string>& message) {
     case kafka::Error::topic_authorization_failed:
     case kafka::Error::group_authorization_failed:
       return fail(ErrorCode::unauthorized, "this user may not do that: see asterism user grant");
+    case kafka::Error::invalid_topic:
+      return fail(
+          ErrorCode::invalid_argument,
+          "a topic's name has 1 to 249 of A-Z a-z 0-9 . _ - and is none of Kafka's own, such as __consumer_offsets");
+    case kafka::Error::invalid_timestamp:
+      return fail(ErrorCode::invalid_argument, "a record's time is outside the topic's message.timestamp settings");
+    case kafka::Error::invalid_group_id:
+      return fail(ErrorCode::invalid_argument, "a group's name has 1 to 255 bytes");
+    case kafka::Error::coordinator_not_available:
+      return fail(ErrorCode::unavailable, "consumer groups have no coordinator: see asterism status");
     case kafka::Error::group_id_not_found:
       return fail(ErrorCode::not_found, "there is no such group");
     case kafka::Error::non_empty_group:

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "cli/cluster_folder.h"
@@ -51,7 +52,7 @@ class LogAccess {
   template <class Response, class Request>
   Task<Result<Response>> ask_any(Request request) {
     Result<Response> response = fail(ErrorCode::unavailable, "no node serves the log");
-    for (const Address& broker : std::vector<Address>(brokers_)) {
+    for (const Address& broker : brokers_to_try()) {
       const auto reached = co_await connection(broker);
       if (reached) co_return co_await ask<Response>(broker, std::move(request));
       response = fail(reached.error());
@@ -67,7 +68,7 @@ class LogAccess {
   /// Errors: not_found, unless it is to be made as the first use by any client does.
   Task<Result<Topic>> find_topic(std::string name, bool create = false);
   Task<Result<std::vector<Topic>>> all_topics();
-  /// All that are known.
+  /// Those that were up at the latest answer about topics.
   const std::vector<Address>& brokers() const { return brokers_; }
 
   /// The offset of that place in a partition; its end where nothing is so late. Asks again, and renews the topic, while
@@ -77,6 +78,7 @@ class LogAccess {
  private:
   LogAccess(RealCore& core, std::unique_ptr<Network> tls) : core_(core), tls_(std::move(tls)) {}
   Instant deadline() const;
+  std::vector<Address> brokers_to_try() const;
   Task<Result<kafka::KafkaClient*>> connection(const Address& broker);
   Task<Result<int64_t>> ask_for_offset(const Topic& topic, size_t partition, int64_t time);
   Task<Result<std::vector<Topic>>> ask_for_topics(kafka::MetadataRequest request);
@@ -85,6 +87,7 @@ class LogAccess {
   std::unique_ptr<Network> tls_;  // null: plain bytes
   std::string user_, password_;   // empty without authentication
   std::vector<Address> brokers_;
+  std::set<Address> known_;  // also those that are down
   std::map<Address, std::unique_ptr<kafka::KafkaClient>> connections_;
 };
 

@@ -1,7 +1,11 @@
 // asterism produce: lines as records of a topic.
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <array>
 #include <boost/json.hpp>
+#include <functional>
 
+#include "cli/json_parser.h"
 #include "cli/json_reader.h"
 #include "cli/log/commands.h"
 #include "cli/log/log_access.h"
@@ -21,7 +25,9 @@ namespace {
 namespace json = boost::json;
 
 constexpr size_t read_bytes = 1 << 20, line_bytes_max = 64 << 20;
-constexpr size_t batch_bytes = 512 << 10;  // of records, unless one alone is larger
+constexpr size_t batch_bytes = 512 << 10;    // of records, unless one alone is larger
+constexpr size_t field_overhead_bytes = 12;  // in a batch, at most
+constexpr std::string_view base64_suffix = "_base64";
 constexpr Duration give_up_after = 60s, produce_retry_pause = 100ms;
 
 struct ProduceOptions : LogAccessOptions {
@@ -29,53 +35,130 @@ struct ProduceOptions : LogAccessOptions {
   bool json = false;
 };
 
-/// "key" or, for bytes that are no text, "key_base64". Any other JSON than a string is taken as its text.
-Result<std::optional<Bytes>> read_member(const json::object& object, const std::string& name) {
-  if (const json::value* encoded = object.if_contains(name + "_base64")) {
-    Bytes bytes;
-    if (!encoded->is_string() || !from_base64(std::string_view(encoded->get_string()), bytes, line_bytes_max))
-      return fail(ErrorCode::invalid_argument, "{}_base64 is no base64", name);
-    return bytes;
+/// JSON as text, with its numbers as they were written.
+std::string json_text(const json::value& value) {
+  std::vector<std::string> parts;
+  if (const json::array* array = value.if_array()) {
+    for (const json::value& element : *array) parts.push_back(json_text(element));
+    return fmt::format("[{}]", fmt::join(parts, ","));
   }
-  const json::value* value = object.if_contains(name);
-  if (value == nullptr || value->is_null()) return std::nullopt;
-  return value->is_string() ? Bytes(std::string_view(value->get_string())) : json::serialize(*value);
+  if (const json::object* object = value.if_object()) {
+    for (const auto& [name, member] : *object) parts.push_back(json::serialize(name) + ":" + json_text(member));
+    return fmt::format("{{{}}}", fmt::join(parts, ","));
+  }
+  const bool number = value.is_string() && value.get_string().starts_with(JsonParser::number_mark);
+  return number ? std::string(value.get_string().subview(1)) : json::serialize(value);
 }
 
-/// A line as asterism consume --json prints it.
-Result<kafka::Record> read_json(BytesView line) {
-  boost::system::error_code error;
-  const json::value parsed = json::parse(line, error);
-  if (error || !parsed.is_object()) return fail(ErrorCode::invalid_argument, "no JSON object");
-  const json::object& object = parsed.get_object();
-  kafka::Record record;
-  TRY(record.key, read_member(object, "key"));
-  TRY(record.value, read_member(object, "value"));
-  if (const json::value* time = object.if_contains("time")) {
-    const auto ms = time->is_string() ? datastore::parse_timestamp(std::string_view(time->get_string())) : std::nullopt;
-    if (!ms) return fail(ErrorCode::invalid_argument, "time is none: write \"2026-01-31T12:00:00Z\"");
-    record.timestamp = *ms;
+/// The bytes of the member "x" or, for bytes that are no text, "x_base64". Any other JSON than a string is taken as its
+/// text.
+Result<std::optional<Bytes>> read_member(std::string_view name, const json::value& value) {
+  if (name.ends_with(base64_suffix)) {
+    Bytes bytes;
+    if (!value.is_string() || !from_base64(std::string_view(value.get_string()), bytes, line_bytes_max))
+      return fail(ErrorCode::invalid_argument, "{} is no base64", printable(name));
+    return bytes;
   }
-  const json::value* headers = object.if_contains("headers");
-  if (headers == nullptr) return record;
-  if (!headers->is_object()) return fail(ErrorCode::invalid_argument, "headers are no JSON object");
-  for (const auto& [name, value] : headers->get_object())
-    record.headers.push_back({name, value.is_null()     ? std::nullopt
-                                    : value.is_string() ? std::optional<Bytes>(std::string_view(value.get_string()))
-                                                        : json::serialize(value)});
+  if (value.is_null()) return std::nullopt;
+  const bool text = value.is_string() && !value.get_string().starts_with(JsonParser::number_mark);
+  return text ? Bytes(std::string_view(value.get_string())) : json_text(value);
+}
+
+std::string_view plain_name(std::string_view name) {
+  return name.ends_with(base64_suffix) ? name.substr(0, name.size() - base64_suffix.size()) : name;
+}
+
+/// A line as asterism consume --json prints it. Its partition and offset say where it came from, not where it goes.
+Result<kafka::Record> read_json(const json::value* line, int64_t now_ms) {
+  if (line == nullptr || !line->is_object()) return fail(ErrorCode::invalid_argument, "no JSON object");
+  kafka::Record record;
+  record.timestamp = now_ms;
+  for (const auto& [name, value] : line->get_object()) {
+    if (plain_name(name) == "key") {
+      TRY(record.key, read_member(name, value));
+    } else if (plain_name(name) == "value") {
+      TRY(record.value, read_member(name, value));
+    } else if (name == "time") {
+      const auto ms =
+          value.is_string() ? datastore::parse_timestamp(std::string_view(value.get_string())) : std::nullopt;
+      if (!ms) return fail(ErrorCode::invalid_argument, "time is none: write \"2026-01-31T12:00:00Z\"");
+      record.timestamp = *ms;
+    } else if (name == "headers") {
+      if (!value.is_object()) return fail(ErrorCode::invalid_argument, "headers are no JSON object");
+      for (const auto& [key, header] : value.get_object()) {
+        TRY(auto bytes, read_member(key, header));
+        record.headers.push_back({std::string(plain_name(key)), std::move(bytes)});
+      }
+    } else if (name != "partition" && name != "offset") {
+      return fail(ErrorCode::invalid_argument,
+                  "\"{}\" is none of key, value, time and headers: --format lines sends each line as it is",
+                  printable(std::string_view(name)));
+    }
+  }
   return record;
+}
+
+/// Whether the line has all fields that asterism consume --json prints, and no other.
+bool is_consumed_json(const json::value* line) {
+  if (!read_json(line, 0)) return false;
+  const json::object& object = line->get_object();
+  return object.size() == 5 + object.count("headers") &&
+         std::ranges::all_of(std::array{"partition", "offset", "time"},
+                             [&](const char* name) { return object.contains(name); }) &&
+         object.contains("key") != object.contains("key_base64");
+}
+
+/// Divides what is read into lines, without their ends.
+class LineSplitter {
+ public:
+  /// Calls `take` for each line that is whole now. Nothing `more`: the input has ended.
+  Status add(BytesView more, const std::function<Status(BytesView)>& take) {
+    text_ += more;
+    if (more.empty() && !text_.empty()) text_ += '\n';
+    size_t begin = 0;
+    for (size_t end = text_.find('\n'); end != Bytes::npos; end = text_.find('\n', begin)) {
+      BytesView line = BytesView(text_).substr(begin, end - begin);
+      if (line.ends_with('\r')) line.remove_suffix(1);
+      ++lines_;
+      if (const Status taken = take(line); !taken)
+        return fail(taken.error().code, "line {}: {}", lines_, taken.error().message);
+      begin = end + 1;
+    }
+    text_.erase(0, begin);
+    if (text_.size() > line_bytes_max) return fail(ErrorCode::too_large, "line {} is too long", lines_ + 1);
+    return {};
+  }
+
+ private:
+  Bytes text_;
+  uint64_t lines_ = 0;
+};
+
+/// Whether asterism consume --json printed every line of the file. False for a pipe, which cannot be read twice.
+bool is_consumed_file(int file, const std::string& path) {
+  JsonParser parser;
+  const auto check_line = [&](BytesView line) {
+    return line.empty() || is_consumed_json(parser.parse(line))
+               ? Status()
+               : Status(fail(ErrorCode::invalid_argument, "other JSON"));
+  };
+  LineSplitter lines;
+  for (uint64_t offset = 0;;) {
+    const auto more = read_file_at(file, offset, read_bytes, path);
+    if (!more || !lines.add(*more, check_line)) return false;
+    if (more->empty()) return true;
+    offset += more->size();
+  }
 }
 
 class ProduceRun {
  public:
-  ProduceRun(RealCore& core, LogAccess& log, const ProduceOptions& options)
-      : core_(core),
-        log_(log),
-        options_(options),
-        json_(options.format.empty() ? is_json_lines_name(options.file) : options.format == "jsonl") {}
+  ProduceRun(RealCore& core, LogAccess& log, const ProduceOptions& options, bool json)
+      : core_(core), log_(log), options_(options), json_(json) {}
 
   Task<Status> run(int input);
   uint64_t records() const { return sent_; }
+  bool created() const { return created_; }
 
  private:
   struct Lane {
@@ -83,7 +166,8 @@ class ProduceRun {
     int32_t sequence = 0;
   };
 
-  Result<kafka::Record> read_line(BytesView line) const;
+  Result<kafka::Record> read_line(BytesView line);
+  Task<Status> find_topic();
   Status add(BytesView line);
   Task<Status> send_all();
   Task<Status> send(size_t partition, std::vector<kafka::Record> records);
@@ -92,16 +176,20 @@ class ProduceRun {
   LogAccess& log_;
   const ProduceOptions& options_;
   const bool json_;
+  JsonParser parser_;
   LogAccess::Topic topic_;
+  bool created_ = false;
   int64_t producer_ = kafka::no_producer;
   std::vector<Lane> lanes_;  // one for each partition
   size_t keyless_lane_ = 0;
-  uint64_t lines_ = 0, sent_ = 0;
+  uint64_t sent_ = 0;
 };
 
-Result<kafka::Record> ProduceRun::read_line(BytesView line) const {
-  if (json_) return read_json(line);
+Result<kafka::Record> ProduceRun::read_line(BytesView line) {
+  const int64_t now_ms = core_.clock().wall_now().us / 1000;
+  if (json_) return read_json(parser_.parse(line), now_ms);
   kafka::Record record;
+  record.timestamp = now_ms;
   const size_t separator = options_.key_separator.empty() ? BytesView::npos : line.find(options_.key_separator);
   if (separator != BytesView::npos) record.key = Bytes(line.substr(0, separator));
   record.value = Bytes(separator == BytesView::npos ? line : line.substr(separator + options_.key_separator.size()));
@@ -109,34 +197,37 @@ Result<kafka::Record> ProduceRun::read_line(BytesView line) const {
 }
 
 Status ProduceRun::add(BytesView line) {
-  ++lines_;
-  if (line.ends_with('\r')) line.remove_suffix(1);
-  auto record = read_line(line);
-  if (!record) return fail(record.error().code, "line {}: {}", lines_, record.error().message);
-  if (record->timestamp == 0) record->timestamp = core_.clock().wall_now().us / 1000;
-  Lane& lane = lanes_[record->key ? kafka::partition_of(*record->key, lanes_.size()) : keyless_lane_];
-  lane.records.push_back(std::move(*record));
+  if (json_ && line.empty()) return {};
+  TRY(kafka::Record record, read_line(line));
+  Lane& lane = lanes_[record.key ? kafka::partition_of(*record.key, lanes_.size()) : keyless_lane_];
+  lane.records.push_back(std::move(record));
   return {};
 }
 
+/// Creates the topic where there is none, and says so: its name may be mistyped.
+Task<Status> ProduceRun::find_topic() {
+  auto found = co_await log_.find_topic(options_.topic);
+  // A user who may only create topics is not told whether one exists.
+  created_ = !found && (found.error().code == ErrorCode::not_found || found.error().code == ErrorCode::unauthorized);
+  if (created_) found = co_await log_.find_topic(options_.topic, true);
+  CO_TRY(topic_, std::move(found));
+  const size_t partitions = topic_.leaders.size();
+  if (created_ && !options_.json)
+    print_line(fmt::format("created topic {} with {} partition{}", printable(options_.topic), partitions,
+                           partitions == 1 ? "" : "s"));
+  co_return Status();
+}
+
 Task<Status> ProduceRun::run(int input) {
-  CO_TRY(topic_, co_await log_.find_topic(options_.topic, true));
+  CO_TRY_STATUS(co_await find_topic());
   lanes_.resize(topic_.leaders.size());
   CO_TRY(const auto named, co_await log_.ask_any<kafka::InitProducerIdResponse>(kafka::InitProducerIdRequest{}));
   CO_TRY_STATUS(check(named.error));
   producer_ = named.producer_id;
-  Bytes text;
+  LineSplitter lines;
   while (true) {
     CO_TRY(const Bytes more, read_descriptor(input, read_bytes));
-    text += more;
-    size_t begin = 0;
-    for (size_t end = text.find('\n'); end != Bytes::npos; end = text.find('\n', begin)) {
-      CO_TRY_STATUS(add(BytesView(text).substr(begin, end - begin)));
-      begin = end + 1;
-    }
-    text.erase(0, begin);
-    if (text.size() > line_bytes_max) co_return fail(ErrorCode::too_large, "line {} is too long", lines_ + 1);
-    if (more.empty() && !text.empty()) CO_TRY_STATUS(add(text));
+    CO_TRY_STATUS(lines.add(more, [this](BytesView line) { return add(line); }));
     CO_TRY_STATUS(co_await send_all());
     if (more.empty()) co_return Status();
   }
@@ -147,7 +238,11 @@ Task<Status> ProduceRun::send_all() {
     std::vector<kafka::Record> batch;
     size_t bytes = 0;
     for (kafka::Record& record : std::exchange(lanes_[i].records, {})) {
-      const size_t more = record.key.value_or("").size() + record.value.value_or("").size();
+      const auto size_of = [](const std::optional<Bytes>& field) {
+        return field_overhead_bytes + (field ? field->size() : 0);
+      };
+      size_t more = size_of(record.key) + size_of(record.value);
+      for (const kafka::Header& header : record.headers) more += header.key.size() + size_of(header.value);
       if (!batch.empty() && bytes + more > batch_bytes) {
         CO_TRY_STATUS(co_await send(i, std::exchange(batch, {})));
         bytes = 0;
@@ -195,19 +290,26 @@ Task<Status> ProduceRun::send(size_t partition, std::vector<kafka::Record> recor
 }
 
 Status run_produce(const ProduceOptions& options) {
+  if (options.format == "jsonl" && !options.key_separator.empty())
+    return fail(ErrorCode::invalid_argument, "--key-separator is for --format lines: JSON lines name their keys");
   RealCore core;
   TRY(const auto log, LogAccess::open(core, options));
   Descriptor file;
   if (!options.file.empty() && options.file != "-") {
     TRY(file, open_file(options.file, OpenMode::read));
   }
-  ProduceRun run(core, *log, options);
+  const bool guessed = options.format.empty() && options.key_separator.empty() && is_json_lines_name(options.file) &&
+                       is_consumed_file(file.get(), options.file);
+  ProduceRun run(core, *log, options, guessed || options.format == "jsonl");
   const Status done = run_task(core, run.run(file.get() >= 0 ? file.get() : 0)).value_or(Status());
   if (!done)
     return fail(done.error().code, "{}; {} records are in {}", done.error().message, run.records(), options.topic);
-  print_line(options.json
-                 ? JsonLine().text("topic", options.topic).number("records", static_cast<int64_t>(run.records())).str()
-                 : fmt::format("{} records in {}", with_commas(run.records()), printable(options.topic)));
+  print_line(options.json ? JsonLine()
+                                .text("topic", options.topic)
+                                .number("records", static_cast<int64_t>(run.records()))
+                                .boolean("created", run.created())
+                                .str()
+                          : fmt::format("{} records in {}", with_commas(run.records()), printable(options.topic)));
   return {};
 }
 
@@ -218,7 +320,10 @@ void add_produce(CLI::App& app, Chosen& chosen) {
   CLI::App* produce = app.add_subcommand("produce", "Add the lines of a file or of standard input to a topic");
   produce->add_option("topic", options->topic, "The topic; made where there is none")->required();
   produce->add_option("file", options->file, "The file (standard input)");
-  produce->add_option("--format", options->format, "lines, or jsonl as asterism consume --json prints it (by the name)")
+  produce
+      ->add_option("--format", options->format,
+                   "lines: each as it is; jsonl: key, value, time and headers as asterism consume --json prints them "
+                   "(lines, unless it printed all of a .jsonl file)")
       ->check(CLI::IsMember({"lines", "jsonl"}));
   produce->add_option("--key-separator", options->key_separator, "The part of a line before it is the record's key");
   add_access_options(*produce, *options);

@@ -97,7 +97,7 @@ Task<Status> show_topic(LogAccess& log, const TopicOptions& options) {
     print_line(fmt::format("  {:>9}   {:24}{:>14}{:>14}", cell(each.at("partition")), cell(each.at("leader")),
                            cell(each.at("start")), cell(each.at("end"))));
   for (const auto& [name, value] : settings)
-    print_line(fmt::format("  {:24}{}", std::string_view(name), printable(std::string_view(value.as_string()))));
+    print_line(fmt::format("  {:42}{}", std::string_view(name), printable(std::string_view(value.as_string()))));
   co_return Status();
 }
 
@@ -148,7 +148,8 @@ void add_topic(CLI::App& app, Chosen& chosen) {
   constexpr const char* settings_help = "Settings, such as retention.ms=3600000";
   add("list", "Show all topics", list_topics);
   const auto [creating, made] = add("create", "Make a topic", create);
-  creating->add_option("--partitions", made->partitions, "How many (1)")->check(CLI::Range(1, 10'000));
+  creating->add_option("--partitions", made->partitions, "How many (1, or the nodes' num_partitions)")
+      ->check(CLI::Range(1, 10'000));
   creating->add_option("--replicas", made->replicas, "Of each partition (3, or as many as there are nodes)")
       ->check(CLI::Range(1, 15));
   creating->add_option("settings", made->settings, settings_help);
