@@ -2,6 +2,7 @@
 import {confirmed, h, rows, say, table} from "./dom";
 import {get, Poll, post} from "./live";
 import {bytes, count, short} from "./model";
+import {Group, TopicView, whole} from "./topic";
 
 const everyMs = 2000;
 
@@ -14,13 +15,6 @@ interface Topic {
   bytes: number;
   leaderless: number;
 }
-interface Group {
-  name: string;
-  state: string;
-  members: number;
-  topics: string[];
-  lag: number;
-}
 interface Report {
   topics: Topic[];
   topics_in_all: number;
@@ -29,6 +23,8 @@ interface Report {
 
 export class LogPage {
   readonly element: HTMLElement;
+  private readonly overview: HTMLElement;
+  private readonly topic = new TopicView();
   private readonly topics = h("tbody");
   private readonly groups = h("tbody");
   private readonly more = h("p", {class: "hint"});
@@ -47,15 +43,19 @@ export class LogPage {
       event.preventDefault();
       void this.create();
     });
-    this.element = h("div", {class: "service log"},
+    this.overview = h("div", {class: "service"},
       h("section", {class: "panel", "aria-label": "Topics"}, h("h2", {}, "Topics"), form,
         table("topics", ["topic", "partitions", "replicas", "records", "size", "records/s", ""], this.topics), this.more),
       h("section", {class: "panel", "aria-label": "Consumer groups"}, h("h2", {}, "Consumer groups"),
         table("groups", ["group", "state", "members", "reads", "lag"], this.groups)));
+    this.element = h("div", {class: "log"}, this.overview, this.topic.element);
   }
 
-  show(shown: boolean): void {
-    this.poll.show(shown);
+  /** `place`: the name of the topic that is open, if any. */
+  show(shown: boolean, place: string): void {
+    this.overview.hidden = place !== "";
+    this.poll.show(shown && place === "");
+    this.topic.show(shown ? place : "");
   }
 
   private async ask(): Promise<void> {
@@ -71,13 +71,14 @@ export class LogPage {
       return before === undefined ? "–" : short(Math.max(0, topic.taken - before) / seconds);
     };
     rows(this.topics, report.topics, "There is no topic yet: one is made when a client first names it.", (topic) => [
-      topic.name, String(topic.partitions), String(topic.replicas), short(topic.records), bytes(topic.bytes),
+      h("a", {href: `#log/${topic.name}`}, topic.name), String(topic.partitions), String(topic.replicas),
+      whole(topic.records), bytes(topic.bytes),
       topic.leaderless > 0 ? h("span", {class: "wrong"}, `${count(topic.leaderless, "partition")} without leader`)
                            : rate(topic),
       h("button", {type: "button", "aria-label": `Delete ${topic.name}`, onclick: () => void this.remove(topic)}, "Delete"),
     ]);
     rows(this.groups, report.groups, "No consumer group has stored anything.", (group) => [
-      group.name, group.state, String(group.members), group.topics.join(", "), short(group.lag)]);
+      group.name, group.state, String(group.members), group.topics.join(", "), whole(group.lag)]);
     say(this.more, report.topics_in_all > report.topics.length ? `and ${report.topics_in_all - report.topics.length} more` : "");
     this.before = new Map(report.topics.map((topic) => [topic.name, topic.taken]));
     this.heard = now;
@@ -89,7 +90,7 @@ export class LogPage {
   }
 
   private async remove(topic: Topic): Promise<void> {
-    const sure = await confirmed(`Delete ${topic.name}?`, `Its ${short(topic.records)} records are gone for good.`, "Delete");
+    const sure = await confirmed(`Delete ${topic.name}?`, `Its ${whole(topic.records)} records are gone for good.`, "Delete");
     if (sure) await this.change("/log/delete", {name: topic.name});
   }
 
