@@ -2,7 +2,7 @@
 import {confirmed, h, rows, say, table} from "./dom";
 import {get, Poll, post} from "./live";
 import {bytes, count, short} from "./model";
-import {Group, TopicView, whole} from "./topic";
+import {Group, TopicView, whole} from "./log_topic";
 
 const everyMs = 2000;
 

@@ -309,7 +309,8 @@ def long_functions(tree, exempt):
 # service: (its own files, the words that name it)
 SERVICE_NAMES = {
     "tables": (r"src/(datastore|cli/tables)/|console/src/(tables|levels)\.", r"datastore|cql|tables_commands|cli/tables"),
-    "log": (r"src/(messaging|cli/log)/|console/src/log\.", r"messaging|kafka|topic|log_commands|cli/log/|LogPage"),
+    "log": (r"src/(messaging|cli/log)/|console/src/(log|log_topic)\.",
+            r"messaging|kafka|topic|log_commands|cli/log/|LogPage"),
     "files": (r"src/(filesystem|cli/fs|cli/mount)/|console/src/files\.",
               r"filesystem/|hdfs|trash|describe_files|files_commands|cli/fs/|FilesPage"),
     "ledgers": (r"src/(ledger|cli/ledger)/|console/src/(bitcoin|ethereum|chain\w+)\.", r"ledger|ethereum|bitcoin|ChainsPage"),
