@@ -39,6 +39,8 @@ class LedgerService final : public Service {
   }
 
   Status listen(std::string_view port, const asterism::Address& address) override {
+    if (port == "ethereum" && miner_ && chain_.has_genesis())
+      return fail(ErrorCode::unsupported, "--chain-id, --base-fee and --mnemonic are not supported with --mining work");
     if (port == "ethereum") return ethereum_.listen(address);
     if (port != miner_protocol) return bitcoin_->listen(port, address);
     return miner_ ? miner_->listen(address) : fail(ErrorCode::unsupported, "ethereum_mining is not \"work\"");
@@ -93,25 +95,27 @@ class LedgerService final : public Service {
 }  // namespace
 
 ServiceDescriptor describe_ledgers() {
-  return {.name = "ledgers",
-          .ports = {{.name = "ethereum",
-                     .standard = 8545,
-                     .clients = "Ethereum clients",
-                     .example = "cast block-number --rpc-url http://{}",
-                     .use = "asks the developers' chain; ethers, viem and hardhat work"},
-                    {.name = miner_protocol,
-                     .clients = "peers in a chain of Ethereum that nodes mine",
-                     .plain = true,
-                     .setting = &ethereum_mining,
-                     .standard_with_setting = 30303},
-                    {.name = "bitcoin", .standard = 18443, .clients = "Bitcoin clients"},
-                    {.name = "bitcoin_p2p", .standard = 18444, .clients = "peers in Bitcoin's network", .plain = true},
-                    {.name = "bitcoin_zmq", .clients = "subscribers by ZMQ to Bitcoin's blocks", .plain = true}},
-          .settings = {&ethereum_mining, &ethereum_fork_url, &ethereum_fork_block},
-          .data_folder = ledgers_folder,
-          .defects = defect::of_ledgers,
-          .make = make_service<LedgerService>,
-          .make_workload = simulation::make_workload<simulation::PaymentLoad>};
+  return {
+      .name = "ledgers",
+      .ports = {{.name = "ethereum",
+                 .standard = 8545,
+                 .clients = "Ethereum clients",
+                 .example = "cast block-number --rpc-url http://{}",
+                 .use = "asks the developers' chain; ethers, viem and hardhat work"},
+                {.name = miner_protocol,
+                 .clients = "peers in a chain of Ethereum that nodes mine",
+                 .plain = true,
+                 .setting = &ethereum_mining,
+                 .standard_with_setting = 30303},
+                {.name = "bitcoin", .standard = 18443, .clients = "Bitcoin clients"},
+                {.name = "bitcoin_p2p", .standard = 18444, .clients = "peers in Bitcoin's network", .plain = true},
+                {.name = "bitcoin_zmq", .clients = "subscribers by ZMQ to Bitcoin's blocks", .plain = true}},
+      .settings = {&ethereum_mining, &ethereum_fork_url, &ethereum_fork_block, &ethereum_chain_id, &ethereum_base_fee,
+                   &ethereum_mnemonic},
+      .data_folder = ledgers_folder,
+      .defects = defect::of_ledgers,
+      .make = make_service<LedgerService>,
+      .make_workload = simulation::make_workload<simulation::PaymentLoad>};
 }
 
 }  // namespace asterism::ledger

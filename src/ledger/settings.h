@@ -3,6 +3,7 @@
 
 #include "gateway/service_settings.h"
 #include "gateway/url.h"
+#include "ledger/extended_key.h"
 
 namespace asterism::ledger {
 
@@ -32,5 +33,28 @@ inline constexpr ServiceSetting ethereum_fork_block{.name = "ethereum_fork_block
                                                     .needs = &ethereum_fork_url,
                                                     .option = "--fork-block-number",
                                                     .help = "After which of its blocks (the latest)"};
+
+inline constexpr ServiceSetting ethereum_chain_id{
+    .name = "ethereum_chain_id",
+    .type = ServiceSetting::Type::number,
+    .least = 1,
+    .most = 4'503'599'627'370'476,  // so that the v of signatures fits JavaScript's numbers
+    .option = "--chain-id",
+    .help = "The id of the developers' chain (31337, or that of the forked chain)"};
+
+inline constexpr ServiceSetting ethereum_base_fee{.name = "ethereum_base_fee",
+                                                  .type = ServiceSetting::Type::number,
+                                                  .option = "--base-fee",
+                                                  .help = "The base fee of its first block, in wei (1000000000)"};
+
+inline Status check_mnemonic(std::string_view text) {
+  TRY_STATUS(ExtendedKey::of_mnemonic(text));
+  return {};
+}
+inline constexpr ServiceSetting ethereum_mnemonic{
+    .name = "ethereum_mnemonic",
+    .check = check_mnemonic,
+    .option = "--mnemonic",
+    .help = "The words from which its ten funded accounts follow (test test ... junk)"};
 
 }  // namespace asterism::ledger

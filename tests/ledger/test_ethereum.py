@@ -16,26 +16,30 @@ HERE = pathlib.Path(__file__).resolve().parent / "clients"
 FOLDER = pathlib.Path(os.environ.get("ASTERISM_BUILD", HERE.parents[2] / "build" / "release")) / "ledger_clients"
 
 
-@pytest.fixture(scope="module")
-def folder():
-    """The scripts beside the packages that they use, which stay for the next time."""
+def install(sources, folder, limit_s=150):
+    """Puts the scripts beside the packages that they use, which stay for the next time."""
     if shutil.which("npm") is None:
         pytest.skip("needs npm")
-    FOLDER.mkdir(parents=True, exist_ok=True)
-    wanted = (HERE / "package.json").read_text()
-    stamp = FOLDER / "installed.json"
+    folder.mkdir(parents=True, exist_ok=True)
+    wanted = (sources / "package.json").read_text()
+    stamp = folder / "installed.json"
     if not stamp.exists() or stamp.read_text() != wanted:
-        (FOLDER / "package.json").write_text(wanted)
+        (folder / "package.json").write_text(wanted)
         try:
             done = subprocess.run(["npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--ignore-scripts"],
-                                  cwd=FOLDER, capture_output=True, text=True, timeout=150)
+                                  cwd=folder, capture_output=True, text=True, timeout=limit_s)
         except subprocess.TimeoutExpired:
             pytest.skip("npm takes too long to install the clients")
         if done.returncode != 0:
             pytest.skip(f"npm cannot install the clients: {done.stderr[-300:]}")
         stamp.write_text(wanted)
-    for script in HERE.iterdir():
-        shutil.copy(script, FOLDER)
+    for script in sources.iterdir():
+        shutil.copy(script, folder)
+
+
+@pytest.fixture(scope="module")
+def folder():
+    install(HERE, FOLDER)
     run(FOLDER, "compile.mjs")
     return FOLDER
 
@@ -100,6 +104,10 @@ def test_batches_and_errors(cluster):
     assert third["error"]["code"] == -32601
     assert post(cluster, 1, {"id": 1})["error"]["code"] == -32600
     assert post(cluster, 1, [])["error"]["code"] == -32600
+
+
+def test_an_account_delegates(cluster, folder):
+    assert "all is well" in run(folder, "delegation.mjs", address(cluster, 0))
 
 
 def test_pages_from_elsewhere_may_ask(cluster):

@@ -7,15 +7,14 @@
 
 namespace asterism::ledger {
 
-MinedBlock first_block(const Hash& state_root, uint64_t gas_limit, uint64_t time_s) {
-  constexpr uint64_t gwei = 1'000'000'000;
+MinedBlock first_block(const Hash& state_root, uint64_t gas_limit, uint64_t time_s, const uint256& base_fee) {
   MinedBlock first{.block = {.header = {.ommers_hash = hash_of(std::vector<BlockHeader>{}),
                                         .state_root = state_root,
                                         .transactions_root = empty_trie_root,
                                         .receipts_root = empty_trie_root,
                                         .gas_limit = gas_limit,
                                         .timestamp = time_s,
-                                        .base_fee = gwei,
+                                        .base_fee = base_fee,
                                         .withdrawals_root = empty_trie_root,
                                         .blob_gas_used = 0,
                                         .excess_blob_gas = 0,
@@ -77,7 +76,8 @@ BlockBuilder::BlockBuilder(BlockHeader header, BlockContext context, const Chain
       context_(std::move(context)) {}
 
 Result<Execution> BlockBuilder::add(const Transaction& transaction, const Address& sender, ExecutionOptions options) {
-  if (transaction.gas_limit > gas_left()) return fail(ErrorCode::invalid_argument, "gas limit of the block exceeded");
+  if (transaction.gas_limit > gas_left() && !options.is_question)
+    return fail(ErrorCode::invalid_argument, "gas limit of the block exceeded");
   PrintTracer tracer;
   const bool may_print_now = prints_ || (!transaction.to && may_print(transaction.data));
   if (options.tracer == nullptr && may_print_now) options.tracer = &tracer;

@@ -12,8 +12,11 @@ inline constexpr Revision development_revision = Revision::osaka;
 /// The most that one transaction may use (EIP-7825).
 inline constexpr uint64_t transaction_gas_max = uint64_t{1} << 24;
 
+inline constexpr uint64_t first_base_fee = 1'000'000'000;
+
 /// The block that a chain begins with.
-MinedBlock first_block(const Hash& state_root, uint64_t gas_limit, uint64_t time_s);
+MinedBlock first_block(const Hash& state_root, uint64_t gas_limit, uint64_t time_s,
+                       const uint256& base_fee = first_base_fee);
 /// The header of the still empty block after `parent`, as far as that follows from `parent`: its hash, number, gas and
 /// base fee.
 BlockHeader header_after(const BlockHeader& parent, const Hash& parent_hash);
@@ -37,7 +40,9 @@ class BlockBuilder {
   /// Adds what waits for a block, as far as its turn has come, in the order in which it came. Calls `settled` with the
   /// number of each that need not wait any longer: it is in this block, or has no place in any.
   void add_waiting(const std::function<void(uint64_t number)>& settled);
-  uint64_t gas_left() const { return mined_.block.header.gas_limit - gas_used_; }
+  uint64_t gas_left() const {
+    return mined_.block.header.gas_limit - std::min(gas_used_, mined_.block.header.gas_limit);
+  }
   size_t size() const { return mined_.outcomes.size(); }
   MinedBlock finish();
   /// The lines that contracts printed. They are looked for where a contract may print.

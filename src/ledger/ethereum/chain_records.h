@@ -33,6 +33,16 @@ struct ForkPoint {
   void fields(auto& io) { io(chain_id, block, hash); }
 };
 
+/// What the operator chose for the chain's beginning, where that is not the default.
+struct Genesis {
+  std::optional<uint64_t> chain_id{};
+  std::optional<uint256> base_fee{};
+  std::vector<Address> accounts{};  // that are funded
+
+  bool operator==(const Genesis&) const = default;
+  void fields(auto& io) { io(chain_id, base_fee, accounts); }
+};
+
 /// One record that says everything that changes beside blocks and state.
 struct ChainSettings {
   uint8_t version = 1;
@@ -49,11 +59,16 @@ struct ChainSettings {
   uint64_t next_filter = 1;
   uint64_t waiting = 0;  // transactions that have no block yet
   std::optional<ForkPoint> fork{};
+  std::optional<Genesis> genesis{};
 
-  uint64_t chain_id() const { return fork ? fork->chain_id : development_chain_id; }
+  uint64_t chain_id() const {
+    if (genesis && genesis->chain_id) return *genesis->chain_id;
+    return fork ? fork->chain_id : development_chain_id;
+  }
   void fields(auto& io) {
     io(version, position, mines_at_once, mining_interval_ms, impersonated, impersonates_all, prints, blocks_mined,
        transactions_taken, next_snapshot, next_filter, waiting, fork);
+    io.appended(genesis);
   }
 };
 
@@ -140,9 +155,13 @@ struct Filter {
   FilterKind kind = FilterKind::logs;
   LogCriteria criteria{};
   uint64_t next = 0;   // block, or for transactions how many were taken, from which on its owner has heard nothing
-  uint64_t first = 0;  // block, for requests for all of its logs
+  uint64_t first = 0;  // block, for requests for all of its logs; UINT64_MAX: the latest
+  std::optional<uint64_t> last{};  // block
 
-  void fields(auto& io) { io(kind, criteria, next, first); }
+  void fields(auto& io) {
+    io(kind, criteria, next, first);
+    io.appended(last);
+  }
 };
 
 /// Of a slot of another chain at the fork, or of a block's hash.

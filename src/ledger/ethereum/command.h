@@ -2,9 +2,13 @@
 // that replicas could see differently: the time above all.
 #pragma once
 
+#include "cluster/feature_level.h"
 #include "ledger/ethereum/forked_state.h"
 
 namespace asterism::ledger {
+
+/// The commands Submit, AddBalance and AddFilterUntil, and a command's Genesis.
+inline constexpr FeatureLevel submit_feature_level = 8;
 
 /// As clients write a transaction that they do not sign: missing fields are filled in.
 struct TransactionRequest {
@@ -18,6 +22,10 @@ struct TransactionRequest {
   uint256 value{};
   Bytes data{};
   std::optional<std::vector<AccessListEntry>> access_list{};
+  // Only command::Submit stores these.
+  std::optional<uint64_t> chain_id{};
+  std::optional<TransactionType> type{};
+  std::vector<Authorization> authorizations{};
 
   void fields(auto& io) {
     io(from, to, nonce, gas, gas_price, max_fee_per_gas, max_priority_fee_per_gas, value, data, access_list);
@@ -36,7 +44,8 @@ struct Fork {
   Learned accounts{};  // those that every chain of developers has
   void fields(auto& io) { io(chain_id, hash, block, accounts); }
 };
-/// Begins the chain where that has not happened. One in which nothing has happened yet begins anew with a fork.
+/// Begins the chain where that has not happened. One in which nothing has happened yet begins anew with a fork, or
+/// with another Genesis.
 struct Begin {
   std::optional<Fork> fork{};
   void fields(auto& io) { io(fork); }
@@ -46,10 +55,16 @@ struct SendSigned {
   Bytes transaction{};
   void fields(auto& io) { io(transaction); }
 };
-/// For an account whose key the node holds, or that is impersonated. As before.
+/// Submit below submit_feature_level: missing gas is the most that a transaction may have.
 struct Send {
   TransactionRequest request{};
   void fields(auto& io) { io(request); }
+};
+/// For an account whose key the node holds, or that is impersonated. Outcome and errors: those of SendSigned.
+struct Submit {
+  TransactionRequest request{};
+  std::optional<Hash> key{};  // the sender's, if the node holds it
+  void fields(auto& io) { io(request, request.chain_id, request.type, request.authorizations, key); }
 };
 struct Mine {
   uint64_t blocks = 1;
@@ -64,6 +79,12 @@ struct SetAccount {
   std::optional<Bytes> code{};
   std::vector<std::pair<uint256, uint256>> storage{};
   void fields(auto& io) { io(address, balance, nonce, code, storage); }
+};
+/// Errors: invalid_argument where the sum is too large.
+struct AddBalance {
+  Address address{};
+  uint256 amount{};
+  void fields(auto& io) { io(address, amount); }
 };
 /// Sets the fields that are present. Outcome: by how much the chain's time is ahead, in seconds.
 struct Configure {
@@ -106,7 +127,12 @@ struct Drop {
 /// Outcome: its number.
 struct AddFilter {
   Filter filter{};  // `next` is set to now
-  void fields(auto& io) { io(filter); }
+  void fields(auto& io) { io(filter.kind, filter.criteria, filter.next, filter.first); }
+};
+/// The same for a filter with a last block.
+struct AddFilterUntil {
+  AddFilter add{};
+  void fields(auto& io) { io(add, add.filter.last); }
 };
 /// Outcome: whether the filter exists and stood at `from`.
 struct AdvanceFilter {
@@ -143,12 +169,18 @@ struct Command {
   uint64_t now_ms = 0;
   std::variant<command::Begin, command::SendSigned, command::Send, command::Mine, command::SetAccount,
                command::Configure, command::TakeSnapshot, command::Revert, command::Reset, command::Drop,
-               command::AddFilter, command::AdvanceFilter, command::RemoveFilter, command::Learn, command::Load>
+               command::AddFilter, command::AdvanceFilter, command::RemoveFilter, command::Learn, command::Load,
+               command::Submit, command::AddBalance, command::AddFilterUntil>
       what{};
   /// Also stores new addresses and keys (TrieState::write). From forks_feature_level on, as Load.
   bool keeps_names = false;
+  /// Used if the command begins the chain.
+  std::optional<Genesis> genesis{};
 
-  void fields(auto& io) { io(version, now_ms, what, keeps_names); }
+  void fields(auto& io) {
+    io(version, now_ms, what, keeps_names);
+    io.appended(genesis);
+  }
 };
 
 inline constexpr size_t command_bytes_max = 256 << 10;

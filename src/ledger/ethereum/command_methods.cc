@@ -29,7 +29,11 @@ Commands set_account(RpcCall& call, const std::function<void(SetAccount&)>& chan
 }
 
 /// In parts that do not hold up other requests for long.
-Commands mine(uint64_t blocks, uint64_t interval_s) {
+Commands mine(RpcCall& call, const json::value& count, uint64_t interval_s) {
+  uint64_t blocks = count.is_null() ? 1 : call.small_number(count);
+  if (blocks > blocks_asked_max)
+    call.fail({.code = RpcError::refused, .message = fmt::format("at most {} blocks at a time", blocks_asked_max)});
+  if (call.failure()) return {};
   Commands commands;
   if (blocks > 0 && interval_s > 0) {
     commands.emplace_back(Mine{});
@@ -40,47 +44,54 @@ Commands mine(uint64_t blocks, uint64_t interval_s) {
   return commands;
 }
 
-Commands mine_many(RpcCall& call) {
-  const uint64_t blocks = call.has(0) ? call.small_number(call.at(0)) : 1;
-  if (blocks > blocks_asked_max)
-    call.fail({.code = RpcError::refused, .message = fmt::format("at most {} blocks at a time", blocks_asked_max)});
-  return call.failure() ? Commands{} : mine(blocks, call.has(1) ? call.small_number(call.at(1)) : 0);
-}
+Commands mine_many(RpcCall& call) { return mine(call, call.at(0), call.has(1) ? call.small_number(call.at(1)) : 0); }
 
 /// With a timestamp, or an object that has one and a number of blocks.
 Commands mine_one(RpcCall& call) {
-  const json::object* options = call.at(0).if_object();
-  const auto option = [&](const char* name) {
-    const json::value* value = options != nullptr ? options->if_contains(name) : nullptr;
-    return value != nullptr ? *value : json::value();
-  };
-  const json::value timestamp = options != nullptr ? option("timestamp") : call.at(0);
-  Commands commands =
-      mine(option("blocks").is_null() ? 1 : std::min(call.small_number(option("blocks")), blocks_asked_max), 0);
+  const bool has_options = call.at(0).is_object();
+  if (has_options) call.expect_members(call.at(0), "options", {"timestamp", "blocks"});
+  const json::value& timestamp = has_options ? member(call.at(0), "timestamp") : call.at(0);
+  const json::value& blocks = member(call.at(0), "blocks");
+  Commands commands = mine(call, blocks, 0);
   if (!timestamp.is_null())
     commands.insert(commands.begin(), Configure{.next_timestamp = call.small_number(timestamp)});
   return commands;
 }
 
+/// None: the latest block, whichever that is.
+std::optional<uint64_t> filter_bound(RpcCall& call, const char* name) {
+  const json::value& which = member(call.at(0), name);
+  if (which.is_null() || which == "latest" || which == "pending" || which == "safe" || which == "finalized")
+    return std::nullopt;
+  return which == "earliest" ? 0 : call.small_number(which);
+}
+
+Commands add_log_filter(RpcCall& call) {
+  const auto first = filter_bound(call, "fromBlock"), last = filter_bound(call, "toBlock");
+  const AddFilter add{{.criteria = call.criteria(call.at(0)), .first = first.value_or(UINT64_MAX), .last = last}};
+  if (!member(call.at(0), "blockHash").is_null()) call.invalid("a filter has no blockHash: use eth_getLogs");
+  if (first && last && *first > *last) call.invalid("invalid block range params: fromBlock is after toBlock");
+  return {last ? CommandKind(AddFilterUntil{add}) : add};
+}
+
 Commands add_filter(RpcCall& call, FilterKind kind) {
-  Filter filter{.kind = kind, .first = UINT64_MAX};
-  const json::object* wanted = call.at(0).if_object();
-  if (kind != FilterKind::logs || wanted == nullptr) return {AddFilter{filter}};
-  filter.criteria = call.criteria(*wanted);
-  const json::value* from = wanted->if_contains("fromBlock");
-  if (from != nullptr && *from == "earliest") filter.first = 0;
-  if (from != nullptr && from->is_string() && from->get_string().starts_with("0x"))
-    filter.first = call.small_number(*from);
-  return {AddFilter{filter}};
+  if (call.flag(call.at(0))) call.invalid("a filter gives hashes of transactions, not whole ones");
+  return {AddFilter{{.kind = kind, .first = UINT64_MAX}}};
+}
+
+Commands submit(RpcCall& call) {
+  Submit made{call.transaction(call.at(0))};
+  if (const Hash* key = find_key(made.request.from, call.accounts())) made.key = *key;
+  return {made};
 }
 
 using Methods = std::unordered_map<std::string_view, CommandMethod>;
 
 const Methods ethereum_methods = {
     {"eth_sendRawTransaction", {[](RpcCall& call) -> Commands { return {SendSigned{call.data(call.at(0))}}; }, hash}},
-    {"eth_sendTransaction", {[](RpcCall& call) -> Commands { return {Send{call.transaction(call.at(0))}}; }, hash}},
-    {"eth_newFilter", {[](RpcCall& call) { return add_filter(call, FilterKind::logs); }, as_quantity}},
-    {"eth_newBlockFilter", {[](RpcCall& call) { return add_filter(call, FilterKind::blocks); }, as_quantity}},
+    {"eth_sendTransaction", {submit, hash}},
+    {"eth_newFilter", {add_log_filter, as_quantity}},
+    {"eth_newBlockFilter", {[](RpcCall& call) { return add_filter(call, FilterKind::blocks); }, as_quantity, 0}},
     {"eth_newPendingTransactionFilter",
      {[](RpcCall& call) { return add_filter(call, FilterKind::transactions); }, as_quantity}},
     {"eth_uninstallFilter",
@@ -89,8 +100,8 @@ const Methods ethereum_methods = {
 
 /// Without their prefixes.
 const Methods development_methods = {
-    {"mine", {mine_many, done}},
-    {"snapshot", {[](RpcCall&) -> Commands { return {TakeSnapshot{}}; }, as_quantity}},
+    {"mine", {mine_many, done, 2}},
+    {"snapshot", {[](RpcCall&) -> Commands { return {TakeSnapshot{}}; }, as_quantity, 0}},
     {"revert", {[](RpcCall& call) -> Commands { return {Revert{call.small_number(call.at(0))}}; }, was_there}},
     {"reset", {[](RpcCall&) -> Commands { return {Reset{}}; }, done}},
     {"increaseTime",
@@ -138,40 +149,40 @@ const Methods development_methods = {
       },
       was_there}},
     {"dropTransaction", {[](RpcCall& call) -> Commands { return {Drop{call.hash(call.at(0))}}; }, was_there}},
+    {"addBalance",
+     {[](RpcCall& call) -> Commands { return {AddBalance{call.address(call.at(0)), call.number(call.at(1))}}; },
+      nothing, 2}},
     {"setBalance",
      {[](RpcCall& call) { return set_account(call, [&](SetAccount& set) { set.balance = call.number(call.at(1)); }); },
-      done}},
+      done, 2}},
     {"setNonce",
      {[](RpcCall& call) {
         return set_account(call, [&](SetAccount& set) { set.nonce = call.small_number(call.at(1)); });
       },
-      done}},
+      done, 2}},
     {"setCode",
-     {[](RpcCall& call) { return set_account(call, [&](SetAccount& set) { set.code = call.data(call.at(1)); }); },
-      done}},
+     {[](RpcCall& call) { return set_account(call, [&](SetAccount& set) { set.code = call.data(call.at(1)); }); }, done,
+      2}},
     {"setStorageAt",
      {[](RpcCall& call) {
         return set_account(
             call, [&](SetAccount& set) { set.storage.emplace_back(call.number(call.at(1)), call.number(call.at(2))); });
       },
-      done}},
+      done, 3}},
 };
 
 }  // namespace
 
 std::optional<WantedFork> wanted_fork(RpcCall& call) {
-  const json::object* options = call.at(0).if_object();
-  const json::value* forking = options != nullptr ? options->if_contains("forking") : nullptr;
-  if (forking == nullptr || forking->is_null() || *forking == false) return std::nullopt;
+  // anvil takes the members of `forking` without it, too.
+  call.expect_members(call.at(0), "options", {"forking", "jsonRpcUrl", "blockNumber"});
+  const bool is_bare = !member(call.at(0), "jsonRpcUrl").is_null() || !member(call.at(0), "blockNumber").is_null();
+  const json::value& forking = is_bare ? call.at(0) : member(call.at(0), "forking");
+  if (forking.is_null() || forking == false) return std::nullopt;
+  call.expect_members(forking, "fork", {"jsonRpcUrl", "blockNumber"});
   WantedFork wanted;
-  const json::object* fields = forking->if_object();
-  const auto field = [&](const char* name) {
-    const json::value* found = fields != nullptr ? fields->if_contains(name) : nullptr;
-    return found != nullptr ? *found : json::value();
-  };
-  const json::value url = field("jsonRpcUrl"), block = field("blockNumber");
-  if (fields == nullptr || !(url.is_null() || url.is_string()))
-    call.fail({.code = RpcError::invalid_parameters, .message = "forking has a jsonRpcUrl and a blockNumber"});
+  const json::value &url = member(forking, "jsonRpcUrl"), &block = member(forking, "blockNumber");
+  if (!url.is_null() && !url.is_string()) call.invalid("jsonRpcUrl is a string");
   if (url.is_string()) wanted.url = url.get_string();
   if (!block.is_null()) wanted.block = call.small_number(block);
   return wanted;

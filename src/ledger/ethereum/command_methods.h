@@ -11,6 +11,7 @@ struct CommandMethod {
   /// One after the other; the outcome of the last one is the answer.
   std::vector<CommandKind> (*commands)(RpcCall&);
   json::value (*result)(BytesView outcome);
+  size_t parameters_max = 1;
 };
 
 /// Null where there is none of that name. Methods of development chains are known by the names of several of them:

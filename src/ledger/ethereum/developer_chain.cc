@@ -33,6 +33,7 @@ Result<Attempt> DeveloperChain::apply(BytesView bytes) {
   TRY(const Command command, decode_record<Command>(bytes));
   now_ms_ = command.now_ms;
   keeps_names_ = command.keeps_names;
+  genesis_ = command.genesis;
   if (reader_.empty()) {
     const auto* beginning = std::get_if<command::Begin>(&command.what);
     begin(beginning != nullptr ? beginning->fork : std::nullopt);
@@ -84,6 +85,7 @@ void DeveloperChain::write_state() {
 void DeveloperChain::begin(const std::optional<command::Fork>& fork) {
   settings_.position = {};
   settings_.fork.reset();
+  settings_.genesis = genesis_;
   MinedBlock first;
   if (fork) {
     first = {.hash = fork->hash, .block = fork->block};
@@ -96,10 +98,12 @@ void DeveloperChain::begin(const std::optional<command::Fork>& fork) {
   }
   commit();  // now the state is over the right one
   state_ = reader_.state(empty_trie_root);
-  state_.apply(development_state(state_));
+  state_.apply(genesis_ ? development_state(state_, genesis_->accounts) : development_state(state_));
+  std::optional<uint256>& base_fee = settings_.position.base_fee;  // of the block after the first, too
+  if (genesis_) base_fee = genesis_->base_fee;
   if (!fork) {
-    first = first_block(state_.root(), settings_.position.gas_limit, now_s());
-    settings_.position.base_fee = first.block.header.base_fee;  // of the block after it, too
+    base_fee = base_fee.value_or(first_base_fee);
+    first = first_block(state_.root(), settings_.position.gas_limit, now_s(), *base_fee);
   }
   write_state();
   add_records(first, {});
@@ -115,7 +119,7 @@ bool DeveloperChain::untouched() const {
 }
 
 Result<Bytes> DeveloperChain::run(const command::Begin& begin) {
-  if (begin.fork && untouched()) begin_anew(begin.fork);
+  if ((begin.fork || (genesis_ && genesis_ != settings_.genesis)) && untouched()) begin_anew(begin.fork);
   return Bytes{};
 }
 
@@ -150,11 +154,32 @@ Result<Bytes> DeveloperChain::run(const command::SendSigned& send) {
 Result<Bytes> DeveloperChain::run(const command::Send& send) {
   const Address& from = send.request.from;
   const Hash* key = find_key(from);
+  TRY_STATUS(check_sender(from, key));
+  const uint64_t nonce = reader_.next_nonce(from, state_.account(from).value_or(Account{}).nonce);
+  return sign_and_take(fill(send.request, nonce, next_header(reader_, now_s()), settings_.chain_id()), from, key);
+}
+
+Result<Bytes> DeveloperChain::run(const command::Submit& submit) {
+  const Address& from = submit.request.from;
+  const Hash* key = submit.key ? &*submit.key : nullptr;
+  TRY_STATUS(check_sender(from, key));
+  const uint64_t mined = state_.account(from).value_or(Account{}).nonce;
+  const uint64_t nonce = submit.request.nonce.value_or(reader_.next_nonce(from, mined));
+  // The gas of a transaction that names its nonce does not depend on the state, so that a retry is "already known".
+  const bool estimates = settings_.mines_at_once && nonce == mined && !submit.request.nonce;
+  TRY(Transaction transaction,
+      complete(submit.request, nonce, next_header(reader_, now_s()), reader_, state_, estimates));
+  return sign_and_take(std::move(transaction), from, key);
+}
+
+Status DeveloperChain::check_sender(const Address& from, const Hash* key) const {
   const bool acts =
       settings_.impersonates_all || std::ranges::find(settings_.impersonated, from) != settings_.impersonated.end();
   if (key == nullptr && !acts) return refuse("unknown account {}", "0x" + to_hex(from.view()));
-  const uint64_t nonce = reader_.next_nonce(from, state_.account(from).value_or(Account{}).nonce);
-  Transaction transaction = fill(send.request, nonce, next_header(reader_, now_s()), settings_.chain_id());
+  return {};
+}
+
+Result<Bytes> DeveloperChain::sign_and_take(Transaction transaction, const Address& from, const Hash* key) {
   // Without a key the signature only tells transactions of different accounts apart.
   transaction.signature = key != nullptr ? sign(signing_hash(transaction), *key).value_or(Signature{})
                                          : Signature{.r = to_uint256(from), .s = 1};
@@ -273,6 +298,12 @@ Result<Bytes> DeveloperChain::run(const command::SetAccount& change_of) {
   write_state();
   change(key::of(key::state_root, reader_.head()), Bytes(state_.root().view()));
   return Bytes{};
+}
+
+Result<Bytes> DeveloperChain::run(const command::AddBalance& add) {
+  const uint256 balance = state_.account(add.address).value_or(Account{}).balance;
+  if (add.amount > ~balance) return refuse("the balance would have more than 256 bits");
+  return run(command::SetAccount{.address = add.address, .balance = balance + add.amount});
 }
 
 Result<Bytes> DeveloperChain::run(const command::Load& load) {

@@ -35,6 +35,9 @@ class DeveloperChain {
   Result<Bytes> run(const command::Begin& begin);
   Result<Bytes> run(const command::SendSigned& send);
   Result<Bytes> run(const command::Send& send);
+  Result<Bytes> run(const command::Submit& submit);
+  Result<Bytes> run(const command::AddBalance& add);
+  Result<Bytes> run(const command::AddFilterUntil& until) { return run(until.add); }
   Result<Bytes> run(const command::Mine& mine);
   Result<Bytes> run(const command::SetAccount& change);
   Result<Bytes> run(const command::Configure& change);
@@ -51,6 +54,8 @@ class DeveloperChain {
   void begin(const std::optional<command::Fork>& fork);
   void begin_anew(const std::optional<command::Fork>& fork);
   void learn(const Hash& fork, const Learned& learned);
+  Status check_sender(const Address& from, const Hash* key) const;
+  Result<Bytes> sign_and_take(Transaction transaction, const Address& from, const Hash* key);
   Result<Bytes> take(const Transaction& transaction, const Address& sender);
   Status check(const Transaction& transaction, const Address& sender, uint64_t nonce);
   Status wait(const Transaction& transaction, const Address& sender);
@@ -73,8 +78,9 @@ class DeveloperChain {
   Workspaces workspaces_;
   std::vector<OrderedMap::Change> changes_;
   std::vector<std::string> printed_;
-  uint64_t now_ms_ = 0;       // of the command
-  bool keeps_names_ = false;  // as it says
+  uint64_t now_ms_ = 0;             // of the command
+  bool keeps_names_ = false;        // as it says
+  std::optional<Genesis> genesis_;  // likewise
 };
 
 }  // namespace asterism::ledger

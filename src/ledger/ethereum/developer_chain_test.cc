@@ -59,7 +59,7 @@ TEST_F(DeveloperChainTest, BlocksAreMadeOnDemand) {
   for (size_t i = 0; i < 3; ++i) send({{"from", hex(account(i % 2))}, {"to", hex(account(2))}, {"value", 1}});
   EXPECT_EQ(head(), 0);
   EXPECT_EQ(number(call("eth_getTransactionCount", {hex(account(0)), "pending"})), 2);
-  EXPECT_EQ(number(call("txpool_status").at("pending")), 2);
+  EXPECT_EQ(number(call("txpool_status").at("pending")), 3);
   call("evm_mine");
   EXPECT_EQ(call("eth_getBlockByNumber", {"latest", false}).at("transactions").get_array().size(), 3u);
   EXPECT_EQ(call("txpool_status").at("pending"), "0x0");

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "ledger/extended_key.h"
 
 namespace asterism::ledger {
 namespace {
@@ -28,7 +29,7 @@ Bytes unhex(std::string_view digits) {
 
 }  // namespace
 
-std::span<const DevelopmentAccount> development_accounts() {
+Accounts development_accounts() {
   static const std::vector<DevelopmentAccount> accounts = [] {
     std::vector<DevelopmentAccount> made;
     for (const std::string_view digits : well_known_keys) {
@@ -40,8 +41,26 @@ std::span<const DevelopmentAccount> development_accounts() {
   return accounts;
 }
 
-const Hash* find_key(const Address& account) {
-  const auto accounts = development_accounts();
+Result<std::vector<DevelopmentAccount>> accounts_of_mnemonic(std::string_view words) {
+  TRY(const ExtendedKey master, ExtendedKey::of_mnemonic(words));
+  std::vector<DevelopmentAccount> accounts;
+  for (uint32_t number = 0; number < std::size(well_known_keys); ++number) {
+    std::optional<ExtendedKey> key = master;
+    for (const uint32_t step : {hardened + 44, hardened + 60, hardened, 0u, number})
+      if (key) key = key->child(step);
+    if (!key) return fail(ErrorCode::invalid_argument, "this mnemonic gives no key");
+    accounts.push_back({address_of_key(*key->private_key).value(), *key->private_key});
+  }
+  return accounts;
+}
+
+std::vector<Address> addresses_of(Accounts accounts) {
+  std::vector<Address> addresses;
+  for (const DevelopmentAccount& account : accounts) addresses.push_back(account.address);
+  return addresses;
+}
+
+const Hash* find_key(const Address& account, Accounts accounts) {
   const auto found = std::ranges::find(accounts, account, &DevelopmentAccount::address);
   return found == accounts.end() ? nullptr : &found->key;
 }
@@ -54,13 +73,13 @@ Bytes deployment_proxy_code() {
       "82fd5b8082525050506014600cf3");
 }
 
-StateChanges development_state(const WorldState& state) {
+StateChanges development_state(const WorldState& state, const std::vector<Address>& funded) {
   StateChanges accounts;
   const uint256 ether = 1'000'000'000'000'000'000;
-  for (const DevelopmentAccount& each : development_accounts()) {
-    Account account = state.account(each.address).value_or(Account{});
+  for (const Address& each : funded) {
+    Account account = state.account(each).value_or(Account{});
     account.balance = ether * development_balance_ethers;
-    accounts[each.address].account = account;
+    accounts[each].account = account;
   }
   Account proxy = state.account(deployment_proxy()).value_or(Account{.nonce = 1});
   if (proxy.code_hash != empty_keccak) return accounts;

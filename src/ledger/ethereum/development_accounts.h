@@ -5,6 +5,7 @@
 #include <span>
 #include <vector>
 
+#include "base/result.h"
 #include "ledger/evm/signature.h"
 #include "ledger/evm/world_state.h"
 
@@ -15,9 +16,14 @@ struct DevelopmentAccount {
   Hash key{};
 };
 
-std::span<const DevelopmentAccount> development_accounts();
+using Accounts = std::span<const DevelopmentAccount>;
+
+Accounts development_accounts();
+/// As many, of another mnemonic. Errors: invalid_argument.
+Result<std::vector<DevelopmentAccount>> accounts_of_mnemonic(std::string_view words);
+std::vector<Address> addresses_of(Accounts accounts);
 /// Null where the account is none of them.
-const Hash* find_key(const Address& account);
+const Hash* find_key(const Address& account, Accounts accounts = development_accounts());
 
 /// What each of them has, and the contract at the address that tools expect it at, with which they create others
 /// (Arachnid's deterministic deployment proxy).
@@ -25,6 +31,7 @@ inline constexpr uint64_t development_balance_ethers = 10'000;
 Address deployment_proxy();
 Bytes deployment_proxy_code();
 /// The changes that give a state all of this. Nonces and codes that are there stay.
-StateChanges development_state(const WorldState& state);
+StateChanges development_state(const WorldState& state,
+                               const std::vector<Address>& funded = addresses_of(development_accounts()));
 
 }  // namespace asterism::ledger

@@ -1,6 +1,8 @@
 #include "ledger/ethereum/flat_tracer.h"
 
+#include "ledger/ethereum/block_builder.h"
 #include "ledger/evm/opcode.h"
+#include "ledger/evm/precompile.h"
 
 namespace asterism::ledger {
 namespace {
@@ -45,9 +47,15 @@ void FlatTracer::instruction(const Frame& frame, uint64_t pc, const uint256* top
                   {"refundAddress", hex(to_address(*top))}});
 }
 
+bool FlatTracer::leaves_out(const Message& message) const {
+  return !options_.precompiles && message.depth > 0 && !creates(message) &&
+         find_precompile(message.code_address, development_revision) != nullptr;
+}
+
 void FlatTracer::call_begins(const Message& message) {
+  if (leaves_out(message)) return;
   bytes_ += 2 * message.input.size();
-  full_ |= bytes_ > bytes_max_;
+  full_ |= bytes_ > options_.bytes_max;
   if (full_) return;
   json::object action{{"from", hex(message.sender)},
                       {"gas", quantity(static_cast<uint64_t>(message.gas))},
@@ -62,14 +70,15 @@ void FlatTracer::call_begins(const Message& message) {
 }
 
 void FlatTracer::call_ends(const Message& message, const CallResult& result) {
-  if (full_) return;
+  if (full_ || leaves_out(message)) return;
   bytes_ += 2 * result.output.size();
   json::object& trace = traces_[open_.back().trace].as_object();
   trace["subtraces"] = open_.back().children;
   open_.pop_back();
   if (result.outcome != Outcome::success) {
     trace.erase("result");
-    trace["error"] = result.outcome == Outcome::revert ? "Reverted" : to_string(result.outcome);
+    const char* reverted = options_.parity_errors ? "Reverted" : "execution reverted";
+    trace["error"] = result.outcome == Outcome::revert ? reverted : to_string(result.outcome);
     return;
   }
   json::object& shown = trace["result"].emplace_object();

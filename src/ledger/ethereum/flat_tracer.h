@@ -9,8 +9,12 @@ namespace asterism::ledger {
 
 class FlatTracer final : public Tracer {
  public:
-  /// Of all traces together, as JSON.
-  explicit FlatTracer(size_t bytes_max) : bytes_max_(bytes_max) {}
+  struct Options {
+    bool parity_errors = true;  // in the place of geth's words
+    bool precompiles = true;    // calls of precompiled contracts are listed
+    size_t bytes_max = 0;       // of all traces together, as JSON
+  };
+  explicit FlatTracer(const Options& options) : options_(options) {}
 
   void instruction(const Frame& frame, uint64_t pc, const uint256* top, int64_t gas, int64_t cost) override;
   void call_begins(const Message& message) override;
@@ -26,8 +30,9 @@ class FlatTracer final : public Tracer {
   };
   /// Below the call that is open, if one is.
   void add(const char* type, json::object action);
+  bool leaves_out(const Message& message) const;
 
-  const size_t bytes_max_;
+  const Options options_;
   size_t bytes_ = 0;
   bool full_ = false;
   json::array traces_;

@@ -8,21 +8,15 @@
 namespace asterism::ledger {
 namespace {
 
-json::value accounts(RpcCall&) {
+json::value accounts(RpcCall& call) {
   json::array addresses;
-  for (const DevelopmentAccount& account : development_accounts()) addresses.push_back(hex(account.address));
+  for (const DevelopmentAccount& account : call.accounts()) addresses.push_back(hex(account.address));
   return addresses;
 }
 
 /// r, s and v in one.
 json::value sign_with(RpcCall& call, const Address& account, const Hash& digest) {
-  const Hash* key = find_key(account);
-  if (call.failure()) return {};
-  if (key == nullptr) {
-    call.fail({.code = RpcError::refused, .message = "unknown account: the node has no key for it"});
-    return {};
-  }
-  const Signature signature = sign(digest, *key).value_or(Signature{});
+  const Signature signature = sign_as(call, account, digest);
   Bytes bytes(to_hash(signature.r).view());
   bytes += to_hash(signature.s).view();
   bytes.push_back(signature.odd_y ? 28 : 27);
@@ -55,25 +49,31 @@ json::value sign_typed_data(RpcCall& call) {
 }
 
 const std::unordered_map<std::string_view, LocalMethod> local_method_table = {
-    {"net_listening", [](RpcCall&) { return json::value(true); }},
-    {"net_peerCount", [](RpcCall&) { return quantity(0); }},
-    {"web3_clientVersion", [](RpcCall&) { return json::value(client_version); }},
-    {"web3_sha3", [](RpcCall& call) { return hex(keccak256(call.data(call.at(0)))); }},
-    {"eth_syncing", [](RpcCall&) { return json::value(false); }},
-    {"eth_mining", [](RpcCall&) { return json::value(true); }},
-    {"eth_accounts", accounts},
-    {"eth_requestAccounts", accounts},
-    {"eth_sign", eth_sign},
-    {"personal_sign", personal_sign},
-    {"eth_signTypedData", sign_typed_data},
-    {"eth_signTypedData_v4", sign_typed_data},
+    {"net_listening", {[](RpcCall&) { return json::value(true); }}},
+    {"net_peerCount", {[](RpcCall&) { return quantity(0); }}},
+    {"web3_clientVersion", {[](RpcCall&) { return json::value(client_version); }}},
+    {"web3_sha3", {[](RpcCall& call) { return hex(keccak256(call.data(call.at(0)))); }, 1}},
+    {"eth_syncing", {[](RpcCall&) { return json::value(false); }}},
+    {"eth_mining", {[](RpcCall&) { return json::value(true); }}},
+    {"eth_accounts", {accounts}},
+    {"eth_requestAccounts", {accounts}},
+    {"eth_sign", {eth_sign, 2}},
+    {"personal_sign", {personal_sign, 3}},
+    {"eth_signTypedData", {sign_typed_data, 2}},
+    {"eth_signTypedData_v4", {sign_typed_data, 2}},
 };
 
 }  // namespace
 
-LocalMethod find_local_method(std::string_view name) {
+Signature sign_as(RpcCall& call, const Address& account, const Hash& digest) {
+  const Hash* key = find_key(account, call.accounts());
+  if (key == nullptr) call.fail({.code = RpcError::refused, .message = "unknown account: the node has no key for it"});
+  return call.failure() ? Signature{} : sign(digest, *key).value_or(Signature{});
+}
+
+const LocalMethod* find_local_method(std::string_view name) {
   const auto found = local_method_table.find(name);
-  return found == local_method_table.end() ? nullptr : found->second;
+  return found == local_method_table.end() ? nullptr : &found->second;
 }
 
 }  // namespace asterism::ledger

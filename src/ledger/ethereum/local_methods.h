@@ -9,9 +9,14 @@ namespace asterism::ledger {
 /// Tools like Hardhat's helpers serve only chains that call themselves so.
 inline constexpr const char* client_version = "HardhatNetwork/compatible/asterism";
 
-using LocalMethod = json::value (*)(RpcCall&);
+struct LocalMethod {
+  json::value (*answer)(RpcCall&);
+  size_t parameters_max = 0;
+};
 
 /// Null where there is none of that name.
-LocalMethod find_local_method(std::string_view name);
+const LocalMethod* find_local_method(std::string_view name);
+/// With the key of one of the call's accounts; for any other the call fails.
+Signature sign_as(RpcCall& call, const Address& account, const Hash& digest);
 
 }  // namespace asterism::ledger

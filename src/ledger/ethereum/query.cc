@@ -32,6 +32,9 @@ json::value Query::ask_earlier(std::string_view method, json::array parameters, 
 std::optional<uint64_t> Query::find_block(const json::value& which) {
   if (which.is_null()) return chain.head();
   if (const json::object* object = which.if_object()) {
+    call.expect_members(which, "block", {"blockHash", "blockNumber", "requireCanonical"});
+    if (object->contains("blockHash") && object->contains("blockNumber"))
+      call.invalid("cannot specify both blockHash and blockNumber");
     if (const json::value* hash = object->if_contains("blockHash")) return chain.number_of(call.hash(*hash));
     if (const json::value* number = object->if_contains("blockNumber")) return find_block(*number);
   }
@@ -62,7 +65,7 @@ uint64_t Query::block_number(const json::value& which) {
 const QueryMethod* find_query(std::string_view name) {
   static const std::unordered_map<std::string_view, const QueryMethod*> methods = [] {
     std::unordered_map<std::string_view, const QueryMethod*> all;
-    for (const auto group : {block_methods(), state_methods(), trace_methods(), simulation_methods()}) {
+    for (const auto group : {block_methods(), pool_methods(), state_methods(), trace_methods(), simulation_methods()}) {
       for (const QueryMethod& method : group) all.emplace(method.name, &method);
     }
     return all;

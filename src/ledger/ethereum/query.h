@@ -51,9 +51,11 @@ struct Query {
 struct QueryMethod {
   std::string_view name;
   json::value (*answer)(Query&);
+  size_t parameters_max = 0;
   bool quick = false;  // takes no longer than a core may be held up
 };
 std::span<const QueryMethod> block_methods();
+std::span<const QueryMethod> pool_methods();
 std::span<const QueryMethod> state_methods();
 std::span<const QueryMethod> trace_methods();
 std::span<const QueryMethod> simulation_methods();

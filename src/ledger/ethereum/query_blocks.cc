@@ -99,6 +99,55 @@ json::value get_block_receipts(Query& query) {
   return block ? json::value(receipts_to_json(*block)) : json::value();
 }
 
+// The same as blocks hold it.
+
+json::value raw_header(Query& query) {
+  const auto block = block_of_number(query, 0);
+  return block ? hex(encode_header(block->block.header)) : json::value();
+}
+
+json::value raw_block(Query& query) {
+  const auto block = block_of_number(query, 0);
+  return block ? hex(encode_block(block->block)) : json::value();
+}
+
+json::value raw_receipts(Query& query) {
+  const auto block = block_of_number(query, 0);
+  if (!block) return {};
+  json::array receipts;
+  uint64_t gas_used = 0;
+  for (size_t i = 0; i < block->outcomes.size(); ++i) {
+    const TransactionOutcome& outcome = block->outcomes[i];
+    gas_used += outcome.gas_used;
+    receipts.push_back(hex(encode_receipt({.type = block->block.transactions[i].type,
+                                           .success = outcome.success,
+                                           .cumulative_gas_used = gas_used,
+                                           .logs = outcome.logs})));
+  }
+  return receipts;
+}
+
+json::value raw_nth_of(const std::optional<MinedBlock>& block, uint64_t index) {
+  return block && index < block->outcomes.size() ? hex(encode_transaction(block->block.transactions[index]))
+                                                 : json::value();
+}
+json::value raw_nth_by_number(Query& query) {
+  return raw_nth_of(block_of_number(query, 0), query.call.small_number(query.call.at(1)));
+}
+json::value raw_nth_by_hash(Query& query) {
+  return raw_nth_of(block_of_hash(query, 0), query.call.small_number(query.call.at(1)));
+}
+
+json::value raw_transaction(Query& query) {
+  const Hash hash = query.call.hash(query.call.at(0));
+  if (const auto place = query.chain.find_transaction(hash))
+    return raw_nth_of(query.chain.block(place->block), place->index);
+  if (const auto waits = query.chain.find_waiting(hash)) return hex(encode_transaction(waits->transaction));
+  return query.is_fork() ? query.ask_earlier() : json::value();
+}
+
+// Logs.
+
 json::object filter_of(const LogCriteria& criteria, uint64_t from, uint64_t to) {
   json::array addresses, topics;
   for (const Address& address : criteria.addresses) addresses.push_back(hex(address));
@@ -137,26 +186,28 @@ json::array find_logs(Query& query, const LogCriteria& criteria, uint64_t from, 
 }
 
 json::value get_logs(Query& query) {
-  const json::object* filter = query.call.at(0).if_object();
-  if (filter == nullptr) {
-    query.call.fail({.code = RpcError::invalid_parameters, .message = "eth_getLogs needs a filter"});
-    return {};
-  }
-  const LogCriteria criteria = query.call.criteria(*filter);
-  const auto bound = [&](const char* name) {
-    const json::value* value = filter->if_contains(name);
-    return value != nullptr ? *value : json::value();
-  };
-  if (const json::value hash = bound("blockHash"); !hash.is_null()) {
+  const json::value& filter = query.call.at(0);
+  if (!filter.is_object()) query.call.invalid("eth_getLogs needs a filter");
+  const LogCriteria criteria = query.call.criteria(filter);
+  const json::value &first = member(filter, "fromBlock"), &last = member(filter, "toBlock");
+  if (const json::value& hash = member(filter, "blockHash"); !hash.is_null()) {
+    if (!first.is_null() || !last.is_null()) query.call.invalid("cannot specify both blockHash and fromBlock/toBlock");
     const uint64_t number = query.block_number(json::object{{"blockHash", hash}});
     return query.failed() ? json::array{} : find_logs(query, criteria, number, number + 1);
   }
-  // A range may end beyond the head.
-  const uint64_t from = bound("fromBlock").is_null()
-                            ? query.chain.head()
-                            : query.find_block(bound("fromBlock")).value_or(query.chain.head() + 1);
-  const uint64_t to = query.find_block(bound("toBlock")).value_or(query.chain.head());
-  return find_logs(query, criteria, from, to + 1);
+  // A range may lie beyond the head.
+  const auto bound = [&](const json::value& which) {
+    const auto found = query.find_block(which);
+    return found ? *found : query.call.small_number(which);
+  };
+  const uint64_t from = bound(first), to = bound(last);
+  if (from > to) query.call.invalid("invalid block range params: fromBlock is after toBlock");
+  return query.failed() ? json::array{} : find_logs(query, criteria, from, std::min(to, query.chain.head()) + 1);
+}
+
+/// The block after the last one that the filter covers now.
+uint64_t end_of(const Filter& filter, const ChainReader& chain) {
+  return std::min(filter.last.value_or(UINT64_MAX), chain.head()) + 1;
 }
 
 /// What a filter's owner has not heard yet. The node tells the chain how far that goes, and its client the rest.
@@ -172,7 +223,8 @@ json::value filter_changes(Query& query) {
   if (filter->kind == FilterKind::logs) {
     // The chain may have begun anew since, from another one.
     const uint64_t first = query.is_fork() ? query.chain.first() + 1 : 0;
-    changes = find_logs(query, filter->criteria, std::max(filter->next, first), end);
+    const uint64_t wanted = filter->first == UINT64_MAX ? 0 : filter->first;
+    changes = find_logs(query, filter->criteria, std::max({filter->next, first, wanted}), end_of(*filter, query.chain));
   } else if (transactions) {
     query.chain.scan(key::taken, filter->next, end, [&](uint64_t, BytesView hash) {
       changes.push_back(hex(hash));
@@ -200,7 +252,8 @@ json::value taken_transactions(Query& query) {
 json::value get_filter_logs(Query& query) {
   const auto filter = query.chain.read<Filter>(key::of(key::filter, query.call.small_number(query.call.at(0))));
   if (filter && filter->kind == FilterKind::logs)
-    return find_logs(query, filter->criteria, filter->first, query.chain.head() + 1);
+    return find_logs(query, filter->criteria, filter->first == UINT64_MAX ? query.chain.head() : filter->first,
+                     end_of(*filter, query.chain));
   query.call.fail({.code = RpcError::refused, .message = "filter not found"});
   return {};
 }
@@ -239,14 +292,15 @@ json::value fee_history(Query& query) {
   const uint64_t count =
       std::min({query.call.small_number(query.call.at(0)), newest + 1 - query.chain.first(), fee_blocks_max});
   std::vector<double> percentiles;
-  if (const json::array* wanted = query.call.at(2).if_array()) {
-    if (wanted->size() > percentiles_max) {
-      query.call.fail(
-          {.code = RpcError::invalid_parameters, .message = fmt::format("at most {} percentiles", percentiles_max)});
-      return {};
-    }
-    for (const json::value& each : *wanted) percentiles.push_back(each.is_number() ? each.to_number<double>() : 0);
+  const json::array& wanted = query.call.list(query.call.at(2), "percentiles");
+  if (wanted.size() > percentiles_max) query.call.invalid(fmt::format("at most {} percentiles", percentiles_max));
+  for (const json::value& each : wanted) {
+    const double percentile = each.is_number() ? each.to_number<double>() : -1;
+    if (percentile < (percentiles.empty() ? 0 : percentiles.back()) || percentile > 100)
+      query.call.invalid("percentiles are ascending numbers from 0 to 100");
+    percentiles.push_back(percentile);
   }
+  if (query.failed()) return {};
   json::array fees, ratios, tips;
   const json::array blob_fees(count + 1, quantity(1)), blob_ratios(count, 0);
   for (uint64_t number = newest + 1 - count; number <= newest && count > 0; ++number) {
@@ -270,13 +324,25 @@ json::value fee_history(Query& query) {
 
 // What is the chain's own.
 
-json::value pool_status(Query& query) {
-  uint64_t next = 0;
-  const auto waiting = query.chain.waiting();
-  const TrieState state = query.chain.state(query.chain.head());
-  for (const auto& [place, waits] : waiting)
-    next += waits.transaction.nonce == state.account(waits.sender).value_or(Account{}).nonce ? 1 : 0;
-  return {{"pending", quantity(next)}, {"queued", quantity(waiting.size() - next)}};
+json::value get_coinbase(Query& query) { return hex(query.chain.settings().position.coinbase); }
+
+/// What anvil says of a chain. The URL of a fork is left out, since it often has a key.
+json::value node_info(Query& query) {
+  const MinedBlock latest = query.chain.block(query.chain.head()).value_or(MinedBlock{});
+  const ChainSettings& settings = query.chain.settings();
+  return {{"currentBlockNumber", quantity(query.chain.head())},
+          {"currentBlockTimestamp", latest.block.header.timestamp},
+          {"currentBlockHash", hex(latest.hash)},
+          {"hardFork", "Osaka"},
+          {"transactionOrder", "fifo"},
+          {"environment", json::object{{"baseFee", quantity(next_fee(query))},
+                                       {"chainId", settings.chain_id()},
+                                       {"gasLimit", quantity(settings.position.gas_limit)},
+                                       {"gasPrice", gas_price(query)}}},
+          {"forkConfig",
+           json::object{{"forkUrl", nullptr},
+                        {"forkBlockNumber", settings.fork ? json::value(settings.fork->block) : json::value()},
+                        {"forkRetryBackoff", nullptr}}}};
 }
 
 json::value get_automine(Query& query) { return query.chain.settings().mines_at_once; }
@@ -309,32 +375,40 @@ json::value printed_lines(Query& query) {
 }
 
 constexpr QueryMethod block_method_table[] = {
-    {"eth_chainId", chain_id, true},
-    {"net_version", network_id, true},
-    {"eth_blockNumber", block_number, true},
-    {"eth_getBlockByNumber", get_block_by_number, true},
-    {"eth_getBlockByHash", get_block_by_hash, true},
-    {"eth_getBlockTransactionCountByNumber", count_by_number, true},
-    {"eth_getBlockTransactionCountByHash", count_by_hash, true},
-    {"eth_getTransactionByHash", get_transaction, true},
-    {"eth_getTransactionByBlockNumberAndIndex", nth_by_number, true},
-    {"eth_getTransactionByBlockHashAndIndex", nth_by_hash, true},
-    {"eth_getTransactionReceipt", get_receipt, true},
-    {"eth_getBlockReceipts", get_block_receipts},
-    {"eth_getLogs", get_logs},
-    {"eth_getFilterLogs", get_filter_logs},
-    {"asterism_filterChanges", filter_changes},
-    {"asterism_takenTransactions", taken_transactions, true},
-    {"eth_gasPrice", gas_price, true},
-    {"eth_maxPriorityFeePerGas", priority_fee, true},
-    {"eth_blobBaseFee", blob_fee, true},
-    {"eth_feeHistory", fee_history},
-    {"txpool_status", pool_status, true},
-    {"hardhat_getAutomine", get_automine, true},
-    {"anvil_getAutomine", get_automine, true},
-    {"hardhat_metadata", metadata, true},
-    {"anvil_metadata", metadata, true},
-    {"asterism_printedLines", printed_lines},
+    {"eth_chainId", chain_id, 0, true},
+    {"net_version", network_id, 0, true},
+    {"eth_blockNumber", block_number, 0, true},
+    {"eth_getBlockByNumber", get_block_by_number, 2, true},
+    {"eth_getBlockByHash", get_block_by_hash, 2, true},
+    {"eth_getBlockTransactionCountByNumber", count_by_number, 1, true},
+    {"eth_getBlockTransactionCountByHash", count_by_hash, 1, true},
+    {"eth_getTransactionByHash", get_transaction, 1, true},
+    {"eth_getTransactionByBlockNumberAndIndex", nth_by_number, 2, true},
+    {"eth_getTransactionByBlockHashAndIndex", nth_by_hash, 2, true},
+    {"eth_getTransactionReceipt", get_receipt, 1, true},
+    {"eth_getBlockReceipts", get_block_receipts, 1},
+    {"eth_getLogs", get_logs, 1},
+    {"eth_getFilterLogs", get_filter_logs, 1},
+    {"asterism_filterChanges", filter_changes, 1},
+    {"asterism_takenTransactions", taken_transactions, 2, true},
+    {"eth_gasPrice", gas_price, 0, true},
+    {"eth_maxPriorityFeePerGas", priority_fee, 0, true},
+    {"eth_blobBaseFee", blob_fee, 0, true},
+    {"eth_feeHistory", fee_history, 3},
+    {"debug_getRawHeader", raw_header, 1, true},
+    {"debug_getRawBlock", raw_block, 1, true},
+    {"debug_getRawReceipts", raw_receipts, 1},
+    {"debug_getRawTransaction", raw_transaction, 1, true},
+    {"eth_getRawTransactionByHash", raw_transaction, 1, true},
+    {"eth_getRawTransactionByBlockNumberAndIndex", raw_nth_by_number, 2, true},
+    {"eth_getRawTransactionByBlockHashAndIndex", raw_nth_by_hash, 2, true},
+    {"eth_coinbase", get_coinbase, 0, true},
+    {"anvil_nodeInfo", node_info, 0, true},
+    {"hardhat_getAutomine", get_automine, 0, true},
+    {"anvil_getAutomine", get_automine, 0, true},
+    {"hardhat_metadata", metadata, 0, true},
+    {"anvil_metadata", metadata, 0, true},
+    {"asterism_printedLines", printed_lines, 1},
 };
 
 }  // namespace

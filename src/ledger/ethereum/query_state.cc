@@ -4,6 +4,7 @@
 #include "ledger/ethereum/access_tracer.h"
 #include "ledger/ethereum/block_builder.h"
 #include "ledger/ethereum/chain_dump.h"
+#include "ledger/ethereum/fill.h"
 #include "ledger/ethereum/simulation.h"
 
 namespace asterism::ledger {
@@ -75,7 +76,7 @@ json::value get_proof(Query& query) {
     for (const Bytes& node : nodes) out.push_back(hex(node));
     return out;
   };
-  const json::array keys = query.call.at(1).is_array() ? query.call.at(1).get_array() : json::array{};
+  const json::array& keys = query.call.list(query.call.at(1), "storage keys");
   if (keys.size() > proved_slots_max) {
     query.call.fail(
         {.code = RpcError::invalid_parameters, .message = fmt::format("at most {} keys of storage", proved_slots_max)});
@@ -99,63 +100,65 @@ json::value get_proof(Query& query) {
 
 // Calls.
 
-/// In the latest block, unless the client names another or the next one.
-Simulation simulation_at(Query& query, const json::value& block) {
-  return block == "pending" ? Simulation::next(query) : Simulation::after(query, query.block_number(block));
-}
-
-/// What the sender can pay for.
-uint64_t affordable_gas(const TransactionRequest& request, const TrieState& state) {
-  const uint256 price = request.max_fee_per_gas.value_or(request.gas_price.value_or(0));
-  const uint256 balance = state.account(request.from).value_or(Account{}).balance;
-  if (!price || balance < request.value) return UINT64_MAX;
-  return ((balance - request.value) / price).saturated();
+uint64_t gas_within_means(const TransactionRequest& request, const TrieState& state) {
+  return affordable_gas(as_call(request, 0), request.from, state);
 }
 
 json::value call(Query& query) {
   const TransactionRequest request = query.call.transaction(query.call.at(0));
-  Simulation simulation = simulation_at(query, query.call.at(1));
-  simulation.change(query.call.at(2));
-  const auto execution = simulation.run(request, request.gas.value_or(affordable_gas(request, simulation.state())));
+  Simulation simulation = Simulation::at(query, query.call.at(1));
+  simulation.change(query.call.at(2), query.call.at(3));
+  const auto execution = simulation.run(request, request.gas.value_or(gas_within_means(request, simulation.state())));
   if (!execution) return {};
   if (execution->outcome == Outcome::success) return hex(execution->output);
   query.call.fail(to_error(*execution));
   return {};
 }
 
-/// The least gas limit with which the transaction succeeds, and up to 1.5 % more.
 json::value estimate_gas(Query& query) {
   const TransactionRequest request = query.call.transaction(query.call.at(0));
   // Defaults to the next block, where the client will send the transaction.
-  Simulation simulation = query.call.has(1) ? simulation_at(query, query.call.at(1)) : Simulation::next(query);
-  simulation.change(query.call.at(2));
-  uint64_t enough = std::min(
-      {request.gas.value_or(transaction_gas_max), transaction_gas_max, affordable_gas(request, simulation.state())});
-  auto execution = simulation.run(request, enough);
+  Simulation simulation = query.call.has(1) ? Simulation::at(query, query.call.at(1)) : Simulation::next(query);
+  simulation.change(query.call.at(2), query.call.at(3));
+  const uint64_t most = std::min(
+      {request.gas.value_or(transaction_gas_max), transaction_gas_max, gas_within_means(request, simulation.state())});
+  const auto execution = simulation.run(request, most);
   if (!execution) return {};
   if (execution->outcome != Outcome::success) {
     query.call.fail(to_error(*execution));
     return {};
   }
-  uint64_t too_little = execution->gas_used - 1;
-  // Calls get at most 63 of 64 parts of what is left (EIP-150), and refunds come in the end: this is nearly always
-  // enough.
-  uint64_t attempt = std::min(enough, (execution->gas_used + 2300) * 64 / 63);
-  if (execution->gas_used == 21000 && request.data.empty()) attempt = 21000;
-  while (too_little + 1 < enough && !query.failed() && !query.chain.unknown().any()) {
-    const auto tried = simulation.run(request, attempt);
-    const bool suffices = tried && tried->outcome == Outcome::success;
-    (suffices ? enough : too_little) = attempt;
-    if (enough - too_little <= enough * 15 / 1000) break;
-    attempt = too_little + (enough - too_little) / 2;
-  }
+  const uint64_t enough = least_gas_for(*execution, most, [&](uint64_t gas) {
+    const auto tried = query.chain.unknown().any() ? std::nullopt : simulation.run(request, gas);
+    return tried && tried->outcome == Outcome::success;
+  });
   query.printed.clear();  // printed when the transaction is sent
   return quantity(enough);
 }
 
+/// As eth_sendTransaction would send it, without the signature.
+json::value fill_transaction(Query& query) {
+  const TransactionRequest request = query.call.transaction(query.call.at(0));
+  const Simulation next = Simulation::next(query);
+  if (query.failed()) return {};
+  const uint64_t nonce =
+      query.chain.next_nonce(request.from, next.state().account(request.from).value_or(Account{}).nonce);
+  const auto filled =
+      complete(request, nonce, next.header(), query.chain, next.state(), request.nonce.value_or(nonce) == nonce);
+  if (filled) return hex(encode_transaction(*filled));
+  query.call.fail(RpcError::of(filled.error()));
+  return {};
+}
+
+json::value dump_latest_state(Query& query) {
+  if (query.call.flag(query.call.at(0))) query.call.invalid("a dump has no historical states");
+  return dump_state(query);
+}
+
 json::value create_access_list(Query& query) {
   TransactionRequest request = query.call.transaction(query.call.at(0));
-  Simulation simulation = simulation_at(query, query.call.at(1));
+  Simulation simulation = Simulation::at(query, query.call.at(1));
+  simulation.change(query.call.at(2), {});
   AccessTracer tracer;
   const auto execution = simulation.run(request, request.gas.value_or(question_gas_max), &tracer);
   if (!execution) return {};
@@ -176,12 +179,19 @@ json::value create_access_list(Query& query) {
 }
 
 constexpr QueryMethod state_method_table[] = {
-    {"eth_getBalance", get_balance, true}, {"eth_getTransactionCount", get_nonce, true},
-    {"eth_getCode", get_code, true},       {"eth_getStorageAt", get_storage, true},
-    {"eth_getAccount", get_account, true}, {"eth_getAccountInfo", get_account_info, true},
-    {"eth_getProof", get_proof},           {"eth_call", call},
-    {"eth_estimateGas", estimate_gas},     {"eth_createAccessList", create_access_list},
-    {"anvil_dumpState", dump_state},       {"hardhat_dumpState", dump_state},
+    {"eth_getBalance", get_balance, 2, true},
+    {"eth_getTransactionCount", get_nonce, 2, true},
+    {"eth_getCode", get_code, 2, true},
+    {"eth_getStorageAt", get_storage, 3, true},
+    {"eth_getAccount", get_account, 2, true},
+    {"eth_getAccountInfo", get_account_info, 2, true},
+    {"eth_getProof", get_proof, 3},
+    {"eth_call", call, 4},
+    {"eth_estimateGas", estimate_gas, 4},
+    {"eth_createAccessList", create_access_list, 3},
+    {"asterism_fillTransaction", fill_transaction, 1},
+    {"anvil_dumpState", dump_latest_state, 1},
+    {"hardhat_dumpState", dump_latest_state, 1},
 };
 
 }  // namespace

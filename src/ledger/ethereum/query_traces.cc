@@ -1,4 +1,4 @@
-// debug_traceTransaction and debug_traceCall; trace_transaction and trace_block.
+// debug_traceTransaction, debug_traceBlockBy… and debug_traceCall; trace_transaction and trace_block.
 #include "ledger/ethereum/block_builder.h"
 #include "ledger/ethereum/flat_tracer.h"
 #include "ledger/ethereum/prestate.h"
@@ -8,55 +8,122 @@
 namespace asterism::ledger {
 namespace {
 
-void refuse_large(Query& query) {
+Bytes refuse_large(Query& query) {
   query.call.fail({.code = RpcError::refused,
                    .message = "the trace is too large: ask for less, as with disableStack or callTracer"});
+  return {};
 }
 
-/// `run(tracer)` executes once on the state and gives what came of it, or nothing where it cannot.
-json::value trace(Query& query, const json::value& options, uint64_t gas_limit, const WorldState& state,
-                  const Participants& participants, const std::function<std::optional<Execution>(Tracer&)>& run) {
-  const json::value& name = member(options, "tracer");
-  if (name == "prestateTracer") {
-    AccessTracer tracer;
-    const auto execution = run(tracer);
-    if (!execution) return {};
-    const bool difference = member(member(options, "tracerConfig"), "diffMode") == true;
-    return prestate(state, participants, tracer, *execution, difference);
-  }
-  if (name == "callTracer") {
-    const json::value& config = member(options, "tracerConfig");
-    CallTracer tracer(member(config, "onlyTopCall") == true, member(config, "withLog") == true, answer_bytes_max);
-    const auto execution = run(tracer);
-    if (!execution) return {};
-    auto call = tracer.take();
-    if (!call) {
-      refuse_large(query);
-      return {};
+/// A transaction or call to trace.
+struct Traced {
+  uint64_t gas_limit;
+  const WorldState& state;
+  Participants participants;
+  json::object place;  // what flat traces say of its block
+  /// Executes once on the state and gives what came of it, or nothing where it cannot.
+  std::function<std::optional<Execution>(Tracer&)> run;
+};
+
+// Each tracer gives JSON text, which is empty where the query has failed.
+
+Bytes trace_prestate(Query& query, const json::value& config, const Traced& traced) {
+  RpcCall& call = query.call;
+  call.expect_members(config, "tracerConfig", {"diffMode", "disableCode", "disableStorage"});
+  const bool difference = call.flag(member(config, "diffMode"));
+  const bool no_code = call.flag(member(config, "disableCode")),
+             no_storage = call.flag(member(config, "disableStorage"));
+  AccessTracer tracer;
+  const auto execution = traced.run(tracer);
+  if (!execution) return {};
+  json::object found = prestate(traced.state, traced.participants, tracer, *execution, difference);
+  const auto strip = [&](json::object& accounts) {
+    for (json::key_value_pair& account : accounts) {
+      if (no_code) account.value().as_object().erase("code");
+      if (no_storage) account.value().as_object().erase("storage");
     }
-    (*call)["gas"] = quantity(gas_limit);
-    (*call)["gasUsed"] = quantity(execution->gas_used);
-    return std::move(*call);
-  }
-  if (!name.is_null()) {
-    query.call.fail({.code = RpcError::refused,
-                     .message = "unknown tracer: there are the default one, callTracer and prestateTracer"});
-    return {};
-  }
-  StepTracer tracer({.stack = member(options, "disableStack") != true,
-                     .memory = member(options, "enableMemory") == true,
-                     .storage = member(options, "disableStorage") != true,
+  };
+  strip(difference ? found.at("pre").as_object() : found);
+  if (difference) strip(found.at("post").as_object());
+  return json::serialize(found);
+}
+
+Bytes trace_calls(Query& query, const json::value& config, const Traced& traced) {
+  RpcCall& call = query.call;
+  call.expect_members(config, "tracerConfig", {"onlyTopCall", "withLog"});
+  CallTracer tracer(call.flag(member(config, "onlyTopCall")), call.flag(member(config, "withLog")), answer_bytes_max);
+  const auto execution = traced.run(tracer);
+  if (!execution) return {};
+  auto outermost = tracer.take();
+  if (!outermost) return refuse_large(query);
+  (*outermost)["gas"] = quantity(traced.gas_limit);
+  (*outermost)["gasUsed"] = quantity(execution->gas_used);
+  return json::serialize(*outermost);
+}
+
+void add_place(json::array& traces, const json::object& place) {
+  for (json::value& trace : traces) trace.as_object().insert(place.begin(), place.end());
+}
+
+Bytes trace_flat_calls(Query& query, const json::value& config, const Traced& traced) {
+  RpcCall& call = query.call;
+  call.expect_members(config, "tracerConfig", {"convertParityErrors", "includePrecompiles"});
+  FlatTracer tracer({.parity_errors = call.flag(member(config, "convertParityErrors")),
+                     .precompiles = call.flag(member(config, "includePrecompiles")),
                      .bytes_max = answer_bytes_max});
-  const auto execution = run(tracer);
+  if (!traced.run(tracer)) return {};
+  auto traces = tracer.take();
+  if (!traces) return refuse_large(query);
+  add_place(*traces, traced.place);
+  return json::serialize(*traces);
+}
+
+Bytes trace_selectors(const Traced& traced) {
+  SelectorTracer tracer;
+  if (!traced.run(tracer)) return {};
+  json::object counts;
+  for (const auto& [selector, count] : tracer.counts) counts[selector] = count;
+  return json::serialize(counts);
+}
+
+Bytes trace_steps(Query& query, const json::value& options, const Traced& traced) {
+  const auto flag = [&](const char* name) { return query.call.flag(member(options, name)); };
+  StepTracer tracer({.stack = !flag("disableStack"),
+                     .memory = flag("enableMemory") || member(options, "disableMemory") == false,
+                     .storage = !flag("disableStorage"),
+                     .return_data = flag("enableReturnData") || member(options, "disableReturnData") == false,
+                     .bytes_max = answer_bytes_max});
+  const auto execution = traced.run(tracer);
   if (!execution) return {};
   const auto steps = tracer.take();
-  if (!steps) {
-    refuse_large(query);
-    return {};
-  }
-  query.text = fmt::format(R"({{"gas":{},"failed":{},"returnValue":"0x{}","structLogs":[{}]}})", execution->gas_used,
-                           execution->outcome != Outcome::success, to_hex(execution->output), *steps);
+  if (!steps) return refuse_large(query);
+  return fmt::format(R"({{"gas":{},"failed":{},"returnValue":"0x{}","structLogs":[{}]}})", execution->gas_used,
+                     execution->outcome != Outcome::success, to_hex(execution->output), *steps);
+}
+
+Bytes trace(Query& query, const json::value& options, const Traced& traced) {
+  // `timeout` and `reexec` are bounds that always hold: gas ends a trace, and all states are kept.
+  query.call.expect_members(options, "options",
+                            {"tracer", "tracerConfig", "timeout", "reexec", "disableStack", "disableStorage",
+                             "enableMemory", "disableMemory", "enableReturnData", "disableReturnData"});
+  const json::value &name = member(options, "tracer"), &config = member(options, "tracerConfig");
+  if (name == "prestateTracer") return trace_prestate(query, config, traced);
+  if (name == "callTracer") return trace_calls(query, config, traced);
+  if (name == "flatCallTracer") return trace_flat_calls(query, config, traced);
+  query.call.expect_members(config, "tracerConfig", {});
+  if (name == "4byteTracer") return trace_selectors(traced);
+  if (name.is_null() || name == "") return trace_steps(query, options, traced);
+  query.call.fail(
+      {.code = RpcError::refused,
+       .message =
+           "unknown tracer: there are the default one, callTracer, flatCallTracer, prestateTracer and 4byteTracer"});
   return {};
+}
+
+json::object place_of(const MinedBlock& mined, size_t index) {
+  return {{"blockHash", hex(mined.hash)},
+          {"blockNumber", mined.block.header.number},
+          {"transactionHash", hex(transaction_hash(mined.block.transactions[index]))},
+          {"transactionPosition", index}};
 }
 
 /// Runs the transactions of a block again.
@@ -90,7 +157,20 @@ class Replay {
     }
     return true;
   }
-  const TrieState& state() const { return state_; }
+  /// Traces the next one, and passes it.
+  Bytes trace_next(const json::value& options) {
+    const Transaction& transaction = mined_.block.transactions[next_];
+    const Address& coinbase = mined_.block.header.coinbase;
+    std::optional<Execution> execution;
+    Bytes text = trace(query_, options,
+                       {.gas_limit = transaction.gas_limit,
+                        .state = state_,
+                        .participants = {mined_.outcomes[next_].sender, coinbase, transaction.to.value_or(coinbase)},
+                        .place = place_of(mined_, next_),
+                        .run = [&](Tracer& tracer) { return execution = run(&tracer); }});
+    if (execution) pass(*execution);
+    return text;
+  }
 
  private:
   Query& query_;
@@ -111,12 +191,27 @@ json::value trace_transaction(Query& query) {
   const MinedBlock mined = query.chain.block(place->block).value_or(MinedBlock{});
   if (query.failed()) return {};
   Replay replay(query, mined);
-  if (!replay.go_to(place->index)) return {};
-  const Transaction& transaction = mined.block.transactions[place->index];
-  const Participants participants{mined.outcomes[place->index].sender, mined.block.header.coinbase,
-                                  transaction.to.value_or(mined.block.header.coinbase)};
-  return trace(query, query.call.at(1), transaction.gas_limit, replay.state(), participants,
-               [&](Tracer& tracer) { return replay.run(&tracer); });
+  if (replay.go_to(place->index)) query.text = replay.trace_next(query.call.at(1));
+  return {};
+}
+
+json::value trace_whole_block(Query& query) {
+  const uint64_t number = query.block_number(query.call.at(0));
+  if (query.is_earlier(number) && !query.failed()) {
+    const json::value which = Query::names_hash(query.call.at(0)) ? query.call.at(0) : quantity(number);
+    return query.ask_earlier(query.call.method(), {which, query.call.at(1)});
+  }
+  const MinedBlock mined = query.chain.block(number).value_or(MinedBlock{});
+  if (query.failed() || mined.outcomes.empty()) return json::array{};
+  Replay replay(query, mined);
+  for (const Transaction& transaction : mined.block.transactions) {
+    query.text += fmt::format(R"({}{{"txHash":"0x{}","result":{}}})", query.text.empty() ? '[' : ',',
+                              to_hex(transaction_hash(transaction).view()), replay.trace_next(query.call.at(1)));
+    if (query.text.size() > answer_bytes_max) refuse_large(query);
+    if (query.failed()) break;
+  }
+  query.text += ']';
+  return {};
 }
 
 /// Parity's traces of the transactions in [from, to).
@@ -124,7 +219,7 @@ json::value flat_traces(Query& query, const MinedBlock& mined, size_t from, size
   json::array all;
   if (query.failed() || from == to) return all;
   Replay replay(query, mined);
-  FlatTracer tracer(answer_bytes_max);
+  FlatTracer tracer({.bytes_max = answer_bytes_max});
   for (size_t i = from; i < to; ++i) {
     const auto execution = replay.go_to(i) ? replay.run(&tracer) : std::nullopt;
     if (!execution) return {};
@@ -134,14 +229,8 @@ json::value flat_traces(Query& query, const MinedBlock& mined, size_t from, size
       refuse_large(query);
       return {};
     }
-    for (json::value& trace : *traces) {
-      json::object& fields = trace.as_object();
-      fields["blockHash"] = hex(mined.hash);
-      fields["blockNumber"] = mined.block.header.number;
-      fields["transactionHash"] = hex(transaction_hash(mined.block.transactions[i]));
-      fields["transactionPosition"] = i;
-      all.push_back(std::move(trace));
-    }
+    add_place(*traces, place_of(mined, i));
+    for (json::value& trace : *traces) all.push_back(std::move(trace));
   }
   return all;
 }
@@ -164,18 +253,24 @@ json::value flat_traces_of_block(Query& query) {
 json::value trace_call(Query& query) {
   const TransactionRequest request = query.call.transaction(query.call.at(0));
   const uint64_t gas = request.gas.value_or(question_gas_max);
-  Simulation simulation = Simulation::after(query, query.block_number(query.call.at(1)));
-  simulation.change(member(query.call.at(2), "stateOverrides"));
-  const Participants participants{request.from, request.to.value_or(request.from)};
-  return trace(query, query.call.at(2), gas, simulation.state(), participants,
-               [&](Tracer& tracer) { return simulation.run(request, gas, &tracer); });
+  json::object options = query.call.map(query.call.at(2), "options");
+  Simulation simulation = Simulation::at(query, query.call.at(1));
+  simulation.change(member(query.call.at(2), "stateOverrides"), member(query.call.at(2), "blockOverrides"));
+  options.erase("stateOverrides");
+  options.erase("blockOverrides");
+  query.text = trace(query, options,
+                     {.gas_limit = gas,
+                      .state = simulation.state(),
+                      .participants = {request.from, request.to.value_or(request.from)},
+                      .place = {},
+                      .run = [&](Tracer& tracer) { return simulation.run(request, gas, &tracer); }});
+  return {};
 }
 
 constexpr QueryMethod trace_method_table[] = {
-    {"debug_traceTransaction", trace_transaction},
-    {"debug_traceCall", trace_call},
-    {"trace_transaction", flat_traces_of_transaction},
-    {"trace_block", flat_traces_of_block},
+    {"debug_traceTransaction", trace_transaction, 2},     {"debug_traceBlockByNumber", trace_whole_block, 2},
+    {"debug_traceBlockByHash", trace_whole_block, 2},     {"debug_traceCall", trace_call, 3},
+    {"trace_transaction", flat_traces_of_transaction, 1}, {"trace_block", flat_traces_of_block, 1},
 };
 
 }  // namespace

@@ -23,6 +23,8 @@ void walk_fields(auto& io, T& value) {
     io(value.address, value.topics, value.data);
   } else if constexpr (std::is_same_v<T, AccessListEntry>) {
     io(value.address, value.keys);
+  } else if constexpr (std::is_same_v<T, Authorization>) {
+    io(value.chain_id, value.address, value.nonce, value.y_parity, value.r, value.s);
   } else {
     value.fields(io);
   }
@@ -33,6 +35,11 @@ class RecordWriter {
   /// `out` must outlive it.
   explicit RecordWriter(Bytes& out) : out_(out) {}
   void operator()(auto&... fields) { (put(fields), ...); }
+  /// The last field of the outermost record. Without a value the bytes are those of versions that lack the field.
+  template <class T>
+  void appended(std::optional<T>& field) {
+    if (field) put(field);
+  }
 
  private:
   void put(std::integral auto& value) { out_.varint(static_cast<uint64_t>(value)); }
@@ -81,6 +88,7 @@ class RecordReader {
  public:
   explicit RecordReader(BytesView in) : in_(in) {}
   void operator()(auto&... fields) { (take_next(fields), ...); }
+  void appended(auto& field) { take_next(field); }
   bool failed() const { return in_.failed(); }
 
  private:

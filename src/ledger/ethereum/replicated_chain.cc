@@ -2,6 +2,7 @@
 
 #include "ledger/defects.h"
 #include "ledger/ethereum/attempt_format.h"
+#include "ledger/settings.h"
 #include "raft/frozen_map.h"
 #include "runtime/io.h"
 #include "runtime/timeout.h"
@@ -11,6 +12,7 @@ namespace {
 
 constexpr Duration answer_limit = 30s, news_patience = 2s;
 constexpr Duration interval_least = 10ms;
+constexpr Duration rising_level_patience = 3s, poll_pause = 10ms;
 constexpr Duration pay_again_after = 200ms;  // where that defect is planted
 constexpr const char* news_method = "asterism_news";
 
@@ -22,6 +24,19 @@ Task<Status> woken(WaitQueue& queue) {
 Error no_source() {
   return {ErrorCode::invalid_argument,
           "this chain begins from no other one: restart with asterism up --fork-url URL for that"};
+}
+
+/// The node's configuration has checked the mnemonic.
+std::vector<DevelopmentAccount> chosen_accounts(const ServiceSettings& settings) {
+  if (!settings.is_set(ethereum_mnemonic)) return {development_accounts().begin(), development_accounts().end()};
+  return accounts_of_mnemonic(settings.text(ethereum_mnemonic)).value_or(std::vector<DevelopmentAccount>{});
+}
+
+std::optional<Genesis> chosen_genesis(const ServiceSettings& settings, Accounts accounts) {
+  Genesis genesis{.chain_id = settings.number(ethereum_chain_id), .accounts = addresses_of(accounts)};
+  if (const auto fee = settings.number(ethereum_base_fee)) genesis.base_fee = uint256{*fee};
+  if (!genesis.chain_id && !genesis.base_fee && !settings.is_set(ethereum_mnemonic)) return std::nullopt;
+  return genesis;
 }
 
 /// Splits into parts that each fit a command; only code is large.
@@ -88,19 +103,20 @@ struct ReplicatedChain::Question {
 };
 
 ReplicatedChain::ReplicatedChain(ServiceContext& context)
-    : ServedChain(context.disk, context.log),
+    : ServedChain(context.disk, context.log, chosen_accounts(context.settings)),
       context_(context),
       group_(
           context.member, {.section = "ledger", .scope = chain_scope, .folder = ledgers_folder},
           [this](StateStore&, ShardId group) { return std::make_shared<Replica>(*this, group); },
           [this](Bytes question) { return answer_as_leader(std::move(question)); }),
+      genesis_(chosen_genesis(context.settings, accounts())),
       tasks_(context.executor) {
   if (auto source = SourceChain::make(context)) {
     source_ = std::move(*source);
   } else {
     context_.log.error("the chain cannot begin from another one: {}", source.error().message);
   }
-  begun_ = !source_;
+  begun_ = !source_ && !genesis_;
 }
 
 ReplicatedChain::~ReplicatedChain() = default;
@@ -119,7 +135,7 @@ Task<Result<Bytes>> ReplicatedChain::propose(CommandKind what) {
 }
 
 Task<Result<Bytes>> ReplicatedChain::replicate(CommandKind what) {
-  // Asking has the chain begin from the other one, which a command does not.
+  // Asking has the chain begin as the settings say, which a command does not.
   if (!begun_) {
     CO_TRY(std::ignore, co_await ask("eth_blockNumber", "[]"));
   }
@@ -134,13 +150,45 @@ Task<Result<Bytes>> ReplicatedChain::replicate(CommandKind what) {
 
 Task<Result<Bytes>> ReplicatedChain::propose_once(const CommandKind& what, Instant deadline) {
   CO_TRY_STATUS(co_await group_.create(deadline));
-  const bool keeps_names = context_.member.cluster.level() >= forks_feature_level;
-  const Bytes command = encode_record(Command{.now_ms = now_ms(), .what = what, .keeps_names = keeps_names});
+  co_await wait_for_rising_level();
+  CO_TRY(Command chosen, command_at_level(what));
+  const Bytes command = encode_record(chosen);
   while (context_.defects.has(defect::pay_again) && context_.executor.now() + pay_again_after < deadline) {
     auto outcome = co_await group_.propose(command, context_.executor.now() + pay_again_after);
     if (outcome || outcome.error().code != ErrorCode::timeout) co_return outcome;
   }
   co_return co_await group_.propose(command, deadline);
+}
+
+/// A new cluster is on its way to the newest level while its first clients come. What their commands store must not
+/// depend on that.
+Task<void> ReplicatedChain::wait_for_rising_level() {
+  const Member& member = context_.member;
+  const auto is_older = [&](const auto& node) {
+    return member.liveness.level_of(node.first).value_or(newest_feature_level) <= member.cluster.level();
+  };
+  if (!level_rises_until_) level_rises_until_ = context_.executor.now() + rising_level_patience;
+  while (context_.executor.now() < *level_rises_until_ && std::ranges::none_of(member.cluster.nodes(), is_older))
+    co_await sleep_for(poll_pause);
+}
+
+/// In a form that all replicas understand. Errors: unsupported.
+Result<Command> ReplicatedChain::command_at_level(CommandKind what) const {
+  const ClusterState& cluster = context_.member.cluster;
+  Command made{.now_ms = now_ms(), .what = std::move(what), .keeps_names = cluster.level() >= forks_feature_level};
+  if (std::holds_alternative<command::Begin>(made.what) || std::holds_alternative<command::Reset>(made.what))
+    made.genesis = genesis_;
+  if (std::holds_alternative<command::Load>(made.what)) TRY_STATUS(cluster.check_active(forks_feature_level));
+  if (cluster.level() >= submit_feature_level) return made;
+  const auto* submit = std::get_if<command::Submit>(&made.what);
+  if (submit != nullptr && submit->request.authorizations.empty()) {
+    made.what = command::Send{submit->request};
+  } else if (const auto* until = std::get_if<command::AddFilterUntil>(&made.what)) {
+    made.what = command::AddFilter(until->add);
+  } else if (made.genesis || submit != nullptr || std::holds_alternative<command::AddBalance>(made.what)) {
+    TRY_STATUS(cluster.check_active(submit_feature_level));
+  }
+  return made;
 }
 
 Task<Result<Bytes>> ReplicatedChain::ask(std::string method, Bytes parameters) {
@@ -151,6 +199,11 @@ Task<Result<Bytes>> ReplicatedChain::ask(std::string method, Bytes parameters) {
     auto encoded = group_.machine<Replica>() && context_.defects.has(defect::ask_own_replica)
                        ? co_await answer_as_leader(question)
                        : co_await group_.query(question, deadline);
+    // The leader's queue is short, and shared by all nodes.
+    if (!encoded && encoded.error().code == ErrorCode::overloaded && context_.executor.now() + 1s < deadline) {
+      co_await sleep_for(poll_pause);
+      continue;
+    }
     CO_TRY(Attempt attempt, decode_attempt(std::move(encoded)));
     if (auto* unknown = std::get_if<Unknown>(&attempt)) {
       CO_TRY_STATUS(co_await learn(std::move(*unknown), deadline));
@@ -178,7 +231,8 @@ Task<Status> ReplicatedChain::learn(Unknown unknown, Instant deadline) {
   if (!source_) co_return fail(no_source());
   if (!unknown.fork) {
     CO_TRY_STATUS(co_await context_.member.wait_for_level(forks_feature_level, deadline));
-    CO_TRY(command::Fork fork, in_time(co_await with_deadline(deadline, source_->fork(source_->block()))));
+    CO_TRY(command::Fork fork,
+           in_time(co_await with_deadline(deadline, source_->fork(source_->block(), addresses_of(accounts())))));
     CO_TRY(std::ignore, co_await propose_once(command::Begin{std::move(fork)}, deadline));
     co_return Status();
   }
@@ -191,8 +245,6 @@ Task<Status> ReplicatedChain::learn(Unknown unknown, Instant deadline) {
 }
 
 Task<Status> ReplicatedChain::prepare(std::vector<CommandKind>& commands, RpcCall& call) {
-  if (!commands.empty() && std::holds_alternative<command::Load>(commands.front()))
-    CO_TRY_STATUS(context_.member.cluster.check_active(forks_feature_level));
   auto* reset = commands.empty() ? nullptr : std::get_if<command::Reset>(&commands.front());
   if (reset != nullptr) {
     CO_TRY(reset->fork, co_await fork_for(call));
@@ -211,7 +263,7 @@ Task<Result<std::optional<command::Fork>>> ReplicatedChain::fork_for(RpcCall& re
                    "the chain begins only from the URL that it was started with: leave out jsonRpcUrl, or restart with "
                    "asterism up --fork-url URL");
   CO_TRY_STATUS(context_.member.cluster.check_active(forks_feature_level));
-  CO_TRY(command::Fork fork, co_await source_->fork(wanted->block));
+  CO_TRY(command::Fork fork, co_await source_->fork(wanted->block, addresses_of(accounts())));
   co_return std::optional(std::move(fork));
 }
 
@@ -221,12 +273,17 @@ Task<Result<Bytes>> ReplicatedChain::answer_as_leader(Bytes bytes) {
   CO_TRY(Question question, decode_record<Question>(bytes));
   const std::shared_ptr<Replica> replica = group_.machine<Replica>();
   if (source_ && replica->chain().untouched()) co_return encode_attempt(Unknown{});
-  if (replica->chain().reader().empty()) {
-    CO_TRY(std::ignore, co_await propose(command::Begin{}));
+  const ChainReader& reader = replica->chain().reader();
+  if (reader.empty() || (genesis_ && genesis_ != reader.settings().genesis && replica->chain().untouched())) {
+    CO_TRY(std::ignore, co_await propose_once(command::Begin{}, context_.executor.now() + answer_limit));
   }
-  if (source_ && !replica->chain().reader().settings().fork && !std::exchange(warned_, true))
+  if (source_ && !reader.settings().fork && !std::exchange(warned_, true))
     context_.log.warning(
         "the developers' chain began without ethereum_fork_url and goes on so: hardhat_reset with forking begins anew");
+  if (genesis_ != reader.settings().genesis && !std::exchange(warned_, true))
+    context_.log.warning(
+        "the developers' chain keeps the chain id, base fee and funded accounts that it began with: "
+        "hardhat_reset begins anew with those of the settings");
   if (question.method == news_method) {
     CO_TRY(const News known, decode_record<News>(question.parameters));
     co_return co_await wait_for_news(replica, known);

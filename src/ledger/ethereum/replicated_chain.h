@@ -24,6 +24,8 @@ class ReplicatedChain final : public ServedChain {
 
   Task<Result<News>> news_since(News known) override;
   Task<std::vector<std::string>> verify(Instant deadline) { return group_.verify(deadline); }
+  /// The settings choose a chain id, a base fee or a mnemonic.
+  bool has_genesis() const { return genesis_.has_value(); }
 
  private:
   class Replica;
@@ -34,6 +36,8 @@ class ReplicatedChain final : public ServedChain {
   Task<Status> prepare(std::vector<CommandKind>& commands, RpcCall& call) override;
   Task<Result<Bytes>> replicate(CommandKind what);
   Task<Result<Bytes>> propose_once(const CommandKind& what, Instant deadline);
+  Task<void> wait_for_rising_level();
+  Result<Command> command_at_level(CommandKind what) const;
 
   // Where another chain is the beginning.
   Task<Status> learn(Unknown unknown, Instant deadline);
@@ -48,9 +52,11 @@ class ReplicatedChain final : public ServedChain {
 
   ServiceContext& context_;
   ServiceGroup group_;
+  const std::optional<Genesis> genesis_;
+  std::optional<Instant> level_rises_until_;
   std::unique_ptr<SourceChain> source_;  // null: the chain begins with nothing
-  bool begun_ = false;                   // or there is no source
-  bool warned_ = false;                  // that the chain does not begin from it
+  bool begun_ = false;                   // or there is neither a source nor a genesis
+  bool warned_ = false;                  // that the chain did not begin as the settings say
   WaitQueue news_;
   bool mining_ = false;
   TaskGroup tasks_;

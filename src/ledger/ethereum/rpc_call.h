@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 
 #include "ledger/ethereum/command.h"
+#include "ledger/ethereum/development_accounts.h"
 
 namespace asterism::ledger {
 
@@ -12,7 +13,8 @@ namespace json = boost::json;
 /// Codes: those of JSON-RPC and of geth.
 struct RpcError {
   static constexpr int malformed = -32700, invalid_request = -32600, unknown_method = -32601,
-                       invalid_parameters = -32602, internal = -32603, refused = -32000, reverted = 3;
+                       invalid_parameters = -32602, internal = -32603, refused = -32000, overloaded = -32005,
+                       reverted = 3;
   int code = internal;
   std::string message{};
   std::optional<json::value> data{};
@@ -25,13 +27,19 @@ struct RpcError {
 /// checks failure() once, in the end.
 class RpcCall {
  public:
-  RpcCall(std::string_view method, const json::value& parameters);
+  /// `accounts`, whose keys the node holds, must outlive it.
+  RpcCall(std::string_view method, const json::value& parameters, Accounts accounts = development_accounts());
 
+  Accounts accounts() const { return accounts_; }
   const std::string& method() const { return method_; }
   const json::array& parameters() const { return parameters_; }
   /// Null where it is missing.
   const json::value& at(size_t i) const;
   bool has(size_t i) const { return !at(i).is_null(); }
+  /// Fails where there are more parameters. Nulls count as missing, here and below.
+  void expect_at_most(size_t count);
+  /// Fails unless the value is missing, or an object without other members than these.
+  void expect_members(const json::value& value, const char* what, std::initializer_list<std::string_view> names);
 
   // Of a value among the parameters. Numbers may be hexadecimal, decimal or JSON's own.
 
@@ -41,13 +49,19 @@ class RpcCall {
   Address address(const json::value& value) { return fixed<Address>(value, "address"); }
   Hash hash(const json::value& value) { return fixed<Hash>(value, "hash"); }
   bool yes_or_no(const json::value& value);
+  /// False where it is missing.
+  bool flag(const json::value& value) { return !value.is_null() && yes_or_no(value); }
+  /// Empty where it is missing.
+  const json::array& list(const json::value& value, const char* what);
+  const json::object& map(const json::value& value, const char* what);
   /// A transaction or call. `from` may be missing.
   TransactionRequest transaction(const json::value& value);
-  LogCriteria criteria(const json::object& filter);
+  LogCriteria criteria(const json::value& filter);
 
   const std::optional<RpcError>& failure() const { return failure_; }
   /// The first reason counts.
   void fail(RpcError error);
+  void invalid(std::string why) { fail({.code = RpcError::invalid_parameters, .message = std::move(why)}); }
 
  private:
   template <class T>
@@ -58,8 +72,11 @@ class RpcCall {
     return {};
   }
   void refuse(const json::value& value, const char* what);
+  std::vector<AccessListEntry> access_list(const json::value& value);
+  std::vector<Authorization> authorizations(const json::value& value);
 
   std::string method_;
+  Accounts accounts_;
   json::array parameters_;
   std::optional<RpcError> failure_;
 };

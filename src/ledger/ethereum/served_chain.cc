@@ -8,7 +8,10 @@ namespace asterism::ledger {
 namespace {
 
 constexpr Duration turn_patience = 2s;  // GroupClient asks again after three seconds
+constexpr Duration asking_patience = 30s;
 constexpr size_t waiting_max = 64;
+
+Error too_many_calls() { return {ErrorCode::overloaded, "too many calls are under way: try again later"}; }
 
 Task<Result<Semaphore::Permit>> turn_of(Semaphore& semaphore) { co_return co_await semaphore.acquire(); }
 
@@ -55,26 +58,53 @@ Task<Bytes> ServedChain::answer_one(const json::value& request) {
 
 Task<Bytes> ServedChain::call(std::string method, json::value parameters) {
   ++calls_;
-  if (method == "eth_getFilterChanges") co_return co_await filter_changes(std::move(parameters));
-  if (find_query(method) != nullptr) {
-    const auto answered = co_await ask(std::move(method), json::serialize(parameters));
-    co_return answered ? *answered : encode_error(RpcError::of(answered.error()));
+  RpcCall read(method, parameters, accounts_);
+  if (method == "eth_getFilterChanges") co_return co_await filter_changes(read);
+  if (method == "eth_signTransaction") co_return co_await sign_transaction(read);
+  if (const QueryMethod* query = find_query(method)) {
+    read.expect_at_most(query->parameters_max);
+    co_return co_await ask_in_turn(*query, read);
   }
-  RpcCall read(method, parameters);
   const CommandMethod* command = find_command_method(method);
   co_return command != nullptr ? co_await run(*command, read) : answer_here(read);
 }
 
+Task<Bytes> ServedChain::ask_in_turn(const QueryMethod& method, const RpcCall& call) {
+  if (call.failure()) co_return encode_error(*call.failure());
+  std::optional<Semaphore::Permit> turn;
+  if (!method.quick) {
+    auto permit = co_await with_timeout(asking_patience, turn_of(asking_));
+    if (!permit) co_return encode_error(RpcError::of(too_many_calls()));
+    turn.emplace(std::move(*permit));
+  }
+  const auto answered = co_await ask(std::string(method.name), json::serialize(call.parameters()));
+  co_return answered ? *answered : encode_error(RpcError::of(answered.error()));
+}
+
+/// The chain fills the transaction in, and this node has the key.
+Task<Bytes> ServedChain::sign_transaction(RpcCall& call) {
+  call.expect_at_most(1);
+  const Bytes answered = co_await ask_in_turn(*find_query("asterism_fillTransaction"), call);
+  const auto filled = result_in(answered);
+  if (!filled) co_return answered;
+  Result<Transaction> transaction = decode_transaction(call.data(*filled));
+  if (!transaction) co_return encode_error(RpcError::of(transaction.error()));
+  transaction->signature = sign_as(call, call.transaction(call.at(0)).from, signing_hash(*transaction));
+  co_return call.failure() ? encode_error(*call.failure()) : encode_result(hex(encode_transaction(*transaction)));
+}
+
 Bytes ServedChain::answer_here(RpcCall& call) {
-  const LocalMethod local = find_local_method(call.method());
+  const LocalMethod* local = find_local_method(call.method());
   if (local == nullptr) return unknown_method(call.method());
-  const json::value result = call.failure() ? json::value() : local(call);
+  call.expect_at_most(local->parameters_max);
+  const json::value result = call.failure() ? json::value() : local->answer(call);
   return call.failure() ? encode_error(*call.failure()) : encode_result(result);
 }
 
 Task<Status> ServedChain::prepare(std::vector<CommandKind>&, RpcCall&) { co_return Status(); }
 
 Task<Bytes> ServedChain::run(const CommandMethod& method, RpcCall& call) {
+  call.expect_at_most(method.parameters_max);
   std::vector<CommandKind> commands = method.commands(call);
   const Status prepared = co_await prepare(commands, call);
   if (call.failure()) co_return encode_error(*call.failure());
@@ -89,15 +119,13 @@ Task<Bytes> ServedChain::run(const CommandMethod& method, RpcCall& call) {
 }
 
 /// The filter goes on when its owner is about to hear what there was.
-Task<Bytes> ServedChain::filter_changes(json::value parameters) {
-  RpcCall call("eth_getFilterChanges", parameters);
+Task<Bytes> ServedChain::filter_changes(RpcCall& call) {
+  call.expect_at_most(1);
   const uint64_t filter = call.small_number(call.at(0));
-  const Bytes asked = json::serialize(parameters);
   while (!call.failure()) {
-    const auto answered = co_await ask("asterism_filterChanges", asked);
-    if (!answered) co_return encode_error(RpcError::of(answered.error()));
-    const auto found = result_in(*answered);
-    if (!found) co_return *answered;
+    const Bytes answered = co_await ask_in_turn(*find_query("asterism_filterChanges"), call);
+    const auto found = result_in(answered);
+    if (!found) co_return answered;
     const uint64_t from = call.small_number(member(*found, "from")), to = call.small_number(member(*found, "to"));
     if (from == to) co_return encode_result(member(*found, "changes"));
     const auto advanced = co_await propose(command::AdvanceFilter{filter, from, to});
@@ -115,14 +143,14 @@ Task<Result<Attempt>> ServedChain::answer_question(Question question, const Orde
     std::vector<std::string> printed;
     co_return ledger::answer(question.method, question.parameters, map, question.now_s, printed);
   }
-  if (waiting_ >= waiting_max) co_return fail(ErrorCode::overloaded, "too many calls are under way: try again later");
+  if (waiting_ >= waiting_max) co_return fail(too_many_calls());
   struct Counted {
     explicit Counted(size_t& of) : count(++of) {}
     ~Counted() { --count; }
     size_t& count;
   } const counted(waiting_);
   const auto turn = co_await with_timeout(turn_patience, turn_of(running_));
-  if (!turn) co_return fail(ErrorCode::overloaded, "too many calls are under way: try again later");
+  if (!turn) co_return fail(too_many_calls());
 
   struct Work {
     Question question;

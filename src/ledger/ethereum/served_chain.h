@@ -14,9 +14,11 @@ namespace asterism::ledger {
 class ServedChain {
  public:
   static constexpr size_t batch_max = 1000;  // calls in one request
+  static constexpr size_t asking_max = 16;   // long queries of this node's clients under way; the others wait here
 
   /// The disk must outlive it.
-  ServedChain(Disk& disk, Log log) : disk_(disk), log_(std::move(log)) {}
+  ServedChain(Disk& disk, Log log, Accounts accounts = development_accounts())
+      : disk_(disk), log_(std::move(log)), accounts_(accounts.begin(), accounts.end()) {}
   virtual ~ServedChain() = default;
 
   /// Answers a call or a batch of JSON-RPC, whatever it is. Empty for notifications.
@@ -35,6 +37,8 @@ class ServedChain {
   uint64_t calls() const { return calls_; }
 
  protected:
+  /// Those whose keys this node holds.
+  Accounts accounts() const { return accounts_; }
   struct Question {
     std::string method;
     Bytes parameters;  // JSON
@@ -55,13 +59,17 @@ class ServedChain {
  private:
   Task<Bytes> answer_one(const json::value& request);
   Task<Bytes> run(const CommandMethod& method, RpcCall& call);
-  Task<Bytes> filter_changes(json::value parameters);
+  Task<Bytes> ask_in_turn(const QueryMethod& method, const RpcCall& call);
+  Task<Bytes> filter_changes(RpcCall& call);
+  Task<Bytes> sign_transaction(RpcCall& call);
 
   Disk& disk_;
   Log log_;
+  const std::vector<DevelopmentAccount> accounts_;
   uint64_t calls_ = 0;
   size_t waiting_ = 0;  // questions that run away from the core, and those that wait for it
   Semaphore running_{1};
+  Semaphore asking_{asking_max};
 };
 
 }  // namespace asterism::ledger

@@ -18,6 +18,8 @@ constexpr const char* other_methods[] = {"asterism_news",
                                          "eth_sendTransaction",
                                          "eth_sendRawTransaction",
                                          "eth_sign",
+                                         "eth_signTransaction",
+                                         "anvil_addBalance",
                                          "eth_signTypedData_v4",
                                          "personal_sign",
                                          "web3_sha3",
@@ -128,7 +130,7 @@ TEST_F(ServedChainTest, NoParametersEndTheNode) {
       json::object{{accounts_.at(0).as_string(), json::object{{"balance", "0x0"}, {"code", code}}}},
       json::object{{"types", json::object{{"EIP712Domain", json::array{}}}}, {"primaryType", 1}, {"domain", nested}}};
   std::vector<std::string> methods(std::begin(other_methods), std::end(other_methods));
-  for (const auto group : {block_methods(), state_methods(), trace_methods(), simulation_methods()})
+  for (const auto group : {block_methods(), pool_methods(), state_methods(), trace_methods(), simulation_methods()})
     for (const QueryMethod& method : group) methods.emplace_back(method.name);
   std::mt19937 random(7);
   for (int round = 0; round < 10; ++round) {

@@ -3,6 +3,7 @@
 
 #include "ledger/ethereum/block_builder.h"
 #include "ledger/ethereum/chain_json.h"
+#include "ledger/ethereum/fill.h"
 #include "ledger/ethereum/simulation.h"
 #include "ledger/ethereum/transfer_tracer.h"
 
@@ -10,10 +11,13 @@ namespace asterism::ledger {
 namespace {
 
 constexpr uint64_t blocks_max = 256;
-constexpr uint64_t least_gas = 21'000;  // of any transaction
+constexpr uint64_t block_interval_s = 12;
+constexpr uint64_t simulated_gas_max = 50'000'000;  // of all blocks together
+constexpr uint64_t least_gas = 21'000;              // of any transaction
 
 // The codes of the specification.
-constexpr int number_not_higher = -38020, time_not_later = -38021, too_much = -38026, failed_call = -32015;
+constexpr int block_full = -38015, number_not_higher = -38020, time_not_later = -38021, too_much = -38026,
+              failed_call = -32015;
 
 /// Why a call has no place in its block, by the words of execute().
 int error_code_of(std::string_view why) {
@@ -23,7 +27,7 @@ int error_code_of(std::string_view why) {
                                                         {"intrinsic gas too low", -38013},
                                                         {"insufficient gas for floor", -38013},
                                                         {"insufficient funds", -38014},
-                                                        {"gas limit of the block", -38015},
+
                                                         {"max initcode size", -38025}};
   const auto found = std::ranges::find_if(codes, [&](const auto& code) { return why.starts_with(code.first); });
   return found == std::end(codes) ? RpcError::refused : found->second;
@@ -34,9 +38,9 @@ class SimulatedChain {
   SimulatedChain(Query& query, uint64_t after)
       : query_(query),
         call_(query.call),
-        validates_(member(call_.at(0), "validation") == true),
-        traces_transfers_(member(call_.at(0), "traceTransfers") == true),
-        shows_transactions_(member(call_.at(0), "returnFullTransactions") == true),
+        validates_(call_.flag(member(call_.at(0), "validation"))),
+        traces_transfers_(call_.flag(member(call_.at(0), "traceTransfers"))),
+        shows_transactions_(call_.flag(member(call_.at(0), "returnFullTransactions"))),
         state_(query.chain.state(after)) {
     const MinedBlock first = query.chain.block(after).value_or(MinedBlock{});
     latest_ = first.block.header;
@@ -45,22 +49,19 @@ class SimulatedChain {
 
   /// And empty ones before it, where its number is higher than the next.
   void add_block(const json::value& wanted) {
+    call_.expect_members(wanted, "block", {"blockOverrides", "stateOverrides", "calls"});
     const json::value& overrides = member(wanted, "blockOverrides");
-    const json::value& number = member(overrides, "number");
-    if (!number.is_null()) {
-      const uint64_t last = call_.small_number(number);
-      if (last <= latest_.number)
-        return fail(number_not_higher, fmt::format("block numbers must be in order: {} <= {}", last, latest_.number));
-      if (last - latest_.number > blocks_max - std::min<uint64_t>(blocks_.size(), blocks_max)) return fail_too_many();
-      while (latest_.number + 1 < last) add(next_header({}), {}, {});
-    }
-    if (blocks_.size() >= blocks_max) return fail_too_many();
-    const BlockHeader header = next_header(overrides);
-    if (header.timestamp <= latest_.timestamp)
+    const uint64_t last = next_block(overrides).header.number;
+    if (last <= latest_.number)
+      return fail(number_not_higher, fmt::format("block numbers must be in order: {} <= {}", last, latest_.number));
+    if (last - latest_.number > blocks_max - blocks_.size()) return fail_too_many();
+    while (latest_.number + 1 < last) add(next_block({}), {});
+    Next next = next_block(overrides);
+    if (next.header.timestamp <= latest_.timestamp)
       return fail(time_not_later,
-                  fmt::format("block timestamps must be in order: {} <= {}", header.timestamp, latest_.timestamp));
+                  fmt::format("block timestamps must be in order: {} <= {}", next.header.timestamp, latest_.timestamp));
     override_accounts(call_, member(wanted, "stateOverrides"), state_);
-    add(header, overrides, member(wanted, "calls"));
+    add(next, member(wanted, "calls"));
   }
   json::array take() { return std::move(blocks_); }
 
@@ -68,44 +69,34 @@ class SimulatedChain {
   void fail(int code, std::string why) { call_.fail({.code = code, .message = std::move(why)}); }
   void fail_too_many() { fail(too_much, fmt::format("more than {} blocks", blocks_max)); }
 
-  BlockHeader next_header(const json::value& overrides) {
+  struct Next {
+    BlockHeader header;
+    BlockContext context;
+    bool limits_gas;  // a call without gas gets no more than is left in the block
+  };
+  Next next_block(const json::value& overrides) {
     BlockHeader header = header_after(latest_, hashes_.at(latest_.number));
+    header.timestamp = latest_.timestamp + block_interval_s;
     header.difficulty = latest_.difficulty;
     header.mix_hash = {};
     if (!validates_) header.base_fee = 0;
-    const auto read = [&](const char* name, const auto& take) {
-      if (const json::value& value = member(overrides, name); !value.is_null()) take(value);
-    };
-    read("time", [&](const json::value& value) { header.timestamp = call_.small_number(value); });
-    read("gasLimit", [&](const json::value& value) { header.gas_limit = call_.small_number(value); });
-    read("feeRecipient", [&](const json::value& value) { header.coinbase = call_.address(value); });
-    read("prevRandao", [&](const json::value& value) { header.mix_hash = to_hash(call_.number(value)); });
-    read("baseFeePerGas", [&](const json::value& value) { header.base_fee = call_.number(value); });
-    read("withdrawals", [&](const json::value& value) {
-      if (!value.is_array() || !value.get_array().empty()) fail(RpcError::refused, "there are no withdrawals here");
-    });
-    return header;
-  }
-
-  BlockContext context_for(const BlockHeader& header, const json::value& overrides) {
     BlockContext context = context_of(header, query_.chain);
-    const json::value& blob_fee = member(overrides, "blobBaseFee");
-    if (!blob_fee.is_null()) context.blob_base_fee = call_.number(blob_fee);
     context.block_hash = [this](uint64_t number) {
       const auto found = hashes_.find(number);
       return found == hashes_.end() ? query_.chain.block_hash(number) : found->second;
     };
-    return context;
+    context = override_block(call_, overrides, header, std::move(context));
+    return {std::move(header), std::move(context), validates_ || !member(overrides, "gasLimit").is_null()};
   }
 
-  void add(const BlockHeader& header, const json::value& overrides, const json::value& calls) {
-    BlockBuilder builder(header, context_for(header, overrides), query_.chain, state_, workspaces_);
+  void add(const Next& next, const json::value& calls) {
+    BlockBuilder builder(next.header, next.context, query_.chain, state_, workspaces_);
     std::vector<Execution> executions;
     std::vector<std::vector<LogEntry>> with_transfers;
-    for (const json::value& wanted : calls.is_array() ? calls.get_array() : json::array{}) {
+    for (const json::value& wanted : call_.list(calls, "calls")) {
       TransferTracer tracer;
       const TransactionRequest request = call_.transaction(wanted);
-      const Transaction transaction = transaction_for(request, builder.gas_left());
+      const Transaction transaction = transaction_for(request, builder.gas_left(), next.limits_gas);
       if (query_.failed()) return;
       Result<Execution> execution = builder.add(
           transaction, request.from, {.tracer = traces_transfers_ ? &tracer : nullptr, .is_question = !validates_});
@@ -124,23 +115,21 @@ class SimulatedChain {
     for (size_t i = 0; i < executions.size(); ++i) results.push_back(result_of(executions[i], mined, i));
     block["calls"] = std::move(results);
     blocks_.push_back(std::move(block));
-    hashes_[header.number] = mined.hash;
+    hashes_[next.header.number] = mined.hash;
     latest_ = std::move(mined.block.header);
   }
 
-  Transaction transaction_for(const TransactionRequest& request, uint64_t gas_of_block) {
-    if (gas_left_ < least_gas) fail(too_much, fmt::format("the calls use more than {} gas", question_gas_max));
-    const uint256 fee = request.max_fee_per_gas.value_or(request.gas_price.value_or(0));
-    return {.type = TransactionType::dynamic_fee,
-            .chain_id = query_.chain.settings().chain_id(),
-            .nonce = request.nonce.value_or(state_.account(request.from).value_or(Account{}).nonce),
-            .gas_limit = std::min(request.gas.value_or(std::min(gas_of_block, transaction_gas_max)), gas_left_),
-            .max_fee_per_gas = fee,
-            .max_priority_fee_per_gas = std::min(request.max_priority_fee_per_gas.value_or(0), fee),
-            .to = request.to,
-            .value = request.value,
-            .data = request.data,
-            .access_list = request.access_list.value_or(std::vector<AccessListEntry>{})};
+  Transaction transaction_for(const TransactionRequest& request, uint64_t gas_of_block, bool limits_gas) {
+    if (gas_left_ < least_gas) fail(too_much, fmt::format("the calls use more than {} gas", simulated_gas_max));
+    if (request.gas.value_or(0) > gas_of_block) fail(block_full, "err: gas limit of the block exceeded");
+    Transaction transaction = as_call(request, 0);
+    const uint64_t most =
+        std::min({limits_gas ? gas_of_block : UINT64_MAX, validates_ ? transaction_gas_max : UINT64_MAX,
+                  std::max(least_gas, affordable_gas(transaction, request.from, state_))});
+    transaction.gas_limit = std::min(request.gas.value_or(most), gas_left_);
+    transaction.chain_id = request.chain_id.value_or(query_.chain.settings().chain_id());
+    transaction.nonce = request.nonce.value_or(state_.account(request.from).value_or(Account{}).nonce);
+    return transaction;
   }
 
   static json::object result_of(const Execution& execution, const MinedBlock& mined, size_t index) {
@@ -148,6 +137,7 @@ class SimulatedChain {
     json::object result{{"returnData", hex(execution.output)},
                         {"logs", receipt_to_json(mined, index).at("logs")},
                         {"gasUsed", quantity(execution.gas_used)},
+                        {"maxUsedGas", quantity(execution.gas_before_refund)},
                         {"status", succeeded ? "0x1" : "0x0"}};
     if (succeeded) return result;
     const RpcError error = to_error(execution);
@@ -165,12 +155,14 @@ class SimulatedChain {
   TrieState state_;
   BlockHeader latest_;
   std::map<uint64_t, Hash> hashes_;
-  uint64_t gas_left_ = question_gas_max;  // of all blocks together
+  uint64_t gas_left_ = simulated_gas_max;
   Workspaces workspaces_;
   json::array blocks_;
 };
 
 json::value simulate(Query& query) {
+  query.call.expect_members(query.call.at(0), "options",
+                            {"blockStateCalls", "validation", "traceTransfers", "returnFullTransactions"});
   const json::value& wanted = member(query.call.at(0), "blockStateCalls");
   if (!wanted.is_array() || wanted.get_array().empty())
     query.call.fail({.code = RpcError::invalid_parameters, .message = "there are no blockStateCalls"});
@@ -184,7 +176,7 @@ json::value simulate(Query& query) {
   return chain.take();
 }
 
-constexpr QueryMethod simulation_method_table[] = {{"eth_simulateV1", simulate}};
+constexpr QueryMethod simulation_method_table[] = {{"eth_simulateV1", simulate, 2}};
 
 }  // namespace
 

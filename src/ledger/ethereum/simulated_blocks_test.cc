@@ -97,6 +97,21 @@ TEST_F(SimulatedBlocksTest, RefusesWithTheSpecificationsCodes) {
   // An endless loop takes the gas of all.
   const json::object endless{{"from", ada}, {"data", "0x5b5f56"}};
   EXPECT_EQ(error_of({{{"calls", json::array{endless}}}, {{"calls", json::array{endless, endless}}}}), -38026);
+  EXPECT_EQ(error_of(calls({{"from", ada}, {"to", bob}, {"gas", 30'000'001}})), -38015);
+  EXPECT_EQ(error_of({with({{"beaconRoot", "0x1"}})}), RpcError::invalid_parameters);
+  EXPECT_EQ(error_of({with({})}, {{"validate", true}}), RpcError::invalid_parameters);
+}
+
+TEST_F(SimulatedBlocksTest, HasTheDefaultsOfGeth) {
+  const json::object clears{{"from", ada}, {"data", "0x60015f555f5f55"}};  // sets a slot and clears it
+  const json::value blocks =
+      simulate({{{"calls", json::array{clears}}}, json::object{}}, {{"returnFullTransactions", true}});
+  EXPECT_EQ(number(blocks.at(0).at("timestamp")), begin_s + 12);
+  EXPECT_EQ(number(blocks.at(1).at("timestamp")), begin_s + 24);
+  EXPECT_EQ(number(blocks.at(0).at("transactions").at(0).at("gas")), 50'000'000);
+  const json::value& result = blocks.at(0).at("calls").at(0);
+  const uint256 most = number(result.at("maxUsedGas"));
+  EXPECT_EQ(number(result.at("gasUsed")), most - most / 5);
 }
 
 }  // namespace simulated_blocks_test

@@ -3,13 +3,14 @@
 #include <algorithm>
 
 #include "ledger/ethereum/block_builder.h"
+#include "ledger/ethereum/fill.h"
 #include "ledger/ethereum/print_tracer.h"
 #include "ledger/evm/solidity.h"
 
 namespace asterism::ledger {
 
 Simulation::Simulation(Query& query, TrieState state, const BlockHeader& header)
-    : query_(query), state_(std::move(state)), context_(context_of(header, query.chain)) {}
+    : query_(query), state_(std::move(state)), header_(header), context_(context_of(header, query.chain)) {}
 
 Simulation Simulation::after(Query& query, uint64_t block) {
   const BlockHeader header = query.chain.block(block).value_or(MinedBlock{}).block.header;
@@ -26,18 +27,14 @@ Simulation Simulation::next(Query& query) {
   return {query, std::move(state), header};
 }
 
+void Simulation::change(const json::value& accounts, const json::value& block) {
+  override_accounts(query_.call, accounts, state_);
+  context_ = override_block(query_.call, block, header_, std::move(context_));
+}
+
 std::optional<Execution> Simulation::run(const TransactionRequest& request, uint64_t gas, Tracer* tracer) {
   if (query_.failed()) return std::nullopt;
-  const uint256 price = request.max_fee_per_gas.value_or(request.gas_price.value_or(0));
-  const Transaction transaction{
-      .type = TransactionType::dynamic_fee,
-      .gas_limit = std::min(gas, question_gas_max),
-      .max_fee_per_gas = price,
-      .max_priority_fee_per_gas = std::min(request.max_priority_fee_per_gas.value_or(0), price),
-      .to = request.to,
-      .value = request.value,
-      .data = request.data,
-      .access_list = request.access_list.value_or(std::vector<AccessListEntry>{})};
+  const Transaction transaction = as_call(request, std::min(gas, question_gas_max));
   PrintTracer prints;
   if (tracer == nullptr && query_.chain.settings().prints) tracer = &prints;
   Result<Execution> execution = execute(transaction, request.from, state_, context_, development_revision, workspaces_,
@@ -49,29 +46,59 @@ std::optional<Execution> Simulation::run(const TransactionRequest& request, uint
 }
 
 void override_accounts(RpcCall& call, const json::value& accounts, TrieState& state) {
-  if (accounts.is_null()) return;
   StateChanges changes;
-  for (const json::key_value_pair& entry : accounts.is_object() ? accounts.get_object() : json::object{}) {
+  for (const json::key_value_pair& entry : call.map(accounts, "state overrides")) {
+    const json::value& wanted = entry.value();
+    call.expect_members(wanted, "state overrides", {"balance", "nonce", "code", "state", "stateDiff"});
     const Address address = call.address(json::value(entry.key()));
     AccountChange& changed = changes[address];
-    changed.account = state.account(address).value_or(Account{});
-    for (const json::key_value_pair& field : entry.value().is_object() ? entry.value().get_object() : json::object{}) {
-      const std::string_view name = field.key();
-      if (name == "balance") changed.account->balance = call.number(field.value());
-      if (name == "nonce") changed.account->nonce = call.small_number(field.value());
-      if (name == "code") {
-        changed.code = std::make_shared<const Code>(call.data(field.value()));
-        changed.account->code_hash = keccak256(changed.code->bytes());
-      }
-      if (name == "movePrecompileToAddress")
-        call.fail({.code = RpcError::refused, .message = "precompiled contracts cannot be moved"});
-      if (name != "state" && name != "stateDiff") continue;
-      changed.storage_cleared = name == "state";
-      for (const json::key_value_pair& slot : field.value().is_object() ? field.value().get_object() : json::object{})
-        changed.storage.emplace_back(call.number(json::value(slot.key())), call.number(slot.value()));
+    Account& account = changed.account.emplace(state.account(address).value_or(Account{}));
+    if (const json::value& value = member(wanted, "balance"); !value.is_null()) account.balance = call.number(value);
+    if (const json::value& value = member(wanted, "nonce"); !value.is_null()) account.nonce = call.small_number(value);
+    if (const json::value& value = member(wanted, "code"); !value.is_null()) {
+      changed.code = std::make_shared<const Code>(call.data(value));
+      account.code_hash = keccak256(changed.code->bytes());
     }
+    const json::value &whole = member(wanted, "state"), &some = member(wanted, "stateDiff");
+    changed.storage_cleared = !whole.is_null();
+    if (changed.storage_cleared && !some.is_null()) call.invalid("an account has both 'state' and 'stateDiff'");
+    for (const json::key_value_pair& slot : call.map(changed.storage_cleared ? whole : some, "storage"))
+      changed.storage.emplace_back(call.number(json::value(slot.key())), call.number(slot.value()));
   }
-  state.apply(changes);
+  if (!changes.empty()) state.apply(changes);
+}
+
+/// Several fields have one name in geth and another in anvil.
+BlockContext override_block(RpcCall& call, const json::value& overrides, BlockHeader& header, BlockContext context) {
+  call.expect_members(
+      overrides, "block overrides",
+      {"number", "blockNumber", "time", "timestamp", "gasLimit", "feeRecipient", "coinbase", "prevRandao", "random",
+       "baseFeePerGas", "baseFee", "blobBaseFee", "difficulty", "withdrawals", "blockHash"});
+  std::map<uint64_t, Hash> hashes;
+  for (const json::key_value_pair& field : call.map(overrides, "block overrides")) {
+    const std::string_view name = field.key();
+    const json::value& value = field.value();
+    if (value.is_null()) continue;
+    if (name == "number" || name == "blockNumber") context.number = header.number = call.small_number(value);
+    if (name == "time" || name == "timestamp") context.timestamp = header.timestamp = call.small_number(value);
+    if (name == "gasLimit") context.gas_limit = header.gas_limit = call.small_number(value);
+    if (name == "feeRecipient" || name == "coinbase") context.coinbase = header.coinbase = call.address(value);
+    if (name == "prevRandao" || name == "random") header.mix_hash = to_hash(context.prev_randao = call.number(value));
+    if (name == "baseFeePerGas" || name == "baseFee") header.base_fee = context.base_fee = call.number(value);
+    if (name == "blobBaseFee") context.blob_base_fee = call.number(value);
+    if (name == "difficulty") header.difficulty = call.number(value);
+    if (name == "withdrawals" && !call.list(value, "withdrawals").empty())
+      call.fail({.code = RpcError::refused, .message = "there are no withdrawals here"});
+    if (name != "blockHash") continue;
+    for (const json::key_value_pair& each : call.map(value, "block hashes"))
+      hashes[call.small_number(json::value(each.key()))] = call.hash(each.value());
+  }
+  if (hashes.empty()) return context;
+  context.block_hash = [chosen = std::move(hashes), others = context.block_hash](uint64_t number) {
+    const auto found = chosen.find(number);
+    return found == chosen.end() ? others(number) : found->second;
+  };
+  return context;
 }
 
 RpcError to_error(const Execution& execution) {

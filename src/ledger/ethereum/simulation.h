@@ -11,6 +11,9 @@ inline constexpr uint64_t question_gas_max = 30'000'000;
 
 /// Changes accounts as the parameter "state overrides" says.
 void override_accounts(RpcCall& call, const json::value& accounts, TrieState& state);
+/// Changes the header as the parameter "block overrides" says. Returns what contracts see in that block; `context`
+/// is what they would see without.
+BlockContext override_block(RpcCall& call, const json::value& overrides, BlockHeader& header, BlockContext context);
 
 /// A place in the chain to ask questions at. Every question sees the same state.
 class Simulation {
@@ -19,19 +22,25 @@ class Simulation {
   /// query must outlive it.
   static Simulation after(Query& query, uint64_t block);
   static Simulation next(Query& query);
+  /// As a parameter names the block.
+  static Simulation at(Query& query, const json::value& block) {
+    return block == "pending" ? next(query) : after(query, query.block_number(block));
+  }
 
   /// For the questions that follow.
-  void change(const json::value& accounts) { override_accounts(query_.call, accounts, state_); }
+  void change(const json::value& accounts, const json::value& block);
   /// Null: no tracer. The call fails where the question has no place in the block.
   std::optional<Execution> run(const TransactionRequest& request, uint64_t gas, Tracer* tracer = nullptr);
 
   const TrieState& state() const { return state_; }
+  const BlockHeader& header() const { return header_; }
 
  private:
   Simulation(Query& query, TrieState state, const BlockHeader& header);
 
   Query& query_;
   TrieState state_;
+  BlockHeader header_;
   BlockContext context_;
   Workspaces workspaces_;
 };

@@ -131,7 +131,7 @@ Task<Status> SourceChain::check(ForkPoint fork) {
   co_return Status();
 }
 
-Task<Result<command::Fork>> SourceChain::fork(std::optional<uint64_t> block) {
+Task<Result<command::Fork>> SourceChain::fork(std::optional<uint64_t> block, std::vector<Address> funded) {
   command::Fork fork;
   CO_TRY(const json::value header,
          co_await ask("eth_getBlockByNumber", {block ? quantity(*block) : json::value("latest"), false}));
@@ -157,7 +157,7 @@ Task<Result<command::Fork>> SourceChain::fork(std::optional<uint64_t> block) {
   fork.chain_id = reader.small_number(id);
   if (reader.failure()) co_return wrong(*reader.failure());
   Unknown accounts{.fork = ForkPoint{fork.chain_id, first.number, fork.hash}, .accounts = {deployment_proxy()}};
-  for (const DevelopmentAccount& account : development_accounts()) accounts.accounts.push_back(account.address);
+  accounts.accounts.insert(accounts.accounts.end(), funded.begin(), funded.end());
   CO_TRY(fork.accounts, co_await learn(std::move(accounts)));
   co_return fork;
 }

@@ -23,8 +23,8 @@ class SourceChain {
   /// As the operator wants it.
   std::optional<uint64_t> block() const { return block_; }
 
-  /// A beginning after that block; none: the latest.
-  Task<Result<command::Fork>> fork(std::optional<uint64_t> block);
+  /// A beginning after that block; none: the latest. `funded` get ether there.
+  Task<Result<command::Fork>> fork(std::optional<uint64_t> block, std::vector<Address> funded);
   /// What is unknown at its fork.
   Task<Result<Learned>> learn(Unknown unknown);
   /// The members of the response (rpc_call.h).

@@ -35,10 +35,12 @@ Task<void> ClientSocket::run() {
 Task<Bytes> ClientSocket::subscribe(json::value parameters) {
   RpcCall call("eth_subscribe", parameters);
   Subscription made;
+  call.expect_at_most(call.at(0) == "logs" || call.at(1) == false ? 2 : 1);
   if (call.at(0) == "logs") {
     made.kind = FilterKind::logs;
-    if (call.at(1).is_object()) made.criteria = call.at(1).get_object();
-    (void)call.criteria(made.criteria);
+    made.criteria = call.map(call.at(1), "filter");
+    (void)call.criteria(call.at(1));
+    if (!member(call.at(1), "blockHash").is_null()) call.invalid("a subscription has no blockHash");
   } else if (call.at(0) == "newPendingTransactions") {
     made.kind = FilterKind::transactions;
   } else if (call.at(0) != "newHeads") {

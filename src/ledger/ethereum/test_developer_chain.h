@@ -36,8 +36,8 @@ class TestDeveloperChain {
       const ChainReader reader(map_);
       Query asked{.call = call, .chain = reader, .now_s = now_s_};
       members = std::get<Bytes>(answer(*query, asked).value());
-    } else if (const LocalMethod local = find_local_method(method)) {
-      members = encode_result(local(call));
+    } else if (const LocalMethod* local = find_local_method(method)) {
+      members = encode_result(local->answer(call));
     } else if (const CommandMethod* change = find_command_method(method)) {
       Result<Bytes> outcome;
       const std::vector<CommandKind> commands = change->commands(call);

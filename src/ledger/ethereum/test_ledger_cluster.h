@@ -16,19 +16,28 @@ struct LedgerProcess final : TestServiceMember {
 
   std::unique_ptr<Service> service;
 
-  LedgerProcess(sim::Machine& on, TestMachines founders, const std::string& fork_url)
-      : TestServiceMember(on, founders) {
-    context().settings.set(ethereum_fork_url, fork_url);
-    boot(run());
+  struct Options {
+    ServiceSettings settings{};
+    bool waits_for_level = true;  // before it serves clients
+  };
+
+  LedgerProcess(sim::Machine& on, TestMachines founders, const Options& chosen) : TestServiceMember(on, founders) {
+    context().settings = chosen.settings;
+    boot(run(chosen.waits_for_level));
   }
   ~LedgerProcess() override {
     if (service) service->stop();
     halt();
   }
-  Task<Status> run() {
+  Task<Status> run(bool waits_for_level) {
     CO_TRY_STATUS(co_await open());
     service = describe_ledgers().make(context());
-    CO_TRY_STATUS(co_await start_and_join());
+    if (waits_for_level) {
+      CO_TRY_STATUS(co_await start_and_join());
+    } else {
+      CO_TRY_STATUS(start(seeds()));
+      CO_TRY_STATUS(co_await join());
+    }
     co_return service->listen("ethereum", machine.address(client_port));
   }
 };
@@ -36,12 +45,13 @@ struct LedgerProcess final : TestServiceMember {
 class LedgerClusterTest : public testing::Test {
  protected:
   /// The machines follow those that are there.
-  void add_cluster(size_t machines, const std::string& fork_url = "") {
+  void add_cluster(size_t machines, const std::string& fork_url = "", LedgerProcess::Options options = {}) {
+    options.settings.set(ethereum_fork_url, fork_url);
     const size_t first = machines_;
     machines_ += machines;
     for (size_t i = 0; i < machines; ++i) {
       simulation_.add_machine({}).set_process(
-          [=](sim::Machine& m) { return std::make_unique<LedgerProcess>(m, TestMachines{first, machines}, fork_url); });
+          [=](sim::Machine& m) { return std::make_unique<LedgerProcess>(m, TestMachines{first, machines}, options); });
     }
     start(first);
   }

@@ -2,7 +2,9 @@
 
 #include <iterator>
 
+#include "ledger/ethereum/block_builder.h"
 #include "ledger/evm/opcode.h"
+#include "ledger/evm/precompile.h"
 #include "ledger/evm/solidity.h"
 
 namespace asterism::ledger {
@@ -79,6 +81,8 @@ void StepTracer::instruction(const Frame& frame, uint64_t pc, const uint256* top
       fmt::format_to(std::back_inserter(text_), R"({}"{}")", at == 0 ? "" : ",", to_hex(frame.memory.view(at, 32)));
     text_ += ']';
   }
+  if (options_.return_data && !frame.return_data.empty())
+    fmt::format_to(std::back_inserter(text_), R"(,"returnData":"0x{}")", to_hex(frame.return_data));
   const auto items = static_cast<size_t>(top - frame.empty);
   if (options_.storage && (opcode == op_sload || opcode == op_sstore) && items >= opcodes[opcode].inputs)
     add_storage(frame, opcode, top);
@@ -105,6 +109,15 @@ std::optional<LogEntry> log_at(const Frame& frame, uint64_t pc, const uint256* t
   if (from < frame.memory.size()) log.data = frame.memory.view(from, std::min(size, frame.memory.size() - from));
   log.data.resize(size);
   return log;
+}
+
+void SelectorTracer::call_begins(const Message& message) {
+  constexpr size_t selector_bytes = 4;
+  if (message.kind == CallKind::create || message.kind == CallKind::create2 || message.input.size() < selector_bytes ||
+      find_precompile(message.code_address, development_revision) != nullptr)
+    return;
+  ++counts[fmt::format("0x{}-{}", to_hex(message.input.substr(0, selector_bytes)),
+                       message.input.size() - selector_bytes)];
 }
 
 void CallTracer::instruction(const Frame& frame, uint64_t pc, const uint256* top, int64_t gas, int64_t) {

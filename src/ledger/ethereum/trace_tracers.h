@@ -12,7 +12,7 @@ namespace asterism::ledger {
 class StepTracer final : public Tracer {
  public:
   struct Options {
-    bool stack = true, memory = false, storage = true;
+    bool stack = true, memory = false, storage = true, return_data = false;
     size_t bytes_max = 0;
   };
   explicit StepTracer(const Options& options) : options_(options) {}
@@ -43,6 +43,14 @@ class StepTracer final : public Tracer {
 
 /// The log that the instruction is about to make; nothing where it makes none, or lacks the gas for it.
 std::optional<LogEntry> log_at(const Frame& frame, uint64_t pc, const uint256* top, int64_t gas);
+
+/// geth's 4byteTracer: counts calls by their selector and the size of their arguments.
+class SelectorTracer final : public Tracer {
+ public:
+  void call_begins(const Message& message) override;
+
+  std::map<std::string, uint64_t> counts;
+};
 
 /// geth's callTracer.
 class CallTracer final : public Tracer {

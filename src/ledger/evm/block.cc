@@ -90,29 +90,6 @@ std::vector<Withdrawal> read_withdrawals(rlp::Reader& reader) {
   return withdrawals;
 }
 
-Bytes encode_receipt(const Receipt& receipt) {
-  Bytes items;
-  if (receipt.state_root) {
-    write(items, *receipt.state_root);
-  } else {
-    write(items, uint256{receipt.success});
-  }
-  write(items, receipt.cumulative_gas_used);
-  write(items, bloom_of(receipt.logs));
-  Bytes logs;
-  for (const LogEntry& log : receipt.logs) {
-    Bytes fields, topics;
-    for (const Hash& topic : log.topics) write(topics, topic);
-    write(fields, log.address);
-    rlp::write_list(fields, topics);
-    write(fields, log.data);
-    rlp::write_list(logs, fields);
-  }
-  rlp::write_list(items, logs);
-  const Bytes type(receipt.type == TransactionType::legacy ? 0 : 1, static_cast<char>(receipt.type));
-  return type + as_list(items);
-}
-
 /// The root of the trie that has each item under its encoded place.
 template <class Item, class Encode>
 Hash root_by_place(const std::vector<Item>& items, Encode encode) {
@@ -188,6 +165,29 @@ Result<Block> decode_block(BytesView bytes) {
     return fail(ErrorCode::invalid_argument, "malformed block");
   }
   return block;
+}
+
+Bytes encode_receipt(const Receipt& receipt) {
+  Bytes items;
+  if (receipt.state_root) {
+    write(items, *receipt.state_root);
+  } else {
+    write(items, uint256{receipt.success});
+  }
+  write(items, receipt.cumulative_gas_used);
+  write(items, bloom_of(receipt.logs));
+  Bytes logs;
+  for (const LogEntry& log : receipt.logs) {
+    Bytes fields, topics;
+    for (const Hash& topic : log.topics) write(topics, topic);
+    write(fields, log.address);
+    rlp::write_list(fields, topics);
+    write(fields, log.data);
+    rlp::write_list(logs, fields);
+  }
+  rlp::write_list(items, logs);
+  const Bytes type(receipt.type == TransactionType::legacy ? 0 : 1, static_cast<char>(receipt.type));
+  return type + as_list(items);
 }
 
 Hash root_of(const std::vector<Transaction>& transactions) { return root_by_place(transactions, encode_transaction); }

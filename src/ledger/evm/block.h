@@ -62,6 +62,7 @@ struct Receipt {
 Bytes encode_header(const BlockHeader& header);
 inline Hash hash_of(const BlockHeader& header) { return keccak256(encode_header(header)); }
 Bytes encode_block(const Block& block);
+Bytes encode_receipt(const Receipt& receipt);
 /// Errors: invalid_argument.
 Result<Block> decode_block(BytesView bytes);
 

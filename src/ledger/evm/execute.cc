@@ -229,6 +229,7 @@ Execution Transition::run(Workspaces& workspaces) {
   execution.outcome = result.outcome;
   execution.output = result.output;
   execution.gas_used = settle(result.gas_left, floor);
+  execution.gas_before_refund = std::max(transaction_.gas_limit - static_cast<uint64_t>(result.gas_left), floor);
   execution.logs = state_.take_logs();
   execution.changes = state_.changes();
   return execution;

@@ -18,6 +18,7 @@ struct ExecutionOptions {
 struct Execution {
   Outcome outcome = Outcome::success;
   uint64_t gas_used = 0;
+  uint64_t gas_before_refund = 0;
   Bytes output{};  // what was returned, or why it was reverted
   std::vector<LogEntry> logs{};
   std::optional<Address> created{};  // also where the creation failed

@@ -131,14 +131,14 @@ Result<Hash> Blockchain::take(const Transaction& transaction, Origin origin) {
 
 // What clients say.
 
-Result<Bytes> Blockchain::apply(const command::Send& send) {
+Result<Bytes> Blockchain::apply(const command::Submit& send) {
   const Address& from = send.request.from;
-  const Hash* key = find_key(from);
-  if (key == nullptr) return refuse("unknown account {}", "0x" + to_hex(from.view()));
+  if (!send.key) return refuse("unknown account {}", "0x" + to_hex(from.view()));
   uint64_t nonce = nonce_of(store_.state(), from);
   while (pool_.find(from, nonce) != nullptr) ++nonce;
-  Transaction transaction = fill(send.request, nonce, next_header(reader(), now_s()), development_chain_id);
-  transaction.signature = sign(signing_hash(transaction), *key).value_or(Signature{});
+  TRY(Transaction transaction,
+      complete(send.request, nonce, next_header(reader(), now_s()), reader(), store_.state(), false));
+  transaction.signature = sign(signing_hash(transaction), *send.key).value_or(Signature{});
   TRY(const Hash hash, accept(transaction));
   return Bytes(hash.view());
 }

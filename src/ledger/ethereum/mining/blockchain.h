@@ -42,7 +42,7 @@ class Blockchain {
   /// To the pool. Errors: invalid_argument with words for the client.
   Result<Hash> accept(const Transaction& transaction) { return take(transaction, Origin::someone); }
   /// What a client says to the chain beside mining. Errors: invalid_argument with words for the client.
-  Result<Bytes> apply(const command::Send& send);
+  Result<Bytes> apply(const command::Submit& send);
   Result<Bytes> apply(const command::Configure& change);
   Result<Bytes> apply(const command::AddFilter& add);
   Result<Bytes> apply(const command::AdvanceFilter& advance);

@@ -147,10 +147,12 @@ Task<Result<Bytes>> Node::propose(CommandKind what) {
       co_return not_when_mined("neither time nor accounts of a mined chain can be changed");
     outcome = chain_->apply(*configure);
     changed_.wake_all();
-  } else if (const auto* send = std::get_if<command::Send>(&what)) {
+  } else if (const auto* send = std::get_if<command::Submit>(&what)) {
     outcome = chain_->apply(*send);
   } else if (const auto* add = std::get_if<command::AddFilter>(&what)) {
     outcome = chain_->apply(*add);
+  } else if (const auto* until = std::get_if<command::AddFilterUntil>(&what)) {
+    outcome = chain_->apply(until->add);
   } else if (const auto* advance = std::get_if<command::AdvanceFilter>(&what)) {
     outcome = chain_->apply(*advance);
   } else if (const auto* remove = std::get_if<command::RemoveFilter>(&what)) {
@@ -165,6 +167,7 @@ Task<Result<Bytes>> Node::propose(CommandKind what) {
 Bytes Node::answer_here(RpcCall& call) {
   if (call.method() == "net_peerCount") return encode_result(quantity(node_.connections().size()));
   if (call.method() != "asterism_setNetworkActive") return ServedChain::answer_here(call);
+  call.expect_at_most(1);
   const bool is_active = call.yes_or_no(call.at(0));
   if (call.failure()) return encode_error(*call.failure());
   node_.connections().cut_off(!is_active);
