@@ -4,6 +4,7 @@
 
 #include "ledger/bitcoin/output_form.h"
 #include "ledger/bitcoin/script.h"
+#include "ledger/bitcoin/signature.h"
 #include "ledger/shown.h"
 
 namespace asterism::bitcoin {
@@ -173,6 +174,22 @@ Result<Hash> parse_private_key(std::string_view text) {
     return fail(ErrorCode::invalid_argument, "Invalid private key encoding");
   }
   return from_bytes<Hash>(BytesView(*bytes).substr(1, sizeof(Hash)));
+}
+
+std::optional<ParsedExtendedKey> parse_extended_key(std::string_view text) {
+  constexpr BytesView public_mark = "\x04\x35\x87\xcf", private_mark = "\x04\x35\x83\x94";
+  constexpr size_t text_size = 111, code_at = 13, key_at = 45, size = 78;  // depth, parent and number precede the code
+  const auto bytes = text.size() == text_size ? decode_base58(text) : std::nullopt;
+  if (!bytes || bytes->size() != size) return std::nullopt;
+  const Hash code = from_bytes<Hash>(BytesView(*bytes).substr(code_at));
+  const Bytes key = bytes->substr(key_at);
+  std::optional<ledger::ExtendedKey> parsed;
+  if (bytes->starts_with(public_mark) && is_public_key(key)) parsed = ledger::ExtendedKey{code, key};
+  if (bytes->starts_with(private_mark) && key[0] == 0)
+    parsed = ledger::ExtendedKey::of_private(from_bytes<Hash>(BytesView(key).substr(1)), code);
+  if (!parsed) return std::nullopt;
+  const Bytes middle = bytes->substr(public_mark.size(), key_at - public_mark.size());
+  return ParsedExtendedKey{*parsed, encode_base58(Bytes(public_mark) + middle + parsed->public_key)};
 }
 
 }  // namespace asterism::bitcoin

@@ -6,6 +6,7 @@
 
 #include "base/result.h"
 #include "ledger/bitcoin/hash.h"
+#include "ledger/extended_key.h"
 
 namespace asterism::bitcoin {
 
@@ -18,5 +19,12 @@ Result<Bytes> script_of(std::string_view address);
 /// The wallet import format, of keys whose public key is compressed.
 std::string format_private_key(const Hash& key);
 Result<Hash> parse_private_key(std::string_view text);
+
+/// A tpub or a tprv (BIP 32).
+struct ParsedExtendedKey {
+  ledger::ExtendedKey key;
+  std::string public_text;  // its tpub
+};
+std::optional<ParsedExtendedKey> parse_extended_key(std::string_view text);
 
 }  // namespace asterism::bitcoin

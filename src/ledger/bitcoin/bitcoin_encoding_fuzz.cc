@@ -1,6 +1,7 @@
-// Transactions and blocks of Bitcoin that decode must encode to the same bytes.
+// Transactions and blocks of Bitcoin that decode must encode to the same bytes. PSBTs and descriptors are read, too.
 #include "base/assert.h"
 #include "ledger/bitcoin/block.h"
+#include "ledger/bitcoin/psbt.h"
 
 using namespace asterism;
 using namespace asterism::bitcoin;
@@ -15,5 +16,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     ASSERT(encode_block(*block) == input);
     (void)has_valid_witness_commitment(*block);
   }
+  if (auto psbt = Psbt::decode(input)) {
+    ASSERT(Psbt::decode(psbt->encode()).value().inputs == psbt->inputs);
+    (void)psbt->sign({}, sign_all, true);
+    (void)psbt->extract();
+  }
+  if (const auto descriptor = parse_descriptor(input)) (void)descriptor->expand();
   return 0;
 }

@@ -24,7 +24,11 @@ class Blockchain {
   const BlockNode& tip() const { return tree_.tip(); }
   const ChainStore& store() const { return store_; }
   const Pool& pool() const { return pool_; }
-  uint64_t now_s() const { return static_cast<uint64_t>(clock_.wall_now().us) / 1'000'000; }
+  uint64_t now_s() const {
+    return mock_time_s_ != 0 ? mock_time_s_ : static_cast<uint64_t>(clock_.wall_now().us) / 1'000'000;
+  }
+  /// Stops the chain's clock at that time; 0 lets it run again.
+  void set_mock_time(uint32_t time_s) { mock_time_s_ = time_s; }
 
   /// Whether the block is in the chain, and not on another branch.
   bool has(const BlockNode& node) const { return tree_.at(node.height) == &node; }
@@ -67,6 +71,7 @@ class Blockchain {
   OrderedMap& map_;
   const Clock& clock_;
   const Defects defects_;
+  uint32_t mock_time_s_ = 0;
   ChainStore store_;
   Tree tree_;
   Pool pool_;

@@ -1,13 +1,21 @@
 #include "ledger/bitcoin/descriptor.h"
 
+#include <algorithm>
+#include <charconv>
+#include <ranges>
+
 #include "ledger/bitcoin/address.h"
 #include "ledger/bitcoin/output_form.h"
+#include "ledger/bitcoin/script.h"
 #include "ledger/bitcoin/signature.h"
+#include "ledger/shown.h"
 
 namespace asterism::bitcoin {
 namespace {
 
 constexpr size_t checksum_size = 8;
+constexpr size_t fingerprint_bytes = 4, path_steps_max = 32;
+constexpr size_t described_keys_max = 16, script_hash_keys_max = 15;
 
 std::unexpected<Error> bad_descriptor(std::string_view what) { return fail(ErrorCode::invalid_argument, "{}", what); }
 
@@ -27,50 +35,147 @@ std::optional<std::string_view> content_of(std::string_view text, std::string_vi
   return text.substr(1, text.size() - 2);
 }
 
-/// A compressed public key, which may come with how it was derived: [fingerprint/path]key.
-Result<Bytes> parse_key(std::string_view text, std::optional<Hash>& private_key) {
-  if (text.starts_with('[')) text.remove_prefix(std::min(text.find(']'), text.size() - 1) + 1);
-  Bytes key;
-  if (text.size() == 66 && from_hex(text, key)) return key;
-  const auto parsed = parse_private_key(text);
-  if (!parsed) return fail(ErrorCode::invalid_argument, "key '{}' is not valid", text);
-  private_key = *parsed;
-  const auto public_key = compressed_public_key(*parsed);
-  return public_key ? Result<Bytes>(*public_key) : bad_descriptor("this is no private key");
+/// Such as "/84h/0'/1".
+Result<std::vector<uint32_t>> parse_path(std::string_view text) {
+  std::vector<uint32_t> path;
+  for (const auto part : std::views::split(text, '/') | std::views::drop(1)) {
+    std::string_view step(part);
+    const bool is_hardened = step.ends_with('h') || step.ends_with('\'');
+    if (is_hardened) step.remove_suffix(1);
+    uint32_t number = 0;
+    const auto [end, error] = std::from_chars(step.begin(), step.end(), number);
+    if (error != std::errc() || end != step.end() || number >= ledger::hardened)
+      return fail(ErrorCode::invalid_argument, "Key path value '{}' is not a valid uint32", ledger::shown(step));
+    if (path.size() == path_steps_max)
+      return fail(ErrorCode::invalid_argument, "a key path has at most {} steps", path_steps_max);
+    path.push_back(number | (is_hardened ? ledger::hardened : 0));
+  }
+  return path;
 }
 
-Result<std::vector<Bytes>> scripts_of(std::string_view text, std::optional<Hash>& private_key) {
+Result<ledger::ExtendedKey> derive_child(const ledger::ExtendedKey& parent, uint32_t step) {
+  if (auto child = parent.child(step)) return std::move(*child);
+  return bad_descriptor("Cannot derive script without private keys");
+}
+
+Bytes fingerprint_of(BytesView public_key) { return Bytes(hash160(public_key).view().substr(0, fingerprint_bytes)); }
+
+/// `steps` follow the key. The last one may be a range.
+Status derive_along(std::string_view steps, Descriptor::Key& key) {
+  if (steps.ends_with("/*")) key.range_offset = 0;
+  if (steps.ends_with("/*h") || steps.ends_with("/*'")) key.range_offset = ledger::hardened;
+  TRY(const auto path, parse_path(key.range_offset ? steps.substr(0, steps.rfind('/')) : steps));
+  for (const uint32_t step : path) {
+    TRY(key.key, derive_child(key.key, step));
+    key.origin.path.push_back(step);
+  }
+  return {};
+}
+
+/// [fingerprint/path]key/path. Appends the same to the descriptor's public text, with a public key.
+Status add_descriptor_key(std::string_view text, Descriptor& descriptor) {
+  Descriptor::Key added;
+  if (text.starts_with('[')) {
+    const size_t end = text.find(']');
+    const std::string_view origin = text.substr(1, end - 1), digits = origin.substr(0, origin.find('/'));
+    if (end == text.npos || digits.size() != 2 * fingerprint_bytes || !from_hex(digits, added.origin.fingerprint))
+      return bad_descriptor("a key origin is a fingerprint of 4 bytes and a path, in brackets");
+    TRY(added.origin.path, parse_path(origin.substr(digits.size())));
+    descriptor.public_text += text.substr(0, end + 1);
+    text.remove_prefix(end + 1);
+  }
+  const std::string_view key = text.substr(0, text.find('/')), steps = text.substr(key.size());
+  const bool is_taproot = descriptor.function == "tr";
+  const auto extended = parse_extended_key(key);
+  const auto secret = parse_private_key(text);
+  const auto pair = secret ? ledger::ExtendedKey::of_private(*secret, {}) : std::nullopt;
+  Bytes bytes;
+  if (extended) {
+    added.key = extended->key;
+    descriptor.public_text.append(extended->public_text).append(steps);
+  } else if (pair) {
+    added.key = *pair;
+    descriptor.public_text += to_hex(added.key.public_key.substr(is_taproot ? 1 : 0));
+  } else if ((text.size() == 66 || (text.size() == 64 && is_taproot)) && from_hex(text, bytes)) {
+    added.key.public_key = bytes.size() == sizeof(Hash) ? '\2' + bytes : bytes;
+    descriptor.public_text += text;
+  } else {
+    return fail(ErrorCode::invalid_argument, "key '{}' is not valid", ledger::shown(text, 120));
+  }
+  if (added.origin.fingerprint.empty()) added.origin.fingerprint = fingerprint_of(added.key.public_key);
+  TRY_STATUS(derive_along(steps, added));
+  descriptor.keys.push_back(std::move(added));
+  return {};
+}
+
+Status add_multisig_keys(std::string_view text, Descriptor& descriptor) {
+  const std::string_view count = text.substr(0, text.find(','));
+  const auto [end, error] = std::from_chars(count.begin(), count.end(), descriptor.signatures);
+  const auto keys = static_cast<size_t>(std::ranges::count(text, ','));
+  const size_t most = descriptor.in_sh && !descriptor.in_wsh ? script_hash_keys_max : described_keys_max;
+  if (error != std::errc() || end != count.end() || descriptor.signatures < 1 || descriptor.signatures > keys ||
+      keys > most)
+    return fail(ErrorCode::invalid_argument, "a multisig has 1 to {} keys, and a threshold from 1 to their number",
+                most);
+  descriptor.public_text += count;
+  for (const auto key : std::views::split(text, ',') | std::views::drop(1)) {
+    descriptor.public_text += ',';
+    TRY_STATUS(add_descriptor_key(std::string_view(key), descriptor));
+  }
+  return {};
+}
+
+Status parse_functions(std::string_view text, Descriptor& descriptor) {
+  const auto unwrap = [&](std::string_view name) {
+    const auto content = content_of(text, name);
+    if (!content) return false;
+    descriptor.public_text.append(name).append("(");
+    text = *content;
+    return true;
+  };
+  descriptor.in_sh = unwrap("sh");
+  descriptor.in_wsh = unwrap("wsh");
+  const std::string& name = descriptor.function = text.substr(0, text.find('('));
+  const bool is_multisig = name == "multi" || name == "sortedmulti";
+  const bool is_top_only = name == "addr" || name == "raw" || name == "tr" || name == "combo";
+  const bool fits = is_multisig || name == "pk" || name == "pkh" || (name == "wpkh" && !descriptor.in_wsh) ||
+                    (is_top_only && !descriptor.in_sh && !descriptor.in_wsh);
+  if (!fits || !unwrap(name))
+    return fail(ErrorCode::invalid_argument, "'{}' is not a valid descriptor function here", ledger::shown(name));
+  if (name == "addr") {
+    TRY(descriptor.script, script_of(text));
+  } else if (name == "raw") {
+    if (!from_hex(text, descriptor.script)) return bad_descriptor("Raw script is not hex");
+  } else {
+    TRY_STATUS(is_multisig ? add_multisig_keys(text, descriptor) : add_descriptor_key(text, descriptor));
+  }
+  if (!descriptor.is_solvable()) descriptor.public_text += text;
+  descriptor.public_text.append(1 + (descriptor.in_sh ? 1 : 0) + (descriptor.in_wsh ? 1 : 0), ')');
+  return {};
+}
+
+/// Of the function within sh and wsh.
+Result<std::vector<Bytes>> inner_scripts(const Descriptor& descriptor, const std::vector<DescribedKey>& keys) {
   using Scripts = std::vector<Bytes>;
-  if (const auto address = content_of(text, "addr")) {
-    TRY(Bytes script, script_of(*address));
-    return Scripts{std::move(script)};
-  }
-  if (const auto hex = content_of(text, "raw")) {
+  const std::string& name = descriptor.function;
+  if (name.ends_with("multi")) {
     Bytes script;
-    return from_hex(*hex, script) ? Result<Scripts>(Scripts{std::move(script)})
-                                  : bad_descriptor("Raw script is not hex");
+    write_push(script, static_cast<int64_t>(descriptor.signatures));
+    for (const DescribedKey& key : keys) write_push(script, key.public_key);
+    write_push(script, static_cast<int64_t>(keys.size()));
+    return Scripts{script + static_cast<char>(op_checkmultisig)};
   }
-  for (const std::string_view name : {"pk", "pkh", "wpkh", "sh(wpkh", "tr", "combo"}) {
-    auto content = content_of(text, name);
-    if (!content) continue;
-    const bool is_nested = name.contains('(');
-    if (is_nested && !content->ends_with(')')) return bad_descriptor("brackets do not match");
-    if (is_nested) content->remove_suffix(1);
-    TRY(const Bytes key, parse_key(*content, private_key));
-    const Hash160 key_hash = hash160(key);
-    const Bytes witness = pay_to_witness(0, key_hash.view());
-    const Bytes nested = pay_to_script_hash(hash160(witness));
-    if (name == "pk") return Scripts{pay_to_key(key)};
-    if (name == "pkh") return Scripts{pay_to_key_hash(key_hash)};
-    if (name == "wpkh") return Scripts{witness};
-    if (is_nested) return Scripts{nested};
-    if (name == "combo") return Scripts{pay_to_key(key), pay_to_key_hash(key_hash), witness, nested};
-    const auto output_key = taproot_output_key(from_bytes<Hash>(BytesView(key).substr(1)), std::nullopt);
-    return output_key ? Result<Scripts>(Scripts{pay_to_witness(1, output_key->x.view())})
-                      : bad_descriptor("this is no public key");
-  }
-  return fail(ErrorCode::invalid_argument, "'{}' is not a valid descriptor function here",
-              text.substr(0, text.find('(')));
+  const Bytes& key = keys[0].public_key;
+  const Hash160 key_hash = hash160(key);
+  const Bytes witness = pay_to_witness(0, key_hash.view());
+  if (name == "pk") return Scripts{pay_to_key(key)};
+  if (name == "pkh") return Scripts{pay_to_key_hash(key_hash)};
+  if (name == "wpkh") return Scripts{witness};
+  if (name == "combo")
+    return Scripts{pay_to_key(key), pay_to_key_hash(key_hash), witness, pay_to_script_hash(hash160(witness))};
+  const auto output_key = taproot_output_key(from_bytes<Hash>(BytesView(key).substr(1)), std::nullopt);
+  if (!output_key) return bad_descriptor("this is no public key");
+  return Scripts{pay_to_witness(1, output_key->x.view())};
 }
 
 }  // namespace
@@ -108,9 +213,56 @@ Result<Descriptor> parse_descriptor(std::string_view text, bool needs_checksum) 
     return fail(ErrorCode::invalid_argument, "Provided checksum '{}' does not match computed checksum '{}'",
                 text.substr(mark + 1), descriptor_checksum(body));
   }
-  Descriptor descriptor{.text = std::string(body), .scripts = {}};
-  TRY(descriptor.scripts, scripts_of(body, descriptor.private_key));
+  Descriptor descriptor{.text = std::string(body)};
+  TRY_STATUS(parse_functions(body, descriptor));
   return descriptor;
+}
+
+std::string KeyOrigin::path_text() const {
+  std::string text;
+  for (const uint32_t step : path)
+    text += fmt::format("/{}{}", step & ~ledger::hardened, step >= ledger::hardened ? "h" : "");
+  return text;
+}
+
+bool Descriptor::is_ranged() const {
+  return std::ranges::any_of(keys, [](const Key& each) { return each.range_offset.has_value(); });
+}
+
+size_t Descriptor::private_keys() const {
+  return static_cast<size_t>(
+      std::ranges::count_if(keys, [](const Key& each) { return each.key.private_key.has_value(); }));
+}
+
+Result<Expansion> Descriptor::expand(uint32_t index) const {
+  if (!is_solvable()) return Expansion{.scripts = {script}, .text = text};
+  Expansion made;
+  for (Key each : keys) {
+    if (each.range_offset) {
+      each.origin.path.push_back(index | *each.range_offset);
+      TRY(each.key, derive_child(each.key, each.origin.path.back()));
+    }
+    made.keys.push_back({std::move(each.key.public_key), each.key.private_key, std::move(each.origin)});
+  }
+  if (function == "sortedmulti") std::ranges::sort(made.keys, {}, &DescribedKey::public_key);
+  TRY(made.scripts, inner_scripts(*this, made.keys));
+  std::string arguments = function.ends_with("multi") ? std::to_string(signatures) : "";
+  for (const DescribedKey& key : made.keys) {
+    arguments += fmt::format("{}[{}{}]{}", arguments.empty() ? "" : ",", to_hex(key.origin.fingerprint),
+                             key.origin.path_text(), to_hex(key.public_key.substr(function == "tr" ? 1 : 0)));
+  }
+  made.text = fmt::format("{}({})", function == "sortedmulti" ? "multi" : function, arguments);
+  Bytes& outer = made.scripts[0];
+  if (in_wsh) {
+    made.witness_script = std::exchange(outer, pay_to_witness(0, sha256(outer).view()));
+    made.text = "wsh(" + made.text + ")";
+  }
+  if (in_sh) {
+    made.redeem_script = std::exchange(outer, pay_to_script_hash(hash160(outer)));
+    made.text = "sh(" + made.text + ")";
+  }
+  if (function == "combo") made.redeem_script = made.scripts[2];
+  return made;
 }
 
 std::string describe(BytesView script) {

@@ -1,4 +1,4 @@
-// Output descriptors (BIP 380 to 386) of one key, without ranges: each names a set of outputs.
+// Output descriptors (BIP 380 to 386): each names a set of outputs, or with a range one set for each index.
 #pragma once
 
 #include <optional>
@@ -7,17 +7,57 @@
 
 #include "base/result.h"
 #include "ledger/bitcoin/hash.h"
+#include "ledger/extended_key.h"
 
 namespace asterism::bitcoin {
 
-struct Descriptor {
-  std::string text;            // without its checksum
-  std::vector<Bytes> scripts;  // of the outputs
-  std::optional<Hash> private_key{};
+/// How a key was derived.
+struct KeyOrigin {
+  Bytes fingerprint{};  // of the master key
+  std::vector<uint32_t> path{};
+
+  /// Such as "/84h/1h/0h/0/7".
+  std::string path_text() const;
 };
 
-/// addr, raw, pk, pkh, wpkh, sh(wpkh), tr and combo, with a compressed public key or a private key. A checksum must be
-/// right, and is there where it is needed. Errors: invalid_argument.
+struct DescribedKey {
+  Bytes public_key{};  // compressed
+  std::optional<Hash> private_key{};
+  KeyOrigin origin{};
+};
+
+/// What a descriptor names at one index.
+struct Expansion {
+  std::vector<Bytes> scripts{};  // of the outputs
+  std::vector<DescribedKey> keys{};
+  Bytes redeem_script{}, witness_script{};  // empty: there is none
+  std::string text{};                       // a descriptor of just this, with public keys and without its checksum
+};
+
+struct Descriptor {
+  struct Key {
+    ledger::ExtendedKey key{};  // of a range the parent
+    KeyOrigin origin{};
+    std::optional<uint32_t> range_offset{};  // 0 or ledger::hardened; none: no range
+  };
+
+  std::string text{}, public_text{};  // without checksums
+  bool in_sh = false, in_wsh = false;
+  std::string function{};  // within these
+  Bytes script{};          // of addr and raw
+  std::vector<Key> keys{};
+  size_t signatures = 1;  // that spending needs
+
+  bool is_ranged() const;
+  bool is_solvable() const { return !keys.empty(); }
+  size_t private_keys() const;
+  /// Errors: invalid_argument where a hardened step lacks its private key.
+  Result<Expansion> expand(uint32_t index = 0) const;
+};
+
+/// addr, raw, pk, pkh, wpkh, combo, multi, sortedmulti, tr without scripts, and sh and wsh around them. Keys are
+/// compressed, private or extended. A checksum must be right, and is there where it is needed. Errors:
+/// invalid_argument.
 Result<Descriptor> parse_descriptor(std::string_view text, bool needs_checksum = false);
 std::string descriptor_checksum(std::string_view text);
 std::string with_checksum(const std::string& text);

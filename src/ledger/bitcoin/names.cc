@@ -176,6 +176,63 @@ constexpr std::string_view error_names[] = {"OK",
                                             "SIG_FINDANDDELETE"};
 static_assert(std::size(error_names) == static_cast<size_t>(ScriptError::sig_findanddelete) + 1);
 
+constexpr std::string_view reject_texts[] = {
+    "No error",
+    "Script evaluated without error but finished with a false/empty top stack element",
+    "OP_RETURN was encountered",
+    "Script is too big",
+    "Push value size limit exceeded",
+    "Operation limit exceeded",
+    "Stack size limit exceeded",
+    "Signature count negative or greater than pubkey count",
+    "Pubkey count negative or limit exceeded",
+    "Script failed an OP_VERIFY operation",
+    "Script failed an OP_EQUALVERIFY operation",
+    "Script failed an OP_CHECKMULTISIGVERIFY operation",
+    "Script failed an OP_CHECKSIGVERIFY operation",
+    "Script failed an OP_NUMEQUALVERIFY operation",
+    "Opcode missing or not understood",
+    "Attempted to use a disabled opcode",
+    "Operation not valid with the current stack size",
+    "Operation not valid with the current altstack size",
+    "Invalid OP_IF construction",
+    "unknown error",
+    "Negative locktime",
+    "Locktime requirement not satisfied",
+    "Signature hash type missing or not understood",
+    "Non-canonical DER signature",
+    "Data push larger than necessary",
+    "Only push operators allowed in signatures",
+    "Non-canonical signature: S value is unnecessarily high",
+    "Dummy CHECKMULTISIG argument must be zero",
+    "Public key is neither compressed or uncompressed",
+    "Stack size must be exactly one after execution",
+    "OP_IF/NOTIF argument must be minimal",
+    "Signature must be zero for failed CHECK(MULTI)SIG operation",
+    "NOPx reserved for soft-fork upgrades",
+    "Witness version reserved for soft-fork upgrades",
+    "Taproot version reserved for soft-fork upgrades",
+    "OP_SUCCESSx reserved for soft-fork upgrades",
+    "Public key version reserved for soft-fork upgrades",
+    "Witness program has incorrect length",
+    "Witness program was passed an empty witness",
+    "Witness program hash mismatch",
+    "Witness requires empty scriptSig",
+    "Witness requires only-redeemscript scriptSig",
+    "Witness provided for non-witness script",
+    "Using non-compressed keys in segwit",
+    "Invalid Schnorr signature size",
+    "Invalid Schnorr signature hash type",
+    "Invalid Schnorr signature",
+    "Invalid Taproot control block size",
+    "Too much signature validation relative to witness weight",
+    "OP_CHECKMULTISIG(VERIFY) is not available in tapscript",
+    "OP_IF/NOTIF argument must be minimal in tapscript",
+    "Public key is neither compressed or uncompressed",
+    "Using OP_CODESEPARATOR in non-witness script",
+    "Signature is found in scriptCode"};
+static_assert(std::size(reject_texts) == std::size(error_names));
+
 }  // namespace
 
 std::string_view opcode_name(uint8_t opcode) {
@@ -184,5 +241,6 @@ std::string_view opcode_name(uint8_t opcode) {
 }
 
 std::string_view to_string(ScriptError error) { return error_names[static_cast<size_t>(error)]; }
+std::string_view reject_text(ScriptError error) { return reject_texts[static_cast<size_t>(error)]; }
 
 }  // namespace asterism::bitcoin

@@ -72,12 +72,14 @@ Result<Pool::Candidate> Pool::check(Transaction transaction, Origin origin, cons
   if (entry.signature_operations_cost > signature_operations_cost_max_in_pool)
     return not_accepted("bad-txns-too-many-sigops");
   const bool is_new = origin == Origin::someone;
-  TRY(entry.fee, check_inputs(entry.transaction, outputs, tip, is_new ? verify::standard : verify::consensus));
+  if (!is_old_enough(entry.transaction, spent, tip)) return not_accepted("non-BIP68-final");
+  TRY(entry.fee, check_inputs(entry.transaction, spent, tip));
   if (is_new && entry.fee < fee_for(entry.size())) {
     return fail(ErrorCode::invalid_argument, "min relay fee not met, {} < {}", entry.fee, fee_for(entry.size()));
   }
   if (!replaced.empty()) TRY_STATUS(check_replacement(entry, replaced));
   if (is_new) TRY_STATUS(check_chain(entry, replaced));
+  TRY_STATUS(check_scripts(entry.transaction, spent, is_new ? verify::standard : verify::consensus));
   if (bytes_ + entry.size() > bytes_max_) return fail(ErrorCode::overloaded, "mempool full");
   return Candidate{.entry = std::move(entry), .replaced = std::move(replaced)};
 }

@@ -32,12 +32,12 @@ Publisher::Publisher(BitcoinNode& node, Executor& executor, Network& network, Lo
       tasks_(executor),
       connections_(executor, network, subscribers_max) {}
 
-Status Publisher::listen(const Address& address) {
+Status Publisher::listen(const Address& address, Port port) {
   TRY_STATUS(connections_.listen(address, [this](std::unique_ptr<Stream> stream) -> Task<void> {
     if (co_await node_.open()) co_await serve(std::move(stream));
   }));
   log_.info("Bitcoin's notifications are served by ZMQ at {}", address.to_string());
-  addresses_.push_back(address);
+  (port == Port::general ? general_ : transactions_) = address;
   return {};
 }
 

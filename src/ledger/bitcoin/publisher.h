@@ -18,11 +18,15 @@ class Publisher {
   Publisher(BitcoinNode& node, Executor& executor, Network& network, Log log);
   Publisher(const Publisher&) = delete;
 
+  /// Each port serves all topics; some clients insist on two addresses.
+  enum class Port : uint8_t { general, transactions };
   /// Errors: those of Network::listen.
-  Status listen(const Address& address);
+  Status listen(const Address& address, Port port = Port::general);
   void stop();
-  /// Where it listens.
-  const std::vector<Address>& addresses() const { return addresses_; }
+  /// The one address that is announced for the topic.
+  const std::optional<Address>& address_of(std::string_view topic) const {
+    return transactions_ && (topic.ends_with("tx") || !general_) ? transactions_ : general_;
+  }
 
  private:
   struct Subscription;
@@ -38,7 +42,7 @@ class Publisher {
   std::optional<Notifications> notifications_;
   WaitQueue pool_changed_;
   std::set<Subscription*> subscriptions_;
-  std::vector<Address> addresses_;
+  std::optional<Address> general_, transactions_;
   TaskGroup tasks_;
   Connections connections_;
 };

@@ -112,31 +112,40 @@ bool is_final(const Transaction& transaction, const BlockNode& parent) {
          std::ranges::all_of(transaction.inputs, [](const Input& input) { return input.sequence == sequence_final; });
 }
 
-Result<int64_t> check_inputs(const Transaction& transaction, const UnspentOutputs& outputs, const BlockNode& parent,
-                             ScriptFlags flags) {
-  const bool has_relative_locks = transaction.version >= 2;
+bool is_old_enough(const Transaction& transaction, std::span<const UnspentOutput> spent, const BlockNode& parent) {
+  for (size_t i = 0; i < spent.size() && transaction.version >= 2; ++i)
+    if (!is_old_enough(spent[i], transaction.inputs[i].sequence, parent)) return false;
+  return true;
+}
+
+Result<int64_t> check_inputs(const Transaction& transaction, std::span<const UnspentOutput> spent,
+                             const BlockNode& parent) {
   int64_t fee = 0;
-  std::vector<Output> spent;
-  for (const Input& input : transaction.inputs) {
-    auto found = outputs.find(input.previous);
-    if (!found) return bad("bad-txns-inputs-missingorspent");
-    if (found->is_coinbase && parent.height + 1 < found->height + coinbase_maturity) {
+  for (const UnspentOutput& each : spent) {
+    if (each.is_coinbase && parent.height + 1 < each.height + coinbase_maturity)
       return bad("bad-txns-premature-spend-of-coinbase");
-    }
-    if (has_relative_locks && !is_old_enough(*found, input.sequence, parent)) return bad("bad-txns-nonfinal");
-    fee += found->output.value;
-    spent.push_back(std::move(found->output));
+    fee += each.output.value;
   }
+  if (!is_old_enough(transaction, spent, parent)) return bad("bad-txns-nonfinal");
   for (const Output& output : transaction.outputs) fee -= output.value;
   if (fee < 0) return bad("bad-txns-in-belowout");
-  const Spending spending(transaction, std::move(spent));
+  return fee;
+}
+
+Status check_scripts(const Transaction& transaction, std::span<const UnspentOutput> spent, ScriptFlags flags) {
+  std::vector<Output> outputs;
+  for (const UnspentOutput& each : spent) outputs.push_back(each.output);
+  const Spending spending(transaction, std::move(outputs));
   for (size_t i = 0; i < transaction.inputs.size(); ++i) {
     const ScriptError error = verify_input(spending, i, flags);
-    if (error != ScriptError::ok) {
-      return fail(ErrorCode::invalid_argument, "mandatory-script-verify-flag-failed ({})", to_string(error));
-    }
+    if (error == ScriptError::ok) continue;
+    const bool is_policy =
+        flags != verify::consensus && verify_input(spending, i, verify::consensus) == ScriptError::ok;
+    return fail(ErrorCode::invalid_argument, "{} ({})",
+                is_policy ? "non-mandatory-script-verify-flag" : "mandatory-script-verify-flag-failed",
+                reject_text(error));
   }
-  return fee;
+  return {};
 }
 
 Block mine_regtest(const BlockNode& parent, std::vector<Transaction> transactions, int64_t fees, Bytes script,
@@ -207,11 +216,16 @@ Result<int64_t> RegtestRules::connect(const Transaction& transaction, const Bloc
   }
   int64_t fee = 0;
   if (!is_coinbase) {
-    TRY(fee, check_inputs(transaction, outputs_, parent, verify::consensus));
+    std::vector<UnspentOutput> spent;
     for (const Input& input : transaction.inputs) {
-      undo.push_back(*outputs_.find(input.previous));
-      outputs_.remove(input.previous);
+      auto found = outputs_.find(input.previous);
+      if (!found) return bad("bad-txns-inputs-missingorspent");
+      spent.push_back(std::move(*found));
     }
+    TRY(fee, check_inputs(transaction, spent, parent));
+    TRY_STATUS(check_scripts(transaction, spent, verify::consensus));
+    for (const Input& input : transaction.inputs) outputs_.remove(input.previous);
+    std::ranges::move(spent, std::back_inserter(undo));
   }
   const auto height = static_cast<uint32_t>(parent.height + 1);
   for (place.index = 0; place.index < transaction.outputs.size(); ++place.index) {

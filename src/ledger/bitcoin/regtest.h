@@ -27,10 +27,13 @@ int64_t regtest_subsidy(uint64_t height);
 uint32_t median_time_past(const BlockNode& node);
 /// Whether the transaction's lock time allows it in the block after `parent`.
 bool is_final(const Transaction& transaction, const BlockNode& parent);
-/// Whether the transaction, which is no coinbase, may spend its inputs in the block after `parent`, and the fee that it
-/// leaves then.
-Result<int64_t> check_inputs(const Transaction& transaction, const UnspentOutputs& outputs, const BlockNode& parent,
-                             ScriptFlags flags);
+/// Whether its relative lock times (BIP 68) allow it there. `spent`: an output for each of its inputs.
+bool is_old_enough(const Transaction& transaction, std::span<const UnspentOutput> spent, const BlockNode& parent);
+/// Whether the transaction, which is no coinbase, may spend these outputs in the block after `parent`, and the fee that
+/// it leaves then. Its scripts are not run.
+Result<int64_t> check_inputs(const Transaction& transaction, std::span<const UnspentOutput> spent,
+                             const BlockNode& parent);
+Status check_scripts(const Transaction& transaction, std::span<const UnspentOutput> spent, ScriptFlags flags);
 
 /// The block after `parent`, with its work done. `script` gets the subsidy and the fees.
 Block mine_regtest(const BlockNode& parent, std::vector<Transaction> transactions, int64_t fees, Bytes script,

@@ -111,7 +111,9 @@ TEST_F(RegtestTest, ScriptsAllowTheirSpending) {
   to_nobody.outputs[0].script = nobody_script;
   Transaction from_nobody = spend(1);
   from_nobody.inputs[0].previous = {txid(to_nobody), 0};
-  EXPECT_EQ(add(next_block({to_nobody, from_nobody})), "mandatory-script-verify-flag-failed (EVAL_FALSE)");
+  EXPECT_EQ(add(next_block({to_nobody, from_nobody})),
+            "mandatory-script-verify-flag-failed (Script evaluated without error but finished with a false/empty top "
+            "stack element)");
   EXPECT_EQ(add(next_block({to_nobody})), "");
 }
 
@@ -159,7 +161,7 @@ TEST_F(RegtestTest, SequencesAskForAge) {
   const auto error = [&](uint32_t sequence, uint32_t version = 2) {
     Transaction transaction = spend(1, coin, sequence);
     transaction.version = version;
-    const auto fee = check_inputs(transaction, outputs, chain.tip(), verify::consensus);
+    const auto fee = check_inputs(transaction, std::array{*outputs.find(transaction.inputs[0].previous)}, chain.tip());
     return fee ? "" : fee.error().message;
   };
   EXPECT_EQ(error(100), "");

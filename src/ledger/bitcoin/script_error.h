@@ -65,5 +65,7 @@ enum class ScriptError : uint8_t {
 
 /// The name that Bitcoin's test vectors use, such as EVAL_FALSE.
 std::string_view to_string(ScriptError error);
+/// Bitcoin Core's words in reject reasons, which libraries compare.
+std::string_view reject_text(ScriptError error);
 
 }  // namespace asterism::bitcoin

@@ -8,7 +8,6 @@ namespace asterism::bitcoin {
 namespace {
 
 constexpr const char* peer_protocol = "bitcoin_p2p";
-constexpr const char* notifications = "bitcoin_zmq";
 
 class BitcoinService final : public Service {
  public:
@@ -30,7 +29,8 @@ class BitcoinService final : public Service {
   }
 
   Status listen(std::string_view port, const Address& address) override {
-    if (port == notifications) return publisher_.listen(address);
+    if (port == "bitcoin_zmq") return publisher_.listen(address);
+    if (port == "bitcoin_zmq_tx") return publisher_.listen(address, Publisher::Port::transactions);
     return port == peer_protocol ? node_.listen(address) : rpc_.listen(address, &context_.http_guard);
   }
   void stop() override {

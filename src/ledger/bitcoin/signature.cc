@@ -1,6 +1,7 @@
 #include "ledger/bitcoin/signature.h"
 
 #include <secp256k1_extrakeys.h>
+#include <secp256k1_recovery.h>
 #include <secp256k1_schnorrsig.h>
 
 #include <algorithm>
@@ -70,6 +71,17 @@ std::optional<secp256k1_ecdsa_signature> parse_lax(BytesView signature) {
   return parsed;
 }
 
+// The first byte of a message's signature is the sum of these and the id of its point.
+constexpr int message_mark = 27, compressed_mark = 4;
+
+Hash message_digest(BytesView message) {
+  Bytes bytes;
+  ByteWriter out(bytes);
+  write_sized(out, "Bitcoin Signed Message:\n");
+  write_sized(out, message);
+  return hash256(bytes);
+}
+
 }  // namespace
 
 bool is_strict_der(BytesView signature) {
@@ -127,6 +139,37 @@ std::optional<Bytes> sign_schnorr(const Hash& private_key, const Hash& digest) {
     return std::nullopt;
   }
   return Bytes(reinterpret_cast<const char*>(bytes), sizeof bytes);
+}
+
+bool is_public_key(BytesView key) {
+  secp256k1_pubkey point;
+  return !key.empty() && secp256k1_ec_pubkey_parse(context(), &point, data(key), key.size()) == 1;
+}
+
+std::optional<Bytes> sign_message(const Hash& private_key, BytesView message) {
+  secp256k1_ecdsa_recoverable_signature signature;
+  if (secp256k1_ecdsa_sign_recoverable(context(), &signature, message_digest(message).bytes.data(),
+                                       private_key.bytes.data(), nullptr, nullptr) == 0)
+    return std::nullopt;
+  ledger::FixedBytes<64> compact;
+  int id = 0;
+  secp256k1_ecdsa_recoverable_signature_serialize_compact(context(), compact.bytes.data(), &id, &signature);
+  return static_cast<char>(message_mark + compressed_mark + id) + Bytes(compact.view());
+}
+
+std::optional<Bytes> signer_of_message(BytesView signature, BytesView message) {
+  if (signature.size() != 65) return std::nullopt;
+  const int mark = static_cast<uint8_t>(signature[0]) - message_mark;
+  secp256k1_ecdsa_recoverable_signature parsed;
+  secp256k1_pubkey point;
+  if (secp256k1_ecdsa_recoverable_signature_parse_compact(context(), &parsed, data(signature) + 1, mark & 3) == 0 ||
+      secp256k1_ecdsa_recover(context(), &point, &parsed, message_digest(message).bytes.data()) == 0)
+    return std::nullopt;
+  ledger::FixedBytes<65> key;
+  size_t size = key.bytes.size();
+  secp256k1_ec_pubkey_serialize(context(), key.bytes.data(), &size, &point,
+                                (mark & compressed_mark) != 0 ? SECP256K1_EC_COMPRESSED : SECP256K1_EC_UNCOMPRESSED);
+  return Bytes(key.view().substr(0, size));
 }
 
 Hash tapleaf_hash(uint8_t version, BytesView script) {

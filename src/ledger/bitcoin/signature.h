@@ -24,6 +24,13 @@ std::optional<Bytes> compressed_public_key(const Hash& private_key);
 std::optional<Bytes> sign_ecdsa(const Hash& private_key, const Hash& digest);
 std::optional<Bytes> sign_schnorr(const Hash& private_key, const Hash& digest);
 
+/// Whether the 33 or 65 bytes are a point of the curve.
+bool is_public_key(BytesView key);
+
+/// A signed message (BIP 137): 65 bytes from which the signer's public key follows.
+std::optional<Bytes> sign_message(const Hash& private_key, BytesView message);
+std::optional<Bytes> signer_of_message(BytesView signature, BytesView message);
+
 /// The tree of an output's scripts (BIP 341): a leaf is a script with its version, a branch joins two in either order.
 Hash tapleaf_hash(uint8_t version, BytesView script);
 Hash tapbranch_hash(const Hash& one, const Hash& other);

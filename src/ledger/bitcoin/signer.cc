@@ -12,8 +12,9 @@ using Items = std::vector<Bytes>;
 
 class InputSigner {
  public:
-  InputSigner(const Spending& spending, size_t input, const KeyRing& keys, uint8_t hash_type)
-      : spending_(spending), input_(input), keys_(keys), hash_type_(hash_type) {}
+  InputSigner(const Spending& spending, size_t input, const KeyRing& keys, uint8_t hash_type,
+              PartialSignatures& partial)
+      : spending_(spending), input_(input), keys_(keys), hash_type_(hash_type), partial_(partial) {}
 
   /// False where a key or a script is missing.
   bool sign(Input& to) const {
@@ -66,36 +67,41 @@ class InputSigner {
     return items.has_value();
   }
 
+  /// The public key and its signature, which is made unless it is there. Null without the key.
+  const std::pair<const Bytes, Bytes>* signature_of(const Hash160& key_hash, const Bytes& script,
+                                                    bool is_witness) const {
+    for (const auto& known : partial_.by_public_key)
+      if (hash160(known.first) == key_hash) return &known;
+    const Hash* key = keys_.key(key_hash);
+    if (key == nullptr) return nullptr;
+    const Hash digest = is_witness ? witness_signature_hash(spending_, input_, script, hash_type_)
+                                   : legacy_signature_hash(spending_.transaction(), input_, script, hash_type_);
+    const auto signature = sign_ecdsa(*key, digest);
+    if (!signature) return nullptr;
+    return &*partial_.by_public_key.emplace(*compressed_public_key(*key), *signature + static_cast<char>(hash_type_))
+                 .first;
+  }
+
   std::optional<Items> satisfy(const OutputForm& form, const Bytes& script, bool is_witness) const {
-    const auto sign_with = [&](const Hash160& key_hash) -> std::optional<Bytes> {
-      const Hash* key = keys_.key(key_hash);
-      if (key == nullptr) return std::nullopt;
-      const Hash digest = is_witness ? witness_signature_hash(spending_, input_, script, hash_type_)
-                                     : legacy_signature_hash(spending_.transaction(), input_, script, hash_type_);
-      auto signature = sign_ecdsa(*key, digest);
-      if (signature) signature->push_back(static_cast<char>(hash_type_));
-      return signature;
-    };
     if (form.type == OutputType::pubkey) {
-      auto signature = sign_with(hash160(form.data[0]));
-      return signature ? std::optional(Items{std::move(*signature)}) : std::nullopt;
+      const auto* found = signature_of(hash160(form.data[0]), script, is_witness);
+      return found != nullptr ? std::optional(Items{found->second}) : std::nullopt;
     }
     if (form.type == OutputType::pubkeyhash) {
-      const auto key_hash = from_bytes<Hash160>(form.data[0]);
-      auto signature = sign_with(key_hash);
-      return signature ? std::optional(Items{std::move(*signature), *compressed_public_key(*keys_.key(key_hash))})
-                       : std::nullopt;
+      const auto* found = signature_of(from_bytes<Hash160>(form.data[0]), script, is_witness);
+      return found != nullptr ? std::optional(Items{found->second, found->first}) : std::nullopt;
     }
     if (form.type != OutputType::multisig) return std::nullopt;
     Items items{Bytes()};  // OP_CHECKMULTISIG takes one more than it needs
     for (const Bytes& public_key : form.data) {
       if (items.size() > form.signatures) break;
-      if (auto signature = sign_with(hash160(public_key))) items.push_back(std::move(*signature));
+      if (const auto* found = signature_of(hash160(public_key), script, is_witness)) items.push_back(found->second);
     }
     return items.size() > form.signatures ? std::optional(std::move(items)) : std::nullopt;
   }
 
   std::optional<Items> sign_taproot(const Hash& output_key) const {
+    if (!partial_.taproot.empty()) return Items{partial_.taproot};
     const Hash* key = keys_.taproot_key(output_key);
     const uint8_t type = hash_type_ == sign_all ? sign_default : hash_type_;
     const auto digest = taproot_signature_hash(spending_, input_, type, {});
@@ -103,6 +109,7 @@ class InputSigner {
     auto signature = sign_schnorr(*key, *digest);
     if (!signature) return std::nullopt;
     if (type != sign_default) signature->push_back(static_cast<char>(type));
+    partial_.taproot = *signature;
     return Items{std::move(*signature)};
   }
 
@@ -110,6 +117,7 @@ class InputSigner {
   const size_t input_;
   const KeyRing& keys_;
   const uint8_t hash_type_;
+  PartialSignatures& partial_;
 };
 
 template <class Map>
@@ -141,9 +149,10 @@ const Hash* KeyRing::taproot_key(const Hash& output_key) const { return find_in(
 const Bytes* KeyRing::script(const Hash160& script_hash) const { return find_in(scripts_, script_hash); }
 
 ScriptError sign_input(Transaction& transaction, const Spending& spending, size_t input, const KeyRing& keys,
-                       uint8_t hash_type) {
+                       uint8_t hash_type, PartialSignatures* partial) {
   if (verify_input(spending, input, verify::standard) == ScriptError::ok) return ScriptError::ok;
-  InputSigner(spending, input, keys, hash_type).sign(transaction.inputs[input]);
+  PartialSignatures own;
+  InputSigner(spending, input, keys, hash_type, partial != nullptr ? *partial : own).sign(transaction.inputs[input]);
   return verify_input(spending, input, verify::standard);
 }
 

@@ -25,9 +25,16 @@ class KeyRing {
   std::map<Hash160, Bytes> scripts_;
 };
 
+/// The signatures of an input that several signers collect, each with its hash type.
+struct PartialSignatures {
+  std::map<Bytes, Bytes> by_public_key{};
+  Bytes taproot{};
+};
+
 /// Writes the input's script and witness, for outputs of the usual forms. `transaction` is what `spending` is about;
-/// the error is what is still wrong. An input that was whole before stays as it is.
+/// the error is what is still wrong. An input that was whole before stays as it is. Signatures in `partial` are
+/// used, and new ones are added to it.
 ScriptError sign_input(Transaction& transaction, const Spending& spending, size_t input, const KeyRing& keys,
-                       uint8_t hash_type = sign_all);
+                       uint8_t hash_type = sign_all, PartialSignatures* partial = nullptr);
 
 }  // namespace asterism::bitcoin

@@ -116,11 +116,12 @@ void write_transaction(ByteWriter& out, const Transaction& transaction, Witnesse
   out.u32_le(transaction.lock_time);
 }
 
-Transaction read_transaction(ByteReader& in) {
+Transaction read_transaction(ByteReader& in, Witnesses witnesses) {
   Transaction transaction;
   transaction.version = in.u32_le();
   // No inputs and then something: that is the form with witnesses.
-  const bool with_witness = in.remaining() >= 2 && in.rest()[0] == 0 && in.rest()[1] != 0;
+  const bool with_witness =
+      witnesses == Witnesses::with && in.remaining() >= 2 && in.rest()[0] == 0 && in.rest()[1] != 0;
   if (with_witness) {
     in.u8();
     if (in.u8() != witness_flag) in.fail();
@@ -142,9 +143,9 @@ Bytes encode_transaction(const Transaction& transaction, Witnesses witnesses) {
   return bytes;
 }
 
-Result<Transaction> decode_transaction(BytesView bytes) {
+Result<Transaction> decode_transaction(BytesView bytes, Witnesses witnesses) {
   ByteReader in(bytes);
-  Transaction transaction = read_transaction(in);
+  Transaction transaction = read_transaction(in, witnesses);
   if (in.failed() || !in.at_end()) return fail(ErrorCode::invalid_argument, "these bytes are no transaction");
   return transaction;
 }

@@ -67,13 +67,13 @@ enum class Witnesses : uint8_t { with, without };
 void write_transaction(ByteWriter& out, const Transaction& transaction, Witnesses witnesses = Witnesses::with);
 void write_out_point(ByteWriter& out, const OutPoint& out_point);
 void write_output(ByteWriter& out, const Output& output);
-/// Takes both forms (BIP 144). Malformed bytes make the reader fail. A transaction with outputs but no inputs cannot be
-/// read back: its bytes look like the form with witnesses.
-Transaction read_transaction(ByteReader& in);
+/// Takes both forms (BIP 144). Malformed bytes make the reader fail. A transaction with outputs but no inputs is read
+/// back only `without`: its bytes look like the form with witnesses.
+Transaction read_transaction(ByteReader& in, Witnesses witnesses = Witnesses::with);
 
 Bytes encode_transaction(const Transaction& transaction, Witnesses witnesses = Witnesses::with);
 /// Of exactly these bytes.
-Result<Transaction> decode_transaction(BytesView bytes);
+Result<Transaction> decode_transaction(BytesView bytes, Witnesses witnesses = Witnesses::with);
 
 Hash txid(const Transaction& transaction);
 Hash wtxid(const Transaction& transaction);

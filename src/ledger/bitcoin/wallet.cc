@@ -1,60 +1,32 @@
 #include "ledger/bitcoin/wallet.h"
 
-#include "ledger/bitcoin/output_form.h"
-#include "ledger/bitcoin/policy.h"
-#include "ledger/bitcoin/signature.h"
+#include "ledger/bitcoin/address.h"
 
 namespace asterism::bitcoin {
 namespace {
 
 // In the map, beside those of the chain: this, the wallet's name, a zero, and one of the kinds below with a number.
 constexpr char wallet_kind = 'w';
-constexpr char seed_kind = 's', key_kind = 'k', import_kind = 'i';
+constexpr char seed_kind = 's', key_kind = 'k', import_kind = 'i', range_kind = 'r', label_kind = 'l', note_kind = 'n';
 
-constexpr uint32_t replaceable_sequence = 0xfffffffd;
 constexpr std::string_view address_type_names[] = {"legacy", "p2sh-segwit", "bech32", "bech32m"};
 
-Bytes script_for(const Hash& private_key, AddressType type) {
-  const Bytes public_key = *compressed_public_key(private_key);
-  const Hash160 key_hash = hash160(public_key);
-  switch (type) {
-    case AddressType::legacy:
-      return pay_to_key_hash(key_hash);
-    case AddressType::p2sh_segwit:
-      return pay_to_script_hash(hash160(pay_to_witness(0, key_hash.view())));
-    case AddressType::bech32:
-      return pay_to_witness(0, key_hash.view());
-    case AddressType::bech32m:
-      break;
-  }
-  return pay_to_witness(1, taproot_output_key(from_bytes<Hash>(BytesView(public_key).substr(1)), {})->x.view());
+std::optional<AddressType> address_type_of(const Descriptor& descriptor) {
+  if (descriptor.function == "tr") return AddressType::bech32m;
+  if (descriptor.function == "wpkh" || descriptor.in_wsh)
+    return descriptor.in_sh ? AddressType::p2sh_segwit : AddressType::bech32;
+  return descriptor.function == "pkh" || descriptor.in_sh ? std::optional(AddressType::legacy) : std::nullopt;
 }
 
-/// Virtual bytes of an input that spends such an output, at most.
-size_t input_size(const Output& spent) {
-  switch (parse_output(spent.script).type) {
-    case OutputType::witness_v1_taproot:
-      return 58;
-    case OutputType::witness_v0_keyhash:
-      return 69;
-    case OutputType::scripthash:
-      return 92;
-    default:
-      return 149;
-  }
+size_t key_count(const Wallet::Source& source) {
+  return (size_t{source.last} - source.first + 1) * std::max<size_t>(source.descriptor.keys.size(), 1);
 }
 
-size_t output_size(const Output& output) {
-  Bytes bytes;
-  ByteWriter out(bytes);
-  write_output(out, output);
-  return bytes.size();
-}
-
-int64_t total(const std::vector<Output>& outputs) {
-  int64_t sum = 0;
-  for (const Output& output : outputs) sum += output.value;
-  return sum;
+/// Earlier versions took any text for a key's origin.
+Result<Descriptor> parse_stored_descriptor(std::string text) {
+  auto descriptor = parse_descriptor(text);
+  const size_t from = text.find('['), to = text.find(']');
+  return descriptor || from >= to ? descriptor : parse_descriptor(text.erase(from, to - from + 1));
 }
 
 }  // namespace
@@ -81,15 +53,28 @@ Status Wallet::put(Bytes key, Bytes value) {
   return map_.apply({&change, 1});
 }
 
-void Wallet::create(Random& random) {
+void Wallet::create(Random& random, Keys keys) {
   Bytes source;
   ByteWriter out(source);
   for (int i = 0; i < 8; ++i) out.u64_le(random.next());
   seed_ = tagged_hash("Asterism/wallet", source);
   birth_ = chain_.tip().height;
+  kind_ = keys;
+  (void)store_seed();
+}
+
+Status Wallet::store_seed() {
   Bytes value(seed_.view());
   ByteWriter(value).u64_be(birth_);
-  (void)put(key(seed_kind), std::move(value));
+  if (kind_ != Keys::own) value.push_back(static_cast<char>(kind_));
+  return put(key(seed_kind), std::move(value));
+}
+
+Status Wallet::store_range(uint32_t number) {
+  const Source& source = imports_.at(number);
+  Bytes value{source.is_change ? '\1' : '\0', source.is_active ? '\1' : '\0'};
+  for (const uint32_t field : {source.first, source.last, source.next, source.time_s}) ByteWriter(value).u32_be(field);
+  return put(key(range_kind, number), std::move(value));
 }
 
 void Wallet::load() {
@@ -98,19 +83,36 @@ void Wallet::load() {
   ByteReader in(**stored);
   seed_ = from_bytes<Hash>(in.raw(sizeof(Hash)));
   birth_ = in.u64_be();
-  (void)map_.scan(key(key_kind), key(key_kind, UINT32_MAX), [&](BytesView, BytesView value) {
-    ByteReader record(value);
+  if (!in.at_end()) kind_ = static_cast<Keys>(in.u8());
+  const auto each = [&](char kind, const std::function<void(BytesView name, ByteReader record)>& take) {
+    const Bytes from = key(kind);
+    (void)map_.scan(from, key(kind, UINT32_MAX), [&](BytesView found, BytesView value) {
+      take(found.substr(from.size() - sizeof(uint32_t)), ByteReader(value));
+      return true;
+    });
+  };
+  each(key_kind, [&](BytesView, ByteReader record) {
     const auto type = static_cast<AddressType>(record.u8());
     const bool is_change = record.u8() != 0;
-    add_key(keys_made_++, type, is_change, std::string(record.rest()));
-    return true;
+    add_key(type, is_change, std::string(record.rest()));
   });
-  (void)map_.scan(key(import_kind), key(import_kind, UINT32_MAX), [&](BytesView, BytesView value) {
-    ByteReader record(value);
+  each(import_kind, [&](BytesView, ByteReader record) {
     const std::string label(record.sized());
-    if (const auto descriptor = parse_descriptor(record.rest())) add_scripts(*descriptor, label);
-    ++imports_;
-    return true;
+    if (auto descriptor = parse_stored_descriptor(std::string(record.rest())))
+      imports_[next_import_] = {std::move(*descriptor), label};
+    ++next_import_;
+  });
+  each(range_kind, [&](BytesView name, ByteReader record) {
+    const auto found = imports_.find(ByteReader(name).u32_be());
+    if (found == imports_.end()) return;
+    Source& source = found->second;
+    for (bool* field : {&source.is_change, &source.is_active}) *field = record.u8() != 0;
+    for (uint32_t* field : {&source.first, &source.last, &source.next, &source.time_s}) *field = record.u32_be();
+  });
+  for (const auto& [_, source] : imports_) (void)add_scripts(source);
+  each(label_kind, [&](BytesView name, ByteReader record) {
+    const auto found = scripts_.find(name.substr(sizeof(uint32_t)));
+    if (found != scripts_.end()) found->second.label = record.rest();
   });
 }
 
@@ -120,38 +122,111 @@ Hash Wallet::private_key(uint32_t number) const {
   return tagged_hash("Asterism/wallet/key", source);
 }
 
-void Wallet::add_key(uint32_t number, AddressType type, bool is_change, std::string label) {
-  const Hash secret = private_key(number);
-  ASSERT(keys_.add(secret));  // one in 2^128 is no key
-  scripts_[script_for(secret, type)] = {.label = std::move(label), .is_change = is_change};
+Bytes Wallet::add_key(AddressType type, bool is_change, std::string label) {
+  constexpr std::string_view forms[] = {"pkh({})", "sh(wpkh({}))", "wpkh({})", "tr({})"};
+  const std::string secret = format_private_key(private_key(static_cast<uint32_t>(own_keys_.size())));
+  const auto descriptor =
+      parse_descriptor(fmt::format(fmt::runtime(forms[static_cast<size_t>(type) % std::size(forms)]), secret));
+  ASSERT(descriptor);  // one in 2^128 is no key
+  own_keys_.push_back({*descriptor, std::move(label), is_change});
+  ASSERT(add_scripts(own_keys_.back()));
+  return descriptor->expand()->scripts[0];
+}
+
+std::optional<uint32_t> Wallet::active_import(std::optional<AddressType> type, bool is_change) const {
+  for (const auto& [number, source] : imports_) {
+    if (source.is_active && source.is_change == is_change && (!type || address_type_of(source.descriptor) == type))
+      return number;
+  }
+  return std::nullopt;
 }
 
 Result<Bytes> Wallet::new_script(AddressType type, bool is_change, const std::string& label) {
-  Bytes record{static_cast<char>(type), is_change ? '\1' : '\0'};
-  TRY_STATUS(put(key(key_kind, keys_made_), record + label));
-  add_key(keys_made_, type, is_change, label);
-  return script_for(private_key(keys_made_++), type);
+  if (const auto number = active_import(type, is_change)) return next_script(*number, label);
+  if (kind_ != Keys::own) return fail(ErrorCode::unavailable, "Error: This wallet has no available keys");
+  const Bytes record{static_cast<char>(type), is_change ? '\1' : '\0'};
+  TRY_STATUS(put(key(key_kind, static_cast<uint32_t>(own_keys_.size())), record + label));
+  return add_key(type, is_change, label);
 }
 
-void Wallet::add_scripts(const Descriptor& descriptor, const std::string& label) {
-  if (descriptor.private_key) keys_.add(*descriptor.private_key);
-  for (const Bytes& script : descriptor.scripts) {
-    const bool has_key = descriptor.private_key.has_value();
-    scripts_[script] = {.label = label, .is_change = false, .has_key = has_key, .descriptor = descriptor.text};
+/// After the last one that was given out or paid.
+Result<Bytes> Wallet::next_script(uint32_t number, const std::string& label) {
+  Source& source = imports_.at(number);
+  for (const auto& [_, stored] : outputs_) {
+    const Owned& paid = *owned(stored.output.script);
+    if (paid.source == &source) source.next = std::max(source.next, paid.index + 1);
   }
+  if (source.next > source.last)
+    return fail(ErrorCode::unavailable, "Error: Keypool ran out: import the descriptor again with a larger range");
+  TRY(const Expansion expansion, source.descriptor.expand(source.next++));
+  const Bytes& script = expansion.scripts[0];
+  TRY_STATUS(store_range(number));
+  if (!label.empty()) TRY_STATUS(put(key(label_kind) + script, label));
+  scripts_[script].label = label;
+  return script;
+}
+
+Status Wallet::add_scripts(const Source& source) {
+  const bool has_key = source.descriptor.private_keys() >= source.descriptor.signatures;
+  for (uint32_t index = source.first; index <= source.last; ++index) {
+    TRY(const Expansion expansion, source.descriptor.expand(index));
+    for (const DescribedKey& each : expansion.keys)
+      if (each.private_key) keys_.add(*each.private_key);
+    for (const Bytes& inner : {expansion.redeem_script, expansion.witness_script})
+      if (!inner.empty()) keys_.add_script(inner);
+    for (const Bytes& script : expansion.scripts) {
+      Owned& known = scripts_[script];
+      if (known.source != nullptr && known.has_key && !has_key) continue;
+      const std::string label = source.descriptor.is_ranged() ? known.label : source.label;
+      known = {.source = &source, .index = index, .label = label, .is_change = source.is_change, .has_key = has_key};
+    }
+  }
+  return {};
+}
+
+std::vector<const Wallet::Source*> Wallet::sources() const {
+  std::vector<const Source*> all;
+  for (const Source& source : own_keys_) all.push_back(&source);
+  for (const auto& [_, source] : imports_) all.push_back(&source);
+  return all;
 }
 
 /// Its outputs may be anywhere in the chain, which is read again.
-Status Wallet::import(const Descriptor& descriptor, const std::string& label) {
+Status Wallet::import(Source source) {
+  constexpr ErrorCode invalid = ErrorCode::invalid_argument;
+  if (!takes_private_keys() && source.descriptor.private_keys() > 0)
+    return fail(invalid, "Cannot import private keys to a wallet with private keys disabled");
+  const std::optional<AddressType> type = address_type_of(source.descriptor);
+  if (source.is_active && !type) return fail(invalid, "An active descriptor must have one type of address");
+  TRY(std::ignore, source.descriptor.expand(source.first));
+  uint32_t number = next_import_;
+  size_t keys = key_count(source);
+  for (const auto& [other, before] : imports_) {
+    if (before.descriptor.text != source.descriptor.text) {
+      keys += key_count(before);
+      continue;
+    }
+    if (source.first > before.first || source.last < before.last)
+      return fail(invalid, "new range must include current range = [{},{}]", before.first, before.last);
+    number = other;
+    source.next = std::max(source.next, before.next);
+  }
+  if (keys > imported_keys_max)
+    return fail(invalid, "the descriptors of a wallet have at most {} keys", imported_keys_max);
+  if (const auto replaced = source.is_active ? active_import(type, source.is_change) : std::nullopt) {
+    imports_.at(*replaced).is_active = false;
+    TRY_STATUS(store_range(*replaced));
+  }
   Bytes record;
   ByteWriter out(record);
-  out.sized(label);
-  out.raw(descriptor.text);
-  TRY_STATUS(put(key(import_kind, imports_++), std::move(record)));
-  Bytes seed(seed_.view());
-  ByteWriter(seed).u64_be(birth_ = 0);
-  TRY_STATUS(put(key(seed_kind), std::move(seed)));
-  add_scripts(descriptor, label);
+  out.sized(source.label);
+  out.raw(source.descriptor.text);
+  TRY_STATUS(put(key(import_kind, number), std::move(record)));
+  next_import_ = std::max(next_import_, number + 1);
+  TRY_STATUS(add_scripts(imports_[number] = std::move(source)));
+  TRY_STATUS(store_range(number));
+  birth_ = 0;
+  TRY_STATUS(store_seed());
   at_ = nullptr;
   next_in_pool_ = 0;
   outputs_.clear();
@@ -198,20 +273,29 @@ void Wallet::take_back(uint64_t height) {
   }
 }
 
-void Wallet::take(const Transaction& transaction, uint64_t height, uint64_t time_s) {
+std::optional<Wallet::Event> Wallet::event_of(const Transaction& transaction) const {
   int64_t spent = 0;
   for (const Input& input : transaction.inputs) {
     const auto found = outputs_.find(input.previous);
-    if (found == outputs_.end()) continue;
-    spent += found->second.output.value;
-    if (height > 0) found->second.spent_at = height;
+    if (found != outputs_.end()) spent += found->second.output.value;
   }
   const auto is_owned = [&](const Output& output) { return scripts_.contains(output.script); };
-  if (spent == 0 && std::ranges::none_of(transaction.outputs, is_owned)) return;
+  if (spent == 0 && std::ranges::none_of(transaction.outputs, is_owned)) return std::nullopt;
+  return Event{.transaction = transaction, .spent = spent};
+}
+
+void Wallet::take(const Transaction& transaction, uint64_t height, uint64_t time_s) {
+  for (const Input& input : transaction.inputs) {
+    const auto found = outputs_.find(input.previous);
+    if (found != outputs_.end() && height > 0) found->second.spent_at = height;
+  }
+  const auto event = event_of(transaction);
+  if (!event) return;
+  const int64_t spent = event->spent;
   const Hash id = txid(transaction);
   for (uint32_t i = 0; i < transaction.outputs.size(); ++i) {
     const Output& output = transaction.outputs[i];
-    if (!is_owned(output)) continue;
+    if (!scripts_.contains(output.script)) continue;
     outputs_.insert_or_assign(
         OutPoint{id, i},
         Stored{.output = output, .height = height, .is_coinbase = transaction.is_coinbase(), .is_ours = spent > 0});
@@ -257,54 +341,18 @@ const Wallet::Event* Wallet::find(const Hash& transaction) const {
   return found->second.height > 0 || chain_.pool().find(transaction) != nullptr ? &found->second : nullptr;
 }
 
-Result<Wallet::Payment> Wallet::pay(std::vector<Output> outputs, int64_t fee_rate, bool outputs_pay) {
-  constexpr size_t frame_size = 11;
-  size_t size = frame_size;
-  for (const Output& output : outputs) size += output_size(output);
-  const auto fee = [&] { return (static_cast<int64_t>(size) * fee_rate + 999) / 1'000; };
-  const int64_t paid = total(outputs);
-
-  std::vector<Coin> available = coins(), chosen;
-  std::erase_if(available, [&](const Coin& each) { return !is_spendable(each); });
-  std::ranges::sort(available, {}, [](const Coin& each) { return std::pair(each.height == 0, -each.output.value); });
-  int64_t sum = 0;
-  for (const Coin& each : available) {
-    if (!chosen.empty() && sum >= paid + (outputs_pay ? 0 : fee())) break;
-    chosen.push_back(each);
-    sum += each.output.value;
-    size += input_size(each.output);
-  }
-  if (sum < paid + (outputs_pay ? 0 : fee())) return fail(ErrorCode::not_found, "Insufficient funds");
-
-  TRY(Bytes change_script, new_script(AddressType::bech32, true, ""));
-  Output change{.value = 0, .script = std::move(change_script)};
-  size += output_size(change);
-  change.value = sum - paid - (outputs_pay ? 0 : fee());
-  const bool has_change = change.value >= dust_limit(change);
-  if (!has_change) size -= output_size(change);
-  if (outputs_pay) outputs[0].value -= fee();
-  if (outputs[0].value < dust_limit(outputs[0])) {
-    return fail(ErrorCode::invalid_argument, "The transaction amount is too small to pay the fee");
-  }
-  if (has_change) outputs.push_back(std::move(change));
-  return sign(chosen, std::move(outputs));
+Status Wallet::set_note(const Hash& transaction, const Note& note) {
+  if (note.comment.empty() && note.to.empty()) return {};
+  Bytes record;
+  ByteWriter(record).sized(note.comment);
+  return put(key(note_kind).append(transaction.view()), record + note.to);
 }
 
-Wallet::Payment Wallet::sign(const std::vector<Coin>& from, std::vector<Output> outputs) const {
-  Payment payment;
-  std::vector<Output> spent;
-  for (const Coin& each : from) {
-    payment.transaction.inputs.push_back(
-        {.previous = each.place, .script = {}, .sequence = replaceable_sequence, .witness = {}});
-    spent.push_back(each.output);
-  }
-  payment.fee = total(spent) - total(outputs);
-  payment.transaction.outputs = std::move(outputs);
-  const Spending spending(payment.transaction, std::move(spent));
-  for (size_t i = 0; i < from.size(); ++i) {
-    ASSERT(sign_input(payment.transaction, spending, i, keys_) == ScriptError::ok);
-  }
-  return payment;
+Wallet::Note Wallet::note(const Hash& transaction) const {
+  const auto stored = map_.get(key(note_kind).append(transaction.view()));
+  if (!stored || !*stored) return {};
+  ByteReader record(**stored);
+  return {.comment = std::string(record.sized()), .to = std::string(record.rest())};
 }
 
 Wallets::Wallets(OrderedMap& map, const Blockchain& chain) : map_(map), chain_(chain) {
@@ -326,7 +374,7 @@ std::vector<std::string> Wallets::stored() const {
   }
 }
 
-Result<Wallet*> Wallets::create(const std::string& name, Random& random) {
+Result<Wallet*> Wallets::create(const std::string& name, Random& random, Wallet::Keys keys) {
   const auto is_control = [](char c) { return static_cast<unsigned char>(c) < ' '; };
   if (name.size() > name_bytes_max || std::ranges::any_of(name, is_control)) {
     return fail(ErrorCode::invalid_argument, "a wallet's name has at most {} bytes and no control characters",
@@ -339,7 +387,7 @@ Result<Wallet*> Wallets::create(const std::string& name, Random& random) {
                 "Wallet file verification failed. Failed to create database '{}'. Database already exists.", name);
   }
   auto wallet = std::make_unique<Wallet>(name, map_, chain_);
-  wallet->create(random);
+  wallet->create(random, keys);
   return (loaded_[name] = std::move(wallet)).get();
 }
 

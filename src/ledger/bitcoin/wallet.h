@@ -1,6 +1,7 @@
 // A small wallet: keys, the outputs that they own, and payments.
 #pragma once
 
+#include <deque>
 #include <memory>
 
 #include "ledger/bitcoin/blockchain.h"
@@ -23,12 +24,28 @@ std::optional<AddressType> parse_address_type(std::string_view name);
 /// are stored: their history is read from the chain again. Used by one core.
 class Wallet {
  public:
+  /// Keys that its imported descriptors may have in all, at all their indexes.
+  static constexpr size_t imported_keys_max = 20'000;
+
+  /// A descriptor of the wallet. Each key that the wallet makes itself has one.
+  struct Source {
+    Descriptor descriptor{};
+    std::string label{};
+    bool is_change = false;
+    bool is_active = false;                  // new addresses of its type come from it
+    uint32_t first = 0, last = 0, next = 0;  // indexes of its range
+    uint32_t time_s = 0;                     // as the importer said
+  };
   struct Owned {
-    std::string label;
+    const Source* source = nullptr;
+    uint32_t index = 0;
+    std::string label{};
     bool is_change = false;
     bool has_key = true;
-    std::string descriptor{};  // where it was imported
+
+    Expansion expansion() const { return source->descriptor.expand(index).value_or(Expansion{}); }
   };
+  enum class Keys : uint8_t { own, imported, none };  // private ones
   struct Coin {
     OutPoint place;
     Output output;
@@ -50,10 +67,16 @@ class Wallet {
 
   const std::string& name() const { return name_; }
   /// Of a wallet that is new.
-  void create(Random& random);
-  /// The output's script of a new key. Errors: what the disk says.
+  void create(Random& random, Keys keys = Keys::own);
+  bool takes_private_keys() const { return kind_ != Keys::none; }
+  bool is_blank() const { return kind_ != Keys::own && imports_.empty(); }
+  /// The output's script of a new key, of the active descriptor of that type if there is one. Errors: unavailable where
+  /// there is no key; what the disk says.
   Result<Bytes> new_script(AddressType type, bool is_change, const std::string& label);
-  Status import(const Descriptor& descriptor, const std::string& label);
+  /// Takes the place of an earlier import of the same descriptor. Errors: invalid_argument; what the disk says.
+  Status import(Source source);
+  /// Its own keys, then what was imported.
+  std::vector<const Source*> sources() const;
   const Owned* owned(BytesView script) const;
   const KeyRing& keys() const { return keys_; }
 
@@ -71,13 +94,42 @@ class Wallet {
   std::vector<const Event*> history() const;
   const Event* find(const Hash& transaction) const;
 
+  /// As it would be in the history; nothing where it does not concern the wallet.
+  std::optional<Event> event_of(const Transaction& transaction) const;
+
+  /// What the sender noted about a payment.
+  struct Note {
+    std::string comment{}, to{};
+  };
+  Status set_note(const Hash& transaction, const Note& note);
+  Note note(const Hash& transaction) const;
+
+  struct Funding {
+    int64_t fee_rate = wallet_fee_rate;
+    std::set<size_t> paying_outputs{};  // these share the fee; none: the wallet pays it
+    bool adds_inputs = true;
+    bool takes_unsafe = false;  // unconfirmed payments of others
+    uint64_t depth_min = 0, depth_max = UINT64_MAX;
+    uint32_t sequence = sequence_final - 2;  // of added inputs
+    std::optional<Bytes> change_script{};
+    std::optional<AddressType> change_type{};
+    std::optional<size_t> change_position{};  // none: the last
+  };
   struct Payment {
     Transaction transaction;
     int64_t fee = 0;
+    std::optional<size_t> change_position{};
   };
-  /// Signed, and not sent. The fee comes from the outputs where `outputs_pay`. Errors: not_found where the coins do not
-  /// suffice.
-  Result<Payment> pay(std::vector<Output> outputs, int64_t fee_rate, bool outputs_pay);
+  /// Adds inputs and change, and signs nothing. Inputs that are there must be the wallet's. Errors: not_found where the
+  /// coins do not suffice; invalid_argument; those of new_script.
+  Result<Payment> fund(Transaction transaction, const Funding& funding);
+  /// Funded and signed, and not sent.
+  Result<Payment> pay(std::vector<Output> outputs, const Funding& funding);
+  /// The fee comes from the first output where `outputs_pay`.
+  Result<Payment> pay(std::vector<Output> outputs, int64_t fee_rate, bool outputs_pay) {
+    return pay(std::move(outputs),
+               {.fee_rate = fee_rate, .paying_outputs = outputs_pay ? std::set<size_t>{0} : std::set<size_t>{}});
+  }
 
  private:
   struct Stored {
@@ -89,20 +141,29 @@ class Wallet {
   Bytes key(char kind, uint32_t number = 0) const;
   Status put(Bytes key, Bytes value);
   void load();
-  void add_key(uint32_t number, AddressType type, bool is_change, std::string label);
-  void add_scripts(const Descriptor& descriptor, const std::string& label);
+  Status store_seed();
+  Status store_range(uint32_t number);
+  Bytes add_key(AddressType type, bool is_change, std::string label);
+  Status add_scripts(const Source& source);
+  Result<Bytes> next_script(uint32_t number, const std::string& label);
+  std::optional<uint32_t> active_import(std::optional<AddressType> type, bool is_change) const;
   void take_back(uint64_t height);
   void take(const Transaction& transaction, uint64_t height, uint64_t time_s);
   void read_pool();
   Hash private_key(uint32_t number) const;
-  Payment sign(const std::vector<Coin>& from, std::vector<Output> outputs) const;
+  std::vector<Coin> candidates(const Transaction& transaction, const Funding& funding) const;
+  size_t input_size(const Output& spent) const;
+  Result<Bytes> change_script(const Funding& funding);
 
   const std::string name_;
   OrderedMap& map_;
   const Blockchain& chain_;
   Hash seed_;
   uint64_t birth_ = 0;  // the chain's height when it was made
-  uint32_t keys_made_ = 0, imports_ = 0;
+  Keys kind_ = Keys::own;
+  std::deque<Source> own_keys_;
+  std::map<uint32_t, Source> imports_;  // by their numbers on disk
+  uint32_t next_import_ = 0;
   KeyRing keys_;
   std::map<Bytes, Owned, std::less<>> scripts_;
 
@@ -122,7 +183,7 @@ class Wallets {
   Wallets(OrderedMap& map, const Blockchain& chain);
 
   /// Errors: already_exists, overloaded, invalid_argument, what the disk says.
-  Result<Wallet*> create(const std::string& name, Random& random);
+  Result<Wallet*> create(const std::string& name, Random& random, Wallet::Keys keys = Wallet::Keys::own);
   /// Brings one back that was unloaded. Errors: already_exists, not_found.
   Result<Wallet*> load(const std::string& name);
   /// False where there is none. It is back when the node starts again.

@@ -87,7 +87,7 @@ TEST_F(WalletTest, KeysAndLabelsAreStored) {
   mine_to(mine, 101);
   const Hash key = Owner(9).private_key;
   mine_to(Owner(9).script);
-  ASSERT_TRUE(wallet.import(parse_descriptor("wpkh(" + format_private_key(key) + ")").value(), "kept"));
+  ASSERT_TRUE(wallet.import({parse_descriptor("wpkh(" + format_private_key(key) + ")").value(), "kept"}));
   mine_to(mine, 100);
   const int64_t before = spendable(wallet);
   Wallets again(map, *chain);
@@ -123,11 +123,12 @@ TEST(BitcoinDescriptor, KnownChecksums) {
 TEST(BitcoinDescriptor, OneKeyHasManyOutputs) {
   const Owner owner(1);
   const std::string key = to_hex(*compressed_public_key(owner.private_key));
-  EXPECT_EQ(parse_descriptor("wpkh(" + key + ")").value().scripts, std::vector{owner.script});
-  EXPECT_EQ(parse_descriptor("combo([d34db33f/84h]" + key + ")").value().scripts.size(), 4);
-  EXPECT_EQ(parse_descriptor("sh(wpkh(" + key + "))").value().scripts[0], pay_to_script_hash(hash160(owner.script)));
-  EXPECT_EQ(parse_descriptor("tr(" + key + ")").value().scripts[0].size(), 34);
-  EXPECT_EQ(parse_descriptor(describe(owner.script)).value().scripts, std::vector{owner.script});
+  EXPECT_EQ(parse_descriptor("wpkh(" + key + ")").value().expand()->scripts, std::vector{owner.script});
+  EXPECT_EQ(parse_descriptor("combo([d34db33f/84h]" + key + ")").value().expand()->scripts.size(), 4);
+  EXPECT_EQ(parse_descriptor("sh(wpkh(" + key + "))").value().expand()->scripts[0],
+            pay_to_script_hash(hash160(owner.script)));
+  EXPECT_EQ(parse_descriptor("tr(" + key + ")").value().expand()->scripts[0].size(), 34);
+  EXPECT_EQ(parse_descriptor(describe(owner.script)).value().expand()->scripts, std::vector{owner.script});
   for (const std::string_view text : {"", "wpkh", "wpkh()", "wpkh([)", "sh(wpkh(02)", "wsh(pk(02))", "raw(x)"}) {
     EXPECT_FALSE(parse_descriptor(text)) << text;
   }

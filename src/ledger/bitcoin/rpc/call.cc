@@ -120,10 +120,24 @@ Outcome<Hash> Params::id(size_t place) const {
   return parse_id(given);
 }
 
-Outcome<Transaction> Params::transaction(size_t place) const {
+Outcome<std::optional<Witnesses>> Params::form(size_t place) const {
+  if (find(place) == nullptr) return std::nullopt;
+  TRY(const bool is_witness, flag_or(place, true));
+  return is_witness ? Witnesses::with : Witnesses::without;
+}
+
+Outcome<bool> Params::unset(size_t place, std::string_view what) const {
+  TRY(const bool is_set, flag_or(place, false));
+  if (is_set) return refuse(Code::parameter, "{} is not supported", what);
+  return false;
+}
+
+Outcome<Transaction> Params::transaction(size_t place, std::optional<Witnesses> form) const {
   TRY(const std::string hex, text(place));
   Bytes bytes;
-  auto decoded = from_hex(hex, bytes) ? decode_transaction(bytes) : fail(ErrorCode::invalid_argument, "no hex");
+  if (!from_hex(hex, bytes)) bytes.clear();
+  auto decoded = decode_transaction(bytes, form.value_or(Witnesses::with));
+  if (!decoded && !form) decoded = decode_transaction(bytes, Witnesses::without);
   if (!decoded) return refuse(Code::decoding, "TX decode failed. Make sure the tx has at least one input.");
   return std::move(*decoded);
 }
@@ -144,6 +158,43 @@ Outcome<int64_t> Params::verbosity(size_t place, int64_t otherwise) const {
   const Json* value = find(place);
   if (value != nullptr && value->is_bool()) return value->get_bool() ? 1 : 0;
   return number_or(place, otherwise);
+}
+
+Outcome<Options> Options::parse(const Json* json, std::initializer_list<std::string_view> names) {
+  Options options;
+  if (json == nullptr) return options;
+  options.members_ = json->if_object();
+  if (options.members_ == nullptr)
+    return refuse(Code::type, "Expected an object, and not {}", ledger::shown(to_text(*json)));
+  for (const auto& member : *options.members_) {
+    const std::string_view name = member.key();
+    if (!member.value().is_null() && std::ranges::find(names, name) == names.end())
+      return refuse(Code::type, "Unexpected key {}", ledger::shown(name));
+  }
+  return options;
+}
+
+const Json* Options::find(std::string_view name) const {
+  const Json* value = members_ != nullptr ? members_->if_contains(name) : nullptr;
+  return value != nullptr && !value->is_null() ? value : nullptr;
+}
+
+Outcome<bool> Options::flag_or(std::string_view name, bool otherwise) const {
+  const Json* value = find(name);
+  if (value != nullptr && !value->is_bool()) return refuse(Code::type, "{} must be true or false", name);
+  return value != nullptr ? value->get_bool() : otherwise;
+}
+
+Outcome<int64_t> Options::number_or(std::string_view name, int64_t otherwise) const {
+  const Json* value = find(name);
+  if (value != nullptr && !value->is_int64()) return refuse(Code::type, "{} must be a whole number", name);
+  return value != nullptr ? value->get_int64() : otherwise;
+}
+
+Outcome<std::string> Options::text_or(std::string_view name, std::string otherwise) const {
+  const Json* value = find(name);
+  if (value != nullptr && !value->is_string()) return refuse(Code::type, "{} must be a string", name);
+  return value != nullptr ? std::string(value->get_string()) : std::move(otherwise);
 }
 
 Outcome<int64_t> parse_amount(const Json& value) {

@@ -70,7 +70,12 @@ class Params {
   /// Also 0 and 1.
   Outcome<bool> flag_or(size_t place, bool otherwise) const;
   Outcome<Hash> id(size_t place) const;
-  Outcome<Transaction> transaction(size_t place) const;
+  /// Also one without inputs, unless `form` says which it is.
+  Outcome<Transaction> transaction(size_t place, std::optional<Witnesses> form = {}) const;
+  /// By the flag "iswitness".
+  Outcome<std::optional<Witnesses>> form(size_t place) const;
+  /// Refuses true, for a flag that asks for what is absent.
+  Outcome<bool> unset(size_t place, std::string_view what) const;
   Outcome<Bytes> script(size_t place) const;  // of an address
   Outcome<const boost::json::array*> array(size_t place) const;
   /// How much a call says: 0, 1, 2…, where false and true mean 0 and 1.
@@ -80,6 +85,22 @@ class Params {
   std::unexpected<RpcError> wrong(size_t place, std::string_view expected) const;
 
   boost::json::array values_;
+};
+
+/// The members of an object of options, which outlives this.
+class Options {
+ public:
+  /// `json` may be null. Errors: a member has none of these names.
+  static Outcome<Options> parse(const Json* json, std::initializer_list<std::string_view> names);
+
+  /// nullptr where it was left out, or is null.
+  const Json* find(std::string_view name) const;
+  Outcome<bool> flag_or(std::string_view name, bool otherwise) const;
+  Outcome<int64_t> number_or(std::string_view name, int64_t otherwise) const;
+  Outcome<std::string> text_or(std::string_view name, std::string otherwise) const;
+
+ private:
+  const boost::json::object* members_ = nullptr;
 };
 
 /// In satoshis, from a number or a text of bitcoins.
@@ -122,7 +143,14 @@ std::span<const Method> pool_methods();
 std::span<const Method> transaction_methods();
 std::span<const Method> mining_methods();
 std::span<const Method> network_methods();
+std::span<const Method> key_methods();
+std::span<const Method> psbt_methods();
+std::span<const Method> statistics_methods();
+// Before these, the wallet reads what is new in the chain.
 std::span<const Method> wallet_methods();
+std::span<const Method> wallet_key_methods();
+std::span<const Method> wallet_psbt_methods();
+std::span<const Method> history_methods();
 std::span<const Method> payment_methods();
 
 }  // namespace asterism::bitcoin::rpc

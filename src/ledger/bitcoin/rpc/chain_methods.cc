@@ -1,5 +1,6 @@
 #include "ledger/bitcoin/descriptor.h"
 #include "ledger/bitcoin/rpc/forms.h"
+#include "ledger/bitcoin/rpc/keys.h"
 
 namespace asterism::bitcoin::rpc {
 namespace {
@@ -159,6 +160,11 @@ Outcome<Json> get_output(const Call& call) {
 }
 
 Outcome<Json> get_outputs_info(const Call& call) {
+  TRY(const std::string hash_type, call.params.text_or(0, "none"));
+  if (hash_type != "none")
+    return refuse(Code::parameter, "hashes of the UTXO set are not supported: hash_type must be none");
+  if (call.params.find(1) != nullptr)
+    return refuse(Code::parameter, "Querying specific block heights requires coinstatsindex");
   const Blockchain& chain = call.chain();
   uint64_t outputs = 0, transactions = 0;
   int64_t total = 0;
@@ -176,19 +182,7 @@ Outcome<Json> get_outputs_info(const Call& call) {
                 {"total_amount", amount(total)}};
 }
 
-Outcome<Json> scan_outputs(const Call& call) {
-  TRY(const std::string action, call.params.text(0));
-  if (action == "status") return nullptr;
-  if (action == "abort") return false;
-  if (action != "start") return refuse(Code::parameter, "Invalid action '{}'", action);
-  TRY(const array* objects, call.params.array(1));
-  std::set<Bytes> scripts;
-  for (const Json& each : *objects) {
-    const Json* text = each.is_object() ? each.get_object().if_contains("desc") : &each;
-    if (text == nullptr || !text->is_string()) return refuse(Code::parameter, "Scan object needs a descriptor");
-    TRY(const Descriptor descriptor, parse_descriptor(text->get_string()));
-    scripts.insert(descriptor.scripts.begin(), descriptor.scripts.end());
-  }
+Outcome<Json> find_outputs(const Call& call, const std::map<Bytes, Expansion>& scripts) {
   const Blockchain& chain = call.chain();
   array found;
   uint64_t searched = 0;
@@ -196,11 +190,13 @@ Outcome<Json> scan_outputs(const Call& call) {
   TRY_STATUS(chain.store().each_output([&](const OutPoint& place, const UnspentOutput& output) {
     ++searched;
     if (!scripts.contains(output.output.script)) return true;
+    const Expansion& expansion = scripts.at(output.output.script);
     total += output.output.value;
     found.push_back({{"txid", id_json(place.transaction)},
                      {"vout", place.index},
                      {"scriptPubKey", hex_json(output.output.script)},
-                     {"desc", describe(output.output.script)},
+                     {"desc", expansion.keys.empty() || expansion.scripts.size() > 1 ? describe(output.output.script)
+                                                                                     : with_checksum(expansion.text)},
                      {"amount", amount(output.output.value)},
                      {"coinbase", output.is_coinbase},
                      {"height", output.height}});
@@ -212,6 +208,33 @@ Outcome<Json> scan_outputs(const Call& call) {
                 {"bestblock", id_json(chain.tip().id)},
                 {"unspents", std::move(found)},
                 {"total_amount", amount(total)}};
+}
+
+Task<Outcome<Json>> scan_outputs(const Call& call) {
+  CO_TRY(const std::string action, call.params.text(0));
+  if (action == "status") co_return Json();
+  if (action == "abort") co_return Json(false);
+  if (action != "start") co_return refuse(Code::parameter, "Invalid action '{}'", action);
+  CO_TRY(const array* objects, call.params.array(1));
+  CO_TRY(const auto scripts, co_await expand_all(*objects));
+  co_return find_outputs(call, scripts);
+}
+
+/// Each block's transactions are indexed in the step that connects it.
+Outcome<Json> get_index_info(const Call& call) {
+  TRY(const std::string name, call.params.text_or(0, ""));
+  object json;
+  if (name.empty() || name == "txindex")
+    json["txindex"] = object{{"synced", true}, {"best_block_height", call.chain().tip().height}};
+  return json;
+}
+
+Outcome<Json> set_mock_time(const Call& call) {
+  TRY(const int64_t time_s, call.params.number(0));
+  if (time_s < 0 || time_s > UINT32_MAX)
+    return refuse(Code::parameter, "Mocktime must be in the range [0, {}], not {}.", UINT32_MAX, time_s);
+  call.chain().set_mock_time(static_cast<uint32_t>(time_s));
+  return nullptr;
 }
 
 Outcome<Json> invalidate(const Call& call) {
@@ -237,7 +260,7 @@ Task<Outcome<Json>> wait_for(const Call& call, std::function<bool(const BlockNod
 
 Task<Outcome<Json>> wait_for_new_block(const Call& call) {
   CO_TRY(const int64_t limit_ms, call.params.number_or(0, 0));
-  const Hash before = call.chain().tip().id;
+  CO_TRY(const Hash before, call.params.find(1) != nullptr ? call.params.id(1) : Outcome<Hash>(call.chain().tip().id));
   co_return co_await wait_for(call, [before](const BlockNode& tip) { return tip.id != before; }, limit_ms);
 }
 
@@ -264,11 +287,13 @@ constexpr Method chain_method_table[] = {
     {.name = "getchaintips", .parameters = "", .run = get_tips},
     {.name = "getdeploymentinfo", .parameters = "blockhash?", .run = get_deployments},
     {.name = "getdifficulty", .parameters = "", .run = get_difficulty},
+    {.name = "getindexinfo", .parameters = "index_name?", .run = get_index_info},
     {.name = "gettxout", .parameters = "txid n include_mempool?", .run = get_output},
     {.name = "gettxoutsetinfo", .parameters = "hash_type? hash_or_height? use_index?", .run = get_outputs_info},
     {.name = "invalidateblock", .parameters = "blockhash", .run = invalidate, .changes = true},
     {.name = "reconsiderblock", .parameters = "blockhash", .run = reconsider, .changes = true},
-    {.name = "scantxoutset", .parameters = "action scanobjects?", .run = scan_outputs},
+    {.name = "scantxoutset", .parameters = "action scanobjects?", .run_long = scan_outputs},
+    {.name = "setmocktime", .parameters = "timestamp", .run = set_mock_time},
     {.name = "waitforblock", .parameters = "blockhash timeout?", .run_long = wait_for_block},
     {.name = "waitforblockheight", .parameters = "height timeout?", .run_long = wait_for_height},
     {.name = "waitfornewblock", .parameters = "timeout? current_tip?", .run_long = wait_for_new_block},

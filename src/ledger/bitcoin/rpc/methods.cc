@@ -65,11 +65,12 @@ Outcome<array> arrange(const Json& params, const std::vector<Parameter>& paramet
 }  // namespace
 
 Methods::Methods() {
-  for (const auto& group :
-       {chain_methods(), pool_methods(), transaction_methods(), mining_methods(), network_methods()}) {
+  for (const auto& group : {chain_methods(), pool_methods(), transaction_methods(), mining_methods(), network_methods(),
+                            key_methods(), psbt_methods(), statistics_methods()}) {
     for (const Method& method : group) known_[method.name] = {&method, false};
   }
-  for (const auto& group : {wallet_methods(), payment_methods()}) {
+  for (const auto& group :
+       {wallet_methods(), payment_methods(), history_methods(), wallet_key_methods(), wallet_psbt_methods()}) {
     for (const Method& method : group) known_[method.name] = {&method, true};
   }
 }

@@ -27,8 +27,11 @@ Task<Outcome<Json>> mine(const Call& call, int64_t count, Bytes script) {
 
 /// An address, or a descriptor of one output.
 Outcome<Bytes> parse_receiver(const std::string& text) {
-  if (auto descriptor = parse_descriptor(text); descriptor && descriptor->scripts.size() == 1) {
-    return std::move(descriptor->scripts[0]);
+  if (const auto descriptor = parse_descriptor(text)) {
+    if (descriptor->is_ranged())
+      return refuse(Code::parameter, "Ranged descriptor not accepted. Maybe pass through deriveaddresses first?");
+    TRY(const Expansion expansion, descriptor->expand());
+    if (expansion.scripts.size() == 1) return expansion.scripts[0];
   }
   auto script = script_of(text);
   return script ? Outcome<Bytes>(std::move(*script)) : refuse(Code::address, "Error: Invalid address or descriptor");
@@ -123,6 +126,10 @@ array template_transactions(const std::vector<const PoolEntry*>& entries) {
 }
 
 Outcome<Json> get_template(const Call& call) {
+  const object* request = call.params.find(0) != nullptr ? call.params.find(0)->if_object() : nullptr;
+  if (const Json* mode = request != nullptr ? request->if_contains("mode") : nullptr;
+      mode != nullptr && !mode->is_null() && *mode != "template")
+    return refuse(Code::parameter, "Invalid mode: only template is supported");
   const Blockchain& chain = call.chain();
   const Block block = chain.assemble("");
   std::vector<const PoolEntry*> entries;
@@ -130,7 +137,7 @@ Outcome<Json> get_template(const Call& call) {
     entries.push_back(chain.pool().find(txid(block.transactions[i])));
   }
   const auto& outputs = block.transactions[0].outputs;
-  object json{{"capabilities", array{"proposal"}},
+  object json{{"capabilities", array{}},
               {"version", block.header.version},
               {"rules", array{"csv", "!segwit", "taproot"}},
               {"vbavailable", object{}},

@@ -109,6 +109,7 @@ Outcome<Json> add_node(const Call& call) {
   TRY(const std::string text, call.params.text(0));
   TRY(const std::string command, call.params.text(1));
   TRY(const Address address, parse_address(text));
+  TRY(std::ignore, call.params.unset(2, "v2transport"));
   if (command == "onetry") {
     call.node.connections().connect_once(address);
   } else if (command == "add") {
@@ -124,8 +125,14 @@ Outcome<Json> add_node(const Call& call) {
 }
 
 Outcome<Json> get_added(const Call& call) {
+  std::optional<Address> only;
+  if (call.params.find(0) != nullptr) {
+    TRY(const std::string text, call.params.text(0));
+    TRY(only, parse_address(text));
+  }
   array json;
   for (const Address& address : call.node.connections().added()) {
+    if (only && address != *only) continue;
     const auto is_it = [&](const auto& peer) { return peer.second.address == address && peer.second.is_ready; };
     const bool is_connected = std::ranges::any_of(call.node.peers().all(), is_it);
     array addresses;
@@ -133,6 +140,7 @@ Outcome<Json> get_added(const Call& call) {
     json.push_back(
         {{"addednode", address.to_string()}, {"connected", is_connected}, {"addresses", std::move(addresses)}});
   }
+  if (only && json.empty()) return refuse(Code::node_not_added, "Error: Node has not been added.");
   return json;
 }
 
@@ -158,9 +166,9 @@ Outcome<Json> set_network_active(const Call& call) {
 Outcome<Json> get_notifications(const Call& call) {
   array json;
   for (const std::string_view topic : Notifications::topics) {
-    for (const Address& address : call.publisher.addresses()) {
+    if (const auto& address = call.publisher.address_of(topic)) {
       json.push_back({{"type", fmt::format("pub{}", topic)},
-                      {"address", "tcp://" + address.to_string()},
+                      {"address", "tcp://" + address->to_string()},
                       {"hwm", Publisher::waiting_max}});
     }
   }

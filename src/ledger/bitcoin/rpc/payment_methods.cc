@@ -10,30 +10,43 @@ namespace {
 using boost::json::array;
 using boost::json::object;
 
-constexpr int64_t listed_by_default = 10;
+constexpr int64_t wallet_fee_rate_max = coin;  // per 1,000 virtual bytes
 
 /// In satoshis per virtual byte, as people type it; the result is for 1,000 of them.
-Outcome<int64_t> parse_fee_rate(const Params& params, size_t place) {
-  const Json* given = params.find(place);
+Outcome<int64_t> parse_fee_rate(const Json* given) {
   if (given == nullptr) return wallet_fee_rate;
   TRY(const int64_t satoshis, parse_amount(*given));  // of a number that is 100,000,000 times too large
-  const int64_t rate = satoshis / (coin / 1'000);
-  if (rate < relay_fee_rate) return refuse(Code::parameter, "fee_rate is below the minimum of 1 sat/vB");
-  return rate;
+  return satoshis / (coin / 1'000);
 }
 
-Outcome<Json> pay(const Call& call, std::vector<Output> outputs, int64_t fee_rate, bool outputs_pay, bool is_verbose) {
+std::unexpected<RpcError> wallet_error(const Error& error, Code lacks_funds) {
+  return refuse(error.code == ErrorCode::not_found ? lacks_funds : Code::wallet, "{}", error.message);
+}
+
+Outcome<bool> check_fee_rate(int64_t rate) {
+  if (rate < relay_fee_rate) return refuse(Code::parameter, "fee_rate is below the minimum of 1 sat/vB");
+  if (rate > wallet_fee_rate_max) return refuse(Code::parameter, "fee_rate is above the maximum of 100000 sat/vB");
+  return true;
+}
+
+/// Both methods that send have `replaceable` at the same place, and `verbose` after `fee_rate`.
+Outcome<Json> pay(const Call& call, std::vector<Output> outputs, std::set<size_t> paying, const Wallet::Note& note,
+                  size_t fee_rate_place) {
   TRY(Wallet * wallet, call.wallet());
   for (const Output& output : outputs) {
     if (output.value <= 0 && address_of(output.script)) return refuse(Code::type, "Invalid amount for send");
   }
-  auto payment = wallet->pay(std::move(outputs), fee_rate, outputs_pay);
-  if (!payment) {
-    return refuse(payment.error().code == ErrorCode::not_found ? Code::funds : Code::wallet, "{}",
-                  payment.error().message);
-  }
+  Wallet::Funding funding{.paying_outputs = std::move(paying)};
+  TRY(const bool is_replaceable, call.params.flag_or(5, true));
+  if (!is_replaceable) funding.sequence = sequence_final - 1;
+  TRY(funding.fee_rate, parse_fee_rate(call.params.find(fee_rate_place)));
+  TRY(std::ignore, check_fee_rate(funding.fee_rate));
+  TRY(const bool is_verbose, call.params.flag_or(fee_rate_place + 1, false));
+  auto payment = wallet->pay(std::move(outputs), funding);
+  if (!payment) return wallet_error(payment.error(), Code::funds);
   const auto sent = call.chain().accept(std::move(payment->transaction));
   if (!sent) return refuse(Code::wallet, "{}", sent.error().message);
+  TRY_STATUS(wallet->set_note(*sent, note));
   if (!is_verbose) return id_json(*sent);
   return object{{"txid", id_json(*sent)}, {"fee_reason", "Fallback fee"}};
 }
@@ -43,20 +56,116 @@ Outcome<Json> send_to_address(const Call& call) {
   const Json* given = call.params.find(1);
   if (given == nullptr) return refuse(Code::type, "Invalid amount");
   TRY(const int64_t value, parse_amount(*given));
+  Wallet::Note note;
+  TRY(note.comment, call.params.text_or(2, ""));
+  TRY(note.to, call.params.text_or(3, ""));
   TRY(const bool outputs_pay, call.params.flag_or(4, false));
-  TRY(const int64_t fee_rate, parse_fee_rate(call.params, 9));
-  TRY(const bool is_verbose, call.params.flag_or(10, false));
-  return pay(call, {{value, std::move(script)}}, fee_rate, outputs_pay, is_verbose);
+  TRY(std::ignore, call.params.unset(8, "avoid_reuse"));
+  return pay(call, {{value, std::move(script)}}, outputs_pay ? std::set<size_t>{0} : std::set<size_t>{}, note, 9);
 }
 
 Outcome<Json> send_many(const Call& call) {
   const Json* amounts = call.params.find(1);
   if (amounts == nullptr) return refuse(Code::type, "amounts are missing");
   TRY(std::vector<Output> outputs, parse_outputs(*amounts));
-  if (outputs.empty()) return refuse(Code::wallet, "Transaction must have at least one recipient");
-  TRY(const int64_t fee_rate, parse_fee_rate(call.params, 8));
-  TRY(const bool is_verbose, call.params.flag_or(9, false));
-  return pay(call, std::move(outputs), fee_rate, false, is_verbose);
+  Wallet::Note note;
+  TRY(note.comment, call.params.text_or(3, ""));
+  std::set<size_t> paying;
+  if (call.params.find(4) != nullptr) {
+    TRY(const array* addresses, call.params.array(4));
+    for (const Json& each : *addresses) {
+      TRY(const Bytes script, Params(array{each}).script(0));
+      const auto found = std::ranges::find(outputs, script, &Output::script);
+      if (found == outputs.end()) return refuse(Code::parameter, "subtractfeefrom names an address that is not paid");
+      paying.insert(static_cast<size_t>(found - outputs.begin()));
+    }
+  }
+  return pay(call, std::move(outputs), std::move(paying), note, 8);
+}
+
+/// Some options have two spellings.
+const Json* either(const Options& options, std::string_view one, std::string_view other) {
+  return options.find(one) != nullptr ? options.find(one) : options.find(other);
+}
+
+Outcome<bool> parse_change(const Options& options, Wallet::Funding& funding) {
+  if (const Json* address = either(options, "changeAddress", "change_address")) {
+    TRY(funding.change_script, Params(array{*address}).script(0));
+  }
+  if (const Json* position = either(options, "changePosition", "change_position")) {
+    if (!position->is_int64() || position->get_int64() < 0)
+      return refuse(Code::parameter, "changePosition out of bounds");
+    funding.change_position = position->get_int64();
+  }
+  TRY(const std::string type, options.text_or("change_type", ""));
+  funding.change_type = parse_address_type(type);
+  if (!type.empty() && !funding.change_type) return refuse(Code::address, "Unknown change type '{}'", type);
+  if (funding.change_type && funding.change_script)
+    return refuse(Code::parameter, "Cannot specify both change address and address type options");
+  return true;
+}
+
+Outcome<Wallet::Funding> parse_funding(const Json* json, bool adds_inputs) {
+  // There are no estimates of fees, so conf_target and estimate_mode lead to the fallback fee.
+  TRY(const Options options, Options::parse(json, {"add_inputs",
+                                                   "include_unsafe",
+                                                   "minconf",
+                                                   "maxconf",
+                                                   "changeAddress",
+                                                   "change_address",
+                                                   "changePosition",
+                                                   "change_position",
+                                                   "change_type",
+                                                   "includeWatching",
+                                                   "include_watching",
+                                                   "lockUnspents",
+                                                   "lock_unspents",
+                                                   "fee_rate",
+                                                   "feeRate",
+                                                   "subtractFeeFromOutputs",
+                                                   "subtract_fee_from_outputs",
+                                                   "replaceable",
+                                                   "conf_target",
+                                                   "estimate_mode"}));
+  Wallet::Funding funding;
+  TRY(std::ignore, parse_change(options, funding));
+  TRY(funding.adds_inputs, options.flag_or("add_inputs", adds_inputs));
+  TRY(funding.takes_unsafe, options.flag_or("include_unsafe", false));
+  TRY(const int64_t depth_min, options.number_or("minconf", 0));
+  TRY(const int64_t depth_max, options.number_or("maxconf", INT64_MAX));
+  if (depth_min < 0 || depth_max < depth_min) return refuse(Code::parameter, "minconf is negative, or above maxconf");
+  funding.depth_min = static_cast<uint64_t>(depth_min);
+  funding.depth_max = static_cast<uint64_t>(depth_max);
+  TRY(const bool is_replaceable, options.flag_or("replaceable", true));
+  if (!is_replaceable) funding.sequence = sequence_final - 1;
+  if (const Json* locks = either(options, "lockUnspents", "lock_unspents"); locks != nullptr && *locks != false)
+    return refuse(Code::parameter, "lockUnspents is not supported");
+  const Json* per_kilobyte = options.find("feeRate");
+  if (per_kilobyte != nullptr && options.find("fee_rate") != nullptr)
+    return refuse(Code::parameter, "Cannot specify both fee_rate (sat/vB) and feeRate (BTC/kvB)");
+  TRY(funding.fee_rate,
+      per_kilobyte != nullptr ? parse_amount(*per_kilobyte) : parse_fee_rate(options.find("fee_rate")));
+  TRY(std::ignore, check_fee_rate(funding.fee_rate));
+  const Json* paying = either(options, "subtractFeeFromOutputs", "subtract_fee_from_outputs");
+  if (paying == nullptr) return funding;
+  if (!paying->is_array()) return refuse(Code::type, "subtractFeeFromOutputs must be an array");
+  for (const Json& each : paying->get_array()) {
+    if (!each.is_int64() || each.get_int64() < 0)
+      return refuse(Code::parameter, "Invalid parameter, negative position");
+    funding.paying_outputs.insert(static_cast<size_t>(each.get_int64()));
+  }
+  return funding;
+}
+
+Outcome<Json> fund_raw(const Call& call) {
+  TRY(const auto form, call.params.form(2));
+  TRY(Transaction transaction, call.params.transaction(0, form));
+  const Json* options = call.params.find(1);
+  if (options != nullptr && options->is_bool()) options = nullptr;  // the old form of includeWatching
+  TRY(const Wallet::Payment payment, fund(call, std::move(transaction), options, true));
+  object json = funding_json(payment);
+  json["hex"] = hex_json(encode_transaction(payment.transaction));
+  return json;
 }
 
 Outcome<Json> sign_with_wallet(const Call& call) {
@@ -66,114 +175,8 @@ Outcome<Json> sign_with_wallet(const Call& call) {
   return sign_transaction(call, std::move(transaction), wallet->keys(), call.params.find(1), hash_type);
 }
 
-int64_t fee_of(const Wallet::Event& event) {
-  int64_t fee = event.spent;
-  for (const Output& output : event.transaction.outputs) fee -= output.value;
-  return fee;
-}
-
-/// A payment's effect on the wallet: entries for its outputs, without the change.
-array entries(const Call& call, const Wallet& wallet, const Wallet::Event& event) {
-  array json;
-  const bool is_sent = event.spent > 0;
-  for (uint32_t i = 0; i < event.transaction.outputs.size(); ++i) {
-    const Output& output = event.transaction.outputs[i];
-    const Wallet::Owned* owned = wallet.owned(output.script);
-    if (owned != nullptr && owned->is_change && is_sent) continue;
-    object entry;
-    if (const auto address = address_of(output.script)) entry["address"] = *address;
-    entry["vout"] = i;
-    if (is_sent) {
-      object sent = entry;
-      sent["category"] = "send";
-      sent["amount"] = amount(-output.value);
-      sent["fee"] = amount(-fee_of(event));
-      json.push_back(std::move(sent));
-    }
-    if (owned == nullptr) continue;
-    const bool is_young = event.height + coinbase_maturity > call.chain().tip().height;
-    entry["category"] = !event.transaction.is_coinbase() ? "receive" : is_young ? "immature" : "generate";
-    entry["amount"] = amount(output.value);
-    entry["label"] = owned->label;
-    json.push_back(std::move(entry));
-  }
-  return json;
-}
-
-void add_event_place(object& json, const Call& call, const Wallet::Event& event) {
-  json["confirmations"] = depth_of(call.chain(), event.height);
-  if (event.transaction.is_coinbase()) json["generated"] = true;
-  if (const BlockNode* node = event.height > 0 ? call.chain().tree().at(event.height) : nullptr) {
-    json["blockhash"] = id_json(node->id);
-    json["blockheight"] = node->height;
-    json["blocktime"] = node->block.header.time_s;
-  } else {
-    json["trusted"] = event.spent > 0;
-  }
-  json["txid"] = id_json(txid(event.transaction));
-  json["time"] = json["timereceived"] = event.time_s;
-}
-
-Outcome<Json> list_transactions(const Call& call) {
-  TRY(const Wallet* wallet, call.wallet());
-  TRY(const std::string label, call.params.text_or(0, "*"));
-  TRY(const int64_t count, call.params.number_or(1, listed_by_default));
-  TRY(const int64_t skipped, call.params.number_or(2, 0));
-  if (count < 0 || skipped < 0) return refuse(Code::parameter, "Negative count or from");
-  const auto history = wallet->history();
-  array latest_first;
-  const auto wanted = static_cast<size_t>(std::min<int64_t>(count, 1'000'000) + std::min<int64_t>(skipped, 1'000'000));
-  for (size_t i = history.size(); i-- > 0 && latest_first.size() < wanted;) {
-    array some = entries(call, *wallet, *history[i]);
-    for (size_t j = some.size(); j-- > 0;) {
-      object& entry = some[j].get_object();
-      if (label != "*" && (!entry.contains("label") || entry["label"] != Json(label))) continue;
-      add_event_place(entry, call, *history[i]);
-      latest_first.push_back(std::move(some[j]));
-    }
-  }
-  array json;
-  for (size_t i = std::min(latest_first.size(), wanted); i-- > static_cast<size_t>(skipped);) {
-    json.push_back(std::move(latest_first[i]));
-  }
-  return json;
-}
-
-Outcome<Json> get_wallet_transaction(const Call& call) {
-  TRY(const Wallet* wallet, call.wallet());
-  TRY(const Hash id, call.params.id(0));
-  const Wallet::Event* event = wallet->find(id);
-  if (event == nullptr) return refuse(Code::address, "Invalid or non-wallet transaction id");
-  int64_t received = 0;
-  for (const Output& output : event->transaction.outputs) {
-    if (wallet->owned(output.script) != nullptr) received += output.value;
-  }
-  const int64_t fee = event->spent > 0 ? fee_of(*event) : 0;
-  object json{{"amount", amount(received - event->spent + fee)}};
-  if (event->spent > 0) json["fee"] = amount(-fee);
-  add_event_place(json, call, *event);
-  json["details"] = entries(call, *wallet, *event);
-  json["hex"] = hex_json(encode_transaction(event->transaction));
-  return json;
-}
-
-Outcome<Json> get_received(const Call& call) {
-  TRY(const Wallet* wallet, call.wallet());
-  TRY(const Bytes script, call.params.script(0));
-  TRY(const int64_t depth_min, call.params.number_or(1, 1));
-  if (wallet->owned(script) == nullptr) return refuse(Code::wallet, "Address not found in wallet");
-  int64_t received = 0;
-  for (const Wallet::Event* event : wallet->history()) {
-    if (static_cast<int64_t>(depth_of(call.chain(), event->height)) < depth_min) continue;
-    for (const Output& output : event->transaction.outputs) received += output.script == script ? output.value : 0;
-  }
-  return amount(received);
-}
-
 constexpr Method payment_method_table[] = {
-    {.name = "getreceivedbyaddress", .parameters = "address minconf?", .run = get_received},
-    {.name = "gettransaction", .parameters = "txid include_watchonly? verbose?", .run = get_wallet_transaction},
-    {.name = "listtransactions", .parameters = "label? count? skip? include_watchonly?", .run = list_transactions},
+    {.name = "fundrawtransaction", .parameters = "hexstring options? iswitness?", .run = fund_raw, .changes = true},
     {.name = "sendmany",
      .parameters = "dummy amounts minconf? comment? subtractfeefrom? replaceable? conf_target? estimate_mode? "
                    "fee_rate? verbose?",
@@ -188,6 +191,19 @@ constexpr Method payment_method_table[] = {
 };
 
 }  // namespace
+
+Outcome<Wallet::Payment> fund(const Call& call, Transaction transaction, const Json* options, bool adds_inputs) {
+  TRY(Wallet * wallet, call.wallet());
+  TRY(const Wallet::Funding funding, parse_funding(options, adds_inputs));
+  auto payment = wallet->fund(std::move(transaction), funding);
+  if (!payment) return wallet_error(payment.error(), Code::wallet);
+  return std::move(*payment);
+}
+
+object funding_json(const Wallet::Payment& payment) {
+  return {{"fee", amount(payment.fee)},
+          {"changepos", payment.change_position ? static_cast<int64_t>(*payment.change_position) : -1}};
+}
 
 std::span<const Method> payment_methods() { return payment_method_table; }
 

@@ -1,4 +1,5 @@
 #include "ledger/bitcoin/rpc/forms.h"
+#include "ledger/bitcoin/rpc/outputs.h"
 
 namespace asterism::bitcoin::rpc {
 namespace {
@@ -70,6 +71,8 @@ Outcome<Json> get_info(const Call& call) {
 Outcome<Json> get_all(const Call& call) {
   TRY(const bool is_verbose, call.params.flag_or(0, false));
   TRY(const bool with_sequence, call.params.flag_or(1, false));
+  if (is_verbose && with_sequence)
+    return refuse(Code::parameter, "Verbose results cannot contain mempool sequence values.");
   const Pool& pool = call.chain().pool();
   std::set<Hash> all;
   for (const auto& [id, _] : pool.entries()) all.insert(id);
@@ -94,6 +97,20 @@ Outcome<Json> get_descendants(const Call& call) {
   return list(call.chain().pool(), call.chain().pool().descendants(*entry), is_verbose);
 }
 
+Outcome<Json> get_spenders(const Call& call) {
+  TRY(const array* outputs, call.params.array(0));
+  if (outputs->empty()) return refuse(Code::parameter, "Invalid parameter, outputs are missing");
+  array json;
+  for (const Json& each : *outputs) {
+    TRY(const Options members, Options::parse(&each, {"txid", "vout"}));
+    TRY(const OutPoint place, parse_out_point(members));
+    object found{{"txid", id_json(place.transaction)}, {"vout", place.index}};
+    if (const PoolEntry* spender = call.chain().pool().spender(place)) found["spendingtxid"] = id_json(spender->id);
+    json.push_back(std::move(found));
+  }
+  return json;
+}
+
 /// Blocks of regtest are mined on demand, which teaches nothing about fees: the answer is that of a node that has seen
 /// too few.
 Outcome<Json> estimate_fee(const Call& call) {
@@ -111,6 +128,7 @@ constexpr Method pool_method_table[] = {
     {.name = "getmempoolentry", .parameters = "txid", .run = get_entry},
     {.name = "getmempoolinfo", .parameters = "", .run = get_info},
     {.name = "getrawmempool", .parameters = "verbose? mempool_sequence?", .run = get_all},
+    {.name = "gettxspendingprevout", .parameters = "outputs", .run = get_spenders},
 };
 
 }  // namespace

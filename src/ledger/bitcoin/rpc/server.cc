@@ -100,12 +100,10 @@ Task<HttpResponse> Server::answer(HttpRequest request) {
   co_return HttpResponse::json(200, to_text(answers) + "\n");
 }
 
-/// Version 2.0 has either a result or an error, and no word of an error in the HTTP status.
+/// Bitcoin Core 27 answers as JSON-RPC 1.0 does, whatever version the request names.
 Task<Json> Server::answer_one(const Json& request, const std::optional<std::string>& wallet_name, int& status) {
   const auto* members = request.if_object();
   const auto member = [&](std::string_view name) { return members != nullptr ? members->if_contains(name) : nullptr; };
-  const Json* version = member("jsonrpc");
-  const bool is_second = version != nullptr && version->is_string() && version->get_string() == "2.0";
   const Json* name = member("method");
   const Json* params = member("params");
   Outcome<Json> outcome = refuse(Code::request, "Missing method");
@@ -126,11 +124,10 @@ Task<Json> Server::answer_one(const Json& request, const std::optional<std::stri
     }
   }
   object answer;
-  if (is_second) answer["jsonrpc"] = "2.0";
-  if (outcome || !is_second) answer["result"] = outcome ? std::move(*outcome) : Json();
-  if (!outcome || !is_second) answer["error"] = outcome ? Json() : Json(error_json(outcome.error()));
+  answer["result"] = outcome ? std::move(*outcome) : Json();
+  answer["error"] = outcome ? Json() : Json(error_json(outcome.error()));
   answer["id"] = member("id") != nullptr ? *member("id") : Json();
-  if (!outcome && !is_second) status = status_of(outcome.error().code);
+  if (!outcome) status = status_of(outcome.error().code);
   co_return answer;
 }
 

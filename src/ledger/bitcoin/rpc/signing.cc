@@ -8,19 +8,6 @@ namespace {
 using boost::json::array;
 using boost::json::object;
 
-Outcome<uint8_t> parse_hash_type(std::string_view text) {
-  const bool is_one = text.ends_with("|ANYONECANPAY");
-  const std::string_view outputs = text.substr(0, text.find('|'));
-  const uint8_t type = outputs == "ALL" || outputs == "DEFAULT" ? sign_all
-                       : outputs == "NONE"                      ? sign_none
-                       : outputs == "SINGLE"                    ? sign_single
-                                                                : 0;
-  if (type == 0 || (outputs.size() != text.size() && !is_one)) {
-    return refuse(Code::parameter, "'{}' is not a valid sighash parameter.", text);
-  }
-  return static_cast<uint8_t>(type | (is_one ? sign_anyone_can_pay : 0));
-}
-
 Outcome<Bytes> hex_member(const object& json, std::string_view name) {
   const Json* value = json.if_contains(name);
   Bytes bytes;
@@ -65,6 +52,19 @@ Outcome<std::map<OutPoint, Output>> read_previous(const Json* previous, KeyRing&
 
 }  // namespace
 
+Outcome<uint8_t> parse_hash_type(std::string_view text) {
+  const bool is_one = text.ends_with("|ANYONECANPAY");
+  const std::string_view outputs = text.substr(0, text.find('|'));
+  const uint8_t type = outputs == "ALL" || outputs == "DEFAULT" ? sign_all
+                       : outputs == "NONE"                      ? sign_none
+                       : outputs == "SINGLE"                    ? sign_single
+                                                                : 0;
+  if (type == 0 || (outputs.size() != text.size() && !is_one)) {
+    return refuse(Code::parameter, "'{}' is not a valid sighash parameter.", text);
+  }
+  return static_cast<uint8_t>(type | (is_one ? sign_anyone_can_pay : 0));
+}
+
 Outcome<Json> sign_transaction(const Call& call, Transaction transaction, KeyRing keys, const Json* previous,
                                std::string_view hash_type) {
   TRY(const uint8_t type, parse_hash_type(hash_type));
@@ -97,7 +97,7 @@ Outcome<Json> sign_transaction(const Call& call, Transaction transaction, KeyRin
                       {"vout", input.previous.index},
                       {"scriptSig", hex_json(input.script)},
                       {"sequence", input.sequence},
-                      {"error", unknown.contains(i) ? "Input not found or already spent" : to_string(error)}});
+                      {"error", unknown.contains(i) ? "Input not found or already spent" : reject_text(error)}});
   }
   object json{{"hex", hex_json(encode_transaction(transaction))}, {"complete", errors.empty()}};
   if (!errors.empty()) json["errors"] = std::move(errors);

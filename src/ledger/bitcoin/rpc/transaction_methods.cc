@@ -1,5 +1,4 @@
 #include "ledger/bitcoin/address.h"
-#include "ledger/bitcoin/descriptor.h"
 #include "ledger/bitcoin/output_form.h"
 #include "ledger/bitcoin/rpc/forms.h"
 #include "ledger/bitcoin/rpc/outputs.h"
@@ -64,7 +63,8 @@ Outcome<Json> get_transaction(const Call& call) {
 }
 
 Outcome<Json> decode_transaction(const Call& call) {
-  TRY(const Transaction transaction, call.params.transaction(0));
+  TRY(const auto form, call.params.form(1));
+  TRY(const Transaction transaction, call.params.transaction(0, form));
   object json = transaction_json(transaction);
   json.erase("hex");
   return json;
@@ -87,38 +87,9 @@ Outcome<Json> decode_script(const Call& call) {
   return json;
 }
 
-Outcome<Input> parse_input(const Json& json, uint32_t sequence) {
-  const auto* members = json.if_object();
-  const Json* id = members != nullptr ? members->if_contains("txid") : nullptr;
-  const Json* index = members != nullptr ? members->if_contains("vout") : nullptr;
-  if (id == nullptr || !id->is_string()) return refuse(Code::parameter, "Invalid parameter, missing txid key");
-  if (index == nullptr || !index->is_int64() || index->get_int64() < 0) {
-    return refuse(Code::parameter, "Invalid parameter, missing vout key");
-  }
-  TRY(const Hash transaction, parse_id(id->get_string()));
-  const Json* chosen = members->if_contains("sequence");
-  if (chosen != nullptr && chosen->is_int64()) sequence = static_cast<uint32_t>(chosen->get_int64());
-  return Input{.previous = {transaction, static_cast<uint32_t>(index->get_int64())},
-               .script = {},
-               .sequence = sequence,
-               .witness = {}};
-}
-
 Outcome<Json> create_transaction(const Call& call) {
-  TRY(const array* inputs, call.params.array(0));
-  const Json* outputs = call.params.find(1);
-  if (outputs == nullptr) return refuse(Code::parameter, "Invalid parameter, output argument must be non-null");
-  TRY(const int64_t lock_time, call.params.number_or(2, 0));
   TRY(const bool is_replaceable, call.params.flag_or(3, true));
-  if (lock_time < 0 || lock_time > UINT32_MAX)
-    return refuse(Code::parameter, "Invalid parameter, locktime out of range");
-  Transaction transaction{.inputs = {}, .outputs = {}, .lock_time = static_cast<uint32_t>(lock_time)};
-  const uint32_t sequence = is_replaceable ? sequence_final - 2 : lock_time > 0 ? sequence_final - 1 : sequence_final;
-  for (const Json& each : *inputs) {
-    TRY(Input input, parse_input(each, sequence));
-    transaction.inputs.push_back(std::move(input));
-  }
-  TRY(transaction.outputs, parse_outputs(*outputs));
+  TRY(const Transaction transaction, parse_unsigned(call.params, is_replaceable));
   return hex_json(encode_transaction(transaction));
 }
 
@@ -138,6 +109,12 @@ constexpr std::string_view too_dear = "Fee exceeds maximum configured by user (e
 Outcome<Json> send_transaction(const Call& call) {
   TRY(Transaction transaction, call.params.transaction(0));
   TRY(const int64_t rate_max, parse_fee_rate_max(call.params, 1));
+  TRY(const int64_t burnt_max,
+      call.params.find(2) != nullptr ? parse_amount(*call.params.find(2)) : Outcome<int64_t>(0));
+  for (const Output& output : transaction.outputs) {
+    if (output.script.starts_with(static_cast<char>(op_return)) && output.value > burnt_max)
+      return refuse(Code::verify, "Unspendable output exceeds maximum configured by user (maxburnamount)");
+  }
   Blockchain& chain = call.chain();
   const Hash id = txid(transaction);
   if (chain.pool().find(id) != nullptr) return id_json(id);
@@ -146,7 +123,7 @@ Outcome<Json> send_transaction(const Call& call) {
   const auto accepted = chain.accept(std::move(transaction));
   if (accepted) return id_json(id);
   const Error& error = accepted.error();
-  if (error.code == ErrorCode::already_exists) return refuse(Code::in_chain, "Transaction outputs already in utxo set");
+  if (error.code == ErrorCode::already_exists) return refuse(Code::in_chain, "Transaction already in block chain");
   return refuse(error.code == ErrorCode::not_found ? Code::verify : Code::rejected, "{}", error.message);
 }
 
@@ -169,8 +146,9 @@ Outcome<Json> test_transactions(const Call& call) {
     } else if (is_dear) {
       result["reject-reason"] = "max-fee-exceeded";
     } else {
+      const std::string& why = candidate.error().message;  // details follow the reason after a comma
       result["reject-reason"] =
-          candidate.error().code == ErrorCode::not_found ? "missing-inputs" : candidate.error().message;
+          candidate.error().code == ErrorCode::not_found ? "missing-inputs" : why.substr(0, why.find(", "));
     }
     results.push_back(std::move(result));
   }
@@ -189,49 +167,10 @@ Outcome<Json> sign_with_key(const Call& call) {
   return sign_transaction(call, std::move(transaction), std::move(keys), call.params.find(2), hash_type);
 }
 
-Outcome<Json> validate_address(const Call& call) {
-  TRY(const std::string address, call.params.text(0));
-  const auto script = script_of(address);
-  if (!script) return object{{"isvalid", false}, {"error_locations", array{}}, {"error", script.error().message}};
-  const auto program = parse_witness_program(*script);
-  object json{{"isvalid", true},
-              {"address", *address_of(*script)},
-              {"scriptPubKey", hex_json(*script)},
-              {"isscript", is_pay_to_script_hash(*script)},
-              {"iswitness", program.has_value()}};
-  if (program) {
-    json["witness_version"] = program->version;
-    json["witness_program"] = hex_json(program->program);
-  }
-  return json;
-}
-
-Outcome<Json> get_descriptor_info(const Call& call) {
-  TRY(const std::string text, call.params.text(0));
-  TRY(const Descriptor descriptor, parse_descriptor(text));
-  return object{{"descriptor", with_checksum(descriptor.text)},
-                {"checksum", descriptor_checksum(descriptor.text)},
-                {"isrange", false},
-                {"issolvable", !text.starts_with("addr") && !text.starts_with("raw")},
-                {"hasprivatekeys", descriptor.private_key.has_value()}};
-}
-
-Outcome<Json> derive_addresses(const Call& call) {
-  TRY(const std::string text, call.params.text(0));
-  TRY(const Descriptor descriptor, parse_descriptor(text, true));
-  array addresses;
-  for (const Bytes& script : descriptor.scripts) {
-    if (const auto address = address_of(script)) addresses.push_back(Json(*address));
-  }
-  return addresses;
-}
-
 constexpr Method transaction_method_table[] = {
     {.name = "createrawtransaction", .parameters = "inputs outputs locktime? replaceable?", .run = create_transaction},
     {.name = "decoderawtransaction", .parameters = "hexstring iswitness?", .run = decode_transaction},
     {.name = "decodescript", .parameters = "hexstring", .run = decode_script},
-    {.name = "deriveaddresses", .parameters = "descriptor range?", .run = derive_addresses},
-    {.name = "getdescriptorinfo", .parameters = "descriptor", .run = get_descriptor_info},
     {.name = "getrawtransaction", .parameters = "txid verbosity|verbose? blockhash?", .run = get_transaction},
     {.name = "sendrawtransaction",
      .parameters = "hexstring maxfeerate? maxburnamount?",
@@ -241,10 +180,46 @@ constexpr Method transaction_method_table[] = {
      .parameters = "hexstring privkeys prevtxs? sighashtype?",
      .run = sign_with_key},
     {.name = "testmempoolaccept", .parameters = "rawtxs maxfeerate?", .run = test_transactions},
-    {.name = "validateaddress", .parameters = "address", .run = validate_address},
 };
 
 }  // namespace
+
+Outcome<OutPoint> parse_out_point(const Options& members) {
+  if (members.find("txid") == nullptr) return refuse(Code::parameter, "Invalid parameter, missing txid key");
+  TRY(const std::string text, members.text_or("txid", ""));
+  TRY(const Hash id, parse_id(text));
+  TRY(const int64_t index, members.number_or("vout", -1));
+  if (index < 0 || index > UINT32_MAX) return refuse(Code::parameter, "Invalid parameter, missing vout key");
+  return OutPoint{id, static_cast<uint32_t>(index)};
+}
+
+Outcome<Transaction> parse_unsigned(const Params& params, bool is_replaceable) {
+  const Json* outputs = params.find(1);
+  if (outputs == nullptr) return refuse(Code::parameter, "Invalid parameter, output argument must be non-null");
+  TRY(const int64_t lock_time, params.number_or(2, 0));
+  if (lock_time < 0 || lock_time > UINT32_MAX)
+    return refuse(Code::parameter, "Invalid parameter, locktime out of range");
+  Transaction transaction{.inputs = {}, .outputs = {}, .lock_time = static_cast<uint32_t>(lock_time)};
+  TRY(transaction.outputs, parse_outputs(*outputs));
+  if (params.find(0) == nullptr) return transaction;
+  TRY(const array* inputs, params.array(0));
+  const uint32_t usual = is_replaceable ? sequence_final - 2 : lock_time > 0 ? sequence_final - 1 : sequence_final;
+  for (const Json& each : *inputs) {
+    // Clients pass entries of listunspent as they are, so other members are allowed.
+    object own;
+    for (const char* name : {"txid", "vout", "sequence"})
+      if (const Json* value = each.is_object() ? each.get_object().if_contains(name) : nullptr) own[name] = *value;
+    const Json input(std::move(own));
+    TRY(const Options members, Options::parse(&input, {"txid", "vout", "sequence"}));
+    TRY(const OutPoint previous, parse_out_point(members));
+    TRY(const int64_t sequence, members.number_or("sequence", usual));
+    if (sequence < 0 || sequence > UINT32_MAX)
+      return refuse(Code::parameter, "Invalid parameter, sequence number is out of range");
+    transaction.inputs.push_back(
+        {.previous = previous, .script = {}, .sequence = static_cast<uint32_t>(sequence), .witness = {}});
+  }
+  return transaction;
+}
 
 Outcome<std::vector<Output>> parse_outputs(const Json& json) {
   std::vector<Output> outputs;

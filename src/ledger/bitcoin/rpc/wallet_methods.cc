@@ -15,7 +15,14 @@ Outcome<Json> create_wallet(const Call& call) {
   TRY(const std::string name, call.params.text(0));
   TRY(const std::string passphrase, call.params.text_or(3, ""));
   if (!passphrase.empty()) return refuse(Code::wallet, "wallets are not encrypted here: leave the passphrase out");
-  const auto created = call.wallets.create(name, call.random);
+  TRY(const bool has_no_keys, call.params.flag_or(1, false));
+  TRY(const bool is_blank, call.params.flag_or(2, false));
+  TRY(std::ignore, call.params.unset(4, "avoid_reuse"));
+  TRY(const bool has_descriptors, call.params.flag_or(5, true));
+  if (!has_descriptors) return refuse(Code::wallet, "legacy wallets are not supported: set descriptors to true");
+  TRY(std::ignore, call.params.unset(7, "external_signer"));
+  using enum Wallet::Keys;
+  const auto created = call.wallets.create(name, call.random, has_no_keys ? none : is_blank ? imported : own);
   if (!created) return refuse(Code::wallet, "{}", created.error().message);
   return object{{"name", name}};
 }
@@ -78,7 +85,8 @@ Outcome<Json> get_wallet_info(const Call& call) {
                 {"txcount", wallet->history().size()},
                 {"keypoolsize", 1},
                 {"paytxfee", amount(0)},
-                {"private_keys_enabled", true},
+                {"private_keys_enabled", wallet->takes_private_keys()},
+                {"blank", wallet->is_blank()},
                 {"avoid_reuse", false},
                 {"scanning", false},
                 {"descriptors", true},
@@ -96,6 +104,7 @@ Outcome<Json> get_balances(const Call& call) {
 Outcome<Json> get_balance(const Call& call) {
   TRY(const Wallet* wallet, call.wallet());
   TRY(const int64_t depth_min, call.params.number_or(1, 0));
+  TRY(std::ignore, call.params.unset(3, "avoid_reuse"));
   int64_t balance = 0;
   for (const Wallet::Coin& each : wallet->coins()) {
     const auto depth = static_cast<int64_t>(depth_of(call.chain(), each.height));
@@ -115,27 +124,30 @@ Outcome<Json> make_address(const Call& call, bool is_change) {
   TRY(const std::string type_name, call.params.text_or(is_change ? 0 : 1, "bech32"));
   const auto type = parse_address_type(type_name);
   if (!type) return refuse(Code::address, "Unknown address type '{}'", type_name);
-  TRY(const Bytes script, wallet->new_script(*type, is_change, label));
-  return Json(*address_of(script));
+  const auto script = wallet->new_script(*type, is_change, label);
+  if (!script) return refuse(Code::wallet, "{}", script.error().message);
+  return Json(*address_of(*script));
 }
 Outcome<Json> new_address(const Call& call) { return make_address(call, false); }
 Outcome<Json> new_change_address(const Call& call) { return make_address(call, true); }
 
-Outcome<Json> get_address_info(const Call& call) {
-  TRY(const Wallet* wallet, call.wallet());
-  TRY(const Bytes script, call.params.script(0));
-  const Wallet::Owned* owned = wallet->owned(script);
-  const auto program = parse_witness_program(script);
-  object json{{"address", *address_of(script)},
-              {"scriptPubKey", hex_json(script)},
-              {"ismine", owned != nullptr && owned->has_key},
-              {"solvable", owned != nullptr && owned->has_key},
-              {"iswatchonly", false},
-              {"isscript", is_pay_to_script_hash(script)},
-              {"iswitness", program.has_value()},
-              {"ischange", owned != nullptr && owned->is_change},
-              {"labels", owned != nullptr && !owned->is_change ? array{Json(owned->label)} : array{}}};
-  if (program) json["witness_version"] = program->version;
+object coin_json(const Wallet& wallet, const Wallet::Coin& unspent, int64_t depth) {
+  const Bytes& script = unspent.output.script;
+  const Wallet::Owned& owned = *wallet.owned(script);
+  const Expansion expansion = owned.expansion();
+  object json{{"txid", id_json(unspent.place.transaction)}, {"vout", unspent.place.index}};
+  if (const auto address = address_of(script)) json["address"] = *address;
+  json["label"] = owned.label;
+  if (is_pay_to_script_hash(script) && !expansion.redeem_script.empty())
+    json["redeemScript"] = hex_json(expansion.redeem_script);
+  if (!expansion.witness_script.empty()) json["witnessScript"] = hex_json(expansion.witness_script);
+  json["scriptPubKey"] = hex_json(script);
+  json["amount"] = amount(unspent.output.value);
+  json["confirmations"] = depth;
+  json["spendable"] = unspent.has_key;
+  json["solvable"] = owned.source->descriptor.is_solvable();
+  json["desc"] = expansion.scripts.size() == 1 ? with_checksum(expansion.text) : describe(script);
+  json["safe"] = depth > 0 || unspent.is_ours;
   return json;
 }
 
@@ -151,48 +163,29 @@ Outcome<Json> list_unspent(const Call& call) {
       wanted.insert(std::move(script));
     }
   }
+  TRY(const bool with_unsafe, call.params.flag_or(3, true));
+  TRY(const Options query, Options::parse(call.params.find(4), {"minimumAmount", "maximumAmount", "maximumCount",
+                                                                "minimumSumAmount", "include_immature_coinbase"}));
+  const auto amount_or = [&](const char* name, int64_t otherwise) {
+    return query.find(name) != nullptr ? parse_amount(*query.find(name)) : Outcome<int64_t>(otherwise);
+  };
+  TRY(const int64_t least, amount_or("minimumAmount", 0));
+  TRY(const int64_t most, amount_or("maximumAmount", value_max));
+  TRY(int64_t missing, amount_or("minimumSumAmount", value_max));
+  TRY(const int64_t count_max, query.number_or("maximumCount", 0));
+  TRY(const bool with_immature, query.flag_or("include_immature_coinbase", false));
   array json;
   for (const Wallet::Coin& each : wallet->coins()) {
     const auto depth = static_cast<int64_t>(depth_of(call.chain(), each.height));
-    const Bytes& script = each.output.script;
-    if (!wallet->is_mature(each) || depth < depth_min || depth > depth_max) continue;
-    if (!wanted.empty() && !wanted.contains(script)) continue;
-    object output{{"txid", id_json(each.place.transaction)}, {"vout", each.place.index}};
-    if (const auto address = address_of(script)) output["address"] = *address;
-    output["label"] = wallet->owned(script)->label;
-    output["scriptPubKey"] = hex_json(script);
-    output["amount"] = amount(each.output.value);
-    output["confirmations"] = depth;
-    output["spendable"] = output["solvable"] = each.has_key;
-    output["desc"] = describe(script);
-    output["safe"] = depth > 0 || each.is_ours;
-    json.push_back(std::move(output));
+    if (!(with_immature || wallet->is_mature(each)) || depth < depth_min || depth > depth_max) continue;
+    if (!wanted.empty() && !wanted.contains(each.output.script)) continue;
+    if (each.output.value < least || each.output.value > most || (depth == 0 && !each.is_ours && !with_unsafe))
+      continue;
+    json.push_back(coin_json(*wallet, each, depth));
+    missing -= each.output.value;
+    if (missing <= 0 || std::ssize(json) == count_max) break;
   }
   return json;
-}
-
-object import_one(Wallet& wallet, const Json& request) {
-  const auto failed = [](const RpcError& error) {
-    return object{{"success", false},
-                  {"error", object{{"code", static_cast<int>(error.code)}, {"message", error.message}}}};
-  };
-  const auto* members = request.if_object();
-  const Json* text = members != nullptr ? members->if_contains("desc") : nullptr;
-  if (text == nullptr || !text->is_string()) return failed({Code::parameter, "Descriptor not found."});
-  const auto descriptor = parse_descriptor(text->get_string(), true);
-  if (!descriptor) return failed({Code::address, descriptor.error().message});
-  const Json* label = members->if_contains("label");
-  const Status imported =
-      wallet.import(*descriptor, label != nullptr && label->is_string() ? std::string(label->get_string()) : "");
-  return imported ? object{{"success", true}} : failed(imported.error());
-}
-
-Outcome<Json> import_descriptors(const Call& call) {
-  TRY(Wallet * wallet, call.wallet());
-  TRY(const array* requests, call.params.array(0));
-  array results;
-  for (const Json& request : *requests) results.push_back(import_one(*wallet, request));
-  return results;
 }
 
 constexpr Method wallet_method_table[] = {
@@ -201,14 +194,12 @@ constexpr Method wallet_method_table[] = {
                    "external_signer?",
      .run = create_wallet,
      .changes = true},
-    {.name = "getaddressinfo", .parameters = "address", .run = get_address_info},
     {.name = "getbalance", .parameters = "dummy? minconf? include_watchonly? avoid_reuse?", .run = get_balance},
     {.name = "getbalances", .parameters = "", .run = get_balances},
     {.name = "getnewaddress", .parameters = "label? address_type?", .run = new_address, .changes = true},
     {.name = "getrawchangeaddress", .parameters = "address_type?", .run = new_change_address, .changes = true},
     {.name = "getunconfirmedbalance", .parameters = "", .run = get_pending},
     {.name = "getwalletinfo", .parameters = "", .run = get_wallet_info},
-    {.name = "importdescriptors", .parameters = "requests", .run = import_descriptors, .changes = true},
     {.name = "listunspent",
      .parameters = "minconf? maxconf? addresses? include_unsafe? query_options?",
      .run = list_unspent},
