@@ -24,7 +24,7 @@ python_test(log.members 180 log cluster tests/log/test_members.py tests/log/test
 python_test(ledger.clients 240 ledger cluster tests/ledger/test_ethereum.py)
 python_test(ledger.mined 150 ledger cluster tests/ledger/test_mined_chain.py)
 python_test(ledger.faults 120 ledger cluster tests/ledger/test_chain_faults.py tests/ledger/test_proof.py
-            tests/ledger/test_fork.py)
+            tests/ledger/test_fork.py tests/ledger/test_chain_options.py)
 python_test(files.clients 120 files cluster tests/filesystem/test_files.py)
 python_test(files.faults 150 files cluster tests/filesystem/test_file_faults.py)
 python_test(files.webhdfs 120 files cluster tests/filesystem/test_webhdfs.py)
@@ -113,6 +113,15 @@ add_test(NAME extra.btcd CONFIGURATIONS extra
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.btcd PROPERTIES TIMEOUT 300 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism" SKIP_REGULAR_EXPRESSION "[0-9] skipped")
+add_test(NAME extra.lnd CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/ledger/test_lnd.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+add_test(NAME extra.ignition CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/ledger/test_ignition.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(extra.lnd extra.ignition PROPERTIES TIMEOUT 900 LABELS extra RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}"
+                     SKIP_REGULAR_EXPRESSION "[0-9] skipped")
 add_test(NAME extra.beside_cassandra CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_beside_cassandra.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
