@@ -99,9 +99,13 @@ add_test(NAME extra.hdfs_clients CONFIGURATIONS extra
 set_tests_properties(extra.hdfs_clients PROPERTIES TIMEOUT 600 LABELS extra
                      ENVIRONMENT "ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
 add_test(NAME extra.spark CONFIGURATIONS extra
-         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/filesystem/test_spark.py
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/filesystem/test_spark.py -k "not dfsadmin"
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-set_tests_properties(extra.spark PROPERTIES TIMEOUT 600 LABELS extra RESOURCE_LOCK cluster
+# Runs where ASTERISM_HADOOP_JARS names a folder with the jar hadoop-hdfs and its dependencies.
+add_test(NAME extra.dfsadmin CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/filesystem/test_spark.py -k dfsadmin
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(extra.spark extra.dfsadmin PROPERTIES TIMEOUT 900 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism" SKIP_REGULAR_EXPRESSION "[0-9] skipped")
 add_test(NAME extra.kafka_tools CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_kafka_tools.py

@@ -33,6 +33,9 @@ std::vector<Files::Range> choose_ranges(const files::proto::Answer& opened, bool
   return {{begin, std::min(PieceStore::piece_bytes_max, offset - begin)}};
 }
 
+/// The names remember the outcome of a request, so another step for it needs another number.
+uint64_t second_try_of(uint64_t request) { return request == 0 ? 0 : ~request; }
+
 void set_ranges(files::proto::Step::Edit& edit, const std::vector<Files::Range>& ranges) {
   for (const auto& [offset, bytes] : ranges) {
     edit.add_ranges(offset);
@@ -65,11 +68,14 @@ Task<Result<Names::Entry>> ClusterFiles::edit(FileUser user, std::string path, E
   if (bytes > edit_bytes_max || edit.ranges.size() > edit_ranges_max)
     co_return fail(ErrorCode::too_large, "{}: {} bytes in {} ranges are written at once at most", path, edit_bytes_max,
                    edit_ranges_max);
+  if (edit.append && edit.ranges.size() != 1)
+    co_return fail(ErrorCode::invalid_argument, "{}: one range is appended at a time", path);
   Step step;
   step.set_path(path);
   auto& edited = *step.mutable_edit();
   set_ranges(edited, edit.ranges);
   if (edit.length) edited.set_length(*edit.length);
+  edited.set_append(edit.append && context_.member.cluster.level() >= blocks_feature_level);
   std::shared_ptr<PieceWriter> piece;
   if (bytes > Names::small_bytes_max) {
     CO_TRY(piece, co_await begin_piece(0, {}));
@@ -89,13 +95,50 @@ Task<Result<Names::Entry>> ClusterFiles::edit(FileUser user, std::string path, E
   if (piece) {
     CO_TRY(*edited.mutable_piece(), co_await finish_piece(*piece, 0));
   }
-  const auto answer = co_await take(std::move(user), step);
+  auto answer = co_await take(user, step);
+  // Writers that take turns keep one another from gathering, until the entry is full.
+  if (!answer && answer.error().code == ErrorCode::too_large && !edited.data().empty())
+    answer = co_await take_in_piece(std::move(user), step);
   if (!answer) {
     drop_refused(answer.error(), step.edit().piece());
     co_return fail(answer.error());
   }
-  co_await gather(fmt::format("/.reserved/.inodes/{}", answer->entries(0).id()), *answer);
+  co_await gather(Names::path_by_id(answer->entries(0).id()), *answer);
   co_return from_proto(answer->entries(0));
+}
+
+Task<Result<ClusterFiles::Answer>> ClusterFiles::take_in_piece(FileUser user, Step step) {
+  auto& edited = *step.mutable_edit();
+  CO_TRY(const auto piece, co_await begin_piece(0, {}));
+  CO_TRY_STATUS(co_await piece->write(std::exchange(*edited.mutable_data(), {})));
+  CO_TRY(*edited.mutable_piece(), co_await finish_piece(*piece, 0));
+  user.request = second_try_of(user.request);
+  co_return co_await take(std::move(user), std::move(step));
+}
+
+Task<Status> ClusterFiles::empty_entry(FileUser user, std::string path) {
+  Question question;
+  question.set_path(path);
+  question.set_open(true);
+  CO_TRY(const Answer opened, co_await ask(std::move(user), std::move(question)));
+  std::vector<Range> ranges = choose_ranges(opened, false);
+  if (ranges.empty()) co_return Status();
+  CO_TRY(std::ignore, co_await gather_ranges(Names::path_by_id(opened.entries(0).id()), opened, std::move(ranges)));
+  co_return Status();
+}
+
+Task<Status> ClusterFiles::concatenate(FileUser user, std::string target, std::vector<std::string> sources) {
+  CO_TRY_STATUS(check_newest_steps("concatenating files"));
+  Step step;
+  step.set_path(std::move(target));
+  for (const std::string& source : sources) step.mutable_concatenate()->add_sources(source);
+  if (sources.empty()) co_return fail(ErrorCode::invalid_argument, "{}: no sources are named", step.path());
+  const Status done = co_await change(user, step);
+  if (done || done.error().code != ErrorCode::too_large) co_return done;
+  // Small files have more bytes together than one entry holds.
+  for (const std::string& source : sources) CO_TRY_STATUS(co_await empty_entry(user, source));
+  user.request = second_try_of(user.request);
+  co_return co_await change(std::move(user), std::move(step));
 }
 
 Task<void> ClusterFiles::gather(std::string path, Answer edited) {

@@ -5,6 +5,7 @@
 #include "filesystem/cluster_reader.h"
 #include "filesystem/cluster_writer.h"
 #include "filesystem/defects.h"
+#include "filesystem/lost_files.h"
 #include "runtime/io.h"
 
 namespace asterism {
@@ -268,6 +269,9 @@ Task<Status> ClusterFiles::set_attribute(FileUser user, std::string path, std::s
 // Contents.
 
 Task<Result<std::shared_ptr<FileWriter>>> ClusterFiles::create(FileUser user, std::string path, Creation creation) {
+  if (creation.block_bytes != 0 && (creation.block_bytes < block_bytes_min || creation.block_bytes > block_bytes_max))
+    co_return fail(ErrorCode::invalid_argument, "the block size has to be between {} and {} bytes, not {}",
+                   block_bytes_min, block_bytes_max, creation.block_bytes);
   const uint64_t writer = context_.random.next();
   Step step;
   step.set_path(path);
@@ -277,6 +281,7 @@ Task<Result<std::shared_ptr<FileWriter>>> ClusterFiles::create(FileUser user, st
   create.set_parents(creation.parents);
   create.set_replace(creation.replace);
   create.set_writer(writer);
+  create.set_block_bytes(creation.block_bytes);
   CO_TRY(const Answer answer, co_await take(std::move(user), std::move(step)));
   co_return std::make_shared<ClusterWriter>(*this, std::move(path), writer, from_proto(answer.entries(0)), Bytes());
 }
@@ -297,6 +302,36 @@ Task<Status> ClusterFiles::truncate(FileUser user, std::string path, uint64_t by
   step.set_path(std::move(path));
   step.mutable_truncate()->set_bytes(bytes);
   return change(std::move(user), std::move(step));
+}
+
+Status ClusterFiles::check_newest_steps(std::string_view what) const {
+  if (context_.member.cluster.level() >= blocks_feature_level) return {};
+  return fail(ErrorCode::unsupported, "{} is possible when all nodes run this version", what);
+}
+
+Task<Result<bool>> ClusterFiles::is_written(FileUser user, std::string path) {
+  Question question;
+  question.set_path(std::move(path));
+  question.set_is_written(true);
+  CO_TRY(const Answer answer, co_await ask(std::move(user), std::move(question)));
+  co_return answer.entries(0).has_writer();
+}
+
+Task<Status> ClusterFiles::end_lease(FileUser user, std::string path) {
+  CO_TRY_STATUS(check_newest_steps("recovering a lease"));
+  Step step;
+  step.set_path(std::move(path));
+  step.mutable_end_lease();
+  co_return co_await change(std::move(user), std::move(step));
+}
+
+Task<Result<std::vector<Files::Written>>> ClusterFiles::list_written(FileUser user, uint64_t after) {
+  Question question;
+  question.set_written_after(after);
+  CO_TRY(const Answer answer, co_await ask(std::move(user), std::move(question)));
+  std::vector<Written> written;
+  for (const auto& entry : answer.entries()) written.push_back({entry.id(), entry.writer(), entry.name()});
+  co_return written;
 }
 
 std::vector<NodeId> ClusterFiles::choose_nodes(size_t copies, size_t needed, const std::vector<NodeId>& avoided) {
@@ -361,15 +396,27 @@ Task<void> ClusterFiles::forget_copy(uint64_t piece) {
     (void)co_await asterism::remove(context_.disk, PieceStore::aside_path(piece));
 }
 
-Task<Files::Space> ClusterFiles::space() {
-  Space all;
+Task<std::map<NodeId, Files::Space>> ClusterFiles::spaces() {
+  std::map<NodeId, Space> all;
   for (const auto& [node, info] : std::map(context_.member.cluster.nodes())) {
-    const auto one = co_await pieces_.space(node);
-    if (!one) continue;
-    all.used_bytes += one->used_bytes;
-    all.free_bytes += one->free_bytes;
+    if (node != context_.self && !context_.member.liveness.up(node)) continue;
+    if (const auto one = co_await pieces_.space(node)) all[node] = {one->used_bytes, one->free_bytes};
   }
   co_return all;
+}
+
+Task<Files::Space> ClusterFiles::space() {
+  Space all;
+  for (const auto& [node, one] : co_await spaces()) {
+    all.used_bytes += one.used_bytes;
+    all.free_bytes += one.free_bytes;
+  }
+  co_return all;
+}
+
+Task<Result<Files::Damage>> ClusterFiles::damage() {
+  CO_TRY(const LostPieces lost, co_await find_lost_pieces(*this));
+  co_return Damage{.lacking_copies = lost.missing_copies, .lost = lost.pieces.size()};
 }
 
 Task<void> ClusterFiles::renew_leases() {

@@ -34,6 +34,10 @@ class ClusterFiles final : public Files {
   Task<Result<std::shared_ptr<FileWriter>>> create(FileUser user, std::string path, Creation creation) override;
   Task<Result<std::shared_ptr<FileWriter>>> append(FileUser user, std::string path) override;
   Task<Status> truncate(FileUser user, std::string path, uint64_t bytes) override;
+  Task<Status> concatenate(FileUser user, std::string target, std::vector<std::string> sources) override;
+  Task<Result<bool>> is_written(FileUser user, std::string path) override;
+  Task<Status> end_lease(FileUser user, std::string path) override;
+  Task<Result<std::vector<Written>>> list_written(FileUser user, uint64_t after) override;
   Task<Result<Names::Entry>> edit(FileUser user, std::string path, Edit edit,
                                   std::function<Task<Result<Bytes>>()> next) override;
   Task<Result<Names::Entry>> make(FileUser user, std::string path, New made) override;
@@ -50,7 +54,9 @@ class ClusterFiles final : public Files {
                          std::optional<uint64_t> bytes_max) override;
   Task<Status> set_attribute(FileUser user, std::string path, std::string name, std::optional<Bytes> value) override;
   Task<Result<Bytes>> read_piece(uint64_t piece, uint64_t offset, size_t size) override;
+  Task<std::map<NodeId, Space>> spaces() override;
   Task<Space> space() override;
+  Task<Result<Damage>> damage() override;
   std::chrono::minutes trash_kept() const override { return trash_time(context_.settings); }
 
   // For its writers.
@@ -80,6 +86,12 @@ class ClusterFiles final : public Files {
   Task<Status> change(FileUser user, Step step);
   /// As the names know it.
   Task<Result<Names::Quota>> ask_quota(FileUser user, std::string path);
+  /// Errors: unsupported, naming `what`, while a member does not know the steps of Names::blocks_format.
+  Status check_newest_steps(std::string_view what) const;
+  /// Takes an edit whose bytes are in the step, with these bytes in a piece instead.
+  Task<Result<Answer>> take_in_piece(FileUser user, Step step);
+  /// Moves the bytes that lie in the file's entry into a piece.
+  Task<Status> empty_entry(FileUser user, std::string path);
   /// Puts contents that lie scattered together. Nothing happens where they change meanwhile.
   Task<void> gather(std::string path, Answer edited);
   Task<Result<Answer>> gather_ranges(const std::string& path, const Answer& opened, std::vector<Range> ranges);

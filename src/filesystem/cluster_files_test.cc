@@ -120,7 +120,6 @@ TEST(ClusterFiles, FrequentSyncsLeaveNoExtraPieces) {
   ASSERT_TRUE(writer);
   cluster.expect(1, "/log", content);
   ASSERT_TRUE(cluster.run(0, (*writer)->close()));
-  EXPECT_EQ(cluster.parts(0, "/log").size(), 2u);
   cluster.simulation.run_for(3 * Upkeep::kept_for_readers);
   EXPECT_EQ(cluster.run(1, cluster.files(1).pieces().store().list(0))->size(), 2u);
   cluster.expect(2, "/log", content);
@@ -371,6 +370,82 @@ TEST(ClusterFiles, RemovedFilesGiveTheirSpaceBack) {
   cluster.simulation.run_for(2 * Upkeep::kept_for_readers);
   for (size_t i = 0; i < 3; ++i)
     EXPECT_EQ(cluster.run(i, cluster.files(i).pieces().store().size_of(piece)).error().code, ErrorCode::not_found);
+}
+
+TEST(ClusterFiles, AReaderKeepsThePiecesOfARemovedFile) {
+  Cluster cluster(3);
+  const Bytes content = some_bytes(500'000, 1);
+  ASSERT_TRUE(cluster.run(0, Cluster::write(cluster.files(0), "/f", content)));
+  auto reader = cluster.run(2, cluster.files(2).open(ann, "/f"));
+  const uint64_t piece = (*reader)->parts().front().piece;
+  ASSERT_TRUE(cluster.run(1, cluster.files(1).remove(ann, "/f", false)));
+  cluster.simulation.run_for(3 * Upkeep::kept_for_readers);
+  EXPECT_TRUE(cluster.run(2, (*reader)->read(0, content.size())) == content);
+  reader->reset();
+  cluster.simulation.run_for(3 * Upkeep::kept_for_readers);
+  EXPECT_FALSE(cluster.run(0, cluster.files(0).read_piece(piece, 0, 1)));
+}
+
+TEST(ClusterFiles, FullDisksRefuseContentsAndStillRemoveFiles) {
+  Cluster cluster(3);
+  ASSERT_TRUE(cluster.run(0, Cluster::write(cluster.files(0), "/small", "text")));
+  for (size_t i = 0; i < 3; ++i) cluster.machine(i).disk().store().set_capacity(40'000'000);
+  const Bytes content = some_bytes(5'000'000, 1);
+  Status written;
+  for (int i = 0; written && i < 10; ++i)
+    written = cluster.run(0, Cluster::write(cluster.files(0), fmt::format("/d/{}", i), content));
+  ASSERT_FALSE(written);
+  EXPECT_EQ(written.error().code, ErrorCode::no_space);
+  EXPECT_TRUE(written.error().message.starts_with(Files::disk_full)) << written.error().message;
+  cluster.expect(1, "/d/0", content);
+  ASSERT_TRUE(cluster.run(1, cluster.files(1).remove(ann, "/d", true)));
+  cluster.simulation.run_for(3 * Upkeep::kept_for_readers);
+  EXPECT_TRUE(cluster.run(0, Cluster::write(cluster.files(0), "/again", content)));
+}
+
+TEST(ClusterFiles, AppendingEditsOfSeveralNodesAllStay) {
+  Cluster cluster(3);
+  ASSERT_TRUE(cluster.run(0, Cluster::write(cluster.files(0), "/log", "")));
+  constexpr size_t each = 20, bytes = 60'000;
+  size_t done = 0;
+  for (size_t node = 0; node < 3; ++node)
+    cluster.machine(node).spawn([](ClusterFiles& files, char letter, size_t& appended) -> Task<void> {
+      for (size_t i = 0; i < each; ++i) {
+        Bytes record(bytes, letter);
+        const Files::Edit edit{.ranges = {{0, bytes}}, .length = {}, .append = true};
+        const auto next = [&]() -> Task<Result<Bytes>> { co_return std::exchange(record, {}); };
+        if (co_await files.edit(ann, "/log", edit, next)) ++appended;
+      }
+    }(cluster.files(node), static_cast<char>('a' + node), done));
+  ASSERT_TRUE(cluster.simulation.run_until([&] { return done == 3 * each; }, 60s)) << done;
+  const Bytes all = cluster.run(0, Cluster::read(cluster.files(0), "/log")).value();
+  for (const char letter : {'a', 'b', 'c'})
+    EXPECT_EQ(static_cast<size_t>(std::ranges::count(all, letter)), each * bytes);
+}
+
+TEST(ClusterFiles, ConcatenatedFilesKeepTheirBytesAndTheirQuota) {
+  Cluster cluster(3);
+  Bytes whole;
+  std::vector<std::string> sources;
+  // The small ones have more together than an entry holds.
+  for (const size_t size : {10, 200'000, 60'000, 60'000, 60'000, 60'000, 60'000, 0}) {
+    const Bytes content = some_bytes(size, sources.size());
+    sources.push_back(fmt::format("/d/{}", sources.size()));
+    ASSERT_TRUE(cluster.run(0, Cluster::write(cluster.files(0), sources.back(), content)));
+    whole += content;
+  }
+  sources.erase(sources.begin());
+  ASSERT_TRUE(cluster.run(0, Cluster::write(cluster.files(0), "/elsewhere", "text")));
+  ASSERT_TRUE(cluster.run(0, cluster.files(0).set_quota(administrator, "/d", 100, 3 * whole.size())));
+  for (const std::string wrong : {"/d/0", "/d/1", "/elsewhere", "/d", "/d/missing"})
+    EXPECT_FALSE(cluster.run(1, cluster.files(1).concatenate(ann, "/d/0", {"/d/1", wrong}))) << wrong;
+  const Status done = cluster.run(1, cluster.files(1).concatenate(ann, "/d/0", sources));
+  ASSERT_TRUE(done) << done.error().to_string();
+  cluster.simulation.run_for(3 * Upkeep::kept_for_readers);
+  cluster.expect(2, "/d/0", whole);
+  EXPECT_EQ(cluster.run(2, cluster.files(2).find(ann, "/d"))->children, 1u);
+  const auto quota = cluster.run(2, cluster.files(2).quota(ann, "/d"));
+  EXPECT_EQ(std::pair(quota->names, quota->bytes), std::pair(uint64_t{2}, uint64_t{3 * whole.size()}));
 }
 
 /// Closes the file a while after its bytes were written.

@@ -23,31 +23,36 @@ ClusterReader::ClusterReader(PieceNetwork& pieces, const files::proto::Answer& a
     extent.begin = piece.begin();
     extent.data = piece.data();
     extents_.push_back(std::move(extent));
+    if (piece.id() != 0) claims_.emplace_back(pieces_, piece.id());
     offset += piece.bytes();
   }
   make_parts();
 }
 
-/// Pieces as they are, where each is a part of the file from its beginning on. An edited file is cut evenly.
+/// Cuts the file into blocks of its block size, as HDFS has them: its checksum depends on that.
 void ClusterReader::make_parts() {
-  if (std::ranges::all_of(extents_, [](const Stored& each) { return each.piece != 0 && each.begin == 0; })) {
-    parts_.assign(extents_.begin(), extents_.end());
-    return;
-  }
+  const uint64_t block_bytes = entry_.block_size();
   for (const Stored& extent : extents_) {
     for (uint64_t at = extent.offset; at < extent.offset + extent.bytes;) {
-      const uint64_t begin = at - at % PieceStore::piece_bytes_max;
-      const uint64_t end = std::min(extent.offset + extent.bytes, begin + PieceStore::piece_bytes_max);
-      if (parts_.empty() || at == begin) parts_.push_back({.offset = at, .bytes = 0, .nodes = {}});
+      const uint64_t begin = at - at % block_bytes;
+      const uint64_t end = std::min(extent.offset + extent.bytes, begin + block_bytes);
+      const bool begins = parts_.empty() || at == begin;
+      if (begins) parts_.push_back({.offset = at, .bytes = 0, .nodes = {}});
       Part& part = parts_.back();
       part.bytes += end - at;
-      if (extent.piece != 0 && part.nodes.empty()) part.nodes = extent.nodes;
-      if (extent.piece != 0)
-        std::erase_if(part.nodes,
-                      [&](NodeId node) { return std::ranges::find(extent.nodes, node) == extent.nodes.end(); });
+      part.piece = begins && at == extent.offset && extent.begin == 0 ? extent.piece : 0;
+      if (extent.piece != 0 && (part.nodes.empty() || extent.nodes.size() < part.nodes.size()))
+        part.nodes = extent.nodes;
       at = end;
     }
   }
+}
+
+size_t ClusterReader::memory_bytes() const {
+  constexpr size_t bytes_of_each = 200;  // with its nodes and its claim
+  size_t bytes = sizeof(*this) + (extents_.size() + parts_.size()) * bytes_of_each;
+  for (const Stored& extent : extents_) bytes += extent.data.size();
+  return bytes;
 }
 
 Task<Result<Bytes>> ClusterReader::read(uint64_t offset, size_t size) {
@@ -59,9 +64,9 @@ Task<Result<Bytes>> ClusterReader::read(uint64_t offset, size_t size) {
     if (skipped >= extent->bytes) continue;
     const size_t wanted = std::min<uint64_t>(size - bytes.size(), extent->bytes - skipped);
     if (extent->piece != 0) {
-      CO_TRY(const Bytes more, co_await pieces_.read(extent->piece, extent->nodes, extent->begin + skipped, wanted));
+      CO_TRY(Bytes more, co_await pieces_.read(extent->piece, extent->nodes, extent->begin + skipped, wanted));
       if (more.size() != wanted) co_return fail(ErrorCode::corrupt, "piece {} is too short", extent->piece);
-      bytes += more;
+      bytes = bytes.empty() ? std::move(more) : std::move(bytes) + more;
     } else if (extent->data.empty()) {
       bytes.append(wanted, '\0');
     } else {

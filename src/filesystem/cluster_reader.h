@@ -16,6 +16,7 @@ class ClusterReader final : public FileReader {
 
   const Names::Entry& entry() const override { return entry_; }
   const std::vector<Part>& parts() const override { return parts_; }
+  size_t memory_bytes() const override;
   Task<Result<Bytes>> read(uint64_t offset, size_t size) override;
 
  private:
@@ -29,6 +30,7 @@ class ClusterReader final : public FileReader {
   const Names::Entry entry_;
   std::vector<Stored> extents_;
   std::vector<Part> parts_;
+  std::deque<PieceClaim> claims_;
 };
 
 }  // namespace asterism

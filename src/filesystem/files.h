@@ -2,7 +2,8 @@
 //
 // Errors of all functions that take a path are those of Names, and besides
 //   unavailable, timeout  too few nodes answer; after a timeout the change may still take effect
-//   closed                the file was removed, renamed or taken over while it was written
+//   closed                the file was removed or taken over while it was written
+//   no_space              also where disks are full: the message begins with Files::disk_full
 #pragma once
 
 #include <memory>
@@ -28,21 +29,23 @@ struct FileUser {
   static FileUser of(const Principal& login);
 };
 
-/// A file's content as it was when it was opened. It can be read for a while after the file was changed or removed.
+/// A file's content as it was when it was opened. It can still be read after the file was changed or removed.
 class FileReader {
  public:
   static constexpr size_t read_bytes_max = 1 << 20;
 
-  /// Where a part of the content lies, for clients that work beside their data.
+  /// A block of the file, and where it lies, for clients that work beside their data.
   struct Part {
     uint64_t offset = 0, bytes = 0;
     uint64_t piece = 0;         // that it is the beginning of; 0: it is read through the file, at any node
-    std::vector<NodeId> nodes;  // with copies of all of it; none where it lies with the file's name
+    std::vector<NodeId> nodes;  // of its piece with the fewest copies; none where it lies with the file's name
   };
 
   virtual ~FileReader() = default;
   virtual const Names::Entry& entry() const = 0;
   virtual const std::vector<Part>& parts() const = 0;
+  /// About how much memory the reader takes.
+  virtual size_t memory_bytes() const = 0;
   /// Up to `size` bytes, at most read_bytes_max; fewer only at the end. Checked: damaged copies are passed over.
   /// Errors: unavailable where no node that answers has a copy.
   virtual Task<Result<Bytes>> read(uint64_t offset, size_t size) = 0;
@@ -75,9 +78,20 @@ class Files {
  public:
   struct Creation {
     uint16_t mode = 0644;
-    uint8_t copies = 0;    // of pieces; 0: as many as usual
-    bool parents = false;  // makes missing directories
-    bool replace = false;  // a file that is there loses its content at once; else it is an error
+    uint8_t copies = 0;        // of pieces; 0: as many as usual
+    bool parents = false;      // makes missing directories
+    bool replace = false;      // a file that is there is removed at once, and its writer fails; else it is an error
+    uint64_t block_bytes = 0;  // block_bytes_min to block_bytes_max; 0: as usual
+  };
+  static constexpr uint64_t block_bytes_min = 512, block_bytes_max = uint64_t{4} << 30;
+  static constexpr std::string_view disk_full = "No space left on device";
+  struct Written {
+    uint64_t id = 0, writer = 0;
+    std::string path;
+  };
+  /// Counts of pieces, up to a limit each.
+  struct Damage {
+    uint64_t lacking_copies = 0, lost = 0;
   };
   struct Summary {
     uint64_t bytes = 0, files = 0, directories = 0;
@@ -96,6 +110,7 @@ class Files {
   struct Edit {
     std::vector<Range> ranges;       // ascending, apart from one another, edit_bytes_max together
     std::optional<uint64_t> length;  // of the file, before they are written; more of it is zeros
+    bool append = false;  // the only range is written at the end; at its offset while older nodes are members
   };
   static constexpr size_t edit_ranges_max = 1000;
   static constexpr uint64_t edit_bytes_max = 64 << 20;
@@ -125,6 +140,14 @@ class Files {
   virtual Task<Result<std::shared_ptr<FileWriter>>> create(FileUser user, std::string path, Creation creation) = 0;
   virtual Task<Result<std::shared_ptr<FileWriter>>> append(FileUser user, std::string path) = 0;
   virtual Task<Status> truncate(FileUser user, std::string path, uint64_t bytes) = 0;
+  /// As Names::concatenate. Errors: also unsupported while older nodes are members.
+  virtual Task<Status> concatenate(FileUser user, std::string target, std::vector<std::string> sources) = 0;
+  virtual Task<Result<bool>> is_written(FileUser user, std::string path) = 0;
+  /// Takes the file from its writer, if it has one. What readers could see stays. Errors: also unsupported while older
+  /// nodes are members.
+  virtual Task<Status> end_lease(FileUser user, std::string path) = 0;
+  /// Up to Names::page_entries_max files that have a writer, by ids after `after`. For administrators.
+  virtual Task<Result<std::vector<Written>>> list_written(FileUser user, uint64_t after) = 0;
   /// Writes anywhere in a file, all at once. `next` gives the bytes of all ranges, in any portions. Completes when they
   /// outlive the loss of power everywhere. The owner may, whatever the mode says. Errors: also already_exists where
   /// a client writes the file.
@@ -151,8 +174,10 @@ class Files {
 
   /// Up to `size` bytes of a piece, wherever it lies; for protocols that read pieces by themselves.
   virtual Task<Result<Bytes>> read_piece(uint64_t piece, uint64_t offset, size_t size) = 0;
-  /// Of all nodes that answer.
+  /// Of all nodes that answer: of each, and together.
+  virtual Task<std::map<NodeId, Space>> spaces() = 0;
   virtual Task<Space> space() = 0;
+  virtual Task<Result<Damage>> damage() = 0;
   /// How long is kept what clients move to /user/NAME/.Trash. 0: there is no trash.
   virtual std::chrono::minutes trash_kept() const = 0;
 };

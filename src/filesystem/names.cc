@@ -1,3 +1,5 @@
+#include <set>
+
 #include "base/utf8.h"
 #include "filesystem/names_quota.h"
 
@@ -7,7 +9,10 @@ using namespace names;
 
 namespace {
 
-Status check_content(const Names::Content& content, BytesView path) {
+Status check_content(const Names::Content& content, BytesView path, uint64_t block_bytes = 0) {
+  if (block_bytes != 0 && content.bytes() > block_bytes * Names::blocks_max)
+    return fail(ErrorCode::too_large, "{}: a file has at most {} blocks; choose a larger block size than {}", path,
+                Names::blocks_max, block_bytes);
   if (content.data_bytes() > Names::data_bytes_max)
     return fail(ErrorCode::too_large, "{}: a content of more than {} bytes must be in pieces", path,
                 Names::data_bytes_max);
@@ -147,6 +152,74 @@ Result<Names::Entry> Names::make_file(const Caller& caller, BytesView path, uint
   return made.record.entry;
 }
 
+Result<Names::Entry> Names::replace_file(const Caller& caller, BytesView path, uint16_t mode) {
+  TRY(Walk found, walk_to(caller, path));
+  Place& old = found.last();
+  if (old.record.is_directory()) return fail(ErrorCode::invalid_argument, "{} is a directory", path);
+  if (found.is_nowhere()) return fail(ErrorCode::not_found, "{} was removed", path);
+  Place& directory = found.directory();
+  if (!may(caller, old.record.entry, writable)) return denied(caller, path, "write it");
+  if (!may(caller, directory.record.entry, writable)) return denied(caller, path, "make it in its directory");
+  TRY(const uint64_t id, next_id());
+
+  Bytes next;
+  ByteWriter(next).u64_be(id + 1);
+  directory.record.count(0, false, caller);
+  Changes changes{directory.put(), {"n", std::move(next)}};
+  Charges charges(*this);
+  TRY_STATUS(charges.add(found.quotas(), 0, 0 - old.record.entry.stored_bytes()));
+  TRY_STATUS(charges.finish(changes));
+  TRY_STATUS(unlink(changes, old, false, caller));
+  Place made{{}, Record::make(caller, Kind::file, id, mode, directory.record.entry)};
+  made.move(changes, old.named());
+  TRY_STATUS(map_.apply(changes));
+  return made.record.entry;
+}
+
+Status Names::concatenate(const Caller& caller, BytesView target, std::span<const std::string> sources) {
+  if (sources.empty() || sources.size() > concatenated_max)
+    return fail(ErrorCode::invalid_argument, "{}: 1 to {} files are concatenated at once", shown(target),
+                concatenated_max);
+  TRY(Walk found, walk_to(caller, target));
+  Place& whole = found.last();
+  Entry& entry = whole.record.entry;
+  if (entry.kind != Kind::file || found.is_nowhere())
+    return fail(ErrorCode::invalid_argument, "{} is no regular file", target);
+  if (!may(caller, entry, writable)) return denied(caller, target, "write it");
+  Place& directory = found.directory();
+
+  Changes changes;
+  Charges charges(*this);
+  std::set<uint64_t> ids{entry.id};
+  for (const std::string& path : sources) {
+    TRY(Walk source, walk_to(caller, path));
+    const Record& part = source.last().record;
+    if (part.entry.kind != Kind::file || part.entry.links != 1 || source.is_nowhere())
+      return fail(ErrorCode::invalid_argument, "{} is no regular file with one name", path);
+    if (source.directory().record.entry.id != directory.record.entry.id)
+      return fail(ErrorCode::invalid_argument, "{} is not in the directory of {}", path, target);
+    if (!ids.insert(part.entry.id).second) return fail(ErrorCode::invalid_argument, "{} is named twice", path);
+    if (!may(caller, part.entry, readable)) return denied(caller, path, "read it");
+    TRY_STATUS(check_unlink(caller, directory.record.entry, part.entry, path));
+    for (const Extent& extent : part.content.extents()) whole.record.content.append(extent);
+    TRY_STATUS(check_content(whole.record.content, target, entry.block_bytes));
+    TRY_STATUS(charges.add(source.quotas(), -1, 0 - part.entry.stored_bytes()));
+    source.last().record.content = {};  // its pieces are not released
+    TRY_STATUS(unlink(changes, source.last()));
+    directory.record.count(-1, false, caller);
+  }
+  const uint64_t before = entry.stored_bytes();
+  entry.bytes = whole.record.content.bytes();
+  TRY_STATUS(charges.resize(found, before));
+  TRY_STATUS(charges.finish(changes));
+  ++entry.version;
+  entry.modified = entry.changed = caller.now;
+  if (!caller.administrator) entry.mode &= ~set_ids;
+  changes.push_back(whole.put());
+  changes.push_back(directory.put());
+  return map_.apply(changes);
+}
+
 Result<Names::Entry> Names::link(const Caller& caller, BytesView from, BytesView to) {
   TRY(Walk source, walk(caller, from));
   if (!source.missing.empty()) return fail(ErrorCode::not_found, "{} does not exist", from);
@@ -180,9 +253,9 @@ Result<Names::Entry> Names::link(const Caller& caller, BytesView from, BytesView
 
 Status Names::write(const Caller& caller, BytesView path, const Content& content) {
   TRY(Walk walk, walk_to(caller, path));
-  TRY_STATUS(check_content(content, path));
   Place& found = walk.last();
   Entry& entry = found.record.entry;
+  TRY_STATUS(check_content(content, path, entry.block_bytes));
   if (entry.kind != Kind::file) return fail(ErrorCode::invalid_argument, "{} is no regular file", path);
   if (!may(caller, entry, writable)) return denied(caller, path, "write it");
 
@@ -315,6 +388,15 @@ Status Names::set_copies(const Caller& caller, BytesView path, uint8_t copies) {
   TRY_STATUS(charges.resize(found, before));
   TRY_STATUS(charges.finish(changes));
   return map_.apply(changes);
+}
+
+Status Names::set_block_bytes(const Caller& caller, BytesView path, uint64_t bytes) {
+  return change(caller, path, [&](Record& record) -> Status {
+    if (record.is_directory()) return fail(ErrorCode::invalid_argument, "{} is a directory", path);
+    if (!may(caller, record.entry, writable)) return denied(caller, path, "set its block size");
+    record.entry.block_bytes = bytes;
+    return check_content(record.content, path, bytes);
+  });
 }
 
 Status Names::set_times(const Caller& caller, BytesView path, WallTime modified, WallTime accessed) {

@@ -45,6 +45,10 @@ class Names {
   static constexpr uint64_t links_max = 1000;         // names of a file
   /// Of a file's pieces, where nothing else is said.
   static constexpr uint8_t usual_copies = 3;
+  /// Hadoop's clients see a file as blocks of equal size. Files without a stored size have the second one.
+  static constexpr uint64_t usual_block_bytes = 128 << 20, unstored_block_bytes = 64 << 20;
+  static constexpr uint64_t blocks_max = 32'768;    // of a file
+  static constexpr size_t concatenated_max = 1000;  // files in one step
   /// Names that a step counts at most. All replicas have to agree on it.
   static constexpr size_t counted_at_once = 2000;
   /// What messages about quotas begin with.
@@ -53,9 +57,23 @@ class Names {
   static bool is_over_quota(const Error& error) {
     return error.message.starts_with(names_quota) || error.message.starts_with(bytes_quota);
   }
+  /// Errors that Hadoop's clients tell apart from others with the same code.
+  static bool is_below_file(const Error& error) {
+    return error.code == ErrorCode::invalid_argument && error.message.ends_with("' is not a directory");
+  }
+  static bool is_directory(const Error& error) {
+    return error.code == ErrorCode::invalid_argument && error.message.ends_with(" is a directory");
+  }
+  static bool is_being_written(const Error& error) {
+    return error.code == ErrorCode::already_exists && error.message.ends_with(" is being written by another client");
+  }
   /// Of stored entries. The second one says what the first one cannot, and is used only for that. The third one is
-  /// for directories with a quota, and its steps do what older replicas would do in another way.
-  static constexpr uint8_t first_format = 1, links_format = 2, steps_format = 3;
+  /// for directories with a quota, the fourth one for files with a block size. The steps of these two do what older
+  /// replicas would do in another way.
+  static constexpr uint8_t first_format = 1, links_format = 2, steps_format = 3, blocks_format = 4;
+
+  /// The path of the entry with this id, wherever it is.
+  static std::string path_by_id(uint64_t id) { return fmt::format("/.reserved/.inodes/{}", id); }
 
   /// The user and the time of a step.
   struct Caller {
@@ -83,8 +101,10 @@ class Names {
     /// directory in it, or 1 where these were not counted.
     uint64_t links = 1;
     std::string remover{};
-    bool has_quota = false;  // of a directory
+    bool has_quota = false;    // of a directory
+    uint64_t block_bytes = 0;  // of a file; 0: none is stored
 
+    uint64_t block_size() const { return block_bytes != 0 ? block_bytes : unstored_block_bytes; }
     /// Of all copies. None of a directory.
     uint64_t stored_bytes() const { return bytes * (copies != 0 ? copies : usual_copies); }
     bool operator==(const Entry&) const = default;
@@ -125,6 +145,8 @@ class Names {
   Result<Attributes> attributes(const Caller& caller, BytesView path) const;
   /// Whether the caller has all of the rights `access`: 4 to read, 2 to write, 1 to execute or to pass.
   Status check_access(const Caller& caller, BytesView path, uint16_t access) const;
+  /// The path by which people know the entry. Errors: not_found.
+  Result<std::string> path_of(uint64_t id) const;
   /// Without limits and not counted where the directory has none.
   Result<Quota> quota(const Caller& caller, BytesView path) const;
 
@@ -134,6 +156,11 @@ class Names {
   /// The content of a symbolic link is where it leads.
   Result<Entry> make_file(const Caller& caller, BytesView path, uint16_t mode, const Content& content,
                           Kind kind = Kind::file, uint64_t device = 0);
+  /// An empty file takes the name of one that is there. Needs write permission for that file and for its directory.
+  Result<Entry> replace_file(const Caller& caller, BytesView path, uint16_t mode);
+  /// Moves the contents of the sources to the end of the target, and removes them. All are regular files in one
+  /// directory, and the sources have no other names.
+  Status concatenate(const Caller& caller, BytesView target, std::span<const std::string> sources);
   /// Gives a file another name: all of them are equal. Needs ownership, or read and write permission.
   Result<Entry> link(const Caller& caller, BytesView from, BytesView to);
   /// Replaces the content of a file.
@@ -154,6 +181,7 @@ class Names {
   /// For users with write access, as are times and attributes; times for its owner too. Errors: invalid_argument for a
   /// directory.
   Status set_copies(const Caller& caller, BytesView path, uint8_t copies);
+  Status set_block_bytes(const Caller& caller, BytesView path, uint64_t bytes);
   Status set_times(const Caller& caller, BytesView path, WallTime modified, WallTime accessed);
   /// No value removes the attribute; not_found where there is none.
   Status set_attribute(const Caller& caller, BytesView path, const std::string& name, std::optional<Bytes> value);

@@ -8,6 +8,9 @@
 
 namespace asterism {
 
+/// Entries and steps of Names::blocks_format; the steps `Concatenate` and `EndLease`, and `Edit` at the end of a file.
+inline constexpr FeatureLevel blocks_feature_level = 8;
+
 /// In whose name the nodes themselves act.
 inline const FileUser administrator = FileUser::named("root");
 
@@ -25,7 +28,8 @@ class NamesClient {
   /// Registers section and machine.
   explicit NamesClient(ServiceContext& context);
 
-  /// Once, however often a user's request comes (FileUser::request). Errors: those of Names; unavailable, timeout.
+  /// Once, however often a user's request comes (FileUser::request). Errors: those of Names; unavailable, timeout;
+  /// no_space where too many replicas have a full disk. After the last two the step may still take effect.
   Task<Result<Answer>> take(FileUser user, Step step);
   Task<Result<Answer>> ask(FileUser user, Question question);
   /// Up to `max` pieces of which the node should have copies, ascending from `from` on. Errors: unavailable, timeout.
@@ -38,6 +42,12 @@ class NamesClient {
 
  private:
   Task<Status> create(Instant deadline);
+  /// `call` is repeatable, and takes its deadline. It is given up early where full disks keep the group from answering.
+  template <class Call>
+  Task<Result<Answer>> call_unless_full(Call call, Instant deadline);
+  bool is_full() const;
+  /// Errors: no_space.
+  Task<Status> check_disks();
   Task<void> make_first_directories(Instant deadline);
   template <class Message>
   Bytes encode(const FileUser& user, Message message) const;

@@ -32,7 +32,7 @@ Names::Caller from_proto(const files::proto::Caller& caller) {
       .groups = {caller.groups().begin(), caller.groups().end()},
       .administrator = caller.administrator(),
       .now = {caller.now_us()},
-      .format = static_cast<uint8_t>(std::clamp<uint32_t>(caller.format(), Names::first_format, Names::steps_format))};
+      .format = static_cast<uint8_t>(std::clamp<uint32_t>(caller.format(), Names::first_format, Names::blocks_format))};
   return out;
 }
 
@@ -50,6 +50,7 @@ void to_proto(const Names::Entry& entry, files::proto::Entry& out) {
   out.set_copies(entry.copies);
   out.set_version(entry.version);
   out.set_device(entry.device);
+  out.set_block_bytes(entry.block_bytes);
   if (entry.links != 1) out.set_links(entry.links);
 }
 
@@ -67,7 +68,8 @@ Names::Entry from_proto(const files::proto::Entry& entry) {
           .copies = static_cast<uint8_t>(entry.copies()),
           .version = entry.version(),
           .device = entry.device(),
-          .links = entry.has_links() ? entry.links() : 1};
+          .links = entry.has_links() ? entry.links() : 1,
+          .block_bytes = entry.block_bytes()};
 }
 
 void to_proto(const Names::Quota& quota, files::proto::Quota& out) {
@@ -128,6 +130,12 @@ Result<NamesMachine::Answer> NamesMachine::take_step(const Step& step) {
       break;
     case Step::kTruncate:
       TRY_STATUS(truncate(caller, step.path(), step.truncate().bytes()));
+      break;
+    case Step::kConcatenate:
+      TRY_STATUS(concatenate(caller, step));
+      break;
+    case Step::kEndLease:
+      TRY_STATUS(recover(caller, step.path()));
       break;
     case Step::kTidy:
       TRY_STATUS(tidy(caller.now));
@@ -255,7 +263,7 @@ Status NamesMachine::tidy(WallTime now) {
   TRY_STATUS(only_status(names_.sweep(entries_swept_at_once)));
   const Names::Caller root{.user = "root", .groups = {}, .administrator = true, .now = now};
   TRY(const auto forsaken, names_.forsaken({now.us - unlinked_kept / 1us}));
-  if (forsaken) TRY_STATUS(names_.remove(root, fmt::format("/.reserved/.inodes/{}", *forsaken), false));
+  if (forsaken) TRY_STATUS(names_.remove(root, Names::path_by_id(*forsaken), false));
   std::vector<OrderedMap::Change> ended;
   TRY_STATUS(map_.scan("w", "x", [&](BytesView key, BytesView value) {
     if (static_cast<int64_t>(load_big_endian<uint64_t>(value.data() + sizeof(uint64_t))) <= now.us)
@@ -289,6 +297,17 @@ Status NamesMachine::find_lost(const Question::Lost& question, Answer& answer) c
   });
 }
 
+Status NamesMachine::list(const Names::Caller& caller, const Question& question, Answer& answer) const {
+  TRY(const Names::Page page, names_.list(caller, question.path(), question.list().after(), question.list().max()));
+  for (const auto& [name, entry] : page.entries) {
+    auto& listed = *answer.add_entries();
+    to_proto(entry, listed);
+    listed.set_name(name);
+  }
+  answer.set_more(page.more);
+  return {};
+}
+
 Status NamesMachine::open(const Names::Caller& caller, const Question& question, Answer& answer) const {
   TRY(const Names::Entry entry, names_.find(caller, question.path()));
   TRY(Names::Content content, names_.read(caller, question.path()));
@@ -317,15 +336,9 @@ Result<Bytes> NamesMachine::answer(BytesView bytes) const {
       to_proto(entry, *answer.add_entries());
       break;
     }
-    case Question::kList: {
-      TRY(const Names::Page page, names_.list(caller, path, question.list().after(), question.list().max()));
-      for (const auto& [name, entry] : page.entries) {
-        to_proto(entry, *answer.add_entries());
-        answer.mutable_entries()->rbegin()->set_name(name);
-      }
-      answer.set_more(page.more);
+    case Question::kList:
+      TRY_STATUS(list(caller, question, answer));
       break;
-    }
     case Question::kOpen:
       TRY_STATUS(open(caller, question, answer));
       break;
@@ -357,6 +370,12 @@ Result<Bytes> NamesMachine::answer(BytesView bytes) const {
     }
     case Question::kLost:
       TRY_STATUS(find_lost(question.lost(), answer));
+      break;
+    case Question::kIsWritten:
+      TRY_STATUS(find_writer(caller, path, answer));
+      break;
+    case Question::kWrittenAfter:
+      TRY_STATUS(list_written(caller, question.written_after(), answer));
       break;
     case Question::QUESTION_NOT_SET:
       return fail(ErrorCode::unsupported, "an unknown question about names");

@@ -52,6 +52,8 @@ class NamesMachine final : public raft::StoredMachine {
   Result<Answer> append(const Names::Caller& caller, const Step& step);
   Result<Answer> write(const Names::Caller& caller, const Step& step);
   Result<Answer> edit(const Names::Caller& caller, const Step& step);
+  Status concatenate(const Names::Caller& caller, const Step& step);
+  Status recover(const Names::Caller& caller, const std::string& path);
   static Result<std::vector<Names::Content::Placed>> place(const Step::Edit& edit, const std::string& path);
   Status put_place(const files::proto::Piece& piece);
   Status renew(const Names::Caller& caller, const Step& step);
@@ -62,6 +64,7 @@ class NamesMachine final : public raft::StoredMachine {
   Status tidy(WallTime now);
   Status locate(uint64_t id, files::proto::Piece& piece) const;
   Status find_lost(const files::proto::Question::Lost& question, Answer& answer) const;
+  Status list(const Names::Caller& caller, const files::proto::Question& question, Answer& answer) const;
   Status open(const Names::Caller& caller, const files::proto::Question& question, Answer& answer) const;
 
   struct Lease {
@@ -69,6 +72,8 @@ class NamesMachine final : public raft::StoredMachine {
     WallTime until;
   };
   Result<std::optional<Lease>> lease_of(uint64_t file) const;
+  Status find_writer(const Names::Caller& caller, const std::string& path, Answer& answer) const;
+  Status list_written(const Names::Caller& caller, uint64_t after, Answer& answer) const;
   /// Errors: already_exists where the file has a writer.
   Status check_unwritten(uint64_t file, std::string_view path, WallTime now) const;
   Status take_lease(uint64_t file, uint64_t writer, std::string_view path, WallTime now);

@@ -1,4 +1,6 @@
 // Changes to the contents of files, and writers' leases.
+#include <ranges>
+
 #include "filesystem/files.h"
 #include "filesystem/names_machine.h"
 
@@ -60,14 +62,19 @@ Result<NamesMachine::Answer> NamesMachine::make(const Names::Caller& caller, con
 }
 
 Result<NamesMachine::Answer> NamesMachine::create(const Names::Caller& caller, const Step& step) {
-  const std::string& path = step.path();
+  std::string path = step.path();
   const auto& wanted = step.create();
   Answer answer;
   const auto found = names_.find(caller, path);
   if (!found && found.error().code != ErrorCode::not_found) return fail(found.error());
+  const bool as_hdfs = caller.format >= Names::blocks_format;  // older replicas keep the entry of a replaced file
+  if (found && as_hdfs && !wanted.replace()) TRY_STATUS(check_unwritten(found->id, path, caller.now));
   if (found && (found->kind == Names::Kind::directory || !wanted.replace()))
     return fail(ErrorCode::already_exists, "{} exists already", path);
-  if (found) {
+  if (found && as_hdfs) {
+    TRY(const Names::Entry made, names_.replace_file(caller, path, static_cast<uint16_t>(wanted.mode())));
+    path = Names::path_by_id(made.id);  // the given one may have had the id of the replaced file
+  } else if (found) {
     TRY_STATUS(check_unwritten(found->id, path, caller.now));
     TRY_STATUS(names_.write(caller, path, {}));
   } else {
@@ -76,6 +83,8 @@ Result<NamesMachine::Answer> NamesMachine::create(const Names::Caller& caller, c
   }
   const Names::Caller owner = as_administrator(caller);
   if (wanted.copies() != 0) TRY_STATUS(names_.set_copies(owner, path, static_cast<uint8_t>(wanted.copies())));
+  if (as_hdfs && wanted.block_bytes() != 0 && wanted.block_bytes() != Names::usual_block_bytes)
+    TRY_STATUS(names_.set_block_bytes(owner, path, wanted.block_bytes()));
   TRY(const Names::Entry made, names_.find(owner, path));
   TRY_STATUS(put_lease(made.id, wanted.writer(), caller.now));
   to_proto(made, *answer.add_entries());
@@ -99,13 +108,19 @@ Result<NamesMachine::Answer> NamesMachine::append(const Names::Caller& caller, c
 }
 
 Result<NamesMachine::Answer> NamesMachine::write(const Names::Caller& caller, const Step& step) {
-  const std::string& path = step.path();
+  std::string path = step.path();
   const auto& written = step.write();
   TRY(const auto lease, lease_of(written.file()));
   if (!lease || lease->writer != written.writer())
     return fail(ErrorCode::closed, "{} was taken over by another writer, or removed", path);
   const Names::Caller writer = as_administrator(caller);
-  const auto entry = names_.find(writer, path);
+  auto entry = names_.find(writer, path);
+  if ((!entry || entry->id != written.file()) && caller.format >= Names::blocks_format) {
+    path = Names::path_by_id(written.file());  // the writer follows a renamed file
+    entry = names_.find(writer, path);
+    if (!entry || entry->links == 0)
+      return fail(ErrorCode::closed, "{} was removed or replaced while it was written", step.path());
+  }
   if (!entry || entry->id != written.file())
     return fail(ErrorCode::closed, "{} was removed or renamed while it was written", path);
 
@@ -152,7 +167,8 @@ Result<NamesMachine::Answer> NamesMachine::edit(const Names::Caller& caller, con
   Names::Caller writer = as_administrator(caller);
   TRY(Names::Content content, names_.read(writer, path));
   if (edit.has_length()) content.resize(edit.length());
-  TRY(const auto placed, place(edit, path));
+  TRY(auto placed, place(edit, path));
+  if (edit.append() && placed.size() == 1) placed.front().offset = content.bytes();
   content.write(placed);
   TRY_STATUS(names_.write(writer, path, content));
   if (edit.has_piece()) TRY_STATUS(put_place(edit.piece()));
@@ -162,6 +178,18 @@ Result<NamesMachine::Answer> NamesMachine::edit(const Names::Caller& caller, con
   answer.set_extents(static_cast<uint32_t>(content.extents().size()));
   answer.set_data_bytes(is_small(content) ? 0 : content.data_bytes());
   return answer;
+}
+
+Status NamesMachine::concatenate(const Names::Caller& caller, const Step& step) {
+  const std::vector<std::string> sources(step.concatenate().sources().begin(), step.concatenate().sources().end());
+  TRY(const Names::Entry target, names_.find(caller, step.path()));
+  TRY_STATUS(check_unwritten(target.id, step.path(), caller.now));
+  for (const std::string& path : sources | std::views::take(Names::concatenated_max)) {
+    TRY(const Names::Entry source, names_.find(caller, path));
+    TRY_STATUS(check_unwritten(source.id, path, caller.now));
+  }
+  TRY_STATUS(names_.concatenate(caller, step.path(), sources));
+  return set_copies(as_administrator(caller), step.path(), target.copies != 0 ? target.copies : Names::usual_copies);
 }
 
 /// What an edit puts where.
@@ -203,6 +231,43 @@ Result<std::optional<NamesMachine::Lease>> NamesMachine::lease_of(uint64_t file)
   lease.writer = in.u64_be();
   lease.until.us = static_cast<int64_t>(in.u64_be());
   return lease;
+}
+
+Status NamesMachine::recover(const Names::Caller& caller, const std::string& path) {
+  TRY(const Names::Entry entry, names_.find(caller, path));
+  if (entry.kind == Names::Kind::directory) return fail(ErrorCode::invalid_argument, "{} is a directory", path);
+  TRY_STATUS(names_.check_access(caller, path, 2));
+  return end_lease(entry.id);
+}
+
+Status NamesMachine::find_writer(const Names::Caller& caller, const std::string& path, Answer& answer) const {
+  TRY(const Names::Entry entry, names_.find(caller, path));
+  if (entry.kind == Names::Kind::directory) return fail(ErrorCode::invalid_argument, "{} is a directory", path);
+  TRY(const auto held, lease_of(entry.id));
+  auto& found = *answer.add_entries();
+  if (held && held->until > caller.now) found.set_writer(held->writer);
+  return {};
+}
+
+Status NamesMachine::list_written(const Names::Caller& caller, uint64_t after, Answer& answer) const {
+  if (!caller.administrator) return fail(ErrorCode::unauthorized, "only administrators list the open files");
+  std::vector<uint64_t> leased;
+  TRY_STATUS(map_.scan(lease_key(after) + '\0', "x", [&](BytesView key, BytesView) {
+    leased.push_back(load_big_endian<uint64_t>(key.data() + 1));
+    return true;
+  }));
+  for (const uint64_t file : leased) {
+    TRY(const auto held, lease_of(file));
+    const auto path = names_.path_of(file);
+    if (!path && path.error().code != ErrorCode::not_found) return fail(path.error());
+    if (!path || !held || held->until <= caller.now) continue;
+    auto& listed = *answer.add_entries();
+    listed.set_id(file);
+    listed.set_name(*path);
+    listed.set_writer(held->writer);
+    if (static_cast<size_t>(answer.entries_size()) == Names::page_entries_max) break;
+  }
+  return {};
 }
 
 Status NamesMachine::check_unwritten(uint64_t file, std::string_view path, WallTime now) const {

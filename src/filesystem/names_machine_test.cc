@@ -116,6 +116,47 @@ TEST_F(NamesMachineTest, WhoeverWritesAFileThatIsGoneHearsIt) {
   EXPECT_EQ(take("/f", write(file, 1, 7)).error().code, ErrorCode::closed);
 }
 
+TEST_F(NamesMachineTest, AReplacedFileIsAnotherOneAndItsWriterFails) {
+  format = Names::blocks_format;
+  const uint64_t file = create("/f", 1)->entries(0).id();
+  ASSERT_TRUE(take("/f", write(file, 1, 7)));
+  EXPECT_TRUE(Names::is_being_written(create("/f", 2).error()));
+  Step link, mode, replace;
+  link.mutable_link()->set_to("/g");
+  ASSERT_TRUE(take("/f", link));
+  replace.mutable_create()->set_replace(true);
+  replace.mutable_create()->set_mode(0600);
+  replace.mutable_create()->set_block_bytes(4096);
+  EXPECT_EQ(take("/f", replace, "bob").error().code, ErrorCode::unauthorized);
+  mode.set_set_mode(0666);
+  ASSERT_TRUE(take("/f", mode));
+  const auto made = take("/f", replace, "bob")->entries(0);
+  EXPECT_EQ(std::tuple(made.owner(), made.mode(), made.bytes(), made.block_bytes()),
+            std::tuple("bob", 0600u, 0u, 4096u));
+  EXPECT_EQ(open("/g")->entries(0).bytes(), 100u) << "its other name keeps it";
+  ASSERT_TRUE(take("/g", replace));
+  EXPECT_EQ(take("/f", write(file, 1, 8)).error().code, ErrorCode::closed);
+  EXPECT_EQ(machine->names().released(10)->size(), 1u);
+}
+
+TEST_F(NamesMachineTest, AWriterFollowsItsRenamedFile) {
+  format = Names::blocks_format;
+  const uint64_t file = create("/f", 1)->entries(0).id();
+  Step rename;
+  rename.mutable_rename()->set_to("/g");
+  ASSERT_TRUE(take("/f", rename));
+  ASSERT_TRUE(create("/f", 2));
+  ASSERT_TRUE(take("/f", write(file, 1, 7)));
+  EXPECT_EQ(open("/g")->entries(0).bytes(), 100u);
+  EXPECT_EQ(open("/f")->entries(0).bytes(), 0u);
+}
+
+TEST_F(NamesMachineTest, NoBlockSizeIsStoredWhileOlderNodesAreMembers) {
+  Step step;
+  step.mutable_create()->set_block_bytes(4096);
+  EXPECT_EQ(take("/f", step)->entries(0).block_bytes(), 0u);
+}
+
 TEST_F(NamesMachineTest, SmallContentsGiveWayToPieces) {
   const uint64_t file = create("/f", 1)->entries(0).id();
   Step small = write(file, 1, 0, true);

@@ -1,5 +1,7 @@
 #include "filesystem/names_records.h"
 
+#include <fmt/ranges.h>
+
 #include <charconv>
 
 #include "base/utf8.h"
@@ -42,8 +44,11 @@ Result<std::vector<BytesView>> split(BytesView path) {
 }
 
 void put_entry(ByteWriter& out, const Names::Entry& entry) {
-  const bool plain = entry.links == usual_links(entry) && !entry.has_quota;
-  out.u8(entry.has_quota ? Names::steps_format : plain ? Names::first_format : Names::links_format);
+  const bool plain = entry.links == usual_links(entry) && !entry.has_quota && entry.block_bytes == 0;
+  if (entry.block_bytes != 0)
+    out.u8(Names::blocks_format);
+  else
+    out.u8(entry.has_quota ? Names::steps_format : plain ? Names::first_format : Names::links_format);
   out.u8(static_cast<uint8_t>(entry.kind));
   out.varint(entry.id);
   out.u16_be(entry.mode);
@@ -59,6 +64,7 @@ void put_entry(ByteWriter& out, const Names::Entry& entry) {
   if (plain) return;
   out.varint(entry.links);
   if (entry.links == 0) out.sized(entry.remover);
+  if (entry.block_bytes != 0) out.varint(entry.block_bytes);
 }
 
 }  // namespace
@@ -118,7 +124,7 @@ uint64_t usual_links(const Names::Entry& entry) {
 
 Names::Entry take_entry(ByteReader& in) {
   const uint8_t format = in.u8();
-  if (format < Names::first_format || format > Names::steps_format) in.fail();
+  if (format < Names::first_format || format > Names::blocks_format) in.fail();
   Names::Entry entry;
   entry.kind = static_cast<Names::Kind>(in.u8());
   if (entry.kind < Names::Kind::directory || entry.kind > Names::Kind::block_device) in.fail();
@@ -136,6 +142,7 @@ Names::Entry take_entry(ByteReader& in) {
   entry.links = format == Names::first_format ? usual_links(entry) : in.varint();
   if (entry.links == 0) entry.remover = in.sized();
   entry.has_quota = format == Names::steps_format;
+  if (format == Names::blocks_format) entry.block_bytes = in.varint();
   return entry;
 }
 
@@ -170,6 +177,7 @@ Names::Record Names::Record::make(const Caller& caller, Kind kind, uint64_t id, 
                 .accessed = caller.now,
                 .changed = caller.now};
   made.entry.links = usual_links(made.entry);
+  if (kind == Kind::file && caller.format >= blocks_format) made.entry.block_bytes = usual_block_bytes;
   return made;
 }
 
@@ -257,6 +265,13 @@ Result<std::vector<Bytes>> Names::trace(BytesView path, Bytes place) const {
   }
   std::ranges::reverse(names);
   return names;
+}
+
+Result<std::string> Names::path_of(uint64_t id) const {
+  TRY(auto place, map_.get(key_of('i', id)));
+  if (!place || ByteReader(*place).u64_be() == nowhere_id) return fail(ErrorCode::not_found, "{} has no name", id);
+  TRY(const auto above, trace(path_by_id(id), std::move(*place)));
+  return fmt::format("/{}", fmt::join(above, "/"));
 }
 
 /// Where further names of a file are, one of each directory.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "filesystem/files.h"
 #include "runtime/io.h"
 #include "runtime/timeout.h"
 
@@ -12,6 +13,7 @@ namespace {
 constexpr size_t message_bytes = 1 << 20;
 constexpr Duration write_limit = 10s, finish_limit = 60s, read_limit = 5s, copy_limit = 120s, space_limit = 2s;
 constexpr Duration claims_limit = 10s;
+constexpr uint64_t room_at_once = 4 << 20;
 /// Keep-alive interval: nodes abandon a piece that gets no writes.
 constexpr Duration keep_every = 30s;
 /// A node that is late with a copy that is not needed at once.
@@ -40,6 +42,7 @@ void PieceNetwork::handle() {
     ByteReader in(request.payload);
     const uint64_t piece = in.varint(), offset = in.varint();
     if (in.failed()) co_return fail(ErrorCode::invalid_argument, "a malformed write of a piece");
+    CO_TRY_STATUS(co_await take_room(piece, request.payload.size()));
     if (fetching_.contains(piece)) co_return being_written(piece);
     const size_t head = request.payload.size() - in.remaining();
     request.payload.erase(0, head);
@@ -87,6 +90,26 @@ void PieceNetwork::handle() {
     for (const uint64_t piece : claimed_) ByteWriter(answer).varint(piece);
     co_return answer;
   });
+}
+
+Task<Status> PieceNetwork::take_room(uint64_t piece, size_t bytes) {
+  if (room_bytes_ < bytes) {
+    CO_TRY(const uint64_t free, co_await free_space(parts_.disk));
+    disk_bytes_ = std::max(disk_bytes_, free + std::min(used_bytes_, UINT64_MAX - free));
+    const uint64_t reserve = std::min(reserve_bytes_max, disk_bytes_ / 8);
+    room_bytes_ = std::min(free - std::min(free, reserve), std::max<uint64_t>(room_at_once, bytes));
+    if (room_bytes_ < bytes && !full_)
+      parts_.log.error("the disk is full: contents of files are refused until more than {} MiB are free",
+                       reserve >> 20);
+    if (room_bytes_ >= bytes && full_) parts_.log.info("the disk has room for contents of files again");
+    full_ = room_bytes_ < bytes;
+  }
+  if (room_bytes_ >= bytes) {
+    room_bytes_ -= bytes;
+    co_return Status();
+  }
+  if (store_.writes(piece) && !store_.is_busy(piece)) co_await store_.abandon(piece);
+  co_return fail(ErrorCode::no_space, "{}", Files::disk_full);
 }
 
 Task<Result<Bytes>> PieceNetwork::read_own(uint64_t piece, uint64_t offset, size_t size) {
@@ -137,6 +160,7 @@ Task<Result<Bytes>> PieceNetwork::fetch(uint64_t piece, const std::vector<NodeId
       co_return fail(std::move(bytes.error()));
     }
     const size_t size = bytes->size();
+    CO_TRY_STATUS(co_await take_room(piece, size));
     CO_TRY_STATUS(co_await store_.write(piece, offset, std::move(*bytes)));
     offset += size;
     if (size < message_bytes) break;
@@ -198,6 +222,9 @@ size_t PieceWriter::following() const { return static_cast<size_t>(std::ranges::
 
 Status PieceWriter::check() const {
   if (following() >= needed_) return {};
+  if (const auto full = std::ranges::count(copies_, true, &Copy::full); full > 0)
+    return fail(ErrorCode::no_space, "{}: the disk is full on {} of the {} nodes that take copies of the file",
+                Files::disk_full, full, copies_.size());
   return fail(ErrorCode::unavailable, "{} of {} nodes that take copies of a piece answer; {} are needed", following(),
               copies_.size(), needed_);
 }
@@ -275,6 +302,7 @@ Task<void> PieceWriter::send(Copy& copy) {
     const auto written = co_await network_.rpc().call(copy.node, rpc_method::piece_write, std::move(request),
                                                       executor.now() + write_limit, RpcPriority::bulk);
     copy.failed = !written;
+    copy.full = !written && written.error().code == ErrorCode::no_space;
     copy.bytes = after;
     forget_sent();
     progress_.wake_all();
@@ -283,6 +311,7 @@ Task<void> PieceWriter::send(Copy& copy) {
   const auto finished = co_await network_.rpc().call(copy.node, rpc_method::piece_finish, encode_piece(piece_),
                                                      executor.now() + finish_limit, RpcPriority::bulk);
   (finished ? copy.finished : copy.failed) = true;
+  copy.full = !finished && finished.error().code == ErrorCode::no_space;
   progress_.wake_all();
 }
 

@@ -22,6 +22,7 @@ inline constexpr RpcMethod piece_copy = 304;   // the receiver gets a copy from 
 inline constexpr RpcMethod piece_space = 305;  // bytes free and used
 inline constexpr RpcMethod piece_digests = 306;
 inline constexpr RpcMethod piece_claims = 307;  // the pieces that the receiver claims; older nodes do not know it
+inline constexpr RpcMethod names_full = 308;    // one byte: whether the receiver's disk is too full for steps of names
 
 }  // namespace rpc_method
 
@@ -38,6 +39,9 @@ class PieceNetwork {
   };
   /// Called when a copy on this node is missing, or was set aside because it is damaged.
   using OnDamage = std::function<void(uint64_t piece)>;
+
+  /// Pieces leave an eighth of the disk free, and no more than this, so that names can still be changed and removed.
+  static constexpr uint64_t reserve_bytes_max = 512 << 20;
 
   /// Registers its RPC handlers. What the parts refer to must outlive it.
   PieceNetwork(Parts parts, OnDamage on_damage);
@@ -71,18 +75,23 @@ class PieceNetwork {
   friend class PieceClaim;
   Task<Result<Bytes>> fetch(uint64_t piece, const std::vector<NodeId>& from);
   void handle();
+  /// Before so many bytes of the piece are written. Errors: no_space, and the piece is abandoned.
+  Task<Status> take_room(uint64_t piece, size_t bytes);
 
   Parts parts_;
   OnDamage on_damage_;
   PieceStore store_;
   uint64_t used_bytes_ = 0;
   bool counted_ = false;
+  uint64_t room_bytes_ = 0;  // may be written before the disk is asked again
+  uint64_t disk_bytes_ = 0;  // the most that pieces had and could have had
+  bool full_ = false;
   std::multiset<uint64_t> claimed_;
   std::set<uint64_t> fetching_;  // late messages of their writers are rejected
 };
 
-/// Protects copies that the names do not know yet: while it lives, no node removes them as strays. The code that makes
-/// copies holds it until the names have answered. Used by one core.
+/// Protects copies that the names do not know yet, or that no file has any more: while it lives, no node removes them.
+/// The code that makes copies holds it until the names have answered, a reader while it lives. Used by one core.
 class PieceClaim {
  public:
   /// The network must outlive it.
@@ -110,7 +119,7 @@ class PieceWriter {
   /// Those that were to have a copy and do not follow any more.
   std::vector<NodeId> lost() const;
 
-  /// Errors: unavailable where too few nodes follow.
+  /// Errors: unavailable where too few nodes follow, no_space where a full disk is the cause.
   Task<Status> write(Bytes bytes);
   /// Completes when `needed` nodes have what was written before the call, in memory at least.
   Task<Status> flush();
@@ -124,6 +133,7 @@ class PieceWriter {
     uint64_t next = 0;   // chunk to be sent
     uint64_t bytes = 0;  // that it has
     bool failed = false, finished = false;
+    bool full = false;  // it failed for lack of space
   };
   Task<void> send(Copy& copy);
   Bytes next_request(Copy& copy) const;

@@ -75,9 +75,17 @@ Task<void> Upkeep::forget_released() {
     released_at_ = context_.executor.now();
   }
   if (released_.empty() || context_.executor.now() - released_at_ < kept_for_readers) co_return;
+  std::vector<Names::Piece> unread = std::exchange(released_, {});
+  for (const auto& [node, info] : std::map(context_.member.cluster.nodes())) {
+    if (node != context_.self && !context_.member.liveness.up(node)) continue;
+    if (const auto claimed = co_await pieces_.claims(node))
+      std::erase_if(unread, [&](const Names::Piece& piece) { return claimed->contains(piece.id); });
+  }
+  machine = names_.led();
+  if (machine == nullptr || unread.empty()) co_return;
   std::map<NodeId, std::vector<uint64_t>> by_node;
   Step step;
-  for (const Names::Piece& piece : std::exchange(released_, {})) {
+  for (const Names::Piece& piece : unread) {
     step.mutable_forget()->add_pieces()->set_id(piece.id);
     if (const auto place = machine->places().find(piece.id); place && *place)
       for (const NodeId node : (*place)->nodes) by_node[node].push_back(piece.id);

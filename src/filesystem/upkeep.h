@@ -14,7 +14,7 @@ class Upkeep {
   static constexpr Duration absence_max = std::chrono::minutes(5);
   /// Copies are made one after the other, at this rate on average.
   static constexpr uint64_t copy_bytes_per_s = 50'000'000;
-  /// Pieces that no file has can still be read for so long at least.
+  /// Pieces that no file has can still be read for so long at least, and while a reader claims them.
   static constexpr Duration kept_for_readers = 60s;
   /// Each node compares its disk with what it should have.
   static constexpr Duration inventory_every = std::chrono::hours(1);

@@ -6,6 +6,7 @@ import subprocess
 import threading
 
 import pytest
+import requests
 
 from cluster import command, resident_mb
 from hdfs_clients import hdfs_cli
@@ -125,6 +126,66 @@ def test_pages_from_elsewhere_are_refused(cluster):
     curl("-X", "OPTIONS", "-H", "Origin: http://elsewhere.example", "-H", "Access-Control-Request-Method: PUT", there,
          status=403)
     curl("-H", "Host: node1.example", there)
+
+
+def test_browsers_read_by_the_names_of_nodes_and_node_js_by_any(cluster):
+    there = url(cluster, 0, "/", op="LISTSTATUS")
+    browser = ("-H", f"Host: {cluster.nodes[1]['name']}:9870", "-H", "Accept-Language: en")
+    curl(*browser, there)
+    curl(*browser, "-H", "Origin: http://elsewhere.example", there, status=403)
+    curl(*browser, "-X", "PUT", url(cluster, 0, "/made", op="MKDIRS"), status=403)
+    fetch = ("-H", "Host: node1.example.org:9870", "-H", "Accept-Language: *", "-H", "Sec-Fetch-Mode: cors")
+    curl(*fetch, there)
+    curl(*fetch, "-H", "Sec-Fetch-Site: same-origin", there, status=403)
+
+
+def test_libraries_are_redirected_for_reading(cluster):
+    curl("-X", "PUT", "--data-binary", "text", url(cluster, 0, "/read", op="CREATE"), status=201)
+    for op in ("OPEN", "GETFILECHECKSUM"):
+        first = requests.get(url(cluster, 1, "/read", op=op), allow_redirects=False)
+        assert first.status_code == 307
+        told = json.loads(curl(url(cluster, 1, "/read", op=op, noredirect="true")))["Location"]
+        for location in (first.headers["Location"], told):
+            assert requests.get(location, allow_redirects=False).content == curl(url(cluster, 1, "/read", op=op))
+        curl(url(cluster, 1, "/missing", op=op, noredirect="true"), status=404)
+
+
+def test_parameters_are_honoured_or_refused(cluster, content):
+    def ask(path, method="GET", body=b"", user="ada", **query):
+        answer = requests.request(method, url(cluster, 1, "/flags" + path, user_name=user, **query), data=body)
+        found = answer.json() if answer.content else None
+        return found if answer.ok else found["RemoteException"]["exception"]
+
+    assert ask("", "PUT", op="MKDIRS", permission=777) == {"boolean": True}
+    assert ask("/f", "PUT", b"one", op="CREATE", permission=666) is None
+    assert ask("/f", "PUT", op="CREATE", createflag="create") == "FileAlreadyExistsException"
+    assert ask("/f", "PUT", b"two", op="CREATE", createflag="create,append") is None
+    assert curl(url(cluster, 0, "/flags/f", op="OPEN")) == b"onetwo"
+    for flag, outcome in (("REPLACE", "IOException"), ("CREATE", None), ("CREATE", "IOException"), ("replace", None)):
+        assert ask("/f", "PUT", op="SETXATTR", flag=flag, **{"xattr.name": "user.a", "xattr.value": "b"}) == outcome
+    for wrong in ({"createflag": "create,maybe"}, {"blocksize": 7}, {"overwirte": "true"}):
+        assert ask("/new", "PUT", op="CREATE", **wrong) == "IllegalArgumentException"
+    assert ask("/f/x", "PUT", op="CREATE") == "ParentNotDirectoryException"
+    assert ask("/f/x", op="GETFILESTATUS") == ask("", op="OPEN") == "FileNotFoundException"
+
+    assert ask("/f", "PUT", content.read_bytes(), "eve", op="CREATE", createflag="create,overwrite", blocksize=1 << 20) is None
+    found = ask("/f", op="GETFILELINKSTATUS")["FileStatus"]
+    assert (found["owner"], found["permission"], found["blockSize"]) == ("eve", "644", 1 << 20)
+    assert ask("/f", op="GETXATTRS") == {"XAttrs": []}
+    blocks = ask("/f", op="GET_BLOCK_LOCATIONS")["LocatedBlocks"]["locatedBlocks"]
+    assert [(block["startOffset"], len(block["locations"])) for block in blocks] == [(k << 20, 3) for k in range(3)]
+    checksum = ask("/f", op="GETFILECHECKSUM")["FileChecksum"]
+    assert checksum["algorithm"] == "MD5-of-2048MD5-of-512CRC32C"
+    native = hdfs_cli(f"{cluster.nodes[0]['address']}:{cluster.nodes[0]['hdfs']}")
+    assert checksum["bytes"].endswith(native("checksum", "/flags/f").split()[0])
+    assert ask("/f", op="GETACLSTATUS")["AclStatus"]["owner"] == "eve"
+    assert ask("/f", op="GETSTORAGEPOLICY")["BlockStoragePolicy"]["name"] == "HOT"
+
+    assert ask("/12:00", "PUT", op="CREATE") is None
+    assert native("ls", "/flags").split() == ["12:00", "f"]
+    listed = json.loads(curl("-A", "Java/17", url(cluster, 0, "/flags", op="LISTSTATUS")))["FileStatuses"]["FileStatus"]
+    assert listed[0]["pathSuffix"] == "12(colon)00"
+    curl("-A", "Java/17", url(cluster, 0, "/flags/12(colon)00", op="OPEN"))
 
 
 def test_fsspec(cluster):

@@ -1,5 +1,7 @@
 """Clients of HDFS's own protocol, unchanged: Debian's packages hdfs-cli and rclone, and Hadoop's, which Apache Spark
-brings (`pip install pyspark`, or its archive): `spark-submit` is on the PATH then."""
+brings (`pip install pyspark`, or its archive): `spark-submit` is on the PATH then. Where ASTERISM_HADOOP_JARS names a
+folder with Hadoop's own jars, those are used. That is needed for webhdfs:// if Spark brings Hadoop 3.5.0, whose shaded
+client lacks a class with which it reads the answers."""
 
 import os
 import pathlib
@@ -38,16 +40,22 @@ def rclone(address, folder, user="ada"):
                    "RCLONE_CONFIG_FILES_USERNAME": user})
 
 
-def java(folder):
-    """The command that runs Java with Hadoop's classes; they find their settings in `folder`."""
+def spark_jars():
     spark = shutil.which("spark-submit")
     if spark is None:
         pytest.skip("spark-submit is not on the PATH")
     home = subprocess.run(["bash", "-c", '. "$0"; echo "$SPARK_HOME"', pathlib.Path(spark).with_name("find-spark-home")],
                           env={name: value for name, value in os.environ.items() if name != "SPARK_HOME"},
                           capture_output=True, text=True, check=True).stdout.strip()
+    return f"{home}/jars"
+
+
+def java(folder, jars=None):
+    """The command that runs Java with Hadoop's classes; they find their settings in `folder`."""
+    jars = jars or os.environ.get("ASTERISM_HADOOP_JARS") or spark_jars()
     (folder / "core-site.xml").write_text("<configuration/>")
-    return ["java", "-cp", f"{folder}:{home}/jars/*"]
+    (folder / "log4j.properties").write_text("log4j.rootLogger=OFF\n")
+    return ["java", "-cp", f"{folder}:{jars}/*"]
 
 
 def hadoop(address, folder, scheme="hdfs", **environment):

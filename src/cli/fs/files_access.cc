@@ -4,6 +4,7 @@
 
 #include "cli/ask_nodes.h"
 #include "cli/open_cluster.h"
+#include "filesystem/files.h"
 
 namespace asterism {
 
@@ -26,12 +27,16 @@ std::string FilesAccess::target(const std::string& operation, const std::string&
   return target;
 }
 
-static ErrorCode code_of(int status, std::string_view exception) {
+static ErrorCode code_of(int status, std::string_view exception, std::string_view message) {
   if (status == 404) return ErrorCode::not_found;
-  if (exception == "FileAlreadyExistsException" || exception == "PathIsNotEmptyDirectoryException")
+  if (exception == "FileAlreadyExistsException" || exception == "PathIsNotEmptyDirectoryException" ||
+      exception == "AlreadyBeingCreatedException")
     return ErrorCode::already_exists;
   if (exception == "AccessControlException") return ErrorCode::unauthorized;
   if (exception == "RetriableException") return ErrorCode::unavailable;
+  if (exception == "ParentNotDirectoryException") return ErrorCode::invalid_argument;
+  if (message.starts_with(Files::disk_full) || exception.ends_with("QuotaExceededException"))
+    return ErrorCode::no_space;
   return status == 400 ? ErrorCode::invalid_argument : ErrorCode::io;
 }
 
@@ -42,8 +47,8 @@ Status check_answer(int status, BytesView body) {
   const json::value* exception = said.is_object() ? find_member(said.get_object(), "RemoteException") : nullptr;
   if (exception == nullptr || !exception->is_object())
     return fail(ErrorCode::io, "the node answered with HTTP status {}", status);
-  return fail(code_of(status, text_member(exception->get_object(), "exception")), "{}",
-              text_member(exception->get_object(), "message"));
+  const std::string message = text_member(exception->get_object(), "message");
+  return fail(code_of(status, text_member(exception->get_object(), "exception"), message), "{}", message);
 }
 
 }  // namespace asterism

@@ -1,6 +1,8 @@
 #include "filesystem/hdfs/block_transfer.h"
 
-#include "filesystem/hdfs/name_calls.h"
+#include <algorithm>
+
+#include "filesystem/hdfs/blocks.h"
 #include "runtime/io.h"
 #include "runtime/timeout.h"
 
@@ -10,6 +12,15 @@ namespace {
 
 constexpr size_t block_read_bytes = 1 << 20;
 const FileUser block_reader{.name = {}, .groups = {}, .administrator = true};
+
+/// An acknowledgement cannot say why it is negative. So Hadoop's own client goes on after a lack of space while it has
+/// been promised nothing, and hears of it at its next call: addBlock, fsync or complete. hdfs-cli would ignore that.
+bool hears_at_next_call(const OpenWrite& open) { return !open.syncs && open.client.contains("/DFSClient_"); }
+
+bool may_go_on(OpenWrite& open, const Status& done) {
+  if (!done && done.error().code == ErrorCode::no_space && !open.refused) open.refused = done.error();
+  return open.refused ? hears_at_next_call(open) : done.has_value();
+}
 
 }  // namespace
 
@@ -69,6 +80,7 @@ Task<bool> BlockTransfer::receive_block(const proto::WriteBlock& writing) {
   tasks.spawn(acknowledge(open));
   const bool whole = co_await receive_packets(writing, *open);
   while (whole && !all_acknowledged_) co_await answered_.wait();
+  if (!whole) (void)co_await open->writer->sync();  // the client may be gone: what it sent stays
   co_return whole;
 }
 
@@ -77,18 +89,21 @@ Task<bool> BlockTransfer::receive_packets(const proto::WriteBlock& writing, Open
   while (const auto packet = co_await next(take_packet)) {
     open.heard = executor_.now();
     bool good = true;
-    if (!packet->data.empty()) {
+    if (open.refused) {
+      good = hears_at_next_call(open);
+    } else if (!packet->data.empty()) {
       const uint64_t begin = open.block_begin + packet->offset, have = open.writer->bytes();
       good = is_whole(*packet, writing.checksum()) && begin <= have;
       // A client may send again what it has no acknowledgement for.
       if (good && begin + packet->data.size() > have)
-        good = (co_await open.writer->write(Bytes(packet->data.substr(have - begin)))).has_value();
+        good = may_go_on(open, co_await open.writer->write(Bytes(packet->data.substr(have - begin))));
     }
     open.syncs |= packet->sync;
     // Hadoop's client sends nothing for an hsync() right after the end of a block.
     const bool sync = packet->sync || (packet->last && open.syncs);
-    if (good && sync) good = (co_await open.writer->sync()).has_value();
-    acknowledgements_.push_back({packet->sequence, packet->last || !good, good, sync});
+    if (good && sync) good = may_go_on(open, co_await open.writer->sync());
+    acknowledgements_.push_back(
+        {packet->sequence, packet->last || !good, good, sync, packet->data.size() >= full_packet_bytes});
     packets_.wake_all();
     if (packet->last || !good) co_return true;
     if (all_acknowledged_) break;
@@ -100,20 +115,44 @@ Task<void> BlockTransfer::wait_for_last_or_synced() {
   while (!acknowledgements_.back().last && !acknowledgements_.back().synced) co_await packets_.wait();
 }
 
+Task<void> BlockTransfer::wait_for_second() {
+  while (acknowledgements_.size() < 2) co_await packets_.wait();
+}
+
+/// Does what the acknowledgement of these packets promises. `awaited`: the client may be in hflush() for one of them.
+Task<bool> BlockTransfer::make_safe(OpenWrite& open, const std::deque<Acknowledgement>& ready, bool awaited) {
+  if (!ready.back().good || open.refused) co_return ready.back().good&& hears_at_next_call(open);
+  if (open.syncs && awaited) co_return may_go_on(open, co_await open.writer->sync());
+  if (ready.back().last && open.writer->bytes() <= Names::small_bytes_max) co_return true;  // complete() stores it
+  co_return may_go_on(open, co_await open.writer->flush());
+}
+
 /// Packets are acknowledged when a majority of the copies has them, or when complete() will say so for them.
+///
+/// hflush() only waits for the acknowledgement of its last packet, after which readers have to see it. The first one in
+/// each block also calls fsync. From then on, packets for which a client may be waiting are synced: those that are not
+/// full, and a full one that no other follows.
 Task<void> BlockTransfer::acknowledge(std::shared_ptr<OpenWrite> open) {
+  const auto as_status = [](Task<void> task) -> Task<Status> {
+    co_await std::move(task);
+    co_return Status();
+  };
   while (!all_acknowledged_) {
     while (acknowledgements_.empty()) co_await packets_.wait();
-    const auto is_small = [&] { return open->writer->bytes() <= Names::small_bytes_max; };
-    if (is_small() && !acknowledgements_.back().last)
-      (void)co_await with_timeout(small_file_pause, [](BlockTransfer& self) -> Task<Status> {
-        co_await self.wait_for_last_or_synced();
-        co_return Status();
-      }(*this));
-    const auto ready = std::exchange(acknowledgements_, {});
+    const auto ends_full = [&] { return acknowledgements_.back().full && !acknowledgements_.back().last; };
+    if (open->syncs && ends_full())
+      (void)co_await with_timeout(small_file_pause, as_status(wait_for_second()));
+    else if (!open->syncs && open->writer->bytes() <= Names::small_bytes_max && !acknowledgements_.back().last)
+      (void)co_await with_timeout(small_file_pause, as_status(wait_for_last_or_synced()));
+    const bool streams = open->syncs && ends_full() && acknowledgements_.size() > 1 &&
+                         std::ranges::all_of(acknowledgements_, &Acknowledgement::full);
+    auto ready = std::exchange(acknowledgements_, {});
+    if (streams) {  // the newest one waits for its successor
+      acknowledgements_.push_back(ready.back());
+      ready.pop_back();
+    }
     const bool last = ready.back().last;
-    bool good = ready.back().good;
-    if (good && !(last && is_small())) good = (co_await open->writer->flush()).has_value();
+    const bool good = co_await make_safe(*open, ready, !streams);
     Bytes bytes;
     for (const Acknowledgement& each : ready)
       put_acknowledgement(bytes, each.sequence, good ? proto::SUCCESS : proto::ERROR);
@@ -137,11 +176,9 @@ Task<bool> BlockTransfer::refuse_token() {
 Task<Result<Bytes>> BlockTransfer::read_block(const proto::Block& block, uint64_t offset, size_t size) {
   if (block.pool() == piece_pool) co_return co_await files_.read_piece(block.id(), offset, size);
   if (file_ == nullptr) {
-    CO_TRY(file_, co_await files_.open(block_reader, block.pool()));
+    CO_TRY(file_, co_await files_.open(block_reader, Names::path_by_id(block.id())));
   }
-  if (file_->entry().id != block.id()) co_return fail(ErrorCode::not_found, "{} is another file now", block.pool());
-  const uint64_t begin = (std::max<uint64_t>(block.generation(), 1) - 1) * block_bytes_max;
-  co_return co_await file_->read(begin + offset, size);
+  co_return co_await file_->read(offset_of(block, file_->entry()) + offset, size);
 }
 
 Task<bool> BlockTransfer::send_block(const proto::ReadBlock& reading) {
@@ -176,7 +213,7 @@ Task<bool> BlockTransfer::send_block(const proto::ReadBlock& reading) {
 Task<bool> BlockTransfer::send_checksum(const proto::ChecksumBlock& wanted) {
   const proto::Block& block = wanted.header().block();
   if (!may_read(wanted.header())) co_return co_await refuse_token();
-  BlockChecksum checksum;
+  BlockChecksum checksum(wanted.options().type());
   for (uint64_t at = 0; at < block.bytes();) {
     const auto data = co_await read_block(block, at, std::min<uint64_t>(block_read_bytes, block.bytes() - at));
     if (!data || data->empty()) co_return co_await refuse(proto::ERROR, data ? "it is shorter" : data.error().message);

@@ -17,6 +17,8 @@ class BlockTransfer {
   /// A small file is kept in memory until it is complete. If the client pauses for so long in the middle, it is given
   /// to other nodes at once, so that nothing acknowledged is lost with this one.
   static constexpr Duration small_file_pause = 20ms;
+  /// Hadoop's client sends a shorter packet only when it flushes, or at the end of a block.
+  static constexpr size_t full_packet_bytes = 63 << 10;
 
   /// `tokens`: null where no login is required. Else blocks are read with a token each; a write is authorized by the
   /// block's id, which cannot be guessed.
@@ -39,11 +41,14 @@ class BlockTransfer {
     bool last = false;
     bool good = true;
     bool synced = false;
+    bool full = false;  // the packet
   };
   Task<bool> receive_block(const proto::WriteBlock& writing);
   Task<bool> receive_packets(const proto::WriteBlock& writing, OpenWrite& write);
   Task<void> acknowledge(std::shared_ptr<OpenWrite> write);
   Task<void> wait_for_last_or_synced();
+  Task<void> wait_for_second();
+  Task<bool> make_safe(OpenWrite& write, const std::deque<Acknowledgement>& ready, bool awaited);
 
   Task<Result<Bytes>> read_block(const proto::Block& block, uint64_t offset, size_t size);
   Task<bool> send_block(const proto::ReadBlock& reading);

@@ -36,9 +36,10 @@ void put_call(Bytes& out, int32_t id, const google::protobuf::MessageLite& head,
 
 Error error_of(const proto::RpcResponseHeader& header) {
   const std::string& name = header.exception();
-  const ErrorCode code = name == java::file_not_found        ? ErrorCode::not_found
-                         : name == java::file_already_exists ? ErrorCode::already_exists
-                                                             : ErrorCode::internal;
+  const ErrorCode code = name == java::file_not_found ? ErrorCode::not_found
+                         : name == java::file_already_exists || name == java::already_being_created
+                             ? ErrorCode::already_exists
+                             : ErrorCode::internal;
   return {code, fmt::format("{}: {}", name, header.message())};
 }
 

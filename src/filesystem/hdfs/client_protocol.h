@@ -52,6 +52,20 @@ using GetXattrs = Call<"getXAttrs", proto::GetXattrsRequest, proto::XattrsRespon
 using ListXattrs = Call<"listXAttrs", proto::PathRequest, proto::XattrsResponse>;
 using RemoveXattr = Call<"removeXAttr", proto::RemoveXattrRequest, proto::Empty>;
 
+// What an HDFS without ACLs, with one type of storage, and without encryption, erasure coding and snapshots answers.
+using GetAclStatus = Call<"getAclStatus", proto::PathRequest, proto::GetAclStatusResponse>;
+template <Literal name>
+using ChangeAcl = Call<name, proto::AclRequest, proto::Empty>;
+using GetStoragePolicies = Call<"getStoragePolicies", proto::Empty, proto::StoragePoliciesResponse>;
+using GetStoragePolicy = Call<"getStoragePolicy", proto::PathRequest, proto::StoragePoliciesResponse>;
+using SetStoragePolicy = Call<"setStoragePolicy", proto::SetStoragePolicyRequest, proto::Empty>;
+using UnsetStoragePolicy = Call<"unsetStoragePolicy", proto::PathRequest, proto::Empty>;
+using GetErasureCodingPolicy = Call<"getErasureCodingPolicy", proto::PathRequest, proto::Empty>;
+using GetErasureCodedStats = Call<"getFsECBlockGroupStats", proto::Empty, proto::GetErasureCodedStatsResponse>;
+/// Asks for something of which there is none: the response is empty.
+template <Literal name>
+using GetNone = Call<name, proto::Empty, proto::Empty>;
+
 // Contents.
 using Create = Call<"create", proto::CreateRequest, proto::FileStatusResponse>;
 using Append = Call<"append", proto::AppendRequest, proto::AppendResponse>;
@@ -67,6 +81,7 @@ using Complete = Call<"complete", proto::CompleteRequest, proto::ResultResponse>
 using RenewLease = Call<"renewLease", proto::ClientRequest, proto::Empty>;
 using RecoverLease = Call<"recoverLease", proto::PathAndClientRequest, proto::ResultResponse>;
 using IsFileClosed = Call<"isFileClosed", proto::PathRequest, proto::ResultResponse>;
+using ListOpenFiles = Call<"listOpenFiles", proto::ListOpenFilesRequest, proto::ListOpenFilesResponse>;
 using Truncate = Call<"truncate", proto::TruncateRequest, proto::ResultResponse>;
 using Concat = Call<"concat", proto::ConcatRequest, proto::Empty>;
 using GetBlockLocations = Call<"getBlockLocations", proto::GetBlockLocationsRequest, proto::GetBlockLocationsResponse>;
@@ -78,25 +93,29 @@ using GetQuotaUsage = Call<"getQuotaUsage", proto::PathRequest, proto::GetQuotaU
 using SetQuota = Call<"setQuota", proto::SetQuotaRequest, proto::Empty>;
 using GetPreferredBlockSize = Call<"getPreferredBlockSize", proto::PathRequest, proto::GetPreferredBlockSizeResponse>;
 using GetFsStats = Call<"getFsStats", proto::Empty, proto::GetFsStatsResponse>;
+using GetBlockStats = Call<"getFsReplicatedBlockStats", proto::Empty, proto::GetBlockStatsResponse>;
 /// The response says whether the names cannot be changed now.
 using SetSafeMode = Call<"setSafeMode", proto::SetSafeModeRequest, proto::ResultResponse>;
 using GetDatanodeReport = Call<"getDatanodeReport", proto::GetDatanodeReportRequest, proto::GetDatanodeReportResponse>;
 using GetHaServiceState = Call<"getHAServiceState", proto::Empty, proto::GetHaServiceStateResponse>;
 using Msync = Call<"msync", proto::Empty, proto::Empty>;
 /// An empty response says that there is no encryption.
-using GetDataEncryptionKey = Call<"getDataEncryptionKey", proto::Empty, proto::Empty>;
+using GetDataEncryptionKey = GetNone<"getDataEncryptionKey">;
 /// A response without a token says that none is needed.
 using GetDelegationToken =
     Call<"getDelegationToken", proto::GetDelegationTokenRequest, proto::GetDelegationTokenResponse>;
 
-using ClientCall =
-    std::variant<GetFileInfo, GetFileLinkInfo, GetLocatedFileInfo, GetListing, Mkdirs, Rename, Rename2, Delete,
-                 CheckAccess, SetPermission, SetOwner, SetTimes, SetReplication, SetXattr, GetXattrs, ListXattrs,
-                 RemoveXattr, Create, Append, AddBlock, AbandonBlock, GetAdditionalDatanode, UpdateBlockForPipeline,
-                 UpdatePipeline, Fsync, Complete, RenewLease, RecoverLease, IsFileClosed, Truncate, Concat,
-                 GetBlockLocations, GetServerDefaults, GetContentSummary, GetQuotaUsage, SetQuota,
-                 GetPreferredBlockSize, GetFsStats, SetSafeMode, GetDatanodeReport, GetHaServiceState, Msync,
-                 GetDataEncryptionKey, GetDelegationToken>;
+using ClientCall = std::variant<
+    GetFileInfo, GetFileLinkInfo, GetLocatedFileInfo, GetListing, Mkdirs, Rename, Rename2, Delete, CheckAccess,
+    SetPermission, SetOwner, SetTimes, SetReplication, SetXattr, GetXattrs, ListXattrs, RemoveXattr, Create, Append,
+    AddBlock, AbandonBlock, GetAdditionalDatanode, UpdateBlockForPipeline, UpdatePipeline, Fsync, Complete, RenewLease,
+    RecoverLease, IsFileClosed, Truncate, Concat, GetBlockLocations, GetServerDefaults, GetContentSummary,
+    GetQuotaUsage, SetQuota, GetPreferredBlockSize, GetFsStats, SetSafeMode, GetDatanodeReport, GetHaServiceState,
+    Msync, GetDataEncryptionKey, GetDelegationToken, ListOpenFiles, GetBlockStats, GetAclStatus, ChangeAcl<"setAcl">,
+    ChangeAcl<"modifyAclEntries">, ChangeAcl<"removeAclEntries">, ChangeAcl<"removeDefaultAcl">, ChangeAcl<"removeAcl">,
+    GetStoragePolicies, GetStoragePolicy, SetStoragePolicy, UnsetStoragePolicy, GetErasureCodingPolicy,
+    GetErasureCodedStats, GetNone<"getErasureCodingPolicies">, GetNone<"getEZForPath">,
+    GetNone<"getSnapshottableDirListing">, GetNone<"getSlowDatanodeReport">>;
 
 /// Errors: unsupported for a method that is not listed here; corrupt.
 Result<ClientCall> decode_call(std::string_view method, BytesView request);

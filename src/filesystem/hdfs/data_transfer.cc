@@ -75,13 +75,9 @@ void put_operation(Bytes& out, const Operation& operation) {
 }
 
 Status check_served(const Operation& operation) {
-  if (const auto* write = std::get_if<proto::WriteBlock>(&operation)) {
-    if (write->checksum().type() == proto::CHECKSUM_NONE || write->checksum().chunk_bytes() == 0)
-      return fail(ErrorCode::unsupported, "blocks are written with checksums here");
-  }
-  const auto* checksum = std::get_if<proto::ChecksumBlock>(&operation);
-  if (checksum != nullptr && checksum->options().type() != proto::ChecksumBlock::Options::MD5_OF_CRCS)
-    return fail(ErrorCode::unsupported, "the checksum of a block is the MD5 of its CRCs here");
+  const auto* write = std::get_if<proto::WriteBlock>(&operation);
+  if (write != nullptr && write->checksum().type() != proto::CHECKSUM_NONE && write->checksum().chunk_bytes() == 0)
+    return fail(ErrorCode::unsupported, "a checksum has to cover at least one byte");
   return {};
 }
 
@@ -110,6 +106,7 @@ Result<std::optional<Packet>> take_packet(BytesView& in) {
 }
 
 bool is_whole(const Packet& packet, const proto::Checksum& checksum) {
+  if (checksum.type() == proto::CHECKSUM_NONE) return packet.checksums.empty();
   const size_t bytes = checksum.chunk_bytes(), chunks = count_chunks(packet.data.size(), bytes);
   if (packet.checksums.size() != chunks * checksum_bytes) return false;
   for (size_t i = 0; i < chunks; ++i) {
@@ -161,6 +158,11 @@ Result<ReadRange> find_range(const proto::ReadBlock& read, uint64_t block_bytes)
 }
 
 void BlockChecksum::add(BytesView bytes) {
+  if (type_ == proto::ChecksumBlock::Options::COMPOSITE_CRC) {
+    last_checksum_ = crc32c(bytes, last_checksum_);
+    last_bytes_ += bytes.size();
+    return;
+  }
   while (!bytes.empty()) {
     const BytesView part = bytes.substr(0, chunk_bytes - last_bytes_);
     last_checksum_ = crc32c(part, last_checksum_);
@@ -176,13 +178,19 @@ void BlockChecksum::add(BytesView bytes) {
 void BlockChecksum::write(proto::OperationResponse::BlockChecksum& to) const {
   Bytes all = checksums_;
   if (last_bytes_ > 0) ByteWriter(all).u32_be(last_checksum_);
+  const bool composite = type_ == proto::ChecksumBlock::Options::COMPOSITE_CRC;
+  to.set_chunk_bytes(chunk_bytes);
+  to.set_chunks(composite ? count_chunks(last_bytes_, chunk_bytes) : all.size() / checksum_bytes);
+  to.set_checksum(composite ? all : md5(all));
+  to.set_type(proto::CHECKSUM_CRC32C);
+  if (composite) to.mutable_options()->set_type(type_);
+}
+
+Bytes md5(BytesView bytes) {
   unsigned char digest[EVP_MAX_MD_SIZE];
   unsigned digest_bytes = 0;
-  ASSERT(EVP_Digest(all.data(), all.size(), digest, &digest_bytes, EVP_md5(), nullptr) == 1);
-  to.set_chunk_bytes(chunk_bytes);
-  to.set_chunks(all.size() / checksum_bytes);
-  to.set_checksum(digest, digest_bytes);
-  to.set_type(proto::CHECKSUM_CRC32C);
+  ASSERT(EVP_Digest(bytes.data(), bytes.size(), digest, &digest_bytes, EVP_md5(), nullptr) == 1);
+  return {reinterpret_cast<const char*>(digest), digest_bytes};
 }
 
 void put_write_accepted(Bytes& out) { put_message(out, accepted()); }

@@ -30,7 +30,7 @@ using Operation = std::variant<proto::WriteBlock, proto::ReadBlock, proto::Check
 Result<std::optional<Operation>> take_operation(BytesView& in);
 /// What a client sends. Every required field must be set.
 void put_operation(Bytes& out, const Operation& operation);
-/// Errors: unsupported where a write has no checksums, or a block's checksum of another kind is wanted.
+/// Errors: unsupported where a write has checksums of empty chunks.
 Status check_served(const Operation& operation);
 
 struct Packet {
@@ -76,18 +76,24 @@ struct ReadRange {
 /// Errors: invalid_argument where the block, which has `block_bytes`, lacks some of them.
 Result<ReadRange> find_range(const proto::ReadBlock& read, uint64_t block_bytes);
 
-/// The checksum of a block as clients compare it: MD5 of the CRCs of its chunks. It is the same wherever chunks are.
+/// The checksum of a block as clients compare it: the MD5 of the CRCs of its chunks, or the CRC of all of it.
 class BlockChecksum {
  public:
+  using Type = proto::ChecksumBlock::Options::Type;
+  explicit BlockChecksum(Type type = proto::ChecksumBlock::Options::MD5_OF_CRCS) : type_(type) {}
+
   /// The next bytes, of any number.
   void add(BytesView bytes);
   void write(proto::OperationResponse::BlockChecksum& to) const;
 
  private:
+  Type type_;
   Bytes checksums_;  // of whole chunks
   uint32_t last_checksum_ = 0;
-  size_t last_bytes_ = 0;  // of a chunk that is not whole
+  size_t last_bytes_ = 0;  // of a chunk that is not whole; of the block, for a composite CRC
 };
+
+Bytes md5(BytesView bytes);
 
 void put_write_accepted(Bytes& out);
 void put_read_accepted(Bytes& out, const ReadRange& range);

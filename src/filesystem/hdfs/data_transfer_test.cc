@@ -73,22 +73,30 @@ TEST(DataTransfer, OtherOperationsAndVersionsAreUnsupported) {
   }
 }
 
-TEST(DataTransfer, BlocksAreWrittenWithChecksums) {
+TEST(DataTransfer, BlocksAreWrittenWithOrWithoutChecksums) {
   proto::WriteBlock write;
   for (const auto& [checksum, served] : {std::pair{ours, true},
                                          {some_checksum(proto::CHECKSUM_CRC32, 4096), true},
-                                         {some_checksum(proto::CHECKSUM_NONE), false},
+                                         {some_checksum(proto::CHECKSUM_NONE), true},
                                          {some_checksum(proto::CHECKSUM_CRC32C, 0), false}}) {
     *write.mutable_checksum() = checksum;
     EXPECT_EQ(check_served(write).has_value(), served);
   }
 }
 
-TEST(DataTransfer, OneChecksumOfBlocksIsServed) {
-  proto::ChecksumBlock checksum;
-  EXPECT_TRUE(check_served(checksum));
-  checksum.mutable_options()->set_type(proto::ChecksumBlock::Options::COMPOSITE_CRC);
-  EXPECT_FALSE(check_served(checksum));
+TEST(DataTransfer, APacketWithoutChecksumsIsWholeOnlyIfNoneWereAnnounced) {
+  const Packet packet{.checksums = {}, .data = "text"};
+  EXPECT_TRUE(is_whole(packet, some_checksum(proto::CHECKSUM_NONE, 0)));
+  EXPECT_FALSE(is_whole(packet, ours));
+}
+
+TEST(DataTransfer, ACompositeCrcIsThatOfTheWholeBlock) {
+  BlockChecksum checksum(proto::ChecksumBlock::Options::COMPOSITE_CRC);
+  for (const char* part : {"1234", "56789"}) checksum.add(part);
+  proto::OperationResponse::BlockChecksum written;
+  checksum.write(written);
+  EXPECT_EQ(to_hex(written.checksum()), "e3069283");  // the check value of CRC-32C
+  EXPECT_EQ(written.options().type(), proto::ChecksumBlock::Options::COMPOSITE_CRC);
 }
 
 TEST(DataTransfer, PacketsComeBack) {

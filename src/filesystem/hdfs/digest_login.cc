@@ -1,11 +1,9 @@
 #include "filesystem/hdfs/digest_login.h"
 
-#include <openssl/evp.h>
-
 #include <algorithm>
 #include <map>
 
-#include "base/assert.h"
+#include "filesystem/hdfs/data_transfer.h"
 #include "gateway/base64.h"
 #include "gateway/scram.h"
 
@@ -16,13 +14,6 @@ namespace {
 constexpr size_t digest_bytes_max = 4096;
 
 std::unexpected<Error> wrong_password() { return fail(ErrorCode::unauthorized, "the token's password was not proved"); }
-
-Bytes md5(BytesView text) {
-  unsigned char digest[EVP_MAX_MD_SIZE];
-  unsigned size = 0;
-  ASSERT(EVP_Digest(text.data(), text.size(), digest, &size, EVP_md5(), nullptr) == 1);
-  return Bytes(reinterpret_cast<const char*>(digest), size);
-}
 
 /// name=value and name="value", with commas between.
 std::map<std::string, std::string> parse_directives(BytesView text) {

@@ -7,6 +7,8 @@ namespace asterism::hdfs {
 namespace {
 
 std::string_view class_of(const Error& error) {
+  if (Names::is_below_file(error) || Names::is_directory(error)) return java::file_not_found;
+  if (Names::is_being_written(error)) return java::already_being_created;
   switch (error.code) {
     case ErrorCode::invalid_argument:
     case ErrorCode::too_large:

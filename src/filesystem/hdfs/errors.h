@@ -11,6 +11,7 @@ namespace asterism::hdfs {
 namespace java {
 
 inline constexpr std::string_view access_control = "org.apache.hadoop.security.AccessControlException";
+inline constexpr std::string_view acl = "org.apache.hadoop.hdfs.protocol.AclException";
 inline constexpr std::string_view already_being_created =
     "org.apache.hadoop.hdfs.protocol.AlreadyBeingCreatedException";
 inline constexpr std::string_view file_already_exists = "org.apache.hadoop.fs.FileAlreadyExistsException";

@@ -11,6 +11,8 @@ namespace {
 /// In a page of a listing that says where the files lie.
 constexpr size_t located_entries_max = 100;
 constexpr uint32_t replication_for_writers = 1;  // see set_located_block
+/// The blocks in which a client counts what it writes. They need not be those in which the file is read.
+constexpr uint64_t written_block_bytes_min = 1 << 20, written_block_bytes_max = 64 << 20;
 /// When the names do not answer for so long, safe mode is on.
 constexpr Duration safe_mode_after = 5s;
 constexpr uint64_t unchanged = UINT64_MAX, quota_unchanged = INT64_MAX;
@@ -21,6 +23,11 @@ std::unexpected<RemoteException> refuse(std::string_view java_class, std::string
 
 std::unexpected<RemoteException> not_written_here(const std::string& path) {
   return refuse(java::lease_expired, fmt::format("{} is not being written by this client through this node", path));
+}
+
+std::unexpected<RemoteException> not_stored(const Error& error) {
+  return error.code == ErrorCode::closed ? refuse(java::lease_expired, error.message)
+                                         : std::unexpected(RemoteException(error));
 }
 
 /// Clients choose their names, and another user's is none of theirs.
@@ -40,7 +47,7 @@ void set(proto::FileStatus& status, const Names::Entry& entry, const std::string
                       .modified = entry.modified,
                       .accessed = entry.accessed,
                       .replication = replication_of(entry),
-                      .block_bytes = directory ? 0 : block_bytes_max,
+                      .block_bytes = block_size_of(entry),
                       .children = static_cast<int32_t>(std::min<uint64_t>(entry.children, INT32_MAX))});
 }
 
@@ -48,7 +55,22 @@ void set(proto::FileStatus& status, const Names::Entry& entry, const std::string
 void set_for_writer(proto::FileStatus& status, const Names::Entry& entry, uint64_t block_bytes) {
   set(status, entry, "");
   status.set_replication(replication_for_writers);
-  status.set_block_bytes(std::clamp(block_bytes, block_bytes_min, block_bytes_max));
+  status.set_block_bytes(std::clamp(block_bytes, written_block_bytes_min, written_block_bytes_max));
+}
+
+proto::StoragePoliciesResponse only_policy() {
+  proto::StoragePoliciesResponse response;
+  auto& policy = *response.add_policies();
+  policy.set_id(storage_policy_id);
+  policy.set_name(std::string(storage_policy));
+  policy.mutable_creation()->add_types(proto::DISK);
+  return response;
+}
+
+proto::ResultResponse result_of(bool result) {
+  proto::ResultResponse response;
+  response.set_result(result);
+  return response;
 }
 
 constexpr std::array<std::string_view, 5> attribute_prefixes{"user.", "trusted.", "security.", "system.", "raw."};
@@ -76,7 +98,7 @@ Task<Result<proto::FileStatusResponse>> NameCalls::status_of(const Caller& calle
                                                              bool located) {
   proto::FileStatusResponse response;
   const auto entry = co_await files_.find(caller.user, path);
-  if (!entry && entry.error().code != ErrorCode::not_found) co_return fail(entry.error());
+  if (!entry && !is_missing(entry.error())) co_return fail(entry.error());
   if (!entry) co_return response;
   proto::FileStatus& status = *response.mutable_status();
   set(status, *entry, "");
@@ -104,7 +126,7 @@ NameCalls::Answer<GetListing> NameCalls::serve(const Caller& caller, const GetLi
   const std::string& path = call.request.path();
   GetListing::Response response;
   const auto entry = co_await files_.find(caller.user, path);
-  if (!entry && entry.error().code == ErrorCode::not_found) co_return response;
+  if (!entry && is_missing(entry.error())) co_return response;
   if (!entry) co_return fail(entry.error());
   auto& listing = *response.mutable_listing();
   listing.set_remaining(0);
@@ -119,8 +141,8 @@ NameCalls::Answer<GetListing> NameCalls::serve(const Caller& caller, const GetLi
                                                       located ? located_entries_max : Names::page_entries_max));
   for (const auto& [name, inner] : page.entries) {
     proto::FileStatus& status = *listing.add_entries();
-    set(status, inner, name);
-    if (located && inner.kind == Names::Kind::file)
+    set(status, inner, caller.is_hadoop ? hide_colons(name) : name);
+    if (located && inner.kind != Names::Kind::directory)
       co_await locate_all(caller, (path == "/" ? "" : path) + "/" + name, inner, *status.mutable_blocks());
   }
   listing.set_remaining(page.more ? 1 : 0);
@@ -129,31 +151,27 @@ NameCalls::Answer<GetListing> NameCalls::serve(const Caller& caller, const GetLi
 
 NameCalls::Answer<Mkdirs> NameCalls::serve(const Caller& caller, const Mkdirs& call) {
   const auto& request = call.request;
-  CO_TRY_STATUS(co_await files_.make_directory(caller.user, request.path(), mode_of(request.permission()),
-                                               request.create_parent()));
-  Mkdirs::Response response;
-  response.set_result(true);
-  co_return response;
+  const Status made = co_await files_.make_directory(caller.user, request.path(), mode_of(request.permission()),
+                                                     request.create_parent());
+  if (!made) co_return not_made(made.error());
+  co_return result_of(true);
 }
 
 NameCalls::Answer<Rename> NameCalls::serve(const Caller& caller, const Rename& call) {
-  Rename::Response response;
   CO_TRY(const bool renamed, co_await rename_into(files_, caller.user, call.request.from(), call.request.to()));
-  response.set_result(renamed);
-  co_return response;
+  co_return result_of(renamed);
 }
 
 NameCalls::Answer<Rename2> NameCalls::serve(const Caller& caller, const Rename2& call) {
   const auto& request = call.request;
-  CO_TRY_STATUS(co_await files_.rename(caller.user, request.from(), request.to(), request.overwrite()));
+  const Status renamed = co_await files_.rename(caller.user, request.from(), request.to(), request.overwrite());
+  if (!renamed) co_return not_made(renamed.error());
   co_return Rename2::Response();
 }
 
 NameCalls::Answer<Delete> NameCalls::serve(const Caller& caller, const Delete& call) {
-  Delete::Response response;
   CO_TRY(const bool removed, co_await remove(files_, caller.user, call.request.path(), call.request.recursive()));
-  response.set_result(removed);
-  co_return response;
+  co_return result_of(removed);
 }
 
 NameCalls::Answer<CheckAccess> NameCalls::serve(const Caller& caller, const CheckAccess& call) {
@@ -176,7 +194,7 @@ NameCalls::Answer<SetOwner> NameCalls::serve(const Caller& caller, const SetOwne
 NameCalls::Answer<SetTimes> NameCalls::serve(const Caller& caller, const SetTimes& call) {
   const auto time_of = [](uint64_t ms) -> std::optional<WallTime> {
     if (ms == unchanged) return std::nullopt;
-    return WallTime{static_cast<int64_t>(ms) * 1000};
+    return WallTime{std::clamp(static_cast<int64_t>(ms), INT64_MIN / 1000, INT64_MAX / 1000) * 1000};
   };
   CO_TRY_STATUS(co_await files_.set_times(caller.user, call.request.path(), time_of(call.request.modified_ms()),
                                           time_of(call.request.accessed_ms())));
@@ -193,7 +211,10 @@ NameCalls::Answer<SetReplication> NameCalls::serve(const Caller& caller, const S
 
 NameCalls::Answer<SetXattr> NameCalls::serve(const Caller& caller, const SetXattr& call) {
   const proto::Xattr& xattr = call.request.xattr();
-  CO_TRY_STATUS(co_await files_.set_attribute(caller.user, call.request.path(), attribute_name(xattr), xattr.value()));
+  const uint32_t flags = call.request.has_flags() ? call.request.flags() : proto::XATTR_CREATE | proto::XATTR_REPLACE;
+  CO_TRY_STATUS(co_await set_attribute(
+      files_, caller.user, call.request.path(), attribute_name(xattr), xattr.value(),
+      {.create = (flags & proto::XATTR_CREATE) != 0, .replace = (flags & proto::XATTR_REPLACE) != 0}));
   co_return SetXattr::Response();
 }
 
@@ -223,23 +244,73 @@ NameCalls::Answer<RemoveXattr> NameCalls::serve(const Caller& caller, const Remo
   co_return RemoveXattr::Response();
 }
 
+NameCalls::Answer<GetAclStatus> NameCalls::serve(const Caller& caller, const GetAclStatus& call) {
+  CO_TRY(const Names::Entry entry, co_await files_.find(caller.user, call.request.path()));
+  GetAclStatus::Response response;
+  auto& status = *response.mutable_status();
+  status.set_owner(entry.owner);
+  status.set_group(entry.group);
+  status.set_sticky((entry.mode & 01000) != 0);
+  status.mutable_permission()->set_mode(entry.mode);
+  co_return response;
+}
+
+NameCalls::Answer<GetStoragePolicies> NameCalls::serve(const Caller&, const GetStoragePolicies&) {
+  co_return only_policy();
+}
+
+NameCalls::Answer<GetStoragePolicy> NameCalls::serve(const Caller& caller, const GetStoragePolicy& call) {
+  CO_TRY(std::ignore, co_await files_.find(caller.user, call.request.path()));
+  co_return only_policy();
+}
+
+NameCalls::Answer<SetStoragePolicy> NameCalls::serve(const Caller& caller, const SetStoragePolicy& call) {
+  CO_TRY_STATUS(co_await set_storage_policy(files_, caller.user, call.request.path(), call.request.name()));
+  co_return proto::Empty();
+}
+
+NameCalls::Answer<UnsetStoragePolicy> NameCalls::serve(const Caller& caller, const UnsetStoragePolicy& call) {
+  CO_TRY_STATUS(co_await set_storage_policy(files_, caller.user, call.request.path(), std::string(storage_policy)));
+  co_return proto::Empty();
+}
+
+NameCalls::Answer<GetErasureCodingPolicy> NameCalls::serve(const Caller& caller, const GetErasureCodingPolicy& call) {
+  CO_TRY(std::ignore, co_await files_.find(caller.user, call.request.path()));
+  co_return proto::Empty();
+}
+
+NameCalls::Answer<GetErasureCodedStats> NameCalls::serve(const Caller&, const GetErasureCodedStats&) {
+  GetErasureCodedStats::Response response;
+  response.set_under_replicated(0);
+  response.set_corrupt(0);
+  response.set_missing(0);
+  response.set_in_future(0);
+  response.set_to_be_deleted(0);
+  co_return response;
+}
+
 // Writing.
 
 NameCalls::Answer<Create> NameCalls::serve(const Caller& caller, const Create& call) {
   const auto& request = call.request;
   CO_TRY_STATUS(writes_.check_room());
-  if (const auto own = writes_.find(writer_of(caller, request), request.path())) {  // it begins anew
+  const Files::Creation creation{.mode = mode_of(request.permission()),
+                                 .copies = copies_of(request.replication()),
+                                 .parents = request.create_parent(),
+                                 .replace = (request.flags() & proto::OVERWRITE) != 0,
+                                 .block_bytes = request.block_bytes()};
+  auto writer = co_await files_.create(caller.user, request.path(), creation);
+  // While older nodes are members, a client replaces no file with a writer but its own.
+  const bool in_use = !writer && creation.replace && Names::is_being_written(writer.error());
+  if (const auto own = in_use ? writes_.find(writer_of(caller, request), request.path(), 0) : nullptr) {
     writes_.remove(*own);
     (void)co_await own->writer->close();
+    writer = co_await files_.create(caller.user, request.path(), creation);
   }
-  CO_TRY(auto writer, co_await files_.create(caller.user, request.path(),
-                                             {.mode = mode_of(request.permission()),
-                                              .copies = copies_of(request.replication()),
-                                              .parents = request.create_parent(),
-                                              .replace = (request.flags() & proto::OVERWRITE) != 0}));
+  if (!writer) co_return not_made(writer.error());
   Create::Response response;
-  set_for_writer(*response.mutable_status(), writer->entry(), request.block_bytes());
-  writes_.add(writer_of(caller, request), request.path(), std::move(writer));
+  set_for_writer(*response.mutable_status(), (*writer)->entry(), request.block_bytes());
+  writes_.add(writer_of(caller, request), request.path(), std::move(*writer));
   co_return response;
 }
 
@@ -248,7 +319,7 @@ NameCalls::Answer<Append> NameCalls::serve(const Caller& caller, const Append& c
   CO_TRY_STATUS(writes_.check_room());
   CO_TRY(auto writer, co_await files_.append(caller.user, request.path()));
   Append::Response response;
-  set_for_writer(*response.mutable_status(), writer->entry(), block_bytes_max);
+  set_for_writer(*response.mutable_status(), writer->entry(), written_block_bytes_max);
   writes_.add(writer_of(caller, request), request.path(), std::move(writer));
   co_return response;
 }
@@ -263,9 +334,13 @@ void NameCalls::locate_written(const Caller& caller, const OpenWrite& write, pro
 }
 
 NameCalls::Answer<AddBlock> NameCalls::serve(const Caller& caller, const AddBlock& call) {
-  const auto write = writes_.find(writer_of(caller, call.request), call.request.path());
+  const auto write = writes_.find(writer_of(caller, call.request), call.request.path(), call.request.file_id());
   if (write == nullptr) co_return not_written_here(call.request.path());
-  writes_.begin_block(*write);
+  if (const auto refused = write->refused) {
+    writes_.remove(*write);  // the client gives the file up
+    co_return fail(*refused);
+  }
+  writes_.begin_block(write);
   AddBlock::Response response;
   locate_written(caller, *write, *response.mutable_block());
   co_return response;
@@ -284,7 +359,7 @@ NameCalls::Answer<UpdatePipeline> NameCalls::serve(const Caller&, const UpdatePi
 }
 
 NameCalls::Answer<AbandonBlock> NameCalls::serve(const Caller& caller, const AbandonBlock& call) {
-  const auto write = writes_.find(writer_of(caller, call.request), call.request.path());
+  const auto write = writes_.find(writer_of(caller, call.request), call.request.path(), call.request.file_id());
   if (write == nullptr) co_return not_written_here(call.request.path());
   if (write->writer->bytes() != write->block_begin)
     co_return refuse(java::io, fmt::format("a part of the block is in {} already", call.request.path()));
@@ -292,24 +367,26 @@ NameCalls::Answer<AbandonBlock> NameCalls::serve(const Caller& caller, const Aba
 }
 
 NameCalls::Answer<Fsync> NameCalls::serve(const Caller& caller, const Fsync& call) {
-  const auto write = writes_.find(writer_of(caller, call.request), call.request.path());
+  const auto write = writes_.find(writer_of(caller, call.request), call.request.path(), call.request.file_id());
   if (write == nullptr) co_return not_written_here(call.request.path());
   write->syncs = true;
-  CO_TRY_STATUS(co_await write->writer->sync());
+  if (write->refused) co_return fail(*write->refused);
+  const Status synced = co_await write->writer->sync();
+  if (!synced) co_return not_stored(synced.error());
   co_return Fsync::Response();
 }
 
 NameCalls::Answer<Complete> NameCalls::serve(const Caller& caller, const Complete& call) {
-  const auto write = writes_.find(writer_of(caller, call.request), call.request.path());
+  const auto write = writes_.find(writer_of(caller, call.request), call.request.path(), call.request.file_id());
   if (write == nullptr) co_return not_written_here(call.request.path());
-  const Status closed = co_await write->writer->close();
+  Status closed;
+  if (write->refused)
+    closed = fail(*write->refused);
+  else
+    closed = co_await write->writer->close();
   writes_.remove(*write);
-  if (!closed && closed.error().code == ErrorCode::closed)
-    co_return refuse(java::lease_expired, closed.error().message);
-  CO_TRY_STATUS(closed);
-  Complete::Response response;
-  response.set_result(true);
-  co_return response;
+  if (!closed) co_return not_stored(closed.error());
+  co_return result_of(true);
 }
 
 NameCalls::Answer<RenewLease> NameCalls::serve(const Caller& caller, const RenewLease& call) {
@@ -319,62 +396,101 @@ NameCalls::Answer<RenewLease> NameCalls::serve(const Caller& caller, const Renew
 
 NameCalls::Answer<Truncate> NameCalls::serve(const Caller& caller, const Truncate& call) {
   CO_TRY_STATUS(co_await files_.truncate(caller.user, call.request.path(), call.request.bytes()));
-  Truncate::Response response;
-  response.set_result(true);
+  co_return result_of(true);
+}
+
+/// The file is closed at once, with what readers could see.
+NameCalls::Answer<RecoverLease> NameCalls::serve(const Caller& caller, const RecoverLease& call) {
+  const Status ended = co_await files_.end_lease(caller.user, call.request.path());
+  if (ended) co_return result_of(true);
+  if (ended.error().code != ErrorCode::unsupported) co_return fail(ended.error());
+  CO_TRY(const bool written, co_await files_.is_written(caller.user, call.request.path()));
+  co_return result_of(!written);  // clients ask again until the lease has ended by itself
+}
+
+NameCalls::Answer<IsFileClosed> NameCalls::serve(const Caller& caller, const IsFileClosed& call) {
+  CO_TRY(const bool written, co_await files_.is_written(caller.user, call.request.path()));
+  co_return result_of(!written);
+}
+
+NameCalls::Answer<ListOpenFiles> NameCalls::serve(const Caller& caller, const ListOpenFiles& call) {
+  const auto& request = call.request;
+  ListOpenFiles::Response response;
+  // No writer keeps a node from leaving.
+  bool more = request.types().empty() || std::ranges::count(request.types(), proto::ListOpenFilesRequest::ALL) > 0;
+  for (auto after = static_cast<uint64_t>(std::max<int64_t>(request.after(), 0)); more && response.files().empty();) {
+    CO_TRY(const auto page, co_await files_.list_written(caller.user, after));
+    more = page.size() == Names::page_entries_max;
+    for (const Files::Written& written : page) {
+      after = written.id;
+      if (!written.path.starts_with(request.path())) continue;
+      auto& file = *response.add_files();
+      file.set_id(static_cast<int64_t>(written.id));
+      file.set_path(caller.is_hadoop ? hide_colons(written.path) : written.path);
+      file.set_client(fmt::format("writer-{:x}", written.writer));
+      file.set_machine("");
+    }
+  }
+  response.set_more(more);
   co_return response;
+}
+
+NameCalls::Answer<Concat> NameCalls::serve(const Caller& caller, const Concat& call) {
+  const auto& sources = call.request.sources();
+  CO_TRY_STATUS(co_await files_.concatenate(caller.user, call.request.target(), {sources.begin(), sources.end()}));
+  co_return Concat::Response();
 }
 
 // Reading.
 
-void NameCalls::locate(const Caller& caller, const std::string& path, const Names::Entry& entry,
-                       const FileReader::Part& part, proto::LocatedBlock& located) const {
-  const bool in_file = part.piece == 0;
-  proto::Block block;
-  block.set_pool(in_file ? path : std::string(piece_pool));
-  block.set_id(in_file ? entry.id : part.piece);
-  block.set_generation(in_file ? 1 + part.offset / block_bytes_max : 1);
-  block.set_bytes(part.bytes);
+void NameCalls::locate(const Caller& caller, const Names::Entry& entry, const FileReader::Part& part,
+                       proto::LocatedBlock& located) const {
+  const std::map<NodeId, DataAddress> others = others_(true);
+  std::vector<NodeId> up{self_};
+  for (const auto& [node, address] : others) up.push_back(node);
   std::vector<DataAddress> addresses;
-  const auto has_it = [&](NodeId node) { return in_file || std::ranges::find(part.nodes, node) != part.nodes.end(); };
-  if (has_it(self_)) addresses.push_back(caller.here);
-  for (const auto& [node, address] : others_())
-    if (has_it(node)) addresses.push_back(address);
-  // Every node gets what it lacks.
-  if (addresses.empty()) addresses.push_back(caller.here);
-  set_located_block(located, block, part.offset, addresses);
+  for (const NodeId node : choose_hosts(entry, part, up))
+    addresses.push_back(node == self_ ? caller.here : others.at(node));
+  set_located_block(located, block_of(entry, part), part.offset, addresses);
   if (tokens_ != nullptr) tokens_->sign(caller.user.name, located);
 }
 
-void NameCalls::locate(const Caller& caller, const std::string& path, const Names::Entry& entry,
-                       std::span<const FileReader::Part> parts, uint64_t offset, uint64_t bytes,
-                       proto::LocatedBlocks& located) const {
+void NameCalls::locate(const Caller& caller, const Names::Entry& entry, std::span<const FileReader::Part> parts,
+                       uint64_t offset, uint64_t bytes, proto::LocatedBlocks& located) const {
   located.set_file_bytes(entry.bytes);
   located.set_being_written(false);
   located.set_last_block_complete(true);
   for (const FileReader::Part& part : parts)
-    if (part.offset + part.bytes > offset && (part.offset <= offset || part.offset - offset < bytes))
-      locate(caller, path, entry, part, *located.add_blocks());
-  if (!parts.empty()) locate(caller, path, entry, parts.back(), *located.mutable_last_block());
+    if (overlaps(part, offset, bytes)) locate(caller, entry, part, *located.add_blocks());
+  if (!parts.empty()) locate(caller, entry, parts.back(), *located.mutable_last_block());
+}
+
+/// Asked only where blocks have tokens, which allow reading, and the mode does not let everybody read.
+Task<bool> NameCalls::may_read(const Caller& caller, const std::string& path, const Names::Entry& entry) const {
+  if (tokens_ == nullptr || (entry.mode & 0444) == 0444) co_return true;
+  co_return (co_await files_.check_access(caller.user, path, 4)).has_value();
 }
 
 /// No blocks where the caller may not read the file.
 Task<void> NameCalls::locate_all(const Caller& caller, std::string path, const Names::Entry& entry,
                                  proto::LocatedBlocks& located) const {
   std::vector<FileReader::Part> parts;
-  if (entry.bytes > Names::small_bytes_max) {
-    if (const auto reader = co_await files_.open(caller.user, path)) parts = (*reader)->parts();
-  } else if (entry.bytes > 0) {
+  if (entry.bytes > std::min<uint64_t>(Names::small_bytes_max, entry.block_size())) {
+    if (const auto reader = co_await files_.open(caller.user, path)) {
+      locate(caller, (*reader)->entry(), (*reader)->parts(), 0, UINT64_MAX, located);
+      co_return;
+    }
+  } else if (entry.bytes > 0 && co_await may_read(caller, path, entry)) {
     parts.emplace_back().bytes = entry.bytes;  // any node reads it through the file
   }
-  locate(caller, path, entry, parts, 0, entry.bytes, located);
+  locate(caller, entry, parts, 0, entry.bytes, located);
 }
 
 NameCalls::Answer<GetBlockLocations> NameCalls::serve(const Caller& caller, const GetBlockLocations& call) {
   const auto& request = call.request;
   CO_TRY(const auto reader, co_await files_.open(caller.user, request.path()));
   GetBlockLocations::Response response;
-  locate(caller, request.path(), reader->entry(), reader->parts(), request.offset(), request.bytes(),
-         *response.mutable_blocks());
+  locate(caller, reader->entry(), reader->parts(), request.offset(), request.bytes(), *response.mutable_blocks());
   co_return response;
 }
 
@@ -383,7 +499,7 @@ NameCalls::Answer<GetBlockLocations> NameCalls::serve(const Caller& caller, cons
 NameCalls::Answer<GetServerDefaults> NameCalls::serve(const Caller&, const GetServerDefaults&) {
   GetServerDefaults::Response response;
   auto& defaults = *response.mutable_defaults();
-  defaults.set_block_bytes(block_bytes_max);
+  defaults.set_block_bytes(Names::usual_block_bytes);
   defaults.set_chunk_bytes(512);
   defaults.set_packet_bytes(64 << 10);
   defaults.set_replication(replication_unless_told);
@@ -428,21 +544,36 @@ NameCalls::Answer<SetQuota> NameCalls::serve(const Caller& caller, const SetQuot
   co_return SetQuota::Response();
 }
 
-NameCalls::Answer<GetPreferredBlockSize> NameCalls::serve(const Caller&, const GetPreferredBlockSize&) {
+NameCalls::Answer<GetPreferredBlockSize> NameCalls::serve(const Caller& caller, const GetPreferredBlockSize& call) {
+  CO_TRY(const Names::Entry entry, co_await files_.find(caller.user, call.request.path()));
   GetPreferredBlockSize::Response response;
-  response.set_bytes(block_bytes_max);
+  response.set_bytes(entry.block_size());
   co_return response;
 }
 
 NameCalls::Answer<GetFsStats> NameCalls::serve(const Caller&, const GetFsStats&) {
   const Files::Space space = co_await files_.space();
+  CO_TRY(const Files::Damage damage, co_await files_.damage());
   GetFsStats::Response response;
   response.set_capacity_bytes(space.free_bytes + space.used_bytes);
   response.set_used_bytes(space.used_bytes);
   response.set_free_bytes(space.free_bytes);
-  response.set_under_replicated(0);
-  response.set_corrupt_blocks(0);
-  response.set_missing_blocks(0);
+  response.set_under_replicated(damage.lacking_copies);
+  response.set_corrupt_blocks(0);  // a damaged copy is set aside at once, and lacks then
+  response.set_missing_blocks(damage.lost);
+  co_return response;
+}
+
+NameCalls::Answer<GetBlockStats> NameCalls::serve(const Caller&, const GetBlockStats&) {
+  CO_TRY(const Files::Damage damage, co_await files_.damage());
+  GetBlockStats::Response response;
+  response.set_under_replicated(damage.lacking_copies);
+  response.set_corrupt(0);
+  response.set_missing(damage.lost);
+  // These are not counted.
+  response.set_missing_with_one_replica(0);
+  response.set_in_future(0);
+  response.set_to_be_deleted(0);
   co_return response;
 }
 
@@ -458,11 +589,25 @@ NameCalls::Answer<SetSafeMode> NameCalls::serve(const Caller& caller, const SetS
 
 NameCalls::Answer<GetDatanodeReport> NameCalls::serve(const Caller& caller, const GetDatanodeReport& call) {
   GetDatanodeReport::Response response;
-  if (call.request.type() != proto::GetDatanodeReportRequest::ALL &&
-      call.request.type() != proto::GetDatanodeReportRequest::LIVE)
-    co_return response;
-  set_datanode(*response.add_datanodes(), caller.here);
-  for (const auto& [node, address] : others_()) set_datanode(*response.add_datanodes(), address);
+  using Request = proto::GetDatanodeReportRequest;
+  const auto type = call.request.type();
+  if (type == Request::ALL || type == Request::LIVE) {
+    auto spaces = co_await files_.spaces();
+    auto live = others_(true);
+    live[self_] = caller.here;
+    for (const auto& [node, address] : live) {
+      proto::Datanode& datanode = *response.add_datanodes();
+      set_datanode(datanode, address);
+      const Files::Space& space = spaces[node];
+      datanode.set_capacity_bytes(space.used_bytes + space.free_bytes);
+      datanode.set_used_bytes(space.used_bytes);
+      datanode.set_pool_used_bytes(space.used_bytes);
+      datanode.set_free_bytes(space.free_bytes);
+      datanode.set_heard_ms(static_cast<uint64_t>(caller.now.us / 1000));
+    }
+  }
+  if (type == Request::ALL || type == Request::DEAD)
+    for (const auto& [node, address] : others_(false)) set_datanode(*response.add_datanodes(), address);
   co_return response;
 }
 
@@ -470,12 +615,6 @@ NameCalls::Answer<GetHaServiceState> NameCalls::serve(const Caller&, const GetHa
   GetHaServiceState::Response response;
   response.set_state(proto::GetHaServiceStateResponse::ACTIVE);
   co_return response;
-}
-
-NameCalls::Answer<Msync> NameCalls::serve(const Caller&, const Msync&) { co_return Msync::Response(); }
-
-NameCalls::Answer<GetDataEncryptionKey> NameCalls::serve(const Caller&, const GetDataEncryptionKey&) {
-  co_return GetDataEncryptionKey::Response();
 }
 
 NameCalls::Answer<GetDelegationToken> NameCalls::serve(const Caller&, const GetDelegationToken&) {

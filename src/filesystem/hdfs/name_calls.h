@@ -3,6 +3,7 @@
 
 #include <expected>
 
+#include "filesystem/hdfs/blocks.h"
 #include "filesystem/hdfs/client_protocol.h"
 #include "filesystem/hdfs/open_writes.h"
 #include "filesystem/hdfs/semantics.h"
@@ -10,14 +11,12 @@
 
 namespace asterism::hdfs {
 
-/// The pool of blocks that are pieces. Others are parts of small or edited files: they have the path in its place, the
-/// file's id, and as their generation, from 1 on, which block_bytes_max of it they are.
-inline constexpr std::string_view piece_pool = "pieces";
-
 /// The user and the origin of a call.
 struct Caller {
   FileUser user;
   DataAddress here;  // where this client reaches this node's blocks
+  WallTime now{};
+  bool is_hadoop = false;  // Hadoop's own client: see hide_colons
 };
 
 /// Used by one core. Its arguments must outlive it.
@@ -25,8 +24,8 @@ class NameCalls {
  public:
   template <class Call>
   using Answer = Task<std::expected<typename Call::Response, RemoteException>>;
-  /// Where clients reach the blocks of other nodes: those that are up.
-  using Others = std::function<std::map<NodeId, DataAddress>()>;
+  /// Where clients reach the blocks of other nodes: those that are up, or those that are down.
+  using Others = std::function<std::map<NodeId, DataAddress>(bool up)>;
 
   /// `tokens`: null where no login is required.
   NameCalls(NodeId self, Files& files, OpenWrites& writes, const Tokens* tokens, Others others)
@@ -52,6 +51,23 @@ class NameCalls {
   Answer<ListXattrs> serve(const Caller& caller, const ListXattrs& call);
   Answer<RemoveXattr> serve(const Caller& caller, const RemoveXattr& call);
 
+  Answer<GetAclStatus> serve(const Caller& caller, const GetAclStatus& call);
+  template <Literal name>
+  Answer<ChangeAcl<name>> serve(const Caller&, const ChangeAcl<name>&) {
+    co_return no_acls();
+  }
+  Answer<GetStoragePolicies> serve(const Caller& caller, const GetStoragePolicies& call);
+  Answer<GetStoragePolicy> serve(const Caller& caller, const GetStoragePolicy& call);
+  Answer<SetStoragePolicy> serve(const Caller& caller, const SetStoragePolicy& call);
+  Answer<UnsetStoragePolicy> serve(const Caller& caller, const UnsetStoragePolicy& call);
+  Answer<GetErasureCodingPolicy> serve(const Caller& caller, const GetErasureCodingPolicy& call);
+  Answer<GetErasureCodedStats> serve(const Caller& caller, const GetErasureCodedStats& call);
+  /// Also msync, which has nothing to wait for.
+  template <Literal name>
+  Answer<GetNone<name>> serve(const Caller&, const GetNone<name>&) {
+    co_return proto::Empty();
+  }
+
   Answer<Create> serve(const Caller& caller, const Create& call);
   Answer<Append> serve(const Caller& caller, const Append& call);
   Answer<AddBlock> serve(const Caller& caller, const AddBlock& call);
@@ -62,6 +78,10 @@ class NameCalls {
   Answer<Fsync> serve(const Caller& caller, const Fsync& call);
   Answer<Complete> serve(const Caller& caller, const Complete& call);
   Answer<RenewLease> serve(const Caller& caller, const RenewLease& call);
+  Answer<RecoverLease> serve(const Caller& caller, const RecoverLease& call);
+  Answer<IsFileClosed> serve(const Caller& caller, const IsFileClosed& call);
+  Answer<ListOpenFiles> serve(const Caller& caller, const ListOpenFiles& call);
+  Answer<Concat> serve(const Caller& caller, const Concat& call);
   Answer<Truncate> serve(const Caller& caller, const Truncate& call);
   Answer<GetBlockLocations> serve(const Caller& caller, const GetBlockLocations& call);
 
@@ -71,23 +91,22 @@ class NameCalls {
   Answer<SetQuota> serve(const Caller& caller, const SetQuota& call);
   Answer<GetPreferredBlockSize> serve(const Caller& caller, const GetPreferredBlockSize& call);
   Answer<GetFsStats> serve(const Caller& caller, const GetFsStats& call);
+  Answer<GetBlockStats> serve(const Caller& caller, const GetBlockStats& call);
   Answer<SetSafeMode> serve(const Caller& caller, const SetSafeMode& call);
   Answer<GetDatanodeReport> serve(const Caller& caller, const GetDatanodeReport& call);
   Answer<GetHaServiceState> serve(const Caller& caller, const GetHaServiceState& call);
-  Answer<Msync> serve(const Caller& caller, const Msync& call);
-  Answer<GetDataEncryptionKey> serve(const Caller& caller, const GetDataEncryptionKey& call);
   Answer<GetDelegationToken> serve(const Caller& caller, const GetDelegationToken& call);
 
  private:
   Task<Result<proto::FileStatusResponse>> status_of(const Caller& caller, const std::string& path,
                                                     bool located = false);
   void locate_written(const Caller& caller, const OpenWrite& write, proto::LocatedBlock& located) const;
-  void locate(const Caller& caller, const std::string& path, const Names::Entry& entry, const FileReader::Part& part,
+  void locate(const Caller& caller, const Names::Entry& entry, const FileReader::Part& part,
               proto::LocatedBlock& located) const;
   /// The blocks with any of these bytes.
-  void locate(const Caller& caller, const std::string& path, const Names::Entry& entry,
-              std::span<const FileReader::Part> parts, uint64_t offset, uint64_t bytes,
-              proto::LocatedBlocks& located) const;
+  void locate(const Caller& caller, const Names::Entry& entry, std::span<const FileReader::Part> parts, uint64_t offset,
+              uint64_t bytes, proto::LocatedBlocks& located) const;
+  Task<bool> may_read(const Caller& caller, const std::string& path, const Names::Entry& entry) const;
   Task<void> locate_all(const Caller& caller, std::string path, const Names::Entry& entry,
                         proto::LocatedBlocks& located) const;
 

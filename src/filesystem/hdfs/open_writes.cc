@@ -19,15 +19,19 @@ Status OpenWrites::check_room() const {
 
 void OpenWrites::add(std::string client, std::string path, std::shared_ptr<FileWriter> writer) {
   auto write = std::make_shared<OpenWrite>();
-  *write = {.client = client, .path = path, .writer = std::move(writer), .heard = executor_.now()};
-  writes_[{std::move(client), std::move(path)}] = std::move(write);
+  *write = {.client = client, .path = std::move(path), .writer = std::move(writer), .heard = executor_.now()};
+  auto& place = writes_[{std::move(client), write->writer->entry().id}];
+  if (place != nullptr) blocks_.erase(place->block);
+  place = std::move(write);
 }
 
-std::shared_ptr<OpenWrite> OpenWrites::find(const std::string& client, const std::string& path) {
-  const auto found = writes_.find({client, path});
-  if (found == writes_.end()) return nullptr;
-  found->second->heard = executor_.now();
-  return found->second;
+std::shared_ptr<OpenWrite> OpenWrites::find(const std::string& client, const std::string& path, uint64_t file) {
+  std::shared_ptr<OpenWrite> found;
+  const auto end = writes_.upper_bound({client, file != 0 ? file : UINT64_MAX});
+  for (auto it = writes_.lower_bound({client, file}); it != end; ++it)
+    if (file != 0 || it->second->path == path) found = it->second;
+  if (found != nullptr) found->heard = executor_.now();
+  return found;
 }
 
 std::shared_ptr<OpenWrite> OpenWrites::find_block(uint64_t block) {
@@ -35,22 +39,22 @@ std::shared_ptr<OpenWrite> OpenWrites::find_block(uint64_t block) {
   return found == blocks_.end() ? nullptr : found->second.lock();
 }
 
-void OpenWrites::begin_block(OpenWrite& write) {
-  blocks_.erase(write.block);
+void OpenWrites::begin_block(const std::shared_ptr<OpenWrite>& write) {
+  blocks_.erase(write->block);
   // Java's ids are signed.
-  write.block = random_.next() >> 1;
-  write.block_begin = write.writer->bytes();
-  blocks_[write.block] = writes_.at({write.client, write.path});
+  write->block = random_.next() >> 1;
+  write->block_begin = write->writer->bytes();
+  blocks_[write->block] = write;
 }
 
 void OpenWrites::remove(const OpenWrite& write) {
   blocks_.erase(write.block);
-  const auto found = writes_.find({write.client, write.path});
+  const auto found = writes_.find({write.client, write.writer->entry().id});
   if (found != writes_.end() && found->second.get() == &write) writes_.erase(found);
 }
 
 void OpenWrites::hear(const std::string& client) {
-  for (auto it = writes_.lower_bound({client, ""}); it != writes_.end() && it->first.first == client; ++it)
+  for (auto it = writes_.lower_bound({client, 0}); it != writes_.end() && it->first.first == client; ++it)
     it->second->heard = executor_.now();
 }
 

@@ -13,10 +13,11 @@ namespace asterism::hdfs {
 struct OpenWrite {
   std::string client, path;
   std::shared_ptr<FileWriter> writer;
-  uint64_t block = 0;        // the latest one
-  uint64_t block_begin = 0;  // in the file
-  Instant heard;             // from the client
-  bool syncs = false;        // the client has asked for a sync
+  uint64_t block = 0;              // the latest one
+  uint64_t block_begin = 0;        // in the file
+  Instant heard;                   // from the client
+  bool syncs = false;              // the client has asked for a sync
+  std::optional<Error> refused{};  // there was no space for bytes; the next call about the file is told so
 };
 
 /// Used by one core.
@@ -31,10 +32,10 @@ class OpenWrites {
   /// Errors: overloaded.
   Status check_room() const;
   void add(std::string client, std::string path, std::shared_ptr<FileWriter> writer);
-  /// Null where this client does not write that path here.
-  std::shared_ptr<OpenWrite> find(const std::string& client, const std::string& path);
+  /// Null where this client does not write that file here. `file`: its id; 0: the newest file that had the path.
+  std::shared_ptr<OpenWrite> find(const std::string& client, const std::string& path, uint64_t file);
   std::shared_ptr<OpenWrite> find_block(uint64_t block);
-  void begin_block(OpenWrite& write);
+  void begin_block(const std::shared_ptr<OpenWrite>& write);
   void remove(const OpenWrite& write);
   void hear(const std::string& client);
   size_t size() const { return writes_.size(); }
@@ -45,7 +46,7 @@ class OpenWrites {
 
   Executor& executor_;
   Random& random_;
-  std::map<std::pair<std::string, std::string>, std::shared_ptr<OpenWrite>> writes_;  // by client and path
+  std::map<std::pair<std::string, uint64_t>, std::shared_ptr<OpenWrite>> writes_;  // by client and file
   std::map<uint64_t, std::weak_ptr<OpenWrite>> blocks_;
   TaskGroup tasks_;
 };

@@ -126,7 +126,7 @@ Status RpcConnection::take_frame(BytesView frame, std::vector<RpcCall>& calls, B
   const BytesView request = reader.sized();
   if (reader.failed()) return end_malformed(answers, "a request is cut off");
   calls.push_back({header.call_id(), user_, std::move(*call.mutable_protocol()), std::move(*call.mutable_method()),
-                   Bytes(request)});
+                   Bytes(request), header.has_retries()});
   return {};
 }
 

@@ -17,6 +17,7 @@ struct RpcCall {
   std::string protocol;  // the Java interface that declares the method, such as client_protocol
   std::string method;
   Bytes request;
+  bool from_hadoop = false;  // the client counts its retries, as Hadoop's own does and those in Go do not
 };
 
 /// What clients say on one connection. Pings need no answer. Holds at most one request and what was received behind it.

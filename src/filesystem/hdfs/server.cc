@@ -10,6 +10,22 @@ namespace {
 constexpr size_t read_bytes = 256 << 10;
 constexpr const char* data_port = "hdfs_data";
 
+/// In all paths and names of a request.
+template <class Request>
+void show_colons_in(Request& request) {
+  const auto show = [](std::string* path) { *path = show_colons(*path); };
+  if constexpr (requires { request.path(); }) show(request.mutable_path());
+  if constexpr (requires { request.start_after(); }) show(request.mutable_start_after());
+  if constexpr (requires { request.from(); }) {
+    show(request.mutable_from());
+    show(request.mutable_to());
+  }
+  if constexpr (requires { request.sources(); }) {
+    show(request.mutable_target());
+    for (std::string& source : *request.mutable_sources()) show(&source);
+  }
+}
+
 }  // namespace
 
 /// Calls of one connection run side by side, and are answered as they are done.
@@ -68,7 +84,7 @@ class Server::CallConnection {
 
   /// False where the method is not served.
   Task<bool> answer_now(const RpcCall& call) {
-    const auto decoded = decode_call(call.method, call.request);
+    auto decoded = decode_call(call.method, call.request);
     if (!decoded && decoded.error().code != ErrorCode::unsupported) {
       put_error(answers_, call.id, decoded.error());
       co_return true;
@@ -78,7 +94,8 @@ class Server::CallConnection {
       put_error(answers_, call.id, {std::string(java::access_control), call.user + " may not log in any more"});
       co_return true;
     }
-    const Caller caller{*user, here_};
+    const Caller caller{*user, here_, server_.context_.clock.wall_now(), call.from_hadoop};
+    if (decoded && call.from_hadoop) std::visit([](auto& known) { show_colons_in(known.request); }, *decoded);
     const bool served =
         decoded && co_await std::visit([&](const auto& known) { return serve(caller, call.id, known); }, *decoded);
     if (!served) put_unknown_method(answers_, call);
@@ -132,7 +149,7 @@ Server::Server(ServiceContext& context, Files& files, const Tokens* tokens)
       files_(files),
       tokens_(tokens),
       writes_(context.executor, context.random),
-      calls_(context.self, files, writes_, tokens, [this] { return other_nodes(); }),
+      calls_(context.self, files, writes_, tokens, [this](bool up) { return other_nodes(up); }),
       connections_(context.executor, context.plain_clients, connections_max) {}
 
 Server::~Server() { stop(); }
@@ -157,10 +174,10 @@ std::optional<FileUser> Server::user_of(const RpcCall& call) const {
   return FileUser::of(principal);
 }
 
-std::map<NodeId, DataAddress> Server::other_nodes() const {
+std::map<NodeId, DataAddress> Server::other_nodes(bool up) const {
   std::map<NodeId, DataAddress> others;
   for (const auto& [id, node] : context_.member.cluster.nodes())
-    if (id != context_.self && context_.member.liveness.up(id) && node.port(data_port) != 0)
+    if (id != context_.self && context_.member.liveness.up(id) == up && node.port(data_port) != 0)
       others[id] = data_address(id);
   return others;
 }

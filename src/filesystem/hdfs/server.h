@@ -29,7 +29,7 @@ class Server {
   class CallConnection;
 
   Status listen(const Address& address, Connections::Serve serve);
-  std::map<NodeId, DataAddress> other_nodes() const;
+  std::map<NodeId, DataAddress> other_nodes(bool up) const;
   DataAddress data_address(NodeId node) const;
   std::string make_nonce();
   /// None where the role is gone or may not log in any more.

@@ -1,9 +1,13 @@
 #include "filesystem/webhdfs/call.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 #include <charconv>
+#include <ranges>
 
+#include "base/utf8.h"
 #include "filesystem/hdfs/semantics.h"
 #include "gateway/base64.h"
 
@@ -28,6 +32,16 @@ constexpr std::pair<std::string_view, Names::Kind> kinds[] = {
     {"CHARACTER_DEVICE", Names::Kind::character_device},
     {"BLOCK_DEVICE", Names::Kind::block_device},
 };
+
+/// Hadoop's, ours, the "_" with which pages avoid caches, and two options of its own that fsspec sends along. Some of
+/// Hadoop's are hints that change no result, such as buffersize, or belong to operations that are refused.
+constexpr std::string_view parameter_names =
+    " op user.name doas delegation token renewer kind service noredirect namenoderpcaddress buffersize excludedatanodes"
+    " offset length overwrite blocksize replication permission unmaskedpermission createflag createparent destination"
+    " renameoptions recursive skiptrash sources newlength owner group modificationtime accesstime fsaction startafter"
+    " xattr.name xattr.value flag encoding aclspec storagepolicy ecpolicy namespacequota storagespacequota storagetype"
+    " snapshotname oldsnapshotname snapshotdiffstartpath snapshotdiffindex allusers"
+    " data request keep ranges append type target device modificationtimeus accesstimeus hold _ tempdir permissions ";
 
 std::string changed(std::string text, char first, char last, int by) {
   for (char& c : text)
@@ -79,6 +93,44 @@ Result<uint16_t> Call::permission(uint16_t otherwise) const {
   return parse_number<uint16_t>("permission", text("permission"), 8, otherwise, permission_max);
 }
 
+Result<std::set<std::string>> Call::words(const std::string& name,
+                                          std::initializer_list<std::string_view> known) const {
+  std::set<std::string> found;
+  for (const auto part : std::views::split(text(name), ',')) {
+    std::string word = to_upper({part.begin(), part.end()});
+    if (std::ranges::find(known, word) == known.end())
+      return invalid_parameter(name, fmt::format("'{}' is none of {}", to_utf8(word), fmt::join(known, ", ")));
+    found.insert(std::move(word));
+  }
+  return found;
+}
+
+Result<std::optional<WallTime>> Call::time(const std::string& name) const {
+  if (const std::string in_us = name + "us"; !text(in_us).empty()) {
+    TRY(const int64_t us, parse_number<int64_t>(in_us, text(in_us), 10, 0, INT64_MAX));
+    return WallTime{us};
+  }
+  TRY(const int64_t ms, parse_number<int64_t>(name, text(name), 10, -1, INT64_MAX / 1000));
+  if (ms == -1) return std::nullopt;
+  if (ms < INT64_MIN / 1000) return invalid_parameter(name, "it is too early");
+  return WallTime{ms * 1000};
+}
+
+Status Call::check_names() const {
+  for (const auto& [name, value] : parameters)
+    if (!name.empty() && (name.contains(' ') || !parameter_names.contains(" " + name + " ")))
+      return invalid_parameter(to_utf8(name), "there is no such parameter");
+  return {};
+}
+
+std::string Call::from_client(std::string_view given) const {
+  return is_hadoop ? hdfs::show_colons(given) : std::string(given);
+}
+
+std::string Call::to_client(std::string_view name) const {
+  return is_hadoop ? hdfs::hide_colons(name) : std::string(name);
+}
+
 Result<Names::Kind> Call::kind() const {
   for (const auto& [name, kind] : kinds)
     if (name == text("type")) return kind;
@@ -87,6 +139,7 @@ Result<Names::Kind> Call::kind() const {
 
 Result<Files::Edit> Call::edit() const {
   Files::Edit edit;
+  TRY(edit.append, flag("append", false));
   if (!text("length").empty()) {
     TRY(edit.length, number("length", 0));
   }
@@ -107,13 +160,19 @@ Result<Files::Edit> Call::edit() const {
 Call parse_call(const HttpRequest& request) {
   Call call;
   call.method = request.method;
-  for (const auto& [name, value] : request.query) call.parameters.try_emplace(to_lower(name), value);
+  for (const auto& [name, value] : request.query) {
+    call.parameters.try_emplace(to_lower(name), value);
+    if (to_lower(name) == "xattr.name" && !value.empty()) call.attribute_names.push_back(value);
+  }
+  const std::string* agent = request.header("User-Agent");
+  call.is_hadoop = agent != nullptr && agent->starts_with("Java/");
   call.operation = to_upper(call.text("op"));
   const std::string_view path = std::string_view(request.path).substr(std::min(root_path.size(), request.path.size()));
   for (const char c : path)
     if (c != '/' || !call.path.ends_with('/')) call.path += c;
   if (call.path.ends_with('/')) call.path.pop_back();
   if (!call.path.starts_with('/')) call.path.insert(0, "/");
+  call.path = call.from_client(call.path);
   const std::string& proxied = call.text("doas");
   const std::string& user = proxied.empty() ? call.text("user.name") : proxied;
   call.user = FileUser::named(user.empty() ? nameless : user);
@@ -126,7 +185,8 @@ std::unexpected<Error> invalid_parameter(std::string_view name, std::string_view
 }
 
 std::string data_location(const Call& call, std::string_view origin) {
-  std::string location = fmt::format("{}{}{}?op={}", origin, root_path, percent_encode(call.path, "/"), call.operation);
+  std::string location =
+      fmt::format("{}{}{}?op={}", origin, root_path, percent_encode(call.to_client(call.path), "/"), call.operation);
   for (const auto& [name, value] : call.parameters)
     if (name != "op" && name != "data") location += fmt::format("&{}={}", percent_encode(name), percent_encode(value));
   return location + "&data=true";
@@ -152,7 +212,7 @@ HttpResponse error_response(const RemoteException& exception) {
 json::object file_status(std::string_view name, const Names::Entry& entry) {
   const bool directory = entry.kind == Names::Kind::directory;
   json::object status{{"accessTime", ms_of(entry.accessed)},
-                      {"blockSize", directory ? 0 : hdfs::block_bytes_max},
+                      {"blockSize", hdfs::block_size_of(entry)},
                       {"childrenNum", entry.children},
                       {"fileId", entry.id},
                       {"group", entry.group},
@@ -196,8 +256,8 @@ Result<Bytes> parse_attribute(std::string_view value) {
 }
 
 std::string print_attribute(BytesView value, std::string_view encoding) {
-  if (encoding == "text") return fmt::format("\"{}\"", value);
-  return encoding == "base64" ? "0s" + to_base64(value) : "0x" + to_hex(value);
+  if (encoding == "TEXT") return fmt::format("\"{}\"", value);
+  return encoding == "BASE64" ? "0s" + to_base64(value) : "0x" + to_hex(value);
 }
 
 }  // namespace asterism::webhdfs

@@ -82,7 +82,7 @@ TEST(WebHdfsCall, ValuesOfAttributes) {
   EXPECT_EQ(parse_attribute("plain").value(), "plain");
   EXPECT_EQ(parse_attribute("").value(), "");
   EXPECT_FALSE(parse_attribute("0xzz"));
-  for (const char* encoding : {"text", "hex", "base64", ""})
+  for (const char* encoding : {"TEXT", "HEX", "BASE64", ""})
     EXPECT_EQ(parse_attribute(print_attribute("a\x01 b", encoding)).value(), "a\x01 b") << encoding;
 }
 

@@ -1,11 +1,11 @@
 #include "filesystem/webhdfs/operations.h"
 
-#include <openssl/evp.h>
-
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
+#include <ranges>
 
+#include "filesystem/hdfs/blocks.h"
 #include "filesystem/hdfs/data_transfer.h"
 #include "filesystem/hdfs/semantics.h"
 
@@ -37,9 +37,10 @@ Task<Outcome> list_status_batch(const Environment& in, const Call& call) {
   if (entry.kind != Names::Kind::directory) {
     page.entries.emplace_back("", entry);
   } else {
-    CO_TRY(page, co_await in.files.list(call.user, call.path, call.text("startafter"), Names::page_entries_max));
+    CO_TRY(page, co_await in.files.list(call.user, call.path, call.from_client(call.text("startafter")),
+                                        Names::page_entries_max));
   }
-  for (const auto& [name, inner] : page.entries) statuses.push_back(file_status(name, inner));
+  for (const auto& [name, inner] : page.entries) statuses.push_back(file_status(call.to_client(name), inner));
   json::object listing{{"FileStatuses", {{"FileStatus", std::move(statuses)}}}};
   co_return json_response(
       {{"DirectoryListing", {{"partialListing", std::move(listing)}, {"remainingEntries", page.more ? 1 : 0}}}});
@@ -69,20 +70,29 @@ Task<Outcome> get_quota_usage(const Environment& in, const Call& call) {
                              {"typeQuota", json::object()}}}});
 }
 
+/// Where clients read a block, this node first.
+std::vector<Address> hosts_of(const Environment& in, const Names::Entry& file, const FileReader::Part& part) {
+  const auto nodes = in.nodes();
+  std::vector<NodeId> up;
+  for (const auto& [node, address] : nodes) up.insert(node == in.self ? up.begin() : up.end(), node);
+  std::vector<Address> hosts;
+  for (const NodeId node : hdfs::choose_hosts(file, part, up)) hosts.push_back(nodes.at(node));
+  return hosts;
+}
+
 Task<Outcome> get_file_block_locations(const Environment& in, const Call& call) {
   CO_TRY(const uint64_t offset, call.number("offset", 0));
   CO_TRY(const uint64_t bytes, call.number("length", INT64_MAX));
   CO_TRY(const auto reader, co_await in.files.open(call.user, call.path));
-  const auto nodes = in.nodes();
   json::array blocks;
   for (const FileReader::Part& part : reader->parts()) {
-    if (part.offset + part.bytes <= offset || (part.offset > offset && part.offset - offset >= bytes)) continue;
-    json::array hosts, names, racks;
-    for (const auto& [node, address] : nodes) {
-      if (part.piece != 0 && std::ranges::find(part.nodes, node) == part.nodes.end()) continue;
+    if (!hdfs::overlaps(part, offset, bytes)) continue;
+    json::array hosts, names, racks, types;
+    for (const Address& address : hosts_of(in, reader->entry(), part)) {
       hosts.emplace_back(address.host);
       names.emplace_back(address.to_string());
       racks.emplace_back("/default-rack/" + address.to_string());
+      types.emplace_back("DISK");
     }
     blocks.push_back({{"cachedHosts", json::array()},
                       {"corrupt", false},
@@ -90,37 +100,109 @@ Task<Outcome> get_file_block_locations(const Environment& in, const Call& call) 
                       {"length", part.bytes},
                       {"names", std::move(names)},
                       {"offset", part.offset},
+                      {"storageTypes", std::move(types)},
                       {"topologyPaths", std::move(racks)}});
   }
   co_return json_response({{"BlockLocations", {{"BlockLocation", std::move(blocks)}}}});
 }
 
-/// Of the checksums of its pieces, as Hadoop's clients make it from those of blocks.
+json::object located_block(const Environment& in, const Names::Entry& file, const FileReader::Part& part) {
+  json::array locations, types;
+  for (const Address& address : hosts_of(in, file, part)) {
+    locations.push_back({{"adminState", "NORMAL"},
+                         {"hostName", address.host},
+                         {"infoPort", 0},
+                         {"ipAddr", address.host},
+                         {"ipcPort", 0},
+                         {"name", address.to_string()},
+                         {"networkLocation", "/default-rack"},
+                         {"storageID", address.to_string()},
+                         {"xferPort", address.port}});
+    types.emplace_back("DISK");
+  }
+  const hdfs::proto::Block block = hdfs::block_of(file, part);
+  return {{"block",
+           {{"blockId", block.id()},
+            {"blockPoolId", block.pool()},
+            {"generationStamp", block.generation()},
+            {"numBytes", block.bytes()}}},
+          {"blockToken", json::object{{"urlString", "AAAAAA"}}},  // an empty one: these clients read with OPEN
+          {"cachedLocations", json::array()},
+          {"isCorrupt", false},
+          {"locations", std::move(locations)},
+          {"startOffset", part.offset},
+          {"storageTypes", std::move(types)}};
+}
+
+/// The older form of the same, which Hadoop's client asked for before version 3.4.
+Task<Outcome> get_block_locations(const Environment& in, const Call& call) {
+  CO_TRY(const uint64_t offset, call.number("offset", 0));
+  CO_TRY(const uint64_t bytes, call.number("length", INT64_MAX));
+  CO_TRY(const auto reader, co_await in.files.open(call.user, call.path));
+  json::array blocks;
+  for (const FileReader::Part& part : reader->parts())
+    if (hdfs::overlaps(part, offset, bytes)) blocks.push_back(located_block(in, reader->entry(), part));
+  json::value last;
+  if (!reader->parts().empty()) last = located_block(in, reader->entry(), reader->parts().back());
+  co_return json_response({{"LocatedBlocks",
+                            {{"fileLength", reader->entry().bytes},
+                             {"isLastBlockComplete", true},
+                             {"isUnderConstruction", false},
+                             {"lastLocatedBlock", std::move(last)},
+                             {"locatedBlocks", std::move(blocks)}}}});
+}
+
 Task<Outcome> get_file_checksum(const Environment& in, const Call& call) {
   CO_TRY(const auto reader, co_await in.files.open(call.user, call.path));
-  Bytes all;
-  for (const FileReader::Part& part : reader->parts()) {
-    hdfs::BlockChecksum checksum;
-    for (uint64_t at = 0; at < part.bytes;) {
-      const size_t size = std::min<uint64_t>(FileReader::read_bytes_max, part.bytes - at);
-      CO_TRY(const Bytes bytes, co_await reader->read(part.offset + at, size));
-      if (bytes.empty()) co_return fail(ErrorCode::corrupt, "{} is shorter than it should be", call.path);
-      checksum.add(bytes);
-      at += bytes.size();
-    }
-    hdfs::proto::OperationResponse::BlockChecksum piece;
-    checksum.write(piece);
-    all += piece.checksum();
-  }
-  unsigned char digest[EVP_MAX_MD_SIZE];
-  unsigned digest_bytes = 0;
-  ASSERT(EVP_Digest(all.data(), all.size(), digest, &digest_bytes, EVP_md5(), nullptr) == 1);
-  Bytes sum;
-  ByteWriter(sum).u32_be(hdfs::chunk_bytes);
-  ByteWriter(sum).u64_be(0);  // chunks of a block, which do not count
-  sum.append(reinterpret_cast<const char*>(digest), digest_bytes);
+  CO_TRY(const hdfs::FileChecksum sum, co_await hdfs::checksum_file(*reader));
   co_return json_response(
-      {{"FileChecksum", {{"algorithm", "MD5-of-0MD5-of-512CRC32C"}, {"bytes", to_hex(sum)}, {"length", sum.size()}}}});
+      {{"FileChecksum", {{"algorithm", sum.algorithm}, {"bytes", to_hex(sum.bytes)}, {"length", sum.bytes.size()}}}});
+}
+
+Task<Outcome> get_acl_status(const Environment& in, const Call& call) {
+  CO_TRY(const Names::Entry entry, co_await in.files.find(call.user, call.path));
+  co_return json_response({{"AclStatus",
+                            {{"entries", json::array()},
+                             {"group", entry.group},
+                             {"owner", entry.owner},
+                             {"permission", fmt::format("{:o}", entry.mode)},
+                             {"stickyBit", (entry.mode & 01000) != 0}}}});
+}
+
+json::object storage_policy() {
+  return {{"copyOnCreateFile", false},
+          {"creationFallbacks", json::array()},
+          {"id", hdfs::storage_policy_id},
+          {"name", hdfs::storage_policy},
+          {"replicationFallbacks", json::array()},
+          {"storageTypes", json::array(1, "DISK")}};
+}
+
+Task<Outcome> get_storage_policy(const Environment& in, const Call& call) {
+  CO_TRY(std::ignore, co_await in.files.find(call.user, call.path));
+  co_return json_response({{"BlockStoragePolicy", storage_policy()}});
+}
+
+Task<Outcome> get_storage_policies(const Environment&, const Call&) {
+  co_return json_response(
+      {{"BlockStoragePolicies", json::object{{"BlockStoragePolicy", json::array(1, storage_policy())}}}});
+}
+
+/// Begins or renews a hold (held_files.h). Not an operation of Hadoop's, nor is RELEASE.
+Task<Outcome> hold(const Environment& in, const Call& call) {
+  CO_TRY(const uint64_t number, call.number("hold", 0));
+  auto reader = co_await in.files.open(call.user, call.path);
+  if (!reader && reader.error().code != ErrorCode::not_found) co_return fail(reader.error());
+  const HeldFiles::Key key{call.user.name, number};
+  if (!reader && in.held.find(key) == nullptr) co_return fail(reader.error());
+  if (!in.held.hold(key, reader ? std::move(*reader) : nullptr)) co_return boolean_response(false);
+  co_return json_response({{"boolean", true}, {"FileStatus", file_status("", in.held.find(key)->entry())}});
+}
+
+Task<Outcome> release(const Environment& in, const Call& call) {
+  CO_TRY(const uint64_t number, call.number("hold", 0));
+  in.held.release({call.user.name, number});
+  co_return empty_response();
 }
 
 Task<Outcome> get_status(const Environment& in, const Call&) {
@@ -133,7 +215,7 @@ Task<Outcome> get_status(const Environment& in, const Call&) {
 
 Task<Outcome> get_server_defaults(const Environment& in, const Call&) {
   co_return json_response({{"FsServerDefaults",
-                            {{"blockSize", hdfs::block_bytes_max},
+                            {{"blockSize", Names::usual_block_bytes},
                              {"bytesPerChecksum", hdfs::chunk_bytes},
                              {"checksumType", static_cast<int>(hdfs::proto::CHECKSUM_CRC32C)},
                              {"defaultStoragePolicyId", 0},
@@ -176,7 +258,8 @@ Task<Outcome> check_access(const Environment& in, const Call& call) {
 
 Task<Outcome> make_directories(const Environment& in, const Call& call) {
   CO_TRY(const uint16_t mode, call.permission(0755));
-  CO_TRY_STATUS(co_await in.files.make_directory(call.user, call.path, mode, true));
+  const Status made = co_await in.files.make_directory(call.user, call.path, mode, true);
+  if (!made) co_return hdfs::not_made(made.error());
   co_return boolean_response(true);
 }
 
@@ -194,7 +277,7 @@ Task<Outcome> make(const Environment& in, const Call& call) {
 Result<std::string> destination_of(const Call& call) {
   const std::string& to = call.text("destination");
   if (!to.starts_with('/')) return invalid_parameter("destination", "it has to be an absolute path");
-  return to;
+  return call.from_client(to);
 }
 
 /// Gives a file another name. Not an operation of Hadoop's either.
@@ -206,13 +289,14 @@ Task<Outcome> link(const Environment& in, const Call& call) {
 
 Task<Outcome> rename(const Environment& in, const Call& call) {
   CO_TRY(const std::string to, destination_of(call));
-  const std::string& options = call.text("renameoptions");
+  CO_TRY(const auto options, call.words("renameoptions", {"NONE", "OVERWRITE", "TO_TRASH"}));
   if (options.empty()) {
     CO_TRY(const bool renamed, co_await hdfs::rename_into(in.files, call.user, call.path, to));
     co_return boolean_response(renamed);
   }
   CO_TRY(const bool keep, call.flag("keep", false));
-  CO_TRY_STATUS(co_await in.files.rename(call.user, call.path, to, options.contains("OVERWRITE"), keep));
+  const Status renamed = co_await in.files.rename(call.user, call.path, to, options.contains("OVERWRITE"), keep);
+  if (!renamed) co_return hdfs::not_made(renamed.error());
   co_return empty_response();
 }
 
@@ -246,21 +330,25 @@ Task<Outcome> set_owner(const Environment& in, const Call& call) {
   co_return empty_response();
 }
 
-/// -1 and a missing time: it stays as it is.
-Result<std::optional<WallTime>> time_of(const Call& call, const std::string& name) {
-  if (!call.text(name + "us").empty()) {
-    TRY(const uint64_t us, call.number(name + "us", 0));
-    return WallTime{static_cast<int64_t>(us)};
-  }
-  if (call.text(name).empty() || call.text(name) == "-1") return std::nullopt;
-  TRY(const uint64_t ms, call.number(name, 0));
-  if (ms > INT64_MAX / 1000) return invalid_parameter(name, "it is too late");
-  return WallTime{static_cast<int64_t>(ms) * 1000};
+Task<Outcome> concatenate(const Environment& in, const Call& call) {
+  std::vector<std::string> sources;
+  for (const auto source : std::views::split(call.text("sources"), ','))
+    sources.push_back(call.from_client({source.begin(), source.end()}));
+  CO_TRY_STATUS(co_await in.files.concatenate(call.user, call.path, std::move(sources)));
+  co_return empty_response();
+}
+
+Task<Outcome> change_acl(const Environment&, const Call&) { co_return hdfs::no_acls(); }
+
+Task<Outcome> set_storage_policy(const Environment& in, const Call& call) {
+  std::string policy(call.operation == "SETSTORAGEPOLICY" ? call.text("storagepolicy") : hdfs::storage_policy);
+  CO_TRY_STATUS(co_await hdfs::set_storage_policy(in.files, call.user, call.path, std::move(policy)));
+  co_return empty_response();
 }
 
 Task<Outcome> set_times(const Environment& in, const Call& call) {
-  CO_TRY(const auto modified, time_of(call, "modificationtime"));
-  CO_TRY(const auto accessed, time_of(call, "accesstime"));
+  CO_TRY(const auto modified, call.time("modificationtime"));
+  CO_TRY(const auto accessed, call.time("accesstime"));
   CO_TRY_STATUS(co_await in.files.set_times(call.user, call.path, modified, accessed));
   co_return empty_response();
 }
@@ -291,13 +379,15 @@ Task<Outcome> set_quota(const Environment& in, const Call& call) {
 
 Task<Outcome> get_attributes(const Environment& in, const Call& call) {
   CO_TRY(const Names::Attributes attributes, co_await in.files.attributes(call.user, call.path));
-  const std::string& wanted = call.text("xattr.name");
-  if (!wanted.empty() && !attributes.contains(wanted))
-    co_return refuse(java::io, "At least one of the attributes provided was not found.");
+  CO_TRY(const auto encodings, call.words("encoding", {"TEXT", "HEX", "BASE64"}));
+  const std::string encoding = encodings.empty() ? "" : *encodings.begin();
+  const std::set<std::string> wanted(call.attribute_names.begin(), call.attribute_names.end());
   json::array found;
   for (const auto& [name, value] : attributes)
-    if (wanted.empty() || name == wanted)
-      found.push_back({{"name", name}, {"value", print_attribute(value, call.text("encoding"))}});
+    if (wanted.empty() || wanted.contains(name))
+      found.push_back({{"name", name}, {"value", print_attribute(value, encoding)}});
+  if (found.size() < wanted.size())
+    co_return refuse(java::io, "At least one of the attributes provided was not found.");
   co_return json_response({{"XAttrs", std::move(found)}});
 }
 
@@ -310,7 +400,11 @@ Task<Outcome> list_attributes(const Environment& in, const Call& call) {
 
 Task<Outcome> set_attribute(const Environment& in, const Call& call) {
   CO_TRY(Bytes value, parse_attribute(call.text("xattr.value")));
-  CO_TRY_STATUS(co_await in.files.set_attribute(call.user, call.path, call.text("xattr.name"), std::move(value)));
+  CO_TRY(const auto flags, call.words("flag", {"CREATE", "REPLACE"}));
+  const hdfs::AttributeFlags allowed{.create = flags.empty() || flags.contains("CREATE"),
+                                     .replace = flags.empty() || flags.contains("REPLACE")};
+  CO_TRY_STATUS(
+      co_await hdfs::set_attribute(in.files, call.user, call.path, call.text("xattr.name"), std::move(value), allowed));
   co_return empty_response();
 }
 
@@ -327,10 +421,15 @@ struct Operation {
 
 constexpr Operation operations[] = {
     {HttpMethod::get, "GETFILESTATUS", get_file_status},
+    {HttpMethod::get, "GETFILELINKSTATUS", get_file_status},
     {HttpMethod::get, "LISTSTATUS_BATCH", list_status_batch},
     {HttpMethod::get, "GETCONTENTSUMMARY", get_content_summary},
     {HttpMethod::get, "GETQUOTAUSAGE", get_quota_usage},
     {HttpMethod::get, "GETFILEBLOCKLOCATIONS", get_file_block_locations},
+    {HttpMethod::get, "GET_BLOCK_LOCATIONS", get_block_locations},
+    {HttpMethod::get, "GETACLSTATUS", get_acl_status},
+    {HttpMethod::get, "GETSTORAGEPOLICY", get_storage_policy},
+    {HttpMethod::get, "GETALLSTORAGEPOLICY", get_storage_policies},
     {HttpMethod::get, "GETFILECHECKSUM", get_file_checksum},
     {HttpMethod::get, "GETSTATUS", get_status},
     {HttpMethod::get, "GETSERVERDEFAULTS", get_server_defaults},
@@ -351,6 +450,16 @@ constexpr Operation operations[] = {
     {HttpMethod::put, "SETQUOTA", set_quota},
     {HttpMethod::put, "SETXATTR", set_attribute},
     {HttpMethod::put, "REMOVEXATTR", remove_attribute},
+    {HttpMethod::put, "SETACL", change_acl},
+    {HttpMethod::put, "MODIFYACLENTRIES", change_acl},
+    {HttpMethod::put, "REMOVEACLENTRIES", change_acl},
+    {HttpMethod::put, "REMOVEDEFAULTACL", change_acl},
+    {HttpMethod::put, "REMOVEACL", change_acl},
+    {HttpMethod::put, "SETSTORAGEPOLICY", set_storage_policy},
+    {HttpMethod::put, "HOLD", hold},
+    {HttpMethod::put, "RELEASE", release},
+    {HttpMethod::post, "UNSETSTORAGEPOLICY", set_storage_policy},
+    {HttpMethod::post, "CONCAT", concatenate},
     {HttpMethod::post, "TRUNCATE", truncate},
     {HttpMethod::delete_, "DELETE", remove},
 };

@@ -6,12 +6,15 @@
 
 #include "filesystem/hdfs/tokens.h"
 #include "filesystem/webhdfs/call.h"
+#include "filesystem/webhdfs/held_files.h"
 #include "runtime/task.h"
 
 namespace asterism::webhdfs {
 
 struct Environment {
   Files& files;
+  HeldFiles& held;
+  NodeId self;
   /// All that are up, and where they serve HDFS's clients.
   std::function<std::map<NodeId, Address>()> nodes;
   const hdfs::Tokens* tokens;  // null where no login is required

@@ -25,6 +25,10 @@ class Server {
   Task<std::optional<HttpResponse>> identify(const HttpRequest& request, Call& call);
   Task<Status> open(HttpExchange& exchange, const Call& call);
   Task<Status> list(HttpExchange& exchange, const Call& call);
+  Task<Result<std::shared_ptr<FileReader>>> reader_for(const Call& call, Files::Range part);
+  Task<Result<std::shared_ptr<FileWriter>>> create(const Call& call);
+  Task<Outcome> redirect_read(const HttpRequest& request, const Call& call);
+  bool is_read_by_own_name(const HttpRequest& request) const;
   Task<Outcome> write(HttpExchange& exchange, const Call& call);
   Task<Outcome> edit(HttpExchange& exchange, const Call& call);
   Outcome redirect(const HttpRequest& request, const Call& call) const;
@@ -32,6 +36,7 @@ class Server {
 
   ServiceContext& context_;
   Files& files_;
+  HeldFiles held_{context_.executor};
   const Environment environment_;
   uint64_t calls_ = 0;
   std::unique_ptr<HttpServer> http_;
