@@ -1,7 +1,9 @@
 """The cluster's files in a folder, as programs use them: git, make, SQLite, fio, and pjdfstest where ASTERISM_PJDFSTEST
 names its folder. All of it happens in a mount namespace of its own, so that nothing of it can hang the machine."""
 
+import concurrent.futures
 import ctypes
+import errno
 import json
 import os
 import pathlib
@@ -188,6 +190,82 @@ def test_hard_links(cluster: Cluster, mounted: pathlib.Path) -> None:
     run("rm", "-r", folder)
 
 
+def test_times_before_1970_and_counts_of_inodes(mounted: pathlib.Path) -> None:
+    run("touch", "-d", "1965-01-01 00:00:00.25 UTC", mounted / "old")
+    assert os.stat(mounted / "old").st_mtime_ns == -157_766_399_750_000_000
+    assert os.statvfs(mounted).f_files >= os.statvfs(mounted).f_ffree > 0
+
+
+def test_two_mounts_append_to_one_file(cluster: Cluster, mounted: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    def append(folder: pathlib.Path, name: str) -> list[str]:
+        lines = [f"{name} {k} {'x' * 900}\n" for k in range(100)]
+        for line in lines:
+            with open(folder / "appended", "a") as file:
+                file.write(line)
+        return lines
+
+    other = Mount(cluster.data, tmp_path / "other")
+    try:
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            first, second = threads.map(append, (mounted, other.folder), "ab")
+        for folder in (mounted, other.folder):
+            assert sorted((folder / "appended").read_text().splitlines(True)) == sorted(first + second)
+    finally:
+        other.end()
+    with open(mounted / "appended", "a+b", buffering=0) as file, open(mounted / "appended", "rb", buffering=0) as reader:
+        reader.read()
+        file.write(b"last")
+        assert reader.read() == b"last"
+
+
+def test_a_file_that_is_replaced_elsewhere_is_read_to_its_end(cluster: Cluster, mounted: pathlib.Path,
+                                                              tmp_path: pathlib.Path) -> None:
+    (tmp_path / "new").write_bytes(b"new")
+    for size, begun in ((100, 0), (5_000_000, 1000)):
+        content = os.urandom(size)
+        (tmp_path / "old").write_bytes(content)
+        fs(cluster, "put", "-f", tmp_path / "old", "/replaced")
+        with open(mounted / "replaced", "rb", buffering=0) as file:
+            first = file.read(begun)
+            fs(cluster, "put", "-f", tmp_path / "new", "/replaced")
+            assert (mounted / "replaced").read_bytes() == b"new"
+            assert first + file.read() == content
+            wait_until(lambda: os.fstat(file.fileno()).st_nlink == 0, 5, "the kernel to ask for the attributes")
+
+
+def test_a_full_disk_is_named(tmp_path: pathlib.Path) -> None:
+    def fill(path: pathlib.Path, step: int) -> None:
+        with pytest.raises(OSError) as refused, open(path, "wb", buffering=0) as file:
+            for _ in range(1000):
+                file.write(bytes(step))
+        assert refused.value.errno == errno.ENOSPC
+
+    disk = tmp_path / "disk"
+    disk.mkdir()
+    run("mount", "-t", "tmpfs", "-o", "size=320m", "tmpfs", disk)
+    with Cluster(disk / "data", port_offset=OTHER_PORT_OFFSET) as small:
+        mount = Mount(small.data, tmp_path / "files")
+        try:
+            (mount.folder / "note").write_bytes(b"note")
+            fill(mount.folder / "large", 1 << 20)
+            assert "the disk is full" in small.log_tails()
+            (tmp_path / "more").write_bytes(bytes(60 << 20))
+            assert "No space left" in command("fs", "put", "--data", small.data, tmp_path / "more", "/more").stderr
+            native = hdfs_cli(f"{small.nodes[0]['address']}:{small.nodes[0]['hdfs']}")
+            native("put", tmp_path / "more", "/native", fails=True)
+            os.unlink(mount.folder / "large")
+            # Another program takes the rest, so that not even names can be stored.
+            fill(disk / "ballast", 1 << 20)
+            with pytest.raises(OSError) as refused:
+                for k in range(2000):
+                    (mount.folder / str(k)).write_bytes(bytes(60_000))
+            assert refused.value.errno == errno.ENOSPC
+            (disk / "ballast").unlink()
+        finally:
+            mount.end()
+    run("umount", "-l", disk)
+
+
 def test_git_clones_and_a_project_builds(mounted: pathlib.Path, tmp_path: pathlib.Path) -> None:
     origin = tmp_path / "origin"
     origin.mkdir()
@@ -273,7 +351,14 @@ def test_no_dead_folder_stays_behind(cluster: Cluster, tmp_path: pathlib.Path) -
     subprocess.run(["umount", again.folder], check=True)
     assert again.process.wait(20) == 0, "it ends when somebody else unmounts it"
     refused = command("mount", "--data", cluster.data, tmp_path / "missing")
-    assert refused.returncode == 1 and "missing" in refused.stderr
+    assert refused.returncode == 1 and "missing does not exist" in refused.stderr
+
+
+def test_a_folder_with_files_is_mounted_with_a_warning(cluster: Cluster, tmp_path: pathlib.Path,
+                                                       capfd: pytest.CaptureFixture[str]) -> None:
+    (tmp_path / "own").touch()
+    Mount(cluster.data, tmp_path).end()
+    assert "is not empty" in capfd.readouterr().err
 
 
 def test_pjdfstest(mounted: pathlib.Path) -> None:

@@ -25,9 +25,20 @@ void tell(const MountOptions& options, const std::string& folder) {
                           : fmt::format("The cluster's files are in {}. Ctrl-C unmounts it.", printable(folder)));
 }
 
+Status check_mount_point(const std::string& folder) {
+  const auto names = list_folder(folder);
+  if (!names && !file_exists(folder) && names.error().code == ErrorCode::not_found)
+    return fail(ErrorCode::not_found, "the folder {0} does not exist: make it with mkdir -p {0}", folder);
+  if (!names) return fail(ErrorCode::io, "{} is no folder that can be mounted: {}", folder, names.error().message);
+  if (!names->empty())
+    print_error(fmt::format("warning: {} is not empty: its files are hidden until it is unmounted", printable(folder)));
+  return {};
+}
+
 Status run(const MountOptions& options) {
   RealCore core;
   TRY(const std::string folder, absolute_path(options.folder));
+  TRY_STATUS(check_mount_point(folder));
   TRY(const auto nodes, NodeFiles::open(core, options.data, options.user));
   TRY(std::ignore, run_task(core, nodes->find("/")).value());
   OpenFiles files(core, *nodes);

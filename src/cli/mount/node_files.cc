@@ -77,7 +77,7 @@ Task<Result<std::unique_ptr<Stream>>> connected(Network& network, Address to) {
 }  // namespace
 
 std::string path_by_id(uint64_t id, std::string_view name) {
-  return fmt::format("/.reserved/.inodes/{}{}{}", id, name.empty() ? "" : "/", name);
+  return fmt::format("{}{}{}", Names::path_by_id(id), name.empty() ? "" : "/", name);
 }
 
 Result<std::unique_ptr<NodeFiles>> NodeFiles::open(RealCore& core, const std::string& data, std::string user) {
@@ -112,7 +112,7 @@ Task<Result<HttpResponse>> NodeFiles::exchange(Connection& connection, const Cal
 Task<Result<Bytes>> NodeFiles::call(Call call) {
   const auto room = co_await room_.acquire();
   if (call.method != HttpMethod::get)
-    call.parameters.emplace_back("request", std::to_string(core_.random().next() >> 1 | 1));
+    call.parameters.emplace_back("request", std::to_string(call.request != 0 ? call.request : new_number()));
   const std::string target = access_.target(call.operation, call.path, call.parameters);
   const Instant until = core_.clock().now() + (answered_ ? patience : first_patience);
   while (true) {

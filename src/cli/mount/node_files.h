@@ -25,6 +25,7 @@ class NodeFiles {
     std::string path;
     FilesAccess::Parameters parameters{};
     Bytes body{};
+    uint64_t request = 0;  // of a change that is sent again after an error; 0: a new one
   };
   /// How long a call waits for any node, before and after one answered for the first time.
   static constexpr Duration first_patience = 5s, patience = std::chrono::minutes(1);
@@ -35,6 +36,8 @@ class NodeFiles {
 
   const std::string& user() const { return access_.user(); }
 
+  /// For a request or a hold.
+  uint64_t new_number() { return core_.random().next() >> 1 | 1; }
   /// The bytes of the answer. Errors: those of Names with what the node says; unavailable.
   Task<Result<Bytes>> call(Call call);
   Task<Result<boost::json::object>> ask(Call call);

@@ -12,11 +12,20 @@ namespace {
 constexpr size_t ranges_at_once = 500;
 /// Nodes forget removed files that are unused for a day.
 constexpr Duration touch_every = 1h;
+/// Nodes end a hold after a minute.
+constexpr Duration renew_holds_every = 20s;
+
+/// Whether a change that failed so may have taken effect, or may still. Nodes remember other errors by the request.
+bool is_undecided(const Error& error) {
+  return error.code == ErrorCode::unavailable || error.code == ErrorCode::io ||
+         (error.code == ErrorCode::no_space && !Names::is_over_quota(error));
+}
 
 }  // namespace
 
 OpenFiles::OpenFiles(RealCore& core, NodeFiles& nodes) : core_(core), nodes_(nodes), tasks_(core.executor()) {
   tasks_.spawn(keep_up());
+  tasks_.spawn(renew_holds());
 }
 
 OpenFiles::FilePtr OpenFiles::find(uint64_t id) const {
@@ -33,6 +42,8 @@ void OpenFiles::open(uint64_t id) {
 Task<void> OpenFiles::close(uint64_t id) {
   const FilePtr file = find(id);
   if (file == nullptr || --file->handles > 0) co_return;
+  file->reads = false;
+  release(*file);
   if (file->removed) {
     files_.erase(id);
     (void)co_await nodes_.call({.method = HttpMethod::delete_, .operation = "DELETE", .path = path_by_id(id)});
@@ -41,8 +52,48 @@ Task<void> OpenFiles::close(uint64_t id) {
   const Status sent = co_await send(file);
   if (file->handles > 0) co_return;  // it was opened again
   if (!sent)
-    print_error(fmt::format("{} bytes of file {} are lost: {}", file->pending.bytes(), id, sent.error().message));
+    print_error(fmt::format("{} bytes of file {} are lost: {}", file->pending.bytes() + file->sending.bytes(), id,
+                            sent.error().message));
   files_.erase(id);
+}
+
+Task<Status> OpenFiles::hold(uint64_t id) {
+  const FilePtr file = find(id);
+  if (file == nullptr) co_return Status();
+  file->reads = true;
+  if (file->hold == 0) file->hold = nodes_.new_number();
+  const uint64_t number = file->hold;
+  auto entry = co_await nodes_.entry({.method = HttpMethod::put,
+                                      .operation = "HOLD",
+                                      .path = path_by_id(id),
+                                      .parameters = {{"hold", std::to_string(number)}}});
+  if (!entry && entry.error().code == ErrorCode::not_found) co_return fail(entry.error());
+  if (entry && file->hold == number) file->held = std::move(*entry);
+  co_return Status();
+}
+
+std::optional<Names::Entry> OpenFiles::held_entry(uint64_t id) const {
+  const FilePtr file = find(id);
+  return file == nullptr ? std::nullopt : file->held;
+}
+
+void OpenFiles::release(File& file) {
+  file.held.reset();
+  if (file.hold == 0) return;
+  tasks_.spawn([](NodeFiles& nodes, uint64_t number) -> Task<void> {
+    (void)co_await nodes.call({.method = HttpMethod::put,
+                               .operation = "RELEASE",
+                               .path = "/",
+                               .parameters = {{"hold", std::to_string(number)}}});
+  }(nodes_, std::exchange(file.hold, 0)));
+}
+
+Task<void> OpenFiles::renew_holds() {
+  while (true) {
+    co_await sleep_for(renew_holds_every);
+    for (const auto& [id, file] : std::map(files_))
+      if (file->reads) (void)co_await hold(id);
+  }
 }
 
 void OpenFiles::set_removed(uint64_t id) {
@@ -58,22 +109,24 @@ void OpenFiles::complete(Names::Entry& entry) {
   const FilePtr file = find(entry.id);
   if (file == nullptr) return;
   file->bytes = entry.bytes;
-  if (file->pending.empty() && file->sending.empty()) return;
+  if (!file->is_dirty()) return;
   entry.bytes = std::max({entry.bytes, file->pending.end(), file->sending.end()});
   entry.modified = entry.changed = file->written;
 }
 
 // Writing.
 
-Task<Status> OpenFiles::write(uint64_t id, uint64_t offset, BytesView bytes) {
+Task<Status> OpenFiles::write(uint64_t id, uint64_t offset, BytesView bytes, bool append) {
   const FilePtr file = find(id);
   if (file == nullptr) co_return fail(ErrorCode::closed, "the file is not open");
   if (offset + bytes.size() > Names::file_bytes_max)
     co_return fail(ErrorCode::too_large, "a file has at most {} bytes", Names::file_bytes_max);
-  file->pending.write(offset, bytes);
+  while (file->is_dirty() && (file->appends != append || file->pending.bytes() + bytes.size() > pending_bytes_max))
+    CO_TRY_STATUS(co_await send(file));
+  file->appends = append;
+  file->pending.write(append && !file->pending.empty() ? file->pending.end() : offset, bytes);
   file->written = core_.clock().wall_now();
-  if (file->pending.bytes() < pending_bytes_max) co_return Status();
-  co_return co_await send(file);
+  co_return Status();
 }
 
 Task<Status> OpenFiles::edit(File& file, std::optional<uint64_t> length) {
@@ -85,21 +138,27 @@ Task<Status> OpenFiles::edit(File& file, std::optional<uint64_t> length) {
   }
   call.parameters = {{"ranges", std::move(ranges)}};
   if (length) call.parameters.emplace_back("length", std::to_string(*length));
-  CO_TRY(const Names::Entry entry, co_await nodes_.entry(std::move(call)));
-  file.bytes = entry.bytes;
+  if (file.appends && !file.sending.empty()) call.parameters.emplace_back("append", "true");
+  if (file.request == 0) file.request = nodes_.new_number();
+  call.request = file.request;
+  const auto entry = co_await nodes_.entry(std::move(call));
+  if (entry || length || !is_undecided(entry.error())) file.request = 0;
+  if (!entry) co_return fail(entry.error());
+  file.bytes = entry->bytes;
+  release(file);  // what is held lacks this change
   co_return Status();
 }
 
 Task<Status> OpenFiles::send(FilePtr file) {
   const auto turn = co_await file->turn.acquire();
-  while (!file->pending.empty()) {
-    file->sending = file->pending.take(ranges_at_once, pending_bytes_max);
-    const Status edited = co_await edit(*file, std::nullopt);
-    if (!edited) {
-      file->pending.write_below(std::exchange(file->sending, {}));
-      co_return edited;
-    }
-    file->sending.clear();
+  co_return co_await send_in_turn(*file);
+}
+
+Task<Status> OpenFiles::send_in_turn(File& file) {
+  while (file.is_dirty()) {
+    if (file.sending.empty()) file.sending = file.pending.take(ranges_at_once, pending_bytes_max);
+    CO_TRY_STATUS(co_await edit(file, std::nullopt));
+    file.sending.clear();
   }
   co_return Status();
 }
@@ -107,7 +166,7 @@ Task<Status> OpenFiles::send(FilePtr file) {
 Task<Status> OpenFiles::flush(uint64_t id) {
   const FilePtr file = find(id);
   // Waits for writes in flight, too.
-  if (file == nullptr || (file->pending.empty() && file->sending.empty())) co_return Status();
+  if (file == nullptr || !file->is_dirty()) co_return Status();
   co_return co_await send(file);
 }
 
@@ -125,8 +184,8 @@ Task<Status> OpenFiles::resize(uint64_t id, uint64_t bytes) {
     co_return fail(ErrorCode::too_large, "a file has at most {} bytes", Names::file_bytes_max);
   FilePtr file = find(id);
   if (file == nullptr) file = std::make_shared<File>(id);
-  CO_TRY_STATUS(co_await send(file));
   const auto turn = co_await file->turn.acquire();
+  CO_TRY_STATUS(co_await send_in_turn(*file));
   co_return co_await edit(*file, bytes);
 }
 
@@ -152,15 +211,21 @@ Task<void> OpenFiles::keep_up() {
 Task<Result<Bytes>> OpenFiles::read(uint64_t id, uint64_t offset, size_t size) {
   const FilePtr file = find(id);
   if (file == nullptr) co_return fail(ErrorCode::closed, "the file is not open");
+  if (file->appends && file->is_dirty()) CO_TRY_STATUS(co_await send(file));
   if (auto found = file->pending.read(offset, size)) co_return std::move(*found);
   const uint64_t end = std::max(file->pending.end(), file->sending.end());
   if (file->pending.touches(offset, size) || file->sending.touches(offset, size) ||
       (offset + size > file->bytes && end > file->bytes))
     CO_TRY_STATUS(co_await send(file));
-  auto bytes =
-      co_await nodes_.call({.operation = "OPEN",
-                            .path = path_by_id(id),
-                            .parameters = {{"offset", std::to_string(offset)}, {"length", std::to_string(size)}}});
+  NodeFiles::Call call{.operation = "OPEN",
+                       .path = path_by_id(id),
+                       .parameters = {{"offset", std::to_string(offset)}, {"length", std::to_string(size)}}};
+  auto bytes = co_await nodes_.call(call);
+  if (!bytes && bytes.error().code == ErrorCode::not_found && file->held) {
+    if (offset >= file->held->bytes) co_return Bytes();
+    call.parameters.emplace_back("hold", std::to_string(file->hold));
+    co_return co_await nodes_.call(std::move(call));
+  }
   if (bytes) file->bytes = std::max(file->bytes, offset + bytes->size());
   if (bytes || bytes.error().code != ErrorCode::io) co_return bytes;
   // Nothing is there behind the end, which is an error to Hadoop's clients.

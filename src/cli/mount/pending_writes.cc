@@ -33,11 +33,6 @@ void PendingWrites::write(uint64_t offset, BytesView bytes) {
   }
 }
 
-void PendingWrites::write_below(PendingWrites older) {
-  std::swap(*this, older);
-  for (const auto& [offset, bytes] : older.ranges_) write(offset, bytes);
-}
-
 PendingWrites PendingWrites::take(size_t ranges_max, uint64_t bytes_max) {
   PendingWrites taken;
   while (!ranges_.empty() && taken.ranges_.size() < ranges_max) {

@@ -12,8 +12,6 @@ class PendingWrites {
  public:
   /// Overwrites pending bytes.
   void write(uint64_t offset, BytesView bytes);
-  /// These are older than the pending bytes.
-  void write_below(PendingWrites older);
   /// The first ranges, in order; at least one.
   PendingWrites take(size_t ranges_max, uint64_t bytes_max);
   void clear() { *this = {}; }

@@ -41,19 +41,17 @@ void expect_same(const PendingWrites& pending, const Model& model) {
 TEST(PendingWrites, AreWhatWasWrittenLast) {
   std::mt19937 random(7);
   for (int run = 0; run < 200; ++run) {
-    PendingWrites pending, older;
+    PendingWrites pending;
     Model model;
     for (int i = 0; i < 20; ++i) {
       const uint64_t offset = random() % 200;
       const Bytes bytes(1 + random() % 60, static_cast<char>('a' + i));
-      if (random() % 8 == 0) {  // a failed call gives back what it took
-        older = pending.take(1 + random() % 3, 1 + random() % 100);
-        EXPECT_LE(older.bytes(), 100u);
-        pending.write(offset, bytes);
-        pending.write_below(older);
-      } else {
-        pending.write(offset, bytes);
+      if (random() % 8 == 0) {  // what is taken and the rest are all of it
+        const PendingWrites taken = pending.take(1 + random() % 3, 1 + random() % 100);
+        EXPECT_LE(taken.bytes(), 100u);
+        for (const auto& [begin, range] : taken.ranges()) pending.write(begin, range);
       }
+      pending.write(offset, bytes);
       model.write(offset, bytes);
       expect_same(pending, model);
       const uint64_t at = random() % 250, size = 1 + random() % 50;

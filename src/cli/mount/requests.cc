@@ -52,6 +52,8 @@ int number_of(const Error& error, int exists = EEXIST, int invalid = EINVAL) {
       return invalid;
     case ErrorCode::too_large:
       return EFBIG;
+    case ErrorCode::no_space:
+      return ENOSPC;
     default:
       return EIO;
   }
@@ -63,7 +65,16 @@ timespec time_of(WallTime time) {
   return {.tv_sec = seconds, .tv_nsec = (time.us - seconds * second) * 1000};
 }
 
-std::string us_of(const timespec& time) { return std::to_string(time.tv_sec * 1'000'000 + time.tv_nsec / 1000); }
+std::string us_of(const timespec& time) {
+  constexpr int64_t second = 1'000'000, seconds_max = INT64_MAX / second - 1;
+  return std::to_string(std::clamp<int64_t>(time.tv_sec, -seconds_max, seconds_max) * second + time.tv_nsec / 1000);
+}
+
+void choose_caching(fuse_file_info& handle) {
+  handle.keep_cache = 1;  // the kernel drops the pages of changed files
+  // Through its pages the kernel would cut a write in two, and other machines could append between the halves.
+  handle.direct_io = (handle.flags & O_APPEND) != 0 && (handle.flags & O_ACCMODE) == O_WRONLY;
+}
 
 /// Those that the cluster keeps. The kernel asks for others at each write.
 int check_attribute(const std::string& name, int otherwise) {
@@ -135,7 +146,11 @@ Task<int> Requests::lookup(Request request, uint64_t directory, std::string name
 }
 
 Task<int> Requests::get_attributes(Request request, uint64_t id) {
-  const auto found = co_await nodes_.find(path_by_id(id));
+  auto found = co_await nodes_.find(path_by_id(id));
+  if (auto held = open_.held_entry(id); held && !found && found.error().code == ErrorCode::not_found) {
+    held->links = 0;
+    found = std::move(*held);
+  }
   if (!found) co_return number_of(found.error());
   const struct stat status = stat_of(*found);
   fuse_reply_attr(request, &status, believed_s);
@@ -216,7 +231,7 @@ Task<int> Requests::make(Request request, uint64_t directory, std::string name, 
     co_return 0;
   }
   open_.open(made->id);
-  open->keep_cache = 1;
+  choose_caching(*open);
   if (fuse_reply_create(request, &answer, &*open) != 0) co_await open_.close(made->id);
   co_return 0;
 }
@@ -284,6 +299,17 @@ Task<int> Requests::rename(Request request, uint64_t from, std::string name, uin
 
 // Contents.
 
+Task<int> Requests::open(Request request, uint64_t id, fuse_file_info handle) {
+  open_.open(id);
+  if ((handle.flags & O_ACCMODE) != O_WRONLY && !co_await open_.hold(id)) {
+    co_await open_.close(id);
+    co_return ESTALE;  // it was replaced just now: the kernel looks its name up again
+  }
+  choose_caching(handle);
+  if (fuse_reply_open(request, &handle) != 0) co_await open_.close(id);
+  co_return 0;
+}
+
 Task<int> Requests::read(Request request, uint64_t id, uint64_t offset, size_t size) {
   const auto bytes = co_await open_.read(id, offset, size);
   if (!bytes) co_return number_of(bytes.error());
@@ -291,8 +317,8 @@ Task<int> Requests::read(Request request, uint64_t id, uint64_t offset, size_t s
   co_return 0;
 }
 
-Task<int> Requests::write(Request request, uint64_t id, uint64_t offset, Bytes bytes) {
-  const Status written = co_await open_.write(id, offset, bytes);
+Task<int> Requests::write(Request request, uint64_t id, uint64_t offset, Bytes bytes, bool append) {
+  const Status written = co_await open_.write(id, offset, bytes, append);
   if (!written) co_return number_of(written.error(), EBUSY);
   fuse_reply_write(request, bytes.size());
   co_return 0;
@@ -357,6 +383,9 @@ Task<int> Requests::get_space(Request request) {
   space.f_bsize = space.f_frsize = block;
   space.f_blocks = blocks("capacity");
   space.f_bfree = space.f_bavail = blocks("remaining");
+  // Only the space limits the number of names, so `df -i` shows the same shares.
+  space.f_files = space.f_blocks;
+  space.f_ffree = space.f_favail = space.f_bfree;
   space.f_namemax = Names::name_bytes_max;
   fuse_reply_statfs(request, &space);
   co_return 0;

@@ -35,9 +35,9 @@ class Requests {
   Task<int> remove(Request request, uint64_t directory, std::string name, bool is_directory);
   Task<int> rename(Request request, uint64_t from, std::string name, uint64_t to, std::string new_name, unsigned flags);
 
-  void open(uint64_t id) { open_.open(id); }
+  Task<int> open(Request request, uint64_t id, fuse_file_info handle);
   Task<int> read(Request request, uint64_t id, uint64_t offset, size_t size);
-  Task<int> write(Request request, uint64_t id, uint64_t offset, Bytes bytes);
+  Task<int> write(Request request, uint64_t id, uint64_t offset, Bytes bytes, bool append);
   Task<int> flush(Request request, uint64_t id);
   Task<int> close(Request request, uint64_t id);
 

@@ -74,16 +74,13 @@ fuse_lowlevel_ops make_operations() {
 }
 
 void add_contents(fuse_lowlevel_ops& on) {
-  on.open = [](auto request, auto id, auto* open) {
-    requests(request).open(id);
-    open->keep_cache = 1;  // the kernel drops the pages of changed files
-    fuse_reply_open(request, open);
-  };
+  on.open = [](auto request, auto id, auto* open) { start<&Requests::open>(request, id, *open); };
   on.read = [](auto request, auto id, auto size, auto offset, auto) {
     start<&Requests::read>(request, id, static_cast<uint64_t>(offset), size);
   };
-  on.write = [](auto request, auto id, auto bytes, auto size, auto offset, auto) {
-    start<&Requests::write>(request, id, static_cast<uint64_t>(offset), Bytes(bytes, size));
+  on.write = [](auto request, auto id, auto bytes, auto size, auto offset, auto* open) {
+    const bool append = (open->flags & O_APPEND) != 0 && open->writepage == 0;
+    start<&Requests::write>(request, id, static_cast<uint64_t>(offset), Bytes(bytes, size), append);
   };
   on.flush = [](auto request, auto id, auto) { start<&Requests::flush>(request, id); };
   on.fsync = [](auto request, auto id, auto, auto) { start<&Requests::flush>(request, id); };
