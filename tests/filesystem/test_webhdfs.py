@@ -233,6 +233,37 @@ def test_asterism_fs(cluster, tmp_path):
     asterism_fs(cluster, "rm", "-f", "/people")
 
 
+def test_asterism_fs_copies_and_changes_as_hdfs_dfs(cluster, content, tmp_path):
+    def fs(*arguments, **options):
+        return asterism_fs(cluster, *arguments, **options)
+
+    def status(path):
+        return json.loads(fs("stat", "--json", path))
+
+    (tmp_path / "line").write_text("line\n")
+    fs("mkdir", "-p", "/dfs/in")
+    fs("put", content, "/dfs/in/large")
+    fs("append", tmp_path / "line", tmp_path / "line", "/dfs/in/a.txt")
+    fs("touch", "-m", "-t", "19650101:000000", "/dfs/in/a.txt", "/dfs/in/b[1].txt")
+    fs("touch", "-c", "/dfs/in/none")
+    fs("chmod", "u+x,go-r", "/dfs/in/*.txt")
+    fs("cp", "-p", "/dfs/in", "/dfs/out")
+    assert fs("cat", "/dfs/{in,out}/a.*") == "line\n" * 4
+    copy = status("/dfs/out/b[1].txt")
+    assert (copy["permission"], copy["modificationTime"], copy["length"]) == ("700", -157_766_400_000, 0)
+    sums = [line.split("\t") for line in fs("checksum", "/dfs/*/large").splitlines()]
+    assert [line[0] for line in sums] == ["/dfs/in/large", "/dfs/out/large"] and sums[0][1:] == sums[1][1:]
+    assert "-f" in fs("cp", "/dfs/in/a.txt", "/dfs/out", fails=True)
+    assert "into itself" in fs("cp", "/dfs", "/dfs/out", fails=True)
+    assert "no directory" in fs("cp", "/dfs/in/*", "/dfs/one", fails=True)
+    assert "may not" in fs("chown", "eve", "/dfs/out", fails=True)
+    fs("chown", "-R", "eve:staff", "/dfs/out", user="hdfs")
+    assert [status("/dfs/out/large")[key] for key in ("owner", "group")] == ["eve", "staff"]
+    fs("rm", "/dfs/in/?.txt", "/dfs/in/l*")
+    assert fs("find", "/dfs/in", "--type", "f") == "/dfs/in/b[1].txt\n"
+    assert "/dfs/in/*.csv" in fs("ls", "/dfs/in/*.csv", fails=True)
+
+
 def test_quotas(cluster, tmp_path):
     (tmp_path / "f").write_text("x" * 100)
     asterism_fs(cluster, "mkdir", "-p", "/limited/a")

@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include "cli/ask_nodes.h"
 #include "cli/output.h"
 #include "cli/progress_bar.h"
 #include "runtime/real/files.h"
@@ -58,40 +59,95 @@ Task<Status> put_directory(RemoteFiles& files, std::string local, std::string re
   co_return Status();
 }
 
+/// A file of this machine, or standard input.
+struct LocalSource {
+  Descriptor opened;
+  uint64_t bytes = 0;
+
+  static Result<LocalSource> open(const std::string& path) {
+    LocalSource source;
+    if (path == "-") return source;
+    if (std::error_code ignored; std::filesystem::is_directory(path, ignored))
+      return fail(ErrorCode::invalid_argument, "{} is a directory", path);
+    TRY(source.opened, open_file(path, OpenMode::read));
+    TRY(source.bytes, size_of_file(source.opened.get(), path));
+    return source;
+  }
+  Task<Result<Bytes>> next() const { co_return read_descriptor(std::max(opened.get(), 0), copy_bytes); }
+};
+
+Task<Result<Bytes>> counted(Task<Result<Bytes>> next, CopyProgress& progress) {
+  CO_TRY(Bytes bytes, co_await std::move(next));
+  progress.add(bytes.size());
+  co_return bytes;
+}
+
+/// The file gets its name when it is whole.
+Task<Status> write_whole(RemoteFiles& files, std::string remote, RemoteFiles::Source source, bool replace) {
+  if (!replace && co_await files.find(remote))
+    co_return fail(ErrorCode::already_exists, "{} is there already: -f replaces it", remote);
+  const std::string copying = remote + unfinished;
+  Status copied = co_await files.write(copying, std::move(source));
+  if (copied) {
+    const auto renamed =
+        co_await files.call(HttpMethod::put, "RENAME", copying,
+                            {{"destination", remote}, {"renameoptions", replace ? "OVERWRITE" : "NONE"}});
+    if (renamed) co_return Status();
+    copied = fail(renamed.error());
+  }
+  (void)co_await files.remove(copying, false);
+  co_return fail(copied.error().code, "{}: {}", remote, copied.error().message);
+}
+
+Task<Status> copy_attributes(RemoteFiles& files, const RemoteFile& from, std::string to) {
+  const auto text = [&](const char* name) { return text_member(from.status, name); };
+  const auto time = [&](const char* name) { return std::to_string(integer_member(from.status, name)); };
+  CO_TRY(std::ignore, co_await files.call(HttpMethod::put, "SETTIMES", to,
+                                          {{"modificationtimeus", time("modificationTimeUs")},
+                                           {"accesstimeus", time("accessTimeUs")}}));
+  CO_TRY(std::ignore,
+         co_await files.call(HttpMethod::put, "SETOWNER", to, {{"owner", text("owner")}, {"group", text("group")}}));
+  CO_TRY(std::ignore, co_await files.call(HttpMethod::put, "SETPERMISSION", to, {{"permission", text("permission")}}));
+  co_return Status();
+}
+
 }  // namespace
 
 Task<Status> put_file(RemoteFiles& files, std::string local, std::string remote, CopyOptions options) {
   std::error_code ignored;
   if (std::filesystem::is_directory(local, ignored))
     co_return co_await put_directory(files, std::move(local), std::move(remote), options);
-  Descriptor opened;
-  uint64_t total = 0;
-  if (local != "-") {
-    CO_TRY(opened, open_file(local, OpenMode::read));
-    CO_TRY(total, size_of_file(opened.get(), local));
-  }
-  if (!options.replace && co_await files.find(remote))
-    co_return fail(ErrorCode::already_exists, "{} is there already: -f replaces it", remote);
-  CopyProgress progress(last_name(remote), total);
-  const auto next = [&]() -> Result<Bytes> {
-    TRY(Bytes bytes, read_descriptor(local == "-" ? 0 : opened.get(), copy_bytes));
-    progress.add(bytes.size());
-    return bytes;
-  };
-  const std::string copying = remote + unfinished;
-  Status copied = co_await files.write(copying, next);
-  if (copied) {
-    const auto renamed =
-        co_await files.call(HttpMethod::put, "RENAME", copying,
-                            {{"destination", remote}, {"renameoptions", options.replace ? "OVERWRITE" : "NONE"}});
-    if (!renamed) copied = fail(renamed.error());
-  }
-  if (!copied) {
-    (void)co_await files.remove(copying, false);
-    co_return fail(copied.error().code, "{}: {}", remote, copied.error().message);
-  }
+  CO_TRY(const LocalSource source, LocalSource::open(local));
+  CopyProgress progress(last_name(remote), source.bytes);
+  CO_TRY_STATUS(co_await write_whole(files, remote, [&] { return counted(source.next(), progress); }, options.replace));
   tell(options, local, remote, progress.done());
   co_return Status();
+}
+
+Task<Status> append_local(RemoteFiles& files, std::string local, std::string remote, CopyOptions options) {
+  CO_TRY(const LocalSource source, LocalSource::open(local));
+  CopyProgress progress(last_name(remote), source.bytes);
+  CO_TRY_STATUS(co_await files.append(remote, [&] { return counted(source.next(), progress); }));
+  tell(options, local, remote, progress.done());
+  co_return Status();
+}
+
+Task<Status> copy_remote(RemoteFiles& files, std::string from, std::string to, CopyOptions options) {
+  if (to == from || from == "/" || to.starts_with(from + "/"))
+    co_return fail(ErrorCode::invalid_argument, "{} cannot be copied onto itself or into itself", from);
+  CO_TRY(const RemoteFile found, co_await files.find(from));
+  if (found.is_directory()) {
+    CO_TRY(const auto inner, co_await files.list(from));
+    CO_TRY(std::ignore, co_await files.call(HttpMethod::put, "MKDIRS", to));
+    for (const RemoteFile& each : inner)
+      CO_TRY_STATUS(co_await copy_remote(files, each.path, to + "/" + each.name(), options));
+  } else {
+    CO_TRY(const RemoteFiles::Source source, co_await files.open_source(from));
+    CopyProgress progress(found.name(), found.bytes());
+    CO_TRY_STATUS(co_await write_whole(files, to, [&] { return counted(source(), progress); }, options.replace));
+    tell(options, from, to, progress.done());
+  }
+  co_return options.preserve ? co_await copy_attributes(files, found, std::move(to)) : Status();
 }
 
 Task<Status> get_file(RemoteFiles& files, std::string remote, std::string local, CopyOptions options) {

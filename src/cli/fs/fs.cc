@@ -8,6 +8,8 @@
 #include "cli/ask_nodes.h"
 #include "cli/fs/commands.h"
 #include "cli/fs/copy.h"
+#include "cli/fs/glob.h"
+#include "cli/fs/operands.h"
 #include "cli/fs/quota.h"
 #include "cli/fs/token_file.h"
 #include "cli/fs/trash.h"
@@ -30,8 +32,13 @@ struct FsOptions {
   std::string pattern = "*", type;
   bool json = false;
   bool recursive = false, force = false, human = false, itself = false, parents = false, summary = false;
-  bool follow = false, skip_trash = false;
+  bool follow = false, skip_trash = false, preserve = false;
+  bool only_accessed = false, only_modified = false, no_create = false;
+  std::string time;
 };
+
+/// Which operands of a command are paths of the cluster that may have wildcards.
+enum class Globs : uint8_t { none, all, all_but_first, all_but_last };
 
 using Run = Task<Status> (*)(RemoteFiles&, const FsOptions&);
 
@@ -46,10 +53,14 @@ void print_json(const RemoteFile& file) {
   print_line(json::serialize(line));
 }
 
+uint16_t mode_of(const RemoteFile& file) {
+  return static_cast<uint16_t>(std::strtoul(text_member(file.status, "permission").c_str(), nullptr, 8));
+}
+
 /// As `hdfs dfs -ls` has it.
 void print_file_line(const FsOptions& options, const RemoteFile& file) {
   if (options.json) return print_json(file);
-  const unsigned long mode = std::strtoul(text_member(file.status, "permission").c_str(), nullptr, 8);
+  const unsigned mode = mode_of(file);
   std::string rights = file.is_directory() ? "d" : "-";
   for (int bit = 8; bit >= 0; --bit) rights += (mode >> bit & 1) != 0 ? "xwr"[bit % 3] : '-';
   if ((mode & 01000) != 0) rights.back() = (mode & 1) != 0 ? 't' : 'T';
@@ -114,13 +125,47 @@ Task<Status> get(RemoteFiles& files, const FsOptions& options) {
   co_return Status();
 }
 
+Task<Status> cp(RemoteFiles& files, const FsOptions& options) {
+  if (options.paths.size() < 2) co_return fail(ErrorCode::invalid_argument, "cp needs a source and a destination");
+  const std::string to = files.absolute(options.paths.back());
+  for (size_t i = 0; i + 1 < options.paths.size(); ++i) {
+    CO_TRY(std::string target, co_await destination(files, options, options.paths[i], to));
+    CO_TRY_STATUS(co_await copy_remote(files, options.paths[i], std::move(target),
+                                       {.replace = options.force, .json = options.json, .preserve = options.preserve}));
+  }
+  co_return Status();
+}
+
+Task<Status> append_to_file(RemoteFiles& files, const FsOptions& options) {
+  if (options.paths.size() < 2) co_return fail(ErrorCode::invalid_argument, "append needs a source and a destination");
+  const std::string to = files.absolute(options.paths.back());
+  for (size_t i = 0; i + 1 < options.paths.size(); ++i)
+    CO_TRY_STATUS(co_await append_local(files, options.paths[i], to, {.json = options.json}));
+  co_return Status();
+}
+
+Task<Status> checksum(RemoteFiles& files, const FsOptions& options) {
+  for (const std::string& path : options.paths) {
+    CO_TRY(const json::object answer, co_await files.call(HttpMethod::get, "GETFILECHECKSUM", path));
+    const json::value* sum = find_member(answer, "FileChecksum");
+    if (sum == nullptr || !sum->is_object()) co_return fail(ErrorCode::corrupt, "the node answered something else");
+    const std::string algorithm = text_member(sum->get_object(), "algorithm");
+    const std::string bytes = text_member(sum->get_object(), "bytes");
+    print_line(options.json ? JsonLine().text("path", path).text("algorithm", algorithm).text("checksum", bytes).str()
+                            : fmt::format("{}\t{}\t{}", printable(path), algorithm, bytes));
+  }
+  co_return Status();
+}
+
 Task<Status> cat(RemoteFiles& files, const FsOptions& options) {
   for (const std::string& path : options.paths) CO_TRY_STATUS(co_await print_file(files, files.absolute(path)));
   co_return Status();
 }
 
 Task<Status> tail(RemoteFiles& files, const FsOptions& options) {
-  co_return co_await print_tail(files, files.absolute(options.paths.front()), options.follow);
+  if (options.follow && options.paths.size() > 1) co_return fail(ErrorCode::invalid_argument, "-f follows one file");
+  for (const std::string& path : options.paths) CO_TRY_STATUS(co_await print_tail(files, path, options.follow));
+  co_return Status();
 }
 
 Task<Status> mv(RemoteFiles& files, const FsOptions& options) {
@@ -142,6 +187,7 @@ Task<Status> rm(RemoteFiles& files, const FsOptions& options) {
   }
   for (const std::string& path : options.paths) {
     const std::string whole = files.absolute(path);
+    if (whole == "/") co_return fail(ErrorCode::invalid_argument, "/ cannot be removed");
     if (!options.recursive) {
       const auto found = co_await files.find(whole);
       if (found && found->is_directory())
@@ -226,20 +272,68 @@ Task<Status> stat(RemoteFiles& files, const FsOptions& options) {
   co_return Status();
 }
 
-Task<Status> chmod(RemoteFiles& files, const FsOptions& options) {
-  const std::string& mode = options.paths.front();
-  if (options.paths.size() < 2 || mode.find_first_not_of("01234567") != std::string::npos)
-    co_return fail(ErrorCode::invalid_argument, "chmod needs permissions in octal digits, such as 750, and then files");
+/// The files that the operands after the first one name; with -R all below them too.
+Task<Result<std::vector<RemoteFile>>> files_to_change(RemoteFiles& files, const FsOptions& options) {
+  if (options.paths.size() < 2)
+    co_return fail(ErrorCode::invalid_argument, "name the files to change after '{}'", options.paths.front());
+  std::vector<RemoteFile> found;
   for (size_t i = 1; i < options.paths.size(); ++i) {
-    std::vector<std::string> changed{files.absolute(options.paths[i])};
-    if (options.recursive) {
-      CO_TRY(RemoteFile top, co_await files.find(changed.front()));
-      changed.clear();
-      CO_TRY_STATUS(co_await files.walk(std::move(top), [&](const RemoteFile& file) { changed.push_back(file.path); }));
+    CO_TRY(RemoteFile top, co_await files.find(options.paths[i]));
+    if (options.recursive)
+      CO_TRY_STATUS(co_await files.walk(std::move(top), [&](const RemoteFile& file) { found.push_back(file); }));
+    else
+      found.push_back(std::move(top));
+  }
+  co_return found;
+}
+
+Task<Status> chmod(RemoteFiles& files, const FsOptions& options) {
+  CO_TRY(std::ignore, change_mode(options.paths.front(), 0, false));
+  CO_TRY(const auto changed, co_await files_to_change(files, options));
+  for (const RemoteFile& file : changed) {
+    CO_TRY(const uint16_t mode, change_mode(options.paths.front(), mode_of(file), file.is_directory()));
+    CO_TRY(std::ignore, co_await files.call(HttpMethod::put, "SETPERMISSION", file.path,
+                                            {{"permission", fmt::format("{:o}", mode)}}));
+  }
+  co_return Status();
+}
+
+Task<Status> give_files(RemoteFiles& files, const FsOptions& options, std::string owner, std::string group) {
+  if (owner.empty() && group.empty()) co_return fail(ErrorCode::invalid_argument, "name an owner or a group");
+  CO_TRY(const auto changed, co_await files_to_change(files, options));
+  for (const RemoteFile& file : changed) {
+    CO_TRY(std::ignore,
+           co_await files.call(HttpMethod::put, "SETOWNER", file.path, {{"owner", owner}, {"group", group}}));
+  }
+  co_return Status();
+}
+
+Task<Status> chown(RemoteFiles& files, const FsOptions& options) {
+  const std::string& both = options.paths.front();
+  const size_t colon = both.find(':');
+  return give_files(files, options, both.substr(0, colon), colon == both.npos ? "" : both.substr(colon + 1));
+}
+
+Task<Status> chgrp(RemoteFiles& files, const FsOptions& options) {
+  return give_files(files, options, "", options.paths.front());
+}
+
+Task<Status> touch(RemoteFiles& files, const FsOptions& options) {
+  CO_TRY(const WallTime time,
+         options.time.empty() ? Result<WallTime>(RealClock().wall_now()) : parse_touch_time(options.time));
+  RemoteFiles::Parameters times;
+  if (options.only_modified || !options.only_accessed)
+    times.emplace_back("modificationtimeus", std::to_string(time.us));
+  if (options.only_accessed || !options.only_modified) times.emplace_back("accesstimeus", std::to_string(time.us));
+  for (const std::string& path : options.paths) {
+    const auto found = co_await files.find(path);
+    if (!found && found.error().code != ErrorCode::not_found) co_return fail(found.error());
+    if (!found && options.no_create) continue;
+    if (!found) {
+      CO_TRY(std::ignore,
+             co_await files.call(HttpMethod::put, "CREATE", path, {{"createparent", "false"}, {"data", "true"}}));
     }
-    for (const std::string& each : changed) {
-      CO_TRY(std::ignore, co_await files.call(HttpMethod::put, "SETPERMISSION", each, {{"permission", mode}}));
-    }
+    CO_TRY(std::ignore, co_await files.call(HttpMethod::put, "SETTIMES", path, times));
   }
   co_return Status();
 }
@@ -268,13 +362,25 @@ Task<Status> token(RemoteFiles& files, const FsOptions& options) {
   co_return Status();
 }
 
+Task<Status> run_expanded(RemoteFiles& files, FsOptions options, Run run, Globs globs) {
+  if (run == get && options.paths.size() == 1) options.paths.emplace_back(".");
+  if (globs != Globs::none) {
+    std::vector<std::string>& paths = options.paths;
+    const auto begin = paths.begin() + (globs == Globs::all_but_first ? 1 : 0);
+    const auto end = paths.end() - (globs == Globs::all_but_last ? 1 : 0);
+    CO_TRY(const auto expanded, co_await expand_globs(files, {begin, end}));
+    paths.insert(paths.erase(begin, end), expanded.begin(), expanded.end());
+  }
+  co_return co_await run(files, options);
+}
+
 /// Makes the subcommands, which share their options.
 class FsCommand {
  public:
   FsCommand(CLI::App& fs, Chosen& chosen) : fs_(fs), chosen_(chosen) {}
 
   std::pair<CLI::App*, FsOptions*> add(const char* name, const char* help, Run run, const char* paths_help,
-                                       bool required = true) {
+                                       Globs globs = Globs::all, bool required = true) {
     auto options = std::make_shared<FsOptions>();
     CLI::App* command = fs_.add_subcommand(name, help);
     command->set_help_flag("--help", "Print this help message and exit");  // -h is for sizes
@@ -286,10 +392,10 @@ class FsCommand {
     add_data_option(*command, options->data);
     command->add_option("--user", options->user, "In whose name")->capture_default_str();
     command->add_flag("--json", options->json, "Print lines of JSON");
-    when_chosen(*command, chosen_, [options, run]() -> Status {
+    when_chosen(*command, chosen_, [options, run, globs]() -> Status {
       RealCore core;
       TRY(const auto files, RemoteFiles::open(core, options->data, options->user));
-      return run_task(core, run(*files, *options)).value_or(Status());
+      return run_task(core, run_expanded(*files, *options, run, globs)).value_or(Status());
     });
     return {command, options.get()};
   }
@@ -301,14 +407,39 @@ class FsCommand {
 
 void add_copies(FsCommand& commands) {
   const auto [putting, given] = commands.add("put", "Copy files and directories into the cluster", put,
-                                             "Source and destination; - is standard input");
+                                             "Source and destination; - is standard input", Globs::none);
   putting->add_flag("-f,--force", given->force, "Replace existing files");
   const auto [getting, taken] = commands.add("get", "Copy files and directories from the cluster", get,
-                                             "Source and destination; - is standard output");
+                                             "Source and destination; - is standard output", Globs::all_but_last);
   getting->add_flag("-f,--force", taken->force, "Replace existing files");
+  const auto [copying, copied] = commands.add("cp", "Copy files and directories within the cluster", cp,
+                                              "Sources and destination", Globs::all_but_last);
+  copying->add_flag("-f,--force", copied->force, "Replace existing files");
+  copying->add_flag("-p,--preserve", copied->preserve, "Keep times, owner and permissions");
+  commands
+      .add("append", "Add files of this machine to the end of a file in the cluster", append_to_file,
+           "Sources and destination; - is standard input", Globs::none)
+      .first->alias("appendToFile");
+  commands.add("checksum", "Print the checksums of files, as HDFS computes them", checksum, "The files");
   commands.add("cat", "Print files", cat, "The files");
   const auto [ending, end] = commands.add("tail", "Print the last kilobyte of a file", tail, "The file");
   ending->add_flag("-f,--follow", end->follow, "Keep printing appended data, until Ctrl-C");
+}
+
+void add_attribute_changes(FsCommand& commands) {
+  const auto add = [&](const char* name, const char* help, Run run, const char* operands) {
+    const auto [changing, changed] = commands.add(name, help, run, operands, Globs::all_but_first);
+    changing->add_flag("-R,--recursive", changed->recursive, "With all that directories hold");
+  };
+  add("chmod", "Change permissions", chmod, "The permissions, such as 750 or u+x, and the files");
+  add("chown", "Change owners", chown, "OWNER, OWNER:GROUP or :GROUP, and the files");
+  add("chgrp", "Change groups", chgrp, "The group and the files");
+  const auto [touching, touched] =
+      commands.add("touch", "Set the times of files; make missing ones", touch, "The files");
+  touching->add_flag("-a", touched->only_accessed, "Only the time of access");
+  touching->add_flag("-m", touched->only_modified, "Only the time of modification");
+  touching->add_flag("-c,--no-create", touched->no_create, "Make no files");
+  touching->add_option("-t,--time", touched->time, "In UTC, such as 20261224:183000; else now");
 }
 
 }  // namespace
@@ -317,38 +448,39 @@ void add_fs(CLI::App& app, Chosen& chosen) {
   CLI::App* fs = app.add_subcommand("fs", "The files of the cluster");
   fs->require_subcommand(1);
   fs->footer(
-      "Paths without / in front lie in /user/NAME.\n\n"
+      "Paths without / in front lie in /user/NAME. In quotes, they may have *, ?, [a-c] and {a,b}.\n\n"
       "  asterism fs mkdir -p /reports/2026\n"
       "  asterism fs put q3.csv /reports/2026\n"
       "  asterism fs ls -h /reports/2026");
   FsCommand commands(*fs, chosen);
-  const auto [listing, listed] = commands.add("ls", "Show files and directories", ls, "Paths to show", false);
+  const auto [listing, listed] =
+      commands.add("ls", "Show files and directories", ls, "Paths to show", Globs::all, false);
   listing->add_flag("-R,--recursive", listed->recursive, "With all that directories hold");
   listing->add_flag("-d,--directory", listed->itself, "Directories themselves, not what they hold");
   listing->add_flag("-h,--human-readable", listed->human, "Sizes in KiB, MiB and so on");
   add_copies(commands);
-  commands.add("mv", "Move or rename files and directories", mv, "Sources and destination");
+  commands.add("mv", "Move or rename files and directories", mv, "Sources and destination", Globs::all_but_last);
   const auto [removing, removed] = commands.add("rm", "Remove files", rm, "Paths to remove");
   removing->add_flag("-r,-R,--recursive", removed->recursive, "Directories too, with all that they hold");
   removing->add_flag("-f,--force", removed->force, "Ignore missing paths");
   removing->add_flag("--skip-trash", removed->skip_trash, "Remove for good, where there is a trash");
-  const auto [making, made] = commands.add("mkdir", "Make directories", mkdir, "The directories");
+  const auto [making, made] = commands.add("mkdir", "Make directories", mkdir, "The directories", Globs::none);
   making->add_flag("-p,--parents", made->parents, "Those above too, and no error where they are there");
   const auto [measuring, measured] = commands.add("du",
                                                   "Show how large files and directories are: their bytes, and "
                                                   "those of all copies",
-                                                  du, "Paths to measure", false);
+                                                  du, "Paths to measure", Globs::all, false);
   measuring->add_flag("-s,--summary", measured->summary, "Only the sum of each directory");
   measuring->add_flag("-h,--human-readable", measured->human, "Sizes in KiB, MiB and so on");
   commands.add("stat", "Show all that is known of a file", stat, "The files");
-  const auto [changing, changed] =
-      commands.add("chmod", "Change permissions", chmod, "The permissions, such as 750, and the files");
-  changing->add_flag("-R,--recursive", changed->recursive, "With all that directories hold");
-  const auto [searching, searched] = commands.add("find", "Find files by name", find, "Where to search", false);
+  add_attribute_changes(commands);
+  const auto [searching, searched] =
+      commands.add("find", "Find files by name", find, "Where to search", Globs::all, false);
   searching->add_option("--name", searched->pattern, "With * and ? for any characters")->capture_default_str();
   searching->add_option("--type", searched->type, "Only files (f) or directories (d)")
       ->check(CLI::IsMember({"f", "d"}));
-  commands.add("token", "Write a file with which Hadoop's clients log in as --user", token, "The new file");
+  commands.add("token", "Write a file with which Hadoop's clients log in as --user", token, "The new file",
+               Globs::none);
   add_quota(*fs, chosen);
 }
 

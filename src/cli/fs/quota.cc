@@ -5,6 +5,7 @@
 
 #include "cli/ask_nodes.h"
 #include "cli/commands.h"
+#include "cli/fs/glob.h"
 #include "cli/fs/remote_files.h"
 #include "cli/output.h"
 #include "cli/run_task.h"
@@ -45,8 +46,8 @@ std::string quota_columns(const QuotaOptions& options, const json::object& found
 }
 
 Task<Status> count(RemoteFiles& files, const QuotaOptions& options) {
-  for (const std::string& given : options.paths) {
-    const std::string path = files.absolute(given);
+  CO_TRY(const auto paths, co_await expand_globs(files, options.paths));
+  for (const std::string& path : paths) {
     CO_TRY(const json::object found, co_await ask(files, "GETCONTENTSUMMARY", path, "ContentSummary"));
     const int64_t directories = integer_member(found, "directoryCount"), count = integer_member(found, "fileCount");
     const int64_t bytes = integer_member(found, "length");
@@ -68,8 +69,8 @@ Task<Status> count(RemoteFiles& files, const QuotaOptions& options) {
 Task<Status> quota(RemoteFiles& files, const QuotaOptions& options) {
   if (options.clear && (options.names_max || options.bytes_max))
     co_return fail(ErrorCode::invalid_argument, "--clear takes both limits away: leave --names and --bytes out");
-  for (const std::string& given : options.paths) {
-    const std::string path = files.absolute(given);
+  CO_TRY(const auto paths, co_await expand_globs(files, options.paths));
+  for (const std::string& path : paths) {
     RemoteFiles::Parameters wanted;
     if (options.names_max) wanted.emplace_back("namespacequota", std::to_string(*options.names_max));
     if (options.bytes_max) wanted.emplace_back("storagespacequota", std::to_string(*options.bytes_max));

@@ -130,26 +130,45 @@ Task<Result<bool>> RemoteFiles::remove(std::string path, bool recursive) {
   co_return removed != nullptr && removed->is_bool() && removed->get_bool();
 }
 
-Task<Status> RemoteFiles::read(std::string path, uint64_t offset, Sink sink) {
-  CO_TRY(const auto exchange, co_await begin(HttpMethod::get, "OPEN", std::move(path),
-                                             {{"offset", std::to_string(offset)}}, HttpFraming::known));
+Task<Result<RemoteFiles::Source>> RemoteFiles::open_source(std::string path, uint64_t offset) {
+  CO_TRY(const std::shared_ptr<HttpClientExchange> exchange,
+         co_await begin(HttpMethod::get, "OPEN", std::move(path), {{"offset", std::to_string(offset)}},
+                        HttpFraming::known));
   CO_TRY(const HttpResponse head, co_await exchange->finish());
   if (head.status != 200) {
     CO_TRY(const Bytes said, co_await read_all(*exchange));
-    co_return check_answer(head.status, said);
+    CO_TRY_STATUS(check_answer(head.status, said));
   }
+  co_return [exchange] { return exchange->read(); };
+}
+
+Task<Status> RemoteFiles::read(std::string path, uint64_t offset, Sink sink) {
+  CO_TRY(const Source source, co_await open_source(std::move(path), offset));
   while (true) {
-    CO_TRY(const Bytes bytes, co_await exchange->read());
+    CO_TRY(const Bytes bytes, co_await source());
     if (bytes.empty()) co_return Status();
     CO_TRY_STATUS(sink(bytes));
   }
 }
 
 Task<Status> RemoteFiles::write(std::string path, Source source) {
-  CO_TRY(const auto exchange, co_await begin(HttpMethod::put, "CREATE", std::move(path),
-                                             {{"overwrite", "true"}, {"data", "true"}}, HttpFraming::chunked));
+  return send(HttpMethod::put, "CREATE", std::move(path), {{"overwrite", "true"}}, std::move(source));
+}
+
+Task<Status> RemoteFiles::append(std::string path, Source source) {
+  const auto found = co_await find(path);
+  if (!found && found.error().code != ErrorCode::not_found) co_return fail(found.error());
+  co_return co_await send(found ? HttpMethod::post : HttpMethod::put, found ? "APPEND" : "CREATE", std::move(path), {},
+                          std::move(source));
+}
+
+Task<Status> RemoteFiles::send(HttpMethod method, std::string operation, std::string path, Parameters parameters,
+                               Source source) {
+  parameters.emplace_back("data", "true");
+  CO_TRY(const auto exchange,
+         co_await begin(method, std::move(operation), std::move(path), std::move(parameters), HttpFraming::chunked));
   while (true) {
-    CO_TRY(Bytes bytes, source());
+    CO_TRY(Bytes bytes, co_await source());
     if (bytes.empty() || !co_await exchange->write(std::move(bytes))) break;  // the answer says why
   }
   CO_TRY(const HttpResponse head, co_await exchange->finish());

@@ -29,7 +29,7 @@ struct RemoteFile {
 class RemoteFiles {
  public:
   using Parameters = FilesAccess::Parameters;
-  using Source = std::function<Result<Bytes>()>;  // the next bytes, none at the end
+  using Source = std::function<Task<Result<Bytes>>()>;  // the next bytes, none at the end
   using Sink = std::function<Status(BytesView)>;
 
   /// Errors: not_found, unavailable, saying what to do.
@@ -51,13 +51,18 @@ class RemoteFiles {
   Task<Result<bool>> remove(std::string path, bool recursive);
 
   Task<Status> read(std::string path, uint64_t offset, Sink sink);
+  /// The bytes of a file from `offset` on.
+  Task<Result<Source>> open_source(std::string path, uint64_t offset = 0);
   /// A new file, or one that is replaced.
   Task<Status> write(std::string path, Source source);
+  /// Makes the file where it is missing.
+  Task<Status> append(std::string path, Source source);
 
  private:
   explicit RemoteFiles(FilesAccess access) : access_(std::move(access)) {}
   Task<Result<std::unique_ptr<HttpClientExchange>>> begin(HttpMethod method, std::string operation, std::string path,
                                                           Parameters parameters, HttpFraming body);
+  Task<Status> send(HttpMethod method, std::string operation, std::string path, Parameters parameters, Source source);
 
   const FilesAccess access_;
 };
