@@ -252,6 +252,29 @@ TEST(ClusterFiles, WritersGoOnWhenAnotherNodeDies) {
   }
 }
 
+TEST(ClusterFiles, ASlowWriterOutlivesRestartsOfOneNodeAfterTheOther) {
+  Cluster cluster(3);
+  const auto writer = cluster.run(0, cluster.files(0).create(ann, "/slow", {}));
+  Bytes content;
+  const auto write_for_a_while = [&] {
+    for (int i = 0; i < 5; ++i) {
+      const Bytes more = some_bytes(100'000, content.size());
+      content += more;
+      ASSERT_TRUE(cluster.run(0, (*writer)->write(more)));
+      cluster.simulation.run_for(5s);
+    }
+  };
+  for (const size_t node : {1, 2}) {
+    cluster.machine(node).crash(sim::Crash::kill);
+    write_for_a_while();
+    cluster.machine(node).start();
+    cluster.wait_for_all();
+    write_for_a_while();
+  }
+  ASSERT_TRUE(cluster.run(0, (*writer)->close()));
+  cluster.expect(1, "/slow", content);
+}
+
 TEST(ClusterFiles, WhatADeadNodeHadIsCopiedToAnother) {
   Cluster cluster(4);
   const Bytes content = some_bytes(1'000'000, 1);

@@ -78,10 +78,19 @@ Task<Status> ClusterWriter::spill() {
   co_return co_await write_pieces(std::exchange(small_, {}));
 }
 
+bool ClusterWriter::has_room_for_more_copies() {
+  const Member& member = files_.context().member;
+  size_t up = 0;
+  for (const auto& [id, node] : member.cluster.nodes()) up += member.liveness.up(id) ? 1 : 0;
+  const bool more = std::exchange(nodes_up_, up) < up;
+  return more && piece_ && piece_->copies() < (entry_.copies != 0 ? entry_.copies : ClusterFiles::copies_unless_told);
+}
+
 Task<Status> ClusterWriter::write_pieces(Bytes bytes) {
   while (!bytes.empty()) {
-    // After the loss of a node the next bytes get all their copies elsewhere.
-    if (piece_ && (piece_->bytes() == PieceStore::piece_bytes_max || !piece_->lost().empty())) {
+    // After the loss of a node the next bytes get all their copies elsewhere, and after its return there again.
+    const bool returned = has_room_for_more_copies();
+    if (piece_ && (piece_->bytes() == PieceStore::piece_bytes_max || !piece_->lost().empty() || returned)) {
       avoided_ = piece_->lost();
       CO_TRY_STATUS(co_await end_piece(false));
     }

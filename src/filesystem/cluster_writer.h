@@ -29,6 +29,8 @@ class ClusterWriter final : public FileWriter {
 
  private:
   Task<Status> write_pieces(Bytes bytes);
+  /// Whether the open piece lacks a copy and more nodes are up than at the last call.
+  bool has_room_for_more_copies();
   /// Moves what is in memory into a piece.
   Task<Status> spill();
   Task<Status> end_piece(bool close);
@@ -52,7 +54,8 @@ class ClusterWriter final : public FileWriter {
   /// The bytes of the open piece that no short piece has. Kept from a sync on, up to tail_bytes_max.
   std::optional<Bytes> tail_;
   std::vector<NodeId> avoided_;  // that failed during the latest piece
-  std::optional<Error> error_;   // the first one: nothing goes on after it
+  size_t nodes_up_ = SIZE_MAX;
+  std::optional<Error> error_;  // the first one: nothing goes on after it
   bool closed_ = false;
   Semaphore turn_{1};
 };

@@ -116,6 +116,8 @@ class PieceWriter {
 
   uint64_t piece() const { return piece_; }
   uint64_t bytes() const { return bytes_; }
+  /// On how many nodes it was begun.
+  size_t copies() const { return copies_.size(); }
   /// Those that were to have a copy and do not follow any more.
   std::vector<NodeId> lost() const;
 
