@@ -229,6 +229,11 @@ Task<void> Upkeep::scrub(uint64_t piece) {
 }
 
 Task<void> Upkeep::see_to_disk() {
+  // The planted bug looks often: the one inventory of a short run rarely meets a piece that is being written.
+  while (context_.defects.has(defect::remove_claimed_pieces)) {
+    co_await sleep_for(1s);
+    if (names_.exists()) (void)co_await take_inventory();
+  }
   co_await sleep_for(first_inventory_after);
   Instant next_inventory = context_.executor.now();
   while (true) {

@@ -34,7 +34,7 @@ FOUND_WITHIN = {
     "close_uncommitted": 30,
     "rename_in_two_steps": 40,
     "end_unknown_groups": 90,
-    "remove_claimed_pieces": 120,
+    "remove_claimed_pieces": 60,
     "sync_in_memory": 30,
     "uncut_records": 90,
     "revoke_after_delete": 90,
