@@ -71,7 +71,13 @@ Task<Result<kafka::KafkaClient*>> LogAccess::connection(const Address& broker) {
 }
 
 Task<Result<std::vector<LogAccess::Topic>>> LogAccess::ask_for_topics(kafka::MetadataRequest request) {
-  CO_TRY(const auto response, co_await ask_any<kafka::MetadataResponse>(std::move(request)));
+  // Unlike in ask_any, the next broker is asked when one dies before it answers: Metadata may be repeated.
+  Result<kafka::MetadataResponse> answer = fail(ErrorCode::unavailable, "no node serves the log");
+  for (const Address& broker : brokers_to_try()) {
+    answer = co_await ask<kafka::MetadataResponse>(broker, request);
+    if (answer) break;
+  }
+  CO_TRY(const auto response, std::move(answer));
   std::map<int32_t, Address> places;
   known_.insert(brokers_.begin(), brokers_.end());
   brokers_.clear();
