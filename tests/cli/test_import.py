@@ -223,7 +223,7 @@ def test_resume_goes_on_in_every_form(cluster, tmp_path, name, encoding, begin, 
 def test_rows_that_do_not_parse(cluster, tmp_path):
     assert cql(cluster, "-e", "CREATE TABLE shop.bad (k int PRIMARY KEY, v bigint)").returncode == 0
     path = tmp_path / "bad.csv"
-    path.write_text("k,v\n1,10\nx,20\n3,3\"0\n4,40\n5\n6,60\n")
+    path.write_text("k,v\n1,10\nx,20\n3,\"3\"0\n4,40\n5\n6,60\n")
     done = run(cluster, "import", "shop.bad", path, "--header")
     assert done.returncode == 1
     assert done.stderr.startswith(f"asterism: {path}:3: column k: Unable to make int from 'x'"), done.stderr
@@ -235,8 +235,8 @@ def test_rows_that_do_not_parse(cluster, tmp_path):
     said = json.loads(done.stdout)
     assert said["rejected"] == 3 and said["resumed"]
     rejects = [json.loads(line) for line in (tmp_path / "bad.csv.rejects").read_text().splitlines()]
-    assert [(reject["line"], reject["row"]) for reject in rejects] == [(3, "x,20"), (4, "3,3\"0"), (6, "5")]
-    assert rejects[1]["column"] == 4 and rejects[0]["name"] == "k"
+    assert [(reject["line"], reject["row"]) for reject in rejects] == [(3, "x,20"), (4, "3,\"3\"0"), (6, "5")]
+    assert rejects[1]["column"] == 6 and rejects[0]["name"] == "k"
     assert sorted(row["k"] for row in rows(cluster, "SELECT k FROM shop.bad")) == [1, 4, 6]
     assert not (tmp_path / "bad.csv.asterism-import").exists()
     piped = run(cluster, "import", "shop.bad", "-", "--columns", "v,k", input="70,7\r\n\r\n80,8")
