@@ -25,7 +25,7 @@ struct OpenedService {
 };
 
 /// The nodes that serve the named port. Errors: likewise; unavailable if none does: "the nodes in DATA `when_off`",
-/// or if all of them are stopped.
+/// or if all of them are stopped. Runs the core: call it before run_task, not within a task.
 Result<OpenedService> open_service(RealCore& core, const std::string& data, std::string_view port,
                                    std::string_view when_off);
 

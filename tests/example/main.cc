@@ -11,8 +11,7 @@
 
 namespace asterism::counter {
 
-static Task<Status> print_value(RealCore& core, std::string data) {
-  CO_TRY(const auto service, open_service(core, data, "counter", "serve no counter"));
+static Task<Status> print_value(RealCore& core, const OpenedService& service) {
   Network& network = service.tls ? *service.tls : core.network();
   CO_TRY(const auto got,
          co_await http_call(network, {.to = service.nodes[0].service_address("counter"), .target = "/value"}));
@@ -25,9 +24,10 @@ static void add_counter_commands(CLI::App& app, Chosen& chosen) {
   const auto data = std::make_shared<std::string>(default_data_folder);
   CLI::App& command = *app.add_subcommand("counter", "Print the counter");
   add_data_option(command, *data);
-  when_chosen(command, chosen, [data] {
+  when_chosen(command, chosen, [data]() -> Status {
     RealCore core;
-    return *run_task(core, print_value(core, *data));
+    TRY(const auto service, open_service(core, *data, "counter", "serve no counter"));
+    return *run_task(core, print_value(core, service));
   });
 }
 
