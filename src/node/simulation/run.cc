@@ -362,6 +362,15 @@ void Run::end() {
   check_services();
 }
 
+std::string describe_move(const GroupInfo& info, const raft::Raft& group) {
+  const raft::Configuration& now = group.configuration();
+  return fmt::format(
+      "group {} of {} moves from {} to {}: led by {} in term {}, log to {}, committed {}{}, voters {}{}, learners {}",
+      info.id, info.scope, fmt::join(info.replicas, " "), fmt::join(info.target, " "), group.leader(), group.term(),
+      group.last_index(), group.commit_index(), group.recovering() ? ", recovering" : "", fmt::join(now.voters, " "),
+      now.joint() ? " (joint)" : "", fmt::join(now.learners, " "));
+}
+
 /// What each node knows at the end of a run that failed.
 void Run::tell_of_nodes() {
   for (size_t i = 0; cluster_ && i < cluster_->nodes(); ++i) {
@@ -380,6 +389,9 @@ void Run::tell_of_nodes() {
                     to_string(node->state()), group.leader(), group.term(), group.last_index(), group.commit_index(),
                     group.applied_index(), group.recovering() ? ", recovering" : "",
                     fmt::join(group.configuration().voters, " "), change));
+    for (const auto& [id, info] : state.groups().all())
+      if (info.moving() && node->raft_host().has_group(id))
+        simulation_.tell(static_cast<uint32_t>(i), describe_move(info, node->raft_host().raft(id)));
   }
 }
 
