@@ -16,6 +16,11 @@ std::vector<NodeId> sorted(std::vector<NodeId> nodes) {
   return nodes;
 }
 
+/// The target of a cancelled move may be a voter already, and the group needs it until it has moved back.
+bool keeps_copy(const GroupInfo* group, NodeId node) {
+  return group != nullptr && (group->holds(node) || group->moving());
+}
+
 }  // namespace
 
 GroupKeeper::GroupKeeper(NodeId self, Executor& executor, MetadataService& metadata, const ClusterState& cluster,
@@ -51,9 +56,13 @@ void GroupKeeper::start() {
 Task<void> GroupKeeper::learn_past() {
   if (!defects_.has(defect::end_unknown_groups)) co_await metadata_.know_past();
   started_at_ = metadata_.applied_index();
-  for (ShardId id : host_.unclaimed_groups())
-    if (const GroupInfo* group = cluster_.groups().find(id); group == nullptr || !group->holds(self_))
+  for (ShardId id : host_.unclaimed_groups()) {
+    const GroupInfo* group = cluster_.groups().find(id);
+    if (!keeps_copy(group, self_))
       host_.remove_group(id);
+    else if (!group->holds(self_))
+      begin(*group);
+  }
   for (const auto& [kind, machines] : machines_)
     if (machines.remove_ended) machines.remove_ended();
   metadata_changed_ = true;
@@ -81,7 +90,7 @@ void GroupKeeper::begin_and_end() {
   const bool knows_past = started_at_ != UINT64_MAX;
   for (auto it = open_.begin(); it != open_.end();) {
     const GroupInfo* group = cluster_.groups().find(it->first);
-    if (!knows_past || (group != nullptr && group->holds(self_))) {
+    if (!knows_past || keeps_copy(group, self_)) {
       ++it;
       continue;
     }
