@@ -57,6 +57,8 @@ function(asterism_folder name)
     add_executable(${name}_test ${tests})
     target_link_libraries(${name}_test PRIVATE asterism_${name} GTest::gmock GTest::gtest GTest::gtest_main)
     join_sources(${name}_test ${tests})
+    # Optimising the tests would take longer than they run.
+    target_compile_options(${name}_test PRIVATE $<$<CONFIG:Release>:-O0 -fno-profile-use>)
     add_test(NAME unit.${name} COMMAND ${name}_test --gtest_brief=1 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
     set_tests_properties(unit.${name} PROPERTIES TIMEOUT 300 LABELS unit)
   endif()
