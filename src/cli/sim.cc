@@ -28,7 +28,7 @@ struct SimOptions {
   uint32_t seconds = 15;
   int jobs = 1;
   std::vector<std::string> plant;
-  std::string story;
+  std::string service, story;
   bool miners = false, json = false, until_failure = false, worker = false;
 
   bool tells_all() const { return story == all_events; }
@@ -66,6 +66,7 @@ int work(const SimOptions& options) {
     one.seed = seed;
     one.nodes = options.nodes;
     one.faults_for = std::chrono::seconds(options.seconds);
+    one.service = options.service;
     one.defects = options.defects();
     const Instant began = clock.now();
     const RunResult result = options.miners ? simulation::run_miners(one) : simulation::run_cluster(one);
@@ -158,6 +159,7 @@ Status SimRunner::start(Worker& worker) {
   if (options_.nodes) spawning.arguments.insert(spawning.arguments.end(), {"--nodes", std::to_string(*options_.nodes)});
   for (const std::string& defect : options_.plant)
     spawning.arguments.insert(spawning.arguments.end(), {"--plant", defect});
+  if (!options_.service.empty()) spawning.arguments.insert(spawning.arguments.end(), {"--service", options_.service});
   if (options_.miners) spawning.arguments.emplace_back("--miners");
   if (options_.tells_all()) spawning.arguments.emplace_back("--story");
   TRY(const Child child, spawn(spawning));
@@ -293,6 +295,13 @@ std::string known_defects() {
   return names;
 }
 
+std::vector<std::string> simulated_services() {
+  std::vector<std::string> names;
+  for (const ServiceDescriptor& service : all_services())
+    if (service.make_workload != nullptr) names.emplace_back(service.name);
+  return names;
+}
+
 }  // namespace
 
 void add_sim(CLI::App& app, Chosen& chosen) {
@@ -312,6 +321,8 @@ void add_sim(CLI::App& app, Chosen& chosen) {
       ->check(CLI::Range(1, max_jobs));
   sim->add_option("--plant", options->plant, "Plant a bug that the checks must find: " + known_defects())
       ->check([](const std::string& name) { return find_defect(name) ? "" : "no such defect: " + name; });
+  sim->add_option("--service", options->service, "The service that is used beside tables; the seed decides otherwise")
+      ->check(CLI::IsMember(simulated_services()));
   sim->add_flag("--until-failure", options->until_failure, "Stop after the first seed that fails");
   sim->add_flag("--miners", options->miners, "Run Bitcoin's miners, whose network is cut, instead of clusters");
   sim->add_option("--story", options->story,

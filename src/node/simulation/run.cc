@@ -266,11 +266,19 @@ void Run::count_purged() {
     if (const Node* node = cluster_->serving(i)) purged_ += node->purger().counters().keys;
 }
 
-/// Of one service, chosen by the weights of all.
+/// Of one service, chosen by the weights of all unless the options ask for one.
 void Run::add_service_workload(sim::SeededRandom random) {
+  const auto is_planted = [&](Defect defect) { return options_.defects.has(defect); };
   std::vector<const ServiceDescriptor*> lots;
-  for (const ServiceDescriptor& service : all_services())
-    if (service.make_workload != nullptr) lots.insert(lots.end(), service.workload_weight, &service);
+  for (const ServiceDescriptor& service : all_services()) {
+    if (service.make_workload == nullptr) continue;
+    if (options_.service.empty() ? std::ranges::any_of(service.defects, is_planted)
+                                 : options_.service == service.name) {
+      lots = {&service};
+      break;
+    }
+    lots.insert(lots.end(), service.workload_weight, &service);
+  }
   workloads_.push_back(lots[random.below(lots.size())]->make_workload(*cluster_, verdict_, random));
 }
 
