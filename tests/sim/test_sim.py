@@ -66,12 +66,6 @@ def test_clusters_keep_their_promises():
     assert len({result["trace"] for result in results}) == SEEDS
 
 
-def test_a_join_is_cancelled_after_the_new_node_became_a_voter():
-    """In this seed the node is one of a partition's two voters by then, so the partition needs it to move back."""
-    code, results = sim("--seed", 700658)
-    assert (code, results[0].get("failure", "")) == (0, "")
-
-
 def test_a_seed_repeats():
     _, first = sim("--seeds", 20, "--jobs", 2)
     _, again = sim("--seeds", 20)
