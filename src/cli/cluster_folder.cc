@@ -36,17 +36,21 @@ Status apply_ports(NodeConfig& config, const ClusterOptions& options) {
   TRY(config.rpc_port, port_of("RPC", options.rpc_port.value_or(standard.rpc_port) + offset));
   std::set<int> taken{config.http_port, config.rpc_port};
   apply_settings(config.settings, options);
+  const auto is_named = [&](const ServiceDescriptor& service) {
+    return options.services.empty() || std::ranges::find(options.services, service.name) != options.services.end();
+  };
+  config.off.clear();
+  for (const ServiceDescriptor& service : all_services())
+    if (service.ports.empty() && !is_named(service)) config.turn_off(service);
   for (const auto& [service, port] : all_ports()) {
     const auto given = options.service_ports.find(std::string(port.name));
     const bool chosen = given != options.service_ports.end();
     const bool with_setting = port.setting != nullptr && config.settings.is_set(*port.setting);
     const int number = offset + (chosen ? given->second : with_setting ? port.standard_with_setting : port.standard);
-    const bool named =
-        options.services.empty() || std::ranges::find(options.services, service.name) != options.services.end();
     const bool yields = !chosen && (number > UINT16_MAX || taken.contains(number));
     uint16_t& result = config.faces.at(port.name).port;
     result = 0;
-    if (!service.required && (!named || number == offset || yields)) continue;
+    if (!service.required && (!is_named(service) || number == offset || yields)) continue;
     TRY(result, port_of(port.clients, number));
     taken.insert(number);
   }
@@ -222,6 +226,7 @@ Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& opti
       config.http_port = before.front().http_port;
       config.rpc_port = before.front().rpc_port;
       config.faces = before.front().faces;
+      config.off = before.front().off;
     }
     nodes.push_back(std::move(config));
   }

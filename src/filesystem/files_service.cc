@@ -5,6 +5,7 @@
 #include "filesystem/file_browser.h"
 #include "filesystem/hdfs/server.h"
 #include "filesystem/lost_files.h"
+#include "filesystem/neighbour_files.h"
 #include "filesystem/piece_verifier.h"
 #include "filesystem/settings.h"
 #include "filesystem/upkeep.h"
@@ -68,6 +69,7 @@ class FilesService final : public Service {
  private:
   ServiceContext context_;
   ClusterFiles files_;
+  NeighbourFiles neighbour_files_{context_, files_};
   Upkeep upkeep_{context_, files_.names(), files_.pieces()};
   PieceVerifier verifier_{context_, files_.names(), files_.pieces()};
   const hdfs::Tokens tokens_{context_.access, context_.clock};

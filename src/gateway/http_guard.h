@@ -9,7 +9,7 @@ namespace asterism {
 class HttpGuard {
  public:
   /// No login is required.
-  HttpGuard() = default;
+  explicit HttpGuard(std::string folder_secret = {}) : folder_secret_(std::move(folder_secret)) {}
   /// `folder_secret`: a client that knows it may do everything; "": there is none.
   HttpGuard(Authenticator& authenticator, const AccessState& access, std::string folder_secret)
       : authenticator_(&authenticator), access_(&access), folder_secret_(std::move(folder_secret)) {}
@@ -19,10 +19,14 @@ class HttpGuard {
   /// in, and for commands on this machine that can read the node's folder: they send its secret in the Bearer scheme
   /// (RFC 6750).
   Task<std::expected<std::optional<Principal>, HttpResponse>> sender(const HttpRequest& request);
+  /// As sender(), for requests that have programs run: where no login is required, they need the folder's secret.
+  Task<std::expected<std::optional<Principal>, HttpResponse>> proven_sender(const HttpRequest& request);
   /// What to refuse the request with, if anything: also 403 where `superuser` is wanted and it is none.
   Task<std::optional<HttpResponse>> refusal(const HttpRequest& request, bool superuser);
 
  private:
+  bool has_secret(const HttpRequest& request) const;
+
   Authenticator* authenticator_ = nullptr;
   const AccessState* access_ = nullptr;
   std::string folder_secret_;

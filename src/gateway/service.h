@@ -16,6 +16,11 @@
 
 namespace asterism {
 
+class Compute;
+class Datagrams;
+class Programs;
+struct Neighbours;
+
 /// One core's parts, which outlive the service.
 struct ServiceContext {
   Member& member;
@@ -30,6 +35,12 @@ struct ServiceContext {
   /// where there is no way to them.
   Network* outside = nullptr;
   Network* outside_tls = nullptr;
+  Datagrams& datagrams;
+  Compute& compute;
+  Programs* programs = nullptr;  // null in the simulator
+  /// The machine's path of the disk, for programs. Empty in the simulator.
+  std::string disk_path{};
+  Neighbours& neighbours;
   ServiceSettings settings{};
   Log log;
 
@@ -57,6 +68,8 @@ class Service {
   /// Serves clients at this address. `port`: a name from its descriptor. Errors: those of
   /// Network::listen.
   virtual Status listen(std::string_view port, const Address& address) = 0;
+  /// Called once the node serves, unless the service is off on this node. Its neighbours work from then on.
+  virtual void start() {}
   /// Stops serving clients.
   virtual void stop() = 0;
   virtual void report(MetricsPage& page) const = 0;

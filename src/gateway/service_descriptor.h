@@ -28,6 +28,10 @@ struct ServicePort {
   std::string_view clients;  // "Kafka clients"
   /// The protocol has no TLS. Beyond loopback it is served only with NAME_address or `insecure`.
   bool plain = false;
+  enum class Transport : uint8_t { tcp, udp, both };
+  Transport transport = Transport::tcp;
+  /// Another program may serve the port in the node's place, so a taken port does not turn the service off.
+  bool may_be_taken = false;
   /// The port is of use only while this setting is set. `up` then chooses `standard_with_setting`.
   const ServiceSetting* setting = nullptr;
   uint16_t standard_with_setting = 0;
@@ -45,7 +49,7 @@ struct ServiceDescriptor {
   std::string_view name;  // in --services and in reports
   /// The node itself depends on the service, and makes it: its ports cannot be off, and it has no `make`.
   bool required = false;
-  std::vector<ServicePort> ports;
+  std::vector<ServicePort> ports{};  // none: the service is reached by its routes
   std::vector<const ServiceSetting*> settings{};
   /// Plural nouns that end in s. With "topics", permissions are granted ON TOPIC x (the resource "topics/x") and ON ALL
   /// TOPICS.

@@ -2,18 +2,21 @@
 #pragma once
 
 #include "cluster/test_member.h"
+#include "gateway/neighbours.h"
 #include "gateway/service.h"
 
 namespace asterism {
 
 class TestServiceMember : public TestMember {
  public:
-  explicit TestServiceMember(sim::Machine& on, TestMachines founders = {}) : TestMember(on, founders) {
+  explicit TestServiceMember(sim::Machine& on, TestMachines founders = {}) : TestMember(on, founders), on_(on) {
     metadata.state().add_section(AccessState::section_name, access_);
   }
   ServiceContext& context() { return context_; }
 
  private:
+  sim::Machine& on_;
+  Neighbours neighbours_;
   AccessState access_;
   HttpGuard http_guard_;
   ServiceContext context_{.member = *this,
@@ -22,6 +25,9 @@ class TestServiceMember : public TestMember {
                           .access = access_,
                           .http_guard = http_guard_,
                           .outside = &ports.network,
+                          .datagrams = on_.datagrams(),
+                          .compute = on_.compute(),
+                          .neighbours = neighbours_,
                           .log = options.log};
 };
 

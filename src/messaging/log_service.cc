@@ -5,7 +5,7 @@
 #include "messaging/log_console.h"
 #include "messaging/log_report.h"
 #include "messaging/log_verify.h"
-#include "messaging/partitioned_log.h"
+#include "messaging/neighbour_topics.h"
 #include "messaging/workload.h"
 
 namespace asterism::messaging {
@@ -40,6 +40,7 @@ class LogService final : public Service {
  private:
   ServiceContext context_;
   PartitionedLog log_;
+  NeighbourTopics neighbour_topics_{log_};
   LogReport report_;
   LogConsole console_;
   LogVerifier verifier_;

@@ -1,3 +1,5 @@
+#include <ranges>
+
 #include "datastore/defects.h"
 #include "node/node_parts.h"
 #include "node/node_rpc.h"
@@ -33,6 +35,8 @@ Node::Parts::~Parts() {
   faces.reset();
   for (auto& [name, served] : services) served->stop();
   if (member) member->stop();
+  for (const ServiceDescriptor& service : std::views::reverse(all_services()))
+    services.erase(std::string(service.name));
 }
 
 void Node::Parts::make_parts() {
@@ -61,10 +65,10 @@ void Node::Parts::make_parts() {
 
 void Node::Parts::make_services() {
   authenticator = std::make_unique<Authenticator>(access, ports.disk, ports.random, tuning.audit);
-  http_guard = std::make_unique<HttpGuard>();
-  if (config.authentication)
-    *http_guard =
-        HttpGuard(*authenticator, access, tuning.environment != nullptr ? tuning.environment->folder_secret() : "");
+  const std::string secret = tuning.environment != nullptr ? tuning.environment->folder_secret() : "";
+  http_guard = std::make_unique<HttpGuard>(config.authentication ? HttpGuard(*authenticator, access, secret)
+                                                                 : HttpGuard(secret));
+  neighbours.tables = &neighbour_tables.emplace(*member, *tables, access, config.authentication, tuning.audit);
   for (const ServiceDescriptor& service : all_services()) {
     for (const std::string_view resources : service.resources) access.declare_resources(resources);
     if (service.required) continue;
@@ -79,6 +83,11 @@ void Node::Parts::make_services() {
                                    .memory_bytes = tuning.pending_bytes,
                                    .outside = ports.outside,
                                    .outside_tls = ports.outside_tls,
+                                   .datagrams = ports.datagrams,
+                                   .compute = ports.compute,
+                                   .programs = ports.programs,
+                                   .disk_path = ports.programs != nullptr ? config.data_folder + "/data" : "",
+                                   .neighbours = neighbours,
                                    .settings = config.settings,
                                    .log = log.child(name)});
   }
@@ -226,6 +235,8 @@ Task<Status> Node::start_all() {
   // Clients are not told of a node before it is a member, and it serves none.
   if (parts.member->cluster.nodes().contains(parts.config.id)) CO_TRY_STATUS(parts.faces->listen_cql());
   parts.tasks.spawn(parts.serve_clients());
+  for (const ServiceDescriptor& service : all_services())
+    if (!service.required && !parts.config.is_off(service)) parts.services.find(service.name)->second->start();
   co_return Status{};
 }
 

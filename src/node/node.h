@@ -39,6 +39,9 @@ struct NodePorts {
   Random& random;
   Network& network;
   Disk& disk;
+  Datagrams& datagrams;
+  Compute& compute;
+  Programs* programs = nullptr;
   /// What clients are served on, where that differs from `network`: TLS.
   Network* client_network = nullptr;
   /// The same without TLS, where `network` has it.
@@ -151,7 +154,7 @@ class Node {
   Snapshots& snapshots();
   Authenticator& authenticator();
   HttpGuard& http_guard();
-  /// Of the services that have a port open on this node.
+  /// Of the services that are on at this node.
   std::vector<ServiceRoute> service_routes();
   /// By service: what its replicas hold that differs, in words.
   Task<std::vector<std::pair<std::string, std::string>>> verify_services(Instant deadline);

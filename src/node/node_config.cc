@@ -233,6 +233,7 @@ std::string format_services(const NodeConfig& config) {
       text += fmt::format("{}_address = \"{}\"\n", port.name,
                           advertised.port != 0 ? advertised.to_string() : advertised.host);
   }
+  for (const std::string_view service : config.off) text += fmt::format("serve_{} = false\n", service);
   for (const ServiceSetting* setting : all_settings()) {
     if (!config.settings.is_set(*setting)) continue;
     std::ostringstream value;
@@ -282,10 +283,12 @@ Address NodeConfig::service_address(std::string_view port) const {
 }
 
 void NodeConfig::turn_off(const ServiceDescriptor& service) {
+  if (service.ports.empty()) off.insert(service.name);
   for (const ServicePort& port : service.ports) faces.at(port.name).port = 0;
 }
 
 bool NodeConfig::is_off(const ServiceDescriptor& service) const {
+  if (service.ports.empty()) return off.contains(service.name);
   return std::ranges::all_of(service.ports, [&](const ServicePort& port) { return faces.at(port.name).port == 0; });
 }
 
@@ -373,6 +376,11 @@ Result<NodeConfig> parse_node_config(std::string_view text) {
   TRY(config.rpc_port, in.port("rpc_port"));
   TRY(config.faces, read_faces(in, {config.http_port, config.rpc_port}));
   TRY(config.settings, read_settings(in));
+  for (const ServiceDescriptor& service : all_services()) {
+    if (!service.ports.empty()) continue;
+    TRY(const bool served, in.flag_or(fmt::format("serve_{}", service.name), true));
+    if (!served) config.turn_off(service);
+  }
   TRY(config.log_level, in.text("log_level"));
   TRY(config.memory_mib, in.number_or("memory_mib", most_memory_mib, config.memory_mib));
   TRY(config.place, read_place(in));

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -63,6 +64,7 @@ struct NodeConfig {
   /// One for each of all_ports(), by its name.
   using Faces = std::map<std::string_view, ServiceFace>;
   Faces faces = standard_faces();
+  std::set<std::string_view> off;  // services without ports that are off
   ServiceSettings settings;
   /// Names of 1 to 64 of [A-Za-z0-9_-]. Replicas are placed by them, so they never change once the cluster is founded.
   NodePlace place = default_place;

@@ -8,8 +8,8 @@
 #include <boost/json.hpp>
 
 #include "cluster/isolation.h"
+#include "datastore/cql/neighbour_tables.h"
 #include "datastore/shard_sizes.h"
-#include "datastore/table_parts.h"
 #include "gateway/service.h"
 #include "node/client_faces.h"
 #include "node/load_window.h"
@@ -56,6 +56,8 @@ struct Node::Parts {
   std::unique_ptr<Snapshots> snapshots;
   std::unique_ptr<Authenticator> authenticator;
   std::unique_ptr<HttpGuard> http_guard;
+  std::optional<cql::NeighbourTables> neighbour_tables;
+  Neighbours neighbours;
   std::map<std::string, std::unique_ptr<Service>, std::less<>> services;
   std::unique_ptr<ClientFaces> faces;
   bool balance_cancelled = false;  // a step was, since the balancer looked

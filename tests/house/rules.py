@@ -321,7 +321,8 @@ def count_service_names(tree):
     """{"service file": lines of product code that name the service}, for files that are not its own."""
     found = {}
     for name in tree.sources() + [name for name in tree.files if name.endswith(".ts")]:
-        code = [] if is_equipment(name) else [line.split("// ")[0] for line in tree.text(name).splitlines()]
+        exempt = is_equipment(name) or name == "src/gateway/neighbours.h"  # what services offer one another
+        code = [] if exempt else [line.split("// ")[0] for line in tree.text(name).splitlines()]
         for service, (own, words) in SERVICE_NAMES.items():
             # Ethereum's events and ZMQ have topics of their own.
             if re.match(own, name) or (service == "log" and re.match(SERVICE_NAMES["ledgers"][0], name)):

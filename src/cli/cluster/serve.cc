@@ -9,6 +9,7 @@
 #include "runtime/real/line_socket.h"
 #include "runtime/real/named_network.h"
 #include "runtime/real/process.h"
+#include "runtime/real/programs.h"
 #include "runtime/real/secret.h"
 #include "runtime/task_group.h"
 #include "runtime/timeout.h"
@@ -96,6 +97,9 @@ class RestartingNode final : public ServingNode {
             .random = core_.random(),
             .network = nodes,
             .disk = disk_,
+            .datagrams = core_.datagrams(),
+            .compute = core_.compute(),
+            .programs = programs_.get(),
             .client_network = &clients,
             .plain_network = &plain,
             .outside = outside_.get(),
@@ -128,6 +132,7 @@ class RestartingNode final : public ServingNode {
   ProcessEnvironment environment_;
   Disk& disk_;
   std::unique_ptr<Network> clients_, nodes_, outside_, outside_tls_;
+  std::unique_ptr<Programs> programs_ = make_programs(core_);
   Log log_;
   Audit audit_;
   std::unique_ptr<Node> node_;

@@ -8,6 +8,7 @@
 #include "cli/cluster/own_authority.h"
 #include "cli/output.h"
 #include "gateway/http_client.h"
+#include "ports/datagrams.h"
 
 namespace asterism {
 
@@ -60,18 +61,23 @@ Status Supervisor::prepare() {
   return watch_all();
 }
 
+static bool is_free(RealCore& core, const ServicePort& port, const Address& address) {
+  return (port.transport == ServicePort::Transport::udp || core.network().listen(address)) &&
+         (port.transport == ServicePort::Transport::tcp || core.datagrams().bind(address));
+}
+
 /// A service whose port is taken on one node is off on all, since each has a part in it. That is an error if the
 /// service was asked for, or holds data.
 Status Supervisor::find_service_ports() {
   if (std::ranges::any_of(nodes_, [](const Node& node) { return node.watch != nullptr; })) return {};
   for (const auto& [service, port] : all_ports()) {
-    if (service.required) continue;
+    if (service.required || port.may_be_taken) continue;
     const auto holds_data = [&](const Node& node) {
       return file_exists(fmt::format("{}/data/{}", node.config.data_folder, service.data_folder));
     };
     for (const Node& node : nodes_) {
       const Address address = node.config.service_address(port.name);
-      if (address.port == 0 || core_.network().listen(address)) continue;
+      if (address.port == 0 || is_free(core_, port, address)) continue;
       const std::string taken = fmt::format("{} is taken, so {} are not served: {} chooses another port",
                                             address.to_string(), port.clients, port.option());
       const bool wanted = std::ranges::find(options_.services, service.name) != options_.services.end() ||

@@ -35,6 +35,17 @@ wire::CqlErrorCode code_of(ErrorCode code) {
 
 }  // namespace
 
+wire::Response RowsResult::decoded() const {
+  const wire::EnvelopeHeader header{.version = wire::Version::v4,
+                                    .direction = wire::Direction::response,
+                                    .flags = static_cast<uint8_t>(envelope[1]),
+                                    .stream = 0,
+                                    .opcode = wire::Opcode::result};
+  auto response = wire::decode_response(header, BytesView(envelope).substr(wire::envelope_header_size));
+  ASSERT(response && std::holds_alternative<wire::Rows>(response->message));
+  return std::move(*response);
+}
+
 StatementExecutor::StatementExecutor(Catalog catalog, datastore::TableService& tables, SchemaChanges& changes,
                                      const Clock& clock, Random& random)
     : catalog_(catalog), tables_(tables), changes_(changes), clock_(clock), random_(random) {}

@@ -67,6 +67,9 @@ struct RowsResult {
   Bytes envelope;
   uint64_t row_count = 0;
   bool more = false;  // the envelope carries a paging state
+
+  /// Of version 4. The message is wire::Rows, with views into the envelope.
+  wire::Response decoded() const;
 };
 
 struct Outcome {

@@ -85,29 +85,23 @@ boost::json::array columns_of(const wire::ResultMetadata& metadata, std::vector<
   return columns;
 }
 
-boost::json::object rows_object(BytesView envelope) {
-  wire::EnvelopeHeader header{.version = wire::Version::v4,
-                              .direction = wire::Direction::response,
-                              .flags = static_cast<uint8_t>(envelope[1]),
-                              .stream = 0,
-                              .opcode = wire::Opcode::result};
-  const auto response = wire::decode_response(header, envelope.substr(wire::envelope_header_size));
-  const wire::Rows* rows = response ? std::get_if<wire::Rows>(&response->message) : nullptr;
-  ASSERT(rows != nullptr);
+boost::json::object rows_object(const RowsResult& result) {
+  const wire::Response response = result.decoded();
+  const wire::Rows& rows = std::get<wire::Rows>(response.message);
   std::vector<datastore::DataType> types;
-  boost::json::object out{{"kind", "rows"}, {"columns", columns_of(rows->metadata, types)}};
+  boost::json::object out{{"kind", "rows"}, {"columns", columns_of(rows.metadata, types)}};
   boost::json::array lines;
   std::vector<std::optional<BytesView>> cells;
-  for (wire::RowCursor cursor(*rows); cursor.next(cells);) {
+  for (wire::RowCursor cursor(rows); cursor.next(cells);) {
     boost::json::array line;
     for (size_t i = 0; i < cells.size(); ++i)
       cells[i] ? line.emplace_back(shortened(to_display(types[i], *cells[i]))) : line.emplace_back(nullptr);
     lines.push_back(std::move(line));
   }
   out["rows"] = std::move(lines);
-  if (rows->metadata.paging_state) out["next"] = to_hex(*rows->metadata.paging_state);
+  if (rows.metadata.paging_state) out["next"] = to_hex(*rows.metadata.paging_state);
   boost::json::array warnings;
-  for (const std::string& warning : response->extras.warnings) warnings.emplace_back(warning);
+  for (const std::string& warning : response.extras.warnings) warnings.emplace_back(warning);
   if (!warnings.empty()) out["warnings"] = std::move(warnings);
   return out;
 }
@@ -136,7 +130,7 @@ boost::json::object schema_object(const wire::SchemaChange& change) {
 }
 
 boost::json::object outcome_object(const Outcome& outcome) {
-  if (const auto* rows = std::get_if<RowsResult>(&outcome.body)) return rows_object(rows->envelope);
+  if (const auto* rows = std::get_if<RowsResult>(&outcome.body)) return rows_object(*rows);
   boost::json::object out{{"kind", "done"}};
   if (const auto* error = std::get_if<wire::ErrorResponse>(&outcome.body))
     out = error_object(*error);

@@ -1,0 +1,31 @@
+// The cluster's files as other services use them.
+#pragma once
+
+#include "filesystem/files.h"
+#include "gateway/neighbours.h"
+#include "gateway/service.h"
+
+namespace asterism {
+
+class NeighbourFiles final : public FileAccess {
+ public:
+  /// Enters itself among the context's neighbours. Both must outlive it.
+  NeighbourFiles(ServiceContext& context, Files& files);
+
+  Task<Result<Info>> find(std::string user, std::string path) override;
+  Task<Result<Page>> list(std::string user, std::string path, std::string after) override;
+  Task<Result<std::unique_ptr<Reader>>> open(std::string user, std::string path) override;
+  Task<Result<std::unique_ptr<Writer>>> create(std::string user, std::string path, Creation creation) override;
+  Task<Result<Info>> write_at(std::string user, std::string path, uint64_t offset, Bytes bytes) override;
+  Task<Status> make_directory(std::string user, std::string path) override;
+  Task<Status> rename(std::string user, std::string from, std::string to, bool replace) override;
+  Task<Status> remove(std::string user, std::string path) override;
+
+ private:
+  Result<FileUser> file_user(const std::string& name) const;
+
+  ServiceContext& context_;
+  Files& files_;
+};
+
+}  // namespace asterism

@@ -1,0 +1,45 @@
+#include "filesystem/neighbour_files.h"
+
+#include "filesystem/test_cluster.h"
+
+namespace asterism {
+namespace neighbour_files_test {
+
+Task<Status> put(FileAccess& files, std::string user, std::string path, Bytes content) {
+  CO_TRY(const auto writer, co_await files.create(std::move(user), std::move(path), {}));
+  CO_TRY_STATUS(co_await writer->write(std::move(content)));
+  co_return co_await writer->close();
+}
+
+Task<Result<Bytes>> get(FileAccess& files, std::string path) {
+  CO_TRY(const auto reader, co_await files.open("", std::move(path)));
+  co_return co_await reader->read(0, FileAccess::read_bytes_max);
+}
+
+TEST(NeighbourFiles, AreWrittenAtOneNodeAndReadAtAnother) {
+  TestCluster cluster(3);
+  NeighbourFiles first(cluster.node(0).context(), cluster.files(0)), last(cluster.node(2).context(), cluster.files(2));
+  ASSERT_TRUE(cluster.run(0, put(first, "ann", "/made/a", "abc")));
+  const FileAccess::Info before = cluster.run(2, last.find("ann", "/made/a")).value();
+  const FileAccess::Info after = cluster.run(2, last.write_at("ann", "/made/a", 5, "z")).value();
+  EXPECT_EQ(after.id, before.id);
+  EXPECT_NE(after.version, before.version);
+  ASSERT_TRUE(cluster.run(0, first.rename("ann", "/made", "/moved", false)));
+  EXPECT_EQ(cluster.run(2, get(last, "/moved/a")).value(), Bytes("abc\0\0z", 6));
+  const FileAccess::Page page = cluster.run(2, last.list("bob", "/moved", "")).value();
+  EXPECT_EQ(page.entries, (decltype(page.entries){{"a", after}}));
+  EXPECT_FALSE(page.next);
+}
+
+TEST(NeighbourFiles, NeedThePermissionsOfTheirUser) {
+  TestCluster cluster(1);
+  NeighbourFiles files(cluster.node(0).context(), cluster.files(0));
+  ASSERT_TRUE(cluster.run(0, put(files, "ann", "/own/a", "abc")));
+  EXPECT_EQ(cluster.run(0, files.remove("bob", "/own/a")).error().code, ErrorCode::unauthorized);
+  EXPECT_EQ(cluster.run(0, put(files, "ann", "/own/a", "")).error().code, ErrorCode::already_exists);
+  EXPECT_TRUE(cluster.run(0, files.remove("", "/own")));
+  EXPECT_EQ(cluster.run(0, files.find("ann", "/own/a")).error().code, ErrorCode::not_found);
+}
+
+}  // namespace neighbour_files_test
+}  // namespace asterism

@@ -1,0 +1,150 @@
+// What services use of one another: files, topics and tables, as small interfaces. No service includes another.
+//
+// Each call acts for a user, and needs that user's permissions. With logins, `user` is a role; without them it is any
+// name, which owns the files that it makes. An empty name may do everything.
+// All calls can fail with unavailable or timeout; a change may then still take effect.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/id.h"
+#include "gateway/access.h"
+#include "runtime/task.h"
+
+namespace asterism {
+
+/// For providers: the role whose permissions a call needs; none where it may do everything. Errors: unauthorized.
+inline Result<std::optional<Principal>> acting_role(const AccessState& access, bool logins, const std::string& user) {
+  if (!logins || user.empty()) return std::nullopt;
+  Principal role(access, user);
+  if (!role.rights().login) return fail(ErrorCode::unauthorized, "role {} does not exist, or may not log in", user);
+  return role;
+}
+
+/// The cluster's files, by absolute paths. Errors: those of filesystem/files.h.
+class FileAccess {
+ public:
+  static constexpr size_t read_bytes_max = 1 << 20, write_at_bytes_max = 64 << 20;
+
+  struct Info {
+    bool directory = false;
+    uint64_t bytes = 0;
+    uint64_t id = 0;       // never used again, and kept when renamed
+    uint64_t version = 0;  // of a file's content: each change makes another
+    bool operator==(const Info&) const = default;
+  };
+  struct Page {
+    std::vector<std::pair<std::string, Info>> entries;  // by name; regular files and directories only
+    std::optional<std::string> next;                    // the `after` of the next page
+  };
+  struct Block {
+    uint64_t offset = 0, bytes = 0;
+    std::vector<NodeId> nodes;  // that hold it; may be empty
+  };
+
+  /// A file's content as it was when it was opened.
+  class Reader {
+   public:
+    virtual ~Reader() = default;
+    virtual Info info() const = 0;
+    virtual std::vector<Block> blocks() const = 0;
+    /// Up to `size` bytes, at most read_bytes_max; fewer only at the end.
+    virtual Task<Result<Bytes>> read(uint64_t offset, size_t size) = 0;
+  };
+  /// Appends. Calls do not overlap.
+  class Writer {
+   public:
+    virtual ~Writer() = default;
+    virtual Task<Status> write(Bytes bytes) = 0;
+    /// Completes when the file is durable.
+    virtual Task<Status> close() = 0;
+  };
+  struct Creation {
+    bool replace = false;  // otherwise an existing file is the error already_exists
+    uint8_t copies = 0;    // 0: as many as usual
+  };
+
+  virtual Task<Result<Info>> find(std::string user, std::string path) = 0;
+  virtual Task<Result<Page>> list(std::string user, std::string path, std::string after) = 0;
+  virtual Task<Result<std::unique_ptr<Reader>>> open(std::string user, std::string path) = 0;
+  /// Makes missing directories.
+  virtual Task<Result<std::unique_ptr<Writer>>> create(std::string user, std::string path, Creation creation) = 0;
+  /// Writes into a closed file, atomically and durably. A gap before `offset` reads as zeros.
+  virtual Task<Result<Info>> write_at(std::string user, std::string path, uint64_t offset, Bytes bytes) = 0;
+  /// With its parents. An existing directory is no error.
+  virtual Task<Status> make_directory(std::string user, std::string path) = 0;
+  /// Atomic, also for a directory. An existing `to` is the error already_exists, unless `replace`.
+  virtual Task<Status> rename(std::string user, std::string from, std::string to, bool replace) = 0;
+  /// With everything below it.
+  virtual Task<Status> remove(std::string user, std::string path) = 0;
+
+ protected:
+  ~FileAccess() = default;
+};
+
+/// The log's topics. Errors: not_found, invalid_argument, too_large, unauthorized.
+class TopicAccess {
+ public:
+  struct Record {
+    std::optional<Bytes> key{}, value{};
+    int64_t timestamp_ms = 0;  // in append(), 0 is the present
+    uint64_t offset = 0;       // set by read()
+  };
+  struct Offsets {
+    uint64_t start = 0, end = 0;
+  };
+  struct Records {
+    std::vector<Record> records;
+    uint64_t next = 0;  // the offset at which to go on
+  };
+
+  /// By partition.
+  virtual Task<Result<std::vector<Offsets>>> offsets(std::string user, std::string topic) = 0;
+  /// About a MiB of records from `offset` on; none at the end. An offset outside the partition is invalid_argument.
+  virtual Task<Result<Records>> read(std::string user, std::string topic, int32_t partition, uint64_t offset) = 0;
+  /// Creates a missing topic, as producers do. A record goes to the partition that Kafka's clients choose for its key.
+  /// Completes when all are durable. After an error some may have been appended.
+  virtual Task<Status> append(std::string user, std::string topic, std::vector<Record> records) = 0;
+
+ protected:
+  ~TopicAccess() = default;
+};
+
+/// Tables, by CQL at QUORUM. Values are texts as cqlsh shows them: literals, but strings and times without quotes.
+/// Errors: invalid_argument with CQL's message, already_exists, unauthorized, overloaded.
+class TableAccess {
+ public:
+  using Value = std::optional<std::string>;  // none: null
+
+  struct Statement {
+    std::string text;  // names its keyspace; SELECT, INSERT, UPDATE, DELETE, BATCH, or a change of the schema
+    std::vector<Value> values{};  // of its markers
+    std::optional<Bytes> page{};  // the `next` of the page before
+  };
+  struct Column {
+    std::string name, type;  // the type as CQL spells it
+  };
+  struct Rows {
+    std::vector<Column> columns;
+    std::vector<std::vector<Value>> rows;
+    std::optional<Bytes> next;  // none: this is the last page
+  };
+
+  virtual Task<Result<Rows>> execute(std::string user, Statement statement) = 0;
+
+ protected:
+  ~TableAccess() = default;
+};
+
+/// Each pointer is set by the service that provides it, when that is made. They are valid in the services that come
+/// later in node/services.cc, from their construction to their destruction.
+struct Neighbours {
+  TableAccess* tables = nullptr;
+  TopicAccess* topics = nullptr;
+  FileAccess* files = nullptr;
+};
+
+}  // namespace asterism

@@ -1,0 +1,211 @@
+#include "messaging/neighbour_topics.h"
+
+#include "messaging/kafka/partitioner.h"
+
+namespace asterism::messaging {
+namespace {
+
+/// Each request begins with the partition's group as a varint. Then: nothing, answered by start and end; an offset,
+/// answered by batches; a batch, answered by nothing.
+constexpr RpcMethod partition_offsets = 203, partition_fetch = 204, partition_append = 205;
+
+constexpr Duration neighbour_limit = 10s, leader_pause = 50ms;
+constexpr size_t neighbour_read_bytes = 1 << 20, neighbour_batch_bytes = 256 << 10, record_overhead_bytes = 32;
+
+std::unexpected<Error> neighbour_error(LogError error) {
+  switch (error) {
+    case LogError::not_leader:
+      return fail(ErrorCode::not_leader, "the partition has no leader");
+    case LogError::timed_out:
+      return fail(ErrorCode::timeout, "too few replicas of the partition answered");
+    case LogError::offset_out_of_range:
+      return fail(ErrorCode::invalid_argument, "the offset is outside the partition");
+    case LogError::batch_too_large:
+      return fail(ErrorCode::too_large, "the records are larger than the topic's max.message.bytes");
+    case LogError::invalid_timestamp:
+      return fail(ErrorCode::invalid_argument, "the topic does not allow the timestamp of a record");
+    default:
+      return fail(ErrorCode::unavailable, "the partition's storage failed");
+  }
+}
+
+size_t size_of(const std::optional<Bytes>& key, const std::optional<Bytes>& value) {
+  return record_overhead_bytes + (key ? key->size() : 0) + (value ? value->size() : 0);
+}
+
+/// Errors: too_large, corrupt.
+Result<std::vector<kafka::Record>> read_bounded(const kafka::RecordBatch& header, BytesView batch) {
+  kafka::RecordScan scan(header, batch, NeighbourTopics::unpacked_bytes_max);
+  for (bool more = true; more;) {
+    TRY(more, scan.step());
+  }
+  return kafka::read_records(batch);
+}
+
+}  // namespace
+
+NeighbourTopics::NeighbourTopics(PartitionedLog& log) : log_(log), context_(log.context()) {
+  context_.neighbours.topics = this;
+  Rpc& rpc = context_.member.rpc;
+  rpc.handle(partition_offsets, [this](RpcRequest request) { return serve_offsets(std::move(request)); });
+  rpc.handle(partition_fetch, [this](RpcRequest request) { return serve_fetch(std::move(request)); });
+  rpc.handle(partition_append, [this](RpcRequest request) { return serve_append(std::move(request)); });
+}
+
+Status NeighbourTopics::check(const std::string& user, Permission permission, const std::string& topic) const {
+  TRY(const std::optional<Principal> role, acting_role(context_.access, context_.logins != nullptr, user));
+  if (!role || role->may(permission, topic_resource(topic))) return {};
+  const char* verb = permission == Permission::read ? "read" : permission == Permission::write ? "write to" : "create";
+  return fail(ErrorCode::unauthorized, "{} may not {} topic {}", user, verb, topic);
+}
+
+/// A copy, since the topic may be deleted while a call waits.
+Task<Result<Topic>> NeighbourTopics::find(std::string name) {
+  if (log_.topics().find(name) == nullptr)
+    CO_TRY_STATUS(co_await context_.member.metadata.barrier(context_.executor.now() + neighbour_limit));
+  const Topic* topic = log_.topics().find(name);
+  if (topic == nullptr) co_return fail(ErrorCode::not_found, "there is no topic {}", name);
+  co_return *topic;
+}
+
+Task<Result<Topic>> NeighbourTopics::find_or_create(std::string user, std::string name) {
+  if (auto found = co_await find(name); found || found.error().code != ErrorCode::not_found) co_return found;
+  CO_TRY_STATUS(check(user, Permission::create, name));
+  PartitionedLog::NewTopic wanted;
+  wanted.name = name;
+  const auto created = co_await log_.create(std::move(wanted), context_.executor.now() + neighbour_limit);
+  if (!created && created.error().code != ErrorCode::already_exists) co_return fail(created.error());
+  co_return co_await find(std::move(name));
+}
+
+Task<Result<std::vector<TopicAccess::Offsets>>> NeighbourTopics::offsets(std::string user, std::string topic) {
+  CO_TRY_STATUS(check(user, Permission::read, topic));
+  CO_TRY(const Topic found, co_await find(std::move(topic)));
+  std::vector<Offsets> all;
+  for (const ShardId group : found.partitions) {
+    CO_TRY(const Bytes answer, co_await call_leader(group, partition_offsets, {}));
+    ByteReader in(answer);
+    all.push_back({.start = in.varint(), .end = in.varint()});
+  }
+  co_return all;
+}
+
+Task<Result<TopicAccess::Records>> NeighbourTopics::read(std::string user, std::string topic, int32_t partition,
+                                                         uint64_t offset) {
+  CO_TRY_STATUS(check(user, Permission::read, topic));
+  CO_TRY(const Topic found, co_await find(std::move(topic)));
+  if (partition < 0 || static_cast<size_t>(partition) >= found.partitions.size())
+    co_return fail(ErrorCode::not_found, "topic {} has partitions 0 to {}", found.name, found.partitions.size() - 1);
+  Bytes from;
+  ByteWriter(from).varint(offset);
+  CO_TRY(const Bytes batches,
+         co_await call_leader(found.partitions[static_cast<size_t>(partition)], partition_fetch, std::move(from)));
+  Records page{.records = {}, .next = offset};
+  size_t bytes = 0;
+  for (BytesView rest = batches; !rest.empty() && bytes < neighbour_read_bytes;) {
+    CO_TRY(const kafka::RecordBatch header, kafka::read_batch_header(rest));
+    if (!kafka::batch_is_whole(header, rest))
+      co_return fail(ErrorCode::corrupt, "a batch of {} is damaged", found.name);
+    CO_TRY(auto records, read_bounded(header, rest.substr(0, header.bytes)));
+    for (kafka::Record& record : records) {
+      if (static_cast<uint64_t>(record.offset) < offset) continue;
+      bytes += size_of(record.key, record.value);
+      page.records.push_back(
+          {std::move(record.key), std::move(record.value), record.timestamp, static_cast<uint64_t>(record.offset)});
+    }
+    page.next = static_cast<uint64_t>(header.next_offset());
+    rest.remove_prefix(header.bytes);
+  }
+  co_return page;
+}
+
+Task<Status> NeighbourTopics::append(std::string user, std::string topic, std::vector<Record> records) {
+  CO_TRY_STATUS(check(user, Permission::write, topic));
+  CO_TRY(const Topic found, co_await find_or_create(std::move(user), std::move(topic)));
+  const size_t partitions = found.partitions.size(), without_key = next_partition_++ % partitions;
+  const int64_t now_ms = context_.clock.wall_now().us / 1000;
+  std::map<size_t, std::vector<kafka::Record>> by_partition;
+  for (Record& record : records) {
+    auto& added = by_partition[record.key ? kafka::partition_of(*record.key, partitions) : without_key].emplace_back();
+    added.timestamp = record.timestamp_ms != 0 ? record.timestamp_ms : now_ms;
+    added.key = std::move(record.key);
+    added.value = std::move(record.value);
+  }
+  for (auto& [index, each] : by_partition) CO_TRY_STATUS(co_await append_to(found.partitions[index], std::move(each)));
+  co_return Status();
+}
+
+Task<Status> NeighbourTopics::append_to(ShardId group, std::vector<kafka::Record> records) {
+  for (size_t next = 0; next < records.size();) {
+    std::vector<kafka::Record> batch;
+    for (size_t bytes = 0; next < records.size(); ++next) {
+      bytes += size_of(records[next].key, records[next].value);
+      if (bytes > neighbour_batch_bytes && !batch.empty()) break;
+      batch.push_back(std::move(records[next]));
+    }
+    CO_TRY(std::ignore, co_await call_leader(group, partition_append, kafka::write_batch(batch)));
+  }
+  co_return Status();
+}
+
+/// An append is sent again only where it certainly had no effect.
+Task<Result<Bytes>> NeighbourTopics::call_leader(ShardId group, RpcMethod method, Bytes argument) {
+  Bytes request;
+  ByteWriter(request).varint(group.value);
+  request += argument;
+  const Instant deadline = context_.executor.now() + neighbour_limit;
+  for (; context_.executor.now() < deadline; co_await sleep_for(leader_pause)) {
+    if (log_.topics().topic_of(group) == nullptr) co_return fail(ErrorCode::not_found, "the topic was deleted");
+    const NodeId leader = log_.place(group).leader;
+    if (!leader) continue;
+    auto answer = co_await context_.member.rpc.call(leader, method, request, deadline);
+    if (answer) co_return answer;
+    const ErrorCode code = answer.error().code;
+    if (code == ErrorCode::closed && method == partition_append)
+      co_return fail(ErrorCode::timeout, "the partition's leader went away before it answered");
+    if (code != ErrorCode::not_leader && code != ErrorCode::unavailable && code != ErrorCode::closed) co_return answer;
+  }
+  co_return fail(ErrorCode::unavailable, "the partition has no leader that answers");
+}
+
+Task<Result<std::shared_ptr<Partition>>> NeighbourTopics::led_partition(ShardId group, Instant deadline) {
+  auto partition = log_.partition(group);
+  if (partition == nullptr || !partition->leads()) co_return neighbour_error(LogError::not_leader);
+  if (const auto ready = co_await partition->become_ready(deadline); !ready) co_return neighbour_error(ready.error());
+  co_return partition;
+}
+
+Task<Result<Bytes>> NeighbourTopics::serve_offsets(RpcRequest request) {
+  CO_TRY(const auto partition, co_await led_partition(ShardId{ByteReader(request.payload).varint()}, request.deadline));
+  Bytes answer;
+  ByteWriter out(answer);
+  out.varint(partition->start());
+  out.varint(partition->end());
+  co_return answer;
+}
+
+Task<Result<Bytes>> NeighbourTopics::serve_fetch(RpcRequest request) {
+  ByteReader in(request.payload);
+  CO_TRY(const auto partition, co_await led_partition(ShardId{in.varint()}, request.deadline));
+  Partition::Fetched fetched;
+  if (const auto done = co_await partition->fetch(in.varint(), neighbour_read_bytes, fetched); !done)
+    co_return neighbour_error(done.error());
+  Bytes answer;
+  answer.reserve(fetched.bytes);
+  for (const BytesView batch : fetched.batches) answer += batch;
+  co_return answer;
+}
+
+Task<Result<Bytes>> NeighbourTopics::serve_append(RpcRequest request) {
+  ByteReader in(request.payload);
+  CO_TRY(const auto partition, co_await led_partition(ShardId{in.varint()}, request.deadline));
+  const Topic* topic = log_.topics().topic_of(partition->group());
+  if (topic == nullptr) co_return fail(ErrorCode::not_found, "the topic was deleted");
+  const auto appending = co_await partition->append(in.rest(), TopicSettings::of(topic->settings), request.deadline);
+  if (!appending) co_return neighbour_error(appending.error());
+  // The next leader may still commit the batch.
+  if (!co_await partition->finish(**appending, request.deadline)) co_return neighbour_error(LogError::timed_out);
+  co_return Bytes();
+}
+
+}  // namespace asterism::messaging

@@ -1,0 +1,37 @@
+// Topics as other services use them, from any node: each call goes to the partition's leader.
+#pragma once
+
+#include "gateway/neighbours.h"
+#include "messaging/partitioned_log.h"
+
+namespace asterism::messaging {
+
+class NeighbourTopics final : public TopicAccess {
+ public:
+  /// A larger batch cannot be read: its records are held in memory at once.
+  static constexpr size_t unpacked_bytes_max = 16 << 20;
+
+  /// Enters itself among the neighbours, and registers its RPC handlers. The log must outlive it.
+  explicit NeighbourTopics(PartitionedLog& log);
+
+  Task<Result<std::vector<Offsets>>> offsets(std::string user, std::string topic) override;
+  Task<Result<Records>> read(std::string user, std::string topic, int32_t partition, uint64_t offset) override;
+  Task<Status> append(std::string user, std::string topic, std::vector<Record> records) override;
+
+ private:
+  Status check(const std::string& user, Permission permission, const std::string& topic) const;
+  Task<Result<Topic>> find(std::string name);
+  Task<Result<Topic>> find_or_create(std::string user, std::string name);
+  Task<Status> append_to(ShardId group, std::vector<kafka::Record> records);
+  Task<Result<Bytes>> call_leader(ShardId group, RpcMethod method, Bytes argument);
+  Task<Result<std::shared_ptr<Partition>>> led_partition(ShardId group, Instant deadline);
+  Task<Result<Bytes>> serve_offsets(RpcRequest request);
+  Task<Result<Bytes>> serve_fetch(RpcRequest request);
+  Task<Result<Bytes>> serve_append(RpcRequest request);
+
+  PartitionedLog& log_;
+  ServiceContext& context_;
+  size_t next_partition_ = 0;  // for records without a key
+};
+
+}  // namespace asterism::messaging
