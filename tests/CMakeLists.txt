@@ -31,6 +31,13 @@ python_test(files.webhdfs 120 files cluster tests/filesystem/test_webhdfs.py)
 python_test(files.members 120 files cluster tests/filesystem/test_file_members.py)
 python_test(ledger.bitcoin 90 ledger cluster tests/ledger/test_bitcoin.py
             tests/ledger/test_bitcoin_zmq.py tests/ledger/test_mining.py)
+python_test(applications 300 applications cluster tests/applications)
+# Runs where ASTERISM_ERL names the `erl` of another release of OTP.
+add_test(NAME extra.otp CONFIGURATIONS extra
+         COMMAND sh -c "test -n \"$ASTERISM_ERL\" || exit 77; exec /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/applications/test_erlang.py"
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(extra.otp PROPERTIES TIMEOUT 300 LABELS extra RESOURCE_LOCK cluster SKIP_RETURN_CODE 77
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 python_test(fault.faults 240 fault cluster tests/fault/test_faults.py)
 python_test(fault.crashes 90 fault cluster tests/fault/test_crashes.py)
 python_test(fault.restarts 120 fault cluster tests/fault/test_restarts.py)

@@ -1,4 +1,5 @@
 // The pages of the services, in the order of their tabs.
+import {ApplicationsPage} from "./applications";
 import {ChainsPage} from "./chains";
 import {FilesPage} from "./files";
 import {LogPage} from "./log";
@@ -29,5 +30,6 @@ export function makePages(complain: (text: string | undefined) => void): PageEnt
     {name: "log", label: "Log", page: new LogPage(complain)},
     {name: "files", label: "Files", page: new FilesPage(complain)},
     {name: "chains", label: "Chains", page: new ChainsPage(complain)},
+    {name: "applications", label: "Applications", page: new ApplicationsPage(complain)},
   ];
 }

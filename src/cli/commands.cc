@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "cli/app/commands.h"
 #include "cli/cluster/commands.h"
 #include "cli/fs/commands.h"
 #include "cli/ledger/commands.h"
@@ -33,6 +34,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
   add_files_commands(app, chosen);
   add_ledger_commands(app, chosen);
   add_log_commands(app, chosen);
+  add_app_commands(app, chosen);
   add_test(app, chosen);
   add_sim(app, chosen);
   add_version(app, chosen);

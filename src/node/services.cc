@@ -1,5 +1,6 @@
 #include "node/services.h"
 
+#include "application/application_service.h"
 #include "datastore/descriptor.h"
 #include "filesystem/files_service.h"
 #include "ledger/ledger_service.h"
@@ -13,6 +14,7 @@ std::vector<ServiceDescriptor>& all_services() {
       messaging::describe_log(),
       describe_files(),
       ledger::describe_ledgers(),
+      application::describe_applications(),
   };
   return services;
 }

@@ -1,0 +1,113 @@
+#include "application/application_node.h"
+
+#include "application/effects.h"
+#include "application/settings.h"
+
+namespace asterism::application {
+
+/// Messages to an application wait for so long while it starts or is taken over.
+constexpr Duration look_up_limit = 10s, look_up_again_after = 50ms, where_is_limit = 500ms;
+
+ApplicationNode::ApplicationNode(const ServiceContext& context, RegistryGroup& registry, const NodeInfo& self,
+                                 bool erlang, uint16_t mapper_port)
+    : context_(context),
+      registry_(registry),
+      processes_(context.executor, node_name(self), context.random.between(4, UINT32_MAX), surroundings()),
+      servers_(context.executor, processes_, [this](std::string name) { return look_up(std::move(name)); }),
+      links_(context.member, processes_, method::signals,
+             [this](const std::string& name, uint64_t epoch) {
+               if (Instance* instance = holder_.instance(name); instance != nullptr && instance->epoch() == epoch)
+                 instance->ended("its waiting messages take more than 16 MiB on another node", true);
+             }),
+      distribution_(context.executor, context.outside != nullptr ? *context.outside : context.plain_clients,
+                    context.random, processes_, distribution_options(erlang, mapper_port), context.log),
+      parts_{context, registry, processes_,
+             links_,  journal_, [this](std::string name) { return look_up(std::move(name)); }},
+      holder_(parts_) {}
+
+Processes::Surroundings ApplicationNode::surroundings() {
+  return {.forward =
+              [this](const Signal& signal, const Processes::From& account) {
+                if (account && account->closed) return;
+                if (const NodeId member = links_.member_named(node_of(signal.to)))
+                  links_.forward(member, signal, account);
+                else
+                  distribution_.forward(signal, account);
+              },
+          .stand_in = [this](std::string_view name, bool create) -> Process* {
+            const bool may_exist = create && check_application_name(application_of(name));
+            return servers_.stand_in(name, may_exist);
+          },
+          .spawn = [this](const Signal& request, const Processes::From& account) { servers_.spawn(request, account); }};
+}
+
+Distribution::Options ApplicationNode::distribution_options(bool erlang, uint16_t mapper_port) {
+  using enum Distribution::Reach;
+  return {.cookie = std::string(context_.settings.text(erlang_cookie)),
+          .reach = !erlang                                   ? none
+                   : context_.settings.is_set(erlang_cookie) ? all
+                                                             : loopback,
+          .mapper_port = mapper_port,
+          .is_member = [this](std::string_view node) { return static_cast<bool>(links_.member_named(node)); }};
+}
+
+Task<Result<Term>> ApplicationNode::look_up(std::string name) {
+  const std::string application(application_of(name));
+  CO_TRY_STATUS(check_application_name(application));
+  const Instant deadline = processes_.now() + look_up_limit;
+  for (; processes_.now() < deadline; co_await sleep_for(look_up_again_after)) {
+    const auto stored = co_await registry_.ask({Request::Kind::record, application}, processes_.now() + lease_time);
+    if (!stored && stored.error().code == ErrorCode::not_found) co_return stored;
+    if (!stored) continue;
+    const Record record = Record::from(*stored);
+    if (record.wish != Record::Wish::run) co_return fail(ErrorCode::not_found, "{} does not run", application);
+    if (!record.holder || record.must_leave()) continue;
+    const auto pid =
+        co_await context_.member.rpc.call(record.holder, method::where_is, name, processes_.now() + where_is_limit);
+    if (pid && pid->empty()) co_return fail(ErrorCode::not_found, "no process has the name {}", name);
+    if (pid) co_return decode_term(*pid);
+  }
+  co_return fail(ErrorCode::timeout, "{} runs on no node that answers", application);
+}
+
+/// Empty if the application runs here, and no process has the name.
+Result<Bytes> ApplicationNode::where_is(std::string_view name) const {
+  const Instance* instance = holder_.instance(application_of(name));
+  if (instance == nullptr || instance->end() || processes_.now() >= instance->lease_end())
+    return fail(ErrorCode::unavailable, "the application does not run here");
+  if (const Process* process = processes_.find(name)) return encode_term(process->pid());
+  if (instance->ready_version() == 0 || name == application_of(name))
+    return fail(ErrorCode::unavailable, "the application is starting");
+  return Bytes();
+}
+
+Term ApplicationNode::inspect(const std::string& name) const {
+  std::vector<Term> lines;
+  for (const auto& [time, error, text] : journal_.lines(name))
+    lines.push_back(named({{"time_us", Term::integer(time.us)},
+                           {"node", Term::binary(context_.member.cluster.name_of(context_.self))},
+                           {"error", Term::boolean(error)},
+                           {"text", Term::binary(text)}}));
+  const Instance* instance = holder_.instance(name);
+  return Term::tuple({Term::list(std::move(lines)), instance != nullptr ? instance->inspect() : Term::nil()});
+}
+
+Result<Bytes> ApplicationNode::serve(RpcMethod method, const RpcRequest& request) {
+  if (method == method::signals) return links_.receive(request);
+  if (method == method::where_is) return where_is(request.payload);
+  if (method == method::inspect) return encode_term(inspect(request.payload));
+  holder_.wake();
+  return Bytes();
+}
+
+void ApplicationNode::report(MetricsPage& page) const {
+  page.gauge("asterism_applications_held", "Applications that this node holds.", holder_.size());
+  page.gauge("asterism_applications_processes", "Processes on this node.", processes_.size());
+  page.gauge("asterism_applications_erlang_nodes", "Connected Erlang nodes.", erlang_nodes().size());
+  page.counter("asterism_applications_messages_total", "Messages put into mailboxes.", processes_.delivered());
+  page.counter("asterism_applications_failures_total", "Applications stopped for an error.", holder_.failures());
+  page.counter("asterism_applications_takeovers_total", "Expired leases that this node has given to another.",
+               registry_.takeovers());
+}
+
+}  // namespace asterism::application

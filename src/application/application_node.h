@@ -1,0 +1,44 @@
+// Everything of applications that runs on one node once it serves: processes, connections and instances.
+#pragma once
+
+#include "application/holder.h"
+#include "application/process/distribution.h"
+
+namespace asterism::application {
+
+/// Used by one core. The arguments must outlive it.
+class ApplicationNode {
+ public:
+  /// `erlang`: whether Erlang nodes are talked to; `mapper_port`: where their epmd is.
+  ApplicationNode(const ServiceContext& context, RegistryGroup& registry, const NodeInfo& self, bool erlang,
+                  uint16_t mapper_port);
+
+  /// Serves the methods of settings.h.
+  Result<Bytes> serve(RpcMethod method, const RpcRequest& request);
+  Task<void> accept(std::unique_ptr<Stream> stream) { return distribution_.accept(std::move(stream)); }
+  Servers& servers() { return servers_; }
+  std::vector<std::string> erlang_nodes() const { return distribution_.peers(); }
+  void report(MetricsPage& page) const;
+
+ private:
+  Processes::Surroundings surroundings();
+  Distribution::Options distribution_options(bool erlang, uint16_t mapper_port);
+  Task<Result<Term>> look_up(std::string name);
+  Result<Bytes> where_is(std::string_view name) const;
+  Term inspect(const std::string& name) const;
+
+  const ServiceContext& context_;
+  RegistryGroup& registry_;
+  Processes processes_;
+  Servers servers_;
+  MemberLinks links_;
+  Distribution distribution_;
+  Journal journal_;
+  const InstanceParts parts_;
+  Holder holder_;
+};
+
+/// The application to which a registered name belongs: "chat" of "chat.room".
+inline std::string_view application_of(std::string_view name) { return name.substr(0, name.find('.')); }
+
+}  // namespace asterism::application

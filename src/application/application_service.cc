@@ -1,0 +1,87 @@
+#include "application/application_service.h"
+
+#include "application/defects.h"
+#include "application/routes.h"
+#include "application/settings.h"
+#include "application/workload.h"
+
+namespace asterism::application {
+
+namespace {
+
+constexpr size_t handshakes_max = 64;
+
+class ApplicationService final : public Service {
+ public:
+  explicit ApplicationService(ServiceContext context) : context_(std::move(context)) {
+    for (const RpcMethod each : {method::signals, method::offer, method::where_is, method::inspect})
+      context_.member.rpc.handle(each, [this, each](RpcRequest request) -> Task<Result<Bytes>> {
+        if (!node_) co_return fail(ErrorCode::unavailable, "this node runs no applications");
+        co_return node_->serve(each, request);
+      });
+  }
+
+  Status listen(std::string_view port, const Address& address) override {
+    if (!context_.settings.is_set(erlang_cookie) && (context_.logins != nullptr || !is_loopback_host(address.host)))
+      return fail(ErrorCode::unauthorized, "with logins, and beyond loopback, they need --erlang-cookie");
+    if (port == "epmd") return mapper_.listen(address);
+    TRY_STATUS(handshakes_.listen(address, [this](std::unique_ptr<Stream> stream) -> Task<void> {
+      if (node_) co_await node_->accept(std::move(stream));
+    }));
+    erlang_port_ = address.port;
+    return {};
+  }
+
+  void start() override {
+    const NodeInfo* self = context_.member.cluster.node(context_.self);
+    if (self == nullptr) return;
+    node_.emplace(context_, registry_, *self, erlang_port_ != 0, mapper_.port());
+    if (erlang_port_ != 0) mapper_.announce({self->name, erlang_port_});
+  }
+
+  void stop() override {
+    handshakes_.stop();
+    mapper_.stop();
+    node_.reset();
+    registry_.stop();
+  }
+
+  void report(MetricsPage& page) const override {
+    if (node_) node_->report(page);
+  }
+  std::vector<ServiceRoute> routes() override { return routes_.all(); }
+  Task<std::vector<std::string>> verify(Instant deadline) override { return registry_.verify(deadline); }
+  std::map<std::string, std::string> scope_names() const override {
+    return {{"applications/", "the registry of applications"}};
+  }
+
+ private:
+  const ServiceContext context_;
+  RegistryGroup registry_{context_.member};
+  PortMapper mapper_{context_.executor, context_.plain_clients, context_.random, context_.log};
+  uint16_t erlang_port_ = 0;
+  std::optional<ApplicationNode> node_;
+  Routes routes_{context_, registry_, node_};
+  Connections handshakes_{context_.executor, context_.plain_clients, handshakes_max};
+};
+
+}  // namespace
+
+ServiceDescriptor describe_applications() {
+  return {.name = "applications",
+          .ports = {{.name = "epmd",
+                     .standard = PortMapper::standard_port,
+                     .clients = "Erlang's port lookups",
+                     .plain = true,
+                     .may_be_taken = true},
+                    {.name = "erlang", .standard = 9100, .clients = "Erlang nodes", .plain = true}},
+          .settings = {&erlang_cookie, &application_hosts},
+          .resources = {resources},
+          .data_folder = "applications",
+          .defects = defect::all,
+          .make = make_service<ApplicationService>,
+          .make_workload = make_application_workload,
+          .workload_weight = 1};
+}
+
+}  // namespace asterism::application

@@ -1,0 +1,19 @@
+// Planted bugs of applications: see base/defects.h.
+#pragma once
+
+#include "base/defects.h"
+
+namespace asterism::application::defect {
+
+/// An instance goes on after its lease has expired.
+inline constexpr Defect run_without_lease{"run_without_lease"};
+/// An application is given to another node before its lease has expired.
+inline constexpr Defect take_over_early{"take_over_early"};
+/// A change of state is acknowledged before it is committed.
+inline constexpr Defect save_in_background{"save_in_background"};
+/// A removed application's state is kept for the next one of its name.
+inline constexpr Defect keep_removed_state{"keep_removed_state"};
+
+inline constexpr Defect all[] = {run_without_lease, take_over_early, save_in_background, keep_removed_state};
+
+}  // namespace asterism::application::defect

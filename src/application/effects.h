@@ -1,0 +1,20 @@
+// What an application asks of tables, topics, files and web servers.
+#pragma once
+
+#include "application/erlang/term.h"
+#include "gateway/service.h"
+
+namespace asterism::application {
+
+/// `request`: {Name, Arguments…}, as lua/application.lua makes it; the names begin with db, log, files or http. It acts
+/// for `user` (gateway/neighbours.h). Errors: those of the service that is asked.
+Task<Result<Term>> perform_effect(const ServiceContext& context, std::string user, Term request);
+
+/// A map with lower-case names. Of repeated headers the first is kept.
+Term headers_term(const HttpHeaders& headers);
+/// Errors: invalid_argument, also for headers that frame the message.
+Result<HttpHeaders> headers_from(const Term& map);
+/// A map whose keys are these binaries.
+Term named(std::initializer_list<std::pair<std::string_view, Term>> members);
+
+}  // namespace asterism::application

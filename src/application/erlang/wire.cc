@@ -1,0 +1,29 @@
+#include "application/erlang/wire.h"
+
+#include "runtime/io.h"
+
+namespace asterism::application {
+
+constexpr size_t wire_read_bytes = 64 << 10, packet_bytes_max = 1 << 10;
+
+Task<Status> Wire::fill(size_t bytes) {
+  buffer_.erase(0, std::exchange(skipped_, 0));
+  while (buffer_.size() < bytes) {
+    CO_TRY(const Bytes more, co_await read(*stream_, wire_read_bytes));
+    if (more.empty()) co_return fail(ErrorCode::closed, "the peer closed the connection");
+    buffer_ += more;
+  }
+  co_return Status();
+}
+
+Task<Result<Bytes>> Wire::packet() {
+  CO_TRY_STATUS(co_await fill(2));
+  const size_t size = load_big_endian<uint16_t>(buffered().data());
+  if (size > packet_bytes_max) co_return fail(ErrorCode::too_large, "a packet has {} bytes", size);
+  CO_TRY_STATUS(co_await fill(2 + size));
+  Bytes packet(buffered().substr(2, size));
+  skip(2 + size);
+  co_return packet;
+}
+
+}  // namespace asterism::application

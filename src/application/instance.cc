@@ -1,0 +1,252 @@
+#include "application/instance.h"
+
+#include "application/defects.h"
+#include "application/effects.h"
+#include "application/settings.h"
+#include "runtime/one_shot.h"
+#include "runtime/timeout.h"
+
+namespace asterism::application {
+
+namespace {
+
+constexpr size_t effects_at_once_max = 32, listed_processes_max = 200, http_connections_max = 64;
+constexpr size_t state_key_bytes_max = 1 << 10, state_write_bytes_max = 512 << 10, request_body_bytes_max = 1 << 20;
+constexpr Duration state_limit = 10s, own_request_limit = 30s;
+
+/// The changes of state.write as Request::Kind::write takes them.
+Result<Term> encoded_changes(const Term& changes) {
+  if (!changes.is(Term::Kind::map) && changes != Term())
+    return fail(ErrorCode::invalid_argument, "state.write takes a table of values by their keys");
+  std::vector<Term> encoded;
+  size_t bytes = 0;
+  for (size_t i = 0; i < changes.items().size(); i += 2) {
+    const Term &key = changes[i], &value = changes[i + 1];
+    if (!key.is(Term::Kind::binary) || key.text().size() > state_key_bytes_max)
+      return fail(ErrorCode::invalid_argument, "a key of the state is a string of at most 1 KiB");
+    encoded.push_back(Term::tuple({key, value.is_atom("nil") ? value : Term::binary(encode_term(value))}));
+    bytes += key.text().size() + encoded.back()[1].text().size();
+  }
+  if (bytes > state_write_bytes_max) return fail(ErrorCode::too_large, "one change of the state has at most 512 KiB");
+  return Term::list(std::move(encoded));
+}
+
+Term request_term(HttpRequest request) {
+  std::vector<std::pair<Term, Term>> query;
+  for (auto& [name, value] : request.query) query.emplace_back(Term::binary(name), Term::binary(value));
+  return named({{"method", Term::binary(asterism::to_string(request.method))},
+                {"path", Term::binary(request.path)},
+                {"query", Term::map(std::move(query))},
+                {"headers", headers_term(request.headers)},
+                {"body", Term::binary(std::move(request.body))}});
+}
+
+Result<HttpResponse> response_from(const Term& given) {
+  if (given[0].number() < 200 || given[0].number() > 599)
+    return fail(ErrorCode::invalid_argument, "a response's status is an integer from 200 to 599");
+  HttpResponse response{static_cast<int>(given[0].number()), {}, Bytes(given[2].text())};
+  TRY(response.headers, headers_from(given[1]));
+  if (response.header("Content-Type") == nullptr)
+    response.headers.emplace_back("Content-Type", "text/plain; charset=utf-8");
+  return response;
+}
+
+}  // namespace
+
+bool is_permitted(const ServiceContext& context, const std::string& user, Permission permission,
+                  std::string_view application) {
+  if (context.logins == nullptr || user.empty()) return true;
+  const std::string resource =
+      application.empty() ? std::string(resources) : fmt::format("{}/{}", resources, application);
+  return Principal(context.access, user).may(permission, resource);
+}
+
+Instance::Instance(const InstanceParts& parts, const Record& record, Release release, WaitQueue& news)
+    : parts_(parts),
+      name_(record.name),
+      user_(record.user),
+      epoch_(record.epoch),
+      version_(record.version()),
+      release_(std::move(release)),
+      news_(news),
+      owner_(std::make_shared<Owner>(parts.links.account_of(name_, epoch_), Instant())),
+      tasks_(parts.context.executor) {
+  owner_->on_overflow = [this] { ended("its mailboxes hold more than 64 MiB of messages", true); };
+  const lua::Sandbox::Limits limits{static_cast<size_t>(release_.memory_mib) << 20, release_.busy_ms * 1ms};
+  program_ = std::make_shared<lua::Program>(parts.processes, owner_, static_cast<ProgramHost&>(*this),
+                                            parts.context.clock, limits, parts.context.random.next());
+  if (const Status listening = listen(); !listening)
+    ended(fmt::format("its port {} cannot be served: {}", release_.port, listening.error().message), true);
+  else
+    program_->start();
+}
+
+Instance::~Instance() {
+  program_->stop(Term::atom("shutdown"));
+  owner_->on_overflow = nullptr;
+}
+
+void Instance::extend_lease(Instant end) {
+  parts_.processes.extend(owner_, parts_.context.defects.has(defect::run_without_lease) ? end + 1h : end);
+  changed_.wake_all();
+}
+
+bool Instance::upgrade(const Record& record, Release release) {
+  if (record.user != user_ || !release_.can_upgrade_to(release)) return false;
+  version_ = record.version();
+  release_ = std::move(release);
+  program_->upgrade();
+  return true;
+}
+
+void Instance::ended(std::string why, bool for_good) {
+  if (end_) return;
+  program_->stop(Term::atom("shutdown"));
+  end_ = End{to_utf8(why.substr(0, Journal::line_bytes_max)), for_good};
+  news_.wake_all();
+}
+
+Term Instance::inspect() const {
+  return named({{"processes", Term::integer(static_cast<int64_t>(owner_->processes))},
+                {"memory_bytes", Term::integer(static_cast<int64_t>(program_->memory_bytes()))},
+                {"mailbox_bytes", Term::integer(static_cast<int64_t>(owner_->mailbox_bytes))},
+                {"tree", program_->list_processes(listed_processes_max)}});
+}
+
+Term Instance::description() const {
+  return named({{"name", Term::binary(name_)},
+                {"node", Term::binary(Bytes(parts_.processes.node()))},
+                {"version", Term::integer(static_cast<int64_t>(version_))},
+                {"epoch", Term::integer(static_cast<int64_t>(epoch_))},
+                {"settings", release_.settings},
+                {"main", Term::binary(release_.main)},
+                {"files", release_.files}});
+}
+
+void Instance::ready(uint64_t version) {
+  ready_ = version;
+  print(false, fmt::format("version {} runs", version));
+  news_.wake_all();
+  changed_.wake_all();
+}
+
+void Instance::print(bool error, std::string_view text) {
+  parts_.journal.add(name_, parts_.context.clock.wall_now(), error, text);
+}
+
+Result<Term> Instance::admit(const Term& address) {
+  const bool with_node = address.is(Term::Kind::tuple);
+  const BytesView node = node_of(address);
+  if (with_node && node != parts_.processes.node() && !parts_.links.member_named(node)) {
+    if (is_permitted(parts_.context, user_, Permission::write, "")) return address;
+    return fail(ErrorCode::unauthorized, "{} needs MODIFY on ALL APPLICATIONS to reach Erlang nodes", user_);
+  }
+  const Term& name = with_node ? address[0] : address;
+  const BytesView application = name.text().substr(0, name.text().find('.'));
+  if (application == name_ || is_permitted(parts_.context, user_, Permission::write, application)) return name;
+  return fail(ErrorCode::unauthorized, "{} needs MODIFY on the application {}", user_, application);
+}
+
+void Instance::perform(Term request, Callback<Term> done) {
+  const bool of_state = request[0].text().starts_with("state.");
+  if (request[0].text() == "state.write" && parts_.context.defects.has(defect::save_in_background))
+    std::exchange(done, [](const Result<Term>&) {})(Term::nil());
+  std::deque<Job>& jobs = of_state ? state_jobs_ : other_jobs_;
+  size_t& workers = of_state ? state_workers_ : other_workers_;
+  jobs.push_back({std::move(request), std::move(done)});
+  if (workers == (of_state ? 1 : effects_at_once_max)) return;
+  ++workers;
+  tasks_.spawn(work(jobs, workers));
+}
+
+Task<void> Instance::work(std::deque<Job>& jobs, size_t& workers) {
+  while (!jobs.empty() && !end_) {
+    if (parts_.processes.now() >= lease_end()) {
+      co_await changed_.wait();
+      continue;
+    }
+    Job job = std::move(jobs.front());
+    jobs.pop_front();
+    job.done(co_await execute(std::move(job.request)));
+  }
+  --workers;
+}
+
+Task<Result<Term>> Instance::execute(Term request) {
+  if (request[0].text().starts_with("state.")) co_return co_await use_state(std::move(request));
+  if (request[0].text() != "whereis") co_return co_await perform_effect(parts_.context, user_, std::move(request));
+  const std::string name(request[1].text());
+  if (const Process* own = parts_.processes.find(name_ + "." + name)) co_return own->pid();
+  CO_TRY_STATUS(admit(Term::binary(name)));
+  auto found = co_await parts_.look_up(name);
+  if (!found && found.error().code == ErrorCode::not_found) co_return Term::nil();
+  co_return found;
+}
+
+Task<Result<Term>> Instance::use_state(Term request) {
+  using enum Request::Kind;
+  if (request[0].text() == "state.write") {
+    CO_TRY(Term changes, encoded_changes(request[1]));
+    co_return co_await ask_registry({write, name_, {}, epoch_, "", std::move(changes)});
+  }
+  const std::string key(request[1].text());
+  if (request[0].text() == "state.keys") co_return co_await ask_registry({keys, name_, {}, epoch_, key, request[2]});
+  CO_TRY(const Term stored, co_await ask_registry({read, name_, {}, epoch_, key}));
+  co_return stored.is(Term::Kind::binary) ? decode_term(stored.text()) : stored;
+}
+
+/// A write without an outcome ends the instance: only a new epoch keeps it from taking effect after later writes.
+Task<Result<Term>> Instance::ask_registry(Request request) {
+  const Instant deadline = parts_.processes.now() + state_limit;
+  const bool writes = request.kind == Request::Kind::write;
+  auto outcome = co_await (writes ? parts_.registry.propose(std::move(request), deadline)
+                                  : parts_.registry.ask(std::move(request), deadline));
+  if (!outcome && outcome.error().code != ErrorCode::too_large) {
+    ended("its state cannot be reached: " + outcome.error().message, false);
+    end_->own_fault = false;
+  }
+  co_return outcome;
+}
+
+Status Instance::listen() {
+  if (release_.port == 0) return {};
+  const ServiceContext& context = parts_.context;
+  const BytesView node = parts_.processes.node();
+  const Address address{Bytes(node.substr(node.rfind('@') + 1)), static_cast<uint16_t>(release_.port)};
+  TRY(auto listener, context.clients.listen(address));
+  HttpRouter router;
+  router.set_stream("/", [this](HttpExchange& exchange) { return serve(exchange); });
+  HttpServerOptions options;
+  options.connections_max = http_connections_max;
+  options.stream_silence_limit = own_request_limit;
+  server_.emplace(context.executor, std::move(listener), std::move(router), context.log.child(name_), options);
+  return {};
+}
+
+Task<Status> Instance::serve(HttpExchange& exchange) {
+  auto response = co_await with_timeout(own_request_limit, answer(exchange));
+  co_return co_await exchange.respond(response ? std::move(*response)
+                                               : HttpResponse::text(503, response.error().message + "\n"));
+}
+
+Task<Result<HttpResponse>> Instance::answer(HttpExchange& exchange) {
+  HttpRequest request = exchange.request();
+  if (!is_same_origin(request)) co_return HttpResponse::text(403, "only pages of this server may do this\n");
+  for (bool more = true; more;) {
+    CO_TRY(const Bytes piece, co_await exchange.read());
+    more = !piece.empty();
+    request.body += piece;
+    if (request.body.size() > request_body_bytes_max) co_return HttpResponse::text(413, "a body has at most 1 MiB\n");
+  }
+  while (!end_ && (ready_ == 0 || parts_.processes.now() >= lease_end())) co_await changed_.wait();
+  if (end_) co_return HttpResponse::text(503, "the application has ended\n");
+  OneShot<Term> given;
+  program_->serve(request_term(std::move(request)), given.callback());
+  const auto term = co_await given.receive();
+  auto response = term ? response_from(*term) : fail(term.error());
+  if (response) co_return std::move(*response);
+  if (response.error().code == ErrorCode::invalid_argument) print(true, response.error().message);
+  co_return HttpResponse::text(500, fmt::format("the request failed: see asterism app logs {}\n", name_));
+}
+
+}  // namespace asterism::application

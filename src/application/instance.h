@@ -1,0 +1,93 @@
+// One run of an application on this node, in one epoch: its processes, its state and its HTTP server.
+#pragma once
+
+#include "application/journal.h"
+#include "application/lua/program.h"
+#include "application/process/member_links.h"
+#include "application/process/servers.h"
+#include "application/registry_group.h"
+#include "application/release.h"
+#include "gateway/service.h"
+
+namespace asterism::application {
+
+/// The parts of the service, which outlive its instances.
+struct InstanceParts {
+  const ServiceContext& context;
+  RegistryGroup& registry;
+  Processes& processes;
+  MemberLinks& links;
+  Journal& journal;
+  Servers::LookUp look_up;
+};
+
+/// Whether the user has the permission on the application; an empty name stands for all applications.
+bool is_permitted(const ServiceContext& context, const std::string& user, Permission permission,
+                  std::string_view application);
+
+class Instance final : lua::ProgramHost {
+ public:
+  struct End {
+    std::string why;
+    bool for_good = false;  // a restart cannot help
+    bool own_fault = true;  // it counts against the limit of restarts
+  };
+
+  /// It runs once it has a lease. `news` is woken when it is ready or has ended, and must outlive it.
+  Instance(const InstanceParts& parts, const Record& record, Release release, WaitQueue& news);
+  /// Its processes exit with the reason `shutdown`.
+  ~Instance();
+
+  void extend_lease(Instant end);
+  Instant lease_end() const { return owner_->lease_end; }
+  /// False if the release needs a restart.
+  bool upgrade(const Record& record, Release release);
+  /// Stops its processes. The first reason counts.
+  void ended(std::string why, bool for_good) override;
+
+  uint64_t epoch() const { return epoch_; }
+  uint64_t version() const { return version_; }
+  /// The latest version that has started; 0 if none has.
+  uint64_t ready_version() const { return ready_; }
+  const std::optional<End>& end() const { return end_; }
+  /// A map with its counts and its oldest processes.
+  Term inspect() const;
+
+ private:
+  struct Job {
+    Term request;
+    Callback<Term> done;
+  };
+
+  Term description() const override;
+  void ready(uint64_t version) override;
+  void print(bool error, std::string_view text) override;
+  Result<Term> admit(const Term& address) override;
+  void perform(Term request, Callback<Term> done) override;
+
+  Status listen();
+  Task<Status> serve(HttpExchange& exchange);
+  Task<Result<HttpResponse>> answer(HttpExchange& exchange);
+  Task<void> work(std::deque<Job>& jobs, size_t& workers);
+  Task<Result<Term>> execute(Term request);
+  Task<Result<Term>> use_state(Term request);
+  Task<Result<Term>> ask_registry(Request request);
+
+  const InstanceParts& parts_;
+  const std::string name_, user_;
+  const uint64_t epoch_;
+  uint64_t version_, ready_ = 0;
+  Release release_;
+  WaitQueue& news_;
+  std::optional<End> end_;
+  const std::shared_ptr<Owner> owner_;
+  std::shared_ptr<lua::Program> program_;
+  /// Requests about the state are served one at a time, in order.
+  std::deque<Job> state_jobs_, other_jobs_;
+  size_t state_workers_ = 0, other_workers_ = 0;
+  WaitQueue changed_;  // the lease was extended, or it is ready
+  std::optional<HttpServer> server_;
+  TaskGroup tasks_;
+};
+
+}  // namespace asterism::application

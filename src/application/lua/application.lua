@@ -1,0 +1,131 @@
+-- The modules that reach the cluster, and the entries: an application's main process and its HTTP requests.
+local sys = ...
+local raise, list, type, ipairs, tonumber = sys.raise, sys.list, type, ipairs, tonumber
+local none, UPGRADE, globals = atom["nil"], atom["$upgrade"], _G
+
+local function perform(...)
+  sys.perform(...)
+  return sys.outcome()
+end
+
+local function text(value, what)
+  if type(value) ~= "string" then raise(what .. " must be a string, not a " .. type(value)) end
+  return value
+end
+
+state = {}
+function state.get(key) return perform("state.get", text(key, "a key")) end
+function state.put(key, value) perform("state.write", {[text(key, "a key")] = list(value)[1]}) end
+function state.write(changes) perform("state.write", changes) end
+function state.keys(prefix, after) return perform("state.keys", text(prefix or "", "a prefix"), after) end
+
+local numbers = {tinyint = true, smallint = true, int = true, bigint = true, counter = true, float = true, double = true}
+local function cell(value, column)
+  if value == none then return nil end
+  if column[2] == "boolean" then return value == "true" or value == "True" end
+  return numbers[column[2]] and tonumber(value) or value
+end
+
+db = {}
+function db.query(statement, ...)
+  local values, rows, page = list(...), {}, none
+  repeat
+    local result = perform("db.query", text(statement, "a statement"), values, page)
+    for _, cells in ipairs(result[2]) do
+      local row = {}
+      for i, column in ipairs(result[1]) do row[column[1]] = cell(cells[i], column) end
+      rows[#rows + 1] = row
+    end
+    page = result[3]
+  until page == none
+  return rows
+end
+
+log = {}
+function log.append(topic, value, key)
+  perform("log.append", text(topic, "a topic"), text(value, "a value"), key and text(key, "a key"))
+end
+function log.offsets(topic) return perform("log.offsets", text(topic, "a topic")) end
+function log.read(topic, partition, offset)
+  local result = perform("log.read", text(topic, "a topic"), sys.integer(partition), sys.integer(offset))
+  return result[1], result[2]
+end
+
+files = {}
+function files.read(path, offset, size)
+  return perform("files.read", text(path, "a path"), sys.integer(offset, 0), size and sys.integer(size))
+end
+function files.write(path, content) perform("files.write", text(path, "a path"), text(content, "a file's content")) end
+function files.remove(path) perform("files.remove", text(path, "a path")) end
+function files.list(path)
+  local entries, after = {}, ""
+  repeat
+    local page = perform("files.list", text(path, "a path"), after)
+    table.move(page[1], 1, #page[1], #entries + 1, entries)
+    after = page[2]
+  until after == none
+  return entries
+end
+
+http = {}
+function http.request(request)
+  sys.check_options(request, {url = "string", method = "string", headers = "table", body = "string"}, "a request")
+  return perform("http.request", request.method or (request.body and "POST" or "GET"), text(request.url, "a url"),
+    request.headers or {}, request.body or "")
+end
+
+json = {encode = sys.to_json}
+function json.decode(source) return sys.from_json(text(source, "JSON")) end
+
+-- The version that runs. Each has its own `require`, so old processes keep their modules.
+local module
+
+local function load_version(description)
+  local sources, loaded, environment = description.files, {}, {}
+  description.files = nil
+  globals.app = description
+  function environment.require(name)
+    if loaded[name] ~= nil then return loaded[name] end
+    local file = text(name, "a module's name") .. ".lua"
+    local source = sources[file] or raise("the application has no file " .. file)
+    local chunk, problem = sys.load(source, "@" .. file, "t", environment)
+    local result = (chunk or error(problem, 0))(name)
+    loaded[name] = result == nil or result
+    return loaded[name]
+  end
+  sys.set_metatable(environment, {__index = globals, __newindex = globals, __metatable = "globals"})
+  local main = environment.require(description.main)
+  if type(main) ~= "table" then error(description.main .. ".lua must return a table of functions", 0) end
+  return main
+end
+
+local function main()
+  local version
+  local function take_version()
+    local description = sys.describe()
+    if description.version == version then return end
+    local first, number = version == nil, description.version
+    module, version = load_version(description), number
+    local hook = module[first and "init" or "upgrade"]
+    if hook then hook() end
+    sys.ready(version)
+  end
+  take_version()
+  while true do
+    local message = sys.receive()
+    if message == UPGRADE then take_version() else sys.serve_one(module, message) end
+  end
+end
+
+local function respond(request)
+  if not module.http then return sys.respond(404, {}, "the application has no function http\n") end
+  local response = module.http(request)
+  if type(response) ~= "table" then response = {body = response} end
+  sys.check_options(response, {status = "number", headers = "table", body = "string"}, "a response")
+  sys.respond(response.status or 200, response.headers or {}, response.body or "")
+end
+
+sys.entries = {
+  main = function() sys.run(main) end,
+  http = function(request) sys.run(respond, request) end,
+}

@@ -1,0 +1,282 @@
+-- The modules `process` and `erlang`, and terms.
+local sys = ...
+local raise, type, pcall, select, rawget, getmetatable = sys.raise, type, pcall, select, rawget, getmetatable
+local tostring, pairs, ipairs, pack, unpack, ceil = tostring, pairs, ipairs, table.pack, table.unpack, math.ceil
+local call_ms, shutdown_ms = 5000, 1000
+
+local atom = sys.set_metatable({}, {__metatable = "atoms", __index = function(_, name) return sys.atom(name)[1] end})
+local none, normal, EXIT, DOWN = atom["nil"], atom.normal, atom.EXIT, atom.DOWN
+local CALL, SPAWN, GEN_CALL, GEN_CAST = atom["$call"], atom["$spawn"], atom["$gen_call"], atom["$gen_cast"]
+
+local function list(...)
+  local items = {...}
+  for i = 1, select("#", ...) do
+    if items[i] == nil then items[i] = none end
+  end
+  return items
+end
+local function tuple(...) return sys.set_metatable(list(...), sys.tuple_metatable) end
+local function is_tuple(value) return getmetatable(value) == "tuple" end
+local function or_nil(value)
+  if value ~= none then return value end
+end
+local function spread(items, first)
+  local values = {}
+  for i = first, #items do values[i] = or_nil(items[i]) end
+  return unpack(values, first, #items)
+end
+
+local function deadline(ms)
+  if ms == nil then return nil end
+  if type(ms) ~= "number" or not (ms >= 0 and ms < 2 ^ 40) then raise("a time must be 0 to 2^40 milliseconds") end
+  return ms == 0 and 0 or sys.now() + ceil(ms) + 1
+end
+
+local function describe(problem)
+  local ok, text = pcall(tostring, problem)
+  return ok and text or "an error without a text"
+end
+
+local function run(body, ...)
+  local ok, problem = pcall(body, ...)
+  if ok then sys.exit(normal) end
+  problem = describe(problem)
+  sys.print(problem, true)
+  sys.exit(problem)
+end
+
+local function spawn(linked, label, body, ...)
+  if type(body) ~= "function" then raise("a function is expected, not a " .. type(body)) end
+  return sys.spawn(sys.coroutine(run, body, ...), linked, label)
+end
+
+local process = {
+  self = sys.self, send = sys.send, link = sys.link, unlink = sys.unlink, monitor = sys.monitor,
+  demonitor = sys.demonitor, register = sys.register, trap_exits = sys.trap_exits, reference = sys.reference,
+}
+function process.spawn(body, ...) return spawn(false, "", body, ...) end
+function process.spawn_link(body, ...) return spawn(true, "", body, ...) end
+function process.exit(reason) sys.exit(reason == nil and normal or reason) end
+function process.kill(pid, reason) sys.signal_exit(pid, reason == nil and atom.kill or reason) end
+function process.sleep(ms) sys.sleep(deadline(ms)) end
+function process.now() return (select(2, sys.now())) end
+
+function process.whereis(name)
+  sys.perform("whereis", name)
+  return sys.outcome()
+end
+
+function process.after(ms, to, message)
+  return spawn(false, "timer", function(at)
+    sys.sleep(at)
+    sys.send(to, message)
+  end, deadline(ms))
+end
+
+local function receive(matches, ms)
+  if type(matches) ~= "function" then return (sys.receive(deadline(matches or ms))) end
+  local at, message, number = deadline(ms), nil, 0
+  while true do
+    message, number = sys.receive(at, number)
+    if not number then return nil end
+    if matches(message) then
+      sys.take(number)
+      return message
+    end
+  end
+end
+process.receive = receive
+
+local function await(reference, ms)
+  local ok, value = sys.answer(reference, deadline(ms or call_ms))
+  if not ok then raise("the call failed: " .. tostring(value)) end
+  return value
+end
+
+function process.call(to, name, ...)
+  local reply = await(sys.request(to, CALL, name, list(...)))
+  if reply[1] ~= atom.ok then raise(tostring(reply[2])) end
+  return or_nil(reply[2])
+end
+function process.cast(to, name, ...) sys.send(to, tuple(GEN_CAST, tuple(name, ...))) end
+
+-- Servers.
+
+local hooks = {init = true, upgrade = true, info = true, http = true}
+local function exported(module, name)
+  name = type(name) == "userdata" and tostring(name) or name
+  local found = type(name) == "string" and not hooks[name] and rawget(module, name)
+  if type(found) == "function" then return found end
+  error("no function " .. describe(name) .. " is exported", 0)
+end
+
+local function apply(module, name, arguments, first) return (exported(module, name)(spread(arguments, first))) end
+local function apply_request(module, request)
+  if is_tuple(request) then return apply(module, request[1], request, 2) end
+  return apply(module, request, {}, 1)
+end
+local function serve_call(module, message) sys.reply(message[2], tuple(atom.ok, apply(module, message[3], message[4], 1))) end
+local function serve_gen_call(module, message) sys.reply(message[2], apply_request(module, message[3])) end
+local function serve_gen_cast(module, message) apply_request(module, message[2]) end
+local function serve_spawn(module, message)
+  spawn(false, describe(message[3]), function()
+    sys.link(message[2])
+    sys.send(message[2], tuple(atom["$spawned"], sys.self()))
+    apply(module, message[3], message[4], 1)
+  end)
+end
+local function serve_info(module, message)
+  if module.info then module.info(message) end
+end
+local servers = {[CALL] = serve_call, [GEN_CALL] = serve_gen_call, [GEN_CAST] = serve_gen_cast, [SPAWN] = serve_spawn}
+
+-- An error ends the request and not the server: any client can cause one.
+local function serve_one(module, message)
+  local label = is_tuple(message) and message[1]
+  local ok, problem = pcall(servers[label] or serve_info, module, message)
+  if ok then return end
+  problem = describe(problem)
+  sys.print(problem, true)
+  if label == CALL or label == GEN_CALL then sys.reply(message[2], tuple(atom.error, problem)) end
+end
+
+function process.serve(module)
+  if module.init then module.init() end
+  while true do serve_one(module, (sys.receive())) end
+end
+
+-- Supervisors.
+
+local function check_options(given, known, what)
+  if type(given) ~= "table" then raise(what .. " must be a table") end
+  for key, value in pairs(given) do
+    local wanted = known[key]
+    if not (type(wanted) == "table" and wanted[value] or wanted == type(value)) then
+      raise(what .. " has an unknown option or value: " .. describe(key))
+    end
+  end
+end
+
+local function stop_child(pid)
+  sys.unlink(pid)
+  local reference = sys.monitor(pid)
+  local function is_down(message) return is_tuple(message) and message[1] == DOWN and message[2] == reference end
+  sys.signal_exit(pid, atom.shutdown)
+  if receive(is_down, shutdown_ms) then return end
+  sys.signal_exit(pid, atom.kill)
+  receive(is_down)
+end
+
+local function start_child(child, supervisor)
+  local started = sys.reference()
+  local pid = spawn(true, child.name, function()
+    sys.register(child.name)
+    sys.send(supervisor, started)
+    child.run()
+  end)
+  local function settled(message)
+    if is_tuple(message) and message[1] == EXIT and message[2] == pid then error("the child " .. child.name .. " cannot start", 0) end
+    return message == started
+  end
+  receive(settled)
+  return pid
+end
+
+local function supervise(options, parent, started)
+  sys.trap_exits(true)
+  local children, pids, restarts = options.children, {}, {}
+  local function stop_from(first, last)
+    for i = last, first, -1 do
+      if pids[i] then stop_child(pids[i]) end
+    end
+  end
+  local function restart(index)
+    local now = sys.now()
+    restarts[#restarts + 1] = now
+    while restarts[1] < now - 1000 * (options.seconds or 5) do table.remove(restarts, 1) end
+    if #restarts > (options.restarts or 3) then
+      stop_from(1, #children)
+      error("the supervisor gives up: " .. children[index].name .. " has exited too often", 0)
+    end
+    local strategy = options.strategy or "one_for_one"
+    local first, last = strategy == "one_for_all" and 1 or index, strategy == "one_for_one" and index or #children
+    stop_from(first, last)
+    for i = first, last do
+      pids[i] = (i == index or pids[i] and children[i].restart ~= "temporary") and start_child(children[i], sys.self())
+    end
+  end
+  for i, child in ipairs(children) do pids[i] = start_child(child, sys.self()) end
+  sys.send(parent, started)
+  while true do
+    local message = sys.receive()
+    if is_tuple(message) and message[1] == EXIT then
+      if message[2] == parent then
+        stop_from(1, #children)
+        sys.exit(message[3])
+      end
+      for i, child in ipairs(children) do
+        if pids[i] == message[2] then
+          pids[i] = false
+          local expected = message[3] == normal or message[3] == atom.shutdown
+          if child.restart ~= "temporary" and not (child.restart == "transient" and expected) then restart(i) end
+          break
+        end
+      end
+    end
+  end
+end
+
+function process.supervise(options)
+  check_options(options, {children = "table", restarts = "number", seconds = "number",
+    strategy = {one_for_one = true, one_for_all = true, rest_for_one = true}}, "a supervisor")
+  for _, child in ipairs(options.children or raise("a supervisor needs children")) do
+    check_options(child, {name = "string", run = "function", restart = {permanent = true, transient = true, temporary = true}}, "a child")
+    if not child.name or not child.run then raise("a child needs name and run") end
+  end
+  local started = sys.reference()
+  local pid = spawn(true, "supervisor", supervise, options, sys.self(), started)
+  local message = receive(function(each) return each == started or is_tuple(each) and each[1] == EXIT and each[2] == pid end)
+  if message ~= started then raise("the supervisor cannot start: " .. describe(message[3])) end
+  return pid
+end
+
+-- Erlang nodes.
+
+local erlang = {}
+function erlang.call(to, request, ms) return await(sys.request(to, GEN_CALL, request), ms) end
+function erlang.cast(to, request) sys.send(to, tuple(GEN_CAST, request)) end
+function erlang.map(entries) return sys.set_metatable(entries or {}, sys.map_metatable) end
+
+function erlang.ping(node)
+  local ok, answer = sys.answer(sys.request(tuple("net_kernel", node), GEN_CALL, tuple(atom.is_auth, atom[app.node])), deadline(call_ms))
+  return ok and answer == atom.yes
+end
+
+function erlang.rpc(node, module, name, ...)
+  local result = erlang.call(tuple("rex", node), tuple(atom.call, atom[module], atom[name], list(...), atom.user))
+  if is_tuple(result) and result[1] == atom.badrpc then raise("the rpc failed: " .. tostring(result[2])) end
+  return result
+end
+
+local function spawn_there(options, node, module, name, ...)
+  local leader = erlang.rpc(node, "erlang", "group_leader")
+  local pid = await(sys.request_spawn(tuple(module, node), tuple(atom[name], list(...), leader, options)))
+  if erlang.type(pid) ~= "pid" then raise("the spawn failed: " .. tostring(pid)) end
+  return pid
+end
+function erlang.spawn(...) return spawn_there({}, ...) end
+function erlang.spawn_link(...) return spawn_there({atom.link}, ...) end
+
+function erlang.type(value)
+  if type(value) == "userdata" then return (select(2, sys.show(value))) end
+  return is_tuple(value) and "tuple" or type(value)
+end
+
+function print(...)
+  local words = pack(...)
+  for i = 1, words.n do words[i] = tostring(words[i]) end
+  sys.print(table.concat(words, "\t", 1, words.n), false)
+end
+
+_G.process, _G.erlang, _G.atom, _G.tuple = process, erlang, atom, tuple
+sys.run, sys.serve_one, sys.list, sys.check_options = run, serve_one, list, check_options

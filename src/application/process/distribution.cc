@@ -1,0 +1,209 @@
+#include "application/process/distribution.h"
+
+#include "gateway/stream_tasks.h"
+#include "runtime/timeout.h"
+
+namespace asterism::application {
+
+// Erlang's own: net_setuptime, and a quarter of net_ticktime and all of it.
+constexpr Duration setup_limit = 7s, tick_every = 15s, peer_silence_limit = 60s;
+/// A peer whose messages wait is not read from, and after this time it is disconnected.
+constexpr Duration backlog_limit = 10s, backlog_poll = 2ms;
+constexpr size_t frame_header_bytes = 4;
+
+Distribution::Distribution(Executor& executor, Network& network, Random& random, Processes& processes, Options options,
+                           Log log)
+    : executor_(executor),
+      network_(network),
+      random_(random),
+      processes_(processes),
+      options_(std::move(options)),
+      log_(std::move(log)),
+      tasks_(executor) {}
+
+std::vector<std::string> Distribution::peers() const {
+  std::vector<std::string> names;
+  for (const auto& [name, peer] : peers_)
+    if (peer->wire) names.push_back(name);
+  return names;
+}
+
+Handshake::Own Distribution::own() const {
+  return {std::string(processes_.node()), options_.cookie, processes_.creation(),
+          static_cast<uint32_t>(random_.next())};
+}
+
+Distribution::Peer* Distribution::open(const std::string& name) {
+  if (const auto found = peers_.find(name); found != peers_.end()) return found->second.get();
+  if (peers_.size() >= peers_max) return nullptr;
+  const auto& peer = peers_[name] = std::make_shared<Peer>(name);
+  tasks_.spawn(keep(peer));
+  return peer.get();
+}
+
+/// Its task ends soon.
+void Distribution::abandon(Peer& peer) {
+  peer.broken = true;
+  peer.news.wake_all();
+  if (peer.wire) peer.wire->stream().close();
+}
+
+void Distribution::forward(const Signal& signal, const Processes::From& account) {
+  const std::string name(node_of(signal.to));
+  Peer* peer = open(name);
+  if (peer == nullptr) {
+    if (unreachable_.empty()) tasks_.spawn(drop_unreachable());
+    unreachable_.insert(name);
+    return;
+  }
+  if (peer->broken) return;
+  Bytes& out = peer->unsent;
+  const size_t begin = out.size();
+  out.append(frame_header_bytes, '\0');
+  encode_signal(signal, out);
+  store_big_endian<uint32_t>(out.data() + begin, out.size() - begin - frame_header_bytes);
+  if (account) peer->charges.emplace_back(account, out.size() - begin);
+  if (out.size() > unsent_bytes_max) abandon(*peer);
+  peer->news.wake_all();
+}
+
+Task<void> Distribution::drop_unreachable() {
+  for (const std::string& name : std::exchange(unreachable_, {})) processes_.node_down(name);
+  co_return;
+}
+
+Task<Status> Distribution::shake_hands(Wire& wire, Handshake& handshake) {
+  const bool accepted = handshake.peer().empty();
+  for (Status step;;) {
+    if (Bytes output = handshake.output(); !output.empty())
+      CO_TRY_STATUS(co_await write(wire.stream(), std::move(output)));
+    if (!step || handshake.done()) co_return step;
+    CO_TRY(const Bytes packet, co_await wire.packet());
+    step = handshake.take(packet);
+    if (!step || !accepted || handshake.done()) continue;
+    if (options_.is_member(handshake.peer()))
+      co_return fail(ErrorCode::unauthorized, "{} is the name of a member of the cluster", handshake.peer());
+    // Of two simultaneous connections, that of the greater name is used.
+    const auto known = peers_.find(handshake.peer());
+    if (known != peers_.end() && known->second->dialling && processes_.node() > handshake.peer()) {
+      handshake.prefer_own_connection();
+      step = fail(ErrorCode::already_exists, "this node is connecting to {}", handshake.peer());
+    }
+  }
+}
+
+Task<void> Distribution::accept(std::unique_ptr<Stream> stream) {
+  const Address from = stream->remote_address();
+  auto wire = std::make_unique<Wire>(std::move(stream));
+  Handshake handshake(own());
+  if (const Status shaken = co_await with_timeout(setup_limit, shake_hands(*wire, handshake)); !shaken) {
+    if (shaken.error().code == ErrorCode::unauthorized || shaken.error().code == ErrorCode::unsupported)
+      log_.warning("an Erlang node at {} is refused: {}", from.host, shaken.error().message);
+    co_return;
+  }
+  // A node that connects again has lost its earlier connection.
+  const auto earlier = peers_.find(handshake.peer());
+  if (earlier != peers_.end() && (earlier->second->wire || earlier->second->broken)) {
+    abandon(*earlier->second);
+    peers_.erase(earlier);
+    processes_.node_down(handshake.peer());
+  }
+  Peer* peer = open(handshake.peer());
+  if (peer == nullptr) co_return;
+  peer->wire = std::move(wire);
+  peer->news.wake_all();
+}
+
+Task<Result<std::unique_ptr<Wire>>> Distribution::dial(std::string name) {
+  if (!is_node_name(name)) co_return fail(ErrorCode::invalid_argument, "it is no name of the form name@host");
+  const size_t at = name.find('@');
+  const std::string host = name.ends_with("@localhost") ? "127.0.0.1" : name.substr(at + 1);
+  if (options_.reach == Reach::none || (options_.reach == Reach::loopback && !is_loopback_host(host)))
+    co_return fail(ErrorCode::unauthorized, "it needs erlang_port, and beyond loopback a private erlang_cookie");
+  CO_TRY(const uint16_t port, co_await look_up_port(network_, {host, options_.mapper_port}, name.substr(0, at)));
+  CO_TRY(auto stream, co_await connect(network_, {host, port}));
+  auto wire = std::make_unique<Wire>(std::move(stream));
+  Handshake handshake(own(), name);
+  CO_TRY_STATUS(co_await shake_hands(*wire, handshake));
+  co_return wire;
+}
+
+Task<void> Distribution::try_to_connect(Peer& peer) {
+  peer.dialling = true;
+  auto wire = co_await with_timeout(setup_limit, dial(peer.name));
+  peer.dialling = false;
+  if (peer.wire) co_return;
+  if (wire) {
+    peer.wire = std::move(*wire);
+    peer.news.wake_all();
+    co_return;
+  }
+  if (wire.error().code == ErrorCode::already_exists) co_await sleep_for(setup_limit);
+  if (peer.wire) co_return;
+  log_.debug("no connection to an Erlang node: {}", wire.error().message);
+  abandon(peer);
+}
+
+Task<void> Distribution::keep(std::shared_ptr<Peer> peer) {
+  TaskGroup helpers(executor_);
+  if (!peer->wire) helpers.spawn(try_to_connect(*peer));
+  while (!peer->wire && !peer->broken) co_await peer->news.wait();
+  helpers.cancel();
+  peer->dialling = false;
+  if (!peer->broken) {
+    helpers.spawn(transmit(*peer));
+    const Status ended = co_await receive(*peer);
+    if (!ended && ended.error().code != ErrorCode::closed && ended.error().code != ErrorCode::io)
+      log_.warning("the Erlang node {} is disconnected: {}", peer->name, ended.error().message);
+  }
+  if (const auto found = peers_.find(peer->name); found != peers_.end() && found->second == peer) {
+    peers_.erase(found);
+    processes_.node_down(peer->name);
+  }
+}
+
+Task<Status> Distribution::receive(Peer& peer) {
+  Wire& wire = *peer.wire;
+  const auto account = std::make_shared<Account>();
+  while (!peer.broken) {
+    const BytesView buffered = wire.buffered();
+    const size_t size = buffered.size() < frame_header_bytes ? 0 : load_big_endian<uint32_t>(buffered.data());
+    if (size > frame_bytes_max) co_return fail(ErrorCode::too_large, "it sent a message of more than 1 MiB");
+    if (buffered.size() < frame_header_bytes + size) {
+      CO_TRY_STATUS(co_await with_timeout(peer_silence_limit, wire.fill(frame_header_bytes + size)));
+      co_await yield_now();
+      continue;
+    }
+    wire.skip(frame_header_bytes + size);
+    if (size == 0) {
+      // Answering ticks keeps peers with a shorter net_ticktime connected.
+      if (peer.unsent.empty()) peer.unsent.assign(frame_header_bytes, '\0');
+      peer.news.wake_all();
+      continue;
+    }
+    CO_TRY(auto signal, decode_signal(buffered.substr(frame_header_bytes, size), message_limits));
+    if (!signal) continue;
+    if (signal->from.is(Term::Kind::pid) && node_of(signal->from) != peer.name)
+      co_return fail(ErrorCode::corrupt, "it sent a signal of another node's process");
+    processes_.deliver(std::move(*signal), account);
+    if (!account->exceeded()) continue;
+    for (const Instant until = executor_.now() + backlog_limit; account->exceeded(); co_await sleep_for(backlog_poll))
+      if (executor_.now() >= until) co_return fail(ErrorCode::overloaded, "16 MiB of its messages are not received");
+  }
+  co_return Status();
+}
+
+Task<void> Distribution::transmit(Peer& peer) {
+  const auto filled = [](Peer& of) -> Task<Status> {
+    while (of.unsent.empty()) co_await of.news.wait();
+    co_return Status();
+  };
+  while (true) {
+    if (!co_await with_timeout(tick_every, filled(peer))) peer.unsent.append(frame_header_bytes, '\0');
+    const std::vector<Charge> charges = std::exchange(peer.charges, {});
+    if (!co_await with_timeout(peer_silence_limit, write_all(peer.wire->stream(), std::exchange(peer.unsent, {}))))
+      co_return abandon(peer);
+  }
+}
+
+}  // namespace asterism::application

@@ -1,0 +1,66 @@
+// The connections of this node to Erlang nodes, in both directions.
+#pragma once
+
+#include "application/erlang/port_mapper.h"
+#include "application/erlang/wire.h"
+#include "application/process/processes.h"
+#include "runtime/channel.h"
+
+namespace asterism::application {
+
+/// Used by one core. The arguments must outlive it.
+class Distribution {
+ public:
+  static constexpr size_t peers_max = 256, frame_bytes_max = 1 << 20, unsent_bytes_max = 32 << 20;
+  /// The hosts to which connections are made.
+  enum class Reach : uint8_t { none, loopback, all };
+  struct Options {
+    std::string cookie;
+    Reach reach = Reach::none;
+    uint16_t mapper_port = PortMapper::standard_port;
+    /// Whether a name is that of a member of the cluster, which no peer may take.
+    std::function<bool(std::string_view node)> is_member;
+  };
+
+  Distribution(Executor& executor, Network& network, Random& random, Processes& processes, Options options, Log log);
+
+  /// Serves an accepted connection. It ends when the handshake has.
+  Task<void> accept(std::unique_ptr<Stream> stream);
+  /// For Processes::Surroundings. Connects to the node if necessary.
+  void forward(const Signal& signal, const Processes::From& account);
+  /// The connected nodes.
+  std::vector<std::string> peers() const;
+
+ private:
+  struct Peer {
+    std::string name;
+    std::unique_ptr<Wire> wire{};  // null while it is being connected
+    bool dialling = false, broken = false;
+    Bytes unsent{};
+    std::vector<Charge> charges{};
+    WaitQueue news{};
+  };
+
+  Peer* open(const std::string& name);
+  void abandon(Peer& peer);
+  Handshake::Own own() const;
+  Task<Status> shake_hands(Wire& wire, Handshake& handshake);
+  Task<Result<std::unique_ptr<Wire>>> dial(std::string name);
+  Task<void> keep(std::shared_ptr<Peer> peer);
+  Task<void> try_to_connect(Peer& peer);
+  Task<Status> receive(Peer& peer);
+  Task<void> transmit(Peer& peer);
+  Task<void> drop_unreachable();
+
+  Executor& executor_;
+  Network& network_;
+  Random& random_;
+  Processes& processes_;
+  const Options options_;
+  Log log_;
+  std::map<std::string, std::shared_ptr<Peer>, std::less<>> peers_;
+  std::set<std::string> unreachable_;  // beyond peers_max
+  TaskGroup tasks_;
+};
+
+}  // namespace asterism::application

@@ -1,0 +1,44 @@
+// The HTTP routes of applications, for the command and the console: docs/applications.md lists them.
+#pragma once
+
+#include "application/application_node.h"
+
+namespace asterism::application {
+
+/// The arguments must outlive it. `node` is empty until the service has started.
+class Routes {
+ public:
+  Routes(const ServiceContext& context, RegistryGroup& registry, std::optional<ApplicationNode>& node)
+      : context_(context), registry_(registry), node_(node) {}
+
+  std::vector<ServiceRoute> all();
+
+ private:
+  struct Asked {
+    std::string user, name;
+    Term body;
+  };
+  struct Action {
+    std::string_view path;
+    Permission permission;
+    bool runs_code;
+    std::vector<std::string_view> members;  // of the body, beside "name"
+    std::function<Task<Result<Term>>(Asked)> run;
+  };
+
+  Task<HttpResponse> serve(const Action& action, HttpRequest request);
+  Task<HttpResponse> list(HttpRequest request);
+  Task<Result<Term>> deploy(Asked asked);
+  Task<Result<Term>> change(Request::Kind kind, Asked asked);
+  Task<Result<Term>> call(Asked asked);
+  Task<Result<Term>> inspect(Asked asked);
+  Result<NodeId> find_node(const Term& name) const;
+  Term describe(const Record& record) const;
+  Instant deadline() const;
+
+  const ServiceContext& context_;
+  RegistryGroup& registry_;
+  std::optional<ApplicationNode>& node_;
+};
+
+}  // namespace asterism::application

@@ -1,0 +1,221 @@
+// asterism app: deploys, calls and inspects applications, through the HTTP routes of any node.
+#include <CLI/CLI.hpp>
+#include <boost/json.hpp>
+
+#include "cli/app/app_source.h"
+#include "cli/app/commands.h"
+#include "cli/ask_nodes.h"
+#include "cli/output.h"
+#include "cli/progress_bar.h"
+#include "gateway/http_guard.h"
+
+namespace asterism {
+
+namespace {
+
+namespace json = boost::json;
+
+constexpr Duration app_answer_limit = 40s, app_settle_limit = 60s, app_poll = 50ms;
+
+struct AppOptions {
+  std::string data = default_data_folder;
+  bool json = false, move_back = false;
+  std::string name, path, node, function;
+  std::vector<std::string> arguments, settings;
+  std::optional<int64_t> port, memory_mib, busy_ms;
+};
+
+/// Asks the nodes in turn, until one has answered that runs applications. No body: the list.
+Result<json::object> ask_applications(const AppOptions& options, const std::string& action, const json::object& body) {
+  TRY(const auto nodes, nodes_of_cluster(options.data));
+  Error last{ErrorCode::unavailable,
+             fmt::format("no node of the cluster runs: start it with asterism up --data {}", options.data)};
+  for (const NodeConfig& node : nodes) {
+    // A frozen node would keep the request for long.
+    if (!call_node(node, {.target = "/healthz", .limit = 3s})) continue;
+    HttpCall call{.target = "/applications", .limit = app_answer_limit};
+    if (!action.empty()) {
+      call.method = HttpMethod::post;
+      call.target += "/" + action;
+      call.body = json::serialize(body);
+    }
+    if (const auto secret = read_secret(node)) call.headers.push_back(folder_secret_header(*secret));
+    TRY(const HttpResponse response, call_node(node, std::move(call)));
+    json::error_code malformed;
+    json::parse_options parsing;
+    parsing.max_depth = 200;
+    json::value answer = json::parse(response.body, malformed, {}, parsing);
+    if (response.status == 200 && answer.is_object()) return std::move(answer.get_object());
+    if (response.status == 404) {
+      last.message = "the nodes run no applications: see --services and --erlang-port of asterism up";
+      continue;
+    }
+    last.message = answer.is_object() ? text_member(answer.get_object(), "error") : printable(response.body);
+    // Another node must not do again what this one may have done.
+    if (!answer.is_object() || text_member(answer.get_object(), "code") != to_string(ErrorCode::unavailable)) break;
+  }
+  return fail(last);
+}
+
+std::string app_summary(const json::object& application) {
+  const std::string node = text_member(application, "node");
+  return fmt::format("{} version {} is {}{}", text_member(application, "name"), integer_member(application, "version"),
+                     text_member(application, "state"), node.empty() ? "" : " on " + node);
+}
+
+/// Makes the change, and waits until the application has followed.
+Status change_application(const AppOptions& options, const std::string& action, const json::object& body) {
+  TRY(json::object application, ask_applications(options, action, body));
+  const std::string name = text_member(application, "name");
+  RealCore core;
+  ProgressBar bar(!options.json);
+  for (const Instant began = core.clock().now();;) {
+    const std::string state = text_member(application, "state");
+    if (state == "failed" && action != "move")
+      return fail(ErrorCode::invalid_argument, "{}\nasterism app logs {} tells more{}",
+                  text_member(application, "error"), name,
+                  integer_member(application, "version") > 1 ? "; asterism app rollback " + name + " goes back" : "");
+    if (state == "running" || state == "stopped" || state == "failed") break;
+    if (core.clock().now() - began > app_settle_limit)
+      return fail(ErrorCode::timeout, "{}: see asterism app logs {}", app_summary(application), name);
+    if (core.clock().now() - began > 1s) bar.show(-1, app_summary(application));
+    core.run_until([] { return false; }, app_poll);
+    TRY(const json::object all, ask_applications(options, "", {}));
+    for (const json::value& each : array_member(all, "applications"))
+      if (each.is_object() && text_member(each.get_object(), "name") == name) application = each.get_object();
+  }
+  bar.clear();
+  print_line(options.json ? json::serialize(application) : app_summary(application));
+  return {};
+}
+
+Status deploy_application(const AppOptions& options) {
+  TRY(AppSource source, read_app_source(options.path));
+  json::object& release = source.release;
+  if (options.port) release["port"] = *options.port;
+  if (options.memory_mib) release["memory_mib"] = *options.memory_mib;
+  if (options.busy_ms) release["busy_ms"] = *options.busy_ms;
+  if (!options.node.empty()) release["node"] = options.node;
+  if (options.move_back) release["move_back"] = true;
+  for (const std::string& setting : options.settings) {
+    const size_t equals = setting.find('=');
+    if (equals == std::string::npos) return fail(ErrorCode::invalid_argument, "--set takes KEY=VALUE");
+    json::value& settings = release["settings"];
+    (settings.is_object() ? settings.get_object() : settings.emplace_object())[setting.substr(0, equals)] =
+        setting.substr(equals + 1);
+  }
+  return change_application(options, "deploy",
+                            {{"name", options.name.empty() ? source.name : options.name}, {"release", release}});
+}
+
+Status list_applications(const AppOptions& options) {
+  TRY(const json::object all, ask_applications(options, "", {}));
+  const json::array& applications = array_member(all, "applications");
+  const auto row = [](const auto&... cells) { return fmt::format("{:24} {:9} {:8} {:>7} {:>10}  {}", cells...); };
+  if (!options.json)
+    print_line(applications.empty() ? as_typed("no applications: asterism app deploy FILE.lua makes one")
+                                    : bold(row("NAME", "STATE", "NODE", "VERSION", "SAVED", "ERROR")));
+  for (const json::value& each : applications) {
+    if (!each.is_object()) continue;
+    const json::object& one = each.get_object();
+    print_line(options.json ? json::serialize(one)
+                            : row(text_member(one, "name"), text_member(one, "state"), text_member(one, "node"),
+                                  integer_member(one, "version"), size_text(integer_member(one, "state_bytes")),
+                                  text_member(one, "error")));
+  }
+  return {};
+}
+
+Status print_application_logs(const AppOptions& options) {
+  TRY(const json::object told, ask_applications(options, "inspect", {{"name", options.name}}));
+  for (const json::value& each : array_member(told, "lines")) {
+    if (!each.is_object()) continue;
+    json::object line = each.get_object();
+    if (options.json) {
+      print_line(json::serialize(line));
+      continue;
+    }
+    const int64_t ms = integer_member(line, "time_us") / 1000;
+    if (json::string* raw = line["text"].if_string())
+      std::ranges::replace_if(*raw, [](char c) { return c == '\t' || c == '\n'; }, ' ');
+    const std::string text = text_member(line, "text");
+    print_line(fmt::format("{:02}:{:02}:{:02}.{:03}Z {} {}", ms / 3'600'000 % 24, ms / 60'000 % 60, ms / 1000 % 60,
+                           ms % 1000, text_member(line, "node"),
+                           line["error"] == true ? coloured("error: " + text, Colour::red) : text));
+  }
+  return {};
+}
+
+Status call_application(const AppOptions& options) {
+  json::array arguments;
+  for (const std::string& word : options.arguments) {
+    if (word.starts_with("--")) return fail(ErrorCode::invalid_argument, "app call has no option {}", printable(word));
+    json::error_code malformed;
+    json::value parsed = json::parse(word, malformed);
+    arguments.push_back(malformed ? json::value(word) : std::move(parsed));
+  }
+  TRY(json::object answer,
+      ask_applications(options, "call",
+                       {{"name", options.name}, {"function", options.function}, {"arguments", arguments}}));
+  print_line(json::serialize(options.json ? json::value(answer) : answer["result"]));
+  return {};
+}
+
+Status remove_application(const AppOptions& options) {
+  TRY_STATUS(ask_applications(options, "remove", {{"name", options.name}}));
+  print_line(options.json ? JsonLine().text("removed", options.name).str() : options.name + " is removed");
+  return {};
+}
+
+void add_deploy_options(CLI::App& deploy, AppOptions& options) {
+  deploy.add_option("path", options.path, "NAME.lua, or a folder with main.lua and perhaps app.toml")->required();
+  deploy.add_option("--name", options.name, "Its name (that of the file or folder)");
+  deploy.add_option("--port", options.port, "Serve its function http on this port of its node");
+  deploy.add_option("--node", options.node, "Run it on this node");
+  deploy.add_flag("--move-back", options.move_back, "Move it back to --node when that node returns");
+  deploy.add_option("--memory-mib", options.memory_mib, "Stop it when it needs more memory (32)");
+  deploy.add_option("--busy-ms", options.busy_ms, "Stop it when a process computes for longer without waiting (2000)");
+  deploy.add_option("--set", options.settings, "KEY=VALUE, for app.settings; may be repeated")->allow_extra_args(false);
+}
+
+}  // namespace
+
+void add_app_commands(CLI::App& app, Chosen& chosen) {
+  CLI::App* all = app.add_subcommand("app", "Applications in Lua, which another node takes over when theirs dies");
+  all->require_subcommand(1);
+  all->footer("  asterism app deploy counter.lua\n  asterism app call counter add 5\n  asterism app move counter n2");
+  const auto options = std::make_shared<AppOptions>();
+  const auto add = [&](const char* name, const char* help, std::function<Status(const AppOptions&)> run) {
+    CLI::App* command = all->add_subcommand(name, help);
+    add_data_option(*command, options->data);
+    command->add_flag("--json", options->json, "Print JSON");
+    when_chosen(*command, chosen, [options, run = std::move(run)] { return run(*options); });
+    return command;
+  };
+  const auto of_one = [&](CLI::App* command) {
+    command->add_option("name", options->name, "The application")->required();
+    return command;
+  };
+  const auto add_change = [&](const char* name, const char* help) {
+    return of_one(add(name, help, [name](const AppOptions& given) {
+      json::object body{{"name", given.name}};
+      if (!given.node.empty()) body["node"] = given.node;
+      return change_application(given, name, body);
+    }));
+  };
+  add_deploy_options(*add("deploy", "Run an application, or a new version of it", deploy_application), *options);
+  add("list", "List the applications", list_applications);
+  of_one(add("logs", "Print what an application has printed lately, and its errors", print_application_logs));
+  CLI::App* call = of_one(add("call", "Call an exported function, and print its result as JSON", call_application));
+  call->add_option("function", options->function, "The function")->required();
+  // As an option, CLI11 would split an argument in brackets.
+  call->allow_extras()->footer("The function's arguments follow. Each is JSON, or else a string.");
+  call->parse_complete_callback([call, options] { options->arguments = call->remaining(); });
+  add_change("stop", "Stop an application; its state is kept");
+  add_change("start", "Start an application that was stopped or has failed");
+  add_change("move", "Move an application to another node")->add_option("node", options->node, "The node")->required();
+  add_change("rollback", "Drop the present version, and run the one before; the state is kept");
+  of_one(add("remove", "Delete a stopped application with its versions and its state", remove_application));
+}
+
+}  // namespace asterism

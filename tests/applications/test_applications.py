@@ -1,0 +1,148 @@
+"""The command, the tours of the documentation, the modules, and the limits."""
+
+import http.server
+import threading
+
+import pytest
+import requests
+
+from applications import app, call, deploy, listed, post, refusal, written
+from cluster import PORT_OFFSET, Cluster, command, wait_until
+
+PORT = 8080 + PORT_OFFSET
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with Cluster(tmp_path_factory.mktemp("applications") / "data", application_hosts="127.0.0.1") as running:
+        yield running
+
+
+def test_nothing_is_made_before_the_first_deployment(cluster):
+    assert app(cluster, "list") == []
+    assert "does not run" in refusal(cluster, "call", "nobody", "f")
+    assert not list(cluster.data.glob("n*/data/applications"))
+
+
+def test_the_counter_is_called_moved_stopped_and_removed(cluster):
+    assert deploy(cluster, "counter")["state"] == "running"
+    assert [post(cluster, i, "call", name="counter", function="add", arguments=[2]).json()["result"] for i in range(3)] == [2, 4, 6]
+    assert "counter.lua:4: attempt to add" in refusal(cluster, "call", "counter", "add", "text")
+    assert "no function init is exported" in refusal(cluster, "call", "counter", "init")
+    assert app(cluster, "move", "counter", "n3")[0]["node"] == "n3"
+    assert call(cluster, "counter", "add", -1) == 5
+    assert "stop it first" in refusal(cluster, "remove", "counter")
+    assert app(cluster, "stop", "counter")[0]["state"] == "stopped"
+    assert "does not run" in refusal(cluster, "call", "counter", "add", 1)
+    app(cluster, "start", "counter")
+    assert call(cluster, "counter", "add", 1) == 6
+    app(cluster, "stop", "counter")
+    app(cluster, "remove", "counter")
+    deploy(cluster, "counter")
+    assert call(cluster, "counter", "add", 1) == 1
+
+
+def test_the_queue_writes_results(cluster):
+    deploy(cluster, "queue")
+    assert [call(cluster, "queue", "submit", text) for text in ("one", "two")] == [1, 2]
+    wait_until(lambda: listed(cluster, "queue")["state_keys"] == 1, 30, "the jobs")
+    assert command("fs", "cat", "--data", cluster.data, "/results/00000002").stdout == "TWO"
+
+
+def test_the_hook_writes_into_a_topic(cluster):
+    deploy(cluster, "hook", None, "--port", PORT, "--set", "topic=events", "--node", "n2")
+    url = f"http://127.0.0.2:{PORT}/orders"
+    assert requests.post(url, json={"id": 7}, timeout=30).status_code == 202
+    assert requests.post(url, data="{", timeout=30).status_code == 400
+    assert requests.get(url, timeout=30).status_code == 405
+    assert requests.post(url, data="1" * (2 << 20), timeout=30).status_code == 413
+    assert requests.post(url, json=1, headers={"Origin": "http://example.org"}, timeout=30).status_code == 403
+    deploy(cluster, "reader", 'return {read = function() return {log.read("events", 0, 0), log.offsets("events")} end}')
+    records, offsets = call(cluster, "reader", "read")
+    assert [(record["key"], record["value"]) for record in records] == [("/orders", '{"id":7}')]
+    assert offsets == [{"partition": 0, "first": 0, "next": 1}]
+
+
+def test_a_folder_uses_tables_files_and_http(cluster, tmp_path):
+    class Echo(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            body = self.rfile.read(int(self.headers["Content-Length"])) + self.headers["X-Word"].encode()
+            self.send_response(201)
+            self.end_headers()
+            self.wfile.write(body)
+
+    (tmp_path / "app.toml").write_text('name = "shop"\nmemory_mib = 8\n\n[settings]\ngreeting = "hello there"\n')
+    (tmp_path / "tables.lua").write_text("""return function()
+        db.query("CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
+        db.query("CREATE TABLE shop.items (id int PRIMARY KEY, name text, sold boolean)")
+        db.query("INSERT INTO shop.items (id, name, sold) VALUES (?, ?, ?)", 1, "it's", true)
+        return db.query("SELECT * FROM shop.items")
+    end""")
+    (tmp_path / "main.lua").write_text("""return {tables = require("tables"), echo = function(...) return {...} end,
+        files = function() files.write("/shop/a", app.settings.greeting) return {files.read("/shop/a", 6), files.list("/shop")} end,
+        ask = function(url) return http.request{url = url, body = "a", headers = {["X-Word"] = "b"}} end}""")
+    assert app(cluster, "deploy", tmp_path)[0]["name"] == "shop"
+    assert call(cluster, "shop", "tables") == [{"id": 1, "name": "it's", "sold": True}]
+    assert call(cluster, "shop", "files") == ["there", [{"name": "a", "directory": False, "bytes": 11}]]
+    assert call(cluster, "shop", "echo", "[1,2]", '{"a":null}', "list", 1.5) == [[1, 2], {"a": None}, "list", 1.5]
+    with http.server.HTTPServer(("127.0.0.1", 0), Echo) as server:
+        threading.Thread(target=server.handle_request, daemon=True).start()
+        response = call(cluster, "shop", "ask", f"http://127.0.0.1:{server.server_port}/")
+        assert (response["status"], response["body"]) == (201, "ab")
+        assert "are not allowed" in refusal(cluster, "call", "shop", "ask", f"http://localhost:{server.server_port}/")
+    (tmp_path / "app.toml").write_text('name = "shop"\nmemory = 8\n')
+    assert "the option memory is unknown" in refusal(cluster, "deploy", tmp_path)
+
+
+def test_a_new_version_runs_beside_old_processes_and_is_taken_back(cluster):
+    source = """local word = "%s"
+        return {init = function() old = process.spawn(process.serve, {word = function() return word end}) end,
+                upgrade = function() print("now", word) end, words = function() return {word, process.call(old, "word")} end}"""
+    epoch = deploy(cluster, "words", source % "one")["epoch"]
+    assert deploy(cluster, "words", source % "two")["epoch"] == epoch
+    assert call(cluster, "words", "words") == ["two", "one"]
+    assert "now\ttwo" in [line["text"] for line in app(cluster, "logs", "words")]
+    assert "words.lua:1:" in refusal(cluster, "deploy", written(cluster, "words", "if"))
+    assert "words was stopped: words.lua:1: broken" in refusal(cluster, "deploy", written(cluster, "words", 'error("broken")'))
+    assert app(cluster, "rollback", "words")[0]["version"] == 2
+    assert call(cluster, "words", "words") == ["two", "two"]
+
+
+def test_names_links_and_monitors_reach_other_nodes(cluster):
+    deploy(cluster, "far", """return {init = function()
+        process.supervise{children = {{name = "echo", run = function() process.serve{echo = function(x) return x end} end}}} end}""",
+           "--node", "n1")
+    deploy(cluster, "near", """return {try = function()
+        local pid = process.whereis("far.echo")
+        process.trap_exits() process.link(pid) process.monitor(pid) process.kill(pid, "enough")
+        local exit, down = process.receive(20000), process.receive(20000)
+        repeat process.sleep(10) until process.whereis("far.echo")
+        return {exit[3], down[5], process.call("far.echo", "echo", 5), process.whereis("far.none") == nil}
+    end}""", "--node", "n2")
+    assert call(cluster, "near", "try") == ["enough", "enough", 5, True]
+
+
+@pytest.mark.parametrize("body, error", [
+    ("while true do end", "without waiting"),
+    ("local t = {} while true do t[#t + 1] = ('x'):rep(9999) end", "more than its 32 MiB"),
+    ("local text = ('x'):rep(9999) while true do process.send('victim.asleep', text) end", "waiting messages"),
+])
+@pytest.mark.parametrize("node", ["n1", "n2"])
+def test_a_runaway_is_stopped_and_its_neighbour_goes_on(cluster, node, body, error):
+    victim = deploy(cluster, "victim", """return {ping = function() return "pong" end,
+        init = function() process.supervise{children = {{name = "asleep", run = process.sleep}}} end}""", "--node", "n1")
+    busy_ms = 200 if error == "without waiting" else 60000
+    deploy(cluster, "runaway", f"return {{run = function() process.spawn(function() {body} end) end}}", "--node", node,
+           "--busy-ms", busy_ms)
+    post(cluster, 2, "call", name="runaway", function="run")
+    wait_until(lambda: call(cluster, "victim", "ping") == "pong" and listed(cluster, "runaway")["state"] == "failed", 60, "its end")
+    assert listed(cluster, "runaway")["error"].startswith("runaway was stopped") and error in listed(cluster, "runaway")["error"]
+    assert listed(cluster, "victim")["epoch"] == victim["epoch"]
+
+
+def test_code_is_run_only_with_the_folders_secret(cluster):
+    for action in "deploy", "rollback", "start", "remove", "call":
+        assert post(cluster, 0, action, auth=(), name="counter").status_code == 403
+    assert "the member force is unknown" in post(cluster, 0, "stop", name="counter", force=True).json()["error"]
+    assert "an application's name" in refusal(cluster, "deploy", written(cluster, "Upper", "return {}"))
+    assert command("verify", "--data", cluster.data).returncode == 0

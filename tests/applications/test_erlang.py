@@ -1,0 +1,162 @@
+"""Erlang and Elixir nodes beside the cluster. ASTERISM_ERL names another `erl`, such as that of OTP 29."""
+
+import os
+import socket
+import subprocess
+
+import pytest
+
+from applications import FLAGS, call, deploy, environment, erlang, post
+from cluster import OTHER_PORT_OFFSET, Cluster, answers, command, wait_until
+
+PEER = """
+local peer = {}
+function peer.echo(value) return value end
+function peer.pid() return process.spawn(function() process.exit(process.receive()) end) end
+function peer.info(message) process.send(message[1], tuple(atom.got, message[2])) end
+function peer.worker(parent) process.send(parent, process.receive()) process.exit(atom.done) end
+function peer.visit(node, server)
+  process.trap_exits()
+  local pid = erlang.spawn_link(node, "erlang", "exit", atom.bye)
+  local exit = process.receive(function(m) return m[2] == pid end)
+  local reference = process.monitor(tuple("nobody", node))
+  local down = process.receive(function(m) return m[2] == reference end)
+  process.send(tuple("shell", node), "hello")
+  return {erlang.ping(node), erlang.rpc(node, "lists", "reverse", {1, 2}), erlang.call(tuple(server, node), atom.which_children) ~= nil,
+          exit[3], down[5], erlang.ping("nobody@127.0.0.1")}
+end
+return peer
+"""
+
+
+@pytest.fixture(scope="module")
+def peer(cluster):
+    deploy(cluster, "peer", PEER, "--node", "n3")
+
+
+def test_erlang_calls_sends_monitors_links_and_spawns(cluster, peer):
+    erlang(cluster, """
+        pong = net_adm:ping(N1), [] = nodes(), [N1] = nodes(hidden), N2 = rpc:call(N2, erlang, node, []),
+        {ok, Names} = net_adm:names("127.0.0.1"), ["me", "n1"] = lists:sort([Name || {Name, _} <- Names]),
+        Term = {a, 'é', <<"b">>, "c", 1 bsl 70, -1 bsl 63, 0.5, [1|2], #{k => [], 1 => #{}}, self(), make_ref(), <<1:3>>,
+                fun lists:sum/1, fun() -> N1 end, hd(erlang:ports()), [true, false, nil], {}},
+        [Term = gen_server:call({peer, N}, {echo, Term}, 30000) || N <- [N1, N2, N3]],
+        Term = rpc:call(N1, peer, echo, [Term]), 1 = erpc:call(N3, peer, echo, [1]),
+        {badrpc, {'EXIT', {<<"no function other is exported">>, _}}} = rpc:call(N1, peer, other, []),
+        {badrpc, {'EXIT', {undef, _}}} = rpc:call(N1, os, getpid, []),
+        {error, <<_/binary>>} = gen_server:call({peer, N1}, 17),
+        {'EXIT', {noproc, _}} = (catch gen_server:call({nobody, N1}, x)),
+        Next = fun() -> receive M -> M after 30000 -> timeout end end,
+        [{peer, N1} ! {self(), I} || I <- lists:seq(1, 1000)], [{got, I} = Next() || I <- lists:seq(1, 1000)],
+        process_flag(trap_exit, true),
+        Pid = rpc:call(N1, peer, pid, []), link(Pid), Ref = monitor(process, Pid), Pid ! enough,
+        [{'EXIT', Pid, enough}, {'DOWN', Ref, process, Pid, enough}] = lists:sort([Next(), Next()]),
+        Other = rpc:call(N1, peer, pid, []), link(Other), unlink(Other), Watch = monitor(process, Other), exit(Other, kill),
+        {'DOWN', Watch, _, _, killed} = Next(),
+        Worker = spawn_link(N2, peer, worker, [self()]), Worker ! job, [job, {'EXIT', Worker, done}] = lists:sort([Next(), Next()]),
+        {_, Cast} = spawn_monitor(N1, peer, echo, [1]), {'DOWN', Cast, _, _, normal} = Next()""")
+
+
+def test_lua_connects_to_erlang(cluster, peer):
+    erlang(cluster, """
+        register(shell, self()),
+        [true, [2, 1], true, bye, noproc, false] = rpc:call(N1, peer, visit, [node(), kernel_sup]),
+        receive <<"hello">> -> ok after 30000 -> error(silence) end""", name="visited")
+
+
+def test_the_chat_tells_its_members(cluster):
+    deploy(cluster, "chat")
+    call(cluster, "chat", "say", "ada", "hi")
+    erlang(cluster, """
+        [<<"ada: hi">>] = gen_server:call({chat, N2}, {join, self()}),
+        gen_server:cast({chat, N3}, {say, <<"joe">>, <<"hello">>}),
+        receive {chat, <<"joe">>, <<"hello">>} -> ok after 30000 -> error(silence) end""", name="joe")
+
+
+def test_another_cookie_and_bad_bytes_are_refused(cluster, peer):
+    for port in "erlang", "epmd":
+        for packet in b"\xff\xff" + bytes(70000), b"\0\0", b"\0\3N\1\2":
+            with socket.create_connection(("127.0.0.1", cluster.nodes[0][port]), 30) as connection:
+                try:
+                    connection.sendall(packet)
+                    assert connection.makefile("rb").read() in (b"", b"\0\x0csnot_allowed")
+                except ConnectionError:
+                    pass
+    erlang(cluster, """
+        pang = net_adm:ping(N1), erlang:set_cookie(N2, asterism),
+        {'EXIT', {{nodedown, N2}, _}} = (catch gen_server:call({peer, N2}, {echo, binary:copy(<<0>>, 2000000)})),
+        1 = gen_server:call({peer, N2}, {echo, 1})""", name="stranger", cookie="other")
+    assert "stranger@127.0.0.1 has another cookie" in cluster.log(0)
+
+
+@pytest.mark.skipif("ASTERISM_ERL" in os.environ, reason="Elixir runs on Debian's Erlang")
+def test_elixir_does_the_same(cluster, peer):
+    script = """
+        node = :"n2@127.0.0.2"
+        :pong = Node.ping(node)
+        %{name: "é", list: [nil]} = GenServer.call({:peer, node}, {:echo, %{name: "é", list: [nil]}}, 30_000)
+        Process.register(self(), :shell)
+        [true, [2, 1], true, :bye, :noproc, false] = :rpc.call(node, :peer, :visit, [Node.self(), :kernel_sup])
+        "hello" = receive do: (message -> message)
+        Process.flag(:trap_exit, true)
+        worker = Node.spawn_link(node, :peer, :worker, [self()])
+        send(worker, :job)
+        :done = receive do: ({:EXIT, ^worker, reason} -> reason)"""
+    done = subprocess.run(["elixir", "--name", "ex@127.0.0.1", "--cookie", "asterism", "--erl", " ".join(FLAGS), "-e", script],
+                          env=environment(cluster), capture_output=True, text=True, timeout=120)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_calls_go_on_while_the_applications_node_is_killed(cluster):
+    deploy(cluster, "counter", None, "--node", "n3")
+    erlang(cluster, f"""
+        1 = gen_server:call({{counter, N1}}, {{add, 1}}, 30000), Ref = monitor(process, {{counter, N1}}),
+        2 = rpc:call(N1, counter, add, [1]),
+        os:cmd("kill -9 {cluster.nodes[2]['pid']}"),
+        receive {{'DOWN', Ref, process, {{counter, N1}}, noconnection}} -> ok after 30000 -> error(silence) end,
+        3 = gen_server:call({{counter, N1}}, {{add, 1}}, 30000), 4 = rpc:call(N2, counter, add, [1])""", name="survivor")
+
+
+def test_a_running_epmd_a_private_cookie_and_logins(tmp_path):
+    port = 4369 + OTHER_PORT_OFFSET
+    password = tmp_path / "password"
+    password.write_text("a long password\n")
+    epmd = subprocess.Popen(["epmd", "-address", "127.0.0.1", "-port", str(port)])
+    try:
+        wait_until(lambda: answers("127.0.0.1", port), 20, "epmd")
+        with Cluster(tmp_path / "data", nodes=1, port_offset=OTHER_PORT_OFFSET, authentication=True, admin_password_file=password,
+                     erlang_cookie="private") as cluster:
+            assert cluster.nodes[0]["epmd"] == port
+            deploy(cluster, "counter")
+            erlang(cluster, "1 = rpc:call(N1, counter, add, [1])", cookie="private")
+            check_permissions(cluster, password)
+    finally:
+        epmd.kill()
+        epmd.wait()
+
+
+def check_permissions(cluster, password):
+    def cql(statement):
+        done = command("cql", "--data", cluster.data, "--user", "admin", "--password-file", password, "-e", statement)
+        assert done.returncode == 0, done.stderr
+
+    def as_ada(action, **body):
+        return post(cluster, 0, action, auth=("ada", "another password"), **body)
+
+    source = """return {add = function() return process.call("counter", "add", 1) end,
+        read = function() return db.query("SELECT * FROM secret.items") end, ping = function() erlang.ping("me@127.0.0.1") end}"""
+    release = {"main": "main", "files": {"main.lua": source}}
+    cql("CREATE ROLE ada WITH LOGIN = true AND PASSWORD = 'another password';"
+        "CREATE KEYSPACE secret WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};"
+        "CREATE TABLE secret.items (id int PRIMARY KEY)")
+    assert post(cluster, 0, "deploy", auth=(), name="own", release=release).status_code == 401
+    assert as_ada("deploy", name="own", release=release).status_code == 403
+    cql("GRANT CREATE ON ALL APPLICATIONS TO ada; GRANT ALL ON APPLICATION own TO ada")
+    assert as_ada("deploy", name="counter", release=release).status_code == 403
+    assert as_ada("deploy", name="own", release=release).json()["user"] == "ada"
+    assert "ada needs MODIFY on the application counter" in as_ada("call", name="own", function="add").json()["error"]
+    assert "to reach Erlang nodes" in as_ada("call", name="own", function="ping").json()["error"]
+    assert "ada" in as_ada("call", name="own", function="read").json()["error"]
+    cql("GRANT MODIFY ON APPLICATION counter TO ada; GRANT SELECT ON secret.items TO ada")
+    assert as_ada("call", name="own", function="add").json() == {"result": 2}
+    assert as_ada("call", name="own", function="read").json() == {"result": []}

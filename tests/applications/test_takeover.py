@@ -1,0 +1,68 @@
+"""Real nodes are killed and frozen under an application. With -s it prints how long each takeover took."""
+
+import socket
+import time
+
+import requests
+
+from applications import app, call, deploy, listed, post
+from cluster import PORT_OFFSET, Cluster, command, wait_until
+
+PORT = 8080 + PORT_OFFSET
+SOURCE = """return {
+    init = function() count = state.get("count") or 0 end,
+    add = function() state.put("count", count + 1) count = count + 1 return count end,
+    http = function() return "epoch " .. app.epoch end}"""
+
+
+def add_at(cluster, node):
+    def added():
+        try:
+            return post(cluster, node, "call", name="count", function="add").json().get("result")
+        except requests.RequestException:
+            return None
+    return wait_until(added, 60, "an addition")
+
+
+def test_a_killed_nodes_application_goes_on_and_moves_back(cluster):
+    deploy(cluster, "count", SOURCE, "--node", "n1", "--move-back", "--port", PORT)
+    assert add_at(cluster, 1) == 1
+    cluster.kill(0)
+    began = time.monotonic()
+    assert add_at(cluster, 1) == 2
+    print(f"takeover after a kill: {time.monotonic() - began:.2f} s")
+    assert listed(cluster, "count")["node"] != "n1"
+    cluster.start(0)
+    wait_until(lambda: listed(cluster, "count")["node"] == "n1", 60, "its return")
+    assert add_at(cluster, 0) == 3
+
+
+def test_a_frozen_instance_answers_nothing_when_it_wakes(cluster):
+    deploy(cluster, "count", SOURCE, "--node", "n2", "--port", PORT)
+    before = add_at(cluster, 2)
+    with socket.create_connection(("127.0.0.2", PORT), 30) as waiting:
+        cluster.freeze(1)
+        began = time.monotonic()
+        assert add_at(cluster, 2) == before + 1
+        print(f"takeover after a freeze: {time.monotonic() - began:.2f} s")
+        waiting.sendall(b"GET / HTTP/1.1\r\nHost: 127.0.0.2\r\nConnection: close\r\n\r\n")
+        cluster.thaw(1)
+        try:
+            assert b"epoch" not in waiting.makefile("rb").read()
+        except ConnectionResetError:
+            pass
+    assert add_at(cluster, 1) == before + 2
+
+
+def test_state_survives_a_decommission_and_a_restart_of_all(cluster):
+    deploy(cluster, "count", SOURCE)
+    before = add_at(cluster, 0)
+    assert command("node", "add", "--data", cluster.data, timeout=180).returncode == 0
+    assert app(cluster, "move", "count", "n4")[0]["node"] == "n4"
+    assert call(cluster, "count", "add") == before + 1
+    removed = command("node", "decommission", "n4", "--data", cluster.data, timeout=180)
+    assert removed.returncode == 0, removed.stderr
+    assert add_at(cluster, 0) == before + 2
+    cluster.kill_all()
+    with Cluster(cluster.data) as again:
+        assert add_at(again, 2) == before + 3
