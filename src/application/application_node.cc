@@ -32,7 +32,7 @@ Processes::Surroundings ApplicationNode::surroundings() {
                 if (const NodeId member = links_.member_named(node_of(signal.to)))
                   links_.forward(member, signal, account);
                 else
-                  distribution_.forward(signal, account);
+                  distribution_.forward(signal);
               },
           .stand_in = [this](std::string_view name, bool create) -> Process* {
             const bool may_exist = create && check_application_name(application_of(name));

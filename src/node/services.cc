@@ -10,10 +10,7 @@ namespace asterism {
 
 std::vector<ServiceDescriptor>& all_services() {
   static std::vector<ServiceDescriptor> services{
-      datastore::describe_tables(),
-      messaging::describe_log(),
-      describe_files(),
-      ledger::describe_ledgers(),
+      datastore::describe_tables(),         messaging::describe_log(), describe_files(), ledger::describe_ledgers(),
       application::describe_applications(),
   };
   return services;

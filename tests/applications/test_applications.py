@@ -26,7 +26,8 @@ def test_nothing_is_made_before_the_first_deployment(cluster):
 
 def test_the_counter_is_called_moved_stopped_and_removed(cluster):
     assert deploy(cluster, "counter")["state"] == "running"
-    assert [post(cluster, i, "call", name="counter", function="add", arguments=[2]).json()["result"] for i in range(3)] == [2, 4, 6]
+    for node in range(3):
+        assert post(cluster, node, "call", name="counter", function="add", arguments=[2]).json() == {"result": 2 + 2 * node}
     assert "counter.lua:4: attempt to add" in refusal(cluster, "call", "counter", "add", "text")
     assert "no function init is exported" in refusal(cluster, "call", "counter", "init")
     assert app(cluster, "move", "counter", "n3")[0]["node"] == "n3"
@@ -79,7 +80,8 @@ def test_a_folder_uses_tables_files_and_http(cluster, tmp_path):
         return db.query("SELECT * FROM shop.items")
     end""")
     (tmp_path / "main.lua").write_text("""return {tables = require("tables"), echo = function(...) return {...} end,
-        files = function() files.write("/shop/a", app.settings.greeting) return {files.read("/shop/a", 6), files.list("/shop")} end,
+        files = function() files.write("/shop/a", app.settings.greeting)
+                           return {files.read("/shop/a", 6), files.list("/shop")} end,
         ask = function(url) return http.request{url = url, body = "a", headers = {["X-Word"] = "b"}} end}""")
     assert app(cluster, "deploy", tmp_path)[0]["name"] == "shop"
     assert call(cluster, "shop", "tables") == [{"id": 1, "name": "it's", "sold": True}]
@@ -110,8 +112,8 @@ def test_a_new_version_runs_beside_old_processes_and_is_taken_back(cluster):
 
 def test_names_links_and_monitors_reach_other_nodes(cluster):
     deploy(cluster, "far", """return {init = function()
-        process.supervise{children = {{name = "echo", run = function() process.serve{echo = function(x) return x end} end}}} end}""",
-           "--node", "n1")
+        process.supervise{children = {{name = "echo", run = function()
+            process.serve{echo = function(x) return x end} end}}} end}""", "--node", "n1")
     deploy(cluster, "near", """return {try = function()
         local pid = process.whereis("far.echo")
         process.trap_exits() process.link(pid) process.monitor(pid) process.kill(pid, "enough")
@@ -135,7 +137,8 @@ def test_a_runaway_is_stopped_and_its_neighbour_goes_on(cluster, node, body, err
     deploy(cluster, "runaway", f"return {{run = function() process.spawn(function() {body} end) end}}", "--node", node,
            "--busy-ms", busy_ms)
     post(cluster, 2, "call", name="runaway", function="run")
-    wait_until(lambda: call(cluster, "victim", "ping") == "pong" and listed(cluster, "runaway")["state"] == "failed", 60, "its end")
+    wait_until(lambda: call(cluster, "victim", "ping") == "pong" and listed(cluster, "runaway")["state"] == "failed",
+               60, "its end")
     assert listed(cluster, "runaway")["error"].startswith("runaway was stopped") and error in listed(cluster, "runaway")["error"]
     assert listed(cluster, "victim")["epoch"] == victim["epoch"]
 

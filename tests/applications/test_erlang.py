@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from applications import FLAGS, call, deploy, environment, erlang, post
+from applications import FLAGS, app, call, deploy, environment, erlang, post
 from cluster import OTHER_PORT_OFFSET, Cluster, answers, command, wait_until
 
 PEER = """
@@ -22,8 +22,8 @@ function peer.visit(node, server)
   local reference = process.monitor(tuple("nobody", node))
   local down = process.receive(function(m) return m[2] == reference end)
   process.send(tuple("shell", node), "hello")
-  return {erlang.ping(node), erlang.rpc(node, "lists", "reverse", {1, 2}), erlang.call(tuple(server, node), atom.which_children) ~= nil,
-          exit[3], down[5], erlang.ping("nobody@127.0.0.1")}
+  return {erlang.ping(node), erlang.rpc(node, "lists", "reverse", {1, 2}),
+          #erlang.call(tuple(server, node), atom.which_children) > 0, exit[3], down[5], erlang.ping("nobody@127.0.0.1")}
 end
 return peer
 """
@@ -53,7 +53,8 @@ def test_erlang_calls_sends_monitors_links_and_spawns(cluster, peer):
         [{'EXIT', Pid, enough}, {'DOWN', Ref, process, Pid, enough}] = lists:sort([Next(), Next()]),
         Other = rpc:call(N1, peer, pid, []), link(Other), unlink(Other), Watch = monitor(process, Other), exit(Other, kill),
         {'DOWN', Watch, _, _, killed} = Next(),
-        Worker = spawn_link(N2, peer, worker, [self()]), Worker ! job, [job, {'EXIT', Worker, done}] = lists:sort([Next(), Next()]),
+        Worker = spawn_link(N2, peer, worker, [self()]), Worker ! job,
+        [job, {'EXIT', Worker, done}] = lists:sort([Next(), Next()]),
         {_, Cast} = spawn_monitor(N1, peer, echo, [1]), {'DOWN', Cast, _, _, normal} = Next()""")
 
 
@@ -90,10 +91,15 @@ def test_another_cookie_and_bad_bytes_are_refused(cluster, peer):
 
 
 @pytest.mark.skipif("ASTERISM_ERL" in os.environ, reason="Elixir runs on Debian's Erlang")
-def test_elixir_does_the_same(cluster, peer):
-    script = """
+def test_elixir_does_the_same_across_a_takeover(cluster, peer):
+    app(cluster, "move", "peer", "n3")
+    script = f"pid = {cluster.nodes[2]['pid']}" + """
         node = :"n2@127.0.0.2"
         :pong = Node.ping(node)
+        reference = Process.monitor({:peer, node})
+        1 = :rpc.call(node, :peer, :echo, [1])
+        :os.cmd('kill -9 #{pid}')
+        :noconnection = receive do: ({:DOWN, ^reference, _, _, reason} -> reason)
         %{name: "é", list: [nil]} = GenServer.call({:peer, node}, {:echo, %{name: "é", list: [nil]}}, 30_000)
         Process.register(self(), :shell)
         [true, [2, 1], true, :bye, :noproc, false] = :rpc.call(node, :peer, :visit, [Node.self(), :kernel_sup])
@@ -105,31 +111,41 @@ def test_elixir_does_the_same(cluster, peer):
     done = subprocess.run(["elixir", "--name", "ex@127.0.0.1", "--cookie", "asterism", "--erl", " ".join(FLAGS), "-e", script],
                           env=environment(cluster), capture_output=True, text=True, timeout=120)
     assert done.returncode == 0, done.stdout + done.stderr
+    cluster.start(2)
 
 
-def test_calls_go_on_while_the_applications_node_is_killed(cluster):
+def test_calls_go_on_while_the_applications_node_is_killed(cluster, peer):
     deploy(cluster, "counter", None, "--node", "n3")
+    app(cluster, "move", "peer", "n3")
     erlang(cluster, f"""
         1 = gen_server:call({{counter, N1}}, {{add, 1}}, 30000), Ref = monitor(process, {{counter, N1}}),
         2 = rpc:call(N1, counter, add, [1]),
         os:cmd("kill -9 {cluster.nodes[2]['pid']}"),
         receive {{'DOWN', Ref, process, {{counter, N1}}, noconnection}} -> ok after 30000 -> error(silence) end,
-        3 = gen_server:call({{counter, N1}}, {{add, 1}}, 30000), 4 = rpc:call(N2, counter, add, [1])""", name="survivor")
+        3 = gen_server:call({{counter, N1}}, {{add, 1}}, 30000), 4 = rpc:call(N2, counter, add, [1]),
+        [true, [2, 1], true, bye, noproc, false] = rpc:call(N2, peer, visit, [node(), kernel_sup])""", name="survivor")
+    cluster.start(2)
+    cluster.kill(0)
+    erlang(cluster, "5 = gen_server:call({counter, N2}, {add, 1}, 30000), 6 = gen_server:call({counter, N3}, {add, 1}, 30000)",
+           "-dist_listen", "false")
 
 
 def test_a_running_epmd_a_private_cookie_and_logins(tmp_path):
     port = 4369 + OTHER_PORT_OFFSET
     password = tmp_path / "password"
     password.write_text("a long password\n")
-    epmd = subprocess.Popen(["epmd", "-address", "127.0.0.1", "-port", str(port)])
+    epmd = subprocess.Popen(["epmd", "-address", "127.0.0.1,127.0.0.2", "-port", str(port)])
     try:
         wait_until(lambda: answers("127.0.0.1", port), 20, "epmd")
-        with Cluster(tmp_path / "data", nodes=1, port_offset=OTHER_PORT_OFFSET, authentication=True, admin_password_file=password,
+        with Cluster(tmp_path / "data", nodes=2, port_offset=OTHER_PORT_OFFSET, authentication=True, admin_password_file=password,
                      erlang_cookie="private") as cluster:
             assert cluster.nodes[0]["epmd"] == port
             deploy(cluster, "counter")
-            erlang(cluster, "1 = rpc:call(N1, counter, add, [1])", cookie="private")
+            erlang(cluster, "1 = rpc:call(N2, counter, add, [1]), pong = net_adm:ping(N1)", cookie="private")
             check_permissions(cluster, password)
+        with Cluster(tmp_path / "other", nodes=1, port_offset=OTHER_PORT_OFFSET, authentication=True,
+                     admin_password_file=password) as cluster:
+            assert "they need --erlang-cookie" in cluster.log(0) and not answers("127.0.0.1", 9100 + OTHER_PORT_OFFSET)
     finally:
         epmd.kill()
         epmd.wait()

@@ -315,6 +315,8 @@ SERVICE_NAMES = {
     "files": (r"src/(filesystem|cli/fs|cli/mount)/|console/src/files\.",
               r"filesystem/|hdfs|trash|describe_files|files_commands|cli/fs/|FilesPage"),
     "ledgers": (r"src/(ledger|cli/ledger)/|console/src/(bitcoin|ethereum|chain\w+)\.", r"ledger|ethereum|bitcoin|ChainsPage"),
+    "applications": (r"src/(application|cli/app)/|console/src/applications\.",
+                     r"application/\w+\.h|application::|erlang|app_commands|cli/app/|ApplicationsPage"),
 }
 
 

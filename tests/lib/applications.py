@@ -47,7 +47,8 @@ def listed(cluster, name):
 def post(cluster, node, action, auth=None, timeout=40, **body):
     """With the folder's secret, unless `auth` is given."""
     at = cluster.nodes[node]
-    headers = {} if auth is not None else {"Authorization": "Bearer " + (cluster.data / at["name"] / "node.secret").read_text().strip()}
+    secret = (cluster.data / at["name"] / "node.secret").read_text().strip()
+    headers = {"Authorization": f"Bearer {secret}"} if auth is None else {}
     return requests.post(f"http://{at['address']}:{at['http']}/applications/{action}", json=body, headers=headers, auth=auth,
                          timeout=timeout)
 
@@ -61,10 +62,11 @@ def environment(cluster):
 FLAGS = ["-start_epmd", "false", "-kernel", "inet_dist_use_interface", "{127,0,0,1}", "+S", "1", "+sbwt", "none"]
 
 
-def erlang(cluster, script, name="me", cookie="asterism"):
+def erlang(cluster, script, *flags, name="me", cookie="asterism"):
     """Runs expressions, in which N1, N2 and N3 are the cluster's nodes. Their matches are the assertions."""
     nodes = "".join(f"N{i + 1} = '{node['name']}@{node['address']}', " for i, node in enumerate(cluster.nodes))
     guarded = f'try {nodes}{script}, halt(0) catch C:E:S -> io:format("~p~n", [{{C, E, S}}]), halt(1) end'
-    done = subprocess.run([os.environ.get("ASTERISM_ERL", "erl"), "-noshell", "-name", f"{name}@127.0.0.1", "-setcookie", cookie,
-                           *FLAGS, "-eval", guarded], env=environment(cluster), capture_output=True, text=True, timeout=120)
+    done = subprocess.run([os.environ.get("ASTERISM_ERL", "erl"), "-noshell", "-name", f"{name}@127.0.0.1", "-setcookie",
+                           cookie, *FLAGS, *flags, "-eval", guarded],
+                          env=environment(cluster), capture_output=True, text=True, timeout=120)
     assert done.returncode == 0, done.stdout + done.stderr

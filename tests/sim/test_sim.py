@@ -46,6 +46,10 @@ FOUND_WITHIN = {
     "forget_lacking_copies": 200,
     "pay_again": 20,
     "ask_own_replica": 20,
+    "run_without_lease": 40,
+    "take_over_early": 40,
+    "save_in_background": 30,
+    "keep_removed_state": 10,
 }
 
 

@@ -142,8 +142,9 @@ TEST(Sandbox, ItsLibraryAgreesWithLuas) {
       return table.concat(found, ";")
     end
     for _, text in ipairs{"", "hello world", "a=1, bb=22", "f(a(b)c) ]^$-", "aaa\0b", "THE (quick) fox"} do
-      for _, pattern in ipairs{"", "o", "l+", "^h?e*", "(%w+)=(%d+)", "%b()", "%f[%a]%a+", "()a*()", "(a)%1", "[]^]", "[^%s]-$",
-          ".-b", "^%s*(.-)%s*$", "%$%-", "a\0", "((a)(a?))", "[a-f%d]+", "$.", "x*", "^", "d$", "%("} do
+      for _, pattern in ipairs{"", "o", "l+", "^h?e*", "(%w+)=(%d+)", "%b()", "%f[%a]%a+", "()a*()", "(a)%1",
+          "[]^]", "[^%s]-$", ".-b", "^%s*(.-)%s*$", "%$%-", "a\0", "((a)(a?))", "[a-f%d]+",
+          "$.", "x*", "^", "d$", "%("} do
         show(pcall(string.find, text, pattern))
         show(pcall(string.find, text, pattern, -3))
         show(pcall(string.find, text, pattern, 1, true))
@@ -193,8 +194,11 @@ TEST(Program, ReceivesSelectivelyAndCopies) {
 
 TEST(Program, FollowsErlangsRulesForExits) {
   expect_passes(R"(
-    local function reason(pid) local r = process.monitor(pid) return process.receive(function(m) return m[2] == r end)[5] end
-    assert(reason(process.spawn(function() process.spawn_link(process.exit, atom.bad) process.receive() end)) == atom.bad)
+    local function reason(pid)
+      local reference = process.monitor(pid)
+      return process.receive(function(m) return m[2] == reference end)[5]
+    end
+    assert(reason(process.spawn(function() process.spawn_link(process.exit, 13) process.receive() end)) == 13)
     assert(reason(process.spawn(function() process.spawn_link(process.exit) process.sleep(5) end)) == atom.normal)
     assert(reason(process.spawn(error, "text", 0)) == "text" and reason("nobody") == atom.noproc)
     local trapping = process.spawn(function() process.trap_exits() process.sleep() end)

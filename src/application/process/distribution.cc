@@ -48,7 +48,7 @@ void Distribution::abandon(Peer& peer) {
   if (peer.wire) peer.wire->stream().close();
 }
 
-void Distribution::forward(const Signal& signal, const Processes::From& account) {
+void Distribution::forward(const Signal& signal) {
   const std::string name(node_of(signal.to));
   Peer* peer = open(name);
   if (peer == nullptr) {
@@ -62,8 +62,8 @@ void Distribution::forward(const Signal& signal, const Processes::From& account)
   out.append(frame_header_bytes, '\0');
   encode_signal(signal, out);
   store_big_endian<uint32_t>(out.data() + begin, out.size() - begin - frame_header_bytes);
-  if (account) peer->charges.emplace_back(account, out.size() - begin);
-  if (out.size() > unsent_bytes_max) abandon(*peer);
+  peer->charge = Charge(unsent_, out.size());
+  if (unsent_->bytes > unsent_bytes_max && out.size() > unsent_share_bytes) abandon(*peer);
   peer->news.wake_all();
 }
 
@@ -187,8 +187,11 @@ Task<Status> Distribution::receive(Peer& peer) {
       co_return fail(ErrorCode::corrupt, "it sent a signal of another node's process");
     processes_.deliver(std::move(*signal), account);
     if (!account->exceeded()) continue;
-    for (const Instant until = executor_.now() + backlog_limit; account->exceeded(); co_await sleep_for(backlog_poll))
-      if (executor_.now() >= until) co_return fail(ErrorCode::overloaded, "16 MiB of its messages are not received");
+    for (const Instant until = executor_.now() + backlog_limit; account->exceeded() && executor_.now() < until;)
+      co_await sleep_for(backlog_poll);
+    if (!account->exceeded()) continue;
+    processes_.discard(*account);
+    co_return fail(ErrorCode::overloaded, "16 MiB of its messages are not received");
   }
   co_return Status();
 }
@@ -200,7 +203,7 @@ Task<void> Distribution::transmit(Peer& peer) {
   };
   while (true) {
     if (!co_await with_timeout(tick_every, filled(peer))) peer.unsent.append(frame_header_bytes, '\0');
-    const std::vector<Charge> charges = std::exchange(peer.charges, {});
+    const Charge charge = std::move(peer.charge);
     if (!co_await with_timeout(peer_silence_limit, write_all(peer.wire->stream(), std::exchange(peer.unsent, {}))))
       co_return abandon(peer);
   }

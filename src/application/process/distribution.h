@@ -11,7 +11,10 @@ namespace asterism::application {
 /// Used by one core. The arguments must outlive it.
 class Distribution {
  public:
-  static constexpr size_t peers_max = 256, frame_bytes_max = 1 << 20, unsent_bytes_max = 32 << 20;
+  static constexpr size_t peers_max = 256, frame_bytes_max = 1 << 20;
+  /// While so much waits for all peers together, one that has more than its share is disconnected. Senders are not
+  /// charged for it, or a peer that does not read could stop an application.
+  static constexpr size_t unsent_bytes_max = 64 << 20, unsent_share_bytes = unsent_bytes_max / peers_max;
   /// The hosts to which connections are made.
   enum class Reach : uint8_t { none, loopback, all };
   struct Options {
@@ -27,7 +30,7 @@ class Distribution {
   /// Serves an accepted connection. It ends when the handshake has.
   Task<void> accept(std::unique_ptr<Stream> stream);
   /// For Processes::Surroundings. Connects to the node if necessary.
-  void forward(const Signal& signal, const Processes::From& account);
+  void forward(const Signal& signal);
   /// The connected nodes.
   std::vector<std::string> peers() const;
 
@@ -37,7 +40,7 @@ class Distribution {
     std::unique_ptr<Wire> wire{};  // null while it is being connected
     bool dialling = false, broken = false;
     Bytes unsent{};
-    std::vector<Charge> charges{};
+    Charge charge{};  // for `unsent`
     WaitQueue news{};
   };
 
@@ -59,6 +62,7 @@ class Distribution {
   const Options options_;
   Log log_;
   std::map<std::string, std::shared_ptr<Peer>, std::less<>> peers_;
+  const Processes::From unsent_ = std::make_shared<Account>();
   std::set<std::string> unreachable_;  // beyond peers_max
   TaskGroup tasks_;
 };
