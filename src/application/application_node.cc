@@ -21,8 +21,14 @@ ApplicationNode::ApplicationNode(const ServiceContext& context, RegistryGroup& r
              }),
       distribution_(context.executor, context.outside != nullptr ? *context.outside : context.plain_clients,
                     context.random, processes_, distribution_options(erlang, mapper_port), context.log),
-      parts_{context, registry, processes_,
-             links_,  journal_, [this](std::string name) { return look_up(std::move(name)); }},
+      fronts_(context, servers_, self.host),
+      parts_{context,
+             registry,
+             processes_,
+             links_,
+             journal_,
+             fronts_,
+             [this](std::string name) { return look_up(std::move(name)); }},
       holder_(parts_) {}
 
 Processes::Surroundings ApplicationNode::surroundings() {
@@ -96,6 +102,14 @@ Result<Bytes> ApplicationNode::serve(RpcMethod method, const RpcRequest& request
   if (method == method::signals) return links_.receive(request);
   if (method == method::where_is) return where_is(request.payload);
   if (method == method::inspect) return encode_term(inspect(request.payload));
+  if (method == method::front) {
+    ByteReader in(request.payload);
+    const uint16_t port = in.u16_be();
+    const std::string name(in.rest());
+    if (!fronts_.keep_open(port, name))
+      journal_.add(name, context_.clock.wall_now(), true, fmt::format("this node cannot serve the port {}", port));
+    return Bytes();
+  }
   holder_.wake();
   return Bytes();
 }

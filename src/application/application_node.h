@@ -34,6 +34,7 @@ class ApplicationNode {
   MemberLinks links_;
   Distribution distribution_;
   Journal journal_;
+  Fronts fronts_;
   const InstanceParts parts_;
   Holder holder_;
 };

@@ -14,7 +14,7 @@ constexpr size_t handshakes_max = 64;
 class ApplicationService final : public Service {
  public:
   explicit ApplicationService(ServiceContext context) : context_(std::move(context)) {
-    for (const RpcMethod each : {method::signals, method::offer, method::where_is, method::inspect})
+    for (const RpcMethod each : {method::signals, method::offer, method::where_is, method::inspect, method::front})
       context_.member.rpc.handle(each, [this, each](RpcRequest request) -> Task<Result<Bytes>> {
         if (!node_) co_return fail(ErrorCode::unavailable, "this node runs no applications");
         co_return node_->serve(each, request);

@@ -3,16 +3,14 @@
 #include "application/defects.h"
 #include "application/effects.h"
 #include "application/settings.h"
-#include "runtime/one_shot.h"
-#include "runtime/timeout.h"
 
 namespace asterism::application {
 
 namespace {
 
-constexpr size_t effects_at_once_max = 32, listed_processes_max = 200, http_connections_max = 64;
-constexpr size_t state_key_bytes_max = 1 << 10, state_write_bytes_max = 512 << 10, request_body_bytes_max = 1 << 20;
-constexpr Duration state_limit = 10s, own_request_limit = 30s;
+constexpr size_t effects_at_once_max = 32, listed_processes_max = 200;
+constexpr size_t state_key_bytes_max = 1 << 10, state_write_bytes_max = 512 << 10;
+constexpr Duration state_limit = 10s;
 
 /// The changes of state.write as Request::Kind::write takes them.
 Result<Term> encoded_changes(const Term& changes) {
@@ -29,26 +27,6 @@ Result<Term> encoded_changes(const Term& changes) {
   }
   if (bytes > state_write_bytes_max) return fail(ErrorCode::too_large, "one change of the state has at most 512 KiB");
   return Term::list(std::move(encoded));
-}
-
-Term request_term(HttpRequest request) {
-  std::vector<std::pair<Term, Term>> query;
-  for (auto& [name, value] : request.query) query.emplace_back(Term::binary(name), Term::binary(value));
-  return named({{"method", Term::binary(asterism::to_string(request.method))},
-                {"path", Term::binary(request.path)},
-                {"query", Term::map(std::move(query))},
-                {"headers", headers_term(request.headers)},
-                {"body", Term::binary(std::move(request.body))}});
-}
-
-Result<HttpResponse> response_from(const Term& given) {
-  if (given[0].number() < 200 || given[0].number() > 599)
-    return fail(ErrorCode::invalid_argument, "a response's status is an integer from 200 to 599");
-  HttpResponse response{static_cast<int>(given[0].number()), {}, Bytes(given[2].text())};
-  TRY(response.headers, headers_from(given[1]));
-  if (response.header("Content-Type") == nullptr)
-    response.headers.emplace_back("Content-Type", "text/plain; charset=utf-8");
-  return response;
 }
 
 }  // namespace
@@ -75,10 +53,12 @@ Instance::Instance(const InstanceParts& parts, const Record& record, Release rel
   const lua::Sandbox::Limits limits{static_cast<size_t>(release_.memory_mib) << 20, release_.busy_ms * 1ms};
   program_ = std::make_shared<lua::Program>(parts.processes, owner_, static_cast<ProgramHost&>(*this),
                                             parts.context.clock, limits, parts.context.random.next());
-  if (const Status listening = listen(); !listening)
-    ended(fmt::format("its port {} cannot be served: {}", release_.port, listening.error().message), true);
-  else
-    program_->start();
+  if (const Status open = release_.port == 0 ? Status() : parts.fronts.keep_open(release_.port, name_); !open) {
+    ended(fmt::format("its port {} cannot be served: {}", release_.port, open.error().message), true);
+    return;
+  }
+  if (release_.port != 0) tasks_.spawn(announce_port());
+  program_->start();
 }
 
 Instance::~Instance() {
@@ -88,7 +68,7 @@ Instance::~Instance() {
 
 void Instance::extend_lease(Instant end) {
   parts_.processes.extend(owner_, parts_.context.defects.has(defect::run_without_lease) ? end + 1h : end);
-  changed_.wake_all();
+  extended_.wake_all();
 }
 
 bool Instance::upgrade(const Record& record, Release release) {
@@ -118,6 +98,7 @@ Term Instance::description() const {
                 {"node", Term::binary(Bytes(parts_.processes.node()))},
                 {"version", Term::integer(static_cast<int64_t>(version_))},
                 {"epoch", Term::integer(static_cast<int64_t>(epoch_))},
+                {"port", release_.port != 0 ? Term::integer(release_.port) : Term::nil()},
                 {"settings", release_.settings},
                 {"main", Term::binary(release_.main)},
                 {"files", release_.files}});
@@ -127,7 +108,6 @@ void Instance::ready(uint64_t version) {
   ready_ = version;
   print(false, fmt::format("version {} runs", version));
   news_.wake_all();
-  changed_.wake_all();
 }
 
 void Instance::print(bool error, std::string_view text) {
@@ -162,7 +142,7 @@ void Instance::perform(Term request, Callback<Term> done) {
 Task<void> Instance::work(std::deque<Job>& jobs, size_t& workers) {
   while (!jobs.empty() && !end_) {
     if (parts_.processes.now() >= lease_end()) {
-      co_await changed_.wait();
+      co_await extended_.wait();
       continue;
     }
     Job job = std::move(jobs.front());
@@ -208,45 +188,17 @@ Task<Result<Term>> Instance::ask_registry(Request request) {
   co_return outcome;
 }
 
-Status Instance::listen() {
-  if (release_.port == 0) return {};
-  const ServiceContext& context = parts_.context;
-  const BytesView node = parts_.processes.node();
-  const Address address{Bytes(node.substr(node.rfind('@') + 1)), static_cast<uint16_t>(release_.port)};
-  TRY(auto listener, context.clients.listen(address));
-  HttpRouter router;
-  router.set_stream("/", [this](HttpExchange& exchange) { return serve(exchange); });
-  HttpServerOptions options;
-  options.connections_max = http_connections_max;
-  options.stream_silence_limit = own_request_limit;
-  server_.emplace(context.executor, std::move(listener), std::move(router), context.log.child(name_), options);
-  return {};
-}
-
-Task<Status> Instance::serve(HttpExchange& exchange) {
-  auto response = co_await with_timeout(own_request_limit, answer(exchange));
-  co_return co_await exchange.respond(response ? std::move(*response)
-                                               : HttpResponse::text(503, response.error().message + "\n"));
-}
-
-Task<Result<HttpResponse>> Instance::answer(HttpExchange& exchange) {
-  HttpRequest request = exchange.request();
-  if (!is_same_origin(request)) co_return HttpResponse::text(403, "only pages of this server may do this\n");
-  for (bool more = true; more;) {
-    CO_TRY(const Bytes piece, co_await exchange.read());
-    more = !piece.empty();
-    request.body += piece;
-    if (request.body.size() > request_body_bytes_max) co_return HttpResponse::text(413, "a body has at most 1 MiB\n");
+Task<void> Instance::announce_port() {
+  Member& member = parts_.context.member;
+  Bytes announcement;
+  ByteWriter(announcement).u16_be(release_.port);
+  announcement += name_;
+  for (; !end_; co_await sleep_for(Fronts::announce_every)) {
+    if (parts_.processes.now() >= lease_end()) continue;
+    for (const auto& [id, node] : member.cluster.nodes())
+      if (id != parts_.context.self) member.rpc.send(id, method::front, announcement);
+    (void)parts_.fronts.keep_open(release_.port, name_);
   }
-  while (!end_ && (ready_ == 0 || parts_.processes.now() >= lease_end())) co_await changed_.wait();
-  if (end_) co_return HttpResponse::text(503, "the application has ended\n");
-  OneShot<Term> given;
-  program_->serve(request_term(std::move(request)), given.callback());
-  const auto term = co_await given.receive();
-  auto response = term ? response_from(*term) : fail(term.error());
-  if (response) co_return std::move(*response);
-  if (response.error().code == ErrorCode::invalid_argument) print(true, response.error().message);
-  co_return HttpResponse::text(500, fmt::format("the request failed: see asterism app logs {}\n", name_));
 }
 
 }  // namespace asterism::application

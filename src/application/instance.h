@@ -1,6 +1,7 @@
-// One run of an application on this node, in one epoch: its processes, its state and its HTTP server.
+// One run of an application on this node, in one epoch: its processes and their requests.
 #pragma once
 
+#include "application/fronts.h"
 #include "application/journal.h"
 #include "application/lua/program.h"
 #include "application/process/member_links.h"
@@ -18,6 +19,7 @@ struct InstanceParts {
   Processes& processes;
   MemberLinks& links;
   Journal& journal;
+  Fronts& fronts;
   Servers::LookUp look_up;
 };
 
@@ -65,9 +67,7 @@ class Instance final : lua::ProgramHost {
   Result<Term> admit(const Term& address) override;
   void perform(Term request, Callback<Term> done) override;
 
-  Status listen();
-  Task<Status> serve(HttpExchange& exchange);
-  Task<Result<HttpResponse>> answer(HttpExchange& exchange);
+  Task<void> announce_port();
   Task<void> work(std::deque<Job>& jobs, size_t& workers);
   Task<Result<Term>> execute(Term request);
   Task<Result<Term>> use_state(Term request);
@@ -85,8 +85,7 @@ class Instance final : lua::ProgramHost {
   /// Requests about the state are served one at a time, in order.
   std::deque<Job> state_jobs_, other_jobs_;
   size_t state_workers_ = 0, other_workers_ = 0;
-  WaitQueue changed_;  // the lease was extended, or it is ready
-  std::optional<HttpServer> server_;
+  WaitQueue extended_;  // the lease
   TaskGroup tasks_;
 };
 

@@ -45,8 +45,8 @@ Term Record::to_term() const {
   return Term::tuple({Term::binary(name), Term::binary(user), unsigned_term(static_cast<uint8_t>(wish)),
                       Term::binary(error), Term::list(std::move(kept)), unsigned_term(newest),
                       unsigned_term(holder.value), unsigned_term(target.value), unsigned_term(home.value),
-                      unsigned_term(epoch), unsigned_term(ready), unsigned_term(state_bytes),
-                      unsigned_term(state_keys)});
+                      unsigned_term(epoch), unsigned_term(ready), unsigned_term(state_bytes), unsigned_term(state_keys),
+                      Term::integer(port)});
 }
 
 Record Record::from(const Term& term) {
@@ -61,6 +61,7 @@ Record Record::from(const Term& term) {
   record.ready = term[10].number();
   record.state_bytes = term[11].number();
   record.state_keys = term[12].number();
+  record.port = term[13].number();
   return record;
 }
 
@@ -121,6 +122,16 @@ Result<Term> Registry::renew(uint64_t index, NodeId node) {
   return Term::tuple({unsigned_term(index), Term::list(std::move(held))});
 }
 
+Status Registry::take_port(const Term& release, Record& record) const {
+  const Term* port = release.find("port");
+  record.port = port != nullptr ? port->number() : 0;
+  TRY(const auto all, records());
+  for (const Record& other : all)
+    if (record.port != 0 && other.port == record.port && other.name != record.name)
+      return fail(ErrorCode::invalid_argument, "the application {} has the port {}", other.name, record.port);
+  return {};
+}
+
 Status Registry::deploy(const Request& command, Record& record, Changes& changes) const {
   if (record.versions.empty()) {
     TRY(const auto all, records());
@@ -136,7 +147,7 @@ Status Registry::deploy(const Request& command, Record& record, Changes& changes
   const Term* move_back = command.value.find("move_back");
   record.home = move_back != nullptr && move_back->is_atom("true") ? command.node : NodeId();
   if (command.node) record.target = command.node;
-  return {};
+  return take_port(command.value, record);
 }
 
 Status Registry::change_wish(const Request& command, Record& record, Changes& changes) const {
@@ -153,6 +164,8 @@ Status Registry::change_wish(const Request& command, Record& record, Changes& ch
       return fail(ErrorCode::invalid_argument, "{} has no earlier version to go back to", record.name);
     changes.push_back({release_key(record.name, record.version()), std::nullopt});
     record.versions.pop_back();
+    TRY(const auto earlier, get(release_key(record.name, record.version())));
+    TRY_STATUS(take_port(earlier.value_or(Term()), record));
   }
   if (command.kind == Kind::deploy || command.kind == Kind::roll_back) record.user = command.text;
   record.wish = command.kind == Kind::stop ? Record::Wish::stop : Record::Wish::run;

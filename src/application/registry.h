@@ -25,6 +25,7 @@ struct Record {
   uint64_t epoch = 0;
   uint64_t ready = 0;  // the version that has started in this epoch
   uint64_t state_bytes = 0, state_keys = 0;
+  int64_t port = 0;  // of the present version
 
   uint64_t version() const { return versions.empty() ? 0 : versions.back(); }
   /// The holder must give it up.
@@ -91,6 +92,7 @@ class Registry {
   Status count_renewal(NodeId node, Changes& changes) const;
   Result<Term> renew(uint64_t index, NodeId node);
   Status deploy(const Request& command, Record& record, Changes& changes) const;
+  Status take_port(const Term& release, Record& record) const;
   Status change_wish(const Request& command, Record& record, Changes& changes) const;
   Status change_holder(uint64_t index, const Request& command, Record& record, Changes& changes) const;
   Status write(const Request& command, Record& record, Changes& changes) const;

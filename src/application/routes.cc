@@ -99,6 +99,7 @@ Term Routes::describe(const Record& record) const {
                 {"node", Term::binary(record.holder ? context_.member.cluster.name_of(record.holder) : "")},
                 {"version", number(record.version())},
                 {"epoch", number(record.epoch)},
+                {"port", number(record.port)},
                 {"user", Term::binary(record.user)},
                 {"error", Term::binary(record.error)},
                 {"state_keys", number(record.state_keys)},

@@ -130,7 +130,7 @@ class CounterWorkload final : public simulation::Workload {
     for (; goes_on(); co_await sleep_for(random_.between(20, 200) * 1ms)) co_await add(client);
   }
 
-  /// Asks the application's own port on any node, which only an instance on that node can answer.
+  /// Asks the application's own port on any node.
   Task<void> keep_probing(size_t client) {
     for (; goes_on(); co_await sleep_for(random_.between(50, 300) * 1ms)) {
       const int64_t before = latest_epoch_;

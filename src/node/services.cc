@@ -10,7 +10,10 @@ namespace asterism {
 
 std::vector<ServiceDescriptor>& all_services() {
   static std::vector<ServiceDescriptor> services{
-      datastore::describe_tables(),         messaging::describe_log(), describe_files(), ledger::describe_ledgers(),
+      datastore::describe_tables(),  // first those that others use: gateway/neighbours.h
+      messaging::describe_log(),     //
+      describe_files(),              //
+      ledger::describe_ledgers(),    //
       application::describe_applications(),
   };
   return services;

@@ -1,5 +1,6 @@
 """The command, the tours of the documentation, the modules, and the limits."""
 
+import concurrent.futures
 import http.server
 import threading
 
@@ -51,17 +52,32 @@ def test_the_queue_writes_results(cluster):
 
 
 def test_the_hook_writes_into_a_topic(cluster):
-    deploy(cluster, "hook", None, "--port", PORT, "--set", "topic=events", "--node", "n2")
+    deploy(cluster, "hook", None, "--port", PORT, "--set", "topic=events", "--node", "n3")
     url = f"http://127.0.0.2:{PORT}/orders"
     assert requests.post(url, json={"id": 7}, timeout=30).status_code == 202
     assert requests.post(url, data="{", timeout=30).status_code == 400
     assert requests.get(url, timeout=30).status_code == 405
     assert requests.post(url, data="1" * (2 << 20), timeout=30).status_code == 413
     assert requests.post(url, json=1, headers={"Origin": "http://example.org"}, timeout=30).status_code == 403
+    assert "the application hook has the port" in refusal(cluster, "deploy", written(cluster, "b", "return {}"), "--port", PORT)
     deploy(cluster, "reader", 'return {read = function() return {log.read("events", 0, 0), log.offsets("events")} end}')
     records, offsets = call(cluster, "reader", "read")
     assert [(record["key"], record["value"]) for record in records] == [("/orders", '{"id":7}')]
     assert offsets == [{"partition": 0, "first": 0, "next": 1}]
+
+
+def test_many_large_requests_at_once_stop_no_application(cluster):
+    deploy(cluster, "mirror", """return {http = function(request)
+        assert(request.query.fail == nil, "as asked") process.sleep(20) return request.body end}""", "--port", PORT + 1)
+
+    def mirrored(i):
+        return requests.post(f"http://127.0.0.{i % 3 + 1}:{PORT + 1}/", data=bytes([i]) * (1 << 20), timeout=60).content
+
+    with concurrent.futures.ThreadPoolExecutor(45) as pool:
+        assert all(body == bytes([i]) * (1 << 20) for i, body in enumerate(pool.map(mirrored, range(45))))
+    failed = requests.get(f"http://127.0.0.1:{PORT + 1}/?fail=1", timeout=30)
+    assert failed.status_code == 500 and "as asked" not in failed.text
+    wait_until(lambda: "as asked" in app(cluster, "logs", "mirror")[-1]["text"], 20, "the error")
 
 
 def test_a_folder_uses_tables_files_and_http(cluster, tmp_path):

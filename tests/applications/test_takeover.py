@@ -32,13 +32,14 @@ def test_a_killed_nodes_application_goes_on_and_moves_back(cluster):
     assert add_at(cluster, 1) == 2
     print(f"takeover after a kill: {time.monotonic() - began:.2f} s")
     assert listed(cluster, "count")["node"] != "n1"
+    assert requests.get(f"http://127.0.0.3:{PORT}/", timeout=30).text == f"epoch {listed(cluster, 'count')['epoch']}"
     cluster.start(0)
     wait_until(lambda: listed(cluster, "count")["node"] == "n1", 60, "its return")
     assert add_at(cluster, 0) == 3
 
 
 def test_a_frozen_instance_answers_nothing_when_it_wakes(cluster):
-    deploy(cluster, "count", SOURCE, "--node", "n2", "--port", PORT)
+    frozen = deploy(cluster, "count", SOURCE, "--node", "n2", "--port", PORT)["epoch"]
     before = add_at(cluster, 2)
     with socket.create_connection(("127.0.0.2", PORT), 30) as waiting:
         cluster.freeze(1)
@@ -47,10 +48,7 @@ def test_a_frozen_instance_answers_nothing_when_it_wakes(cluster):
         print(f"takeover after a freeze: {time.monotonic() - began:.2f} s")
         waiting.sendall(b"GET / HTTP/1.1\r\nHost: 127.0.0.2\r\nConnection: close\r\n\r\n")
         cluster.thaw(1)
-        try:
-            assert b"epoch" not in waiting.makefile("rb").read()
-        except ConnectionResetError:
-            pass
+        assert not waiting.makefile("rb").read().endswith(f"epoch {frozen}".encode())
     assert add_at(cluster, 1) == before + 2
 
 

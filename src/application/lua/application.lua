@@ -1,7 +1,9 @@
--- The modules that reach the cluster, and the entries: an application's main process and its HTTP requests.
+-- The modules that reach the cluster, and an application's main process and its HTTP requests.
 local sys = ...
 local raise, list, type, ipairs, tonumber = sys.raise, sys.list, type, ipairs, tonumber
 local none, UPGRADE, globals = atom["nil"], atom["$upgrade"], _G
+local process, tuple, atom = process, tuple, atom
+local backlog_bytes_max, backlog_waits_max = 4 << 20, 500
 
 local function perform(...)
   sys.perform(...)
@@ -99,6 +101,36 @@ local function load_version(description)
   return main
 end
 
+local function respond(request)
+  if not module.http then return {404, {}, "the application has no function http\n"} end
+  local response = module.http(request)
+  if type(response) ~= "table" then response = {body = response} end
+  sys.check_options(response, {status = "number", headers = "table", body = "string"}, "a response")
+  -- Many large responses at once are no flood: they wait for those on their way to other nodes.
+  for _ = 1, backlog_waits_max do
+    if sys.backlog() < backlog_bytes_max then break end
+    process.sleep(10)
+  end
+  return {response.status or 200, response.headers or {}, response.body or ""}
+end
+
+local function serve_request(call)
+  local ok, problem = pcall(function() sys.reply(call[2], tuple(atom.ok, respond(call[4][1]))) end)
+  if ok then return end
+  sys.reply(call[2], tuple(atom.error, "the request failed: see asterism app logs " .. app.name))
+  error(problem, 0)
+end
+
+-- Takes the calls of application/fronts.h.
+local function accept_requests(parent, started)
+  sys.register("http")
+  sys.send(parent, started)
+  while true do
+    local call = sys.receive()
+    if getmetatable(call) == "tuple" and call[1] == atom["$call"] then sys.spawn_as(false, "request", serve_request, call) end
+  end
+end
+
 local function main()
   local version
   local function take_version()
@@ -108,6 +140,11 @@ local function main()
     module, version = load_version(description), number
     local hook = module[first and "init" or "upgrade"]
     if hook then hook() end
+    if first and description.port then
+      local started = sys.reference()
+      sys.spawn_as(true, "", accept_requests, sys.self(), started)
+      process.receive(function(message) return message == started end)
+    end
     sys.ready(version)
   end
   take_version()
@@ -117,15 +154,4 @@ local function main()
   end
 end
 
-local function respond(request)
-  if not module.http then return sys.respond(404, {}, "the application has no function http\n") end
-  local response = module.http(request)
-  if type(response) ~= "table" then response = {body = response} end
-  sys.check_options(response, {status = "number", headers = "table", body = "string"}, "a response")
-  sys.respond(response.status or 200, response.headers or {}, response.body or "")
-end
-
-sys.entries = {
-  main = function() sys.run(main) end,
-  http = function(request) sys.run(respond, request) end,
-}
+function sys.main() sys.run(main) end

@@ -279,4 +279,4 @@ function print(...)
 end
 
 _G.process, _G.erlang, _G.atom, _G.tuple = process, erlang, atom, tuple
-sys.run, sys.serve_one, sys.list, sys.check_options = run, serve_one, list, check_options
+sys.run, sys.spawn_as, sys.serve_one, sys.list, sys.check_options = run, spawn, serve_one, list, check_options

@@ -40,7 +40,6 @@ class Program::Running final : public Process {
   uint64_t scanned = 0;  // no message up to this number answers its request
   uint64_t effects = 0;
   std::optional<Result<Term>> outcome;  // of the latest effect
-  Callback<Term> respond;
 
  private:
   bool run(Processes&) override { return program_->run(*this); }
@@ -87,7 +86,7 @@ std::vector<Sandbox::Function> Program::functions() {
       {"reply", &Program::reply},
       {"perform", &Program::perform},
       {"outcome", &Program::outcome},
-      {"respond", &Program::respond},
+      {"backlog", &Program::backlog},
   };
   std::vector<Sandbox::Function> all;
   for (const auto& [name, call] : calls)
@@ -114,7 +113,7 @@ Program::Running& Program::add_process(Sandbox::Coroutine coroutine) {
 }
 
 void Program::start() {
-  const auto coroutine = sandbox_.start("main", {});
+  const auto coroutine = sandbox_.start();
   if (!coroutine) return host_->ended(sandbox_.failure(), true);
   Running& main = add_process(*coroutine);
   main_ = main.number();
@@ -124,15 +123,6 @@ void Program::start() {
 void Program::upgrade() {
   if (const Process* main = node_.find(main_))
     node_.deliver({Signal::Kind::message, {}, main->pid(), Term::atom("$upgrade")}, nullptr);
-}
-
-void Program::serve(const Term& request, Callback<Term> done) {
-  const auto coroutine = sandbox_.start("http", request);
-  if (!coroutine) return host_->ended(sandbox_.failure(), true);
-  Running& process = add_process(*coroutine);
-  process.parent = main_;
-  process.label = "http";
-  process.respond = std::move(done);
 }
 
 void Program::stop(const Term& reason) {
@@ -392,9 +382,9 @@ Result<Program::Reply> Program::outcome(const Term&) {
   return values({std::move(value)});
 }
 
-Result<Program::Reply> Program::respond(const Term& arguments) {
-  if (current_->respond) std::exchange(current_->respond, nullptr)(arguments);
-  return Reply();
+/// The bytes that the application is charged for.
+Result<Program::Reply> Program::backlog(const Term&) {
+  return values({Term::integer(static_cast<int64_t>(owner_->account->bytes))});
 }
 
 }  // namespace asterism::application::lua

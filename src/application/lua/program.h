@@ -37,8 +37,6 @@ class Program : public std::enable_shared_from_this<Program> {
   void start();
   /// The main process loads the host's present version after the messages that it has already.
   void upgrade();
-  /// Runs the application's `http` in a new process. `done` is dropped if that exits without a response.
-  void serve(const Term& request, Callback<Term> done);
   /// All its processes exit, and the host is not called again.
   void stop(const Term& reason);
 
@@ -67,7 +65,7 @@ class Program : public std::enable_shared_from_this<Program> {
   Result<Reply> monitor(const Term&), demonitor(const Term&), send(const Term&), receive(const Term&);
   Result<Reply> take(const Term&), sleep(const Term&), request(const Term&), request_spawn(const Term&);
   Result<Reply> answer(const Term&), reply(const Term&), perform(const Term&), outcome(const Term&);
-  Result<Reply> respond(const Term&);
+  Result<Reply> backlog(const Term&);
 
   Processes& node_;
   const std::shared_ptr<Owner> owner_;

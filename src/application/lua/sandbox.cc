@@ -172,8 +172,8 @@ int Sandbox::open(lua_State* state) {
     lua_pushvalue(state, 1);
     lua_call(state, 1, 0);
   }
-  lua_getfield(state, 1, "entries");
-  sandbox.entries_ = luaL_ref(state, LUA_REGISTRYINDEX);
+  lua_getfield(state, 1, "main");
+  sandbox.main_ = luaL_ref(state, LUA_REGISTRYINDEX);
   return 0;
 }
 
@@ -190,18 +190,12 @@ int Sandbox::make_coroutine(lua_State* state) {
 }
 
 int Sandbox::make_entry(lua_State* state) {
-  Sandbox& sandbox = of(state);
-  lua_rawgeti(state, LUA_REGISTRYINDEX, sandbox.entries_);
-  lua_getfield(state, 1, sandbox.entry_);
-  lua_remove(state, 1);
-  push_term(state, *sandbox.argument_, sandbox.scratch_);
+  lua_rawgeti(state, LUA_REGISTRYINDEX, of(state).main_);
   return make_coroutine(state);
 }
 
-std::optional<Sandbox::Coroutine> Sandbox::start(const char* entry, const Term& argument) {
+std::optional<Sandbox::Coroutine> Sandbox::start() {
   if (!failure_.empty()) return std::nullopt;
-  entry_ = entry;
-  argument_ = &argument;
   lua_settop(state_, 0);
   if (!protect(make_entry)) return std::nullopt;
   calling_ = state_;

@@ -46,8 +46,8 @@ class Sandbox {
   Sandbox(const Sandbox&) = delete;
   ~Sandbox();
 
-  /// A coroutine that will run one of the library's entries; none after a failure. Not while a coroutine runs.
-  std::optional<Coroutine> start(const char* entry, const Term& argument);
+  /// A coroutine that will run the library's `sys.main`; none after a failure. Not while a coroutine runs.
+  std::optional<Coroutine> start();
   /// The coroutine of a handle that the library has made with sys.coroutine. Only within a Function.
   Coroutine adopt(int64_t handle);
   void release(Coroutine& coroutine);
@@ -86,7 +86,7 @@ class Sandbox {
   Serial serial_ = 0;
   lua_State* state_ = nullptr;
   lua_State* calling_ = nullptr;
-  int entries_ = LUA_NOREF;
+  int main_ = LUA_NOREF;
 
   // Of the turn that runs.
   Duration spent_{};
@@ -97,8 +97,6 @@ class Sandbox {
   Result<Reply> reply_{std::unexpect};
   Bytes scratch_;
   std::vector<KeyOrder> keys_;
-  const char* entry_ = nullptr;
-  const Term* argument_ = nullptr;
 };
 
 }  // namespace asterism::application::lua

@@ -245,13 +245,19 @@ Task<Result<Term>> Servers::call(std::string name, std::string function, Term ar
   const Process* caller = start(std::make_unique<Caller>(Term::atom(name), Term::binary(std::move(function)),
                                                          std::move(arguments), nullptr, std::move(done)));
   if (caller == nullptr) co_return fail(ErrorCode::overloaded, "this node serves {} calls already", processes_max);
-  const uint64_t number = caller->number();
+  // Also when this task is destroyed.
+  struct Ending {
+    Processes& processes;
+    uint64_t number;
+    ~Ending() {
+      if (Process* waiting = processes.find(number)) processes.exit(*waiting, Term::atom("timeout"));
+    }
+  };
+  const Ending ending{processes_, caller->number()};
   const auto receive = [](OneShot<Term>& from) -> Task<Result<Term>> { co_return co_await from.receive(); };
   auto outcome = co_await with_deadline(deadline, receive(answer));
-  if (Process* waiting = processes_.find(number)) {
-    processes_.exit(*waiting, Term::atom("timeout"));
+  if (!outcome && outcome.error().code == ErrorCode::timeout)
     co_return fail(ErrorCode::timeout, "{} did not answer in time; the call may still take effect", name);
-  }
   co_return outcome;
 }
 

@@ -170,7 +170,7 @@ Status remove_application(const AppOptions& options) {
 void add_deploy_options(CLI::App& deploy, AppOptions& options) {
   deploy.add_option("path", options.path, "NAME.lua, or a folder with main.lua and perhaps app.toml")->required();
   deploy.add_option("--name", options.name, "Its name (that of the file or folder)");
-  deploy.add_option("--port", options.port, "Serve its function http on this port of its node");
+  deploy.add_option("--port", options.port, "Serve its function http on this port of every node");
   deploy.add_option("--node", options.node, "Run it on this node");
   deploy.add_flag("--move-back", options.move_back, "Move it back to --node when that node returns");
   deploy.add_option("--memory-mib", options.memory_mib, "Stop it when it needs more memory (32)");

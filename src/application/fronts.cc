@@ -1,0 +1,81 @@
+#include "application/fronts.h"
+
+#include "application/effects.h"
+#include "runtime/timeout.h"
+
+namespace asterism::application {
+
+namespace {
+
+constexpr size_t front_connections_max = 64, request_body_bytes_max = 1 << 20;
+/// Of the bodies that one node has passed to an application, whose memory must hold them.
+constexpr size_t passed_bytes_max = 2 << 20;
+constexpr Duration front_request_limit = 30s;
+
+Term request_term(HttpRequest request) {
+  std::vector<std::pair<Term, Term>> query;
+  for (auto& [name, value] : request.query) query.emplace_back(Term::binary(name), Term::binary(value));
+  return named({{"method", Term::binary(asterism::to_string(request.method))},
+                {"path", Term::binary(request.path)},
+                {"query", Term::map(std::move(query))},
+                {"headers", headers_term(request.headers)},
+                {"body", Term::binary(std::move(request.body))}});
+}
+
+Result<HttpResponse> response_from(const Term& given) {
+  if (given[0].number() < 200 || given[0].number() > 599)
+    return fail(ErrorCode::invalid_argument, "a response's status is an integer from 200 to 599");
+  HttpResponse response{static_cast<int>(given[0].number()), {}, Bytes(given[2].text())};
+  TRY(response.headers, headers_from(given[1]));
+  if (response.header("Content-Type") == nullptr)
+    response.headers.emplace_back("Content-Type", "text/plain; charset=utf-8");
+  return response;
+}
+
+}  // namespace
+
+Fronts::Front::Front(Executor& executor) : expiry(executor), passed_bytes(passed_bytes_max) {}
+
+Status Fronts::keep_open(uint16_t port, const std::string& application) {
+  if (!fronts_.contains(port)) {
+    TRY(auto listener, context_.clients.listen({host_, port}));
+    Front& made = fronts_.try_emplace(port, context_.executor).first->second;
+    HttpRouter router;
+    router.set_stream("/", [this, &made](HttpExchange& exchange) { return serve(made, exchange); });
+    HttpServerOptions options;
+    options.connections_max = front_connections_max;
+    options.stream_silence_limit = front_request_limit;
+    made.server.emplace(context_.executor, std::move(listener), std::move(router), context_.log, options);
+  }
+  Front& front = fronts_.at(port);
+  front.application = application;
+  front.expiry.arm(context_.executor.now() + kept_for, [this, port] { fronts_.erase(port); });
+  return {};
+}
+
+Task<Status> Fronts::serve(Front& front, HttpExchange& exchange) {
+  auto response = co_await with_timeout(front_request_limit, answer(front, exchange));
+  if (response) co_return co_await exchange.respond(std::move(*response));
+  const Error& error = response.error();
+  co_return co_await exchange.respond(
+      HttpResponse::text(error.code == ErrorCode::invalid_argument ? 500 : 503, error.message + "\n"));
+}
+
+Task<Result<HttpResponse>> Fronts::answer(Front& front, HttpExchange& exchange) {
+  HttpRequest request = exchange.request();
+  if (!is_same_origin(request)) co_return HttpResponse::text(403, "only pages of this server may do this\n");
+  for (bool more = true; more;) {
+    CO_TRY(const Bytes piece, co_await exchange.read());
+    more = !piece.empty();
+    request.body += piece;
+    if (request.body.size() > request_body_bytes_max) co_return HttpResponse::text(413, "a body has at most 1 MiB\n");
+  }
+  const Semaphore::Permit permit = co_await front.passed_bytes.acquire(request.body.size());
+  // The process of this name is in lua/application.lua.
+  CO_TRY(const Term response,
+         co_await servers_.call(front.application + ".http", "http", Term::list({request_term(std::move(request))}),
+                                context_.executor.now() + front_request_limit));
+  co_return response_from(response);
+}
+
+}  // namespace asterism::application

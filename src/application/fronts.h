@@ -1,0 +1,39 @@
+// The HTTP ports of applications on this node. Each request becomes a call of its application, wherever that runs.
+#pragma once
+
+#include "application/process/servers.h"
+#include "gateway/service.h"
+
+namespace asterism::application {
+
+/// Used by one core. The arguments must outlive it.
+class Fronts {
+ public:
+  /// An instance announces its port to all nodes this often. They keep it open through a takeover.
+  static constexpr Duration announce_every = 1s, kept_for = 15s;
+
+  Fronts(const ServiceContext& context, Servers& servers, std::string host)
+      : context_(context), servers_(servers), host_(std::move(host)) {}
+
+  /// Serves the port for this application for the time `kept_for`. Errors: those of Network::listen.
+  Status keep_open(uint16_t port, const std::string& application);
+
+ private:
+  struct Front {
+    explicit Front(Executor& executor);
+
+    std::string application;
+    Timer expiry;
+    Semaphore passed_bytes;
+    std::optional<HttpServer> server;
+  };
+  Task<Status> serve(Front& front, HttpExchange& exchange);
+  Task<Result<HttpResponse>> answer(Front& front, HttpExchange& exchange);
+
+  const ServiceContext& context_;
+  Servers& servers_;
+  const std::string host_;
+  std::map<uint16_t, Front> fronts_;
+};
+
+}  // namespace asterism::application
