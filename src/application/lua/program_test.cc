@@ -73,8 +73,7 @@ TEST(Sandbox, StopsWhatComputesWithoutEnd) {
            "table.insert(setmetatable({}, {__len = function() return 1 << 60 end}), 1, 0)",
            "table.sort({1, 2}, function() while true do end end)",
            "for _ in ipairs(setmetatable({}, {__index = function() while true do pcall(error) end end})) do end",
-           "for _ in ipairs(setmetatable({}, {__index = function() while true do pcall(function() while true do end "
-           "end) end end})) do end",
+           "local function f() while true do pcall(f) end end for _ in ipairs(setmetatable({}, {__index = f})) do end",
        }) {
     Rig rig(body);
     EXPECT_THAT(rig.run().why, HasSubstr("compute")) << body;
@@ -108,10 +107,11 @@ TEST(Sandbox, KeepsTheMachineAndFinalizersOut) {
     assert(not pcall(require, "os") and not pcall(string.format, "%5p", {}))
     assert(not pcall(setmetatable, {}, {__gc = print}) and not pcall(setmetatable, {}, {__mode = "k"}))
     assert(not pcall(setmetatable, {}, {__call = {}}) and not pcall(string.rep, "x", 1 << 40))
-    assert(string.rep("", 1 << 60) == "")
+    assert(string.rep("", 1 << 60) == "" and getmetatable("") == "string")
     local cycle = {} cycle[1] = cycle
     assert(not pcall(process.send, process.self(), cycle) and not pcall(process.send, process.self(), print))
-    for i = 1, 200 do local garbage = ("x"):rep(1 << 20) end
+    local half = ("x"):rep(1 << 19)
+    for i = 1, 200 do local garbage = half .. half end
   )");
   EXPECT_FALSE(check_syntax("x.lua", "\x1bLua"));
   EXPECT_THAT(check_syntax("x.lua", "\nif").error().message, HasSubstr("x.lua:2"));

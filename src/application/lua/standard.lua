@@ -50,6 +50,7 @@ function setmetatable(object, metatable)
 end
 sys.tuple_metatable.__metatable, sys.term_metatable.__metatable = "tuple", "term"
 sys.map_metatable.__metatable = {}
+getmetatable("").__metatable = "string"
 
 local function metamethod(value, name)
   local metatable = getmetatable(value)
