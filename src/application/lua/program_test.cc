@@ -11,7 +11,7 @@ namespace {
 using testing::ElementsAre;
 using testing::HasSubstr;
 
-/// Runs a chunk as an application's main file, on a clock that moves only to the next timer.
+/// Runs a chunk as an application's main file, on a clock that jumps to the next timer.
 class Rig final : public ProgramHost, public Clock {
  public:
   explicit Rig(std::string body, Duration busy = 20ms) : source_(std::move(body) + "\nprint('end') return {}") {
@@ -27,7 +27,7 @@ class Rig final : public ProgramHost, public Clock {
     return *this;
   }
 
-  Instant now() const override { return time; }
+  Instant now() const override { return time = time + tick; }
   WallTime wall_now() const override { return {time.ns / 1000}; }
   Term description() const override {
     return named({{"main", Term::binary("main")},
@@ -40,7 +40,8 @@ class Rig final : public ProgramHost, public Clock {
   Result<Term> admit(const Term& address) override { return address; }
   void perform(Term, Callback<Term>) override {}
 
-  Instant time{1'000'000'000};
+  mutable Instant time{1'000'000'000};
+  Duration tick{};  // passes at each look at the clock
   Executor executor{*this};
   Processes node{executor, "n@h", 1, {}};
   std::shared_ptr<Owner> owner = std::make_shared<Owner>(std::make_shared<Account>("test"));
@@ -76,6 +77,7 @@ TEST(Sandbox, StopsWhatComputesWithoutEnd) {
            "local function f() while true do pcall(f) end end for _ in ipairs(setmetatable({}, {__index = f})) do end",
        }) {
     Rig rig(body);
+    rig.tick = 20us;
     EXPECT_THAT(rig.run().why, HasSubstr("compute")) << body;
   }
 }
