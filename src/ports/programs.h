@@ -1,7 +1,7 @@
 // Port: users' programs, each in a process of its own.
 //
-// This is no sandbox. Namespaces, cgroups and a separate user are absent: a program runs as the node's user, can read
-// the node's files and signal it, and may start any number of processes. The limits guard against mistakes only.
+// A program runs as the node's user, can read the node's files and signal it, unless it is `isolated` and the machine
+// allows that: see Programs::isolation().
 #pragma once
 
 #include <memory>
@@ -21,8 +21,8 @@ inline constexpr size_t program_options_bytes_max = 128 << 10;
 
 /// Zero means no limit.
 struct ProgramLimits {
-  /// Private writable memory of each process. Allocations beyond it fail, and the program ends in its own way: this
-  /// limit never shows in ProgramEnd.
+  /// Of all processes together where a cgroup enforces it. Otherwise the private writable memory of each process:
+  /// allocations beyond it fail, the program ends in its own way, and the limit does not show in ProgramEnd.
   uint64_t memory_bytes = 0;
   /// Of each process, rounded up to seconds. Shows in ProgramEnd only where it ended the program itself, not a child.
   Duration processor_time{0};
@@ -30,6 +30,16 @@ struct ProgramLimits {
   Duration run_time{0};
   /// Standard output and error together. The bytes up to the limit are delivered.
   uint64_t output_bytes = 0;
+  /// Processes and threads at a time, and the cores that they may keep busy. Only cgroups enforce these two.
+  uint32_t processes = 0, cores = 0;
+};
+
+/// What this machine enforces for isolated programs.
+struct Isolation {
+  /// The user nobody, a process namespace, and a mount namespace with a private /tmp.
+  bool separation = false;
+  bool memory = false, processes = false, cores = false;  // by cgroups
+  bool complete() const { return separation && memory && processes && cores; }
 };
 
 struct ProgramOptions {
@@ -37,9 +47,19 @@ struct ProgramOptions {
   std::vector<std::string> environment{};  // "NAME=value"; the node's variables are not inherited
   std::string directory = "/";             // a path of the machine, not of the Disk
   ProgramLimits limits{};
+  /// The program gets as much isolation as the machine allows, and instead of `directory` a new one, which is removed
+  /// at its end.
+  bool isolated = false;
+  /// Of an isolated program. Files to copy into its directory, where they are executable: each a path of the machine
+  /// and then the copy's name.
+  std::vector<std::string> files{};
+  /// A folder of the machine that an isolated program sees empty.
+  std::string hidden{};
+  /// An isolated program gets a network namespace without any interface.
+  bool offline = false;
 };
 
-enum class ProgramLimit : uint8_t { none, processor_time, run_time, output };
+enum class ProgramLimit : uint8_t { none, processor_time, run_time, output, memory, processes };
 enum class ProgramOutput : uint8_t { standard, error };
 
 /// Has either a code or a signal. A program that exceeded its output limit may still have exited with 0.
@@ -76,6 +96,8 @@ class Programs {
   /// Does not wait for the program: a missing file or directory is an error of wait().
   /// Errors: invalid_argument, too_large, overloaded; closed or io where the worker process failed.
   virtual Result<std::unique_ptr<Program>> start(const ProgramOptions& options) = 0;
+  /// The first call tries it out, which takes some milliseconds.
+  virtual Isolation isolation() = 0;
 };
 
 }  // namespace asterism

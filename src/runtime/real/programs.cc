@@ -3,6 +3,7 @@
 #include <sys/wait.h>
 
 #include "runtime/real/process.h"
+#include "runtime/real/worker_isolation.h"
 #include "runtime/real/worker_link.h"
 
 namespace asterism::worker_link {
@@ -68,6 +69,7 @@ class RealPrograms final : public Programs {
     return std::make_unique<RealProgram>(core_, slots_, std::move(control.writing), std::move(input.writing),
                                          std::move(output.reading), std::move(errors.reading));
   }
+  Isolation isolation() override { return machine_isolation(); }
 
  private:
   Status hand_over(const Handover::Numbers& numbers) {
@@ -104,6 +106,7 @@ class RealPrograms final : public Programs {
     (void)send_signal(*worker_, SIGCONT);  // a stopped worker would never exit
     TEMP_FAILURE_RETRY(::waitpid(worker_->pid, nullptr, 0));
     worker_.reset();
+    remove_abandoned_cgroups();
   }
 
   RealCore& core_;

@@ -12,6 +12,7 @@
 #include "runtime/one_shot.h"
 #include "runtime/real/process.h"
 #include "runtime/real/programs.h"
+#include "runtime/real/worker_isolation.h"
 #include "runtime/real/worker_link.h"
 #include "runtime/task_group.h"
 
@@ -45,11 +46,12 @@ std::vector<char*> pointers_to(const std::vector<std::string>& texts) {
 /// Not an Error, because the child may be unable to allocate under its memory limit.
 struct StartFailure {
   int number = 0;
-  bool of_directory = false;
+  enum class Step : uint8_t { start, directory, isolation } step = Step::start;
 };
 
 /// Runs in the forked child, and returns only on an error.
-StartFailure become_program(const ProgramOptions& options, std::array<int, 3> standard, int lifeline) {
+StartFailure become_program(const ProgramOptions& options, std::array<int, 3> standard, int lifeline,
+                            Enclosure* enclosure) {
   for (int signal = 1; signal < NSIG; ++signal) std::signal(signal, SIG_DFL);
   ::setsid();
   // Orphans stay below their program while it runs, and pass to the worker when it ends.
@@ -64,13 +66,18 @@ StartFailure become_program(const ProgramOptions& options, std::array<int, 3> st
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
 
   for (int number = 0; number < 3; ++number) ::dup2(standard[number], number);
-  if (::chdir(options.directory.c_str()) != 0) return {errno, true};
+  if (enclosure != nullptr) {
+    if (!enclosure->enter()) return {errno, StartFailure::Step::isolation};
+  } else if (::chdir(options.directory.c_str()) != 0) {
+    return {errno, StartFailure::Step::directory};
+  }
   auto arguments = pointers_to(options.arguments), variables = pointers_to(options.environment);
   environ = variables.data();
   lower_limit(RLIMIT_CORE, 0, 0);
   if (const rlim_t seconds = std::chrono::ceil<std::chrono::seconds>(options.limits.processor_time).count())
     lower_limit(RLIMIT_CPU, seconds, seconds + 1);  // SIGXCPU, then SIGKILL
-  if (const rlim_t bytes = options.limits.memory_bytes) lower_limit(RLIMIT_DATA, bytes, bytes);
+  if (const rlim_t bytes = options.limits.memory_bytes; bytes > 0 && !(enclosure && machine_isolation().memory))
+    lower_limit(RLIMIT_DATA, bytes, bytes);
   ::execvp(arguments[0], arguments.data());
   return {errno};
 }
@@ -110,6 +117,9 @@ class Supervision {
       end = fail(started.error());
     running_.erase(std::exchange(pid_, 0));
     kill_children_except(running_);
+    if (end && enclosure_ && end->exceeded == ProgramLimit::none && !end->succeeded())
+      end->exceeded = enclosure_->exceeded();
+    enclosure_.reset();
     if (end && end->exceeded == ProgramLimit::none && unread_bytes() > output_left())
       end->exceeded = ProgramLimit::output;
     (void)co_await send_message(control, encode_end(end));
@@ -123,18 +133,20 @@ class Supervision {
     TRY(Ends lifeline, make_pipe());
     TRY(Ends report, make_pipe());  // closed by a successful exec
     StartFailure cause;
-    const int pid = ::fork();
+    if (options_.isolated) TRY_STATUS(enclosure_.emplace(options_).prepare());
+    const int pid = enclosure_ ? enclosure_->fork() : ::fork();
     if (pid < 0) return fail(error_from_errno(errno, "fork"));
     if (pid == 0) {
       const std::array standard{input.get(), output.writing.get(), errors.writing.get()};
-      cause = become_program(options_, standard, lifeline.reading.get());
+      cause = become_program(options_, standard, lifeline.reading.get(), enclosure_ ? &*enclosure_ : nullptr);
       (void)::write(report.writing.get(), &cause, sizeof cause);
       ::_exit(127);
     }
     report.writing = Descriptor();
     if (TEMP_FAILURE_RETRY(::read(report.reading.get(), &cause, sizeof cause)) > 0) {
-      const std::string step = cause.of_directory ? "enter " + options_.directory : "start " + options_.arguments[0];
-      return fail(error_from_errno(cause.number, step));
+      const std::string steps[] = {"start " + options_.arguments[0], "enter " + options_.directory,
+                                   "isolate " + options_.arguments[0]};
+      return fail(error_from_errno(cause.number, steps[std::to_underlying(cause.step)]));
     }
     pid_ = pid;
     running_.insert(pid);
@@ -157,6 +169,7 @@ class Supervision {
     rusage usage{};
     while (::wait4(pid_, &status, WNOHANG, &usage) == 0) (void)co_await readable(process);
     lifeline_ = Descriptor();
+    if (enclosure_) status = enclosure_->program_status().value_or(status);
     if (WIFEXITED(status))
       co_return ProgramEnd{.code = WEXITSTATUS(status), .exceeded = killed_for_.value_or(ProgramLimit::none)};
     const int signal = WTERMSIG(status);
@@ -203,6 +216,7 @@ class Supervision {
   RealCore& core_;
   std::set<int>& running_;
   ProgramOptions options_;
+  std::optional<Enclosure> enclosure_;
   int pid_ = 0;  // 0 unless the program runs
   Descriptor lifeline_;
   std::optional<Endpoint> pipes_[2];  // standard output and error
@@ -254,5 +268,6 @@ asterism::Status asterism::run_program_worker() {
   core.run();
   tasks.cancel();
   worker_link::kill_children_except({});
+  worker_link::remove_abandoned_cgroups();
   return {};
 }

@@ -32,9 +32,13 @@ Result<Bytes> encode_options(const ProgramOptions& options) {
     return fail(ErrorCode::invalid_argument, "a time limit of the program is negative");
   Bytes bytes(reinterpret_cast<const char*>(&options.limits), sizeof options.limits);
   ByteWriter out(bytes);
+  if (options.files.size() % 2 != 0) return fail(ErrorCode::invalid_argument, "a file of the program has no name");
+  out.u8(options.isolated);
+  out.u8(options.offline);
+  out.sized(options.hidden);
   out.sized(options.directory);
-  bool has_zero = options.directory.contains('\0');
-  for (const auto* texts : {&options.arguments, &options.environment}) {
+  bool has_zero = options.directory.contains('\0') || options.hidden.contains('\0');
+  for (const auto* texts : {&options.arguments, &options.environment, &options.files}) {
     out.varint(texts->size());
     for (const std::string& text : *texts) {
       has_zero |= text.contains('\0');
@@ -51,8 +55,11 @@ ProgramOptions decode_options(BytesView bytes) {
   ProgramOptions options;
   ByteReader in(bytes);
   in.raw(sizeof options.limits).copy(reinterpret_cast<char*>(&options.limits), sizeof options.limits);
+  options.isolated = in.u8() != 0;
+  options.offline = in.u8() != 0;
+  options.hidden = in.sized();
   options.directory = in.sized();
-  for (auto* texts : {&options.arguments, &options.environment})
+  for (auto* texts : {&options.arguments, &options.environment, &options.files})
     for (uint64_t left = in.varint(); left > 0 && !in.failed(); --left) texts->emplace_back(in.sized());
   ASSERT(!in.failed());
   return options;
