@@ -1,6 +1,7 @@
 #include "node/services.h"
 
 #include "application/application_service.h"
+#include "computing/jobs_service.h"
 #include "datastore/descriptor.h"
 #include "filesystem/files_service.h"
 #include "ledger/ledger_service.h"
@@ -13,6 +14,7 @@ std::vector<ServiceDescriptor>& all_services() {
       datastore::describe_tables(),  // first those that others use: gateway/neighbours.h
       messaging::describe_log(),     //
       describe_files(),              //
+      computing::describe_jobs(),    //
       ledger::describe_ledgers(),    //
       application::describe_applications(),
   };

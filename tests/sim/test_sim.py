@@ -50,6 +50,9 @@ FOUND_WITHIN = {
     "take_over_early": 40,
     "save_in_background": 30,
     "keep_removed_state": 10,
+    "count_attempts_twice": 20,
+    "publish_parts_singly": 10,
+    "skip_unreadable_output": 40,
 }
 
 

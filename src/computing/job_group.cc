@@ -1,0 +1,82 @@
+#include "computing/job_group.h"
+
+#include "computing/tasks/methods.h"
+
+namespace asterism::computing {
+
+static constexpr Duration group_limit = 10s;
+
+class JobGroup::Machine final : public raft::StoredMachine {
+ public:
+  Machine(StateStore& store, ShardId group, const Defects& defects, std::function<void()> changed)
+      : StoredMachine(store, group), table(map_, defects), changed_(std::move(changed)) {
+    changed_();
+  }
+  JobTable table;
+
+ private:
+  Result<Bytes> take(const raft::Entry&, BytesView command) override {
+    proto::Change change;
+    if (!change.ParseFromArray(command.data(), static_cast<int>(command.size())))
+      return fail(ErrorCode::invalid_argument, "a change of jobs is malformed");
+    changed_();
+    TRY(const uint64_t number, table.apply(change));
+    Bytes outcome;
+    ByteWriter(outcome).varint(number);
+    return outcome;
+  }
+  Status load() override {
+    table.reload();
+    changed_();
+    return {};
+  }
+
+  std::function<void()> changed_;
+};
+
+JobGroup::JobGroup(ServiceContext& context, Answer answer, std::function<void()> changed)
+    : context_(context),
+      answer_(std::move(answer)),
+      changed_(std::move(changed)),
+      group_(
+          context.member, {.section = "jobs", .scope = "jobs/", .folder = "jobs", .level = jobs_feature_level},
+          [this](StateStore& store, ShardId id) {
+            return std::make_shared<Machine>(store, id, context_.defects, changed_);
+          },
+          [this](Bytes question) {
+            ByteReader in(question);
+            const auto kind = static_cast<Question>(in.u8());
+            return finished(answer_(*table(), kind, in.varint()));
+          }) {}
+
+JobTable* JobGroup::table() const {
+  const auto machine = group_.machine<Machine>();
+  return machine ? &machine->table : nullptr;
+}
+
+Task<Result<uint64_t>> JobGroup::change(proto::Change::Kind kind, uint64_t job, proto::Change details) {
+  details.set_format(table_format);
+  details.set_kind(kind);
+  details.set_job(job);
+  details.set_now_us(context_.clock.wall_now().us);
+  CO_TRY(const Bytes outcome,
+         co_await group_.propose(details.SerializeAsString(), context_.executor.now() + group_limit));
+  co_return ByteReader(outcome).varint();
+}
+
+Task<Result<Bytes>> JobGroup::ask(Question question, uint64_t id) {
+  Bytes bytes(1, static_cast<char>(question));
+  ByteWriter(bytes).varint(id);
+  return group_.query(std::move(bytes), context_.executor.now() + group_limit);
+}
+
+Task<Result<std::vector<proto::Job>>> JobGroup::jobs() {
+  CO_TRY(const Bytes answer, co_await ask(Question::list));
+  std::vector<proto::Job> all;
+  for (ByteReader in(answer); !in.at_end();)
+    if (!all.emplace_back().ParseFromString(Bytes(in.sized())))
+      co_return fail(ErrorCode::corrupt, "the list of jobs is malformed");
+  co_return all;
+}
+
+}  // namespace asterism::computing

@@ -1,0 +1,198 @@
+#include "computing/job_routes.h"
+
+#include <boost/json.hpp>
+
+#include "base/utf8.h"
+#include "computing/job_report.h"
+#include "computing/publisher.h"
+#include "gateway/base64.h"
+
+namespace asterism::computing {
+namespace {
+
+namespace json = boost::json;
+
+constexpr size_t request_name_bytes_max = 128, sample_lines = 1000;
+
+HttpResponse refusal(const Error& error) {
+  const int status = is_transient(error)                       ? 503
+                     : error.code == ErrorCode::not_found      ? 404
+                     : error.code == ErrorCode::unauthorized   ? 403
+                     : error.code == ErrorCode::already_exists ? 409
+                                                               : 400;
+  return HttpResponse::json(status, json::serialize(json::object{{"error", to_utf8(error.message)}}));
+}
+
+Result<std::string> short_text(const json::object& body, std::string_view name) {
+  const json::value* value = body.if_contains(name);
+  const std::string_view text = value != nullptr && value->is_string() ? std::string_view(value->get_string()) : "";
+  if (text.empty() || text.size() > request_name_bytes_max || text.contains('/') || text.contains('\0'))
+    return fail(ErrorCode::invalid_argument, "\"{}\" must be a name of 1 to {} bytes", name, request_name_bytes_max);
+  return std::string(text);
+}
+
+Status read_files(const json::value& files, std::vector<JobRequest::File>& into) {
+  const auto malformed =
+      fail(ErrorCode::invalid_argument, R"("files" must be [{{"content": base64, "executable": bool}}])");
+  if (!files.is_array()) return malformed;
+  for (const json::value& each : files.get_array()) {
+    const json::object* file = each.if_object();
+    const json::value* content = file != nullptr ? file->if_contains("content") : nullptr;
+    const json::value* executable = file != nullptr ? file->if_contains("executable") : nullptr;
+    if (!content || !content->is_string() || !executable || !executable->is_bool()) return malformed;
+    into.push_back({.content = {}, .executable = executable->get_bool()});
+    const std::string_view text = content->get_string();
+    if (!text.empty() && !from_base64(text, into.back().content, text.size())) return malformed;
+  }
+  return {};
+}
+
+bool may_see(const std::optional<Principal>& sender, const proto::Job& job) {
+  return !sender || sender->role() == job.user() || sender->rights().superuser;
+}
+
+}  // namespace
+
+std::vector<ServiceRoute> JobRoutes::routes() {
+  std::vector<ServiceRoute> all;
+  for (const Route route :
+       {Route{"/jobs/run", &JobRoutes::run, " request user arguments files ", true},
+        Route{"/jobs/retry", &JobRoutes::retry, " request id ", true},
+        Route{"/jobs/sample", &JobRoutes::sample, " request user arguments ", true},
+        Route{"/jobs/list", &JobRoutes::list, ""}, Route{"/jobs/status", &JobRoutes::status, " id "},
+        Route{"/jobs/logs", &JobRoutes::logs, " id "}, Route{"/jobs/kill", &JobRoutes::kill, " id "},
+        Route{"/jobs/output", &JobRoutes::output, " id "}})
+    all.push_back({HttpMethod::post, route.path,
+                   [this, route](HttpRequest request) { return serve(route, std::move(request)); }});
+  return all;
+}
+
+Task<HttpResponse> JobRoutes::serve(Route route, HttpRequest request) {
+  // No form of another page can send this type.
+  const std::string* type = request.header("Content-Type");
+  if (!is_same_origin(request) || type == nullptr || !type->starts_with("application/json"))
+    co_return refusal({ErrorCode::unauthorized, "only pages of this node may do this, with application/json"});
+  HttpGuard& guard = context_.http_guard;
+  auto sender = co_await (route.proven ? guard.proven_sender(request) : guard.sender(request));
+  if (!sender) co_return std::move(sender).error();
+  json::error_code malformed;
+  json::value body = json::parse(request.body, malformed);
+  if (malformed || !body.is_object()) co_return refusal({ErrorCode::invalid_argument, "the body is no JSON object"});
+  for (const auto& member : body.get_object())
+    if (const std::string_view name = member.key();
+        name.contains(' ') || !route.members.contains(fmt::format(" {} ", name)))
+      co_return refusal({ErrorCode::invalid_argument, fmt::format("\"{}\" is not understood", name)});
+  const Call call{std::move(body.get_object()), std::move(*sender)};
+  auto answer = co_await (this->*route.handler)(call);
+  co_return answer ? HttpResponse::json(200, std::move(*answer)) : refusal(answer.error());
+}
+
+Result<JobRequest> JobRoutes::read_request(const Call& call) const {
+  JobRequest request;
+  TRY(request.request, short_text(call.body, "request"));
+  if (call.sender) {
+    request.user = request.owner = call.sender->role();
+  } else {
+    TRY(request.owner, short_text(call.body, "user"));
+    if (context_.logins == nullptr) request.user = request.owner;
+  }
+  const json::value* arguments = call.body.if_contains("arguments");
+  if (!arguments || !arguments->is_array() || !std::ranges::all_of(arguments->get_array(), &json::value::is_string))
+    return fail(ErrorCode::invalid_argument, "\"arguments\" must be an array of texts");
+  for (const json::value& argument : arguments->get_array()) request.arguments.emplace_back(argument.get_string());
+  if (const json::value* files = call.body.if_contains("files")) TRY_STATUS(read_files(*files, request.files));
+  return request;
+}
+
+Task<Result<proto::Submission>> JobRoutes::own_job(const Call& call, JobGroup::Question question) {
+  const json::value* id = call.body.if_contains("id");
+  if (id == nullptr || !id->is_int64()) co_return fail(ErrorCode::invalid_argument, "\"id\" must be a number");
+  if (!group_.exists()) co_return fail(ErrorCode::not_found, "there is no job {}", id->get_int64());
+  CO_TRY(const Bytes answer, co_await group_.ask(question, static_cast<uint64_t>(id->get_int64())));
+  proto::Submission found;
+  if (!found.ParseFromString(answer)) co_return fail(ErrorCode::corrupt, "the job's record is malformed");
+  if (!may_see(call.sender, found.job()))
+    co_return fail(ErrorCode::unauthorized, "job {} belongs to another user", id->get_int64());
+  co_return found;
+}
+
+Task<Result<Bytes>> JobRoutes::start(JobRequest request) {
+  const auto permit = co_await planning_.acquire();
+  CO_TRY(const Submitted submitted, co_await submit_job(context_, group_, std::move(request)));
+  if (submitted.id == 0) co_return R"({"state":"skipped"})";
+  co_return json::serialize(json::object{
+      {"id", submitted.id}, {"warnings", json::array(submitted.warnings.begin(), submitted.warnings.end())}});
+}
+
+Task<Result<Bytes>> JobRoutes::run(const Call& call) {
+  CO_TRY(JobRequest request, read_request(call));
+  co_return co_await start(std::move(request));
+}
+
+Task<Result<Bytes>> JobRoutes::retry(const Call& call) {
+  CO_TRY(std::string name, short_text(call.body, "request"));
+  CO_TRY(const auto before, co_await own_job(call, JobGroup::Question::submission));
+  const proto::Job& job = before.job();
+  if (job.state() == proto::Job::RUNNING) co_return fail(ErrorCode::already_exists, "job {} still runs", job.id());
+  JobRequest request{std::move(name), job.user(), job.owner(), {job.arguments().begin(), job.arguments().end()}};
+  for (const Bytes& content : before.files().contents()) request.files.push_back({content});
+  co_return co_await start(std::move(request));
+}
+
+Task<Result<Bytes>> JobRoutes::sample(const Call& call) {
+  const auto permit = co_await planning_.acquire();
+  CO_TRY(JobRequest request, read_request(call));
+  CO_TRY(const auto samples, co_await sample_inputs(context_, std::move(request), sample_lines));
+  json::array inputs;
+  for (const auto& [name, lines] : samples)
+    inputs.push_back(json::object{{"name", to_utf8(name)}, {"lines", to_base64(lines)}});
+  co_return json::serialize(json::object{{"inputs", std::move(inputs)}});
+}
+
+Task<Result<Bytes>> JobRoutes::list(const Call& call) {
+  json::array summaries;
+  if (group_.exists()) {
+    CO_TRY(const auto jobs, co_await group_.jobs());
+    for (auto job = jobs.rbegin(); job != jobs.rend(); ++job)
+      if (may_see(call.sender, *job)) summaries.push_back(summary_of(*job, context_.clock.wall_now()));
+  }
+  co_return json::serialize(json::object{{"jobs", std::move(summaries)}});
+}
+
+Task<Result<Bytes>> JobRoutes::status(const Call& call) {
+  CO_TRY(const auto found, co_await own_job(call));
+  co_return co_await group_.ask(JobGroup::Question::status, found.job().id());
+}
+
+Task<Result<Bytes>> JobRoutes::logs(const Call& call) {
+  CO_TRY(const auto found, co_await own_job(call));
+  co_return co_await group_.ask(JobGroup::Question::logs, found.job().id());
+}
+
+Task<Result<Bytes>> JobRoutes::kill(const Call& call) {
+  CO_TRY(const auto found, co_await own_job(call));
+  if (found.job().state() != proto::Job::KILLED)
+    CO_TRY_STATUS(co_await group_.change(proto::Change::KILL, found.job().id()));
+  co_return co_await group_.ask(JobGroup::Question::status, found.job().id());
+}
+
+Task<Result<Bytes>> JobRoutes::output(const Call& call) {
+  CO_TRY(const auto found, co_await own_job(call));
+  const proto::Job& job = found.job();
+  if (job.state() != proto::Job::SUCCEEDED || !job.output().starts_with('/'))
+    co_return fail(ErrorCode::invalid_argument, "job {} has written no files", job.id());
+  constexpr uint32_t parts_max = 100;
+  const uint32_t parts = job.reduces() > 0 ? job.reduces() : job.maps();
+  Bytes text;
+  for (uint32_t part = 0; part < std::min(parts, parts_max) && text.size() <= preview_bytes_max; ++part) {
+    CO_TRY(const auto reader,
+           co_await context_.neighbours.files->open(job.user(), fmt::format("{}/part-{:05}", job.output(), part)));
+    CO_TRY(const Bytes more, co_await reader->read(0, preview_bytes_max + 1 - text.size()));
+    text += more;
+  }
+  const bool whole = text.size() <= preview_bytes_max && parts <= parts_max;
+  text.resize(text.rfind('\n') + 1);
+  co_return json::serialize(json::object{{"text", to_utf8(text)}, {"whole", whole}});
+}
+
+}  // namespace asterism::computing

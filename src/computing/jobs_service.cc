@@ -1,0 +1,48 @@
+#include "computing/jobs_service.h"
+
+#include "computing/coordinator.h"
+#include "computing/job_report.h"
+#include "computing/job_routes.h"
+#include "computing/records/defects.h"
+#include "computing/runner.h"
+#include "computing/workload.h"
+
+namespace asterism::computing {
+namespace {
+
+class JobsService final : public Service {
+ public:
+  explicit JobsService(ServiceContext context) : context_(std::move(context)) {}
+
+  Status listen(std::string_view, const Address&) override { return {}; }
+  void start() override { runner_.start(); }
+  void stop() override { runner_.stop(); }
+  void report(MetricsPage& page) const override { runner_.report(page); }
+  std::vector<ServiceRoute> routes() override { return routes_.routes(); }
+  Task<std::vector<std::string>> verify(Instant deadline) override { return group_.verify(deadline); }
+  std::map<std::string, std::string> scope_names() const override { return {{"jobs/", "the table of jobs"}}; }
+
+ private:
+  ServiceContext context_;
+  JobGroup group_{context_,
+                  [this](JobTable& table, JobGroup::Question question, uint64_t id) {
+                    return answer_question(context_, table, coordinator_.reports(), question, id);
+                  },
+                  [this] { coordinator_.wake(); }};
+  Coordinator coordinator_{context_, group_};
+  Runner runner_{context_, group_};
+  JobRoutes routes_{context_, group_};
+};
+
+}  // namespace
+
+ServiceDescriptor describe_jobs() {
+  return {.name = "jobs",
+          .settings = {&job_slots},
+          .data_folder = "jobs",
+          .defects = defect::of_jobs,
+          .make = make_service<JobsService>,
+          .make_workload = make_job_workload};
+}
+
+}  // namespace asterism::computing

@@ -1,0 +1,38 @@
+// The first line is a job's options; the rest is a file, a program's standard error, and frames.
+#include "computing/records/collector.h"
+#include "computing/records/lines.h"
+#include "computing/records/reducer.h"
+#include "computing/records/reporter.h"
+
+using namespace asterism;
+using namespace asterism::computing;
+
+static void reduce_frames(const Spec& spec, Bytes frames) {
+  frames.resize(check_frames(frames).value_or(0));
+  Merger merger(1);
+  merger.feed(0, std::move(frames), true);
+  const auto reducer = make_reducer(spec);
+  Bytes lines;
+  if (merger.merge([&](const Record& record) { return reducer->add(record, lines).has_value(); }) && merger.ended())
+    reducer->finish(lines);
+}
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  BytesView rest(reinterpret_cast<const char*>(data), size);
+  const auto words = split_words(take_line(rest));
+  Reporter().take(rest);
+  const auto spec = words ? parse_spec(*words, "user") : fail(words.error());
+  if (!spec) return 0;
+  (void)brace_alternatives(spec->inputs[0].name);
+  matches_wildcards(spec->inputs[0].name, spec->output.name);
+  if (!spec->mapper.empty()) (void)needed_program(spec->mapper, {{"m", {rest, true}}});
+  reduce_frames(*spec, Bytes(rest));
+  TextDecoder decoder(spec->inputs[0].name, true, spec->header);
+  decoder.feed(Bytes(rest), true);
+  const Bytes text = decoder.next().value_or("");
+  BytesView lines = text;
+  Collector collector(std::make_shared<Spec>(*spec), {.partitions = 3, .buffer_bytes = 1 << 16});
+  if (!collector.take(lines, 0)) return 0;
+  for (RunPiece& piece : collector.sorted().drain_frames(SIZE_MAX)) reduce_frames(*spec, std::move(piece.frames));
+  return 0;
+}

@@ -1,0 +1,77 @@
+// The table of jobs: the state that a consensus group replicates, and its changes.
+#pragma once
+
+#include "base/defects.h"
+#include "computing/records/job.pb.h"
+#include "computing/records/reporter.h"
+#include "computing/records/spec.h"
+#include "storage/ordered_map.h"
+
+namespace asterism::computing {
+
+inline constexpr uint32_t table_format = 1;
+/// Jobs that have not been cleaned up, and all that are remembered.
+inline constexpr size_t live_jobs_max = 32, kept_jobs_max = 200;
+/// Of one task, before its job fails.
+inline constexpr uint32_t interruptions_max = 100;
+inline constexpr std::string_view read_counter = "Map input bytes", shuffled_counter = "Map output materialized bytes";
+inline constexpr std::string_view task_counters = "Map-Reduce Framework", job_counters = "Job Counters";
+
+using CounterList = google::protobuf::RepeatedPtrField<proto::Counter>;
+void add_counters(Counters& to, const CounterList& from);
+void store_counters(const Counters& from, CounterList& to);
+
+/// "m3", "r0".
+std::string task_name(const proto::Job& job, uint32_t task);
+Result<Spec> spec_of(const proto::Job& job);
+/// The file that an attempt writes, if it is a reduce task's or the job has none.
+std::string attempt_path(const proto::Job& job, uint64_t attempt);
+
+/// A job until it is cleaned up.
+struct LiveJob {
+  proto::Job job;
+  std::vector<proto::TaskState> tasks;
+  std::vector<std::vector<uint32_t>> split_nodes;  // by map task
+  bool tasks_done() const {
+    return job.reduces() > 0 ? job.reduces_done() == job.reduces() : job.maps_done() == job.maps();
+  }
+};
+
+/// All calls can fail with corrupt or io.
+class JobTable {
+ public:
+  /// The map must outlive it.
+  JobTable(OrderedMap& map, Defects defects) : map_(map), defects_(std::move(defects)) {}
+
+  /// Returns a number: the job's id for SUBMIT, the id of the directory that counts for SEAL.
+  /// Errors: not_found, already_exists, overloaded, invalid_argument, unsupported.
+  Result<uint64_t> apply(const proto::Change& change);
+  /// The map was replaced.
+  void reload() { live_.reset(); }
+
+  /// Valid until the next change.
+  Result<const std::map<uint64_t, LiveJob>*> live();
+  Result<uint64_t> last_id() const;
+  /// Oldest first.
+  Result<std::vector<proto::Job>> jobs() const;
+  /// Errors: not_found.
+  Result<proto::Job> job(uint64_t id) const;
+  Result<proto::Files> files(uint64_t id) const;
+  Result<proto::Split> split(uint64_t id, uint32_t task) const;
+  Result<std::vector<proto::TaskState>> tasks(const proto::Job& job) const;
+  /// Of the task's latest attempt that wrote any.
+  Result<Bytes> log(uint64_t id, uint32_t task) const;
+
+ private:
+  using Changes = std::vector<OrderedMap::Change>;
+  Result<uint64_t> submit(const proto::Change& change, Changes& changes);
+  Status forget(const proto::Job& job, Changes& changes) const;
+  Result<uint64_t> change_job(LiveJob& live, const proto::Change& change, Changes& changes);
+  void record(LiveJob& live, const proto::Attempt& attempt, int64_t now_us, Changes& changes);
+
+  OrderedMap& map_;
+  Defects defects_;
+  std::optional<std::map<uint64_t, LiveJob>> live_;
+};
+
+}  // namespace asterism::computing

@@ -1,0 +1,191 @@
+#include "computing/records/reducer.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <set>
+
+#include "computing/records/lines.h"
+#include "computing/records/totals.h"
+
+namespace asterism::computing {
+namespace {
+
+class PassingReducer final : public Reducer {
+ public:
+  explicit PassingReducer(std::string separator) : separator_(std::move(separator)) {}
+  Status add(const Record& record, Bytes& lines) override {
+    lines += record.key;
+    if (!separator_.empty()) lines += separator_;
+    if (!record.value.empty()) lines += record.value;
+    lines += '\n';
+    return {};
+  }
+
+ private:
+  std::string separator_;
+};
+
+/// Writes one line for each key.
+class GroupingReducer : public Reducer {
+ public:
+  Status add(const Record& record, Bytes& lines) final {
+    const bool first = !open_ || record.key != key_;
+    if (first) {
+      finish(lines);
+      key_ = record.key;
+      open_ = true;
+    }
+    return add_value(record.value, first);
+  }
+  void finish(Bytes& lines) final {
+    if (!std::exchange(open_, false)) return;
+    write(lines);
+    lines += '\n';
+  }
+
+ protected:
+  virtual Status add_value(BytesView value, bool first) = 0;
+  virtual void write(Bytes& line) = 0;
+  Bytes key_;
+
+ private:
+  bool open_ = false;
+};
+
+class TotalReducer final : public GroupingReducer {
+ public:
+  explicit TotalReducer(const Spec& spec) : job_(spec.builtin), separator_(spec.output_separator) {}
+
+ private:
+  Status add_value(BytesView value, bool first) override {
+    total_ = (first ? 0 : total_) + read_total(value);
+    return {};
+  }
+  void write(Bytes& line) override {
+    line += key_;
+    if (job_ == Builtin::distinct) return;
+    line += separator_;
+    if (job_ == Builtin::sum) return append_decimal(line, total_);
+    line += fmt::format_int(static_cast<uint64_t>(total_)).c_str();
+  }
+
+  Builtin job_;
+  std::string separator_;
+  Total total_ = 0;
+};
+
+/// As Java's Double.toString.
+std::string java_double(double number) {
+  if (!std::isfinite(number)) return std::isnan(number) ? "NaN" : number > 0 ? "Infinity" : "-Infinity";
+  const bool plain = number == 0 || (std::abs(number) >= 1e-3 && std::abs(number) < 1e7);
+  char buffer[40];
+  const auto format = plain ? std::chars_format::fixed : std::chars_format::scientific;
+  const BytesView text(buffer, std::to_chars(buffer, std::end(buffer), number, format).ptr);
+  std::string digits(text.substr(0, text.find('e')));
+  int exponent = 0;
+  if (!plain) std::from_chars(&text[digits.size() + (text[digits.size() + 1] == '+' ? 2 : 1)], text.end(), exponent);
+  if (!digits.contains('.')) digits += ".0";
+  return plain ? digits : fmt::format("{}E{}", digits, exponent);
+}
+
+/// Hadoop's package aggregate: the key "LongValueSum:word" sums the values of "word".
+class AggregateReducer final : public GroupingReducer {
+ public:
+  explicit AggregateReducer(std::string separator) : separator_(std::move(separator)) {}
+
+ private:
+  enum Function : uint8_t { long_sum, long_max, long_min, double_sum, string_max, string_min, unique_count };
+  static constexpr BytesView names[] = {"LongValueSum:",   "LongValueMax:",   "LongValueMin:",  "DoubleValueSum:",
+                                        "StringValueMax:", "StringValueMin:", "UniqValueCount:"};
+
+  template <class Number>
+  Result<Number> parse(BytesView value) const {
+    Number number{};
+    const auto [end, error] = std::from_chars(value.begin(), value.end(), number);
+    if (error == std::errc() && end == value.end()) return number;
+    return fail(ErrorCode::invalid_argument, "the value {} of the key {} is no number", excerpt(value), excerpt(key_));
+  }
+
+  Status add_value(BytesView value, bool first) override {
+    if (first) {
+      const auto* name = std::ranges::find_if(names, [&](BytesView each) { return key_.starts_with(each); });
+      if (name == std::end(names))
+        return fail(ErrorCode::invalid_argument,
+                    "-reducer aggregate needs keys such as LongValueSum:word, and does not know {}", excerpt(key_));
+      function_ = static_cast<Function>(name - names);
+      values_.clear();
+      values_bytes_ = 0;
+    }
+    if (function_ <= long_min) {
+      TRY(const int64_t number, parse<int64_t>(value));
+      if (first || (function_ == long_max && number > long_) || (function_ == long_min && number < long_))
+        long_ = number;
+      else if (function_ == long_sum)
+        long_ = static_cast<int64_t>(static_cast<uint64_t>(long_) + static_cast<uint64_t>(number));
+    } else if (function_ == double_sum) {
+      TRY(const double number, parse<double>(value));
+      double_ = (first ? 0 : double_) + number;
+    } else if (function_ == unique_count) {
+      constexpr size_t node_bytes = 64;
+      if (values_.emplace(value).second) values_bytes_ += value.size() + node_bytes;
+      if (values_bytes_ > group_bytes_max)
+        return fail(ErrorCode::too_large, "the values of {} take more than {} bytes", excerpt(key_), group_bytes_max);
+    } else if (first || (function_ == string_max ? value > text_ : value < text_)) {
+      text_ = value;
+    }
+    return {};
+  }
+
+  void write(Bytes& line) override {
+    line.append(key_, names[function_].size()).append(separator_);
+    if (function_ == unique_count) long_ = static_cast<int64_t>(values_.size());
+    if (function_ == double_sum) text_ = java_double(double_);
+    line += function_ <= long_min || function_ == unique_count ? std::to_string(long_) : text_;
+  }
+
+  std::string separator_;
+  Function function_ = long_sum;
+  int64_t long_ = 0;
+  double double_ = 0;
+  Bytes text_;
+  std::set<Bytes> values_;
+  size_t values_bytes_ = 0;
+};
+
+/// The order of a record is its key and then its input, so the lines of the first input come first.
+class JoinReducer final : public Reducer {
+ public:
+  explicit JoinReducer(char separator) : separator_(separator) {}
+  Status add(const Record& record, Bytes& lines) override {
+    if (const BytesView key = record.order.substr(0, record.order.size() - 1); key != key_) {
+      key_ = key;
+      left_.clear();
+    }
+    const size_t before = lines.size();
+    const bool is_left = record.order.ends_with('\0');
+    if (is_left) left_.append(record.value).push_back('\n');
+    for (BytesView left = left_; !is_left && !left.empty() && lines.size() - before <= 2 * group_bytes_max;)
+      lines.append(take_line(left)).append(1, separator_).append(record.value).push_back('\n');
+    if (left_.size() <= group_bytes_max && lines.size() - before <= 2 * group_bytes_max) return {};
+    return fail(ErrorCode::too_large, "the first input has too many lines with the key of {}: name the smaller first",
+                excerpt(record.value));
+  }
+
+ private:
+  char separator_;
+  Bytes key_, left_;
+};
+
+}  // namespace
+
+std::unique_ptr<Reducer> make_reducer(const Spec& spec) {
+  if (spec.aggregate) return std::make_unique<AggregateReducer>(spec.output_separator);
+  if (spec.builtin == Builtin::none)
+    return std::make_unique<PassingReducer>(spec.reducer.empty() ? spec.output_separator : spec.reduce_input_separator);
+  if (spec.builtin == Builtin::sort) return std::make_unique<PassingReducer>("");
+  if (spec.builtin == Builtin::join) return std::make_unique<JoinReducer>(spec.separator);
+  return std::make_unique<TotalReducer>(spec);
+}
+
+}  // namespace asterism::computing

@@ -1,0 +1,25 @@
+// The reduce side: sorted records become lines, for a program or as the result of a built-in job.
+#pragma once
+
+#include <memory>
+
+#include "computing/records/runs.h"
+#include "computing/records/spec.h"
+
+namespace asterism::computing {
+
+/// What a reducer keeps of one key: the first input's lines of a join, or the values of UniqValueCount.
+inline constexpr size_t group_bytes_max = 8 << 20;
+
+class Reducer {
+ public:
+  virtual ~Reducer() = default;
+  /// Errors: invalid_argument, too_large.
+  virtual Status add(const Record& record, Bytes& lines) = 0;
+  /// After the last record.
+  virtual void finish(Bytes& /*lines*/) {}
+};
+
+std::unique_ptr<Reducer> make_reducer(const Spec& spec);
+
+}  // namespace asterism::computing

@@ -1,0 +1,61 @@
+// Runs one attempt of a map or reduce task.
+#pragma once
+
+#include "computing/records/collector.h"
+#include "computing/records/job.pb.h"
+#include "computing/tasks/shuffle.h"
+#include "computing/tasks/stream.h"
+#include "computing/tasks/work_folder.h"
+#include "gateway/neighbours.h"
+
+namespace asterism::computing {
+
+/// The folder that programs must not see: the node's, or that of all nodes where `asterism up` made it.
+std::string hidden_folder(const ServiceContext& context);
+/// Errors: unsupported if this node has no programs, or has logins and cannot isolate programs.
+Status check_programs_allowed(const ServiceContext& context);
+
+class AttemptRun {
+ public:
+  /// `memory_bytes`: for sorting and merging.
+  AttemptRun(ServiceContext& context, WorkFolder& folder, proto::Assignment assignment, size_t memory_bytes);
+
+  Task<void> run();
+  proto::Attempt report() const;
+  const proto::Job& job() const { return assignment_.job(); }
+  bool ended() const { return report_.outcome() != proto::Attempt::RUNNING; }
+
+ private:
+  using CollectorPtr = std::shared_ptr<Collector>;
+  bool is_map() const { return report_.task() < job().maps(); }
+  std::string shipped_path(size_t file) const;
+  Task<Status> execute();
+  Task<Status> through(const Command& command, std::string role, Source source, Sink sink);
+  std::vector<std::string> task_environment() const;
+  void count(std::string_view name, uint64_t amount);
+
+  Task<Status> map();
+  Task<Status> map_pieces(int from, int to);
+  Task<Status> take_map_output(Bytes lines);
+  Task<Status> collect(CollectorPtr collector, Bytes lines);
+  Task<Status> spill(CollectorPtr collector);
+  Task<Status> reduce();
+  Task<Status> write_part(Bytes lines, const KeySplit* split);
+
+  ServiceContext& context_;
+  WorkFolder& folder_;
+  const proto::Assignment assignment_;
+  size_t memory_bytes_;
+  const Instant started_ = context_.executor.now();
+  proto::Attempt report_ = assignment_.attempt();
+  std::shared_ptr<const Spec> spec_;
+  Reporter reporter_;
+  Counters counters_;
+  const proto::Piece* piece_ = nullptr;  // that is being read
+  std::optional<LineFilter> filter_;
+  CollectorPtr collector_, combined_;
+  std::optional<ShuffleWriter> shuffle_;
+  std::unique_ptr<FileAccess::Writer> part_;
+};
+
+}  // namespace asterism::computing

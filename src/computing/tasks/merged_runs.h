@@ -1,0 +1,38 @@
+// The input of a reduce task: runs from the nodes' disks, merged within a bounded amount of memory.
+#pragma once
+
+#include "computing/records/reducer.h"
+#include "computing/tasks/shuffle.h"
+
+namespace asterism::computing {
+
+class MergedRuns {
+ public:
+  /// Without a reducer, next() gives frames.
+  MergedRuns(ServiceContext& context, ShuffleReader& reader, std::vector<Run> runs, size_t memory_bytes,
+             std::unique_ptr<Reducer> reducer);
+
+  /// Merges groups of runs into longer ones on this node's disk, until all can be merged at once.
+  static Task<Result<std::vector<Run>>> narrow(ServiceContext& context, ShuffleReader& reader, ShuffleWriter& writer,
+                                               std::vector<Run> runs, size_t memory_bytes);
+
+  /// None at the end. Errors: those of the reducer and of ShuffleReader::read.
+  Task<Result<Bytes>> next();
+  double progress() const;
+  uint64_t records() const { return records_; }
+
+ private:
+  struct State;
+  Task<void> fetch(size_t run, Result<Bytes>& into);
+
+  ServiceContext& context_;
+  ShuffleReader& reader_;
+  std::vector<Run> runs_;
+  std::vector<uint64_t> fetched_;
+  uint64_t fetch_bytes_, records_ = 0, total_bytes_ = 0, fetched_bytes_ = 0;
+  std::shared_ptr<State> state_;  // used by computations
+  Semaphore fetches_{16};
+  bool ended_ = false;
+};
+
+}  // namespace asterism::computing

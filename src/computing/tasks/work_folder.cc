@@ -1,0 +1,89 @@
+#include "computing/tasks/work_folder.h"
+
+#include <charconv>
+
+#include "computing/records/runs.h"
+#include "computing/tasks/methods.h"
+#include "runtime/io.h"
+
+namespace asterism::computing {
+
+static constexpr size_t open_files_max = 256;
+/// A write leaves this much of the disk to the other services, or this many times its own size if that is less.
+static constexpr uint64_t spared_bytes = 256 << 20, spared_factor = 1024;
+
+static uint64_t job_of_file(std::string_view name) {
+  uint64_t job = 0;
+  std::from_chars(name.begin(), name.end(), job);
+  return job;
+}
+
+WorkFolder::WorkFolder(ServiceContext& context, std::function<void()> added)
+    : context_(context), added_(std::move(added)) {
+  context.member.rpc.handle(method::push, [this](RpcRequest request) { return serve_push(std::move(request)); });
+  context.member.rpc.handle(method::fetch, [this](RpcRequest request) { return serve_fetch(std::move(request)); });
+}
+
+std::string WorkFolder::path_of(uint64_t job, uint64_t attempt) {
+  return fmt::format("{}/{}-{:016x}", folder, job, attempt);
+}
+
+Task<Status> WorkFolder::append_to(std::string path, uint64_t offset, Bytes bytes) {
+  Disk& disk = context_.disk;
+  CO_TRY(const uint64_t free, co_await free_space(disk));
+  if (free < std::min(spared_bytes, spared_factor * bytes.size()))
+    co_return fail(ErrorCode::no_space, "the disk of {} is almost full",
+                   context_.member.cluster.name_of(context_.self));
+  if (offset == 0) CO_TRY_STATUS(co_await make_directory(disk, std::string(folder)));
+  CO_TRY(const auto file, co_await open(disk, path, offset == 0 ? OpenMode::create : OpenMode::append));
+  if (offset == 0) added_();
+  if (file->size() != offset) co_return fail(ErrorCode::corrupt, "{} has lost bytes", path);
+  co_return co_await append(*file, std::move(bytes));
+}
+
+Task<Result<Bytes>> WorkFolder::serve_push(RpcRequest request) {
+  ByteReader in(request.payload);
+  const uint64_t job = in.varint(), attempt = in.varint(), offset = in.varint();
+  if (in.failed()) co_return fail(ErrorCode::invalid_argument, "malformed map output");
+  request.payload.erase(0, request.payload.size() - in.remaining());
+  CO_TRY_STATUS(co_await append_to(path_of(job, attempt), offset, std::move(request.payload)));
+  reading_.erase(path_of(job, attempt));
+  co_return Bytes();
+}
+
+Task<Result<Bytes>> WorkFolder::serve_fetch(RpcRequest request) {
+  ByteReader in(request.payload);
+  const uint64_t job = in.varint(), attempt = in.varint(), offset = in.varint(), size = in.varint();
+  if (in.failed() || size > frame_bytes_max) co_return fail(ErrorCode::invalid_argument, "malformed request");
+  const std::string path = path_of(job, attempt);
+  std::shared_ptr<File> file = reading_.contains(path) ? reading_[path] : nullptr;
+  if (!file) {
+    CO_TRY(file, co_await open(context_.disk, path, OpenMode::read));
+    if (reading_.size() >= open_files_max) reading_.erase(reading_.begin());
+    reading_[path] = file;
+  }
+  co_return co_await read_at(*file, offset, size);
+}
+
+Task<Result<std::set<uint64_t>>> WorkFolder::jobs() {
+  const auto entries = co_await list(context_.disk, std::string(folder));
+  std::set<uint64_t> found;
+  if (!entries && entries.error().code == ErrorCode::not_found) co_return found;
+  CO_TRY_STATUS(entries);
+  for (const DirectoryEntry& entry : *entries) found.insert(job_of_file(entry.name));
+  found.erase(0);
+  co_return found;
+}
+
+Task<Status> WorkFolder::remove_jobs(std::set<uint64_t> ended) {
+  CO_TRY(const auto entries, co_await list(context_.disk, std::string(folder)));
+  for (const DirectoryEntry& entry : entries) {
+    if (!ended.contains(job_of_file(entry.name))) continue;
+    const std::string path = fmt::format("{}/{}", folder, entry.name);
+    CO_TRY_STATUS(co_await remove(context_.disk, path));
+    reading_.erase(path);
+  }
+  co_return Status();
+}
+
+}  // namespace asterism::computing
