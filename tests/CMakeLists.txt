@@ -29,6 +29,13 @@ python_test(files.clients 120 files cluster tests/filesystem/test_files.py)
 python_test(files.faults 150 files cluster tests/filesystem/test_file_faults.py)
 python_test(files.webhdfs 120 files cluster tests/filesystem/test_webhdfs.py)
 python_test(files.members 120 files cluster tests/filesystem/test_file_members.py)
+python_test(jobs.clients 300 jobs cluster tests/jobs/test_jobs.py)
+python_test(jobs.faults 300 jobs cluster tests/jobs/test_job_faults.py)
+# Runs where ASTERISM_HADOOP_STREAMING is a command that runs Hadoop Streaming on local files.
+add_test(NAME extra.beside_hadoop CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/jobs/test_beside_hadoop.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(extra.beside_hadoop PROPERTIES TIMEOUT 900 LABELS extra SKIP_REGULAR_EXPRESSION "[0-9] skipped")
 python_test(ledger.bitcoin 90 ledger cluster tests/ledger/test_bitcoin.py
             tests/ledger/test_bitcoin_zmq.py tests/ledger/test_mining.py)
 python_test(applications 300 applications cluster tests/applications)
@@ -87,6 +94,11 @@ add_test(NAME long.memory CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_memory.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.memory PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
+add_test(NAME long.large_sort CONFIGURATIONS long
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_large_sort.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(long.large_sort PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.million_files CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_million_files.py

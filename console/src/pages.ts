@@ -2,6 +2,7 @@
 import {ApplicationsPage} from "./applications";
 import {ChainsPage} from "./chains";
 import {FilesPage} from "./files";
+import {JobsPage} from "./jobs";
 import {LogPage} from "./log";
 import type {Keyspace} from "./model";
 import {Tables} from "./tables";
@@ -29,6 +30,7 @@ export function makePages(complain: (text: string | undefined) => void): PageEnt
     {name: "tables", label: "Tables", page: new Tables(), mainClass: "tables-page"},
     {name: "log", label: "Log", page: new LogPage(complain)},
     {name: "files", label: "Files", page: new FilesPage(complain)},
+    {name: "jobs", label: "Jobs", page: new JobsPage(complain)},
     {name: "chains", label: "Chains", page: new ChainsPage(complain)},
     {name: "applications", label: "Applications", page: new ApplicationsPage(complain)},
   ];

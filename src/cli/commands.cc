@@ -5,6 +5,7 @@
 #include "cli/app/commands.h"
 #include "cli/cluster/commands.h"
 #include "cli/fs/commands.h"
+#include "cli/job/commands.h"
 #include "cli/ledger/commands.h"
 #include "cli/log/commands.h"
 #include "cli/output.h"
@@ -32,6 +33,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
   add_cluster_commands(app, chosen);
   add_tables_commands(app, chosen);
   add_files_commands(app, chosen);
+  add_job_commands(app, chosen);
   add_ledger_commands(app, chosen);
   add_log_commands(app, chosen);
   add_app_commands(app, chosen);

@@ -21,6 +21,7 @@ PURE = [
     r"messaging/kafka/fetch_sessions\.(h|cc)",
     r"datastore/(type|value|ordered|literal\w*|number|duration|calendar|row|mutation|schema)\.(h|cc)",
     r"filesystem/(names(_records|_quota|_removed)?|piece_places)\.(h|cc)",
+    r"computing/records/\w+\.(h|cc)",
     r"ledger/(evm/|bitcoin/(?!node|service|publisher)|"
     r"ethereum/(?!replicated_chain|served_chain|server|source_chain|subscriptions|test_ledger))?"
     r"(?!ledger_service|workload|peer_connections|peer_node|test_peer_network)[a-z_0-9]+\.(h|cc)",
@@ -314,6 +315,7 @@ SERVICE_NAMES = {
             r"messaging|kafka|topic|log_commands|cli/log/|LogPage"),
     "files": (r"src/(filesystem|cli/fs|cli/mount)/|console/src/files\.",
               r"filesystem/|hdfs|trash|describe_files|files_commands|cli/fs/|FilesPage"),
+    "jobs": (r"src/(computing|cli/job)/|console/src/jobs\.", r"computing|job_commands|cli/job/|JobsPage"),
     "ledgers": (r"src/(ledger|cli/ledger)/|console/src/(bitcoin|ethereum|chain\w+)\.", r"ledger|ethereum|bitcoin|ChainsPage"),
     "applications": (r"src/(application|cli/app)/|console/src/applications\.",
                      r"application/\w+\.h|application::|erlang|app_commands|cli/app/|ApplicationsPage"),
@@ -329,6 +331,9 @@ def count_service_names(tree):
         for service, (own, words) in SERVICE_NAMES.items():
             # Ethereum's events and ZMQ have topics of their own.
             if re.match(own, name) or (service == "log" and re.match(SERVICE_NAMES["ledgers"][0], name)):
+                continue
+            # Jobs read and write topics and hdfs:// paths, through gateway/neighbours.h.
+            if service in ("log", "files") and re.match(SERVICE_NAMES["jobs"][0], name):
                 continue
             if lines := len(list(filter(re.compile(words, re.I).search, code))):
                 found[f"{service} {name}"] = lines

@@ -1,0 +1,302 @@
+// asterism job run | try | chain | list | status | logs | chart | kill | retry
+#include <CLI/CLI.hpp>
+#include <boost/json.hpp>
+#include <filesystem>
+
+#include "cli/ask_nodes.h"
+#include "cli/job/commands.h"
+#include "cli/job/job_client.h"
+#include "cli/job/job_text.h"
+#include "cli/output.h"
+#include "cli/progress_bar.h"
+#include "cli/run_task.h"
+#include "computing/records/lines.h"
+#include "computing/tasks/trial.h"
+#include "gateway/base64.h"
+#include "runtime/real/files.h"
+#include "runtime/real/programs.h"
+#include "runtime/real/secret.h"
+
+namespace asterism {
+namespace {
+
+namespace json = boost::json;
+
+/// In base64 and with the options they fit into a request of 1 MiB.
+constexpr size_t shipped_bytes_max = 600 << 10;
+/// A job outlasts a cluster's restart, and so does the command that waits for it.
+constexpr Duration waiting_patience = 10min;
+
+constexpr const char* run_help =
+    R"(Options of Hadoop Streaming; a whole line "hadoop jar …streaming.jar …" is taken too:
+  -input PATH          Files or directories, with * ? [a-c] {a,b}; table:KEYSPACE.TABLE; topic:NAME
+  -output PATH         A new directory; table:KEYSPACE.TABLE(COLUMN,…); topic:NAME
+  -mapper COMMAND  -combiner COMMAND  -reducer COMMAND|aggregate
+  -file FILE  -files FILE,FILE  -cmdenv NAME=VALUE  -D NAME=VALUE
+  -numReduceTasks N  -partitioner CLASS  -inputformat CLASS
+  -header              Leave out the first line of each file
+  -update              Skip the job if its inputs are unchanged, and else replace its output
+
+Built-in jobs, named first:
+  wordcount  distinct  grep PATTERN  sort [-order -k2,2nr]
+  count [-key N]  sum [-key N] [-value N]  join [-key N]     with [-separator ,]
+
+Examples:
+  asterism job run wordcount -input /books -output /words
+  asterism job run -input /books -output /counts -files map.py,reduce.py -mapper map.py -reducer reduce.py)";
+
+struct JobOptions {
+  std::string data = default_data_folder;
+  std::string user = environment("HADOOP_USER_NAME").value_or(environment("USER").value_or("root"));
+  bool json = false, background = false, chart = false;
+  int64_t id = 0;
+  std::string chain;
+  std::vector<std::string> arguments;
+};
+
+void print_lines(const std::vector<std::string>& lines) {
+  for (const std::string& line : lines) print_line(line);
+}
+
+void print_notes(const std::vector<std::string>& lines) {
+  for (const std::string& line : lines) (void)write_descriptor(2, line + "\n");
+}
+
+class JobCommand {
+ public:
+  JobCommand(RealCore& core, JobClient client, const JobOptions& options)
+      : core_(core), client_(std::move(client)), options_(options) {}
+
+  Task<Status> run() {
+    CO_TRY(json::object request, request_for(options_.arguments));
+    co_return co_await start("run", std::move(request));
+  }
+
+  Task<Status> retry() { return start("retry", {{"id", options_.id}, {"request", to_hex(secret_bytes(16))}}); }
+
+  Task<Status> chain() {
+    CO_TRY(const auto steps, read_chain());
+    for (const auto& [name, request] : steps) {
+      step_ = name;
+      if (!options_.json) print_line(bold(printable(name)));
+      CO_TRY_STATUS(co_await start("run", request));
+    }
+    co_return Status();
+  }
+
+  Task<Status> trial() {
+    std::vector<std::string> arguments = options_.arguments;
+    arguments.insert(arguments.end(), {"-output", "unused"});
+    CO_TRY(json::object request, request_for(arguments));
+    CO_TRY(computing::Spec spec, computing::parse_spec(arguments, options_.user));
+    for (computing::ShippedFile& file : spec.files) {
+      CO_TRY(file.path, absolute_path(file.path));
+    }
+    request.erase("files");
+    CO_TRY(const json::object answer, co_await client_.call("sample", std::move(request)));
+    std::vector<std::pair<std::string, Bytes>> samples;
+    for (const json::value& input : array_member(answer, "inputs")) {
+      const std::string_view lines = input.at("lines").as_string();
+      from_base64(lines, samples.emplace_back(text_member(input.as_object(), "name"), "").second, lines.size());
+    }
+    const auto programs = make_programs(core_);
+    computing::Reporter reporter;
+    const auto output = co_await computing::try_job(*programs, std::move(spec), std::move(samples), reporter);
+    print_notes(printable_lines(reporter.log(), ""));
+    for (const auto& [key, value] : reporter.counters)
+      print_notes({printable(fmt::format("{}: {}={}", key.first, key.second, value))});
+    if (!output) co_return fail(output.error().code, "{}", printable(output.error().message));
+    if (!is_terminal(1)) co_return write_descriptor(1, *output);
+    print_lines(printable_lines(*output, ""));
+    co_return Status();
+  }
+
+  Task<Status> list() {
+    CO_TRY(const json::object answer, co_await client_.call("list", {}));
+    print_lines(options_.json ? std::vector{json::serialize(answer)} : job_list_lines(array_member(answer, "jobs")));
+    co_return Status();
+  }
+
+  Task<Status> status() { return show("status", job_status_lines); }
+  Task<Status> logs() { return show("logs", job_log_lines); }
+  Task<Status> kill() { return show("kill", job_status_lines); }
+  Task<Status> chart() { return draw_chart(options_.id); }
+
+ private:
+  Task<Status> show(std::string route, std::vector<std::string> (*describe)(const json::object&)) {
+    CO_TRY(const json::object answer, co_await client_.call(route, {{"id", options_.id}}));
+    print_lines(options_.json ? std::vector{json::serialize(answer)} : describe(answer));
+    co_return Status();
+  }
+
+  Task<Status> draw_chart(int64_t id) {
+    CO_TRY(const json::object answer, co_await client_.call("output", {{"id", id}}));
+    CO_TRY(const auto lines, chart_lines(answer.at("text").as_string()));
+    print_lines(options_.json ? std::vector{json::serialize(answer)} : lines);
+    co_return Status();
+  }
+
+  Result<json::object> request_for(const std::vector<std::string>& arguments) const {
+    const auto spec = computing::parse_spec(arguments, options_.user);
+    if (!spec) return fail(spec.error().code, "{}", printable(spec.error().message));
+    json::array files;
+    std::vector<Bytes> contents(spec->files.size());
+    std::map<std::string, computing::ShippedContent> shipped;
+    for (size_t bytes = 0; const computing::ShippedFile& file : spec->files) {
+      auto content = read_file(file.path, shipped_bytes_max - bytes);
+      if (!content && content.error().code == ErrorCode::too_large)
+        return fail(ErrorCode::too_large, "the files of a job have at most {} together", size_text(shipped_bytes_max));
+      TRY_STATUS(content);
+      const Bytes& kept = contents[files.size()] = std::move(*content);
+      bytes += kept.size();
+      std::error_code unknown;
+      const auto rights = std::filesystem::status(file.path, unknown).permissions();
+      const bool executable = (rights & std::filesystem::perms::owner_exec) != std::filesystem::perms::none;
+      shipped[file.name] = {contents[files.size()], executable};
+      files.push_back(json::object{{"content", to_base64(kept)}, {"executable", executable}});
+    }
+    for (const computing::Command* command : {&spec->mapper, &spec->combiner, &spec->reducer})
+      if (!command->empty()) TRY_STATUS(computing::needed_program(*command, shipped));
+    return json::object{{"request", to_hex(secret_bytes(16))},
+                        {"user", options_.user},
+                        {"arguments", json::array(arguments.begin(), arguments.end())},
+                        {"files", std::move(files)}};
+  }
+
+  /// All steps are checked before the first one starts.
+  Result<std::vector<std::pair<std::string, json::object>>> read_chain() const {
+    TRY(Bytes content, read_file(options_.chain));
+    computing::TextDecoder decoder("", true, false);
+    decoder.feed(std::move(content), true);
+    TRY(const Bytes text, decoder.next());
+    std::vector<std::pair<std::string, std::string>> written;
+    for (BytesView rest = text; !rest.empty();) {
+      const BytesView line = computing::take_line(rest);
+      const size_t first = line.find_first_not_of(" \t"), colon = line.find(':');
+      if (first == BytesView::npos || line[first] == '#') continue;
+      if (first > 0 && !written.empty())
+        written.back().second += line;
+      else if (colon != BytesView::npos && !line.substr(0, colon).contains(' '))
+        written.emplace_back(line.substr(0, colon), line.substr(colon + 1));
+      else
+        return fail(ErrorCode::invalid_argument, "a step is NAME: OPTIONS, not {}",
+                    printable(computing::excerpt(line)));
+    }
+    if (written.empty()) return fail(ErrorCode::invalid_argument, "{} has no steps", options_.chain);
+    std::vector<std::pair<std::string, json::object>> steps;
+    for (const auto& [name, line] : written) {
+      auto words = computing::split_words(line);
+      if (words) words->insert(words->end(), {"-update", "-Dmapreduce.job.name=" + name});
+      auto request = words ? request_for(*words) : fail(words.error());
+      if (!request)
+        return fail(request.error().code, "step {}: {}", printable(name), printable(request.error().message));
+      steps.emplace_back(name, std::move(*request));
+    }
+    return steps;
+  }
+
+  void print_outcome(json::object status, const std::string& words) const {
+    if (!step_.empty()) status["step"] = step_;
+    print_line(options_.json ? json::serialize(status) : words);
+  }
+
+  Task<Status> start(std::string route, json::object request) {
+    CO_TRY(const json::object started, co_await client_.call(route, std::move(request)));
+    const int64_t id = integer_member(started, "id");
+    for (const json::value& warning : array_member(started, "warnings"))
+      if (warned_.emplace(warning.as_string()).second) print_error(printable(warning.as_string()));
+    if (id == 0 || options_.background) {
+      print_outcome(started, id == 0 ? "Skipped: its inputs are unchanged." : fmt::format("Job {} runs.", id));
+      co_return Status();
+    }
+    CO_TRY(const json::object ended, co_await wait_for(id));
+    const std::string state = text_member(ended, "state");
+    if (state == "succeeded") {
+      if (!options_.json && !options_.chart && step_.empty()) print_notes(job_counter_lines(ended));
+      print_outcome(ended, fmt::format("Job {} wrote {} in {:.1f} s.", id, text_member(ended, "output"),
+                                       static_cast<double>(integer_member(ended, "milliseconds")) / 1000));
+      co_return options_.chart ? co_await draw_chart(id) : Status();
+    }
+    if (options_.json) print_outcome(ended, "");
+    print_notes(printable_lines(ended.at("error_log").as_string(), "  "));
+    if (state == "killed") co_return fail(ErrorCode::closed, "job {} was killed", id);
+    co_return fail(ErrorCode::internal, "job {} failed: {}", id, text_member(ended, "error"));
+  }
+
+  Task<Result<json::object>> wait_for(int64_t id) {
+    ProgressBar bar(!options_.json);
+    for (Duration pause = 20ms;; pause = std::min(pause + 10ms, show_every)) {
+      CO_TRY(json::object status, co_await client_.call("status", {{"id", id}}, waiting_patience));
+      if (text_member(status, "phase") == "ended") co_return status;
+      bar.show(status.at("progress").to_number<double>(), fmt::format("job {}: {}", id, job_progress_words(status)));
+      co_await sleep_for(pause);
+    }
+  }
+
+  RealCore& core_;
+  JobClient client_;
+  const JobOptions& options_;
+  std::string step_;
+  std::set<std::string> warned_;
+};
+
+/// The job's own options have one dash and may be anything, so the command's are picked from among them.
+Status take_command_options(const std::vector<std::string>& words, JobOptions& options) {
+  for (size_t i = 0; i < words.size(); ++i) {
+    const std::string& word = words[i];
+    const std::string name = word.substr(0, word.find('='));
+    if (word == "--json" || word == "--background" || word == "--chart") {
+      (word == "--json" ? options.json : word == "--chart" ? options.chart : options.background) = true;
+    } else if (name != "--data" && name != "--user") {
+      options.arguments.push_back(word);
+    } else if (name == word && ++i == words.size()) {
+      return fail(ErrorCode::invalid_argument, "{} needs a value", name);
+    } else {
+      (name == "--data" ? options.data : options.user) = name == word ? words[i] : word.substr(name.size() + 1);
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+void add_job_commands(CLI::App& app, Chosen& chosen) {
+  CLI::App& job = *app.add_subcommand("job", "Run MapReduce jobs: Hadoop Streaming programs and built-in ones");
+  job.require_subcommand(1);
+  job.footer("Example:\n  asterism job run wordcount -input /books -output /words");
+  const auto options = std::make_shared<JobOptions>();
+  const auto add = [&](const char* name, const char* help, Task<Status> (JobCommand::*action)()) -> CLI::App& {
+    CLI::App& command = *job.add_subcommand(name, help);
+    add_data_option(command, options->data);
+    if (action != &JobCommand::trial) command.add_flag("--json", options->json, "Print JSON");
+    when_chosen(command, chosen, [options, action, &command]() -> Status {
+      TRY_STATUS(take_command_options(command.remaining(), *options));
+      RealCore core;
+      TRY(JobClient client, JobClient::open(core, options->data));
+      JobCommand running(core, std::move(client), *options);
+      return *run_task(core, (running.*action)());
+    });
+    return command;
+  };
+  CLI::App& run = add("run", "Start a job and wait for its end", &JobCommand::run);
+  run.add_flag("--chart", options->chart, "Draw the output as bars");
+  CLI::App& trial = add("try", "Run a job's programs here on the first 1,000 lines of its inputs", &JobCommand::trial);
+  CLI::App& chain =
+      add("chain", "Run the jobs of a file in turn, and skip those that are up to date", &JobCommand::chain);
+  chain.add_option("file", options->chain, "Steps of the form NAME: OPTIONS")->required();
+  // -h would be found in -header.
+  for (CLI::App* command : {&run, &trial})
+    command->prefix_command()->footer(run_help)->set_help_flag("--help", "Print this help message and exit");
+  for (CLI::App* command : {&run, &trial, &chain})
+    command->add_option("--user", options->user, "In whose name")->capture_default_str();
+  add("list", "List the latest jobs", &JobCommand::list);
+  CLI::App& retry = add("retry", "Start a job again, with its options and files", &JobCommand::retry);
+  for (CLI::App* command : {&run, &retry}) command->add_flag("--background", options->background, "Do not wait");
+  for (CLI::App* command : {&retry, &add("status", "Show a job's progress, tasks and counters", &JobCommand::status),
+                            &add("logs", "Show what a job's programs wrote to standard error", &JobCommand::logs),
+                            &add("chart", "Draw a job's output as bars", &JobCommand::chart),
+                            &add("kill", "Stop a job", &JobCommand::kill)})
+    command->add_option("job", options->id, "The job's number")->required();
+}
+
+}  // namespace asterism

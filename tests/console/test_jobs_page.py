@@ -1,0 +1,23 @@
+"""The console's page of jobs."""
+
+from cluster import command, wait_until
+
+
+def test_a_result_is_a_chart_and_a_job_is_killed(page, cluster, tmp_path):
+    (tmp_path / "words").write_text("<b>day</b> night night\n")
+    data = "--data", cluster.data
+    assert command("fs", "put", tmp_path / "words", "/words", *data).returncode == 0
+    assert command("job", "run", "wordcount", "-input", "/words", "-output", "/counts", *data).returncode == 0
+    assert command("job", "run", "-input", "/words", "-output", "/never", "-mapper", "sh -c 'echo \"<i>hm\" >&2; sleep 60'",
+                   "--background", *data).returncode == 0
+    page.open(cluster.nodes[0]["address"], cluster.nodes[0]["http"], "/#jobs")
+    wait_until(lambda: len(page.find(".job-list a")) == 2, 20, "the list")
+    page.find(".job-list a")[1].click()
+    wait_until(lambda: page.texts(".chart td") == ["<b>day</b>", "", "1", "night", "", "2"], 20, "the chart")
+
+    page.open(cluster.nodes[1]["address"], cluster.nodes[1]["http"], "/#jobs/2")
+    wait_until(lambda: "<i>hm" in page.text(".jobs pre") and "running" in page.text(".tasks"), 20, "the task's error output")
+    next(button for button in page.find(".jobs button") if button.text == "Kill").click()
+    next(button for button in page.find("dialog button") if button.text == "Kill").click()
+    wait_until(lambda: "killed" in page.text(".jobs .facts"), 20, "the job's end")
+    assert page.complaints() == []
