@@ -1,4 +1,4 @@
 # The folders in the order in which they may include one another: each only those above it.
-foreach(folder base ports runtime storage raft cluster gateway datastore messaging filesystem computing application ledger node cli)
+foreach(folder base ports runtime storage raft cluster overlay gateway datastore messaging filesystem computing swarm application ledger node cli)
   add_subdirectory(${folder})
 endforeach()

@@ -5,6 +5,7 @@ import {FilesPage} from "./files";
 import {JobsPage} from "./jobs";
 import {LogPage} from "./log";
 import type {Keyspace} from "./model";
+import {SwarmsPage} from "./swarms";
 import {Tables} from "./tables";
 
 export interface Page {
@@ -33,5 +34,6 @@ export function makePages(complain: (text: string | undefined) => void): PageEnt
     {name: "jobs", label: "Jobs", page: new JobsPage(complain)},
     {name: "chains", label: "Chains", page: new ChainsPage(complain)},
     {name: "applications", label: "Applications", page: new ApplicationsPage(complain)},
+    {name: "swarms", label: "Swarms", page: new SwarmsPage(complain)},
   ];
 }

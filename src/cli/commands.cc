@@ -10,6 +10,7 @@
 #include "cli/log/commands.h"
 #include "cli/output.h"
 #include "cli/tables/commands.h"
+#include "cli/torrent/commands.h"
 
 namespace asterism {
 
@@ -37,6 +38,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
   add_ledger_commands(app, chosen);
   add_log_commands(app, chosen);
   add_app_commands(app, chosen);
+  add_torrent_commands(app, chosen);
   add_test(app, chosen);
   add_sim(app, chosen);
   add_version(app, chosen);

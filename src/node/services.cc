@@ -6,6 +6,7 @@
 #include "filesystem/files_service.h"
 #include "ledger/ledger_service.h"
 #include "messaging/log_service.h"
+#include "swarm/swarm_service.h"
 
 namespace asterism {
 
@@ -16,6 +17,7 @@ std::vector<ServiceDescriptor>& all_services() {
       describe_files(),              //
       computing::describe_jobs(),    //
       ledger::describe_ledgers(),    //
+      swarm::describe_swarms(),      //
       application::describe_applications(),
   };
   return services;

@@ -6,9 +6,9 @@ import re
 import subprocess
 
 # Each folder includes only those before it.
-ORDER = ["base", "ports", "runtime", "storage", "raft", "cluster", "gateway",
-         "datastore", "messaging", "filesystem", "computing", "application", "ledger", "node", "cli"]
-SERVICES = {"datastore", "messaging", "filesystem", "computing", "application", "ledger"}
+ORDER = ["base", "ports", "runtime", "storage", "raft", "cluster", "overlay", "gateway",
+         "datastore", "messaging", "filesystem", "computing", "application", "swarm", "ledger", "node", "cli"]
+SERVICES = {"datastore", "messaging", "filesystem", "computing", "application", "swarm", "ledger"}
 
 # Step machines and codecs: neither they nor anything they include may include a header of the runtime. Beside these,
 # whatever a fuzzer includes is a codec.
@@ -27,6 +27,8 @@ PURE = [
     r"(?!ledger_service|workload|peer_connections|peer_node|test_peer_network)[a-z_0-9]+\.(h|cc)",
     r"application/(registry|release|process/mailbox|erlang/(term|term_json|external|signal|handshake))\.(h|cc)",
     r"ledger/ethereum/mining/(?!node)[a-z_0-9]+\.(h|cc)",
+    r"overlay/[a-z_0-9]+\.(h|cc)",
+    r"swarm/(wire/[a-z_0-9]+|peer/(policy|peer_table|tokens|metadata_fetch))\.(h|cc)",
 ]
 
 LINES_MAX = 1500

@@ -20,7 +20,7 @@ OTHER_PORT_OFFSET = PORT_OFFSET + 500
 FIRST_EPHEMERAL_PORT = 32768
 
 
-def wait_until(condition, seconds, what):
+def wait_until(condition, seconds, what, every=0.02):
     """Returns the first true value of the condition."""
     end = time.monotonic() + seconds
     while True:
@@ -28,7 +28,7 @@ def wait_until(condition, seconds, what):
         if value:
             return value
         assert time.monotonic() < end, f"waited {seconds} s for {what}"
-        time.sleep(0.02)
+        time.sleep(every)
 
 
 def is_alive(pid):

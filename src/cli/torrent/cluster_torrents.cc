@@ -1,0 +1,230 @@
+#include "cli/torrent/cluster_torrents.h"
+
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+
+#include "cli/ask_nodes.h"
+#include "cli/look_until.h"
+#include "cli/output.h"
+#include "gateway/base64.h"
+#include "runtime/real/secret.h"
+
+namespace asterism {
+
+namespace {
+
+namespace json = boost::json;
+
+constexpr Duration swarms_call_limit = 30s, for_ever = 24h * 365;
+constexpr size_t sent_metainfo_bytes_max = 700 << 10, member_key_bytes = 16;
+
+/// Asks one node for as long as it answers, then the next.
+class SwarmsClient {
+ public:
+  static Result<SwarmsClient> open(const TorrentArguments& arguments) {
+    TRY(auto nodes, nodes_of_cluster(arguments.data));
+    return SwarmsClient(std::move(nodes), arguments.user);
+  }
+
+  Result<json::object> ask(const std::string& name, json::object body) {
+    body["user"] = user_;
+    const HttpCall call{.method = HttpMethod::post,
+                        .target = "/swarms/" + name,
+                        .headers = {{"Content-Type", "application/json"}},
+                        .body = json::serialize(body),
+                        .limit = swarms_call_limit,
+                        .response_bytes_max = 64 << 20};
+    Error last{ErrorCode::unavailable, "no node answers: start the cluster with asterism up"};
+    for (size_t tried = 0; tried < nodes_.size(); ++tried, present_ = (present_ + 1) % nodes_.size()) {
+      const auto response = call_node(nodes_[present_], call);
+      if (!response) continue;
+      if (response->status == 404) {
+        last = {ErrorCode::unsupported,
+                "the nodes serve no swarms: start them with asterism up --services swarms,files"};
+        continue;
+      }
+      json::error_code malformed;
+      json::value answer = json::parse(response->body, malformed);
+      if (!answer.is_object())
+        return fail(ErrorCode::io, "the node answered {}: {}", response->status,
+                    printable(response->body.substr(0, 200)));
+      if (response->status == 200) return std::move(answer.get_object());
+      const bool missing = text_member(answer.get_object(), "code") == to_string(ErrorCode::not_found);
+      return fail(missing                   ? ErrorCode::not_found
+                  : response->status == 503 ? ErrorCode::unavailable
+                                            : ErrorCode::invalid_argument,
+                  "{}", text_member(answer.get_object(), "error"));
+    }
+    return fail(last);
+  }
+
+ private:
+  SwarmsClient(std::vector<NodeConfig> nodes, std::string user) : nodes_(std::move(nodes)), user_(std::move(user)) {}
+
+  std::vector<NodeConfig> nodes_;
+  std::string user_;
+  size_t present_ = 0;
+};
+
+json::array json_texts(const std::vector<std::string>& texts) { return json::array(texts.begin(), texts.end()); }
+
+Status announce_described(const TorrentArguments& arguments, const json::object& described) {
+  Bytes file;
+  if (!from_base64(text_member(described, "metainfo"), file, 2 * swarm::Metainfo::bytes_max))
+    return fail(ErrorCode::corrupt, "the node's answer has no torrent");
+  TRY(const swarm::Metainfo metainfo, swarm::parse_metainfo(file, true));
+  return announce_torrent(arguments, metainfo);
+}
+
+std::string path_of_torrent(const json::object& torrent) {
+  const std::string folder = text_member(torrent, "folder");
+  return (folder == "/" ? "" : folder) + "/" + text_member(torrent, "name");
+}
+
+void print_torrent_row(const json::object& torrent) {
+  const int64_t bytes = integer_member(torrent, "bytes");
+  print_line(fmt::format(
+      "{:8}  {:8}  {:>4}%  {:>10}  {:>5}  {:>12}  {:>12}  {}", text_member(torrent, "hash").substr(0, 8),
+      text_member(torrent, "state"), bytes > 0 ? integer_member(torrent, "done") * 100 / bytes : 0, byte_words(bytes),
+      integer_member(torrent, "connections"), byte_words(integer_member(torrent, "upload_rate")) + "/s",
+      byte_words(integer_member(torrent, "download_rate")) + "/s", path_of_torrent(torrent)));
+  if (const std::string problem = text_member(torrent, "problem"); !problem.empty())
+    print_line("          " + coloured(problem, Colour::red));
+  for (const json::value& each : array_member(torrent, "peers")) {
+    const json::object& peer = each.as_object();
+    print_line(fmt::format("          {} - {} ({}, {}): {} pieces", text_member(peer, "node"),
+                           text_member(peer, "address"), text_member(peer, "client"), text_member(peer, "transport"),
+                           integer_member(peer, "pieces")));
+  }
+}
+
+}  // namespace
+
+Status make_cluster_torrent(const TorrentArguments& arguments, bool seeds) {
+  TRY(SwarmsClient client, SwarmsClient::open(arguments));
+  const swarm::MakeOptions& make = arguments.make;
+  json::object body{{"path", arguments.subject},
+                    {"format", make.format},
+                    {"piece_bytes", make.piece_bytes},
+                    {"private", make.is_private},
+                    {"web_seeds", json_texts(make.web_seeds)},
+                    {"seed", seeds},
+                    {"upload_rate", arguments.upload_rate}};
+  if (arguments.no_tracker || !make.trackers.empty()) body["trackers"] = json_texts(make.trackers);
+  TRY(const json::object begun, client.ask("make", std::move(body)));
+  ProgressBar bar(!arguments.json);
+  return look_until(for_ever,
+                    [&]() -> std::optional<Status> {
+                      const auto state = client.ask("making", begun);
+                      if (state && !state->contains("magnet")) {
+                        show_hashing(bar, {static_cast<uint64_t>(integer_member(*state, "hashed")),
+                                           static_cast<uint64_t>(integer_member(*state, "bytes"))});
+                        return std::nullopt;
+                      }
+                      bar.clear();
+                      return state ? announce_described(arguments, *state) : fail(state.error());
+                    })
+      .value_or(fail(ErrorCode::timeout, "the torrent was not made"));
+}
+
+Status get_cluster_torrent(const TorrentArguments& arguments, const swarm::Magnet& link,
+                           const swarm::Metainfo* metainfo) {
+  TRY(SwarmsClient client, SwarmsClient::open(arguments));
+  json::object body{{"into", arguments.into},
+                    {"only", json_texts(arguments.only)},
+                    {"magnet", link.to_string()},
+                    {"upload_rate", arguments.upload_rate},
+                    {"download_rate", arguments.download_rate}};
+  // A larger file does not fit into a request: the nodes fetch it from peers.
+  if (const Bytes file = metainfo != nullptr ? metainfo->encode() : ""; file.size() <= sent_metainfo_bytes_max) {
+    if (!file.empty()) body["metainfo"] = to_base64(file);
+  } else if (metainfo->is_private) {
+    return fail(ErrorCode::too_large, "the cluster takes private .torrent files of up to 700 KiB");
+  }
+  TRY(const json::object added, client.ask("get", std::move(body)));
+  const std::string hash = text_member(added, "hash");
+  if (arguments.detach) {
+    print_line(arguments.json ? json::serialize(added) : hash);
+    return {};
+  }
+  ProgressBar bar(!arguments.json);
+  return look_until(for_ever,
+                    [&]() -> std::optional<Status> {
+                      const auto listed = client.ask("list", {{"torrent", hash}});
+                      if (!listed && listed.error().code != ErrorCode::unavailable) return fail(listed.error());
+                      if (!listed) bar.show(-1, listed.error().message);
+                      if (!listed || array_member(*listed, "torrents").empty()) return std::nullopt;
+                      const json::object& torrent = array_member(*listed, "torrents")[0].as_object();
+                      const std::string state = text_member(torrent, "state");
+                      if (state == "failed") return fail(ErrorCode::io, "{}", text_member(torrent, "problem"));
+                      show_fetch_progress(bar, torrent);
+                      if (state != "seeding") return std::nullopt;
+                      bar.clear();
+                      print_fetched(arguments, hash, path_of_torrent(torrent), integer_member(torrent, "bytes"));
+                      return Status();
+                    })
+      .value_or(fail(ErrorCode::timeout, "the fetch has not ended"));
+}
+
+Status list_torrents(const TorrentArguments& arguments) {
+  TRY(SwarmsClient client, SwarmsClient::open(arguments));
+  json::object body;
+  if (!arguments.subject.empty()) body["torrent"] = arguments.subject;
+  TRY(const json::object listed, client.ask("list", std::move(body)));
+  if (arguments.json) {
+    print_line(json::serialize(listed));
+  } else if (array_member(listed, "torrents").empty()) {
+    print_line(as_typed("The cluster has no torrents: asterism torrent seed PATH makes one."));
+  } else {
+    print_line(bold("hash      state      done        size  peers            up          down  path"));
+    for (const json::value& torrent : array_member(listed, "torrents")) print_torrent_row(torrent.as_object());
+  }
+  return {};
+}
+
+Status show_torrent(const TorrentArguments& arguments) {
+  TRY(SwarmsClient client, SwarmsClient::open(arguments));
+  json::object body{{"torrent", arguments.subject}};
+  if (!arguments.member.empty()) body["member"] = arguments.member;
+  TRY(const json::object described, client.ask("show", std::move(body)));
+  TRY_STATUS(announce_described(arguments, described));
+  for (const json::value& file : array_member(described, "files"))
+    if (!arguments.json)
+      print_line(fmt::format("{:>10}  {}", byte_words(integer_member(file.as_object(), "bytes")),
+                             text_member(file.as_object(), "path")));
+  return {};
+}
+
+Status stop_torrent(const TorrentArguments& arguments) {
+  TRY(SwarmsClient client, SwarmsClient::open(arguments));
+  TRY(const json::object stopped, client.ask("stop", {{"torrent", arguments.subject}}));
+  print_line(arguments.json ? json::serialize(stopped) : text_member(stopped, "hash") + " is stopped; its files stay");
+  return {};
+}
+
+Status change_tracker(const TorrentArguments& arguments, const std::string& action) {
+  TRY(SwarmsClient client, SwarmsClient::open(arguments));
+  json::object body;
+  if (!action.empty()) body[action] = arguments.subject;
+  if (action == "add") body["key"] = to_hex(secret_bytes(member_key_bytes));
+  TRY(const json::object state, client.ask("members", std::move(body)));
+  if (arguments.json) {
+    print_line(json::serialize(state));
+    return {};
+  }
+  for (const json::value& each : array_member(state, "members")) {
+    const json::object& member = each.as_object();
+    const int64_t sent = integer_member(member, "uploaded"), received = integer_member(member, "downloaded");
+    if (action == "add" && text_member(member, "name") == arguments.subject)
+      for (const json::value& url : array_member(member, "announce")) print_line(printable(url.as_string()));
+    if (action.empty())
+      print_line(fmt::format(
+          "{}: {} up, {} down, ratio {}", text_member(member, "name"), byte_words(sent), byte_words(received),
+          received > 0 ? fmt::format("{:.2f}", static_cast<double>(sent) / static_cast<double>(received)) : "-"));
+  }
+  for (const json::value& hash : array_member(state, "allowed"))
+    if (action.empty()) print_line("allowed: " + printable(hash.as_string()));
+  return {};
+}
+
+}  // namespace asterism

@@ -1,0 +1,164 @@
+#include "cli/torrent/local_peer.h"
+
+#include "cli/node_tls.h"
+#include "cli/output.h"
+#include "cli/run_task.h"
+#include "cli/torrent/local_store.h"
+#include "runtime/real/files.h"
+#include "runtime/real/named_network.h"
+#include "runtime/real/process.h"
+#include "swarm/peer/session.h"
+#include "swarm/wire/endpoint.h"
+
+namespace asterism {
+
+namespace {
+
+constexpr int free_port_tries = 50;
+constexpr uint16_t first_free_port = 49'152;
+
+/// Where the nodes in the folder serve the port; none without a cluster.
+std::vector<Address> cluster_addresses(const std::string& data, std::string_view port) {
+  std::vector<Address> all;
+  for (const NodeConfig& node : read_cluster(data).value_or(std::vector<NodeConfig>()))
+    if (const Address address = node.service_address(port); address.port != 0) all.push_back(address);
+  return all;
+}
+
+class LocalPeer {
+ public:
+  explicit LocalPeer(const TorrentArguments& arguments) : arguments_(arguments), bar_(!arguments.json) {
+    core_.on_signals({SIGINT, SIGTERM}, [this](int) { interrupted_ = true; });
+  }
+
+  Result<swarm::Made> make(swarm::Store& store) {
+    swarm::MakeProgress progress;
+    TaskGroup showing(core_.executor());
+    showing.spawn(show_hashing_of(progress));
+    auto made = run_task(core_, swarm::make_torrent(store, core_.compute(), arguments_.make, progress), &interrupted_);
+    bar_.clear();
+    return made ? std::move(*made) : fail(ErrorCode::closed, "interrupted");
+  }
+
+  Status open() {
+    TRY(tls_, outside_tls(core_, *network_));
+    raise_descriptor_limit();
+    session_.emplace(
+        swarm::PeerPorts{core_.executor(), core_.random(), *network_, core_.datagrams(), core_.compute(), tls_.get()});
+    TRY(const Address address, listen());
+    auto seeds = swarm::parse_addresses(arguments_.dht_bootstrap);
+    if (!seeds) return fail(ErrorCode::invalid_argument, "--dht-bootstrap {}", seeds.error().message);
+    if (seeds->empty()) *seeds = cluster_addresses(arguments_.data, "dht");
+    if (seeds->empty()) return {};
+    // A peer on loopback asks a DHT beyond it, but is not announced there and answers no queries.
+    const bool hidden = swarm::is_loopback_host(address.host) && !swarm::is_loopback_host(seeds->front().host);
+    const std::string any = seeds->front().host.contains(':') ? "::" : "0.0.0.0";
+    return session_->join_dht({hidden ? any : address.host, 0},
+                              {.seeds = [all = *seeds] { return all; }, .read_only = hidden});
+  }
+
+  /// `completed` is called once, when the torrent seeds.
+  Status run(swarm::TorrentOptions options, bool seeds,
+             const std::function<Status(const swarm::TorrentStatus&)>& completed) {
+    options.upload_rate = arguments_.upload_rate;
+    swarm::Torrent& torrent = session_->add(std::move(options));
+    TaskGroup showing(core_.executor());
+    showing.spawn(show_progress_of(torrent));
+    Status done = run_task(core_, torrent.completion(), &interrupted_)
+                      .value_or(fail(ErrorCode::closed, "interrupted: the same command goes on from here"));
+    bar_.clear();
+    if (done) done = completed(torrent.status());
+    if (done && seeds) done = run_task(core_, torrent.failure(), &interrupted_).value_or(Status());
+    showing.cancel();
+    bar_.clear();
+    run_task(core_, leave());
+    return done;
+  }
+
+ private:
+  Result<Address> listen() {
+    auto address = swarm::parse_host_and_port(arguments_.listen.empty() ? "127.0.0.1:0" : arguments_.listen);
+    if (!address) return fail(ErrorCode::invalid_argument, "--listen takes an address and a port, as in 0.0.0.0:6890");
+    Status listening;
+    for (int tries = address->port == 0 ? free_port_tries : 1, chosen = address->port; tries > 0; --tries) {
+      if (chosen == 0) address->port = static_cast<uint16_t>(core_.random().between(first_free_port, UINT16_MAX));
+      listening = session_->listen(*address);
+      if (listening) return *address;
+    }
+    return fail(listening.error());
+  }
+  Task<bool> leave() {
+    co_await session_->leave();
+    co_return true;
+  }
+  Task<void> show_hashing_of(const swarm::MakeProgress& progress) {
+    while (bar_.shown()) {
+      co_await sleep_for(show_every);
+      show_hashing(bar_, progress);
+    }
+  }
+  Task<void> show_progress_of(swarm::Torrent& torrent) {
+    while (bar_.shown()) {
+      co_await sleep_for(show_every);
+      const swarm::TorrentStatus now = torrent.status();
+      if (torrent.is_complete())
+        bar_.show(1, fmt::format("seeding: {} sent, {}/s, {} peers; Ctrl-C ends it", byte_words(now.uploaded.bytes),
+                                 byte_words(now.uploaded.per_second), now.peers.size()));
+      else
+        show_fetch_progress(bar_, {{"state", now.state},
+                                   {"bytes", static_cast<int64_t>(now.bytes)},
+                                   {"done", static_cast<int64_t>(now.done)},
+                                   {"download_rate", static_cast<int64_t>(now.downloaded.per_second)},
+                                   {"connections", static_cast<int64_t>(now.peers.size())},
+                                   {"problem", now.problem}});
+    }
+  }
+
+  const TorrentArguments& arguments_;
+  ProgressBar bar_;
+  bool interrupted_ = false;
+  RealCore core_;
+  const std::unique_ptr<Network> network_ = make_named_network(core_);
+  std::unique_ptr<Network> tls_;
+  std::optional<swarm::Session> session_;
+};
+
+}  // namespace
+
+Status make_local_torrent(TorrentArguments arguments, bool seeds) {
+  TRY(std::string path, absolute_path(arguments.subject));
+  while (path.size() > 1 && path.ends_with('/')) path.pop_back();
+  arguments.make.name = path.substr(path.rfind('/') + 1);
+  if (arguments.make.trackers.empty() && !arguments.no_tracker)
+    for (const Address& node : cluster_addresses(arguments.data, "tracker"))
+      arguments.make.trackers.push_back(fmt::format("http://{}/announce", node.to_string()));
+  const auto store = std::make_shared<LocalStore>(path.substr(0, path.rfind('/')));
+  LocalPeer peer(arguments);
+  if (seeds) TRY_STATUS(peer.open());
+  TRY(swarm::Made made, peer.make(*store));
+  if (!seeds) return announce_torrent(arguments, made.metainfo);
+  const auto metainfo = std::make_shared<const swarm::Metainfo>(std::move(made.metainfo));
+  return peer.run({.link = metainfo->link, .metainfo = metainfo, .store = store, .complete = true}, true,
+                  [&](const swarm::TorrentStatus&) { return announce_torrent(arguments, *metainfo); });
+}
+
+Status get_local_torrent(const TorrentArguments& arguments, swarm::Magnet link,
+                         std::shared_ptr<const swarm::Metainfo> metainfo) {
+  const std::string folder = arguments.folder.empty() ? "." : arguments.folder, hash = to_hex(link.id());
+  if (link.trackers.empty() && link.peers.empty() && link.web_seeds.empty() && arguments.dht_bootstrap.empty() &&
+      arguments.listen.empty() && !arguments.keep_seeding && cluster_addresses(arguments.data, "dht").empty())
+    return fail(ErrorCode::invalid_argument, "the torrent names no tracker: add --dht-bootstrap or --peer");
+  LocalPeer peer(arguments);
+  TRY_STATUS(peer.open());
+  return peer.run({.link = std::move(link),
+                   .metainfo = std::move(metainfo),
+                   .store = std::make_shared<LocalStore>(folder),
+                   .only = arguments.only,
+                   .download_rate = arguments.download_rate},
+                  arguments.keep_seeding, [&](const swarm::TorrentStatus& status) {
+                    print_fetched(arguments, hash, folder + "/" + status.name, status.bytes);
+                    return Status();
+                  });
+}
+
+}  // namespace asterism

@@ -1,0 +1,60 @@
+#include "cli/torrent/local_store.h"
+
+#include "runtime/real/files.h"
+#include "runtime/real/system_file.h"
+
+namespace asterism {
+
+static std::string folder_of_file(const std::string& path) { return path.substr(0, path.rfind('/') + 1); }
+
+uint64_t LocalStore::identity(const std::string& path, bool is_new) {
+  uint64_t& known = identities_[path];
+  if (known == 0 || is_new) known = ++last_identity_;
+  return known;
+}
+
+Task<Result<swarm::Store::Info>> LocalStore::find(std::string path) {
+  if (list_entries(place(path))) co_return Info{.directory = true};
+  CO_TRY(const Descriptor file, open_file(place(path), OpenMode::read));
+  CO_TRY(const uint64_t bytes, size_of_file(file.get(), path));
+  co_return Info{.bytes = bytes, .identity = identity(path, false)};
+}
+
+Task<Result<swarm::Store::Entries>> LocalStore::list(std::string path) {
+  CO_TRY(const auto entries, list_entries(place(path)));
+  Entries all;
+  for (const DirectoryEntry& entry : entries) all.emplace_back(entry.name, Info{entry.directory, entry.size});
+  co_return all;
+}
+
+Task<Result<swarm::Store::Read>> LocalStore::read(std::string path, uint64_t offset, size_t size) {
+  CO_TRY(const Descriptor file, open_file(place(path), OpenMode::read));
+  CO_TRY(Bytes bytes, read_file_at(file.get(), offset, size, path));
+  co_return Read{std::move(bytes)};
+}
+
+Task<Result<uint64_t>> LocalStore::write(std::string path, uint64_t offset, Bytes bytes) {
+  auto file = open_file(place(path), OpenMode::append);
+  const bool is_new = !file && file.error().code == ErrorCode::not_found;
+  if (is_new) {
+    CO_TRY_STATUS(make_folder(folder_of_file(place(path))));
+    file = open_file(place(path), OpenMode::create);
+  }
+  if (!file) co_return fail(file.error());
+  const uint64_t written = identity(path, is_new);
+  std::vector<Bytes> pieces;
+  pieces.push_back(std::move(bytes));
+  CO_TRY_STATUS(write_where_told(file->get(), path));
+  CO_TRY_STATUS(write_all_at(file->get(), offset, pieces, path));
+  co_return written;
+}
+
+Task<Status> LocalStore::publish(std::string from, std::string to) {
+  if (file_exists(place(to))) co_return fail(ErrorCode::already_exists, "{} has appeared during the fetch", to);
+  CO_TRY(const Descriptor file, open_file(place(from), OpenMode::read));
+  CO_TRY_STATUS(sync_data(file.get(), from));
+  CO_TRY_STATUS(rename_file(place(from), place(to)));
+  co_return sync_folder(folder_of_file(place(to)));
+}
+
+}  // namespace asterism

@@ -1,0 +1,29 @@
+// The options of all subcommands of `asterism torrent`, and the output that they share.
+#pragma once
+
+#include <boost/json/object.hpp>
+
+#include "cli/cluster_folder.h"
+#include "cli/progress_bar.h"
+#include "swarm/peer/maker.h"
+
+namespace asterism {
+
+struct TorrentArguments {
+  std::string data = default_data_folder;
+  std::string subject;  // a path, a link, a torrent or a member
+  std::string output, into, folder, member, listen, dht_bootstrap, user;
+  swarm::MakeOptions make;
+  std::vector<std::string> only, peers;
+  uint64_t upload_rate = 0, download_rate = 0;
+  bool json = false, local = false, no_tracker = false, keep_seeding = false, detach = false;
+};
+
+/// Writes the .torrent file if one is wanted, and prints the link. Errors: already_exists, io.
+Status announce_torrent(const TorrentArguments& arguments, const swarm::Metainfo& metainfo);
+/// `torrent` has the members of an entry of `asterism torrent list --json`.
+void show_fetch_progress(ProgressBar& bar, const boost::json::object& torrent);
+void show_hashing(ProgressBar& bar, swarm::MakeProgress progress);
+void print_fetched(const TorrentArguments& arguments, const std::string& hash, const std::string& path, uint64_t bytes);
+
+}  // namespace asterism

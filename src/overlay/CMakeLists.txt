@@ -1,0 +1,1 @@
+asterism_folder(overlay DEPENDS runtime)

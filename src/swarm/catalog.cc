@@ -1,0 +1,108 @@
+#include "swarm/catalog.h"
+
+#include "base/hash.h"
+#include "swarm/peer/tracker_client.h"
+#include "swarm/wire/digest.h"
+#include "swarm/wire/endpoint.h"
+#include "swarm/wire/magnet.h"
+
+namespace asterism::swarm {
+
+constexpr size_t own_trackers_max = 5;
+
+Catalog::Catalog(ServiceContext& context)
+    : context_(context),
+      group_(
+          context.member,
+          {.section = "swarms", .scope = catalog_scope, .folder = swarms_folder, .level = swarms_feature_level},
+          [](StateStore& store, ShardId id) { return std::make_shared<CatalogMachine>(store, id); },
+          [this](Bytes question) { return finished(group_.machine<CatalogMachine>()->answer(question)); }) {}
+
+Task<Status> Catalog::refresh(Instant deadline) {
+  if (!group_.id()) co_return Status();
+  const auto known = known_ ? std::optional(view_.revision) : std::nullopt;
+  CO_TRY(const Bytes answer, co_await group_.query(CatalogMachine::ask_view(known), deadline));
+  if (answer.empty()) co_return Status();
+  CO_TRY(CatalogView latest, CatalogMachine::read_view(answer));
+  if (known_ && latest.revision <= view_.revision) co_return Status();
+  view_ = std::move(latest);
+  known_ = true;
+  swarms_.clear();
+  members_.clear();
+  for (const auto& [id, entry] : view_.torrents)
+    for (const Bytes& swarm : parse_magnet(entry.link).value_or(Magnet()).swarms()) swarms_[swarm] = &entry;
+  for (const TrackerMember& member : view_.members) members_[sha1(member.key)] = member.name;
+  co_return Status();
+}
+
+Task<Result<CatalogView>> Catalog::read(Instant deadline) {
+  if (!group_.id()) co_return CatalogView();
+  CO_TRY(const Bytes answer, co_await group_.query(CatalogMachine::ask_view({}), deadline));
+  co_return CatalogMachine::read_view(answer);
+}
+
+Task<Result<StoredTorrent>> Catalog::read_torrent(Bytes id, Instant deadline) {
+  CO_TRY(const Bytes answer, co_await group_.query(CatalogMachine::ask_torrent(id), deadline));
+  co_return CatalogMachine::read_torrent(answer);
+}
+
+const CatalogEntry* Catalog::torrent_of(BytesView swarm) const {
+  const auto found = swarms_.find(swarm);
+  return found == swarms_.end() ? nullptr : found->second;
+}
+
+const std::string* Catalog::member_with(std::string_view key) const {
+  const auto found = members_.find(sha1(key));
+  return found == members_.end() ? nullptr : &found->second;
+}
+
+std::vector<const NodeInfo*> Catalog::nodes_with(const std::string& port, bool up) const {
+  std::vector<const NodeInfo*> all;
+  for (const auto& [id, node] : context_.member.cluster.nodes())
+    if (node.port(port) != 0 && (!up || context_.member.liveness.up(id))) all.push_back(&node);
+  return all;
+}
+
+std::vector<const NodeInfo*> Catalog::nodes_of(const CatalogEntry& entry) const {
+  std::vector<const NodeInfo*> all = nodes_with("torrent", true);
+  if (entry.complete || all.empty()) return all;
+  return {std::ranges::max(all, {}, [&](const NodeInfo* node) { return xxh3(entry.id, node->id.value); })};
+}
+
+std::vector<Bytes> Catalog::endpoints_of(BytesView swarm) const {
+  std::vector<Bytes> all;
+  if (const CatalogEntry* entry = torrent_of(swarm))
+    for (const NodeInfo* node : nodes_of(*entry))
+      if (Bytes endpoint = compact(node->client_address("torrent")); !endpoint.empty())
+        all.push_back(std::move(endpoint));
+  return all;
+}
+
+bool Catalog::is_own_tracker(std::string_view url) const {
+  const Address address = address_of_url(url).value_or(Address());
+  return std::ranges::any_of(nodes_with("tracker", false),
+                             [&](const NodeInfo* node) { return node->client_address("tracker") == address; });
+}
+
+std::vector<std::string> Catalog::own_trackers(std::string_view key) const {
+  std::vector<std::string> urls;
+  for (const NodeInfo* node : nodes_with("tracker", false))
+    if (urls.size() < own_trackers_max)
+      urls.push_back(fmt::format("http://{}/{}{}announce", node->client_address("tracker").to_string(), key,
+                                 key.empty() ? "" : "/"));
+  return urls;
+}
+
+Task<std::vector<Result<Bytes>>> call_nodes(ServiceContext& context, std::vector<const NodeInfo*> nodes,
+                                            RpcMethod called, Bytes payload, Instant deadline) {
+  std::vector<Result<Bytes>> answers(nodes.size());
+  const auto ask = [&](NodeId node, Result<Bytes>& answer) -> Task<void> {
+    answer = co_await context.member.rpc.call(node, called, payload, deadline);
+  };
+  TaskGroup calls(context.executor);
+  for (size_t i = 0; i < nodes.size(); ++i) calls.spawn(ask(nodes[i]->id, answers[i]));
+  co_await calls.join();
+  co_return answers;
+}
+
+}  // namespace asterism::swarm

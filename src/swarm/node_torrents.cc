@@ -1,0 +1,215 @@
+#include "swarm/node_torrents.h"
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <boost/json/serialize.hpp>
+
+#include "base/utf8.h"
+#include "runtime/compute.h"
+#include "runtime/timeout.h"
+#include "swarm/cluster_store.h"
+#include "swarm/defects.h"
+#include "swarm/settings.h"
+
+namespace asterism::swarm {
+
+/// Changes are announced by RPC; polling only makes up for a lost one.
+constexpr Duration poll_every = 5s, poll_empty_every = 60s, catalog_limit = 5s, catalog_retry = 500ms;
+constexpr Duration restart_fetch_after = 3s;
+constexpr uint32_t fetch_restarts_max = 3;
+
+NodeTorrents::NodeTorrents(ServiceContext& context, Catalog& catalog, Tracker& tracker)
+    : context_(context), catalog_(catalog), tracker_(tracker), tasks_(context.executor) {
+  session_.emplace(PeerPorts{context.executor, context.random,
+                             context.outside != nullptr ? *context.outside : context.plain_clients, context.datagrams,
+                             context.compute, context.outside_tls, context.log, context.defects});
+  context.member.rpc.handle(method::catch_up, [this](RpcRequest) -> Task<Result<Bytes>> {
+    const Instant deadline = context_.executor.now() + catalog_limit;
+    // The sender may have created the group a moment ago.
+    CO_TRY_STATUS(co_await catalog_.group().create(deadline));
+    CO_TRY_STATUS(co_await catch_up(deadline));
+    co_return Bytes();
+  });
+  context.member.rpc.handle(method::status,
+                            [this](RpcRequest request) { return finished(Result<Bytes>(status(request.payload))); });
+  context.member.liveness.on_change([this](NodeId, bool) {
+    is_due_ = true;
+    due_.wake_all();
+  });
+}
+
+Status NodeTorrents::listen(std::string_view port, const Address& address) {
+  if (port == "torrent") return session_->listen(address);
+  const auto seeds = [this] {
+    auto all = parse_addresses(context_.settings.text(dht_bootstrap)).value_or(std::vector<Address>());
+    for (const NodeInfo* node : catalog_.nodes_with("dht", false))
+      if (node->id != context_.self) all.push_back({node->host, node->port("dht")});
+    return all;
+  };
+  const auto own_peers = [this](BytesView swarm) {
+    const CatalogEntry* entry = catalog_.torrent_of(swarm);
+    const Torrent* torrent = entry != nullptr ? session_->find(entry->id) : nullptr;
+    const bool is_public = torrent != nullptr && torrent->metainfo() && !torrent->is_private();
+    return is_public ? catalog_.endpoints_of(swarm) : std::vector<Bytes>();
+  };
+  return session_->join_dht(address, {seeds, own_peers});
+}
+
+void NodeTorrents::start() {
+  started_ = true;
+  tasks_.spawn(follow());
+}
+
+void NodeTorrents::stop() {
+  started_ = false;
+  tasks_.cancel();
+  running_.clear();
+  session_.reset();
+}
+
+Task<void> NodeTorrents::follow() {
+  while (!catalog_.group().id()) co_await context_.member.news.wait();
+  while (true) {
+    is_due_ = false;
+    const Status done = co_await catch_up(context_.executor.now() + catalog_limit);
+    const Duration wait = !done ? catalog_retry : catalog_.view().torrents.empty() ? poll_empty_every : poll_every;
+    if (!is_due_) (void)co_await with_timeout(wait, woken(due_));
+  }
+}
+
+bool NodeTorrents::is_mine(const CatalogEntry& entry) const {
+  return std::ranges::count(catalog_.nodes_of(entry), context_.self, &NodeInfo::id) > 0;
+}
+
+void NodeTorrents::stop_outdated() {
+  for (auto each = running_.begin(); each != running_.end();) {
+    const Bytes id = each->first;
+    const auto entry = catalog_.view().torrents.find(id);
+    const bool listed = entry != catalog_.view().torrents.end();
+    if (listed && entry->second.revision == each->second.revision && is_mine(entry->second)) {
+      // Another node has completed the fetch.
+      each->second.is_due |= entry->second.complete && each->second.fetches && !session_->find(id)->is_complete();
+      ++each;
+      continue;
+    }
+    each = running_.erase(each);
+    if (listed || !context_.defects.has(defect::serve_stopped_torrents)) session_->remove(id);
+  }
+}
+
+Task<Status> NodeTorrents::catch_up(Instant deadline) {
+  CO_TRY_STATUS(co_await catalog_.refresh(deadline));
+  if (!started_) co_return Status();
+  stop_outdated();
+  const auto turn = co_await starting_.acquire();
+  std::vector<CatalogEntry> due;
+  for (const auto& [id, entry] : catalog_.view().torrents)
+    if (const auto found = running_.find(id); (found == running_.end() || found->second.is_due) && is_mine(entry))
+      due.push_back(entry);
+  Status all;
+  for (CatalogEntry& entry : due)
+    if (Status begun = co_await run(std::move(entry), deadline); !begun) all = std::move(begun);
+  co_return all;
+}
+
+Task<Status> NodeTorrents::run(CatalogEntry entry, Instant deadline) {
+  TorrentOptions options{.complete = entry.complete,
+                         .only = entry.only,
+                         .upload_rate = entry.upload_rate,
+                         .download_rate = entry.download_rate};
+  CO_TRY(options.link, parse_magnet(entry.link));
+  if (entry.metainfo_bytes > 0) {
+    CO_TRY(StoredTorrent stored, co_await catalog_.read_torrent(entry.id, deadline));
+    auto parse = [file = std::move(stored.metainfo)] { return parse_metainfo(file); };
+    CO_TRY(Metainfo metainfo, co_await run_computation(context_.compute, 100us, std::move(parse)));
+    options.metainfo = std::make_shared<const Metainfo>(std::move(metainfo));
+    options.stamps = std::move(stored.stamps);
+  }
+  const CatalogEntry* latest = catalog_.torrent_of(entry.id);
+  if (!started_ || latest == nullptr || latest->revision != entry.revision) co_return Status();
+  options.store = std::make_shared<ClusterStore>(*context_.neighbours.files, context_.clock, entry.owner, entry.folder);
+  // The cluster's tracker knows the nodes from the catalog, and is asked without a connection.
+  if (std::erase_if(options.link.trackers, [this](const auto& url) { return catalog_.is_own_tracker(url); }) > 0)
+    options.more_peers = [this, id = entry.id] { return tracker_.peers_of(id); };
+  Running& running = running_.try_emplace(entry.id, context_.executor).first->second;
+  running.watcher.cancel();
+  running.revision = entry.revision;
+  running.fetches = !entry.complete;
+  running.is_due = false;
+  Torrent& torrent = session_->add(std::move(options));
+  if (running.fetches) running.watcher.spawn(watch_fetch(std::move(entry), torrent, running));
+  co_return Status();
+}
+
+Task<void> NodeTorrents::watch_fetch(CatalogEntry entry, Torrent& torrent, Running& running) {
+  if (!co_await torrent.completion()) {
+    // A node that fetched the same torrent for a moment may have been in the way.
+    if (++running.restarts > fetch_restarts_max) co_return;
+    co_await sleep_for(restart_fetch_after);
+    running.is_due = true;
+  } else {
+    const Bytes command = CatalogMachine::complete(entry, torrent.metainfo()->encode());
+    while (true) {
+      const auto noted = co_await catalog_.group().propose(command, context_.executor.now() + catalog_limit);
+      if (noted || noted.error().code == ErrorCode::not_found) break;
+      if (!may_pass(noted.error())) co_return torrent.report(noted.error());
+      co_await sleep_for(catalog_retry);
+    }
+    for (const NodeInfo* node : catalog_.nodes_with("torrent", true))
+      if (node->id != context_.self) context_.member.rpc.send(node->id, method::catch_up, "");
+  }
+  is_due_ = true;
+  due_.wake_all();
+}
+
+/// By hash. With an id: of that torrent only, and with its peers.
+Bytes NodeTorrents::status(BytesView id) {
+  boost::json::object all;
+  for (const auto& [each, running] : running_) {
+    if (!id.empty() && each != id) continue;
+    const TorrentStatus shown = session_->find(each)->status();
+    boost::json::array peers;
+    for (size_t i = 0; !id.empty() && i < shown.peers.size(); ++i) {
+      const TorrentStatus::PeerRow& peer = shown.peers[i];
+      peers.push_back({{"node", context_.member.cluster.name_of(context_.self)},
+                       {"address", peer.address},
+                       {"client", peer.client},
+                       {"encrypted", peer.encrypted},
+                       {"transport", peer.utp ? "utp" : "tcp"},
+                       {"pieces", peer.pieces},
+                       {"upload_rate", peer.upload_rate},
+                       {"download_rate", peer.download_rate}});
+    }
+    all[to_hex(each)] = {{"name", shown.name},
+                         {"state", shown.state},
+                         {"problem", to_utf8(shown.problem)},
+                         {"bytes", shown.bytes},
+                         {"done", shown.done},
+                         {"pieces", shown.pieces},
+                         {"map", shown.map},
+                         {"uploaded", shown.uploaded.bytes},
+                         {"downloaded", shown.downloaded.bytes},
+                         {"upload_rate", shown.uploaded.per_second},
+                         {"download_rate", shown.downloaded.per_second},
+                         {"connections", shown.peers.size()},
+                         {"peers", std::move(peers)}};
+  }
+  return boost::json::serialize(all);
+}
+
+void NodeTorrents::report(MetricsPage& page) const {
+  if (!session_) return;
+  const PeerContext& peers = session_->context();
+  page.gauge("asterism_torrent_running", "Torrents that this node seeds or fetches.",
+             static_cast<double>(running_.size()));
+  page.gauge("asterism_torrent_connections", "Connections to peers.", static_cast<double>(peers.connections));
+  page.counter("asterism_torrent_sent_bytes_total", "Bytes of pieces sent to peers.", peers.counters.uploaded);
+  page.counter("asterism_torrent_received_bytes_total", "Bytes of pieces received.", peers.counters.downloaded);
+  page.counter("asterism_torrent_wrong_pieces_total", "Pieces with a wrong hash.", peers.counters.wrong_pieces);
+  page.counter("asterism_torrent_dropped_peers_total", "Peers dropped for breaking a rule or for silence.",
+               peers.counters.dropped_peers);
+  page.gauge("asterism_dht_contacts", "Nodes in the DHT's routing table.",
+             peers.dht != nullptr ? static_cast<double>(peers.dht->contacts()) : 0);
+}
+
+}  // namespace asterism::swarm

@@ -1,0 +1,74 @@
+// The pieces of a torrent that are still missing: hands them out, verifies what comes back, and stores it.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "base/pace.h"
+#include "swarm/peer/content.h"
+#include "swarm/peer/policy.h"
+
+namespace asterism::swarm {
+
+/// A piece that one peer or web seed is fetching.
+struct Partial {
+  uint32_t piece = 0;
+  Bytes data{};
+  std::vector<bool> received{};  // by block
+  uint32_t missing = 0;          // blocks
+  uint32_t next = 0;             // the blocks before it are received or requested
+  std::set<std::string> sources{};
+  Semaphore::Permit memory{};
+};
+
+class Download {
+ public:
+  /// Near the end a piece is fetched from so many peers at once.
+  static constexpr size_t copies_max = 3;
+
+  struct Events {
+    std::function<void(uint32_t piece)> stored;
+    std::function<void(const std::set<std::string>& sources)> wrong;
+    /// After an error that may pass, the write is tried again.
+    std::function<void(const Error& error)> failed;
+  };
+
+  /// `missing`: by piece. `bytes_per_second`: 0 is no limit.
+  Download(PeerContext& context, Content& content, std::shared_ptr<const Metainfo> metainfo, std::vector<bool> missing,
+           uint64_t bytes_per_second, Events events);
+
+  bool needs(uint32_t piece) const { return missing_[piece]; }
+  size_t remaining() const { return remaining_; }
+  Picker& picker() { return picker_; }
+  /// Whether the limit on the rate allows a request of this size now.
+  bool may_request(uint32_t bytes);
+
+  /// Null if there is no piece for a source that has `offered`, or no memory. An `idle` source may get a piece that
+  /// others are fetching. The caller gives it back or delivers it.
+  std::unique_ptr<Partial> take(const std::vector<bool>& offered, bool idle);
+  /// Another source goes on with the blocks that it has.
+  void give_back(std::unique_ptr<Partial> partial);
+  void deliver(std::unique_ptr<Partial> partial);
+
+ private:
+  std::optional<uint32_t> choose(const std::vector<bool>& offered, bool idle);
+  void release(uint32_t piece);
+  Task<void> store(std::unique_ptr<Partial> partial);
+
+  PeerContext& context_;
+  Content& content_;
+  const std::shared_ptr<const Metainfo> metainfo_;
+  std::vector<bool> missing_;
+  size_t remaining_ = 0;
+  const uint64_t bytes_per_second_;
+  const Events events_;
+  Picker picker_;
+  Pace pace_;
+  Instant paced_until_;
+  std::map<uint32_t, size_t> copies_;  // of the pieces that are handed out or abandoned
+  std::multiset<uint32_t> storing_;
+  std::vector<std::unique_ptr<Partial>> abandoned_;
+  TaskGroup tasks_;
+};
+
+}  // namespace asterism::swarm

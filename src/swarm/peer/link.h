@@ -1,0 +1,45 @@
+// A connection to a peer after the handshakes, plain or with Message Stream Encryption.
+#pragma once
+
+#include "swarm/peer/context.h"
+#include "swarm/wire/encryption.h"
+#include "swarm/wire/peer_wire.h"
+
+namespace asterism::swarm {
+
+/// No call has a limit in time. Errors: corrupt (the handshake), not_found (the swarm), and those of the stream.
+class Link {
+ public:
+  explicit Link(std::unique_ptr<Stream> stream, bool utp = false)
+      : remote(stream->remote_address()), is_utp(utp), stream_(std::move(stream)) {}
+
+  Task<Status> open(Handshake own, bool encrypted, Random& random);
+  /// Takes both plain and encrypted handshakes. `swarms` gives the names of the swarms that are served.
+  Task<Status> accept(Bytes peer_id, std::function<std::vector<Bytes>()> swarms, Random& random);
+
+  /// Appends to `in`.
+  Task<Status> receive();
+  Task<Status> send(Bytes bytes);
+  void close() { stream_->close(); }
+  bool is_encrypted() const { return encrypt_.has_value(); }
+
+  const Address remote;
+  const bool is_utp;
+  Handshake theirs;
+  Bytes in;
+
+ private:
+  Task<Status> fill(size_t size);
+  Task<Result<Bytes>> take(size_t size, Rc4* cipher = nullptr);
+  Task<Status> skip_padding(Bytes marker);
+  Task<Result<Bytes>> exchange_keys(Random& random);
+  Task<Status> begin_encrypted(Bytes swarm, Random& random);
+  Task<Status> accept_encrypted(const std::function<std::vector<Bytes>()>& swarms, Random& random);
+  void use_ciphers(Rc4 encrypt, Rc4 decrypt);
+  Task<Status> take_handshake();
+
+  std::unique_ptr<Stream> stream_;
+  std::optional<Rc4> encrypt_, decrypt_;
+};
+
+}  // namespace asterism::swarm

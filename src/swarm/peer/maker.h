@@ -1,0 +1,30 @@
+// Makes a torrent of a file or a directory.
+#pragma once
+
+#include "ports/compute.h"
+#include "swarm/peer/store.h"
+#include "swarm/wire/metainfo.h"
+
+namespace asterism::swarm {
+
+struct MakeOptions {
+  std::string name{};         // of the file or directory in the store
+  std::string format = "v1";  // or "v2", "hybrid"
+  uint64_t piece_bytes = 0;   // 0: by the size of the content
+  bool is_private = false;
+  std::vector<std::string> trackers{}, web_seeds{};
+};
+
+struct Made {
+  Metainfo metainfo;
+  std::vector<uint64_t> stamps;  // by file
+};
+
+struct MakeProgress {
+  uint64_t hashed = 0, bytes = 0;
+};
+
+/// Errors: invalid_argument, too_large; corrupt where a file changes meanwhile; those of the store.
+Task<Result<Made>> make_torrent(Store& store, Compute& compute, MakeOptions options, MakeProgress& progress);
+
+}  // namespace asterism::swarm

@@ -1,0 +1,46 @@
+// Where the files of a torrent lie: in the cluster, or on the machine of a command.
+#pragma once
+
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "runtime/task.h"
+
+namespace asterism::swarm {
+
+/// Paths are relative to the folder that holds the torrent's file or directory.
+class Store {
+ public:
+  struct Info {
+    bool directory = false;
+    uint64_t bytes = 0;
+    uint64_t identity = 0;  // differs when the file was replaced
+    uint64_t stamp = 0;     // differs when its content has changed; 0: the store cannot tell
+  };
+  struct Read {
+    Bytes bytes;
+    uint64_t stamp = 0;  // of the content that the bytes are from
+  };
+  using Entries = std::vector<std::pair<std::string, Info>>;
+
+  virtual ~Store() = default;
+  virtual Task<Result<Info>> find(std::string path) = 0;
+  /// By name. Errors: too_large beyond Metainfo::files_max entries.
+  virtual Task<Result<Entries>> list(std::string path) = 0;
+  /// Fewer bytes only at the end of the file.
+  virtual Task<Result<Read>> read(std::string path, uint64_t offset, size_t size) = 0;
+  /// Makes a missing file with its directories. Returns the file's identity.
+  virtual Task<Result<uint64_t>> write(std::string path, uint64_t offset, Bytes bytes) = 0;
+  /// Makes the file durable under its final name. Errors: already_exists.
+  virtual Task<Status> publish(std::string from, std::string to) = 0;
+};
+
+/// Whether a later call may succeed without a change by the user.
+inline bool may_pass(const Error& error) {
+  using enum ErrorCode;
+  return error.code == unavailable || error.code == timeout || error.code == overloaded || error.code == closed ||
+         error.code == not_leader || error.code == wrong_epoch || error.code == no_space;
+}
+
+}  // namespace asterism::swarm

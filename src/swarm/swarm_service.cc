@@ -1,0 +1,58 @@
+#include "swarm/swarm_service.h"
+
+#include "swarm/defects.h"
+#include "swarm/routes.h"
+#include "swarm/settings.h"
+#include "swarm/workload.h"
+
+namespace asterism::swarm {
+
+namespace {
+
+class SwarmService final : public Service {
+ public:
+  explicit SwarmService(ServiceContext context) : context_(std::move(context)) {}
+
+  Status listen(std::string_view port, const Address& address) override {
+    return port == "tracker" ? tracker_.listen(address) : torrents_.listen(port, address);
+  }
+  void start() override { torrents_.start(); }
+  void stop() override {
+    routes_.stop();
+    torrents_.stop();
+    tracker_.stop();
+  }
+  std::vector<ServiceRoute> routes() override { return routes_.routes(); }
+  void report(MetricsPage& page) const override {
+    tracker_.report(page);
+    torrents_.report(page);
+  }
+  Task<std::vector<std::string>> verify(Instant deadline) override { return catalog_.group().verify(deadline); }
+  std::map<std::string, std::string> scope_names() const override { return {{catalog_scope, "the list of torrents"}}; }
+
+ private:
+  ServiceContext context_;
+  Catalog catalog_{context_};
+  Tracker tracker_{context_, catalog_};
+  NodeTorrents torrents_{context_, catalog_, tracker_};
+  SwarmRoutes routes_{context_, catalog_, torrents_};
+};
+
+}  // namespace
+
+ServiceDescriptor describe_swarms() {
+  using enum ServicePort::Transport;
+  return {.name = "swarms",
+          .ports =
+              {{.name = "tracker", .standard = 6969, .clients = "BitTorrent clients", .plain = true, .transport = both},
+               {.name = "dht", .standard = 6881, .clients = "nodes of the DHT", .plain = true, .transport = udp},
+               {.name = "torrent", .standard = 6889, .clients = "BitTorrent peers", .plain = true, .transport = both}},
+          .settings = {&tracker_access, &tracker_interval, &dht_bootstrap, &torrent_hosts},
+          .resources = {"torrents"},
+          .data_folder = swarms_folder,
+          .defects = defect::of_swarms,
+          .make = make_service<SwarmService>,
+          .make_workload = make_swarm_workload};
+}
+
+}  // namespace asterism::swarm

@@ -1,0 +1,71 @@
+// The messages between peers: BEP 3, the fast extension (BEP 6), extensions (BEP 10) and hashes (BEP 52). Pure.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+
+namespace asterism::swarm {
+
+struct Handshake {
+  static constexpr BytesView prefix = "\023BitTorrent protocol";
+  /// Some clients send their id only after they have the other side's handshake.
+  static constexpr size_t bytes_before_id = 48, bytes = 68;
+
+  Bytes swarm{}, peer_id{};
+  bool fast = true, extensions = true;
+
+  Bytes encode() const;
+  /// Of at least `bytes_before_id` bytes. Errors: corrupt.
+  static Result<Handshake> decode(BytesView in);
+};
+
+enum class MessageId : uint8_t {
+  choke,
+  unchoke,
+  interested,
+  not_interested,
+  have,
+  bitfield,
+  request,
+  piece,
+  cancel,
+  suggest = 13,
+  have_all,
+  have_none,
+  reject,
+  allowed_fast,
+  extended = 20,
+  hash_request,
+  hashes,
+  hash_reject,
+  keep_alive = 255,
+};
+
+struct Block {
+  uint32_t piece = 0, offset = 0, bytes = 0;
+  bool operator==(const Block&) const = default;
+};
+
+struct PeerMessage {
+  static constexpr size_t bytes_max = 132 << 10;
+
+  MessageId id = MessageId::keep_alive;
+  Block block{};  // as far as the message has its fields
+  BytesView payload{};
+};
+
+/// Takes a message from the front of `in`; nothing if it is not whole yet. Errors: corrupt, too_large.
+Result<std::optional<PeerMessage>> take_message(BytesView& in);
+void append_message(Bytes& out, const PeerMessage& message);
+
+Bytes encode_bitfield(const std::vector<bool>& bits);
+/// With the spare bits of the last byte.
+std::vector<bool> decode_bitfield(BytesView bytes);
+
+/// The payload of `hashes` for that of a `hash_request`, from a file's merkle_layers(); nothing if it must be rejected.
+std::optional<Bytes> answer_hash_request(BytesView request, const std::vector<Bytes>& layers, uint32_t piece_bytes);
+
+}  // namespace asterism::swarm

@@ -1,0 +1,195 @@
+#include "swarm/wire/tracker_wire.h"
+
+#include <algorithm>
+
+#include "base/utf8.h"
+#include "swarm/wire/bencode.h"
+#include "swarm/wire/digest.h"
+#include "swarm/wire/endpoint.h"
+
+namespace asterism::swarm {
+
+constexpr std::string_view event_names[] = {"", "completed", "started", "stopped"};
+/// Clients send these about themselves; no answer depends on them.
+constexpr std::string_view announce_hints[] = {
+    "key",       "trackerid", "no_peer_id", "supportcrypto", "requirecrypto", "cryptoport", "corrupt",
+    "redundant", "ipv4",      "ipv6",       "azudp",         "azver",         "azhttp",     "azq",
+    "azas",      "azup",      "aznp",       "natmapped",     "localip",       "port_type"};
+constexpr uint8_t url_data_option = 2;
+
+static bool take_announce_parameter(std::string_view name, const std::string& value, Announce& announce) {
+  if (name == "info_hash" || name == "peer_id") {
+    (name == "peer_id" ? announce.peer_id : announce.swarm) = value;
+    return value.size() == sha1_bytes;
+  }
+  if (name == "event") {
+    const auto* known = std::ranges::find(event_names, value);
+    if (known == std::end(event_names)) return value == "paused" || value == "empty";
+    announce.event = static_cast<Announce::Event>(known - event_names);
+    return true;
+  }
+  if (name == "ip") announce.ip = value;
+  if (name == "ip" || std::ranges::find(announce_hints, name) != std::end(announce_hints)) return true;
+  const auto number = parse_decimal(value);
+  if (!number) return value == "-1" && (name == "numwant" || name == "left");
+  if (name == "port" && *number <= UINT16_MAX)
+    announce.port = static_cast<uint16_t>(*number);
+  else if (name == "uploaded")
+    announce.uploaded = *number;
+  else if (name == "downloaded")
+    announce.downloaded = *number;
+  else if (name == "left")
+    announce.left = *number;
+  else if (name == "numwant")
+    announce.wanted = static_cast<uint32_t>(std::min<uint64_t>(*number, Announce::wanted_max));
+  else if (name == "compact")
+    announce.compact = *number != 0;
+  else
+    return false;
+  return true;
+}
+
+Result<Announce> parse_announce(const HttpRequest& request) {
+  Announce announce{.left = 1};
+  for (const auto& [name, value] : request.query)
+    if (!take_announce_parameter(name, value, announce))
+      return fail(ErrorCode::invalid_argument, "the parameter {} is unknown or malformed", percent_encode(name));
+  for (const char* name : {"info_hash", "peer_id", "port"})
+    if (request.parameter(name) == nullptr)
+      return fail(ErrorCode::invalid_argument, "the parameter {} is missing", name);
+  return announce;
+}
+
+std::string announce_query(const Announce& announce) {
+  std::string query =
+      fmt::format("info_hash={}&peer_id={}&port={}&uploaded={}&downloaded={}&left={}&numwant={}&compact=1",
+                  percent_encode(announce.swarm), percent_encode(announce.peer_id), announce.port, announce.uploaded,
+                  announce.downloaded, announce.left, announce.wanted);
+  if (announce.event != Announce::Event::none)
+    query += fmt::format("&event={}", event_names[static_cast<size_t>(announce.event)]);
+  return announce.ip.empty() ? query : query + "&ip=" + percent_encode(announce.ip);
+}
+
+Bytes encode_announced(const Announced& answer, bool compact) {
+  Bencoder out;
+  out.dictionary().number("complete", answer.counts.seeds).number("downloaded", answer.counts.completed);
+  out.number("incomplete", answer.counts.leechers).number("interval", answer.interval_s);
+  out.number("min interval", std::max(1U, answer.interval_s / 4));
+  if (compact) {
+    out.text("peers", answer.peers);
+    if (!answer.peers6.empty()) out.text("peers6", answer.peers6);
+    return out.end().take();
+  }
+  std::vector<Address> peers;
+  expand_all(answer.peers, endpoint_v4_bytes, peers);
+  expand_all(answer.peers6, endpoint_v6_bytes, peers);
+  out.text("peers").list();
+  for (const Address& peer : peers) out.dictionary().text("ip", peer.host).number("port", peer.port).end();
+  return out.end().end().take();
+}
+
+Bytes encode_tracker_failure(std::string_view reason) {
+  return Bencoder().dictionary().text("failure reason", reason).end().take();
+}
+
+Result<Announced> parse_announced(BytesView body) {
+  TRY(const Bencoded answer, bdecode(body));
+  if (const Bencoded& reason = answer["failure reason"])
+    return fail(ErrorCode::unauthorized, "{}", to_utf8(reason.text.substr(0, 200)));
+  const auto count = [&](BytesView name) { return static_cast<uint32_t>(answer[name].up_to(UINT32_MAX).value_or(0)); };
+  Announced announced{count("interval"),
+                      {count("complete"), count("incomplete"), count("downloaded")},
+                      Bytes(answer["peers"].text),
+                      Bytes(answer["peers6"].text)};
+  for (const Bencoded& peer : answer["peers"].items) {
+    const auto port = static_cast<uint16_t>(peer["port"].up_to(UINT16_MAX).value_or(0));
+    const Bytes endpoint = compact({std::string(peer["ip"].text), port});
+    (endpoint.size() == endpoint_v4_bytes ? announced.peers : announced.peers6) += endpoint;
+  }
+  return announced;
+}
+
+Bytes UdpRequest::encode() const {
+  Bytes bytes;
+  ByteWriter out(bytes);
+  out.u64_be(connection);
+  out.raw(udp_response(action, transaction));
+  if (action != UdpAction::announce) return bytes;
+  out.raw(announce.swarm + announce.peer_id);
+  for (const uint64_t amount : {announce.downloaded, announce.left, announce.uploaded}) out.u64_be(amount);
+  out.u32_be(static_cast<uint32_t>(announce.event));
+  out.u64_be(0);  // address and key
+  out.u32_be(announce.wanted);
+  out.u16_be(announce.port);
+  for (size_t at = 0; at < path.size(); at += 255) {
+    const BytesView part = BytesView(path).substr(at, 255);
+    out.u8(url_data_option);
+    out.u8(static_cast<uint8_t>(part.size()));
+    out.raw(part);
+  }
+  return bytes;
+}
+
+static void read_udp_announce(ByteReader& in, UdpRequest& request) {
+  Announce& announce = request.announce;
+  announce.swarm = in.raw(sha1_bytes);
+  announce.peer_id = in.raw(sha1_bytes);
+  announce.downloaded = in.u64_be();
+  announce.left = in.u64_be();
+  announce.uploaded = in.u64_be();
+  if (const uint32_t event = in.u32_be(); event < std::size(event_names))
+    announce.event = static_cast<Announce::Event>(event);
+  in.raw(8);  // address and key
+  if (const uint32_t wanted = in.u32_be(); wanted <= INT32_MAX)
+    announce.wanted = std::min(wanted, Announce::wanted_max);
+  announce.port = in.u16_be();
+  // Clients pad the datagram, so options that are cut off are no error.
+  for (ByteReader options(in.rest()); !options.at_end();) {
+    const uint8_t option = options.u8();
+    if (option == 0) break;
+    const BytesView data = option >= url_data_option ? options.raw(options.u8()) : BytesView();
+    if (option == url_data_option) request.path += data;
+  }
+}
+
+Result<UdpRequest> UdpRequest::decode(BytesView datagram) {
+  ByteReader in(datagram);
+  UdpRequest request;
+  request.connection = in.u64_be();
+  const uint32_t action = in.u32_be();
+  request.action = static_cast<UdpAction>(std::min<uint32_t>(action, 3));
+  request.transaction = in.u32_be();
+  if (request.action == UdpAction::announce) read_udp_announce(in, request);
+  while (request.action == UdpAction::scrape && in.remaining() >= sha1_bytes && request.scraped.size() < scraped_max)
+    request.scraped.emplace_back(in.raw(sha1_bytes));
+  if (in.failed() || request.action == UdpAction::error) return fail(ErrorCode::corrupt, "the request is malformed");
+  return request;
+}
+
+Bytes udp_response(UdpAction action, uint32_t transaction) {
+  Bytes bytes;
+  ByteWriter(bytes).u32_be(static_cast<uint32_t>(action));
+  ByteWriter(bytes).u32_be(transaction);
+  return bytes;
+}
+
+Bytes encode_udp_announced(uint32_t transaction, const Announced& answer, bool v6) {
+  Bytes bytes = udp_response(UdpAction::announce, transaction);
+  ByteWriter out(bytes);
+  for (const uint32_t number : {answer.interval_s, answer.counts.leechers, answer.counts.seeds}) out.u32_be(number);
+  out.raw(v6 ? answer.peers6 : answer.peers);
+  return bytes;
+}
+
+Result<Announced> parse_udp_announced(BytesView body, bool v6) {
+  ByteReader in(body);
+  Announced answer;
+  answer.interval_s = in.u32_be();
+  answer.counts.leechers = in.u32_be();
+  answer.counts.seeds = in.u32_be();
+  if (in.failed()) return fail(ErrorCode::corrupt, "the tracker's answer is cut off");
+  (v6 ? answer.peers6 : answer.peers) = in.rest();
+  return answer;
+}
+
+}  // namespace asterism::swarm

@@ -1,0 +1,27 @@
+"""libtorrent_peer.py SOURCE FOLDER SETTINGS: fetches or seeds one torrent with libtorrent, for ten minutes at most. It
+prints a line when the torrent is complete. SETTINGS is a JSON object of libtorrent's."""
+
+import json
+import sys
+import time
+
+import libtorrent
+
+source, folder, settings = sys.argv[1:]
+session = libtorrent.session({
+    "listen_interfaces": "0.0.0.0:6881", "enable_dht": False, "dht_bootstrap_nodes": "", "enable_lsd": False,
+    "enable_upnp": False, "enable_natpmp": False, "announce_to_all_tiers": True,
+    "alert_mask": libtorrent.alert_category.status | libtorrent.alert_category.error, **json.loads(settings)})
+if source.startswith("magnet:"):
+    added = libtorrent.parse_magnet_uri(source)
+else:
+    added = libtorrent.add_torrent_params()
+    added.ti = libtorrent.torrent_info(source)
+added.save_path = folder
+added.flags &= ~(libtorrent.torrent_flags.paused | libtorrent.torrent_flags.auto_managed)
+session.add_torrent(added)
+end = time.monotonic() + 600
+while time.monotonic() < end:
+    session.wait_for_alert(500)
+    for alert in session.pop_alerts():
+        print("complete" if alert.what() == "torrent_finished" else alert.message(), flush=True)

@@ -1,0 +1,232 @@
+"""The command, the tracker and the DHT of three nodes on loopback. libtorrent only reads and writes torrents here."""
+
+import contextlib
+import http.server
+import json
+import random
+import socket
+import struct
+import subprocess
+import threading
+import urllib.parse
+
+import libtorrent
+import pytest
+import requests
+
+from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, command, wait_until
+from torrents import console, content_of, listed, put, refusal, torrent
+
+RANDOM = random.Random(1)
+FILES = {"a.bin": RANDOM.randbytes(300_001), "empty": b"", "sub/b ü.txt": b"small", "sub/c": RANDOM.randbytes(70_000)}
+
+
+def write_files(folder):
+    for name, content in FILES.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_bytes(content)
+    return folder
+
+
+def read_files(folder):
+    return {str(path.relative_to(folder)): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+@contextlib.contextmanager
+def local_seed(cluster, path, *options):
+    with subprocess.Popen([ASTERISM, "torrent", "seed", path, "--data", cluster.data, "--json", *options],
+                          stdout=subprocess.PIPE) as seed:
+        try:
+            yield json.loads(seed.stdout.readline())
+        finally:
+            seed.terminate()
+    assert seed.returncode == 0
+
+
+def ask_tracker(node, path="announce", **parameters):
+    if path.endswith("announce"):
+        parameters = {"peer_id": b"p" * 20, "port": 7001, "left": 1, **parameters}
+    query = urllib.parse.urlencode(parameters, quote_via=urllib.parse.quote)
+    return libtorrent.bdecode(requests.get(f"http://{node['address']}:{node['tracker']}/{path}?{query}", timeout=30).content)
+
+
+def datagram(node, port, request):
+    with socket.socket(type=socket.SOCK_DGRAM) as udp:
+        udp.settimeout(30)
+        udp.sendto(request, (node["address"], node[port]))
+        return udp.recv(2000)
+
+
+def udp_announce(node, swarm, port, path=b"", uploaded=0):
+    connection = datagram(node, "tracker", struct.pack(">QII", 0x41727101980, 0, 5))[8:]
+    request = struct.pack(">II20s20sQQQIIIiH", 1, 6, swarm, b"u" * 20, 0, 0, uploaded, 1, 0, 0, -1, port)
+    return connection, datagram(node, "tracker", connection + request + bytes([2, len(path)]) + path)
+
+
+def test_an_idle_service_has_stored_nothing(cluster):
+    assert torrent(cluster, "list")["torrents"] == []
+    assert not list(cluster.data.glob("n*/data/swarms"))
+
+
+@pytest.mark.parametrize("form, flags", [("v1", "v1_only"), ("v2", "v2_only"), ("hybrid", None)])
+def test_torrents_have_the_hashes_that_libtorrent_computes(cluster, tmp_path, form, flags):
+    for path in write_files(tmp_path / "set"), tmp_path / "set/a.bin":
+        made = torrent(cluster, "create", path, "--format", form, "--piece-size", "64K", "-o", tmp_path / f"{path.name}.t")
+        storage = libtorrent.file_storage()
+        for name, content in FILES.items() if path.is_dir() else [("", FILES["a.bin"])]:
+            storage.add_file(f"{path.name}/{name}".rstrip("/"), len(content))
+        theirs = libtorrent.create_torrent(storage, 65536, getattr(libtorrent.create_torrent, flags) if flags else 0)
+        libtorrent.set_piece_hashes(theirs, str(path.parent))
+        ours = libtorrent.bdecode((tmp_path / f"{path.name}.t").read_bytes())
+        assert ours[b"info"] == theirs.generate()[b"info"]
+        assert ours.get(b"piece layers") == theirs.generate().get(b"piece layers")
+        hashes = libtorrent.torrent_info(made["file"]).info_hashes()
+        assert made["hash"] == str(hashes.v2 if form == "v2" else hashes.v1)[:40]
+
+
+def test_a_directory_of_the_cluster_is_fetched_in_part_and_then_whole_by_the_dht_and_stopped(cluster, tmp_path):
+    for name, content in FILES.items():
+        put(cluster, f"/shared/set/{name}", content)
+    link = torrent(cluster, "seed", "/shared/set", "--no-tracker", "--piece-size", "32K")["magnet"]
+    shown = listed(cluster, "set")
+    assert (shown["state"], shown["nodes"], shown["map"]) == ("seeding", 3, "9" * 12)
+    torrent(cluster, "get", link, "--dir", tmp_path, "--only", "sub")
+    assert set(read_files(tmp_path / "set")) == {"sub/b ü.txt", "sub/c"}
+    torrent(cluster, "get", link, "--dir", tmp_path)
+    assert read_files(tmp_path / "set") == FILES
+    (tmp_path / "set/a.bin").write_text("mine")
+    assert "exists and is not the torrent's file" in refusal(cluster, "get", link, "--dir", tmp_path)
+    assert "has no file or directory nothing" in refusal(cluster, "get", link, "--dir", tmp_path, "--only", "nothing")
+    assert "/shared/set" in command("torrent", "list", "--data", cluster.data).stdout
+    torrent(cluster, "stop", "set")
+    assert "no such torrent" in refusal(cluster, "list", "set")
+    assert content_of(cluster, "/shared/set/a.bin") == FILES["a.bin"]
+
+
+def test_a_file_that_changes_stops_its_torrent(cluster):
+    put(cluster, "/changes", b"before")
+    torrent(cluster, "seed", "/changes")
+    put(cluster, "/changes", b"after!")
+    wait_until(lambda: "has changed" in listed(cluster, "changes")["problem"], 30, "the change to be noticed", every=0.2)
+    assert listed(cluster, "changes")["state"] == "failed"
+
+
+def test_a_web_seed_alone_is_enough(cluster, tmp_path):
+    class Ranges(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            first, last = map(int, self.headers["Range"][6:].split("-"))
+            self.send_response(206)
+            self.send_header("Content-Length", str(last + 1 - first))
+            self.end_headers()
+            self.wfile.write(FILES[urllib.parse.unquote(self.path).removeprefix("/files/web/")][first:last + 1])
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Ranges) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        made = torrent(cluster, "create", write_files(tmp_path / "web"), "--no-tracker", "-o", tmp_path / "t", "--web-seed",
+                       f"http://127.0.0.1:{server.server_port}/files")
+        assert torrent(cluster, "get", made["file"], "--into", "/from/web")["path"] == "/from/web/web"
+        server.shutdown()
+    assert {name: content_of(cluster, f"/from/web/web/{name}") for name in FILES} == FILES
+
+
+def test_any_node_tells_of_peers_that_announced_at_another(cluster):
+    swarm = b"+ %\0" * 5
+    assert ask_tracker(cluster.nodes[0], info_hash=swarm, event="started")[b"peers"] == b""
+    wait_until(lambda: udp_announce(cluster.nodes[1], swarm, 7002)[1][20:] == bytes([127, 0, 0, 1, 27, 89]), 30, "the peer")
+    counts = {swarm: {b"complete": 1, b"downloaded": 1, b"incomplete": 1}}
+    wait_until(lambda: ask_tracker(cluster.nodes[2], "scrape", info_hash=swarm)[b"files"] == counts, 30, "both peers")
+    assert ask_tracker(cluster.nodes[2], info_hash=swarm, compact=0)[b"peers"] == [{b"ip": b"127.0.0.1", b"port": 7002}]
+    connection, _ = udp_announce(cluster.nodes[1], swarm, 7002)
+    scrape = struct.pack(">II20s", 2, 9, swarm)
+    assert datagram(cluster.nodes[1], "tracker", connection + scrape) == struct.pack(">5I", 2, 9, 1, 1, 1)
+    assert datagram(cluster.nodes[1], "tracker", bytes(8) + scrape)[:4] == struct.pack(">I", 3)
+    assert ask_tracker(cluster.nodes[0], info_hash=swarm, event="stopped")[b"incomplete"] == 0
+
+
+def test_the_dht_stores_a_peer_only_with_its_token(cluster):
+    def query(method, **arguments):
+        message = {"t": b"aa", "y": b"q", "q": method, "ro": 1, "a": {"id": b"i" * 20, **arguments}}
+        return libtorrent.bdecode(datagram(cluster.nodes[0], "dht", libtorrent.bencode(message)))
+
+    swarm = {"info_hash": b"d" * 20}
+    assert query("announce_peer", port=80, token=b"12345678", **swarm)[b"e"][0] == 203
+    token = query("get_peers", **swarm)[b"r"][b"token"]
+    assert query("announce_peer", port=81, token=token, **swarm)[b"y"] == b"r"
+    assert query("get_peers", **swarm)[b"r"][b"values"] == [bytes([127, 0, 0, 1, 0, 81])]
+    assert query("vote")[b"e"][0] == 204
+    wait_until(lambda: len(query("find_node", target=b"t" * 20)[b"r"][b"nodes"]) >= 2 * 26, 30, "the other nodes")
+
+
+def test_bad_requests_are_refused_with_their_cause(cluster, tmp_path):
+    node = cluster.nodes[0]
+    assert b"info_hash" in ask_tracker(node, info_hash=b"short")[b"failure reason"]
+    assert b"colour" in ask_tracker(node, info_hash=b"x" * 20, colour=1)[b"failure reason"]
+    foreign = {"Origin": "http://example.org"}
+    assert requests.get(f"http://127.0.0.1:{node['tracker']}/announce", headers=foreign, timeout=30).status_code == 403
+    assert requests.post(console(cluster) + "/swarms/list", json={}, headers=foreign, timeout=30).status_code == 403
+    for body in {"colour": 1}, {"path": 1}, {"path": "/x", "piece_bytes": -1}, {"path": "relative"}:
+        assert requests.post(console(cluster) + "/swarms/make", json=body, timeout=30).status_code == 400
+    (tmp_path / "bad").write_text("d4:infoi1ee")
+    assert "piece length" in refusal(cluster, "get", tmp_path / "bad")
+    assert "power of two" in refusal(cluster, "create", tmp_path / "bad", "--piece-size", "20K")
+    assert "/nowhere" in refusal(cluster, "seed", "/nowhere")
+
+
+def test_a_fetch_into_the_cluster_goes_on_after_all_nodes_were_killed(cluster, tmp_path):
+    content = RANDOM.randbytes(1_000_000)
+    (tmp_path / "large").write_bytes(content)
+    with local_seed(cluster, tmp_path / "large", "--piece-size", "32K", "--listen", "127.0.0.1:16890") as made:
+        torrent(cluster, "get", made["magnet"], "--into", "/fetched", "--peer", "127.0.0.1:16890", "--download-limit", "200K",
+                "--detach")
+        wait_until(lambda: listed(cluster, "large")["done"] > 400_000, 60, "a part of the file", every=0.1)
+        assert content_of(cluster, "/fetched/large") is None
+        cluster.kill_all()
+        cluster.begin()
+        wait_until(lambda: listed(cluster, "large")["state"] == "seeding", 120, "the rest", every=0.2)
+    assert listed(cluster, "large")["downloaded"] < 700_000
+    assert content_of(cluster, "/fetched/large") == content
+    cluster.kill(0)
+    torrent(cluster, "get", made["magnet"], "--dir", tmp_path / "again")
+    assert (tmp_path / "again/large").read_bytes() == content
+    cluster.start(0)
+    assert command("verify", "--data", cluster.data).returncode == 0
+
+
+def test_a_private_tracker_serves_members_and_listed_torrents_and_keeps_ratios(tmp_path):
+    password = tmp_path / "password"
+    password.write_text("a long password\n")
+    with Cluster(tmp_path / "data", nodes=1, port_offset=OTHER_PORT_OFFSET, tracker_access="members", authentication=True,
+                 admin_password_file=password) as cluster:
+        node, swarm = cluster.nodes[0], b"s" * 20
+        url = torrent(cluster, "tracker", "add", "ada")["members"][0]["announce"][0]
+        path = urllib.parse.urlparse(url).path[1:]
+        assert b"no key" in ask_tracker(node, info_hash=swarm)[b"failure reason"]
+        assert b"not allowed" in ask_tracker(node, path, info_hash=swarm)[b"failure reason"]
+        torrent(cluster, "tracker", "allow", swarm.hex())
+        for uploaded in 100, 300, 300:
+            assert b"peers" in ask_tracker(node, path, info_hash=swarm, uploaded=uploaded, downloaded=50)
+        assert udp_announce(node, swarm, 7002, f"/{path}".encode(), uploaded=7)[1][:4] == struct.pack(">I", 1)
+        assert udp_announce(node, swarm, 7002)[1][:4] == struct.pack(">I", 3)
+
+        def order(name, user, **body):
+            return requests.post(f"{console(cluster)}/{name}", json=body, auth=user and (user, "a long password"), timeout=60)
+        assert requests.post(f"{console(cluster)}/files/write?path=/secret", data=b"x" * 1000, auth=("admin", "a long password"),
+                             headers={"Content-Type": "application/octet-stream"}, timeout=60).text == "{}"
+        torrent(cluster, "seed", "/secret", "--private")
+        torrent(cluster, "get", torrent(cluster, "show", "secret", "--member", "ada", "-o", tmp_path / "t")["file"], "-d", tmp_path)
+        assert (tmp_path / "secret").read_bytes() == b"x" * 1000
+        login = "--data", cluster.data, "--user", "admin", "--password-file", password, "-e"
+        assert command("cql", *login, "CREATE ROLE bob WITH LOGIN = true AND PASSWORD = 'a long password'").returncode == 0
+        assert order("swarms/list", None).status_code == 401
+        assert order("swarms/list", "bob").json()["torrents"] == []
+        assert order("swarms/make", "bob", path="/secret").status_code == order("swarms/members", "bob").status_code == 403
+        assert command("cql", *login, "GRANT DESCRIBE ON ALL TORRENTS TO bob").returncode == 0
+        assert len(order("swarms/list", "bob").json()["torrents"]) == 1
+        assert order("swarms/stop", "bob", torrent="secret").status_code == 403
+
+        cluster.kill_all()
+        cluster.begin()
+        member = torrent(cluster, "tracker", "list")["members"][0]
+        assert (member["uploaded"], member["downloaded"]) == (307, 1050)
+        torrent(cluster, "tracker", "remove", "ada")
+        assert b"no key" in ask_tracker(cluster.nodes[0], path, info_hash=swarm)[b"failure reason"]
