@@ -133,10 +133,10 @@ Result<std::string> Tracker::admit(std::string_view key, BytesView swarm) const 
   return member != nullptr ? *member : "";
 }
 
-Announced Tracker::look_up(BytesView swarm, const PeerTable::Entry& asker, size_t wanted) {
+Announced Tracker::look_up(BytesView swarm, BytesView asker, size_t wanted) {
   const std::vector<Bytes> nodes = catalog_.endpoints_of(swarm);
   const bool complete = !nodes.empty() && catalog_.torrent_of(swarm)->complete;
-  const size_t told = complete && asker.seed ? 0 : std::min(nodes.size(), (wanted + 1) / 2);
+  const size_t told = std::min(nodes.size(), (wanted + 1) / 2);
   Announced answer = peers_.answer(swarm, asker, wanted - told, context_.random, context_.executor.now());
   (complete ? answer.counts.seeds : answer.counts.leechers) += nodes.size();
   const size_t first = told < nodes.size() ? context_.random.below(nodes.size()) : 0;
@@ -164,7 +164,7 @@ Result<Announced> Tracker::announce(const Announce& request, const std::string& 
       return fail(ErrorCode::overloaded, "the tracker has too many peers");
     share(request.swarm, entry, completed);
   }
-  return look_up(request.swarm, entry, stops ? 0 : request.wanted);
+  return look_up(request.swarm, entry.endpoint, stops ? 0 : request.wanted);
 }
 
 Task<Result<Announced>> Tracker::admit_and_announce(std::string key, Announce request, std::string host) {

@@ -27,7 +27,7 @@ class Tracker {
   Result<std::string> admit(std::string_view key, BytesView swarm) const;
   Result<Announced> announce(const Announce& request, const std::string& host);
   Task<Result<Announced>> admit_and_announce(std::string key, Announce request, std::string host);
-  Announced look_up(BytesView swarm, const PeerTable::Entry& asker, size_t wanted);
+  Announced look_up(BytesView swarm, BytesView asker, size_t wanted);
   Task<HttpResponse> answer_http(HttpRequest request);
   Result<Bytes> scrape_http(std::string_view key, const HttpRequest& request);
   Task<void> serve_udp();

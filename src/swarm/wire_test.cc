@@ -88,7 +88,7 @@ TEST(PeerTable, ItIsBoundedAndForgetsSilentPeers) {
   EXPECT_TRUE(table.put("a", {"seed01", later, true}, false, {}));
   EXPECT_TRUE(table.put("a", {"leech1", later + 1h}, false, {}));
   EXPECT_FALSE(table.put("b", {"leech2", later}, false, {}));
-  const Announced told = table.answer("a", {"other1", {}, true}, 50, random, {});
+  const Announced told = table.answer("a", "seed01", 50, random, {});
   EXPECT_EQ(told.peers, "leech1");
   EXPECT_EQ(std::tuple(told.counts.seeds, told.counts.leechers, told.counts.completed), std::tuple(1U, 1U, 1U));
   EXPECT_EQ(table.answer("a", {}, 50, random, later).counts.seeds, 0);

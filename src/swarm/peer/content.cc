@@ -159,7 +159,7 @@ std::shared_ptr<LoadedPiece> Content::begin_load(uint32_t piece) {
     cache.erase(found);
   }
   if (!loaded) {
-    loaded = std::make_shared<LoadedPiece>(this, piece, metainfo_->size_of(piece));
+    loaded = std::make_shared<LoadedPiece>(this, piece, metainfo_->served_size_of(piece));
     loads_.spawn(load(loaded));
   }
   cache.push_back(loaded);
@@ -175,6 +175,7 @@ Task<void> Content::load(std::shared_ptr<LoadedPiece> loading) {
   (void)co_await context_.reading.acquire(loading->size);
   if (loading.use_count() == 1) co_return;
   loading->bytes = co_await read_verified(loading->piece);
+  if (loading->bytes) loading->bytes->resize(loading->size);
   loading->done.set();
 }
 

@@ -227,7 +227,7 @@ Applicant Peer::apply() {
 Status Peer::take_request(Block block) {
   const std::vector<bool>& have = torrent_.have();
   if (block.piece >= have.size() || !have[block.piece] || block.bytes == 0 || block.bytes > 2 * block_bytes ||
-      uint64_t{block.offset} + block.bytes > torrent_.metainfo()->size_of(block.piece))
+      uint64_t{block.offset} + block.bytes > torrent_.metainfo()->served_size_of(block.piece))
     return fail(ErrorCode::corrupt, "the peer asks for a block that was not offered");
   if (queued_.size() == queued_requests_max) return fail(ErrorCode::too_large, "the peer has too many requests");
   if (choked_) {

@@ -5,8 +5,6 @@
 namespace asterism::swarm {
 
 constexpr Duration sweep_every = 10s;
-/// Bounds the work for a seed that asks in a swarm of seeds.
-constexpr size_t peers_looked_at_max = 1000;
 
 void PeerTable::erase(Swarm& swarm, size_t place) {
   std::swap(swarm.peers[place], swarm.peers.back());
@@ -67,7 +65,7 @@ void PeerTable::remove(BytesView swarm, const Bytes& endpoint) {
   if (found->second.peers.empty()) swarms_.erase(found);
 }
 
-Announced PeerTable::answer(BytesView swarm, const Entry& asker, size_t wanted, Random& random, Instant now) {
+Announced PeerTable::answer(BytesView swarm, BytesView asker, size_t wanted, Random& random, Instant now) {
   const auto found = swarms_.find(swarm);
   if (found == swarms_.end()) return {};
   Swarm& from = found->second;
@@ -75,10 +73,10 @@ Announced PeerTable::answer(BytesView swarm, const Entry& asker, size_t wanted, 
   const size_t size = from.peers.size();
   Announced told{.counts = {from.seeds, static_cast<uint32_t>(size - from.seeds), from.completed}};
   size_t place = size > wanted ? random.below(size) : 0;
-  for (size_t left = std::min(size, peers_looked_at_max); left > 0 && wanted > 0; --left) {
+  for (size_t left = size; left > 0 && wanted > 0; --left) {
     const Entry& peer = from.peers[place];
     if (++place == size) place = 0;
-    if ((peer.seed && asker.seed) || peer.endpoint == asker.endpoint) continue;
+    if (peer.endpoint == asker) continue;
     (peer.endpoint.size() == endpoint_v4_bytes ? told.peers : told.peers6) += peer.endpoint;
     --wanted;
   }

@@ -23,8 +23,9 @@ class PeerTable {
   bool put(BytesView swarm, Entry entry, bool completed, Instant now);
   bool is_seed(BytesView swarm, const Bytes& endpoint) const;
   void remove(BytesView swarm, const Bytes& endpoint);
-  /// The counts, and up to `wanted` peers from a random place on. A seed is not told of seeds, nor a peer of itself.
-  Announced answer(BytesView swarm, const Entry& asker, size_t wanted, Random& random, Instant now);
+  /// The counts, and up to `wanted` peers from a random place on, without the asker. Seeds are told of seeds too, since
+  /// aria2 claims to lack nothing while it has only a magnet link.
+  Announced answer(BytesView swarm, BytesView asker, size_t wanted, Random& random, Instant now);
   void visit(const std::function<void(BytesView swarm, const Entry& entry)>& each) const;
   size_t size() const { return size_; }
 

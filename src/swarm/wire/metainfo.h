@@ -34,6 +34,8 @@ struct Metainfo {
 
   uint32_t pieces() const { return static_cast<uint32_t>((end + piece_bytes - 1) / piece_bytes); }
   uint32_t size_of(uint32_t piece) const;
+  /// libtorrent asks for whole blocks of a short v2 piece, and expects zeros behind the file.
+  uint32_t served_size_of(uint32_t piece) const { return piece_hashes.empty() ? piece_bytes : size_of(piece); }
   std::vector<Span> spans(uint32_t piece) const;
   /// v2: the leaves of the Merkle tree below the hash of each piece of that file.
   size_t leaves_of_a_piece(const TorrentFile& file) const;
