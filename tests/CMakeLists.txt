@@ -36,6 +36,8 @@ add_test(NAME extra.beside_hadoop CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/jobs/test_beside_hadoop.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.beside_hadoop PROPERTIES TIMEOUT 900 LABELS extra SKIP_REGULAR_EXPRESSION "[0-9] skipped")
+python_test(swarms.torrents 180 swarms cluster tests/swarms/test_torrents.py)
+python_test(swarms.clients 400 swarms cluster tests/swarms/test_torrent_clients.py)
 python_test(ledger.bitcoin 90 ledger cluster tests/ledger/test_bitcoin.py
             tests/ledger/test_bitcoin_zmq.py tests/ledger/test_mining.py)
 python_test(applications 300 applications cluster tests/applications)
@@ -109,6 +111,12 @@ add_test(NAME fault.long CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/fault/test_faults.py tests/fault/test_crashes.py
                  tests/fault/test_overload.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+# With Transmission by the DHT, too.
+add_test(NAME long.swarms CONFIGURATIONS long
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/swarms/test_torrent_clients.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(long.swarms PROPERTIES TIMEOUT 900 LABELS long RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_LONG=1")
 add_test(NAME extra.cqlsh CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_cqlsh.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

@@ -45,7 +45,7 @@ function percent(part: number, whole: number): string {
   return `${whole > 0 ? Math.floor((part / whole) * 100) : 0} %`;
 }
 function field(id: string, placeholder: string): HTMLInputElement {
-  return h("input", {id, placeholder, required: true, autocomplete: "off", spellcheck: "false"});
+  return h("input", {id, class: "wide", placeholder, required: true, autocomplete: "off", spellcheck: "false"});
 }
 function form(submit: () => Promise<void>, ...children: HTMLElement[]): HTMLElement {
   return h("form", {class: "create", onsubmit: (event: Event) => {
@@ -64,7 +64,7 @@ export class SwarmsPage {
   private readonly torrents = h("tbody");
   private readonly title = h("h2");
   private readonly known = h("div");
-  private readonly magnet = h("input", {id: "magnet", readonly: true, onfocus: () => this.magnet.select()});
+  private readonly magnet = h("input", {id: "magnet", class: "wide", readonly: true, onfocus: () => this.magnet.select()});
   private readonly map = svg("svg", {class: "piece-map", role: "img", width: "100%", height: 24, preserveAspectRatio: "none"});
   private readonly peers = h("tbody");
   private readonly details = h("section", {class: "panel", "aria-label": "Torrent", hidden: true}, this.title, this.map, this.known,

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdlib>
+#include <deque>
 #include <iostream>
 
 #include "runtime/sim/simulation.h"

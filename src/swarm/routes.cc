@@ -80,6 +80,12 @@ static Result<std::string> cluster_path(std::string path) {
   return path;
 }
 
+static Status check_peer_port(const Catalog& catalog) {
+  if (!catalog.nodes_with("torrent", false).empty()) return {};
+  return fail(ErrorCode::unsupported,
+              "no node serves BitTorrent peers: it needs torrent_port, and torrent_address beyond loopback");
+}
+
 static json::object describe(const Metainfo& metainfo) {
   json::array files;
   uint64_t bytes = 0;
@@ -225,6 +231,7 @@ SwarmRoutes::Answer SwarmRoutes::show(Order order) {
 SwarmRoutes::Answer SwarmRoutes::make(Order order) {
   CO_TRY_STATUS(order.may_add());
   CO_TRY(const std::string path, cluster_path(order.text("path")));
+  if (order.flag("seed")) CO_TRY_STATUS(check_peer_port(catalog_));
   const size_t slash = path.rfind('/');
   MakeOptions options{.name = path.substr(slash + 1),
                       .piece_bytes = order.number("piece_bytes"),
@@ -294,8 +301,7 @@ SwarmRoutes::Answer SwarmRoutes::get(Order order) {
   entry.id = link.id();
   entry.link = link.to_string();
   CO_TRY_STATUS(parse_magnet(entry.link));
-  if (catalog_.nodes_with("torrent", false).empty())
-    co_return fail(ErrorCode::unsupported, "no node serves BitTorrent peers: it needs torrent_port");
+  CO_TRY_STATUS(check_peer_port(catalog_));
   CO_TRY_STATUS(co_await context_.neighbours.files->make_directory(entry.owner, entry.folder));
   CO_TRY_STATUS(co_await change(CatalogMachine::add(entry, stored)));
   co_return json::object{{"hash", to_hex(entry.id)}};

@@ -221,6 +221,16 @@ TEST_F(Swarm, APeerThatSendsNoDataIsDroppedAndItsMemoryFreed) {
   EXPECT_TRUE(completion(leech));
 }
 
+TEST_F(Swarm, APeerThatClaimsLargeMetadataAndSendsNoneIsDropped) {
+  SimulatedPeer& seed = add_seed();
+  SimulatedPeer& leech = fetch(add_peer(), {});
+  const Bytes claim = Bytes(1, '\0') + "d1:md11:ut_metadatai1ee13:metadata_sizei8000000ee";
+  EXPECT_LT(time_until_dropped(leech, messages({.id = MessageId::extended, .payload = claim})),
+            Peer::answer_limit + 3s);
+  leech.torrent->add_peers({seed.address()}, false);
+  EXPECT_TRUE(completion(leech));
+}
+
 TEST_F(Swarm, AnEncryptedHandshakeOverUtpIsAccepted) {
   SimulatedPeer& seed = add_seed();
   SimulatedPeer& from = add_peer();

@@ -1,5 +1,5 @@
-"""libtorrent_peer.py SOURCE FOLDER SETTINGS: fetches or seeds one torrent with libtorrent, for ten minutes at most. It
-prints a line when the torrent is complete. SETTINGS is a JSON object of libtorrent's."""
+"""libtorrent_peer.py SOURCE FOLDER SETTINGS [PORT]: fetches or seeds one torrent with libtorrent, for ten minutes at most.
+It prints "complete" when the torrent is. SETTINGS is a JSON object of libtorrent's; PORT is that of a peer on loopback."""
 
 import json
 import sys
@@ -7,7 +7,7 @@ import time
 
 import libtorrent
 
-source, folder, settings = sys.argv[1:]
+source, folder, settings, *ports = sys.argv[1:]
 session = libtorrent.session({
     "listen_interfaces": "0.0.0.0:6881", "enable_dht": False, "dht_bootstrap_nodes": "", "enable_lsd": False,
     "enable_upnp": False, "enable_natpmp": False, "announce_to_all_tiers": True,
@@ -19,6 +19,7 @@ else:
     added.ti = libtorrent.torrent_info(source)
 added.save_path = folder
 added.flags &= ~(libtorrent.torrent_flags.paused | libtorrent.torrent_flags.auto_managed)
+added.peers = [("127.0.0.1", int(port)) for port in ports]
 session.add_torrent(added)
 end = time.monotonic() + 600
 while time.monotonic() < end:

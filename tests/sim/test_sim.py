@@ -53,6 +53,10 @@ FOUND_WITHIN = {
     "count_attempts_twice": 20,
     "publish_parts_singly": 10,
     "skip_unreadable_output": 40,
+    "serve_changed_files": 10,
+    "keep_wrong_pieces": 15,
+    "serve_stopped_torrents": 10,
+    "resume_unchecked": 20,
 }
 
 

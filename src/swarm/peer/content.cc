@@ -102,6 +102,8 @@ Task<Status> Content::write(uint32_t piece, BytesView bytes) {
 }
 
 Task<Status> Content::publish() {
+  // A second copy of the last piece may still be on its way into the part file.
+  const auto turn = co_await writing_.acquire();
   for (size_t i = 0; i < files_.size(); ++i) {
     FileState& state = files_[i];
     if (!state.selected || state.published) continue;

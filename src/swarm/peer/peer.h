@@ -32,13 +32,11 @@ class Peer {
   /// Ends with the connection, and returns why: corrupt or too_large if the peer has broken the rules.
   Task<Error> run();
   void close(Error why);
-  /// The torrent knows which pieces it has.
+  /// Called once the torrent knows its pieces. `greeted`: the peer was told before that there are none.
   void begin_pieces(bool greeted);
   void piece_stored(uint32_t piece);
   void set_choked(bool choked);
   void request_more();
-  /// The connection is not used for anything that the peer has offered.
-  void abandon_pieces();
   void each_second();
 
   const Link& link() const { return *link_; }
@@ -74,6 +72,7 @@ class Peer {
   Status take_request(Block block);
   Status take_block(const PeerMessage& message);
   void give_up(uint32_t piece, bool cancel);
+  void abandon_pieces();
   void count_piece(uint32_t piece);
   void update_interest();
   void reject(Block block);

@@ -75,9 +75,10 @@ Status Peer::take_metadata(const Bencoded& head, BytesView data) {
 
 void Peer::begin_metadata() {
   if (torrent_.metainfo() || metadata_ || metadata_id_ == 0 || metadata_bytes_ == 0) return;
-  auto memory = context_.arriving.try_acquire(metadata_bytes_);
-  if (!memory) return;
-  metadata_memory_ = std::move(*memory);
+  // Peers that claim large metadata leave half of the memory to pieces.
+  if (context_.arriving.available() < PeerContext::memory_bytes / 2 + metadata_bytes_) return;
+  metadata_memory_ = context_.arriving.try_acquire(metadata_bytes_).value_or(Semaphore::Permit());
+  metadata_asked_at_ = context_.now();
   metadata_ = std::make_unique<MetadataFetch>(torrent_.link(), metadata_bytes_);
   (void)advance_metadata({});
 }
@@ -85,7 +86,9 @@ void Peer::begin_metadata() {
 Status Peer::advance_metadata(Status taken) {
   if (!taken && taken.error().code == ErrorCode::invalid_argument) torrent_.report(taken.error());
   if (!taken) return taken;
-  metadata_asked_at_ = useful_at_ = context_.now();
+  useful_at_ = context_.now();
+  // Each answer earns a second, so that a trickle of them does not hold the memory.
+  metadata_asked_at_ = std::min(useful_at_, metadata_asked_at_ + 1s);
   if (!torrent_.metainfo()) {
     if (const auto number = metadata_->next_block()) {
       send_extended(metadata_id_,

@@ -101,7 +101,6 @@ Task<Status> Torrent::failure() {
 }
 
 void Torrent::learn(Metainfo learned) {
-  options_.link.name = learned.link.name;
   options_.metainfo = std::make_shared<const Metainfo>(std::move(learned));
   changed_.wake_all();
 }
@@ -198,14 +197,13 @@ void Torrent::count_download(uint64_t bytes) {
 
 std::optional<Bytes> Torrent::answer_hashes(BytesView request) {
   if (!metainfo()) return std::nullopt;
-  const BytesView root = request.substr(0, sha256_bytes);
-  auto tree = merkle_trees_.find(root);
-  if (tree == merkle_trees_.end()) {
-    const auto file = std::ranges::find(metainfo()->files, root, &TorrentFile::root);
-    if (file == metainfo()->files.end() || file->layer.empty()) return std::nullopt;
-    tree = merkle_trees_.emplace(root, merkle_layers(file->layer, metainfo()->piece_bytes)).first;
-  }
-  return answer_hash_request(request, tree->second, metainfo()->piece_bytes);
+  if (merkle_trees_.empty())
+    for (const TorrentFile& file : metainfo()->files) merkle_trees_[file.root].file = &file;
+  const auto found = merkle_trees_.find(request.substr(0, sha256_bytes));
+  if (found == merkle_trees_.end() || found->second.file->layer.empty()) return std::nullopt;
+  MerkleTree& tree = found->second;
+  if (tree.layers.empty()) tree.layers = merkle_layers(tree.file->layer, metainfo()->piece_bytes);
+  return answer_hash_request(request, tree.layers, metainfo()->piece_bytes);
 }
 
 Task<void> Torrent::look_for_changes() {
@@ -223,7 +221,7 @@ TorrentStatus Torrent::status() {
                 : !metainfo()   ? "metadata"
                 : have_.empty() ? "checking"
                                 : "fetching";
-  shown.name = link().name;
+  shown.name = (metainfo() ? metainfo()->link : link()).name;
   if (!complete_ && peers_.empty() && !source_problems_.empty()) shown.problem = source_problems_.begin()->second;
   if (context_.now() < trouble_until_) shown.problem = trouble_;
   if (failure_) shown.problem = failure_->message;

@@ -91,6 +91,10 @@ class Torrent {
     uint8_t failures = 0;
     bool busy = false;
   };
+  struct MerkleTree {
+    const TorrentFile* file = nullptr;
+    std::vector<Bytes> layers;  // made at the first request
+  };
 
   Task<Status> prepare();
   Task<Result<std::vector<bool>>> find_missing();
@@ -132,7 +136,7 @@ class Torrent {
   std::set<std::pair<std::string, Bytes>> announced_;
   Transfer uploaded_, downloaded_;
   Pace upload_pace_;
-  std::map<Bytes, std::vector<Bytes>, std::less<>> merkle_trees_;  // by root
+  std::map<BytesView, MerkleTree> merkle_trees_;  // by root
 
   std::vector<Peer*> peers_;
   std::map<Address, Known> known_;

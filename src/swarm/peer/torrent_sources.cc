@@ -88,7 +88,7 @@ Task<Status> Torrent::fetch_from_web(std::string url, Partial& partial) {
   for (const Span& span : metainfo()->spans(partial.piece)) {
     const TorrentFile& file = metainfo()->files[span.file];
     std::string place = url;
-    if (file.path != link().name && !place.ends_with('/')) place += '/';
+    if (file.path != metainfo()->link.name && !place.ends_with('/')) place += '/';
     if (place.ends_with('/')) place += percent_encode(file.path, "/");
     while (!download_->may_request(span.bytes)) co_await sleep_for(web_seed_idle);
     HttpHeaders range{{"Range", fmt::format("bytes={}-{}", span.in_file, span.in_file + span.bytes - 1)}};

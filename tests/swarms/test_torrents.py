@@ -223,6 +223,8 @@ def test_a_private_tracker_serves_members_and_listed_torrents_and_keeps_ratios(t
         assert command("cql", *login, "GRANT DESCRIBE ON ALL TORRENTS TO bob").returncode == 0
         assert len(order("swarms/list", "bob").json()["torrents"]) == 1
         assert order("swarms/stop", "bob", torrent="secret").status_code == 403
+        assert command("cql", *login, f'GRANT DROP ON TORRENT "{listed(cluster, "secret")["hash"]}" TO bob').returncode == 0
+        assert order("swarms/stop", "bob", torrent="secret").status_code == 200
 
         cluster.kill_all()
         cluster.begin()
