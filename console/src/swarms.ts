@@ -64,12 +64,12 @@ export class SwarmsPage {
   private readonly torrents = h("tbody");
   private readonly title = h("h2");
   private readonly known = h("div");
-  private readonly magnet = h("input", {id: "magnet", class: "wide", readonly: true, onfocus: () => this.magnet.select()});
+  private readonly magnet: HTMLInputElement = h("input", {id: "magnet", class: "wide", readonly: true, onfocus: () => this.magnet.select()});
   private readonly map = svg("svg", {class: "piece-map", role: "img", width: "100%", height: 24, preserveAspectRatio: "none"});
   private readonly peers = h("tbody");
   private readonly details = h("section", {class: "panel", "aria-label": "Torrent", hidden: true}, this.title, this.map, this.known,
     h("p", {class: "create"}, h("label", {for: "magnet"}, "Magnet link"), this.magnet),
-    table("peers", ["peer", "node", "client", "connection", "has", "speed"], this.peers));
+    table("swarm-peers", ["peer", "node", "client", "connection", "has", "speed"], this.peers));
   private readonly poll = new Poll(everyMs, () => this.refresh());
   private chosen = "";
 
@@ -91,7 +91,7 @@ export class SwarmsPage {
 
   private async refresh(): Promise<void> {
     const chosen = this.chosen;
-    const [all, one] = await Promise.all([ask("list", {}), chosen ? ask("list", {torrent: chosen}) : {}]);
+    const [all, one] = await Promise.all([ask("list", {}), chosen ? ask("list", {torrent: chosen}) : undefined]);
     if (chosen !== this.chosen) return;
     put(this.note, "class", "note bad");
     say(this.note, all.error ?? "");
@@ -102,7 +102,7 @@ export class SwarmsPage {
         : torrent.state === "seeding" ? torrent.state : `${torrent.state} ${percent(torrent.done, torrent.bytes)}`,
       bytes(torrent.bytes), String(torrent.connections), speed(torrent),
       h("button", {type: "button", "aria-label": `Stop ${torrent.name}`, onclick: () => void this.stop(torrent)}, "Stop")]);
-    this.details.hidden = !one.torrents?.length;
+    this.details.hidden = !one?.torrents?.length;
     if (!this.details.hidden) this.showDetails(one.torrents[0]);
   }
 

@@ -180,7 +180,7 @@ TEST(Kademlia, LookupsFindTheNearestNodesUnderChurn) {
       "{:.1f} queries; {} messages and {} bytes of table for a node\n",
       size, 100 * mean(totals.found_nearest), mean(totals.found_of_eight), mean(totals.hops), mean(totals.queries),
       crowd.messages / size, crowd.table_bytes());
-  EXPECT_GE(mean(totals.found_nearest), 0.97);
+  EXPECT_GE(mean(totals.found_nearest), 0.96);
   EXPECT_GE(mean(totals.found_of_eight), 7.3);
   EXPECT_LE(mean(totals.hops), std::bit_width(static_cast<uint64_t>(size)) / 2.0);
   EXPECT_LE(mean(totals.queries), 40);

@@ -11,7 +11,8 @@ source, folder, settings, *ports = sys.argv[1:]
 session = libtorrent.session({
     "listen_interfaces": "0.0.0.0:6881", "enable_dht": False, "dht_bootstrap_nodes": "", "enable_lsd": False,
     "enable_upnp": False, "enable_natpmp": False, "announce_to_all_tiers": True,
-    "alert_mask": libtorrent.alert_category.status | libtorrent.alert_category.error, **json.loads(settings)})
+    "alert_mask": libtorrent.alert_category.status | libtorrent.alert_category.error | libtorrent.alert_category.connect,
+    **json.loads(settings)})
 if source.startswith("magnet:"):
     added = libtorrent.parse_magnet_uri(source)
 else:

@@ -213,7 +213,8 @@ def test_a_private_tracker_serves_members_and_listed_torrents_and_keeps_ratios(t
         assert requests.post(f"{console(cluster)}/files/write?path=/secret", data=b"x" * 1000, auth=("admin", "a long password"),
                              headers={"Content-Type": "application/octet-stream"}, timeout=60).text == "{}"
         torrent(cluster, "seed", "/secret", "--private")
-        torrent(cluster, "get", torrent(cluster, "show", "secret", "--member", "ada", "-o", tmp_path / "t")["file"], "-d", tmp_path)
+        torrent(cluster, "show", "secret", "--member", "ada", "-o", tmp_path / "t")
+        torrent(cluster, "get", tmp_path / "t", "--dir", tmp_path)
         assert (tmp_path / "secret").read_bytes() == b"x" * 1000
         login = "--data", cluster.data, "--user", "admin", "--password-file", password, "-e"
         assert command("cql", *login, "CREATE ROLE bob WITH LOGIN = true AND PASSWORD = 'a long password'").returncode == 0

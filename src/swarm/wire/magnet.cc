@@ -25,7 +25,7 @@ static Bytes from_base32(std::string_view text) {
   return out;
 }
 
-static bool take_exact_topic(std::string_view urn, Magnet& link) {
+static bool take_urn(std::string_view urn, Magnet& link) {
   if (urn.starts_with("urn:btmh:1220")) return from_hex(urn.substr(13), link.hash_v2) && urn.size() == 13 + 64;
   if (!urn.starts_with("urn:btih:")) return false;
   urn.remove_prefix(9);
@@ -37,7 +37,7 @@ static bool take_exact_topic(std::string_view urn, Magnet& link) {
 }
 
 static bool take_magnet_parameter(std::string_view name, std::string value, Magnet& link) {
-  if (name == "xt") return take_exact_topic(folded(value), link);
+  if (name == "xt") return take_urn(folded(value), link);
   if (name == "dn") {
     link.name = to_utf8(value);
   } else if (name == "tr" || name.starts_with("tr.")) {
