@@ -40,6 +40,20 @@ TEST(Metainfo, NoPathLeadsOutOfTheFolderOrOntoAnother) {
   EXPECT_FALSE(parse_metainfo(torrent_with_paths({{"a"}}, 20'000)));
 }
 
+TEST(Metainfo, EveryPieceOfV2LiesInAFile) {
+  const auto with_attribute = [](std::string_view attribute) {
+    Bencoder out;
+    out.dictionary().text("info").dictionary().text("file tree").dictionary();
+    for (const std::string_view name : {"a", "b"}) {
+      out.text(name).dictionary().text("").dictionary().text("attr", name == "b" ? attribute : "");
+      out.number("length", 5).text("pieces root", Bytes(32, 'r')).end().end();
+    }
+    return out.end().number("meta version", 2).text("name", "n").number("piece length", 16384).end().end().take();
+  };
+  EXPECT_EQ(parse_metainfo(with_attribute("x"))->size_of(1), 5U);
+  EXPECT_FALSE(parse_metainfo(with_attribute("p")));
+}
+
 TEST(Magnet, HashesAreReadInHexAndBase32AndUnknownParametersAreErrors) {
   const auto link =
       parse_magnet("magnet:?xt=urn:btih:AEAQCAIBAEAQCAIBAEAQCAIBAEAQCAIB&dn=a+b&x.pe=[::1]:7&tr=udp%3A%2F%2Fh%3A1");

@@ -63,6 +63,7 @@ static Status read_file_tree(const Bencoded& tree, const std::string& folder, Me
       TRY_STATUS(read_file_tree(entry, path, torrent));
       continue;
     }
+    if (file["attr"].text.contains('p')) return bad_torrent("has padding in its file tree");
     if (file["length"].number > 0) {
       if (file["pieces root"].text.size() != sha256_bytes) return bad_torrent("has a file without a Merkle root");
       torrent.end = uint64_t{torrent.pieces()} * torrent.piece_bytes;
