@@ -4,6 +4,7 @@
 #include "application/routes.h"
 #include "application/settings.h"
 #include "application/workload.h"
+#include "ports/loopback.h"
 
 namespace asterism::application {
 
@@ -22,7 +23,7 @@ class ApplicationService final : public Service {
   }
 
   Status listen(std::string_view port, const Address& address) override {
-    if (!context_.settings.is_set(erlang_cookie) && (context_.logins != nullptr || !is_loopback_host(address.host)))
+    if (!context_.settings.is_set(erlang_cookie) && (context_.logins != nullptr || !is_loopback(address.host)))
       return fail(ErrorCode::unauthorized, "with logins, and beyond loopback, they need --erlang-cookie");
     if (port == "epmd") return mapper_.listen(address);
     TRY_STATUS(handshakes_.listen(address, [this](std::unique_ptr<Stream> stream) -> Task<void> {

@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "gateway/scram.h"
+#include "ports/loopback.h"
 
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
@@ -260,8 +261,6 @@ Result<MemberConfig> read_member(const toml::table& table) {
 }
 
 }  // namespace
-
-bool is_loopback(std::string_view address) { return address.starts_with("127.") || address == "::1"; }
 
 Address NodeConfig::http() const {
   const bool open = !authentication || insecure || is_loopback(address);

@@ -46,8 +46,6 @@ struct TlsConfig {
   bool operator==(const TlsConfig&) const = default;
 };
 
-bool is_loopback(std::string_view address);
-
 struct NodeConfig {
   NodeId id;                // never 0, never changes
   std::string name;         // 1 to 64 of [a-z0-9-]; unique in the cluster

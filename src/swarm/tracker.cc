@@ -1,5 +1,6 @@
 #include "swarm/tracker.h"
 
+#include "ports/loopback.h"
 #include "runtime/datagrams.h"
 #include "swarm/peer/context.h"
 #include "swarm/settings.h"
@@ -150,7 +151,7 @@ Announced Tracker::look_up(BytesView swarm, BytesView asker, size_t wanted) {
 
 Result<Announced> Tracker::announce(const Announce& request, const std::string& host) {
   // A peer cannot name another host than its own, but all connections on loopback come from one address.
-  const bool renamed = is_loopback_host(host) && is_loopback_host(request.ip) && !compact({request.ip, 1}).empty();
+  const bool renamed = is_loopback(host) && is_loopback(request.ip) && !compact({request.ip, 1}).empty();
   const bool stops = request.event == Announce::Event::stopped;
   const Instant now = context_.executor.now();
   const PeerTable::Entry entry{compact({renamed ? request.ip : host, request.port}),

@@ -5,17 +5,13 @@
 #include "application/erlang/wire.h"
 #include "base/ascii.h"
 #include "gateway/stream_tasks.h"
+#include "ports/loopback.h"
 #include "runtime/timeout.h"
 
 namespace asterism::application {
 
 constexpr size_t mapper_connections_max = 256;
 constexpr Duration mapper_request_limit = 5s, register_again_after = 2s;
-
-bool is_loopback_host(std::string_view host) {
-  return host == "::1" ||
-         (host.starts_with("127.") && std::ranges::all_of(host, [](char c) { return is_digit(c) || c == '.'; }));
-}
 
 PortMapper::PortMapper(Executor& executor, Network& network, Random& random, Log log)
     : network_(network),
@@ -82,7 +78,7 @@ Task<void> PortMapper::serve(std::unique_ptr<Stream> stream) {
     const auto found = entries_.find(name);
     response = encode_port_response(found != entries_.end() ? &found->second : nullptr);
   } else {
-    registered = (is_loopback_host(from) || from == address_.host) && entries_.emplace(name, request->entry).second;
+    registered = (is_loopback(from) || from == address_.host) && entries_.emplace(name, request->entry).second;
     response =
         encode_alive_response(registered ? std::optional<uint32_t>(random_.between(4, INT32_MAX)) : std::nullopt);
   }

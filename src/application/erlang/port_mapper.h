@@ -44,7 +44,4 @@ class PortMapper {
 /// Asks the epmd at this address. Errors: not_found, and those of the network.
 Task<Result<uint16_t>> look_up_port(Network& network, Address mapper, std::string name);
 
-/// Whether the host is a literal address of this machine's loopback.
-bool is_loopback_host(std::string_view host);
-
 }  // namespace asterism::application

@@ -1,6 +1,7 @@
 #include "application/process/distribution.h"
 
 #include "gateway/stream_tasks.h"
+#include "ports/loopback.h"
 #include "runtime/timeout.h"
 
 namespace asterism::application {
@@ -118,7 +119,7 @@ Task<Result<std::unique_ptr<Wire>>> Distribution::dial(std::string name) {
   if (!is_node_name(name)) co_return fail(ErrorCode::invalid_argument, "it is no name of the form name@host");
   const size_t at = name.find('@');
   const std::string host = name.ends_with("@localhost") ? "127.0.0.1" : name.substr(at + 1);
-  if (options_.reach == Reach::none || (options_.reach == Reach::loopback && !is_loopback_host(host)))
+  if (options_.reach == Reach::none || (options_.reach == Reach::loopback && !is_loopback(host)))
     co_return fail(ErrorCode::unauthorized, "it needs erlang_port, and beyond loopback a private erlang_cookie");
   CO_TRY(const uint16_t port, co_await look_up_port(network_, {host, options_.mapper_port}, name.substr(0, at)));
   CO_TRY(auto stream, co_await connect(network_, {host, port}));

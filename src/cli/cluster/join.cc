@@ -12,6 +12,7 @@
 #include "cli/output.h"
 #include "gateway/http_client.h"
 #include "gateway/join_token.h"
+#include "ports/loopback.h"
 #include "runtime/io.h"
 #include "runtime/real/certificates.h"
 #include "runtime/real/files.h"

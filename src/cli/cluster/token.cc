@@ -9,6 +9,7 @@
 #include "cli/commands.h"
 #include "cli/output.h"
 #include "gateway/join_token.h"
+#include "ports/loopback.h"
 #include "runtime/real/certificates.h"
 #include "runtime/real/files.h"
 #include "runtime/real/secret.h"

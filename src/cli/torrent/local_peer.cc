@@ -4,6 +4,7 @@
 #include "cli/output.h"
 #include "cli/run_task.h"
 #include "cli/torrent/local_store.h"
+#include "ports/loopback.h"
 #include "runtime/real/files.h"
 #include "runtime/real/named_network.h"
 #include "runtime/real/process.h"
@@ -51,7 +52,7 @@ class LocalPeer {
     if (seeds->empty()) *seeds = cluster_addresses(arguments_.data, "dht");
     if (seeds->empty()) return {};
     // A peer on loopback asks a DHT beyond it, but is not announced there and answers no queries.
-    const bool hidden = swarm::is_loopback_host(address.host) && !swarm::is_loopback_host(seeds->front().host);
+    const bool hidden = is_loopback(address.host) && !is_loopback(seeds->front().host);
     const std::string any = seeds->front().host.contains(':') ? "::" : "0.0.0.0";
     return session_->join_dht({hidden ? any : address.host, 0},
                               {.seeds = [all = *seeds] { return all; }, .read_only = hidden});

@@ -1,5 +1,6 @@
 #include "swarm/peer/dht.h"
 
+#include "ports/loopback.h"
 #include "runtime/datagrams.h"
 #include "swarm/wire/endpoint.h"
 
@@ -75,7 +76,7 @@ void Dht::take_response(Krpc response, const Address& from, const overlay::Conta
   if (response.transaction.size() != 4) return;
   const auto usable = [&](BytesView endpoint) {
     const auto address = expand(endpoint);
-    return address && (is_loopback_host(from.host) || !is_loopback_host(address->host));
+    return address && (is_loopback(from.host) || !is_loopback(address->host));
   };
   std::erase_if(response.nodes, [&](const overlay::Contact& node) { return !usable(node.at.bytes()); });
   const auto query = load_big_endian<uint32_t>(response.transaction.data());

@@ -1,5 +1,6 @@
 #include "swarm/peer/peer.h"
 
+#include "ports/loopback.h"
 #include "runtime/timeout.h"
 #include "swarm/peer/torrent.h"
 #include "swarm/wire/endpoint.h"
@@ -13,7 +14,7 @@ Peer::Peer(Torrent& torrent, std::unique_ptr<Link> link, std::optional<Address> 
     : torrent_(torrent),
       context_(torrent.context()),
       link_(std::move(link)),
-      name_(is_loopback_host(link_->remote.host) ? link_->theirs.peer_id : link_->remote.host),
+      name_(is_loopback(link_->remote.host) ? link_->theirs.peer_id : link_->remote.host),
       is_dialed_(dialed.has_value()),
       listens_at_(std::move(dialed)),
       sent_at_(context_.now()),

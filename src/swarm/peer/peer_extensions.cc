@@ -1,5 +1,6 @@
 // The extension protocol (BEP 10), with metadata (BEP 9) and peer exchange (BEP 11).
 #include "base/utf8.h"
+#include "ports/loopback.h"
 #include "swarm/peer/peer.h"
 #include "swarm/peer/torrent.h"
 #include "swarm/wire/endpoint.h"
@@ -39,7 +40,7 @@ Status Peer::take_extended(BytesView payload) {
     std::vector<Address> added;
     expand_all(head["added"].text.substr(0, exchanged_max * endpoint_v4_bytes), endpoint_v4_bytes, added);
     expand_all(head["added6"].text.substr(0, exchanged_max * endpoint_v6_bytes), endpoint_v6_bytes, added);
-    torrent_.add_peers(added, is_loopback_host(link_->remote.host));
+    torrent_.add_peers(added, is_loopback(link_->remote.host));
   }
   return {};
 }

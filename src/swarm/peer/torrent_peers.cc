@@ -1,4 +1,5 @@
 // The connections of a torrent: whom it dials, and whom it admits.
+#include "ports/loopback.h"
 #include "runtime/io.h"
 #include "runtime/timeout.h"
 #include "swarm/peer/torrent.h"
@@ -13,7 +14,7 @@ constexpr Duration evictable_after = 30s, redial_after = 1s, seed_redial_after =
 
 void Torrent::add_peers(const std::vector<Address>& addresses, bool local) {
   for (const Address& address : addresses) {
-    if (address == context_.listens_at || (!local && is_loopback_host(address.host))) continue;
+    if (address == context_.listens_at || (!local && is_loopback(address.host))) continue;
     if (known_.size() >= known_peers_max) {
       std::erase_if(known_, [](const auto& each) { return each.second.failures > 0 && !each.second.busy; });
       if (known_.size() >= known_peers_max) break;

@@ -1,4 +1,5 @@
 // Where a torrent finds peers and pieces: trackers, the DHT, and web seeds (BEP 19).
+#include "ports/loopback.h"
 #include "runtime/timeout.h"
 #include "swarm/peer/dht.h"
 #include "swarm/peer/torrent.h"
@@ -67,7 +68,7 @@ Task<void> Torrent::use_tracker(std::string url, Bytes swarm) {
     std::vector<Address> found;
     expand_all(answer->peers, endpoint_v4_bytes, found);
     expand_all(answer->peers6, endpoint_v6_bytes, found);
-    add_peers(found, is_loopback_host(tracker.host) || tracker.host == "localhost");
+    add_peers(found, is_loopback(tracker.host) || tracker.host == "localhost");
     if (was_leecher && complete_) continue;
     const Duration interval = std::chrono::seconds(answer->interval_s);
     co_await pause(std::clamp(interval, announce_interval_min, announce_interval_max), hurry);

@@ -3,6 +3,7 @@
 #include "base/utf8.h"
 #include "gateway/http_client.h"
 #include "gateway/url.h"
+#include "ports/loopback.h"
 #include "runtime/datagrams.h"
 #include "runtime/timeout.h"
 #include "swarm/wire/endpoint.h"
@@ -69,7 +70,7 @@ static Task<Result<Announced>> announce_by_udp(const PeerContext& context, Url u
     co_return fail(ErrorCode::unsupported, "a UDP tracker must be named by its IP address");
   const bool v6 = url.address.host.contains(':');
   const std::string& own = context.listens_at.host;
-  const bool reaches = own.contains(':') == v6 && is_loopback_host(own) == is_loopback_host(url.address.host);
+  const bool reaches = own.contains(':') == v6 && is_loopback(own) == is_loopback(url.address.host);
   CO_TRY(const auto socket, context.ports.datagrams.bind({reaches ? own : v6 ? "::" : "0.0.0.0", 0}));
   UdpRequest request{.transaction = static_cast<uint32_t>(context.ports.random.next())};
   CO_TRY(const Bytes connected, co_await exchange_datagrams(*socket, url.address, request));
@@ -84,8 +85,7 @@ Task<Result<Announced>> announce_to(const PeerContext& context, std::string url,
   if (url.starts_with(udp_scheme))
     co_return co_await with_timeout(udp_announce_limit, announce_by_udp(context, parsed, std::move(announce)));
   // All connections on loopback come from 127.0.0.1.
-  if (is_loopback_host(parsed.address.host) && is_loopback_host(context.listens_at.host))
-    announce.ip = context.listens_at.host;
+  if (is_loopback(parsed.address.host) && is_loopback(context.listens_at.host)) announce.ip = context.listens_at.host;
   CO_TRY(const HttpResponse response,
          co_await fetch_url(context.ports, url, announce_query(announce), {}, announced_bytes_max));
   if (response.status != 200) co_return fail(ErrorCode::unavailable, "it answered with status {}", response.status);

@@ -19,8 +19,5 @@ void expand_all(BytesView endpoints, size_t size, std::vector<Address>& out);
 std::optional<Address> parse_host_and_port(std::string_view text);
 /// Literal addresses with ports, separated by commas. Errors: invalid_argument.
 Result<std::vector<Address>> parse_addresses(std::string_view text);
-inline bool is_loopback_host(std::string_view host) {
-  return host == "::1" || (host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string_view::npos);
-}
 
 }  // namespace asterism::swarm
