@@ -17,11 +17,11 @@ install(SCRIPT ${CMAKE_SOURCE_DIR}/cmake/package/printed_files.cmake)
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME asterism)
-set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "tables, a log, files and ledgers on many machines")
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "tables, logs, files, jobs and applications on many machines")
 set(CPACK_PACKAGE_DESCRIPTION
 "Asterism makes many machines act as one computer, and survives the loss of
-some. Clients of Cassandra, Kafka, HDFS, Ethereum and Bitcoin use it
-unmodified, each by its own protocol.
+some. Clients of Cassandra, Kafka, HDFS, Hadoop Streaming, BitTorrent, Erlang,
+Ethereum and Bitcoin use it unmodified, each by its own protocol.
 .
 The service runs one node by /etc/asterism/node.toml. It is not started before
 somebody says so, because a node's place in a cluster is settled when it first
