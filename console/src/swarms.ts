@@ -91,11 +91,12 @@ export class SwarmsPage {
 
   private async refresh(): Promise<void> {
     const chosen = this.chosen;
-    const [all, one] = await Promise.all([ask("list", {}), chosen ? ask("list", {torrent: chosen}) : undefined]);
+    const all = await ask("list", {});
+    const torrents: Torrent[] = all.torrents ?? [];
+    const one = torrents.some(({hash}) => hash === this.chosen) ? await ask("list", {torrent: this.chosen}) : undefined;
     if (chosen !== this.chosen) return;
     put(this.note, "class", "note bad");
     say(this.note, all.error ?? "");
-    const torrents: Torrent[] = all.torrents ?? [];
     rows(this.torrents, torrents.map((torrent) => ({name: torrent.hash, torrent})), "There are no torrents.", ({torrent}) => [
       h("a", {href: `#swarms/${torrent.hash}`}, torrent.name || torrent.hash),
       torrent.problem ? h("span", {class: "wrong"}, `${torrent.state}: ${torrent.problem}`)
@@ -146,6 +147,10 @@ export class SwarmsPage {
 
   private async stop(torrent: Torrent): Promise<void> {
     if (!await confirmed(`Stop ${torrent.name || torrent.hash}?`, "Its files stay where they are.", "Stop")) return;
+    if (this.chosen === torrent.hash) {
+      this.chosen = "";
+      location.hash = "#swarms";
+    }
     this.complain((await ask("stop", {torrent: torrent.hash})).error);
     this.poll.now();
   }

@@ -12,7 +12,7 @@ def test_a_path_is_seeded_shown_and_stopped(page, cluster):
     wait_until(lambda: page.texts(".torrents td")[:3] == ["<b>image", "seeding", "586 KiB"], 30, "the torrent")
     wait_until(lambda: len(page.find(".piece-map rect")) == 3, 20, "the map of its pieces")
     assert page.find("#magnet")[0].get_attribute("value").startswith("magnet:?xt=urn:btih:")
-    assert "No peer" in page.text(".swarm-peers")
+    wait_until(lambda: "No peer" in page.text(".swarm-peers"), 30, "the nodes, which all seed, to leave one another")
     page.press("Stop <b>image")
     next(button for button in page.find("dialog button") if button.text == "Stop").click()
     wait_until(lambda: "no torrents" in page.text(".torrents"), 20, "it to be gone")

@@ -1,5 +1,6 @@
 """libtorrent_peer.py SOURCE FOLDER SETTINGS [PORT]: fetches or seeds one torrent with libtorrent, for ten minutes at most.
-It prints "complete" when the torrent is. SETTINGS is a JSON object of libtorrent's; PORT is that of a peer on loopback."""
+It prints "is complete and written" when the torrent is. SETTINGS is a JSON object of libtorrent's; PORT is that of a
+peer on loopback."""
 
 import json
 import sys
@@ -11,8 +12,8 @@ source, folder, settings, *ports = sys.argv[1:]
 session = libtorrent.session({
     "listen_interfaces": "0.0.0.0:6881", "enable_dht": False, "dht_bootstrap_nodes": "", "enable_lsd": False,
     "enable_upnp": False, "enable_natpmp": False, "announce_to_all_tiers": True,
-    "alert_mask": libtorrent.alert_category.status | libtorrent.alert_category.error | libtorrent.alert_category.connect,
-    **json.loads(settings)})
+    "alert_mask": libtorrent.alert_category.status | libtorrent.alert_category.error | libtorrent.alert_category.connect |
+    libtorrent.alert_category.storage, **json.loads(settings)})
 if source.startswith("magnet:"):
     added = libtorrent.parse_magnet_uri(source)
 else:
@@ -21,9 +22,12 @@ else:
 added.save_path = folder
 added.flags &= ~(libtorrent.torrent_flags.paused | libtorrent.torrent_flags.auto_managed)
 added.peers = [("127.0.0.1", int(port)) for port in ports]
-session.add_torrent(added)
+handle = session.add_torrent(added)
 end = time.monotonic() + 600
 while time.monotonic() < end:
     session.wait_for_alert(500)
     for alert in session.pop_alerts():
-        print("complete" if alert.what() == "torrent_finished" else alert.message(), flush=True)
+        # A torrent is finished before its last pieces are in the file.
+        if alert.what() == "torrent_finished":
+            handle.flush_cache()
+        print("is complete and written" if alert.what() == "cache_flushed" else alert.message(), flush=True)
