@@ -7,8 +7,8 @@ import subprocess
 
 # Each folder includes only those before it.
 ORDER = ["base", "ports", "runtime", "storage", "raft", "cluster", "overlay", "gateway",
-         "datastore", "messaging", "filesystem", "computing", "application", "swarm", "ledger", "node", "cli"]
-SERVICES = {"datastore", "messaging", "filesystem", "computing", "application", "swarm", "ledger"}
+         "datastore", "messaging", "filesystem", "computing", "swarm", "application", "ledger", "node", "cli"]
+SERVICES = {"datastore", "messaging", "filesystem", "computing", "swarm", "application", "ledger"}
 
 # Step machines and codecs: neither they nor anything they include may include a header of the runtime. Beside these,
 # whatever a fuzzer includes is a codec.
