@@ -1,6 +1,8 @@
 // Port: datagrams, as UDP gives them.
 #pragma once
 
+#include <optional>
+
 #include "ports/network.h"
 
 namespace asterism {
@@ -24,6 +26,8 @@ class DatagramSocket {
   /// One call may be under way, and it stays so when its awaiting task is cancelled: receive in one loop, without a
   /// deadline. Between calls datagrams wait in a buffer of some 200 KiB; the excess is dropped. Errors: io.
   virtual void receive(Callback<Datagram> done) = 0;
+  /// One that has arrived already, which saves a turn of the event loop. Not while a receive is under way.
+  virtual std::optional<Datagram> try_receive() = 0;
   /// With the real port where 0 was asked for.
   virtual Address local_address() const = 0;
 };

@@ -47,6 +47,14 @@ class UdpSocket final : public DatagramSocket {
     socket_.async_receive_from(boost::asio::buffer(receipt_->buffer), receipt_->from, std::move(received));
   }
 
+  std::optional<Datagram> try_receive() override {
+    ASSERT(!receipt_->done);
+    error_code error;
+    const size_t size = socket_.receive_from(boost::asio::buffer(receipt_->buffer), receipt_->from, 0, error);
+    if (error) return std::nullopt;
+    return Datagram{udp_address_of(receipt_->from), Bytes(receipt_->buffer, size)};
+  }
+
   Address local_address() const override { return local_; }
 
  private:

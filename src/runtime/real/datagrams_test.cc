@@ -22,6 +22,17 @@ TEST_F(RealDatagramsTest, KeepsBoundariesFromEmptyToLargest) {
   for (const Bytes& bytes : all) run(expect_next(bytes));
 }
 
+TEST_F(RealDatagramsTest, WhatHasArrivedIsTakenAtOnce) {
+  EXPECT_FALSE(receiver->try_receive());
+  for (const char* bytes : {"one", "two"}) ASSERT_TRUE(sender->send(to, bytes));
+  run(expect_next("one"));
+  std::optional<Datagram> second;
+  ASSERT_TRUE(core.run_until([&] { return second || (second = receiver->try_receive()); }, 5s));
+  EXPECT_EQ(second->bytes, "two");
+  EXPECT_EQ(second->from, sender->local_address());
+  EXPECT_FALSE(receiver->try_receive());
+}
+
 TEST_F(RealDatagramsTest, RejectsBadInput) {
   EXPECT_EQ(core.datagrams().bind(to).error().code, ErrorCode::already_exists);
   EXPECT_EQ(sender->send({"no address", 1}, "").error().code, ErrorCode::invalid_argument);

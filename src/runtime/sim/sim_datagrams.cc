@@ -24,6 +24,10 @@ class SimDatagrams::Socket final : public DatagramSocket {
     done_ = std::move(done);
     if (!buffered_.empty()) deliver_later();
   }
+  std::optional<Datagram> try_receive() override {
+    ASSERT(!done_);
+    return buffered_.empty() ? std::nullopt : std::optional(take_first());
+  }
   Address local_address() const override { return local_; }
 
   void arrive(Datagram datagram) {
@@ -42,11 +46,13 @@ class SimDatagrams::Socket final : public DatagramSocket {
     });
   }
   void deliver() {
-    if (!done_ || buffered_.empty()) return;
+    if (done_ && !buffered_.empty()) std::exchange(done_, nullptr)(take_first());
+  }
+  Datagram take_first() {
     Datagram first = std::move(buffered_.front());
     buffered_.pop_front();
     buffered_bytes_ -= first.bytes.size() + overhead_bytes;
-    std::exchange(done_, nullptr)(std::move(first));
+    return first;
   }
 
   SimDatagrams& owner_;
