@@ -3,6 +3,7 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <array>
 
 #include "computing/records/lines.h"
 
@@ -51,13 +52,17 @@ Status Collector::take_one(BytesView line, uint32_t input) {
 void Collector::take_words(BytesView line) {
   const auto is_space = [](char c) { return static_cast<uint8_t>(c) <= ' ' && (c == ' ' || c == '\t' || c == '\f'); };
   const char* const end = line.data() + line.size();
+  std::array<BytesView, TotalsByKey::batch_keys> words;
+  size_t found = 0;
   for (const char* at = line.data(); at < end; ++at) {
     const char* const word = at;
     while (at < end && !is_space(*at)) ++at;
     if (at == word) continue;
     ++records_;
-    totals_.add({word, at}, 1);
+    words[found++] = {word, at};
+    if (found == words.size()) totals_.count_each(std::span(words).first(std::exchange(found, 0)));
   }
+  totals_.count_each(std::span(words).first(found));
 }
 
 Status Collector::take_keyed(BytesView line, uint32_t input) {

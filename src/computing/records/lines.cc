@@ -85,7 +85,17 @@ class ZstdDecompressor final : public TextDecoder::Decompressor {
 
 }  // namespace
 
-uint64_t count_lines(BytesView lines) { return static_cast<uint64_t>(std::ranges::count(lines, '\n')); }
+uint64_t count_lines(BytesView lines) {
+  // A count of eight bits lets the compiler compare a whole vector of bytes at a time.
+  constexpr size_t block = 128;
+  uint64_t count = 0;
+  for (; lines.size() >= block; lines.remove_prefix(block)) {
+    uint8_t in_block = 0;
+    for (size_t i = 0; i < block; ++i) in_block += lines[i] == '\n' ? 1 : 0;
+    count += in_block;
+  }
+  return count + static_cast<uint64_t>(std::ranges::count(lines, '\n'));
+}
 
 std::string excerpt(BytesView line) {
   constexpr size_t shown_bytes = 80;

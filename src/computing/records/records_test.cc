@@ -70,6 +70,13 @@ Result<Bytes> run_in_memory(std::string_view options, BytesView lines) {
   return out;
 }
 
+TEST(Lines, AreCountedWithinAndBeyondWholeBlocks) {
+  for (const size_t size : {0, 1, 127, 128, 129, 1000}) {
+    EXPECT_EQ(count_lines(Bytes(size, '\n')), size);
+    EXPECT_EQ(count_lines(Bytes(size, 'x') + "\n"), 1U);
+  }
+}
+
 TEST(KeyFields, OrderIsThatOfSort) {
   EXPECT_THAT(ordered_by("-n", {"10", "-2", "9.50", "-10", "x", "9.45", "-2.5", "007"}),
               ElementsAre("-10", "-2.5", "-2", "x", "007", "9.45", "9.50", "10"));

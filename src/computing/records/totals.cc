@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <array>
+
 #include "base/ascii.h"
 #include "base/hash.h"
 
@@ -48,8 +50,22 @@ Total read_total(BytesView bytes) {
   return Total{in.varint()} << 64 | low;
 }
 
-void TotalsByKey::add(BytesView key, Total amount) {
-  const uint32_t hash = static_cast<uint32_t>(xxh3(key)) | 1U << 31;
+static uint32_t slot_hash(BytesView key) { return static_cast<uint32_t>(xxh3(key)) | 1U << 31; }
+
+void TotalsByKey::add(BytesView key, Total amount) { add(key, slot_hash(key), amount); }
+
+void TotalsByKey::count_each(std::span<const BytesView> keys) {
+  std::array<uint32_t, batch_keys> hashes{};
+  const size_t mask = slots_.size() - 1;
+  for (size_t i = 0; i < keys.size(); ++i) {
+    hashes[i] = slot_hash(keys[i]);
+    __builtin_prefetch(&slots_[hashes[i] & mask]);
+  }
+  for (size_t i = 0; i < keys.size(); ++i) __builtin_prefetch(arena_.data() + slots_[hashes[i] & mask].offset);
+  for (size_t i = 0; i < keys.size(); ++i) add(keys[i], hashes[i], 1);
+}
+
+void TotalsByKey::add(BytesView key, uint32_t hash, Total amount) {
   const size_t mask = slots_.size() - 1;
   size_t at = hash & mask;
   for (; slots_[at].hash != 0; at = (at + 1) & mask) {

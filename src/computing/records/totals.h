@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "base/bytes.h"
@@ -19,7 +20,11 @@ Total read_total(BytesView bytes);
 
 class TotalsByKey {
  public:
+  static constexpr size_t batch_keys = 16;
+
   void add(BytesView key, Total amount);
+  /// Adds 1 to each of at most batch_keys keys. Their cache misses overlap.
+  void count_each(std::span<const BytesView> keys);
   size_t bytes() const { return arena_.size() + slots_.size() * sizeof(Slot); }
   /// Calls `take(key, total)` for each key, and forgets all.
   template <class Take>
@@ -44,6 +49,7 @@ class TotalsByKey {
     std::memcpy(&total, &arena_[at], sizeof total);
     return total;
   }
+  void add(BytesView key, uint32_t hash, Total amount);
   void grow();
 
   Bytes arena_;
