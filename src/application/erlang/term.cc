@@ -13,11 +13,14 @@ Term::Term(Kind kind, Bytes text, std::vector<Term> items) : kind_(kind) {
   if (text.empty() && items.empty()) return;
   size_t weight = content_weight + text.size();
   for (const Term& item : items) weight += item.weight();
-  content_ = std::make_shared<const Content>(std::move(text), std::move(items), weight);
+  content_ = new Content{std::move(text), std::move(items), weight};
 }
 
+void Term::Content::destroy() const { delete this; }
+
 Term Term::integer(int64_t value) {
-  Term term(Kind::integer, {}, {});
+  Term term;
+  term.kind_ = Kind::integer;
   term.number_ = value;
   return term;
 }

@@ -1,6 +1,7 @@
 // Erlang's values, which are also the messages of all processes. Pure.
 #pragma once
 
+#include <boost/smart_ptr/intrusive_ptr.hpp>
 #include <compare>
 #include <memory>
 #include <optional>
@@ -11,8 +12,8 @@
 
 namespace asterism::application {
 
-/// Immutable; copies share their content. Accessors of another kind yield 0 or nothing, so a term of any shape can be
-/// taken apart without checks.
+/// Immutable; copies share their content, and so must stay on one thread. Accessors of another kind yield 0 or nothing,
+/// so a term of any shape can be taken apart without checks.
 class Term {
  public:
   /// `opaque`: big integers, bit strings, funs and ports, which are kept as they were encoded.
@@ -74,13 +75,19 @@ class Term {
     Bytes text;
     std::vector<Term> items;
     size_t weight = 0;
+    mutable size_t users = 0;
+    friend void intrusive_ptr_add_ref(const Content* content) { ++content->users; }
+    friend void intrusive_ptr_release(const Content* content) {
+      if (--content->users == 0) content->destroy();
+    }
+    void destroy() const;
   };
   Term(Kind kind, Bytes text, std::vector<Term> items);
 
   Kind kind_ = Kind::list;
   uint32_t creation_ = 0;
   int64_t number_ = 0;
-  std::shared_ptr<const Content> content_;
+  boost::intrusive_ptr<const Content> content_;
 };
 
 /// As Erlang's shell prints it, cut after about 1,000 bytes.

@@ -9,6 +9,8 @@ namespace {
 /// The core is given back after this time, or after so many turns, since simulated time stands still meanwhile.
 constexpr Duration slice_time = 1ms;
 constexpr size_t slice_turns = 4096;
+/// The turn of an owner with a lease always begins with a look at the clock.
+constexpr size_t turns_between_clock_reads = 8;
 constexpr size_t tie_overhead_bytes = 256;
 
 Charge tie_charge(const Processes::From& account, const Term& other) {
@@ -104,9 +106,11 @@ void Processes::fire_timers() {
 }
 
 void Processes::run() {
-  const Instant until = now() + slice_time;
+  Instant time = now();
+  const Instant until = time + slice_time;
   for (size_t turn = 0; !exits_.empty() || !turns_.empty(); ++turn) {
-    const Instant time = now();
+    const bool leased = exits_.empty() && turns_.front()->lease_end != Instant::never();
+    if (leased || turn % turns_between_clock_reads == 0) time = now();
     if (turn == slice_turns || (turn > 0 && time >= until)) return schedule();
     if (!exits_.empty()) {
       const auto [number, reason] = std::move(exits_.front());
@@ -162,6 +166,8 @@ void Processes::discard(Account& account) {
 }
 
 void Processes::send(const Process& from, Term to, Term value) {
+  if (Process* here = to.is(Term::Kind::pid) ? resolve(to, false) : nullptr)
+    return put(*here, std::move(value), from.owner_->account);
   route({Signal::Kind::message, from.pid_, std::move(to), std::move(value)}, from.owner_->account);
 }
 
