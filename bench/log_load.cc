@@ -13,6 +13,7 @@
 #include "messaging/kafka/client.h"
 #include "messaging/kafka/partitioner.h"
 #include "messaging/kafka/record_batch.h"
+#include "runtime/channel.h"
 
 using namespace asterism;
 
@@ -142,7 +143,7 @@ Task<Result<bool>> run_keyed(Run& run, size_t producers) {
   co_return true;
 }
 
-Task<void> consume(Run& run, size_t records) {
+Task<void> consume(Run& run, size_t records, Event& listens) {
   Connections connections;
   kafka::KafkaClient* client = co_await connect(run, connections, run.leaders.at(0));
   int64_t offset = -1;
@@ -155,6 +156,7 @@ Task<void> consume(Run& run, size_t records) {
     co_await find_leaders(run);
     client = co_await connect(run, connections, run.leaders.at(0));
   }
+  listens.set();
   while (run.latency.count() < records) {
     kafka::FetchRequest request;
     request.max_wait_ms = 500;
@@ -184,9 +186,10 @@ Task<void> consume(Run& run, size_t records) {
 Task<Result<bool>> run_latency(Run& run, size_t rate) {
   co_await find_leaders(run);
   const auto records = static_cast<size_t>(run.time / 1s) * rate;
+  Event listens;
   TaskGroup tasks(run.core.executor());
-  tasks.spawn(consume(run, records));
-  co_await sleep_for(500ms);
+  tasks.spawn(consume(run, records, listens));
+  co_await listens.wait();
   const Instant begin = run.now();
   Connections connections;
   for (size_t i = 0; i < records; ++i) {
