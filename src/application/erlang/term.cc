@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 
 #include "base/utf8.h"
@@ -37,6 +38,16 @@ Term Term::tuple(std::vector<Term> items) { return {Kind::tuple, {}, std::move(i
 Term Term::list(std::vector<Term> items) { return {Kind::list, {}, std::move(items)}; }
 Term Term::improper_list(std::vector<Term> items) { return {Kind::improper_list, {}, std::move(items)}; }
 Term Term::opaque(Bytes encoded) { return {Kind::opaque, std::move(encoded), {}}; }
+
+Term Term::boolean(bool value) {
+  static thread_local const auto* const shared = new std::array{atom("false"), atom("true")};
+  return (*shared)[value ? 1 : 0];
+}
+
+Term Term::nil() {
+  static thread_local const auto* const shared = new Term(atom("nil"));
+  return *shared;
+}
 
 Term Term::pid(std::string_view node, uint32_t creation, uint64_t number) {
   Term term(Kind::pid, Bytes(node), {});

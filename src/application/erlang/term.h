@@ -28,9 +28,9 @@ class Term {
   static Term real(double value);
   /// `name` is UTF-8.
   static Term atom(std::string_view name);
-  static Term boolean(bool value) { return atom(value ? "true" : "false"); }
+  static Term boolean(bool value);
   /// The atom `nil`, which is Lua's nil and JSON's null.
-  static Term nil() { return atom("nil"); }
+  static Term nil();
   static Term binary(Bytes bytes);
   static Term pid(std::string_view node, uint32_t creation, uint64_t number);
   static Term reference(std::string_view node, uint32_t creation, Bytes words);

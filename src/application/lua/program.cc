@@ -172,7 +172,7 @@ Result<Term> Program::address(const Term& given) {
 Program::Reply Program::wait_until(const Term& deadline_ms, Reply afterwards) {
   const bool limited = deadline_ms.is(Term::Kind::integer) && deadline_ms.number() < deadline_ms_max;
   const Instant at = limited ? Instant() + std::max<int64_t>(deadline_ms.number(), 0) * 1ms : Instant::never();
-  const bool passed = node_.now() >= at;
+  const bool passed = limited && node_.now() >= at;
   node_.wake_at(*current_, passed ? Instant::never() : at);
   return passed ? std::move(afterwards) : Reply{Reply::Kind::blocked};
 }

@@ -162,6 +162,7 @@ Result<Term> take_terms(lua_State* state, int first, const std::function<bool()>
   const int top = lua_gettop(state);
   TermTaker taker(state, may_go_on);
   std::vector<Term> items;
+  items.reserve(static_cast<size_t>(std::max(top - first + 1, 0)));
   for (int index = first; index <= top; ++index) {
     auto term = taker.take(index, 0);
     lua_settop(state, top);
