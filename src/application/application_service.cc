@@ -4,7 +4,6 @@
 #include "application/routes.h"
 #include "application/settings.h"
 #include "application/workload.h"
-#include "ports/loopback.h"
 
 namespace asterism::application {
 
@@ -23,8 +22,6 @@ class ApplicationService final : public Service {
   }
 
   Status listen(std::string_view port, const Address& address) override {
-    if (!context_.settings.is_set(erlang_cookie) && (context_.logins != nullptr || !is_loopback(address.host)))
-      return fail(ErrorCode::unauthorized, "with logins, and beyond loopback, they need --erlang-cookie");
     if (port == "epmd") return mapper_.listen(address);
     TRY_STATUS(handshakes_.listen(address, [this](std::unique_ptr<Stream> stream) -> Task<void> {
       if (node_) co_await node_->accept(std::move(stream));
@@ -69,20 +66,23 @@ class ApplicationService final : public Service {
 }  // namespace
 
 ServiceDescriptor describe_applications() {
-  return {.name = "applications",
-          .ports = {{.name = "epmd",
-                     .standard = PortMapper::standard_port,
-                     .clients = "Erlang's port lookups",
-                     .plain = true,
-                     .may_be_taken = true},
-                    {.name = "erlang", .standard = 9100, .clients = "Erlang nodes", .plain = true}},
-          .settings = {&erlang_cookie, &application_hosts},
-          .resources = {resources},
-          .data_folder = "applications",
-          .defects = defect::all,
-          .make = make_service<ApplicationService>,
-          .make_workload = make_application_workload,
-          .workload_weight = 1};
+  return {
+      .name = "applications",
+      .ports =
+          {{.name = "epmd",
+            .standard = PortMapper::standard_port,
+            .clients = "Erlang's port lookups",
+            .plain = true,
+            .may_be_taken = true,
+            .secret = &erlang_cookie},
+           {.name = "erlang", .standard = 9100, .clients = "Erlang nodes", .plain = true, .secret = &erlang_cookie}},
+      .settings = {&erlang_cookie, &application_hosts},
+      .resources = {resources},
+      .data_folder = "applications",
+      .defects = defect::all,
+      .make = make_service<ApplicationService>,
+      .make_workload = make_application_workload,
+      .workload_weight = 1};
 }
 
 }  // namespace asterism::application

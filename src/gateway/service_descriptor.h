@@ -35,6 +35,8 @@ struct ServicePort {
   /// The port is of use only while this setting is set. `up` then chooses `standard_with_setting`.
   const ServiceSetting* setting = nullptr;
   uint16_t standard_with_setting = 0;
+  /// The protocol's only protection. With logins, and beyond loopback, the port is served only while this is set.
+  const ServiceSetting* secret = nullptr;
   /// A command that `up` suggests, {} being the address, and what it does.
   std::string_view example{}, use{};
 

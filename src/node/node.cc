@@ -105,6 +105,9 @@ void Node::Parts::listen_for_services(NodeInfo& own) {
   for (const auto& [service, port] : all_ports()) {
     const auto served = services.find(service.name);
     const Address address = config.service_address(port.name);
+    if (config.faces.at(port.name).port != 0 && config.lacks_secret(port))
+      log.warning("{} are not served: with logins, and beyond loopback, they need {}", port.clients,
+                  port.secret->option);
     if (served == services.end() || address.port == 0) continue;
     if (Status listening = served->second->listen(port.name, address); !listening) {
       log.warning("{} are not served: {}", port.clients, listening.error().message);

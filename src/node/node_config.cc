@@ -278,7 +278,14 @@ Address NodeConfig::service_address(std::string_view port) const {
   const auto is_plain = [&](const DeclaredPort& each) { return each.port.name == port && each.port.plain; };
   const bool may_serve =
       insecure || is_loopback(address) || !face.advertised.host.empty() || std::ranges::none_of(all_ports(), is_plain);
-  return {address, may_serve ? face.port : uint16_t{0}};
+  const auto is_unprotected = [&](const DeclaredPort& each) {
+    return each.port.name == port && lacks_secret(each.port);
+  };
+  return {address, may_serve && std::ranges::none_of(all_ports(), is_unprotected) ? face.port : uint16_t{0}};
+}
+
+bool NodeConfig::lacks_secret(const ServicePort& port) const {
+  return port.secret != nullptr && !settings.is_set(*port.secret) && (authentication || !is_loopback(address));
 }
 
 void NodeConfig::turn_off(const ServiceDescriptor& service) {

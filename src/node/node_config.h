@@ -90,6 +90,8 @@ struct NodeConfig {
   Address http() const;
   /// Of one of all_ports(); port 0 if it is off.
   Address service_address(std::string_view port) const;
+  /// See ServicePort::secret.
+  bool lacks_secret(const ServicePort& port) const;
   void turn_off(const ServiceDescriptor& service);
   bool is_off(const ServiceDescriptor& service) const;
   static Faces standard_faces();

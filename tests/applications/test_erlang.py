@@ -146,6 +146,7 @@ def test_a_running_epmd_a_private_cookie_and_logins(tmp_path):
         with Cluster(tmp_path / "other", nodes=1, port_offset=OTHER_PORT_OFFSET, authentication=True,
                      admin_password_file=password) as cluster:
             assert "they need --erlang-cookie" in cluster.log(0) and not answers("127.0.0.1", 9100 + OTHER_PORT_OFFSET)
+            assert (cluster.nodes[0]["epmd"], cluster.nodes[0]["erlang"]) == (None, None)
     finally:
         epmd.kill()
         epmd.wait()

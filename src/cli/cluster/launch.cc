@@ -44,7 +44,8 @@ Result<std::unique_ptr<NodeLaunch>> NodeLaunch::start(RealCore& core, const Node
   options.arguments = {"node", "run", "--name", config.name, "--data", config.data_folder, "--report"};
   if (config.insecure) options.arguments.push_back("--insecure");
   for (const auto& [service, port] : all_ports())
-    if (config.service_address(port.name).port == 0) {
+    if (config.service_address(port.name).port == 0 &&
+        (config.faces.at(port.name).port == 0 || !config.lacks_secret(port))) {
       options.arguments.emplace_back("--without");
       options.arguments.emplace_back(port.name);
     }
