@@ -4,8 +4,8 @@
 #include "filesystem/names.h"
 #include "filesystem/names_steps.pb.h"
 #include "filesystem/piece_places.h"
-#include "filesystem/recent_map.h"
 #include "raft/stored_machine.h"
+#include "storage/recent_map.h"
 
 namespace asterism {
 

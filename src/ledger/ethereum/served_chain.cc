@@ -3,6 +3,7 @@
 #include "ledger/ethereum/local_methods.h"
 #include "runtime/io.h"
 #include "runtime/timeout.h"
+#include "storage/recent_map.h"
 
 namespace asterism::ledger {
 namespace {
@@ -135,7 +136,24 @@ Task<Bytes> ServedChain::filter_changes(RpcCall& call) {
   co_return encode_error(*call.failure());
 }
 
-/// Long ones run one after the other, in a thread that also serves files: contracts do not hold up the core.
+/// The chain at one moment, with what was read of it. It serves the questions that came before that moment.
+struct ServedChain::View {
+  const OrderedMap* of;
+  uint64_t last_question;
+  std::unique_ptr<FrozenMap> frozen;
+  RecentMap recent{*frozen};
+};
+
+/// Null where there is none for this question.
+std::shared_ptr<ServedChain::View> ServedChain::take_view(uint64_t question, const OrderedMap& map) {
+  std::erase_if(views_, [&](const auto& view) { return view->of != &map || view->last_question < question; });
+  if (views_.empty()) return nullptr;
+  auto view = std::move(views_.back());
+  views_.pop_back();
+  return view;
+}
+
+/// Long ones run in threads that also serve files: contracts do not hold up the core.
 Task<Result<Attempt>> ServedChain::answer_question(Question question, const OrderedMap& map,
                                                    std::function<std::unique_ptr<FrozenMap>()> freeze) {
   const QueryMethod* method = find_query(question.method);
@@ -145,26 +163,31 @@ Task<Result<Attempt>> ServedChain::answer_question(Question question, const Orde
   }
   if (waiting_ >= waiting_max) co_return fail(too_many_calls());
   struct Counted {
-    explicit Counted(size_t& of) : count(++of) {}
-    ~Counted() { --count; }
-    size_t& count;
-  } const counted(waiting_);
+    explicit Counted(ServedChain& of) : chain(of) { ++chain.waiting_; }
+    ~Counted() {
+      if (--chain.waiting_ == 0) chain.views_.clear();
+    }
+    ServedChain& chain;
+  } const counted(*this);
+  const uint64_t number = ++questions_;
   const auto turn = co_await with_timeout(turn_patience, turn_of(running_));
   if (!turn) co_return fail(too_many_calls());
 
   struct Work {
     Question question;
-    std::unique_ptr<FrozenMap> map;
+    std::shared_ptr<View> view;
     Result<Attempt> members{};
     std::vector<std::string> printed{};
   };
-  const auto work = std::make_shared<Work>(Work{std::move(question), freeze()});
+  const auto work = std::make_shared<Work>(Work{std::move(question), take_view(number, map)});
+  if (work->view == nullptr) work->view = std::make_shared<View>(&map, questions_, freeze());
   CO_TRY_STATUS(co_await run_blocking(disk_, [work] {
     const Question& asked = work->question;
-    work->members = ledger::answer(asked.method, asked.parameters, *work->map, asked.now_s, work->printed);
+    work->members = ledger::answer(asked.method, asked.parameters, work->view->recent, asked.now_s, work->printed);
     return Status();
   }));
-  CO_TRY_STATUS(work->map->status());
+  CO_TRY_STATUS(work->view->frozen->status());
+  views_.push_back(std::move(work->view));
   if (work->members && std::holds_alternative<Bytes>(*work->members))
     for (const std::string& line : work->printed) log_.info("console.log: {}", line);
   co_return std::move(work->members);

@@ -15,6 +15,7 @@ class ServedChain {
  public:
   static constexpr size_t batch_max = 1000;  // calls in one request
   static constexpr size_t asking_max = 16;   // long queries of this node's clients under way; the others wait here
+  static constexpr size_t running_max = 2;   // of these at a time: the other threads of the disk are left to files
 
   /// The disk must outlive it.
   ServedChain(Disk& disk, Log log, Accounts accounts = development_accounts())
@@ -63,12 +64,17 @@ class ServedChain {
   Task<Bytes> filter_changes(RpcCall& call);
   Task<Bytes> sign_transaction(RpcCall& call);
 
+  struct View;
+  std::shared_ptr<View> take_view(uint64_t question, const OrderedMap& map);
+
   Disk& disk_;
   Log log_;
   const std::vector<DevelopmentAccount> accounts_;
   uint64_t calls_ = 0;
   size_t waiting_ = 0;  // questions that run away from the core, and those that wait for it
-  Semaphore running_{1};
+  uint64_t questions_ = 0;
+  std::vector<std::shared_ptr<View>> views_;  // that no question reads now; none while none waits
+  Semaphore running_{running_max};
   Semaphore asking_{asking_max};
 };
 

@@ -1,4 +1,4 @@
-// Another map with what was asked for lately at hand: every step about a path begins with the same few directories.
+// Another map with what was asked for lately at hand: the first directories of paths, the top of a trie.
 #pragma once
 
 #include <list>
@@ -8,7 +8,7 @@
 
 namespace asterism {
 
-/// Other code that changes keys read through this map must call forget(). Used by one core.
+/// Other code that changes keys read through this map must call forget(). One thread at a time.
 class RecentMap final : public OrderedMap {
  public:
   static constexpr size_t entries_max = 4096;

@@ -1,4 +1,4 @@
-#include "filesystem/recent_map.h"
+#include "storage/recent_map.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "filesystem/recent_map.h"
+#include "storage/recent_map.h"
 
 namespace asterism {
 
@@ -24,12 +24,17 @@ void RecentMap::forget() {
 }
 
 void RecentMap::keep(BytesView key, const std::optional<Bytes>& value) const {
+  const bool fits = !value || value->size() <= value_bytes_max;
   if (const auto known = places_.find(key); known != places_.end()) {
     const auto entry = known->second;
+    if (fits) {
+      entry->value = value;
+      return entries_.splice(entries_.begin(), entries_, entry);
+    }
     places_.erase(known);
     entries_.erase(entry);
   }
-  if (value && value->size() > value_bytes_max) return;
+  if (!fits) return;
   entries_.push_front({Bytes(key), value});
   places_.emplace(entries_.front().key, entries_.begin());
   if (entries_.size() <= entries_max) return;
