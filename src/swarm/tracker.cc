@@ -8,8 +8,7 @@
 namespace asterism::swarm {
 
 constexpr Duration share_after = 10ms, load_limit = 1s, count_limit = 5s, connection_id_period = 2min;
-constexpr size_t loaded_from_max = 3, changes_in_a_turn = 2000, datagrams_in_a_turn = 32,
-                 tracker_connections_max = 1024;
+constexpr size_t loaded_from_max = 3, changes_in_a_turn = 2000, tracker_connections_max = 1024;
 /// So that an answer over IPv6 is not fragmented.
 constexpr uint32_t udp_v6_peers_max = 64;
 constexpr uint8_t seed_flag = 1, completed_flag = 2;
@@ -230,19 +229,12 @@ Task<HttpResponse> Tracker::answer_http(HttpRequest request) {
 }
 
 Task<void> Tracker::serve_udp() {
-  while (true) {
-    auto first = co_await receive(*socket_);
-    if (!first) {
-      co_await sleep_for(100ms);
-      continue;
-    }
-    std::optional<Datagram> datagram = std::move(*first);
-    for (size_t taken = 1; datagram; datagram = taken++ < datagrams_in_a_turn ? socket_->try_receive() : std::nullopt) {
-      auto request = UdpRequest::decode(datagram->bytes);
-      if (!request) continue;
-      if (!loaded_.is_set()) co_await load_once();
-      answer_udp(std::move(*request), datagram->from);
-    }
+  for (DatagramReader reader(*socket_);;) {
+    const Datagram datagram = co_await reader.next();
+    auto request = UdpRequest::decode(datagram.bytes);
+    if (!request) continue;
+    if (!loaded_.is_set()) co_await load_once();
+    answer_udp(std::move(*request), datagram.from);
   }
 }
 

@@ -51,20 +51,16 @@ Task<std::vector<Address>> Dht::search(Bytes swarm, uint16_t port) {
 }
 
 Task<void> Dht::receive_all() {
-  while (true) {
-    const auto datagram = co_await receive(*socket_);
-    if (!datagram) {
-      co_await sleep_for(100ms);
-      continue;
-    }
-    auto message = Krpc::decode(datagram->bytes, v6_);
+  for (DatagramReader reader(*socket_);;) {
+    const Datagram datagram = co_await reader.next();
+    auto message = Krpc::decode(datagram.bytes, v6_);
     if (!message || message->kind == Krpc::Kind::error) continue;
     const Instant now = ports_.executor.now();
-    const overlay::Contact sender{overlay::Key::of(message->sender), overlay::Locator(compact(datagram->from))};
+    const overlay::Contact sender{overlay::Key::of(message->sender), overlay::Locator(compact(datagram.from))};
     if (message->kind == Krpc::Kind::response) {
-      take_response(std::move(*message), datagram->from, sender);
+      take_response(std::move(*message), datagram.from, sender);
     } else if (!options_.read_only && answers_.take(now, answers_per_second, answers_per_second)) {
-      send(sender.at.bytes(), answer(*message, datagram->from));
+      send(sender.at.bytes(), answer(*message, datagram.from));
       join();
       if (!message->read_only) core_.queried_by(sender, now);
     }
