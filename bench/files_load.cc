@@ -58,7 +58,7 @@ struct Worker {
   Address server;
   std::string folder;
   std::unique_ptr<hdfs::Client> client;
-  Bytes content;
+  Buffer content;
   uint64_t done = 0;
 
   std::string path(uint64_t number) const { return fmt::format("{}/{}", folder, number); }
@@ -106,12 +106,12 @@ Task<void> create_next(Worker& worker) { return create(worker, worker.done); }
 
 Task<void> read_file(Worker& worker) {
   const Bytes found = must(co_await worker.client->read(worker.path(worker.done % files_read), worker.run.deadline()));
-  if (found != worker.content) give_up("a file has another content");
+  if (found != worker.content.view()) give_up("a file has another content");
 }
 
 Task<void> read_large(Worker& worker) {
-  const Bytes found = must(co_await worker.client->read(worker.path(0), worker.run.deadline()));
-  if (found.size() != worker.content.size()) give_up("a file has another length");
+  const uint64_t bytes = must(co_await worker.client->check_file(worker.path(0), worker.run.deadline()));
+  if (bytes != worker.content.size()) give_up("a file has another length");
 }
 
 /// As curl -L does it: the first answer says where the content goes.
@@ -126,7 +126,7 @@ Task<void> put(Worker& worker) {
   const auto made = must(co_await http_call(network, {.to = address_of(location->substr(host, path - host)),
                                                       .method = HttpMethod::put,
                                                       .target = location->substr(path),
-                                                      .body = worker.content,
+                                                      .body = Bytes(worker.content),
                                                       .limit = limit}));
   if (made.status != 201) give_up(fmt::format("a put got {}: {}", made.status, made.body));
 }

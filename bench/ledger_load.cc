@@ -42,7 +42,7 @@ class Client {
     if (!stream_) stream_ = must(co_await connect(core_.network(), to_));
     const std::string body = json::serialize(
         json::object{{"jsonrpc", "2.0"}, {"id", 1}, {"method", method}, {"params", std::move(parameters)}});
-    std::vector<Bytes> request;
+    Buffers request;
     request.push_back(
         fmt::format("POST / HTTP/1.1\r\nHost: {}\r\nContent-Type: application/json\r\n"
                     "Content-Length: {}\r\n\r\n{}",

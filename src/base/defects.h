@@ -40,6 +40,12 @@ inline constexpr Defect keep_epoch{"keep_epoch"};
 inline constexpr Defect uncut_records{"uncut_records"};
 /// A new replica of a group gets its vote before it has caught up.
 inline constexpr Defect promote_early{"promote_early"};
+/// A record of the write-ahead log refers to entries in a kept log that are not synced yet.
+inline constexpr Defect refer_before_sync{"refer_before_sync"};
+/// A group that starts cuts its kept log behind the snapshot and appends again what the write-ahead log refers to.
+inline constexpr Defect rewrite_referenced{"rewrite_referenced"};
+/// A kept log gives up entries while the write-ahead log may still refer to them.
+inline constexpr Defect cut_referenced{"cut_referenced"};
 
 inline constexpr Defect of_engine[] = {promote_early, skip_sync,           end_unknown_groups,
                                        forget_replay, read_without_asking, lease_outlives_freeze,

@@ -6,9 +6,28 @@
 
 #include <limits>
 
+#if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
+#define ASTERISM_XXH_DISPATCH
+/// Of the shared library, which chooses AVX2 or AVX-512 where the processor has it. Its header excludes inlining.
+extern "C" uint64_t XXH3_64bits_withSeed_dispatch(const void* bytes, size_t size, uint64_t seed);  // NOLINT
+#endif
+
 namespace asterism {
 
-uint64_t xxh3(BytesView bytes, uint64_t seed) { return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed); }
+uint64_t xxh3(BytesView bytes, uint64_t seed) {
+#ifdef ASTERISM_XXH_DISPATCH
+  if (bytes.size() >= large_payload_bytes) return XXH3_64bits_withSeed_dispatch(bytes.data(), bytes.size(), seed);
+#endif
+  return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
+}
+
+uint64_t xxh3(std::span<const Buffer> pieces, uint64_t seed) {
+  if (pieces.size() == 1) return xxh3(pieces.front().view(), seed);
+  XXH3_state_t state{};
+  XXH3_64bits_reset_withSeed(&state, seed);
+  for (const Buffer& piece : pieces) XXH3_64bits_update(&state, piece.data(), piece.size());
+  return XXH3_64bits_digest(&state);
+}
 
 uint32_t crc32c(BytesView bytes, uint32_t before) {
   uint32_t state = ~before;

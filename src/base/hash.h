@@ -5,12 +5,14 @@
 
 #include <cstdint>
 
-#include "base/bytes.h"
+#include "base/buffer.h"
 
 namespace asterism {
 
 /// XXH3, 64 bits. As a checksum it finds any damage but a 2^-64 chance; it is no defence against forgery.
 uint64_t xxh3(BytesView bytes, uint64_t seed = 0);
+/// The same as of the pieces joined.
+uint64_t xxh3(std::span<const Buffer> pieces, uint64_t seed = 0);
 
 /// CRC-32C (Castagnoli; RFC 3720, appendix B.4). `before`: the checksum of the bytes in front of these.
 uint32_t crc32c(BytesView bytes, uint32_t before = 0);

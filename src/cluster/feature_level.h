@@ -26,8 +26,9 @@ inline constexpr FeatureLevel groups_feature_level = 5;
 inline constexpr FeatureLevel links_feature_level = 6, forks_feature_level = 6;
 /// The names' steps `Write` with an offset and `Append` with a tail; the section "losses".
 inline constexpr FeatureLevel sync_feature_level = 7, losses_feature_level = 7;
-/// Section cluster's command `give_up`. Services name what they add at this level and later ones in their own headers.
-inline constexpr FeatureLevel give_up_feature_level = 8;
+/// Section cluster's command `give_up`; records of the write-ahead log that refer to entries in a kept log. Services
+/// name what they add at this level and later ones in their own headers.
+inline constexpr FeatureLevel give_up_feature_level = 8, references_feature_level = 8;
 inline constexpr FeatureLevel newest_feature_level = 8;
 
 }  // namespace asterism

@@ -11,9 +11,10 @@ class IsolatingNetwork::GuardedStream final : public Stream {
   ~GuardedStream() override { all_.erase(place_); }
 
   void read(size_t max_bytes, Callback<Bytes> done) override { within_->read(max_bytes, std::move(done)); }
-  void write(std::vector<Bytes> pieces, Callback<void> done) override {
-    within_->write(std::move(pieces), std::move(done));
+  void fill(Bytes bytes, size_t filled, Callback<Bytes> done) override {
+    within_->fill(std::move(bytes), filled, std::move(done));
   }
+  void write(Buffers pieces, Callback<void> done) override { within_->write(std::move(pieces), std::move(done)); }
   Result<size_t> try_write(BytesView bytes) override { return within_->try_write(bytes); }
   void close() override { within_->close(); }
   Address local_address() const override { return within_->local_address(); }

@@ -51,7 +51,7 @@ Member::Member(MemberPorts its_ports, MemberOptions its_options)
           options.log.child("rpc")),
       host(
           options.raft, ports.executor, ports.clock, ports.random,
-          [this](NodeId to, Bytes batch) { rpc.send(to, rpc_method::raft, std::move(batch)); },
+          [this](NodeId to, Buffers batch) { rpc.send_shared(to, rpc_method::raft, std::move(batch)); },
           options.log.child("raft")),
       metadata(options.self, ports.executor, rpc, host, options.log.child("metadata")),
       liveness(options.self, ports.executor, rpc, options.log.child("liveness")),
@@ -60,9 +60,10 @@ Member::Member(MemberPorts its_ports, MemberOptions its_options)
              options.defects),
       tasks_(ports.executor) {
   rpc.handle(rpc_method::raft, [this](RpcRequest request) -> Task<Result<Bytes>> {
-    host.receive(request.from, request.payload);
+    host.receive(request.from, std::move(request.payload));
     co_return Bytes{};
   });
+  host.allow_references([this] { return cluster.level() >= references_feature_level; });
   cluster.plant(options.defects);
   cluster.set_supported_level(options.supported_level);
   metadata.state().add_section(ClusterState::section_name, cluster);

@@ -68,6 +68,9 @@ struct Settings {
   uint64_t max_pending_bytes = 64 << 20;
   bool watch = true;
   bool kept = false;
+  uint64_t referenced_bytes_min = UINT64_MAX;
+  Defects defects{};
+  std::shared_ptr<int> damages = std::make_shared<int>(0);  // that any node has found
 };
 
 /// Never started as a member: it has no metadata log, and runs the test's groups alone.
@@ -82,6 +85,8 @@ struct Node final : TestMember {
     MemberOptions chosen;
     chosen.raft.snapshot_after_bytes = settings.snapshot_after_bytes;
     chosen.raft.entry_bytes_most = 2 * settings.snapshot_after_bytes;
+    chosen.raft.referenced_bytes_min = settings.referenced_bytes_min;
+    chosen.defects = settings.defects;
     chosen.wal.segment_bytes = settings.segment_bytes;
     chosen.wal.max_pending_bytes = settings.max_pending_bytes;
     return chosen;
@@ -110,6 +115,8 @@ struct Node final : TestMember {
     const auto ignore = [](const Record&) { return Status(); };
     CO_TRY_STATUS(co_await open({{foreign, ignore}}));
     wal().release(foreign, Position::last());
+    host.allow_references([] { return true; });
+    host.on_damage([this](ShardId) { ++*settings.damages; });
     const Configuration first = seeds().first_configuration();
     for (uint64_t i = 0; i < settings.groups; ++i) {
       if (settings.kept) keep(ShardId{i});
@@ -201,8 +208,8 @@ struct Cluster {
           continue;
         }
         EXPECT_TRUE(read) << read.error().to_string();
-        if (!read || read->batches.empty() || into.contains(read->batches.back().first_record)) break;
-        for (const auto& batch : read->batches) into[batch.first_record] = Bytes(batch.payload);
+        if (!read || read->empty() || into.contains(read->back().first_record)) break;
+        for (const auto& batch : *read) into[batch.first_record] = Bytes(batch.payload);
         next = into.rbegin()->first + 2;
       }
       end = true;
@@ -444,6 +451,142 @@ TEST(RaftHost, KeptLogsHoldEveryEntryAndBringMembersUpToDate) {
   for (size_t i = 0; i < 3; ++i) EXPECT_EQ(cluster.kept(i, 0), written) << i;
 }
 
+// Large writes: the write-ahead log refers to them.
+
+Settings with_references(size_t machines, std::optional<Defect> planted = {}) {
+  Settings settings{.machines = machines, .snapshot_after_bytes = 20'000, .kept = true, .referenced_bytes_min = 3000};
+  if (planted) settings.defects.plant(*planted);
+  return settings;
+}
+
+Bytes value_of(size_t number, bool large) {
+  return fmt::format("v{}|{}", number, std::string(large ? 5000 : 50, static_cast<char>('a' + number % 26)));
+}
+
+void crash_after_some_events(Cluster& cluster, size_t at, uint64_t most) {
+  Random& random = cluster.simulation.random();
+  for (uint64_t left = random.below(most); left > 0; --left) cluster.simulation.step();
+  cluster.machine(at).crash(random.chance(0.5) ? sim::Crash::kill : sim::Crash::power);
+  cluster.machine(at).start();
+}
+
+/// A node alone is stopped at any moment of its writes, and again while it starts. Whether it has all it acknowledged.
+bool survives_crashes(uint64_t seed, std::optional<Defect> planted = {}) {
+  Cluster cluster(with_references(1, planted), seed);
+  std::vector<std::pair<Bytes, std::shared_ptr<Cluster::Outcome>>> writes;
+  for (int round = 0; round < 6; ++round) {
+    if (cluster.leader() != 0) return false;
+    for (int i = 0; i < 6; ++i) {
+      const Bytes value = value_of(writes.size(), cluster.simulation.random().chance(0.5));
+      writes.emplace_back(value, cluster.start_write(0, 0, value));
+      for (uint64_t left = cluster.simulation.random().below(20); left > 0; --left) cluster.simulation.step();
+    }
+    crash_after_some_events(cluster, 0, 30);
+    crash_after_some_events(cluster, 0, 150);
+  }
+  if (cluster.leader() != 0 || !cluster.write(0, 0, "end")) return false;
+  const auto stored = cluster.kept(0, 0);
+  auto next = stored.begin();
+  for (const auto& [value, outcome] : writes) {
+    if (next != stored.end() && next->second == value)
+      ++next;
+    else if (outcome->over && outcome->result)
+      return false;
+  }
+  return next != stored.end() && next->second == "end";
+}
+
+/// A leader that was cut off is stopped while its large entries are replaced. Whether it goes on without damage.
+bool survives_replacement(uint64_t seed, std::optional<Defect> planted = {}) {
+  Cluster cluster(with_references(3, planted), seed);
+  const auto old = static_cast<uint32_t>(cluster.leader());
+  EXPECT_TRUE(cluster.write(old, 0, value_of(0, true)));
+  const std::vector<uint32_t> others{(old + 1) % 3, (old + 2) % 3};
+  cluster.simulation.network().partition({old}, others);
+  for (size_t i = 1; i < 3; ++i) cluster.start_write(old, 0, value_of(i, true));
+  const auto leads = [&](uint32_t i) { return cluster.node(i).host.is_leader(ShardId{0}); };
+  EXPECT_TRUE(cluster.simulation.run_until([&] { return std::ranges::any_of(others, leads); }, 20s));
+  EXPECT_TRUE(cluster.write(*std::ranges::find_if(others, leads), 0, value_of(3, true)));
+  const Term term = cluster.node(old).logs[ShardId{0}]->terms().back().term;
+  cluster.simulation.network().heal();
+  const auto replaced = [&] { return cluster.node(old).logs[ShardId{0}]->terms().back().term != term; };
+  EXPECT_TRUE(
+      cluster.simulation.run_until([&] { return cluster.node(old).host.raft(ShardId{0}).term() != term; }, 20s));
+  // The record waits behind these, for longer than it takes to cut the kept log.
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(cluster.node(old).wal().append(foreign, 1, Bytes(3 << 20, 'x')));
+  EXPECT_TRUE(cluster.simulation.run_until(replaced, 20s));
+  crash_after_some_events(cluster, old, 40);
+  cluster.simulation.run_for(5s);
+  const std::map<uint64_t, Bytes> expected{{0, value_of(0, true)}, {2, value_of(3, true)}};
+  return *cluster.settings.damages == 0 && cluster.kept(old, 0) == expected;
+}
+
+TEST(RaftHost, LargeWritesAreWrittenOnce) {
+  Cluster cluster(with_references(3));
+  const int leader = cluster.leader();
+  for (size_t i = 0; i < 100; ++i) ASSERT_TRUE(cluster.write(leader, 0, value_of(i, true)));
+  cluster.simulation.run_for(1s);
+  for (size_t i = 0; i < 3; ++i) {
+    EXPECT_LT(cluster.node(i).wal().counters().bytes, 100 * 5000 / 8) << i;
+    EXPECT_EQ(cluster.kept(i, 0).size(), 100u) << i;
+  }
+}
+
+TEST(RaftHost, ACrashBetweenTheTwoWritesLosesNothing) {
+  for (uint64_t seed = 1; seed <= 150; ++seed) ASSERT_TRUE(survives_crashes(seed)) << "seed " << seed;
+  for (uint64_t seed = 1; seed <= 20; ++seed) ASSERT_TRUE(survives_replacement(seed)) << "seed " << seed;
+}
+
+TEST(RaftHost, PlantedBugsOfReferencesAreFound) {
+  const auto is_found = [](auto survives, Defect planted) {
+    for (uint64_t seed = 1; seed <= 50; ++seed)
+      if (!survives(seed, planted)) return true;
+    return false;
+  };
+  EXPECT_TRUE(is_found(survives_crashes, defect::refer_before_sync));
+  EXPECT_TRUE(is_found(survives_crashes, defect::rewrite_referenced));
+  EXPECT_TRUE(is_found(survives_replacement, defect::cut_referenced));
+}
+
+TEST(RaftHost, AReferencedEntryThatIsFlippedOrGoneIsDamage) {
+  const std::string segment = fmt::format("logs/0/{:020}.log", 0);
+  for (const bool gone : {false, true}) {
+    Cluster cluster(with_references(1));
+    ASSERT_EQ(cluster.leader(), 0);
+    ASSERT_TRUE(cluster.write(0, 0, value_of(0, true)));
+    cluster.machine(0).crash(sim::Crash::power);
+    sim::FileStore& files = cluster.machine(0).disk().store();
+    files.connect();
+    ASSERT_TRUE(gone ? files.remove(segment) : files.corrupt(segment, 3000));
+    cluster.machine(0).start();
+    cluster.simulation.run_for(5s);
+    EXPECT_EQ(*cluster.settings.damages, 1) << gone;
+    EXPECT_FALSE(cluster.node(0).host.has_group(ShardId{0})) << "it must not go on without the entry";
+    EXPECT_FALSE(cluster.node(0).host.stopped());
+  }
+}
+
+TEST(RaftHost, ADiskThatFillsUpAtEitherWriteLosesNothing) {
+  for (uint64_t room = 0; room < 16'000; room += 130) {
+    Cluster cluster(with_references(1), room + 1);
+    ASSERT_EQ(cluster.leader(), 0);
+    ASSERT_TRUE(cluster.write(0, 0, value_of(0, true)));
+    sim::FileStore& files = cluster.machine(0).disk().store();
+    files.set_capacity(files.used_bytes() + room);
+    size_t acknowledged = 1;
+    while (cluster.write(0, 0, value_of(acknowledged, true))) ++acknowledged;
+    ASSERT_TRUE(cluster.node(0).host.failure());
+    EXPECT_EQ(cluster.node(0).host.failure()->code, ErrorCode::no_space);
+    files.set_capacity(UINT64_MAX);
+    cluster.machine(0).crash(room % 260 == 0 ? sim::Crash::kill : sim::Crash::power);
+    cluster.machine(0).start();
+    ASSERT_EQ(cluster.leader(), 0) << room;
+    ASSERT_TRUE(cluster.write(0, 0, "end"));
+    const auto stored = cluster.kept(0, 0);
+    for (size_t i = 0; i < acknowledged; ++i) ASSERT_EQ(stored.at(2 * i), value_of(i, true)) << room;
+  }
+}
+
 TEST(RaftHost, FrozenLeaderReadsNothingStaleWhenItThaws) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     Cluster cluster({}, seed);
@@ -640,6 +783,7 @@ void storm(uint64_t seed) {
   settings.snapshot_after_bytes = 10'000;
   settings.segment_bytes = 64 << 10;
   settings.kept = seed % 2 == 0;
+  if (seed % 4 == 0) settings.referenced_bytes_min = 105;  // the values with three digits, and writes of several
   Cluster cluster(settings, seed);
   Clients clients(cluster);
   std::vector<sim::Machine*> machines;
@@ -682,6 +826,7 @@ void storm(uint64_t seed) {
     EXPECT_EQ(all.size() * 2, cluster.node(0).logs[ShardId{group}]->applied_end()) << "seed " << seed;
     for (size_t i = 1; i < 3; ++i) EXPECT_EQ(cluster.kept(i, group), all) << "seed " << seed << " on " << i;
   }
+  EXPECT_EQ(*settings.damages, 0) << "seed " << seed;
   auto violation = sim::find_violation(clients.history());
   EXPECT_FALSE(violation) << "seed " << seed << ": " << *violation << nemesis.plan().describe();
   EXPECT_GT(clients.known, 20u) << "seed " << seed << " " << nemesis.plan().describe();

@@ -1,5 +1,6 @@
 #include "cluster/rpc.h"
 
+#include <algorithm>
 #include <array>
 #include <deque>
 #include <unordered_map>
@@ -16,17 +17,17 @@ constexpr size_t read_bytes = 256 << 10;
 constexpr size_t write_batch_bytes = 1 << 20;
 constexpr size_t max_error_bytes = 4096;
 
+static size_t payload_size(const Bytes& payload) { return payload.size(); }
+static size_t payload_size(const Buffers& payload) { return size_of(payload); }
+
 /// What waits to be written on one connection.
 struct Rpc::Connection {
-  /// Frames one after another. Small payloads are copied in; a large one is a chunk of its own, which completes the
-  /// chunk before it.
+  /// Frames one after another. Small payloads are copied in; a large one follows them, and ends the chunk.
   struct Chunk {
     Bytes bytes;
-    bool open = true;        // more frames may be added
-    bool continued = false;  // the last frame's payload is the next chunk
+    Buffers payload{};
   };
   static constexpr size_t full_chunk_bytes = 64 << 10;
-  static constexpr size_t copied_payload_bytes = 8 << 10;
 
   std::array<std::deque<Chunk>, 3> queues;  // by priority
   size_t queued_bytes = 0;
@@ -37,32 +38,38 @@ struct Rpc::Connection {
   WaitQueue reader;
 
   void push(const rpc::Header& header, Bytes payload, RpcPriority priority) {
-    auto& queue = queues[static_cast<size_t>(priority)];
-    if (queue.empty() || !queue.back().open || queue.back().bytes.size() >= full_chunk_bytes)
-      queue.push_back({.bytes = std::exchange(spare, {})});
-    Chunk& chunk = queue.back();
+    if (payload.size() >= BufferWriter::shared_bytes_min) return push(header, pieces_of(std::move(payload)), priority);
+    Chunk& chunk = open_chunk(priority);
     const size_t before = chunk.bytes.size();
     append_rpc_head(chunk.bytes, header, payload);
-    queued_bytes += chunk.bytes.size() - before + payload.size();
-    if (payload.size() <= copied_payload_bytes) {
-      chunk.bytes += payload;
-    } else {
-      chunk.open = false;
-      chunk.continued = true;
-      queue.push_back({.bytes = std::move(payload), .open = false});
-    }
+    chunk.bytes += payload;
+    queued_bytes += chunk.bytes.size() - before;
     writer.wake_one();
   }
-  std::vector<Bytes> take_batch() {
-    std::vector<Bytes> batch;
+  void push(const rpc::Header& header, Buffers payload, RpcPriority priority) {
+    Chunk& chunk = open_chunk(priority);
+    const size_t before = chunk.bytes.size(), size = size_of(payload);
+    append_rpc_head(chunk.bytes, header, payload);
+    queued_bytes += chunk.bytes.size() - before + size;
+    if (size >= BufferWriter::shared_bytes_min)
+      chunk.payload = std::move(payload);
+    else
+      for (const Buffer& piece : payload) chunk.bytes += piece.view();
+    writer.wake_one();
+  }
+  Chunk& open_chunk(RpcPriority priority) {
+    auto& queue = queues[static_cast<size_t>(priority)];
+    if (queue.empty() || !queue.back().payload.empty() || queue.back().bytes.size() >= full_chunk_bytes)
+      queue.push_back({.bytes = std::exchange(spare, {})});
+    return queue.back();
+  }
+  std::vector<Chunk> take_batch() {
+    std::vector<Chunk> batch;
     size_t bytes = 0;
     for (auto& queue : queues) {
-      bool continued = false;
-      while (!queue.empty() && (bytes < write_batch_bytes || continued)) {
-        continued = queue.front().continued;
-        bytes += queue.front().bytes.size();
-        batch.push_back(std::move(queue.front().bytes));
-        queue.pop_front();
+      for (; !queue.empty() && bytes < write_batch_bytes; queue.pop_front()) {
+        bytes += queue.front().bytes.size() + size_of(queue.front().payload);
+        batch.push_back(std::move(queue.front()));
       }
     }
     queued_bytes -= bytes;
@@ -222,17 +229,26 @@ Task<Result<Bytes>> Rpc::call(NodeId to, RpcMethod method, Bytes payload, Instan
   return call_peer(to, method, std::move(payload), deadline, priority);
 }
 
+Task<Result<Bytes>> Rpc::call_shared(NodeId to, RpcMethod method, Buffers payload, Instant deadline,
+                                     RpcPriority priority) {
+  if (to == options_.self) return call_self(method, joined(payload), deadline);
+  return call_peer(to, method, std::move(payload), deadline, priority);
+}
+
 Task<Result<Bytes>> Rpc::call_self(RpcMethod method, Bytes payload, Instant deadline) {
   co_return co_await with_deadline(deadline, dispatch(method, RpcRequest{options_.self, std::move(payload), deadline}));
 }
 
-Task<Result<Bytes>> Rpc::call_peer(NodeId to, RpcMethod method, Bytes payload, Instant deadline, RpcPriority priority) {
+template <class Payload>
+Task<Result<Bytes>> Rpc::call_peer(NodeId to, RpcMethod method, Payload payload, Instant deadline,
+                                   RpcPriority priority) {
   Peer* peer = find(to);
   if (peer == nullptr) co_return fail(ErrorCode::not_found, "node {} is not known", to);
-  if (payload.size() > RpcFrameDecoder::max_payload_bytes)
-    co_return fail(ErrorCode::too_large, "a request of {} bytes; the limit is {}", payload.size(),
+  const size_t size = payload_size(payload);
+  if (size > RpcFrameDecoder::max_payload_bytes)
+    co_return fail(ErrorCode::too_large, "a request of {} bytes; the limit is {}", size,
                    RpcFrameDecoder::max_payload_bytes);
-  if (peer->connection->queued_bytes + payload.size() > options_.max_queued_bytes)
+  if (peer->connection->queued_bytes + size > options_.max_queued_bytes)
     co_return fail(ErrorCode::overloaded, "too much is queued towards node {}", to);
   const Instant now = executor_.now();
   if (deadline <= now) co_return fail(ErrorCode::timeout, "the deadline passed before the call");
@@ -261,10 +277,20 @@ void Rpc::send(NodeId to, RpcMethod method, Bytes payload, RpcPriority priority)
         [](Task<Result<Bytes>> task) -> Task<void> { co_await std::move(task); }(dispatch(method, std::move(request))));
     return;
   }
+  send_to_peer(to, method, std::move(payload), priority);
+}
+
+void Rpc::send_shared(NodeId to, RpcMethod method, Buffers payload, RpcPriority priority) {
+  if (to == options_.self) return send(to, method, joined(payload), priority);
+  send_to_peer(to, method, std::move(payload), priority);
+}
+
+template <class Payload>
+void Rpc::send_to_peer(NodeId to, RpcMethod method, Payload payload, RpcPriority priority) {
   Peer* peer = find(to);
   if (peer == nullptr) return;
-  if (payload.size() > RpcFrameDecoder::max_payload_bytes ||
-      peer->connection->queued_bytes + payload.size() > options_.max_queued_bytes)
+  const size_t size = payload_size(payload);
+  if (size > RpcFrameDecoder::max_payload_bytes || peer->connection->queued_bytes + size > options_.max_queued_bytes)
     return;
   rpc::Header header;
   header.set_kind(rpc::Header::ONE_WAY);
@@ -288,16 +314,22 @@ Task<void> Rpc::write_loop(std::shared_ptr<Connection> connection, Stream& strea
       co_await connection->writer.wait();
       continue;
     }
-    if (batch.size() == 1) {
-      auto sent = stream.try_write(batch[0]);
+    if (batch.size() == 1 && batch[0].payload.empty()) {
+      Bytes& bytes = batch[0].bytes;
+      auto sent = stream.try_write(bytes);
       if (!sent) break;
-      if (*sent == batch[0].size()) {
-        connection->use_again(std::move(batch[0]));
+      if (*sent == bytes.size()) {
+        connection->use_again(std::move(bytes));
         continue;
       }
-      batch[0].erase(0, *sent);
+      bytes.erase(0, *sent);
     }
-    if (!co_await write(stream, std::move(batch))) break;
+    Buffers pieces;
+    for (Connection::Chunk& chunk : batch) {
+      pieces.emplace_back(std::move(chunk.bytes));
+      std::ranges::move(chunk.payload, std::back_inserter(pieces));
+    }
+    if (!co_await write(stream, std::move(pieces))) break;
   }
   connection->end();
   stream.close();
@@ -354,9 +386,7 @@ Task<Status> Rpc::read_replies(Peer& peer, Stream& stream) {
   RpcFrame frame;
   const rpc::Header& header = frame.header;
   while (true) {
-    CO_TRY(Bytes bytes, co_await read(stream, read_bytes));
-    if (bytes.empty()) co_return fail(ErrorCode::closed, "the peer closed the connection");
-    decoder.feed(std::move(bytes));
+    CO_TRY_STATUS(co_await receive(stream, decoder.input(), read_bytes));
     while (true) {
       CO_TRY(const bool whole, decoder.next(frame));
       if (!whole) break;
@@ -409,9 +439,7 @@ Task<void> Rpc::serve(std::unique_ptr<Stream> stream) {
   const rpc::Header& header = frame.header;
   NodeId from;
   while (!connection->closed) {
-    auto bytes = co_await read(*stream, read_bytes);
-    if (!bytes || bytes->empty()) break;
-    decoder.feed(std::move(*bytes));
+    if (!co_await receive(*stream, decoder.input(), read_bytes)) break;
     bool broken = false;
     while (!broken) {
       auto whole = decoder.next(frame);
@@ -442,7 +470,7 @@ Task<void> Rpc::serve(std::unique_ptr<Stream> stream) {
         from = NodeId{header.node()};
         if (find(from) == nullptr && !header.host().empty() && header.port() <= UINT16_MAX)
           set_peer(from, {header.host(), static_cast<uint16_t>(header.port())});
-        connection->push(hello, {}, RpcPriority::control);
+        connection->push(hello, Bytes(), RpcPriority::control);
         continue;
       }
       const bool wants_reply = header.kind() == rpc::Header::REQUEST;
@@ -486,7 +514,7 @@ Task<void> Rpc::serve_request(std::shared_ptr<Connection> connection, uint64_t r
     header.set_kind(rpc::Header::ERROR);
     header.set_error_code(static_cast<uint32_t>(result.error().code));
     header.set_error_message(Bytes(cut_utf8(result.error().message, max_error_bytes)));
-    connection->push(header, {}, RpcPriority::request);
+    connection->push(header, Bytes(), RpcPriority::request);
   }
 }
 

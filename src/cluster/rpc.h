@@ -61,8 +61,11 @@ class Rpc {
   /// A call to oneself takes no socket.
   Task<Result<Bytes>> call(NodeId to, RpcMethod method, Bytes payload, Instant deadline,
                            RpcPriority priority = RpcPriority::request);
+  /// The same with a payload in pieces, which are not copied on their way to another node.
+  Task<Result<Bytes>> call_shared(NodeId to, RpcMethod method, Buffers payload, Instant deadline, RpcPriority priority);
   /// Sends and forgets; lost where there is no connection within the reconnect delay or the queue is full.
   void send(NodeId to, RpcMethod method, Bytes payload, RpcPriority priority = RpcPriority::control);
+  void send_shared(NodeId to, RpcMethod method, Buffers payload, RpcPriority priority = RpcPriority::control);
 
   /// Opens the connection to a peer before it is needed.
   void warm_up(NodeId node);
@@ -77,7 +80,10 @@ class Rpc {
   class PendingCalls;
 
   Task<Result<Bytes>> call_self(RpcMethod method, Bytes payload, Instant deadline);
-  Task<Result<Bytes>> call_peer(NodeId to, RpcMethod method, Bytes payload, Instant deadline, RpcPriority priority);
+  template <class Payload>
+  Task<Result<Bytes>> call_peer(NodeId to, RpcMethod method, Payload payload, Instant deadline, RpcPriority priority);
+  template <class Payload>
+  void send_to_peer(NodeId to, RpcMethod method, Payload payload, RpcPriority priority);
   Task<void> accept_loop();
   Task<void> serve(std::unique_ptr<Stream> stream);
   Task<void> serve_request(std::shared_ptr<Connection> connection, uint64_t request, RpcMethod method, RpcRequest call,

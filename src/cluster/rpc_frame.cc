@@ -54,9 +54,7 @@ bool read_plain(BytesView bytes, rpc::Header& header) {
   return !in.failed();
 }
 
-}  // namespace
-
-void append_rpc_head(Bytes& out, const rpc::Header& header, BytesView payload) {
+void append_head(Bytes& out, const rpc::Header& header, auto payload, size_t payload_bytes) {
   const size_t start = out.size();
   out.append(prefix_bytes, '\0');
   if (is_plain(header) && header.cluster().empty() && header.node() == 0 && header.expected() == 0)
@@ -66,39 +64,34 @@ void append_rpc_head(Bytes& out, const rpc::Header& header, BytesView payload) {
   const BytesView header_bytes = BytesView(out).substr(start + prefix_bytes);
   char* prefix = out.data() + start;
   store_little_endian(prefix, static_cast<uint32_t>(header_bytes.size()));
-  store_little_endian(prefix + 4, static_cast<uint32_t>(payload.size()));
+  store_little_endian(prefix + 4, static_cast<uint32_t>(payload_bytes));
   store_little_endian(prefix + 8, xxh3(payload, xxh3(header_bytes)));
 }
 
-void RpcFrameDecoder::feed(Bytes bytes) {
-  if (start_ == buffer_.size()) {
-    buffer_ = std::move(bytes);
-    start_ = 0;
-  } else {
-    buffer_.append(bytes);
-  }
+}  // namespace
+
+void append_rpc_head(Bytes& out, const rpc::Header& header, BytesView payload) {
+  append_head(out, header, payload, payload.size());
+}
+
+void append_rpc_head(Bytes& out, const rpc::Header& header, std::span<const Buffer> payload) {
+  append_head(out, header, payload, size_of(payload));
 }
 
 Result<bool> RpcFrameDecoder::next(RpcFrame& frame) {
-  ByteReader in(BytesView(buffer_).substr(start_));
-  if (in.remaining() < prefix_bytes) {
-    buffer_.erase(0, std::exchange(start_, 0));
-    return false;
-  }
+  ByteReader in(input_.view());
+  if (in.remaining() < prefix_bytes) return false;
   const uint32_t header_size = in.u32_le(), payload_size = in.u32_le();
   const uint64_t checksum = in.u64_le();
   if (header_size > max_header_bytes || payload_size > max_payload_bytes)
     return fail(ErrorCode::too_large, "RPC frame of {} + {} bytes", header_size, payload_size);
-  if (in.remaining() < header_size + payload_size) {
-    buffer_.erase(0, std::exchange(start_, 0));
-    return false;
-  }
-  const BytesView header = in.raw(header_size), payload = in.raw(payload_size);
-  if (xxh3(payload, xxh3(header)) != checksum) return fail(ErrorCode::corrupt, "RPC frame fails its checksum");
+  auto payload = input_.take(prefix_bytes + header_size, payload_size);
+  if (!payload) return false;
+  const BytesView header = in.raw(header_size);
+  if (xxh3(*payload, xxh3(header)) != checksum) return fail(ErrorCode::corrupt, "RPC frame fails its checksum");
   if (!read_plain(header, frame.header) && !frame.header.ParseFromArray(header.data(), static_cast<int>(header.size())))
     return fail(ErrorCode::corrupt, "RPC header is malformed");
-  frame.payload = Bytes(payload);
-  start_ += prefix_bytes + header_size + payload_size;
+  frame.payload = std::move(*payload);
   return true;
 }
 

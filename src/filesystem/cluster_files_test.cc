@@ -361,7 +361,7 @@ TEST(ClusterFiles, VerifyFindsCopiesThatAreMissingOrDiffer) {
   ASSERT_TRUE(cluster.run(2, [](PieceStore& store, uint64_t lost, uint64_t other) -> Task<Status> {
     CO_TRY_STATUS(co_await store.remove(lost));
     CO_TRY_STATUS(co_await store.remove(other));
-    CO_TRY_STATUS(co_await store.write(other, 0, some_bytes(500'000, 2)));
+    CO_TRY_STATUS(co_await store.write(other, 0, pieces_of(some_bytes(500'000, 2))));
     co_return co_await store.finish(other);
   }(cluster.files(2).pieces().store(), missing, changed)));
   EXPECT_EQ(*verify(), (std::vector<std::string>{"copies of contents that n3 lacks or has damaged: 1",
@@ -507,7 +507,7 @@ TEST(ClusterFiles, StraysAreRemovedWhenNoNodeMayNeedThem) {
   ASSERT_TRUE(cluster.run(0, cluster.files(0).make_directory(ann, "/d", 0755, false)));
   constexpr uint64_t stray = 1'000'000;
   ASSERT_TRUE(cluster.run(1, [](PieceStore& store) -> Task<Status> {
-    CO_TRY_STATUS(co_await store.write(stray, 0, "of a writer that died"));
+    CO_TRY_STATUS(co_await store.write(stray, 0, pieces_of("of a writer that died")));
     co_return co_await store.finish(stray);
   }(cluster.files(1).pieces().store())));
   const auto is_there = [&] { return cluster.run(1, cluster.files(1).pieces().store().size_of(stray)).has_value(); };

@@ -55,12 +55,12 @@ Task<Status> ClusterWriter::commit(files::proto::Step::Write write, uint64_t off
   co_return Status();
 }
 
-Task<Status> ClusterWriter::write(Bytes bytes) {
+Task<Status> ClusterWriter::write(Buffer bytes) {
   const auto turn = co_await turn_.acquire();
   if (error_) co_return fail(*error_);
   bytes_ += bytes.size();
   if (!in_pieces_ && small_.size() + bytes.size() <= Names::small_bytes_max) {
-    small_ += bytes;
+    small_ += bytes.view();
     co_return Status();
   }
   Status done = co_await spill();
@@ -86,7 +86,7 @@ bool ClusterWriter::has_room_for_more_copies() {
   return more && piece_ && piece_->copies() < (entry_.copies != 0 ? entry_.copies : ClusterFiles::copies_unless_told);
 }
 
-Task<Status> ClusterWriter::write_pieces(Bytes bytes) {
+Task<Status> ClusterWriter::write_pieces(Buffer bytes) {
   while (!bytes.empty()) {
     // After the loss of a node the next bytes get all their copies elsewhere, and after its return there again.
     const bool returned = has_room_for_more_copies();
@@ -98,12 +98,11 @@ Task<Status> ClusterWriter::write_pieces(Bytes bytes) {
       CO_TRY(piece_, co_await files_.begin_piece(entry_.copies, avoided_));
     }
     const uint64_t room = PieceStore::piece_bytes_max - piece_->bytes();
-    Bytes rest = bytes.size() > room ? bytes.substr(room) : Bytes();
-    if (bytes.size() > room) bytes.resize(room);
-    if (tail_ && tail_->size() + bytes.size() > tail_bytes_max) tail_.reset();
-    if (tail_) *tail_ += bytes;
-    CO_TRY_STATUS(co_await piece_->write(std::move(bytes)));
-    bytes = std::move(rest);
+    Buffer part = bytes.slice(0, room);
+    bytes = bytes.slice(part.size());
+    if (tail_ && tail_->size() + part.size() > tail_bytes_max) tail_.reset();
+    if (tail_) *tail_ += part.view();
+    CO_TRY_STATUS(co_await piece_->write(std::move(part)));
   }
   co_return Status();
 }

@@ -20,7 +20,7 @@ class ClusterWriter final : public FileWriter {
 
   const Names::Entry& entry() const override { return entry_; }
   uint64_t bytes() const override { return bytes_; }
-  Task<Status> write(Bytes bytes) override;
+  Task<Status> write(Buffer bytes) override;
   Task<Status> flush() override;
   Task<Status> sync() override;
   Task<Status> close() override;
@@ -28,7 +28,7 @@ class ClusterWriter final : public FileWriter {
   uint64_t writer() const { return writer_; }
 
  private:
-  Task<Status> write_pieces(Bytes bytes);
+  Task<Status> write_pieces(Buffer bytes);
   /// Whether the open piece lacks a copy and more nodes are up than at the last call.
   bool has_room_for_more_copies();
   /// Moves what is in memory into a piece.

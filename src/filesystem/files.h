@@ -8,6 +8,7 @@
 
 #include <memory>
 
+#include "base/buffer.h"
 #include "base/id.h"
 #include "filesystem/names.h"
 #include "gateway/access.h"
@@ -65,7 +66,7 @@ class FileWriter {
   /// Of the whole file, what is not flushed included.
   virtual uint64_t bytes() const = 0;
   /// Waits while much is under way.
-  virtual Task<Status> write(Bytes bytes) = 0;
+  virtual Task<Status> write(Buffer bytes) = 0;
   /// Completes when all that was written so far outlives the loss of another node than this one.
   virtual Task<Status> flush() = 0;
   /// Completes when all that was written so far is visible to readers and outlives the loss of power everywhere.

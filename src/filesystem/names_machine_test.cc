@@ -28,7 +28,7 @@ class NamesMachineTest : public testing::Test {
     step.mutable_caller()->set_format(format);
     raft::Entry entry;
     entry.index = {++index};
-    entry.payload = raft::make_payload(raft::StoredMachine::encode({index, 0}, step.SerializeAsString()));
+    entry.payload = raft::StoredMachine::encode({index, 0}, step.SerializeAsString());
     TRY(const Bytes bytes, machine->apply(entry));
     return parse(bytes);
   }

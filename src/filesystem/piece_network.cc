@@ -39,14 +39,11 @@ PieceNetwork::PieceNetwork(Parts parts, OnDamage on_damage)
 void PieceNetwork::handle() {
   Rpc& rpc = parts_.rpc;
   rpc.handle(rpc_method::piece_write, [this](RpcRequest request) -> Task<Result<Bytes>> {
-    ByteReader in(request.payload);
+    const Buffer payload = std::move(request.payload);
+    ByteReader in(payload);
     const uint64_t piece = in.varint(), offset = in.varint();
     if (in.failed()) co_return fail(ErrorCode::invalid_argument, "a malformed write of a piece");
-    CO_TRY_STATUS(co_await take_room(piece, request.payload.size()));
-    if (fetching_.contains(piece)) co_return being_written(piece);
-    const size_t head = request.payload.size() - in.remaining();
-    request.payload.erase(0, head);
-    CO_TRY_STATUS(co_await store_.write(piece, offset, std::move(request.payload)));
+    CO_TRY_STATUS(co_await write_own(piece, offset, pieces_of(payload.slice(in.rest()))));
     co_return Bytes();
   });
   rpc.handle(rpc_method::piece_finish, [this](RpcRequest request) -> Task<Result<Bytes>> {
@@ -90,6 +87,23 @@ void PieceNetwork::handle() {
     for (const uint64_t piece : claimed_) ByteWriter(answer).varint(piece);
     co_return answer;
   });
+}
+
+Task<Status> PieceNetwork::write(NodeId node, uint64_t piece, uint64_t offset, Buffers bytes) {
+  const Instant deadline = parts_.executor.now() + write_limit;
+  if (node == parts_.self) co_return co_await with_deadline(deadline, write_own(piece, offset, std::move(bytes)));
+  Bytes head = encode_piece(piece);
+  ByteWriter(head).varint(offset);
+  bytes.emplace(bytes.begin(), std::move(head));
+  CO_TRY(std::ignore,
+         co_await parts_.rpc.call_shared(node, rpc_method::piece_write, std::move(bytes), deadline, RpcPriority::bulk));
+  co_return Status();
+}
+
+Task<Status> PieceNetwork::write_own(uint64_t piece, uint64_t offset, Buffers bytes) {
+  CO_TRY_STATUS(co_await take_room(piece, size_of(bytes)));
+  if (fetching_.contains(piece)) co_return being_written(piece);
+  co_return co_await store_.write(piece, offset, std::move(bytes));
 }
 
 Task<Status> PieceNetwork::take_room(uint64_t piece, size_t bytes) {
@@ -161,7 +175,7 @@ Task<Result<Bytes>> PieceNetwork::fetch(uint64_t piece, const std::vector<NodeId
     }
     const size_t size = bytes->size();
     CO_TRY_STATUS(co_await take_room(piece, size));
-    CO_TRY_STATUS(co_await store_.write(piece, offset, std::move(*bytes)));
+    CO_TRY_STATUS(co_await store_.write(piece, offset, pieces_of(std::move(*bytes))));
     offset += size;
     if (size < message_bytes) break;
   }
@@ -229,7 +243,7 @@ Status PieceWriter::check() const {
               copies_.size(), needed_);
 }
 
-Task<Status> PieceWriter::write(Bytes bytes) {
+Task<Status> PieceWriter::write(Buffer bytes) {
   bytes_ += bytes.size();
   under_way_bytes_ += bytes.size();
   chunks_.push_back(std::move(bytes));
@@ -274,18 +288,14 @@ Task<void> PieceWriter::wait_for_work(const Copy& copy) {
 }
 
 /// As many of the bytes that the node lacks as one message takes.
-Bytes PieceWriter::next_request(Copy& copy) const {
-  Bytes request = encode_piece(piece_);
-  ByteWriter(request).varint(copy.bytes);
-  const size_t head = request.size();
-  while (copy.next < first_chunk_ + chunks_.size()) {
-    const Bytes& chunk = chunks_[copy.next - first_chunk_];
-    if (request.size() > head && request.size() + chunk.size() > message_bytes) break;
-    request += chunk;
-    ++copy.next;
+Buffers PieceWriter::next_chunks(Copy& copy) const {
+  BufferWriter out;
+  for (; copy.next < first_chunk_ + chunks_.size(); ++copy.next) {
+    const Buffer& chunk = chunks_[copy.next - first_chunk_];
+    if (out.size() > 0 && out.size() + chunk.size() > message_bytes) break;
+    out.add(chunk);
   }
-  copy.bytes += request.size() - head;
-  return request;
+  return out.take();
 }
 
 Task<void> PieceWriter::send(Copy& copy) {
@@ -296,11 +306,9 @@ Task<void> PieceWriter::send(Copy& copy) {
       co_return Status();
     }(*this, copy));
     if (copy.next == first_chunk_ + chunks_.size() && ending_) break;
-    const uint64_t before = copy.bytes;
-    Bytes request = next_request(copy);
-    const uint64_t after = std::exchange(copy.bytes, before);
-    const auto written = co_await network_.rpc().call(copy.node, rpc_method::piece_write, std::move(request),
-                                                      executor.now() + write_limit, RpcPriority::bulk);
+    Buffers chunks = next_chunks(copy);
+    const uint64_t after = copy.bytes + size_of(chunks);
+    const Status written = co_await network_.write(copy.node, piece_, copy.bytes, std::move(chunks));
     copy.failed = !written;
     copy.full = !written && written.error().code == ErrorCode::no_space;
     copy.bytes = after;

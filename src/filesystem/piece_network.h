@@ -54,6 +54,8 @@ class PieceNetwork {
   Task<Result<Bytes>> read(uint64_t piece, std::vector<NodeId> nodes, uint64_t offset, size_t size);
   /// From the copy on this node, which is set aside if it is damaged. Errors: those of PieceStore::read.
   Task<Result<Bytes>> read_own(uint64_t piece, uint64_t offset, size_t size);
+  /// The next bytes of a node's copy. Errors: those of the call and of PieceStore::write.
+  Task<Status> write(NodeId node, uint64_t piece, uint64_t offset, Buffers bytes);
   /// Errors: those of the node.
   Task<Status> copy(uint64_t piece, std::vector<NodeId> from, NodeId to);
   void drop(NodeId node, std::span<const uint64_t> pieces);
@@ -75,6 +77,7 @@ class PieceNetwork {
   friend class PieceClaim;
   Task<Result<Bytes>> fetch(uint64_t piece, const std::vector<NodeId>& from);
   void handle();
+  Task<Status> write_own(uint64_t piece, uint64_t offset, Buffers bytes);
   /// Before so many bytes of the piece are written. Errors: no_space, and the piece is abandoned.
   Task<Status> take_room(uint64_t piece, size_t bytes);
 
@@ -122,7 +125,7 @@ class PieceWriter {
   std::vector<NodeId> lost() const;
 
   /// Errors: unavailable where too few nodes follow, no_space where a full disk is the cause.
-  Task<Status> write(Bytes bytes);
+  Task<Status> write(Buffer bytes);
   /// Completes when `needed` nodes have what was written before the call, in memory at least.
   Task<Status> flush();
   /// Completes when the piece is on the disks of `needed` nodes, and of the others but for stragglers; returns them.
@@ -138,7 +141,7 @@ class PieceWriter {
     bool full = false;  // it failed for lack of space
   };
   Task<void> send(Copy& copy);
-  Bytes next_request(Copy& copy) const;
+  Buffers next_chunks(Copy& copy) const;
   Task<void> wait_for_finished(size_t count);
   Task<void> wait_for_work(const Copy& copy);
   void forget_sent();
@@ -150,8 +153,8 @@ class PieceWriter {
   const PieceClaim claim_{network_, piece_};
   const size_t needed_;
   std::vector<Copy> copies_;
-  std::deque<Bytes> chunks_;  // that some node lacks
-  uint64_t first_chunk_ = 0;  // the number of the first of them
+  std::deque<Buffer> chunks_;  // that some node lacks
+  uint64_t first_chunk_ = 0;   // the number of the first of them
   size_t under_way_bytes_ = 0;
   uint64_t bytes_ = 0;
   bool ending_ = false;

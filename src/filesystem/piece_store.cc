@@ -12,6 +12,8 @@ namespace {
 
 constexpr uint32_t format_version = 1;
 constexpr BytesView magic = "asterism piece\r\n";
+/// The disk writes while the rest of a piece arrives, instead of all in finish().
+constexpr uint64_t write_back_bytes = 2 << 20;
 constexpr size_t checksum_bytes = sizeof(uint32_t);
 // The trailer: magic, u32 version, u64 bytes of the piece, u32 CRC-32C of the checksums and of the trailer before it.
 constexpr size_t trailer_bytes = magic.size() + sizeof(uint32_t) + sizeof(uint64_t) + sizeof(uint32_t);
@@ -63,7 +65,7 @@ Task<Status> PieceStore::begin(uint64_t piece) {
   co_return status;
 }
 
-Task<Status> PieceStore::write(uint64_t piece, uint64_t offset, Bytes bytes) {
+Task<Status> PieceStore::write(uint64_t piece, uint64_t offset, Buffers bytes) {
   if (!open_.contains(piece)) {
     if (offset != 0) co_return fail(ErrorCode::invalid_argument, "piece {} is not being written here", piece);
     CO_TRY_STATUS(co_await begin(piece));
@@ -71,22 +73,26 @@ Task<Status> PieceStore::write(uint64_t piece, uint64_t offset, Bytes bytes) {
   const auto open = open_[piece];
   if (open->busy || offset != open->bytes)
     co_return fail(ErrorCode::invalid_argument, "piece {} goes on at byte {}, not {}", piece, open->bytes, offset);
-  if (offset + bytes.size() > piece_bytes_max)
+  const size_t size = asterism::size_of(bytes);
+  if (offset + size > piece_bytes_max)
     co_return fail(ErrorCode::too_large, "a piece has at most {} bytes", piece_bytes_max);
   open->idle_turns = 0;
-  if (bytes.empty()) co_return Status();
+  if (size == 0) co_return Status();
 
-  for (BytesView left = bytes; !left.empty();) {
-    const size_t begun = open->bytes % chunk_bytes;
-    const BytesView part = left.substr(0, chunk_bytes - begun);
-    open->last_checksum = crc32c(part, begun == 0 ? 0 : open->last_checksum);
-    open->bytes += part.size();
-    if (open->bytes % chunk_bytes == 0) ByteWriter(open->checksums).u32_be(open->last_checksum);
-    left.remove_prefix(part.size());
+  for (BytesView left : bytes) {
+    while (!left.empty()) {
+      const size_t begun = open->bytes % chunk_bytes;
+      const BytesView part = left.substr(0, chunk_bytes - begun);
+      open->last_checksum = crc32c(part, begun == 0 ? 0 : open->last_checksum);
+      open->bytes += part.size();
+      if (open->bytes % chunk_bytes == 0) ByteWriter(open->checksums).u32_be(open->last_checksum);
+      left.remove_prefix(part.size());
+    }
   }
   open->busy = true;
   const Status written = co_await append(*open->file, std::move(bytes));
   open->busy = false;
+  if (written && offset / write_back_bytes != open->bytes / write_back_bytes) open->file->write_back();
   if (!written) co_await abandon(piece);
   co_return written;
 }

@@ -35,7 +35,7 @@ class PieceStore {
   /// The next bytes; a piece begins with those at 0. They are with the operating system when it completes.
   /// Errors: invalid_argument where they are not the next ones, already_exists where the piece is finished,
   /// overloaded, no_space, io. A piece whose write fails is abandoned.
-  Task<Status> write(uint64_t piece, uint64_t offset, Bytes bytes);
+  Task<Status> write(uint64_t piece, uint64_t offset, Buffers bytes);
   /// Completes when the piece is on disk. Errors: not_found, closed where it was given up meanwhile, no_space, io.
   Task<Status> finish(uint64_t piece);
   bool writes(uint64_t piece) const { return open_.contains(piece); }

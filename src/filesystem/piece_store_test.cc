@@ -13,7 +13,8 @@ Bytes some_bytes(size_t size) {
 }
 
 Task<void> store_piece(PieceStore& store, uint64_t piece, const Bytes& content, size_t step) {
-  for (size_t at = 0; at < content.size(); at += step) must(co_await store.write(piece, at, content.substr(at, step)));
+  for (size_t at = 0; at < content.size(); at += step)
+    must(co_await store.write(piece, at, pieces_of(content.substr(at, step))));
   must(co_await store.finish(piece));
 }
 
@@ -40,9 +41,9 @@ TEST(PieceStore, TakesTheNextBytesOnly) {
   TestRig rig;
   rig.run([](Disk& disk) -> Task<void> {
     PieceStore store(disk);
-    EXPECT_EQ((co_await store.write(1, 10, "x")).error().code, ErrorCode::invalid_argument);
-    must(co_await store.write(1, 0, "abc"));
-    EXPECT_EQ((co_await store.write(1, 2, "x")).error().code, ErrorCode::invalid_argument);
+    EXPECT_EQ((co_await store.write(1, 10, pieces_of("x"))).error().code, ErrorCode::invalid_argument);
+    must(co_await store.write(1, 0, pieces_of("abc")));
+    EXPECT_EQ((co_await store.write(1, 2, pieces_of("x"))).error().code, ErrorCode::invalid_argument);
     EXPECT_EQ((co_await store.read(1, 0, 3)).error().code, ErrorCode::not_found) << "it is not finished";
     for (int i = 0; i <= PieceStore::idle_turns_max; ++i) co_await store.abandon_idle();
     EXPECT_FALSE(store.writes(1));
@@ -55,8 +56,8 @@ TEST(PieceStore, ALateWriteLeavesAFinishedPieceAlone) {
   rig.run([](Disk& disk) -> Task<void> {
     PieceStore store(disk);
     co_await store_piece(store, 1, "whole", 5);
-    EXPECT_EQ((co_await store.write(1, 0, "late")).error().code, ErrorCode::already_exists);
-    EXPECT_EQ((co_await PieceStore(disk).write(1, 0, "late")).error().code, ErrorCode::already_exists);
+    EXPECT_EQ((co_await store.write(1, 0, pieces_of("late"))).error().code, ErrorCode::already_exists);
+    EXPECT_EQ((co_await PieceStore(disk).write(1, 0, pieces_of("late"))).error().code, ErrorCode::already_exists);
     EXPECT_EQ(must(co_await store.read(1, 0, 10)), "whole");
   }(rig.disk()));
 }
@@ -67,7 +68,7 @@ TEST(PieceStore, AFinishedPieceOutlivesALossOfPower) {
   rig.run([](Disk& disk, const Bytes& expected) -> Task<void> {
     PieceStore store(disk);
     co_await store_piece(store, 1, expected, 50'000);
-    must(co_await store.write(2, 0, expected));
+    must(co_await store.write(2, 0, pieces_of(expected)));
   }(rig.disk(), content));
   rig.crash_and_restart(sim::Crash::power);
   rig.run([](Disk& disk, const Bytes& expected) -> Task<void> {

@@ -48,7 +48,7 @@ HttpClientExchange::HttpClientExchange(std::unique_ptr<Stream> stream, const Htt
 Task<Result<std::unique_ptr<HttpClientExchange>>> HttpClientExchange::begin(Network& network, HttpCall call,
                                                                             HttpFraming body) {
   CO_TRY(auto stream, co_await with_timeout(call.limit, connected(network, call.to)));
-  std::vector<Bytes> head;
+  Buffers head;
   head.push_back(encode_request_head(call.method, call.target, host_of(call), call.headers, {.framing = body}));
   CO_TRY_STATUS(co_await with_timeout(call.limit, write_all(*stream, std::move(head))));
   co_return std::unique_ptr<HttpClientExchange>(new HttpClientExchange(std::move(stream), call, body));
@@ -62,9 +62,7 @@ Task<Status> HttpClientExchange::write(Bytes bytes) {
 
 Task<Result<HttpResponse>> HttpClientExchange::finish() {
   if (body_ == HttpFraming::chunked) {
-    std::vector<Bytes> end;
-    end.emplace_back(http_last_chunk);
-    (void)co_await with_timeout(limit_, write_all(*stream_, std::move(end)));
+    (void)co_await with_timeout(limit_, write_all(*stream_, Bytes(http_last_chunk)));
   }
   while (!decoder_.head_done()) CO_TRY_STATUS(co_await receive());
   HttpResponse head = decoder_.take();

@@ -10,12 +10,6 @@ namespace {
 
 constexpr size_t body_read_size = 256 << 10;
 
-std::vector<Bytes> one(Bytes bytes) {
-  std::vector<Bytes> pieces;
-  pieces.push_back(std::move(bytes));
-  return pieces;
-}
-
 }  // namespace
 
 HttpExchange::HttpExchange(Wire wire) : wire_(wire), request_(wire.decoder.take()) {
@@ -34,7 +28,7 @@ Task<Result<Bytes>> HttpExchange::read() {
     CO_TRY_STATUS(decode());
     if (Bytes bytes = wire_.decoder.take_body(); !bytes.empty() || wire_.decoder.done()) co_return bytes;
     if (wire_.decoder.expects_continue() && !begun_ && !std::exchange(continued_, true))
-      CO_TRY_STATUS(co_await send(one("HTTP/1.1 100 Continue\r\n\r\n")));
+      CO_TRY_STATUS(co_await send(pieces_of("HTTP/1.1 100 Continue\r\n\r\n")));
     unreadable_ = true;
     CO_TRY(Bytes bytes, co_await with_timeout(wire_.silence_limit, read_some(wire_.stream, body_read_size)));
     if (bytes.empty()) co_return fail(ErrorCode::closed, "the client went away");
@@ -66,7 +60,7 @@ Task<Status> HttpExchange::send_head(const HttpResponse& response, HttpLength bo
   body_ = body;
   keep_alive_ = request_.keep_alive && wire_.decoder.done() && body.framing != HttpFraming::until_close;
   ++wire_.counters.responses_total[response.status / 100];
-  co_return co_await send(one(encode_response_head(response, body, keep_alive_, wire_.clock.wall_now())));
+  co_return co_await send(pieces_of(encode_response_head(response, body, keep_alive_, wire_.clock.wall_now())));
 }
 
 Task<Status> HttpExchange::write(Bytes bytes) {
@@ -77,18 +71,19 @@ Task<Status> HttpExchange::write(Bytes bytes) {
   }
   if (bytes.empty() || request_.method == HttpMethod::head) co_return Status();
   const bool chunked = body_.framing == HttpFraming::chunked;
-  co_return co_await send(chunked ? encode_chunk(std::move(bytes)) : one(std::move(bytes)));
+  co_return co_await send(chunked ? encode_chunk(std::move(bytes)) : pieces_of(std::move(bytes)));
 }
 
-Task<Status> HttpExchange::send(std::vector<Bytes> pieces) {
-  for (const Bytes& piece : pieces) wire_.counters.bytes_sent += piece.size();
+Task<Status> HttpExchange::send(Buffers pieces) {
+  wire_.counters.bytes_sent += size_of(pieces);
   co_return co_await with_timeout(wire_.silence_limit, write_all(wire_.stream, std::move(pieces)));
 }
 
 Task<bool> HttpExchange::end(Duration drop_limit) {
   const bool has_body = request_.method != HttpMethod::head;
   if (!begun_ || (has_body && body_.framing == HttpFraming::known && body_.bytes > 0)) co_return false;
-  if (has_body && body_.framing == HttpFraming::chunked && !co_await send(one(Bytes(http_last_chunk)))) co_return false;
+  if (has_body && body_.framing == HttpFraming::chunked && !co_await send(pieces_of(Bytes(http_last_chunk))))
+    co_return false;
   // Closing while the client sends would reset the connection before the client has seen the response.
   if (!wire_.decoder.done() && !unreadable_) (void)co_await with_timeout(drop_limit, drop_body());
   co_return keep_alive_;

@@ -39,7 +39,7 @@ class HttpExchange {
 
  private:
   Status decode();
-  Task<Status> send(std::vector<Bytes> pieces);
+  Task<Status> send(Buffers pieces);
   Task<Status> send_head(const HttpResponse& response, HttpLength body);
   Task<Status> drop_body();
 

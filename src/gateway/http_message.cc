@@ -192,8 +192,8 @@ Bytes encode_request_head(HttpMethod method, std::string_view target, std::strin
   return out;
 }
 
-std::vector<Bytes> encode_chunk(Bytes bytes) {
-  std::vector<Bytes> pieces;
+Buffers encode_chunk(Bytes bytes) {
+  Buffers pieces;
   if (bytes.empty()) return pieces;
   pieces.push_back(fmt::format("{:x}\r\n", bytes.size()));
   pieces.push_back(std::move(bytes));

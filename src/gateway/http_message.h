@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/bytes.h"
+#include "base/buffer.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "ports/network.h"
@@ -132,7 +132,7 @@ Bytes encode_request(HttpMethod method, std::string_view target, std::string_vie
 Bytes encode_request_head(HttpMethod method, std::string_view target, std::string_view host, const HttpHeaders& headers,
                           HttpLength body);
 /// The pieces that carry `bytes` as a chunk; none for no bytes, because an empty chunk ends the body.
-std::vector<Bytes> encode_chunk(Bytes bytes);
+Buffers encode_chunk(Bytes bytes);
 inline constexpr std::string_view http_last_chunk = "0\r\n\r\n";
 
 /// All but letters, digits, "-._~" and what is in `plain` becomes %XX.

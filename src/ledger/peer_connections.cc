@@ -101,7 +101,7 @@ Task<bool> PeerConnections::take_messages(Id id, Bytes& received) {
 
 Task<void> PeerConnections::write_messages(Id id, Connection& connection) {
   while (true) {
-    std::vector<Bytes> pieces;
+    Buffers pieces;
     size_t bytes = 0;
     while (bytes < write_bytes) {
       auto message = conversation_->next_bytes(id);

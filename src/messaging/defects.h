@@ -19,6 +19,7 @@ inline constexpr Defect keep_deleted_partitions{"keep_deleted_partitions"};
 inline constexpr Defect store_unchecked_batches{"store_unchecked_batches"};
 
 inline constexpr Defect of_log[] = {acknowledge_uncommitted, forget_producers,        revoke_after_delete,
-                                    count_members_early,     keep_deleted_partitions, store_unchecked_batches};
+                                    count_members_early,     keep_deleted_partitions, store_unchecked_batches,
+                                    refer_before_sync};
 
 }  // namespace asterism::defect

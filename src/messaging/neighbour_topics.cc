@@ -190,18 +190,17 @@ Task<Result<Bytes>> NeighbourTopics::serve_fetch(RpcRequest request) {
   Partition::Fetched fetched;
   if (const auto done = co_await partition->fetch(in.varint(), neighbour_read_bytes, fetched); !done)
     co_return neighbour_error(done.error());
-  Bytes answer;
-  answer.reserve(fetched.bytes);
-  for (const BytesView batch : fetched.batches) answer += batch;
-  co_return answer;
+  co_return joined(fetched.batches);
 }
 
 Task<Result<Bytes>> NeighbourTopics::serve_append(RpcRequest request) {
-  ByteReader in(request.payload);
+  const Buffer payload = std::move(request.payload);
+  ByteReader in(payload);
   CO_TRY(const auto partition, co_await led_partition(ShardId{in.varint()}, request.deadline));
   const Topic* topic = log_.topics().topic_of(partition->group());
   if (topic == nullptr) co_return fail(ErrorCode::not_found, "the topic was deleted");
-  const auto appending = co_await partition->append(in.rest(), TopicSettings::of(topic->settings), request.deadline);
+  const auto appending =
+      co_await partition->append(payload.keep(in.rest()), TopicSettings::of(topic->settings), request.deadline);
   if (!appending) co_return neighbour_error(appending.error());
   // The next leader may still commit the batch.
   if (!co_await partition->finish(**appending, request.deadline)) co_return neighbour_error(LogError::timed_out);

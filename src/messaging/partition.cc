@@ -71,7 +71,7 @@ Task<Answer<void>> Partition::become_ready(Instant deadline) {
   co_return Answer<void>();
 }
 
-Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append(BytesView records, TopicSettings settings,
+Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append(Buffer records, TopicSettings settings,
                                                                       Instant deadline) {
   const uint64_t ticket = next_ticket_++;
   while (serving_ != ticket) co_await turn_.wait();
@@ -86,7 +86,7 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append(BytesView 
   if (header->control || header->transactional) co_return refuse(LogError::invalid_record);
   const auto latest_ms = co_await check_records(*header, records, settings);
   if (!latest_ms) co_return refuse(latest_ms.error());
-  co_return co_await append_in_turn(records, *header, settings.log_append_time, *latest_ms, deadline);
+  co_return co_await append_in_turn(std::move(records), *header, settings.log_append_time, *latest_ms, deadline);
 }
 
 /// Consumers would never get past records that they cannot read. Returns the latest timestamp of the records, which
@@ -118,9 +118,9 @@ Task<Status> Partition::walk(kafka::RecordScan& scan) {
   co_return Status();
 }
 
-Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_in_turn(BytesView records,
-                                                                              const RecordBatch& header, bool stamp,
-                                                                              int64_t latest_ms, Instant deadline) {
+Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_in_turn(Buffer records, const RecordBatch& header,
+                                                                              bool stamp, int64_t latest_ms,
+                                                                              Instant deadline) {
   auto appending = std::make_unique<Appending>();
   bool still_leads = false;  // as a majority of the replicas said
   while (true) {
@@ -142,7 +142,7 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_in_turn(By
       appending->repeated = true;
       co_return appending;
     }
-    Bytes batch(records);
+    const std::span batch(records.mutable_data(), records.size());
     if (stamp) {
       kafka::stamp_batch(batch, appending->append_time_ms);
     } else if (latest_ms != header.max_timestamp) {
@@ -150,7 +150,7 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_in_turn(By
     }
     kafka::place_batch(batch.data(), static_cast<int64_t>(next_offset_), static_cast<int32_t>(ready_in_.value));
     OneShot<raft::Host::Committed>& outcome = appending->outcome;
-    const Status proposed = host_.propose(group_, raft::make_payload(std::move(batch)), outcome.sender());
+    const Status proposed = host_.propose(group_, records, outcome.sender());
     if (proposed) break;
     if (proposed.error().code == ErrorCode::not_leader) co_return refuse(LogError::not_leader);
     if (proposed.error().code == ErrorCode::too_large) co_return refuse(LogError::batch_too_large);
@@ -285,23 +285,21 @@ Task<Answer<void>> Partition::fetch(uint64_t offset, uint64_t max_bytes, Fetched
   if (offset > end() && !co_await with_timeout(catch_up_limit, host_.read_barrier(group_)))
     co_return refuse(LogError::not_leader);
   if (offset < start_ || offset > end()) co_return refuse(LogError::offset_out_of_range);
-  const auto add = [&](BytesView batch) {
+  const auto add = [&](const Buffer& batch) {
     into.batches.push_back(batch);
     into.bytes += batch.size();
   };
   if (offset < end() && (recent_.empty() || offset < recent_.front().first)) {
     auto stored = co_await log_.read(offset, max_bytes);
     if (!stored) co_return refuse(offset < start_ ? LogError::offset_out_of_range : LogError::storage_failed);
-    for (const auto& batch : stored->batches) add(batch.payload);
-    into.stored.push_back(std::move(*stored));
+    for (const auto& batch : *stored) add(batch.payload);
     co_return Answer<void>();
   }
   auto from = std::ranges::upper_bound(recent_, offset, {}, &Recent::end);
   for (uint64_t bytes = 0; from != recent_.end(); ++from) {
-    bytes += from->batch->size();
-    if (bytes > max_bytes && !into.held.empty()) break;
-    into.held.push_back(from->batch);
-    add(*from->batch);
+    bytes += from->batch.size();
+    if (bytes > max_bytes && !into.batches.empty()) break;
+    add(from->batch);
   }
   co_return Answer<void>();
 }
@@ -342,7 +340,7 @@ Task<Answer<Partition::Found>> Partition::find_time(int64_t timestamp_ms, Instan
   if (!stored) co_return refuse(LogError::storage_failed);
   // The latest batches may not be in the files yet.
   const auto recent = std::ranges::find_if(
-      recent_, [&](const Recent& batch) { return measure(*batch.batch).timestamp_ms >= timestamp_ms; });
+      recent_, [&](const Recent& batch) { return measure(batch.batch).timestamp_ms >= timestamp_ms; });
   if (!*stored && recent == recent_.end()) co_return Found{};
   co_return co_await search(*stored ? (*stored)->first_record : recent->first, timestamp_ms, timestamp_ms, deadline);
 }
@@ -350,7 +348,7 @@ Task<Answer<Partition::Found>> Partition::find_time(int64_t timestamp_ms, Instan
 Task<Answer<Partition::Found>> Partition::find_latest_time(Instant deadline) {
   // Bisects with the files' index of times: no batch is later than `most`.
   int64_t latest = 0, most = INT64_MAX;
-  for (const Recent& batch : recent_) latest = std::max(latest, measure(*batch.batch).timestamp_ms);
+  for (const Recent& batch : recent_) latest = std::max(latest, measure(batch.batch).timestamp_ms);
   for (bool first = true; latest < most; first = false) {
     const int64_t tried = latest + 1 + (first ? 0 : (most - latest - 1) / 2);
     const auto stored = co_await log_.find_time(tried);

@@ -42,9 +42,9 @@ class Partition final : public raft::StateMachine {
     OneShot<raft::Host::Committed> outcome;
   };
   /// Takes the one batch that `records` are, which has its place in the log when this completes: those of two calls are
-  /// in their order. Errors: not_leader, corrupt_batch, invalid_record, invalid_timestamp, batch_too_large,
-  /// timed_out, and those of idempotent producers.
-  Task<Answer<std::unique_ptr<Appending>>> append(BytesView records, TopicSettings settings, Instant deadline);
+  /// in their order. It writes the offset into `records`, and keeps them. Errors: not_leader, corrupt_batch,
+  /// invalid_record, invalid_timestamp, batch_too_large, timed_out, and those of idempotent producers.
+  Task<Answer<std::unique_ptr<Appending>>> append(Buffer records, TopicSettings settings, Instant deadline);
   /// Completes when the batch is on the disks of a majority.
   Task<Answer<void>> finish(Appending& appending, Instant deadline);
 
@@ -56,9 +56,7 @@ class Partition final : public raft::StateMachine {
   uint64_t end() const { return log_.applied_end(); }
 
   struct Fetched {
-    std::vector<raft::Payload> held;  // the buffers that the views point into
-    std::vector<raft::KeptLog::Batches> stored;
-    std::vector<BytesView> batches;
+    Buffers batches;
     uint64_t bytes = 0;
   };
   /// Whole batches from the one that holds `offset` on: none at the end, else one at least. Errors:
@@ -109,13 +107,13 @@ class Partition final : public raft::StateMachine {
  private:
   struct Recent {
     uint64_t first = 0, end = 0;  // offsets
-    raft::Payload batch;
+    Buffer batch;
   };
 
   Task<Answer<int64_t>> check_records(const kafka::RecordBatch& header, BytesView batch, const TopicSettings& settings);
   Task<Status> walk(kafka::RecordScan& scan);
-  Task<Answer<std::unique_ptr<Appending>>> append_in_turn(BytesView records, const kafka::RecordBatch& header,
-                                                          bool stamp, int64_t latest_ms, Instant deadline);
+  Task<Answer<std::unique_ptr<Appending>>> append_in_turn(Buffer records, const kafka::RecordBatch& header, bool stamp,
+                                                          int64_t latest_ms, Instant deadline);
   Task<Answer<void>> finish_repeated(Appending& appending, Instant deadline);
   Task<Answer<Found>> search(uint64_t from, int64_t least_ms, int64_t enough_ms, Instant deadline);
   Task<void> cut_files();

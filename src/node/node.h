@@ -69,6 +69,8 @@ struct NodeTuning {
   uint64_t wal_segment_bytes = 64 << 20;
   /// The limit for a record of the write-ahead log. Raft cuts its writes at an eighth of it.
   uint64_t wal_record_bytes = max_payload_bytes;
+  /// See raft::HostOptions.
+  uint64_t referenced_bytes_min = raft::HostOptions().referenced_bytes_min;
   /// RocksDB compacts in threads of its own. Off in the simulator, where runs must repeat exactly.
   bool background_compaction = true;
   /// Raft entries of one group beyond which a snapshot is taken.

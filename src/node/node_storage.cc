@@ -65,6 +65,7 @@ MemberOptions Node::Parts::member_options() const {
   options.raft.tick = tuning.raft_tick;
   options.raft.snapshot_after_bytes = tuning.snapshot_after_bytes;
   options.raft.record_bytes = tuning.defects.has(defect::uncut_records) ? SIZE_MAX : tuning.wal_record_bytes / 8;
+  options.raft.referenced_bytes_min = tuning.referenced_bytes_min;
   options.raft.recovering = log_lost;
   options.wal.segment_bytes = tuning.wal_segment_bytes;
   options.wal.max_record_bytes = tuning.wal_record_bytes;

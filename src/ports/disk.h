@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/bytes.h"
+#include "base/buffer.h"
 #include "ports/callback.h"
 
 namespace rocksdb {
@@ -23,20 +23,22 @@ class File {
   virtual ~File() = default;
   /// Writes at the end. Owns the pieces meanwhile. On an error (no_space, io) any prefix may have been written: the
   /// caller must truncate or give the file up.
-  virtual void append(std::vector<Bytes> pieces, Callback<void> done) = 0;
-  /// Up to `size` bytes from `offset`; fewer only at the end of the file. Errors: io.
+  virtual void append(Buffers pieces, Callback<void> done) = 0;
+  /// Up to `size` bytes from `offset`; fewer only at the end of the file. They are pooled_bytes(). Errors: io.
   virtual void read_at(uint64_t offset, uint64_t size, Callback<Bytes> done) = 0;
   /// Completes when every byte appended before the call survives the loss of power. After an error nothing may be
   /// assumed about any byte since the last sync that succeeded: later changes of the file, those already started
   /// included, fail and have no effect.
   virtual void sync(Callback<void> done) = 0;
   /// append() and sync() as one operation, which costs less than both.
-  virtual void append_synced(std::vector<Bytes> pieces, Callback<void> done) = 0;
+  virtual void append_synced(Buffers pieces, Callback<void> done) = 0;
   /// Writes `bytes` zeros behind the end without a change of size(). Appends overwrite them later, and their syncs need
   /// not make a longer file durable, which costs file systems about as much as the data; synced ones may go to the disk
   /// directly. A hint: it reports nothing, and a full disk ignores it. Opened again, the file may have zeros behind
   /// the appended bytes; a reused file may have its old content there.
   virtual void reserve(uint64_t bytes) = 0;
+  /// Has the disk begin to write what was appended, so that a later sync takes less time. A hint, like reserve().
+  virtual void write_back() {}
   /// Cuts the file to `size` bytes, which must not be beyond its end. Durable after the next sync.
   virtual void truncate(uint64_t size, Callback<void> done) = 0;
   /// Bytes in the file, counting appends that were started.

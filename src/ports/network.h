@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/bytes.h"
+#include "base/buffer.h"
 #include "ports/callback.h"
 
 namespace asterism {
@@ -30,9 +30,12 @@ class Stream {
   /// Completes with 1 to `max_bytes` bytes as soon as any are there, or with none at the end of the stream.
   /// Errors: closed, io. Unread bytes push back on the sender.
   virtual void read(size_t max_bytes, Callback<Bytes> done) = 0;
+  /// A read that fills `bytes` from `filled` to their end, and completes with them. Errors: io; closed, also at the end
+  /// of the stream. Unless it is overridden, it copies from read().
+  virtual void fill(Bytes bytes, size_t filled, Callback<Bytes> done);
   /// Sends all pieces in order as one write and completes when the transport has taken every byte, which says nothing
   /// about the peer. Owns the pieces meanwhile. Errors: closed, io; part of the bytes may have been sent.
-  virtual void write(std::vector<Bytes> pieces, Callback<void> done) = 0;
+  virtual void write(Buffers pieces, Callback<void> done) = 0;
   /// Sends at once what the transport takes right now, a prefix of `bytes`, and says how much: 0 where it takes
   /// nothing, for which write() waits. Not allowed while a write is under way. Errors: closed, io.
   virtual Result<size_t> try_write(BytesView bytes) = 0;

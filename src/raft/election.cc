@@ -158,7 +158,7 @@ void Raft::Machine::become_leader() {
   configuration_appended();
   for (Progress& peer : progress_) peer.active = true;
   // 6.4: nothing can be said about the commit index before an entry of the own term is committed.
-  term_start_ = append_as_leader(EntryKind::noop, nullptr);
+  term_start_ = append_as_leader(EntryKind::noop, {});
   own_progress();
   broadcast_append();
 }

@@ -51,6 +51,7 @@ Status GroupLog::add(const std::vector<Entry>& added) {
     entry_bytes_ -= entries_.back().cost();
     entries_.pop_back();
   }
+  referenced_ = std::min(referenced_, from - 1);
   configurations_.truncate(from);
   for (const Entry& entry : added) {
     TRY_STATUS(configurations_.append(entry));
@@ -67,6 +68,7 @@ Status GroupLog::apply(const Write& write, Payload data) {
     snapshot_data_ = std::move(data);
     entries_.clear();
     entry_bytes_ = 0;
+    referenced_ = {};
     configurations_.reset(snapshot_meta_.index, snapshot_meta_.configuration);
   }
   return add(write.entries);
@@ -83,31 +85,61 @@ void GroupLog::compact(SnapshotMeta meta, Payload data) {
   snapshot_data_ = std::move(data);
 }
 
-static void put_entries(ByteWriter& out, const auto& entries) {
-  out.varint(std::ranges::size(entries));
-  for (const Entry& entry : entries) encode(entry, out);
+Status GroupLog::take_payloads(std::vector<Entry> stored) {
+  ASSERT(stored.size() == referenced() - snapshot_meta_.index);
+  for (size_t i = 0; i < stored.size(); ++i) {
+    Entry& entry = entries_[i];
+    if (stored[i].term != entry.term || stored[i].kind != entry.kind)
+      return fail(ErrorCode::corrupt, "entry {} is not the one that the write-ahead log refers to", entry.index);
+    entry_bytes_ += stored[i].cost() - entry.cost();
+    entry = std::move(stored[i]);
+  }
+  return {};
 }
 
-static Result<std::vector<Entry>> get_stored_entries(ByteReader& in) {
+/// In the place of an entry's kind: a normal entry whose payload is in the kept log. Term and index follow.
+constexpr uint8_t reference_kind = 3;
+
+static void put_entries(ByteWriter& out, const auto& entries, LogIndex referenced) {
+  out.varint(std::ranges::size(entries));
+  for (const Entry& entry : entries) {
+    if (entry.index > referenced || entry.kind != EntryKind::normal) {
+      encode(entry, out);
+      continue;
+    }
+    out.u8(reference_kind);
+    out.varint(entry.term.value);
+    out.varint(entry.index.value);
+  }
+}
+
+static Result<std::vector<Entry>> get_stored_entries(ByteReader& in, LogIndex& referenced) {
   const uint64_t count = in.varint();
   if (count > in.remaining()) return fail(ErrorCode::corrupt, "a group's record is malformed");
   std::vector<Entry> entries;
   for (uint64_t i = 0; i < count; ++i) {
-    TRY(Entry entry, decode_entry(in));
-    entries.push_back(std::move(entry));
+    Entry& entry = entries.emplace_back();
+    if (!in.rest().starts_with(static_cast<char>(reference_kind))) {
+      TRY(entry, decode_entry(in));
+      continue;
+    }
+    in.u8();
+    entry.term = Term{in.varint()};
+    entry.index = referenced = LogIndex{in.varint()};
   }
   return entries;
 }
 
-GroupLog::Records GroupLog::encode_write(const Write& write, size_t record_bytes) {
+GroupLog::Records GroupLog::encode_write(const Write& write, size_t record_bytes, LogIndex referenced) {
   ASSERT(!write.snapshot);
   Records records{GroupRecord::write, {}};
   const std::span<const Entry> entries(write.entries);
+  const auto cost = [&](const Entry& entry) { return entry.index <= referenced ? Entry().cost() : entry.cost(); };
   size_t done = 0;
   do {
     size_t end = done, about = 64;
-    while (end < entries.size() && (end == done || about + entries[end].cost() <= record_bytes))
-      about += entries[end++].cost();
+    while (end < entries.size() && (end == done || about + cost(entries[end]) <= record_bytes))
+      about += cost(entries[end++]);
     HardState state = write.hard_state;
     // A crash may leave the first records only, in which nothing may be committed that is not there.
     if (end < entries.size()) state.commit = std::min(state.commit, entries[end - 1].index);
@@ -115,7 +147,7 @@ GroupLog::Records GroupLog::encode_write(const Write& write, size_t record_bytes
     bytes.reserve(about);
     ByteWriter out(bytes);
     encode(state, out);
-    put_entries(out, entries.subspan(done, end - done));
+    put_entries(out, entries.subspan(done, end - done), referenced);
     done = end;
   } while (done < entries.size());
   return records;
@@ -130,7 +162,7 @@ GroupLog::Records GroupLog::encode_base(size_t record_bytes) const {
   encode(meta, out);
   out.u8(snapshot_data_ ? 1 : 0);
   if (snapshot_data_) out.sized(*snapshot_data_);
-  put_entries(out, entries_);
+  put_entries(out, entries_, referenced_);
   Records records{GroupRecord::base, {}};
   if (bytes.size() <= record_bytes) {
     records.payloads.push_back(std::move(bytes));
@@ -172,9 +204,12 @@ Status GroupLog::replay(GroupRecord kind, BytesView payload) {
   } else if (kind != GroupRecord::write) {
     return fail(ErrorCode::corrupt, "a group's record is of unknown kind {}", static_cast<int>(kind));
   }
-  TRY(write.entries, get_stored_entries(in));
+  LogIndex referenced;
+  TRY(write.entries, get_stored_entries(in, referenced));
   if (in.failed() || !in.at_end()) return fail(ErrorCode::corrupt, "a group's record is malformed");
-  return apply(write, std::move(data));
+  TRY_STATUS(apply(write, std::move(data)));
+  referenced_ = std::max(referenced_, referenced);
+  return {};
 }
 
 }  // namespace asterism::raft

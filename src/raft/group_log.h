@@ -19,6 +19,8 @@ enum class GroupRecord : uint8_t {
 
 /// Hard state, newest snapshot and the entries after it. The host bounds its size by taking snapshots. Where the group
 /// keeps its log, those before it are there too.
+///
+/// A record may leave out the payloads of entries that are durable in the kept log, and refer to them there.
 class GroupLog final : public LogView {
  public:
   GroupLog() = default;
@@ -42,6 +44,14 @@ class GroupLog final : public LogView {
   /// Bytes of the entries that a snapshot would make superfluous.
   uint64_t entry_bytes() const { return entry_bytes_; }
 
+  /// Records refer to the entries up to here, so the kept log must hold them. After a replay their payloads are
+  /// missing.
+  LogIndex referenced() const { return std::max(referenced_, snapshot_meta_.index); }
+  /// Records that are encoded from now on refer to all entries so far, and may be written once these are synced.
+  void refer_to_all() { referenced_ = last_index(); }
+  /// Completes a replay with the entries behind the snapshot up to referenced(). Errors: corrupt where they are others.
+  Status take_payloads(std::vector<Entry> stored);
+
   /// Takes over what a Write says; `data` belongs to its snapshot. Errors: corrupt.
   Status apply(const Write& write, Payload data);
   /// Puts a snapshot of the state machine in the place of the entries up to meta.index.
@@ -54,7 +64,7 @@ class GroupLog final : public LogView {
     std::vector<Bytes> payloads;
   };
   /// Cut between entries, so a record with a single entry may exceed `record_bytes`.
-  static Records encode_write(const Write& write, size_t record_bytes = record_bytes_wanted);
+  static Records encode_write(const Write& write, size_t record_bytes = record_bytes_wanted, LogIndex referenced = {});
   Records encode_base(size_t record_bytes = record_bytes_wanted) const;
   /// Replays one record, in order. Those before the first base that is left say nothing. Errors: corrupt.
   Status replay(GroupRecord kind, BytesView payload);
@@ -72,6 +82,7 @@ class GroupLog final : public LogView {
   ConfigurationHistory configurations_;
   std::deque<Entry> entries_;
   uint64_t entry_bytes_ = 0;
+  LogIndex referenced_;
   bool whole_ = false;
   Bytes pieces_;  // of a base that is being replayed
 };

@@ -13,7 +13,7 @@ Write write_of(uint64_t first, size_t count, size_t bytes) {
     Entry entry;
     entry.index = LogIndex{first + i};
     entry.term = Term{3};
-    entry.payload = make_payload(Bytes(bytes, static_cast<char>('a' + i % 26)));
+    entry.payload = Bytes(bytes, static_cast<char>('a' + i % 26));
     write.entries.push_back(entry);
   }
   return write;

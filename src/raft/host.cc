@@ -1,6 +1,7 @@
 #include "raft/host.h"
 
 #include <algorithm>
+#include <list>
 
 #include "base/assert.h"
 
@@ -15,6 +16,18 @@ constexpr Duration copying_limit = 5s;  // without a request for more
 /// No snapshot of a group that keeps its log is worth a sync for fewer bytes of entries.
 constexpr uint64_t least_entry_bytes = 64 << 10;
 
+/// Records for the write-ahead log. `write`: what to report as persisted; none for a base of the host's own.
+struct Host::Append {
+  std::weak_ptr<Group> group;    // it may be removed meanwhile
+  std::optional<LogIndex> base;  // of its snapshot
+  std::optional<uint64_t> write;
+  GroupLog::Records records{};
+  bool unsynced = false;     // the records refer to entries that the kept log has not synced yet
+  Callback<void> release{};  // the kept log, which waits for the records
+  size_t done = 0;           // of the records
+  Position first{};          // where they begin
+};
+
 struct Host::Group {
   ShardId id;
   StateMachine& machine;
@@ -24,7 +37,9 @@ struct Host::Group {
   bool awake = false;
   bool base_pending = false;
   bool snapshot_pending = false;  // a kept log or a stored map is synced for it
+  bool campaigns = false;         // as soon as it has started
   Role role = Role::follower;
+  std::list<Append> unwritten;  // in order, behind one that is unsynced
 
   struct Proposal {
     Term term;
@@ -45,16 +60,6 @@ struct Host::Group {
   bool receiving_copy = false;        // so far all of its pieces were whole
 
   Group(ShardId shard, StateMachine& state) : id(shard), machine(state) {}
-};
-
-/// Records for the write-ahead log. `write`: what to report as persisted; none for a base of the host's own.
-struct Host::Append {
-  std::weak_ptr<Group> group;  // it may be removed meanwhile
-  bool base = false;
-  std::optional<uint64_t> write;
-  GroupLog::Records records;
-  size_t done = 0;   // of the records
-  Position first{};  // where they begin
 };
 
 /// Carries out what the groups want once a turn, however many inputs they had.
@@ -92,7 +97,7 @@ void Host::start(WriteAheadLog& wal) {
 }
 
 Status Host::add_group(ShardId id, Configuration first, StateMachine& machine, Past past) {
-  ASSERT(wal_ != nullptr && !groups_.contains(id));
+  ASSERT(wal_ != nullptr && !groups_.contains(id) && !starting_.contains(id));
   auto group = std::make_shared<Group>(id, machine);
   auto replayed = replayed_.extract(id);
   if (!replayed.empty() && !replayed.mapped()->whole())
@@ -114,44 +119,75 @@ Status Host::add_group(ShardId id, Configuration first, StateMachine& machine, P
     TRY_STATUS(machine.restore(*log.snapshot_data()));
   }
   KeptLog* kept = machine.kept_log();
-  if (kept != nullptr) {
-    log.keep(*kept);
-    kept->begin(log.snapshot_meta().index);
-    kept->append(log.entries(log.snapshot_meta().index + 1, log.last_index(), UINT64_MAX));
-    kept->on_failure([this, id](const Error& error) {
-      if (error.code != ErrorCode::corrupt) return stop(error);
-      log_.error("the files of group {} are damaged: {}", id, error.message);
-      end_group(id);
-      if (on_damage_) on_damage_(id);
-    });
-    kept->on_readable([this, weak = std::weak_ptr(group)] {
-      const GroupPtr there = weak.lock();
-      if (there == nullptr || stopped()) return;
-      there->raft->log_readable();
-      touch(*there);
-    });
+  if (kept != nullptr) watch_kept_log(group, *kept);
+  if (log.referenced() > log.snapshot_meta().index) {
+    if (kept == nullptr)
+      return fail(ErrorCode::corrupt, "records of group {} refer to a log that it does not keep", id);
+    start_when_read(group, *kept);
+    return {};
   }
+  start_group(group, lost || past == Past::lost || (options_.recovering && replayed.empty() && past != Past::none));
+  // A first record before anything is promised: a restart must know the first configuration.
+  if (replayed.empty() || lost) write_base(*group);
+  return {};
+}
 
+void Host::watch_kept_log(const GroupPtr& group, KeptLog& kept) {
+  group->log->keep(kept);
+  kept.begin(group->log->snapshot_meta().index);
+  kept.on_failure([this, id = group->id](const Error& error) { kept_log_failed(id, error); });
+  kept.on_readable([this, weak = std::weak_ptr(group)] {
+    const GroupPtr there = weak.lock();
+    if (there == nullptr || stopped()) return;
+    there->raft->log_readable();
+    touch(*there);
+  });
+}
+
+void Host::kept_log_failed(ShardId id, const Error& error) {
+  if (error.code != ErrorCode::corrupt) return stop(error);
+  log_.error("the files of group {} are damaged: {}", id, error.message);
+  end_group(id);
+  if (on_damage_) on_damage_(id);
+}
+
+void Host::start_when_read(const GroupPtr& group, KeptLog& kept) {
+  starting_[group->id] = group;
+  kept.read_referenced(group->log->referenced(), [this, weak = std::weak_ptr(group)](Result<std::vector<Entry>> read) {
+    const GroupPtr there = weak.lock();
+    if (there == nullptr || stopped()) return;
+    const Status taken = read ? there->log->take_payloads(std::move(*read)) : Status(fail(read.error()));
+    if (!taken) return kept_log_failed(there->id, taken.error());
+    starting_.erase(there->id);
+    start_group(there, false);
+    if (there->campaigns) campaign(there->id);
+  });
+}
+
+void Host::start_group(GroupPtr group, bool recovering) {
+  GroupLog& log = *group->log;
+  if (KeptLog* kept = group->machine.kept_log()) {
+    const LogIndex before = log.snapshot_meta().index;
+    const LogIndex stored = options_.defects.has(defect::rewrite_referenced) ? before : log.referenced();
+    if (stored > before) kept->adopt(log.entries(before + 1, stored, UINT64_MAX));
+    kept->append(log.entries(stored + 1, log.last_index(), UINT64_MAX));
+  }
   Config config;
   config.id = options_.self;
-  config.group = id;
+  config.group = group->id;
   config.seed = random_.next() | 1;
   config.election_ticks = options_.election_ticks;
   config.heartbeat_ticks = options_.heartbeat_ticks;
   config.quiesce_after_ticks = options_.quiesce_after_ticks;
-  config.recovering = lost || past == Past::lost || (options_.recovering && replayed.empty() && past != Past::none);
+  config.recovering = recovering;
   config.incarnation = static_cast<uint64_t>(std::max<int64_t>(clock_.wall_now().us, 1));
   group->raft.emplace(config, Restored{log.hard_state(), log.configurations(), log.snapshot_meta().index}, log);
-
-  Group& added = *group;
-  groups_[id] = std::move(group);
-  // A first record before anything is promised: a restart must know the first configuration.
-  if (replayed.empty() || lost) write_base(added);
-  touch(added);
-  return {};
+  touch(*group);
+  groups_[config.group] = std::move(group);
 }
 
 void Host::end_group(ShardId id) {
+  starting_.erase(id);
   auto found = groups_.find(id);
   if (found == groups_.end()) return;
   fail_waiters(*found->second, ErrorCode::closed, "the group ended here");
@@ -194,7 +230,8 @@ void Host::at_index(ShardId group, LogIndex index, std::weak_ptr<AtIndex> listen
 }
 
 bool Host::recovering() const {
-  return std::ranges::any_of(groups_, [](const auto& entry) { return entry.second->raft->recovering(); });
+  return std::ranges::any_of(groups_, [](const auto& entry) { return entry.second->raft->recovering(); }) ||
+         std::ranges::any_of(starting_, [](const auto& entry) { return entry.second->log->hard_state().recovering; });
 }
 
 Host::Counters Host::counters() const {
@@ -286,13 +323,14 @@ void Host::send_copy(Group& group, StoredMap& map, const ChunkRequest& request) 
 }
 
 void Host::send_message(const Message& message) {
-  Bytes& batch = outgoing_[message.to];
-  ByteWriter out(batch);
-  encode(message, out);
+  BufferWriter& batch = outgoing_[message.to];
+  encode(message, batch);
   ++counters_.messages_sent;
-  if (batch.size() < batch_bytes_most) return;
+  // The receiver keeps a large entry in the block that it came in, which therefore holds little else.
+  const bool large = !message.entries.empty() && message.entries.back().bytes().size() >= large_payload_bytes;
+  if (batch.size() < batch_bytes_most && !large) return;
   ++counters_.batches_sent;
-  send_(message.to, std::exchange(batch, {}));
+  send_(message.to, batch.take());
 }
 
 void Host::write(Group& group, Write write) {
@@ -306,23 +344,60 @@ void Host::write(Group& group, Write write) {
       return stop({ErrorCode::corrupt, "a copy of a group's map is not whole"});
     if (Status restored = group.machine.restore(map ? BytesView() : *data); !restored) return stop(restored.error());
   }
-  const bool base = write.snapshot.has_value();
+  Append next{groups_.at(group.id), std::nullopt, write.id};
+  if (write.snapshot) next.base = write.snapshot->index;
+  KeptLog* kept = group.machine.kept_log();
+  // Until this write is durable, a restart looks in the kept log for the entries that it replaces.
+  const bool replaces = !write.snapshot && !write.entries.empty() && write.entries[0].index <= group.log->last_index();
+  if (kept != nullptr && replaces && !options_.defects.has(defect::cut_referenced)) next.release = kept->hold();
   if (Status done = group.log->apply(write, data); !done) return stop(done.error());
-  if (KeptLog* kept = group.machine.kept_log()) {
-    if (base) kept->reset(write.snapshot->index);
+  if (kept != nullptr) {
+    if (write.snapshot) kept->reset(write.snapshot->index);
     kept->append(write.entries);
+    if (!write.snapshot && !replaces && is_worth_a_reference(write)) refer(group, *kept, next);
   }
   ++counters_.writes;
-  append({groups_.at(group.id), base, write.id,
-          base ? group.log->encode_base(options_.record_bytes) : GroupLog::encode_write(write, options_.record_bytes)});
+  next.records = next.base ? group.log->encode_base(options_.record_bytes)
+                           : GroupLog::encode_write(write, options_.record_bytes, group.log->referenced());
+  append(group, std::move(next));
+}
+
+bool Host::is_worth_a_reference(const Write& write) const {
+  uint64_t bytes = 0;
+  for (const Entry& entry : write.entries) bytes += entry.bytes().size();
+  return bytes >= options_.referenced_bytes_min && references_allowed_ && references_allowed_();
+}
+
+/// The record follows the sync, so a reference without its entry is damage and never a torn write.
+void Host::refer(Group& group, KeptLog& kept, Append& append) {
+  group.log->refer_to_all();
+  if (options_.defects.has(defect::refer_before_sync)) return;
+  append.unsynced = true;
+  kept.sync([this, weak = append.group](Status synced) {
+    const GroupPtr there = weak.lock();
+    if (there == nullptr || stopped() || !synced) return;
+    auto& unwritten = there->unwritten;
+    unwritten.front().unsynced = false;
+    while (!unwritten.empty() && !unwritten.front().unsynced) {
+      Append first = std::move(unwritten.front());
+      unwritten.pop_front();
+      append_now(std::move(first));
+    }
+  });
 }
 
 void Host::write_base(Group& group) {
   if (std::exchange(group.base_pending, true)) return;
-  append({groups_.at(group.id), true, std::nullopt, group.log->encode_base(options_.record_bytes)});
+  append(group, {groups_.at(group.id), group.log->snapshot_meta().index, std::nullopt,
+                 group.log->encode_base(options_.record_bytes)});
 }
 
-void Host::append(Append append) {
+void Host::append(Group& group, Append append) {
+  if (append.unsynced || !group.unwritten.empty()) return group.unwritten.push_back(std::move(append));
+  append_now(std::move(append));
+}
+
+void Host::append_now(Append append) {
   if (stopped()) return;
   if (backlog_.empty() && try_append(append)) return;
   backlog_.push_back(std::move(append));
@@ -345,20 +420,26 @@ bool Host::try_append(Append& append) {
     last = *position;
     if (append.done == 0) append.first = last;
   }
-  wal_->when_durable(
-      last, [this, weak = append.group, base = append.base, write = append.write, first = append.first](Status done) {
-        const GroupPtr group = weak.lock();
-        if (group == nullptr) return;
-        if (!write) group->base_pending = false;
-        if (!done) return stop(done.error());
-        if (base) wal_->release(group->id, first);
-        if (base && write && group->machine.stored_map()) group->machine.stored_map()->forget_previous();
-        if (!write) return;
-        group->raft->persisted(*write);
-        touch(*group);
-        maybe_snapshot(*group);
-      });
+  append.records = {};
+  wal_->when_durable(last, [this, written = std::move(append)](Status done) mutable { durable(written, done); });
   return true;
+}
+
+void Host::durable(Append& append, const Status& done) {
+  const GroupPtr group = append.group.lock();
+  if (group == nullptr) return;
+  if (!append.write) group->base_pending = false;
+  if (!done) return stop(done.error());
+  if (append.release) append.release({});
+  if (append.base) {
+    wal_->release(group->id, append.first);
+    if (KeptLog* kept = group->machine.kept_log()) kept->released(*append.base);
+    if (append.write && group->machine.stored_map()) group->machine.stored_map()->forget_previous();
+  }
+  if (!append.write) return;
+  group->raft->persisted(*append.write);
+  touch(*group);
+  maybe_snapshot(*group);
 }
 
 void Host::retry_appends() {
@@ -491,16 +572,17 @@ void Host::tidy() {
 
 void Host::flush_messages() {
   for (auto& [to, batch] : std::exchange(outgoing_, {})) {
+    if (batch.size() == 0) continue;
     ++counters_.batches_sent;
-    send_(to, std::move(batch));
+    send_(to, batch.take());
   }
 }
 
-void Host::receive(NodeId from, BytesView batch) {
+void Host::receive(NodeId from, const Buffer& batch) {
   make_up_ticks();
   ByteReader in(batch);
   while (!in.at_end() && !stopped()) {
-    auto message = decode(in, from, options_.self);
+    auto message = decode(in, from, options_.self, {}, &batch);
     if (!message) {
       log_.warning("dropping messages of node {}: {}", from, message.error().to_string());
       return;
@@ -555,6 +637,7 @@ void Host::report_reachable(NodeId node) {
 }
 
 void Host::campaign(ShardId id) {
+  if (const auto starting = starting_.find(id); starting != starting_.end()) starting->second->campaigns = true;
   Group* group = find(id);
   if (group == nullptr || stopped()) return;
   group->raft->campaign();
@@ -597,11 +680,11 @@ Status Host::change_configuration(ShardId id, ConfigurationTarget target) {
   return index ? Status() : Status(fail(index.error()));
 }
 
-Status Host::propose(ShardId id, Payload payload, OneShot<Committed>::Sender outcome) {
+Status Host::propose(ShardId id, Buffer payload, OneShot<Committed>::Sender outcome) {
   Group* group = find(id);
   if (group == nullptr || stopped()) return fail(ErrorCode::unavailable, "group {} does not run here", id);
-  if (payload->size() > max_entry_bytes)
-    return fail(ErrorCode::too_large, "{} bytes are proposed at once; the limit is {}", payload->size(),
+  if (payload.size() > max_entry_bytes)
+    return fail(ErrorCode::too_large, "{} bytes are proposed at once; the limit is {}", payload.size(),
                 max_entry_bytes);
   TRY(const LogIndex index, group->raft->propose(std::span(&payload, 1)));
   group->proposals[index] = {group->raft->term(), std::move(outcome)};
@@ -611,7 +694,7 @@ Status Host::propose(ShardId id, Payload payload, OneShot<Committed>::Sender out
 
 Task<Result<Host::Committed>> Host::propose(ShardId id, Bytes payload) {
   OneShot<Committed> outcome;
-  CO_TRY_STATUS(propose(id, make_payload(std::move(payload)), outcome.sender()));
+  CO_TRY_STATUS(propose(id, std::move(payload), outcome.sender()));
   co_return co_await outcome.receive();
 }
 
@@ -686,6 +769,7 @@ void Host::stop(const Error& error) {
   held_timer_.cancel();
   for (auto& [id, group] : groups_) {
     fail_waiters(*group, ErrorCode::closed, "the node's disk failed: the other members may still commit the proposal");
+    group->unwritten.clear();
     group->asked.clear();
     group->reads.clear();
   }

@@ -57,6 +57,9 @@ struct HostOptions {
   uint64_t snapshot_chunk_bytes = 256 << 10;
   /// Writes and bases are cut into records of this size.
   size_t record_bytes = GroupLog::record_bytes_wanted;
+  /// A write of so many bytes goes to a kept log alone, and its record refers to it. That takes a sync of its own,
+  /// which costs about as much as writing these bytes a second time.
+  uint64_t referenced_bytes_min = 128 << 10;
   /// Groups that start here have lost their disk: see Config::recovering.
   bool recovering = false;
   Defects defects;
@@ -67,7 +70,7 @@ struct HostOptions {
 class Host {
  public:
   /// Hands a batch to the transport; it may be lost.
-  using Send = std::function<void(NodeId to, Bytes batch)>;
+  using Send = std::function<void(NodeId to, Buffers batch)>;
 
   Host(HostOptions options, Executor& executor, const Clock& clock, Random& random, Send send, Log log);
   ~Host();
@@ -82,7 +85,7 @@ class Host {
   /// none, as the group is new; or something that it has lost.
   enum class Past : uint8_t { unknown, none, lost };
   /// Starts a group: from what was replayed, or else with `first` as its first configuration. The machine must outlive
-  /// the host.
+  /// the host. Where records refer to its kept log, the group runs once that is read, or ends as damaged.
   /// Errors: corrupt (its snapshot cannot be restored).
   Status add_group(ShardId group, Configuration first, StateMachine& machine, Past past = Past::unknown);
   /// Ends a group here, or gives up what was replayed of one, and forgets all that is stored of it. Not from inside a
@@ -93,7 +96,7 @@ class Host {
   std::vector<ShardId> unclaimed_groups() const;
 
   /// A batch from another node's host. Malformed ones are dropped.
-  void receive(NodeId from, BytesView batch);
+  void receive(NodeId from, const Buffer& batch);
   /// The node does not answer or its connection broke; and that it answers again.
   void report_unreachable(NodeId node);
   void report_reachable(NodeId node);
@@ -111,7 +114,7 @@ class Host {
   Task<Result<Committed>> propose(ShardId group, Bytes payload);
   /// The same, proposed before this returns: entries are logged in the order of calls. Errors here, too_large among
   /// them, say that nothing was done; the others are sent.
-  Status propose(ShardId group, Payload payload, OneShot<Committed>::Sender outcome);
+  Status propose(ShardId group, Buffer payload, OneShot<Committed>::Sender outcome);
   /// Completes when this node has applied everything that was committed when it was called. Errors: not_leader,
   /// unavailable, overloaded.
   Task<Status> read_barrier(ShardId group);
@@ -134,6 +137,8 @@ class Host {
   void at_index(ShardId group, LogIndex index, std::weak_ptr<AtIndex> listener);
   /// Whether any group still makes good a lost disk.
   bool recovering() const;
+  /// Records refer to kept logs only while this says so: earlier releases cannot read such records.
+  void allow_references(std::function<bool()> allowed) { references_allowed_ = std::move(allowed); }
   /// Called after a group's leader, term or configuration changed.
   void on_change(std::function<void(ShardId)> listener) { on_change_ = std::move(listener); }
   /// Called after a group ended here because its files are damaged. Not to be answered from inside the call.
@@ -152,6 +157,10 @@ class Host {
   using GroupPtr = std::shared_ptr<Group>;
 
   Group* find(ShardId group) const;
+  void watch_kept_log(const GroupPtr& group, KeptLog& kept);
+  void start_when_read(const GroupPtr& group, KeptLog& kept);
+  void start_group(GroupPtr group, bool recovering);
+  void kept_log_failed(ShardId group, const Error& error);
   void end_group(ShardId group);
   void touch(Group& group);
   void step_all();
@@ -159,7 +168,11 @@ class Host {
   void write(Group& group, Write write);
   void write_base(Group& group);
   struct Append;
-  void append(Append append);
+  bool is_worth_a_reference(const Write& write) const;
+  void refer(Group& group, KeptLog& kept, Append& append);
+  void append(Group& group, Append append);
+  void append_now(Append append);
+  void durable(Append& append, const Status& done);
   bool try_append(Append& append);
   void retry_appends();
   void apply(Group& group, std::vector<Entry> entries);
@@ -191,12 +204,14 @@ class Host {
   WriteAheadLog* wal_ = nullptr;
   std::map<ShardId, std::unique_ptr<GroupLog>> replayed_;
   std::unordered_map<ShardId, GroupPtr> groups_;
+  std::map<ShardId, GroupPtr> starting_;  // wait for the entries that their records refer to
   std::set<NodeId> unreachable_;
-  std::set<ShardId> awake_;           // are ticked
-  std::vector<ShardId> touched_;      // have output to carry out
-  std::map<NodeId, Bytes> outgoing_;  // batches of this turn
+  std::set<ShardId> awake_;                  // are ticked
+  std::vector<ShardId> touched_;             // have output to carry out
+  std::map<NodeId, BufferWriter> outgoing_;  // batches of this turn
   std::multimap<std::pair<ShardId, LogIndex>, std::weak_ptr<AtIndex>> at_index_;
   std::function<void(ShardId)> on_change_, on_damage_;
+  std::function<bool()> references_allowed_;
   std::deque<Append> backlog_;              // what the write-ahead log had no room for, in order
   std::map<ShardId, Message> held_chunks_;  // of copies, for which the store has no room yet
   Timer tick_timer_, tidy_timer_, retry_timer_, held_timer_;

@@ -14,13 +14,13 @@ constexpr size_t windows_most = 3;
 /// Before each payload: the entry's kind and term.
 constexpr size_t entry_head_bytes = 9;
 
-Entry decode_stored(const SegmentedLog::StoredBatch& batch) {
+Entry decode_stored(const Buffer& block, const SegmentedLog::StoredBatch& batch) {
   ByteReader in(batch.payload);
   Entry entry;
   entry.index = LogIndex{batch.offset + 1};
   entry.kind = static_cast<EntryKind>(in.u8());
   entry.term = Term{in.u64_le()};
-  if (!in.at_end()) entry.payload = make_payload(Bytes(in.rest()));
+  entry.payload = block.slice(in.rest());
   return entry;
 }
 
@@ -51,7 +51,7 @@ void KeptLog::applied(LogIndex index) {
 }
 
 void KeptLog::begin(LogIndex index) {
-  applied_ = covered_ = index;
+  applied_ = covered_ = released_ = index;
   ends_.clear();
 }
 
@@ -75,28 +75,68 @@ void KeptLog::take_back(LogIndex from) {
   while (!terms_.empty() && terms_.back().first >= from) terms_.pop_back();
 }
 
+/// Returns the number of the entry's first record.
+uint64_t KeptLog::note(const Entry& entry) {
+  const uint64_t first_record = next_record();
+  const EntryShape shape = entry.kind == EntryKind::normal ? measure_(entry.bytes()) : EntryShape{};
+  ends_.push_back(first_record + shape.records);
+  if (terms_.empty() || terms_.back().term != entry.term) terms_.push_back({entry.term, entry.index, first_record});
+  return first_record;
+}
+
+void KeptLog::adopt(const std::vector<Entry>& entries) {
+  if (!entries.empty()) take_back(entries.front().index);
+  for (const Entry& entry : entries) note(entry);
+}
+
 void KeptLog::append(const std::vector<Entry>& entries) {
   if (entries.empty()) return;
   take_back(entries.front().index);
   for (const Entry& entry : entries) {
-    const uint64_t first_record = next_record();
-    const EntryShape shape = entry.kind == EntryKind::normal ? measure_(entry.bytes()) : EntryShape{};
-    ends_.push_back(first_record + shape.records);
-    if (terms_.empty() || terms_.back().term != entry.term) terms_.push_back({entry.term, entry.index, first_record});
-    const bool joins = !changes_.empty() && !changes_.back().reset && !changes_.back().synced &&
-                       !changes_.back().entries.empty() && changes_.back().entries.back().index + 1 == entry.index &&
+    const bool joins = !changes_.empty() && !changes_.back().entries.empty() &&
+                       changes_.back().entries.back().index + 1 == entry.index &&
                        changes_.back().bytes + entry.cost() <= change_bytes_max;
     Change& change = joins ? changes_.back() : changes_.emplace_back();
     change.entries.push_back(entry);
-    change.first_records.push_back(first_record);
+    change.first_records.push_back(note(entry));
     change.bytes += entry.cost();
   }
   start_changing();
 }
 
-void KeptLog::sync(Callback<void> done) {
-  changes_.emplace_back().synced = std::move(done);
+Callback<void> KeptLog::hold() {
+  const auto& until = changes_.emplace_back().held_until = std::make_unique<OneShot<void>>();
   start_changing();
+  return until->callback();
+}
+
+/// Entries that join the change later share its sync.
+void KeptLog::sync(Callback<void> done) {
+  (changes_.empty() ? changes_.emplace_back() : changes_.back()).synced.push_back(std::move(done));
+  start_changing();
+}
+
+void KeptLog::read_referenced(LogIndex last, Callback<std::vector<Entry>> done) {
+  tasks_.spawn([](KeptLog& self, LogIndex to, Callback<std::vector<Entry>> then) -> Task<void> {
+    auto entries = co_await self.read_entries(to);
+    if (!entries && entries.error().code == ErrorCode::corrupt) self.damage_ = entries.error();
+    then(std::move(entries));
+  }(*this, last, std::move(done)));
+}
+
+Task<Result<std::vector<Entry>>> KeptLog::read_entries(LogIndex last) {
+  CO_TRY_STATUS(co_await open());
+  if (log_->start() > covered_.value || log_->end() < last.value)
+    co_return fail(ErrorCode::corrupt, "{} has the entries {} to {}, and the write-ahead log refers to {} to {}",
+                   options_.directory, log_->start() + 1, log_->end(), covered_ + 1, last);
+  std::vector<Entry> entries;
+  for (uint64_t place = covered_.value; place < last.value;) {
+    CO_TRY(const auto read, co_await log_->read(place, {.max_bytes = window_bytes, .before = last.value}));
+    if (read->batches.empty()) co_return fail(ErrorCode::corrupt, "{} lacks entry {}", options_.directory, place + 1);
+    for (const auto& batch : read->batches) entries.push_back(decode_stored(read->buffer, batch));
+    place = read->next;
+  }
+  co_return entries;
 }
 
 Task<Status> KeptLog::open() {
@@ -131,12 +171,13 @@ Task<void> KeptLog::carry_out_changes() {
   while (!changes_.empty()) {
     Change change = std::move(changes_.front());
     changes_.pop_front();
+    if (done && change.held_until) done = co_await change.held_until->receive();
     // A failed change is not retried: the files' contents are unknown.
     if (done) {
       done = co_await carry_out(change);
       if (!done && on_failure_) on_failure_(done.error());
     }
-    if (change.synced) change.synced(done);
+    for (Callback<void>& synced : change.synced) synced(done);
     written_.wake_all();
   }
   changing_ = false;
@@ -147,7 +188,7 @@ Task<Status> KeptLog::carry_out(Change& change) {
   if (change.reset) CO_TRY_STATUS(co_await log_->reset(change.reset->value));
   if (!change.entries.empty()) {
     const uint64_t place = change.entries.front().index.value - 1;
-    if (log_->end() > place) {
+    if (log_->start() <= place && place < log_->end()) {
       auto cut = co_await log_->truncate_from(place);
       if (!cut) co_return fail(cut.error());
     }
@@ -161,23 +202,24 @@ Task<Status> KeptLog::carry_out(Change& change) {
       SegmentedLog::NewBatch& batch = batches.emplace_back();
       batch.timestamp_ms = shape.timestamp_ms;
       batch.ordinal = change.first_records[i];
-      batch.payload.reserve(entry_head_bytes + entry.bytes().size());
-      ByteWriter out(batch.payload);
+      Bytes head;
+      ByteWriter out(head);
       out.u8(static_cast<uint8_t>(entry.kind));
       out.u64_le(entry.term.value);
-      out.raw(entry.bytes());
+      batch.prefix = std::move(head);
+      batch.payload = entry.payload;
     }
     auto appended = co_await log_->append(std::move(batches));
     if (!appended) co_return fail(appended.error());
   }
-  if (!change.synced) co_return Status();
+  if (change.synced.empty()) co_return Status();
   auto synced = co_await log_->sync();
   co_return synced ? Status() : Status(fail(synced.error()));
 }
 
-Task<Result<KeptLog::Batches>> KeptLog::read(uint64_t record, uint64_t max_bytes) {
+Task<Result<std::vector<KeptLog::Batch>>> KeptLog::read(uint64_t record, uint64_t max_bytes) {
   CO_TRY_STATUS(co_await open());
-  Batches found;
+  std::vector<Batch> found;
   if (record >= applied_end_) co_return found;
   CO_TRY(auto first, co_await log_->find_ordinal(record));
   // The last entry in the files may not be the one: what is applied may not be written yet.
@@ -187,14 +229,14 @@ Task<Result<KeptLog::Batches>> KeptLog::read(uint64_t record, uint64_t max_bytes
   }
   if (!first) co_return fail(ErrorCode::not_found, "record {} is gone", record);
   uint64_t place = first->offset;
-  while (found.batches.empty() && place < applied_.value) {
-    CO_TRY(found.stored, co_await log_->read(place, {.max_bytes = max_bytes, .before = applied_.value}));
-    if (found.stored->batches.empty()) break;
-    for (const auto& batch : found.stored->batches)
+  while (found.empty() && place < applied_.value) {
+    CO_TRY(const auto stored, co_await log_->read(place, {.max_bytes = max_bytes, .before = applied_.value}));
+    if (stored->batches.empty()) break;
+    for (const auto& batch : stored->batches)
       if (holds_records(batch, measure_))
-        found.batches.push_back(
-            {LogIndex{batch.offset + 1}, batch.ordinal, batch.timestamp_ms, batch.payload.substr(entry_head_bytes)});
-    place = found.stored->next;
+        found.push_back({LogIndex{batch.offset + 1}, batch.ordinal, batch.timestamp_ms,
+                         stored->buffer.slice(batch.payload.substr(entry_head_bytes))});
+    place = stored->next;
   }
   co_return found;
 }
@@ -210,8 +252,8 @@ Task<Status> KeptLog::cut_before(uint64_t record) {
   CO_TRY_STATUS(co_await open());
   CO_TRY(const auto found, co_await log_->find_ordinal(record));
   if (!found) co_return Status();
-  // Entries that no snapshot covers are appended again when the group starts.
-  const uint64_t place = std::min(found->offset, covered_.value);
+  // Entries that no snapshot covers are read or appended again when the group starts.
+  const uint64_t place = std::min(found->offset, released_.value);
   if (place > log_->start()) CO_TRY_STATUS(co_await log_->truncate_before(place));
   co_return co_await note_start();
 }
@@ -231,6 +273,7 @@ void KeptLog::limit_segments(uint32_t bytes, int64_t age_ms) {
 }
 
 Task<Status> KeptLog::erase() {
+  if (damage_) co_return fail(*damage_);
   CO_TRY_STATUS(co_await open());
   co_return co_await log_->erase();
 }
@@ -315,7 +358,7 @@ Task<void> KeptLog::read_window(LogIndex first) {
     auto read = co_await log_->read(first.value - 1, {.max_bytes = window_bytes, .before = covered_.value});
     if (read && !(*read)->batches.empty()) {
       Window window{first, {}};
-      for (const auto& batch : (*read)->batches) window.entries.push_back(decode_stored(batch));
+      for (const auto& batch : (*read)->batches) window.entries.push_back(decode_stored((*read)->buffer, batch));
       windows_.push_front(std::move(window));
       if (windows_.size() > windows_most) windows_.pop_back();
     }

@@ -9,6 +9,7 @@
 
 #include "raft/config.h"
 #include "runtime/channel.h"
+#include "runtime/one_shot.h"
 #include "runtime/task_group.h"
 #include "storage/segmented_log.h"
 
@@ -21,9 +22,9 @@ struct EntryShape {
 };
 
 /// Every entry of one group in segment files of its own, found by index, by record and by time. Records are numbered
-/// from 0 on; other entries take no number. The write-ahead log makes entries durable: these files may lag behind it,
-/// and are synced before a snapshot releases its records. Opened when something is first read or written. Used by one
-/// core.
+/// from 0 on; other entries take no number. The write-ahead log makes small writes durable: these files may lag behind
+/// it, and are synced before a snapshot releases its records. Large writes are synced here, and the write-ahead log
+/// only refers to them. Opened when something is first read or written. Used by one core.
 class KeptLog {
  public:
   /// Pure.
@@ -50,15 +51,11 @@ class KeptLog {
     LogIndex index;
     uint64_t first_record = 0;
     int64_t timestamp_ms = 0;
-    BytesView payload;
-  };
-  struct Batches {
-    std::unique_ptr<SegmentedLog::Batches> stored;  // what the payloads are views of
-    std::vector<Batch> batches;
+    Buffer payload;  // shares its block with the others of one read
   };
   /// Applied entries with records, from the one that holds this record on; the first one comes even where it is larger
   /// than the bound. Errors: not_found (it is gone), corrupt, io.
-  Task<Result<Batches>> read(uint64_t record, uint64_t max_bytes);
+  Task<Result<std::vector<Batch>>> read(uint64_t record, uint64_t max_bytes);
   /// The first applied entry with records whose timestamp is at or after this. Without payload.
   Task<Result<std::optional<Batch>>> find_time(int64_t timestamp_ms);
 
@@ -70,14 +67,14 @@ class KeptLog {
   /// Where each term began, ascending.
   const std::vector<TermRun>& terms() const { return terms_; }
 
-  /// Gives up entries that hold only records before this one, as far as a snapshot covers them.
+  /// Gives up entries that hold only records before this one, as far as a durable snapshot covers them.
   Task<Status> cut_before(uint64_t record);
   /// The first applied record behind the segments that may go.
   Task<Result<uint64_t>> end_of_expired(SegmentedLog::Retention retention);
   /// See SegmentedLog.
   void limit_segments(uint32_t bytes, int64_t age_ms);
   uint64_t stored_bytes() const { return log_ ? log_->stored_bytes() : 0; }
-  /// Deletes the files. Nothing may be done with it afterwards.
+  /// Deletes the files. Nothing may be done with it afterwards. Errors: corrupt (damaged files stay), io.
   Task<Status> erase();
 
   // What belongs into the machine's snapshots, and into those for members that need entries that were cut.
@@ -92,10 +89,18 @@ class KeptLog {
   void begin(LogIndex index);
   /// A snapshot covers the entries up to here, all of them applied.
   void covered(LogIndex index);
+  /// That snapshot is durable: no start will ask for the entries up to here.
+  void released(LogIndex index) { released_ = index; }
+  /// The entries from the snapshot on up to `last`, which the write-ahead log refers to. Errors: corrupt, io.
+  void read_referenced(LogIndex last, Callback<std::vector<Entry>> done);
+  /// Takes note of such entries, which are in the files already.
+  void adopt(const std::vector<Entry>& entries);
   /// A snapshot from elsewhere takes the place of all entries, with the state that was decoded last.
   void reset(LogIndex index);
   /// Entries at or past the first one's index are dropped before these are added.
   void append(const std::vector<Entry>& entries);
+  /// Later changes wait until the returned function is called. They are never made if it gets an error or is destroyed.
+  Callback<void> hold();
   /// Calls back when all that was appended before is durable here, or with what broke the log.
   void sync(Callback<void> done);
 
@@ -112,11 +117,12 @@ class KeptLog {
 
  private:
   struct Change {
+    std::unique_ptr<OneShot<void>> held_until;
     std::optional<LogIndex> reset;
     std::vector<Entry> entries;
     std::vector<uint64_t> first_records;  // of each entry
     uint64_t bytes = 0;
-    Callback<void> synced;
+    std::vector<Callback<void>> synced;
   };
   struct Window {
     LogIndex first;
@@ -128,6 +134,8 @@ class KeptLog {
   void start_changing();
   Task<void> carry_out_changes();
   Task<Status> carry_out(Change& change);
+  uint64_t note(const Entry& entry);
+  Task<Result<std::vector<Entry>>> read_entries(LogIndex last);
   void take_back(LogIndex from);
   const TermRun* run_of(LogIndex index) const;
   Task<void> read_window(LogIndex first);
@@ -138,10 +146,11 @@ class KeptLog {
   const Measure measure_;
   std::shared_ptr<Event> removed_;
   std::unique_ptr<SegmentedLog> log_;  // its record n is the entry of index n + 1
+  std::optional<Error> damage_;        // that read_referenced() found
   bool opening_ = false, changing_ = false;
   WaitQueue opened_, written_;
 
-  LogIndex first_{1}, covered_, applied_;
+  LogIndex first_{1}, covered_, released_, applied_;
   uint64_t first_record_ = 0;  // of the first entry that is there
   uint64_t applied_end_ = 0;
   std::deque<uint64_t> ends_;  // next_record() behind each entry that is not applied

@@ -30,7 +30,7 @@ class Raft::Machine {
   bool lead_alone(Term known);
 
   // replication.cc
-  Result<LogIndex> propose(std::span<const Payload> payloads);
+  Result<LogIndex> propose(std::span<const Buffer> payloads);
   void log_readable();
 
   // membership.cc
@@ -132,7 +132,7 @@ class Raft::Machine {
 
   // replication.cc
   Progress* find_progress(NodeId node);
-  LogIndex append_as_leader(EntryKind kind, Payload payload);
+  LogIndex append_as_leader(EntryKind kind, Buffer payload);
   void broadcast_append();
   bool send_append(Progress& to, bool even_empty);
   void broadcast_heartbeat(bool quiesce);

@@ -22,7 +22,7 @@ LogIndex Raft::Machine::append_configuration(Configuration next) {
   Bytes encoded;
   ByteWriter out(encoded);
   encode(next, out);
-  const LogIndex index = append_as_leader(EntryKind::config_change, make_payload(std::move(encoded)));
+  const LogIndex index = append_as_leader(EntryKind::config_change, std::move(encoded));
   history_.add(index, std::move(next));
   configuration_appended();
   return index;

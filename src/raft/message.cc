@@ -121,7 +121,7 @@ Status get_entries(ByteReader& in, Message& m, std::vector<uint64_t>& sizes, con
   for (size_t i = 0; i < count; ++i) {
     uint8_t kind = in.u8();
     if (kind > static_cast<uint8_t>(EntryKind::noop)) return malformed("entry kind");
-    m.entries[i] = {.term = {in.varint()}, .index = m.index + (i + 1), .kind = EntryKind{kind}, .payload = nullptr};
+    m.entries[i] = {.term = {in.varint()}, .index = m.index + (i + 1), .kind = EntryKind{kind}, .payload = {}};
     sizes[i] = in.varint();
     // Each one is compared first, so that the sum cannot wrap around.
     if (sizes[i] <= limits.max_bulk_bytes) total += sizes[i];
@@ -129,11 +129,6 @@ Status get_entries(ByteReader& in, Message& m, std::vector<uint64_t>& sizes, con
       return fail(ErrorCode::too_large, "an append of more than {} bytes", limits.max_bulk_bytes);
   }
   return {};
-}
-
-Payload get_payload(ByteReader& in, uint64_t size) {
-  BytesView bytes = in.raw(size);
-  return bytes.empty() ? nullptr : make_payload(Bytes(bytes));
 }
 
 }  // namespace
@@ -159,7 +154,7 @@ const char* to_string(MessageKind kind) {
   return at < std::size(names) ? names[at] : "?";
 }
 
-void encode_head(const Message& m, ByteWriter& out) {
+static void encode_head(const Message& m, ByteWriter& out) {
   uint16_t fields = fields_of(m.kind);
   out.u8(static_cast<uint8_t>(m.kind));
   out.u8(flags_of(m));
@@ -185,21 +180,14 @@ void encode_head(const Message& m, ByteWriter& out) {
   }
 }
 
-std::vector<BytesView> bulk(const Message& m) {
-  std::vector<BytesView> pieces;
-  for (const Entry& entry : m.entries) {
-    if (!entry.bytes().empty()) pieces.push_back(entry.bytes());
-  }
-  if (m.kind == MessageKind::snapshot_chunk && m.data && !m.data->empty()) pieces.push_back(*m.data);
-  return pieces;
+void encode(const Message& m, BufferWriter& out) {
+  ByteWriter head(out.tail());
+  encode_head(m, head);
+  for (const Entry& entry : m.entries) out.add(entry.payload);
+  if (m.kind == MessageKind::snapshot_chunk && m.data) head.raw(*m.data);
 }
 
-void encode(const Message& message, ByteWriter& out) {
-  encode_head(message, out);
-  for (BytesView piece : bulk(message)) out.raw(piece);
-}
-
-Result<Message> decode(ByteReader& in, NodeId from, NodeId to, const MessageLimits& limits) {
+Result<Message> decode(ByteReader& in, NodeId from, NodeId to, const MessageLimits& limits, const Buffer* shared) {
   Message m{.from = from, .to = to};
   m.kind = MessageKind{in.u8()};
   if (m.kind < MessageKind::pre_vote || m.kind > MessageKind::recover_reply) return malformed("message kind");
@@ -233,7 +221,10 @@ Result<Message> decode(ByteReader& in, NodeId from, NodeId to, const MessageLimi
   if (fields & f_entries) {
     std::vector<uint64_t> sizes;
     TRY_STATUS(get_entries(in, m, sizes, limits));
-    for (size_t i = 0; i < sizes.size() && !in.failed(); ++i) m.entries[i].payload = get_payload(in, sizes[i]);
+    for (size_t i = 0; i < sizes.size() && !in.failed(); ++i) {
+      const BytesView payload = in.raw(sizes[i]);
+      m.entries[i].payload = shared != nullptr ? shared->keep(payload) : Bytes(payload);
+    }
   }
   if (in.failed()) return malformed("message");
   return m;
@@ -314,7 +305,7 @@ Result<Entry> decode_entry(ByteReader& in) {
   entry.kind = EntryKind{kind};
   entry.term = {in.varint()};
   entry.index = {in.varint()};
-  entry.payload = get_payload(in, in.varint());
+  entry.payload = Bytes(in.sized());
   if (in.failed() || kind > static_cast<uint8_t>(EntryKind::noop)) return malformed("entry");
   return entry;
 }

@@ -59,16 +59,13 @@ struct MessageLimits {
   uint64_t max_bulk_bytes = 64 << 20;
 };
 
-/// Writes the message without its bulk (entry payloads or snapshot data), which follows on the wire in order: write
-/// head and bulk pieces with one gathering write and no payload is copied. `from` and `to` do not travel: both ends of
-/// a connection know them.
-void encode_head(const Message& message, ByteWriter& out);
-/// The pieces that follow the head. They live as long as the message.
-std::vector<BytesView> bulk(const Message& message);
-/// Head and bulk in one buffer.
-void encode(const Message& message, ByteWriter& out);
-/// Reads one message and leaves the reader behind it. Payloads are copied out of the reader's buffer, each once.
-Result<Message> decode(ByteReader& in, NodeId from, NodeId to, const MessageLimits& limits = {});
+/// A head and then the payloads, of which large ones are not copied. `from` and `to` do not travel: both ends of a
+/// connection know them.
+void encode(const Message& message, BufferWriter& out);
+/// Reads one message and leaves the reader behind it. Payloads are copied, unless the reader reads `shared`: then see
+/// Buffer::keep.
+Result<Message> decode(ByteReader& in, NodeId from, NodeId to, const MessageLimits& limits = {},
+                       const Buffer* shared = nullptr);
 
 /// Also used for config_change payloads and for what a host keeps on disk.
 void encode(const Configuration& configuration, ByteWriter& out);

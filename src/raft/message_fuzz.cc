@@ -10,14 +10,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   MessageLimits limits{.max_entries = 256, .max_bulk_bytes = 1 << 16};
   ByteReader in(input);
   if (Result<Message> message = decode(in, NodeId{1}, NodeId{2}, limits)) {
-    Bytes once, twice;
-    ByteWriter first(once), second(twice);
-    encode(*message, first);
+    BufferWriter out;
+    encode(*message, out);
+    const Bytes once = joined(out.take());
     ByteReader again(once);
     Result<Message> copy = decode(again, NodeId{1}, NodeId{2}, limits);
     ASSERT(copy.has_value() && again.at_end());
-    encode(*copy, second);
-    ASSERT(once == twice);
+    encode(*copy, out);
+    ASSERT(once == joined(out.take()));
   }
   ByteReader state(input), meta(input), entry(input);
   (void)decode_hard_state(state);

@@ -11,16 +11,15 @@ namespace message_test {
 constexpr NodeId a{1}, b{2}, c{3}, d{4};
 
 Bytes wire_of(const Message& message) {
-  Bytes wire;
-  ByteWriter out(wire);
+  BufferWriter out;
   encode(message, out);
-  return wire;
+  return joined(out.take());
 }
 
 Message append_of(size_t entries) {
   Message m{.kind = MessageKind::append, .group = {9}, .term = {5}, .index = {10}, .log_term = {4}, .commit = {8}};
   for (size_t i = 0; i < entries; ++i)
-    m.entries.push_back({.term = {5}, .index = m.index + (i + 1), .payload = make_payload(Bytes(i, 'x'))});
+    m.entries.push_back({.term = {5}, .index = m.index + (i + 1), .payload = Bytes(i, 'x')});
   return m;
 }
 
@@ -37,14 +36,22 @@ TEST(RaftMessage, append_survives_the_wire) {
   EXPECT_EQ(wire_of(*m), wire);
 }
 
-TEST(RaftMessage, head_and_bulk_make_the_whole) {
+TEST(RaftMessage, large_payloads_are_not_copied) {
   Message m = append_of(4);
-  Bytes wire;
-  ByteWriter out(wire);
-  encode_head(m, out);
-  for (BytesView piece : bulk(m)) out.raw(piece);
-  EXPECT_EQ(wire, wire_of(m));
-  EXPECT_EQ(bulk(m)[0].data(), m.entries[1].payload->data()) << "bulk copies nothing";
+  m.entries[2].payload = Bytes(100'000, 'y');
+  BufferWriter out;
+  encode(m, out);
+  const Buffers pieces = out.take();
+  ASSERT_EQ(pieces.size(), 3U);
+  EXPECT_EQ(pieces[1].data(), m.entries[2].payload.data());
+
+  const Buffer wire = joined(pieces);
+  ByteReader in(wire);
+  const Result<Message> decoded = decode(in, a, b, {}, &wire);
+  ASSERT_TRUE(decoded.has_value());
+  for (size_t i = 0; i < 4; ++i) EXPECT_EQ(decoded->entries[i].bytes(), m.entries[i].bytes());
+  EXPECT_EQ(decoded->entries[2].payload.data(), wire.data() + pieces[0].size());
+  EXPECT_NE(decoded->entries[3].payload.data(), wire.data() + wire.size() - 3) << "a small entry holds no large block";
 }
 
 TEST(RaftMessage, heartbeat_is_tiny) {

@@ -25,7 +25,7 @@ Raft::Raft(Raft&&) noexcept = default;
 
 void Raft::tick() { machine_->tick(); }
 void Raft::step(Message message) { machine_->step(std::move(message)); }
-Result<LogIndex> Raft::propose(std::span<const Payload> payloads) { return machine_->propose(payloads); }
+Result<LogIndex> Raft::propose(std::span<const Buffer> payloads) { return machine_->propose(payloads); }
 Result<LogIndex> Raft::propose_config_change(ConfigurationTarget target) {
   return machine_->propose_config_change(std::move(target));
 }

@@ -26,7 +26,7 @@ class Raft {
   /// Appends to the log; the i-th payload gets the returned index + i in term(). It is committed when `committed`
   /// holds an entry with that index and that term; an entry there of another term means that it is lost.
   /// not_leader (ask leader()), overloaded, unavailable (leadership is being handed over): nothing was done.
-  Result<LogIndex> propose(std::span<const Payload> payloads);
+  Result<LogIndex> propose(std::span<const Buffer> payloads);
   /// Starts a change towards the target; a joint step is left without further calls. A learner should have caught up
   /// before it becomes a voter (4.2.1, see progress()). unavailable: another change is still on its way, or this leader
   /// has not committed in its term yet. invalid_argument, not_leader.

@@ -8,7 +8,7 @@ Progress* Raft::Machine::find_progress(NodeId node) {
   return found == progress_.end() || found->node != node ? nullptr : &*found;
 }
 
-Result<LogIndex> Raft::Machine::propose(std::span<const Payload> payloads) {
+Result<LogIndex> Raft::Machine::propose(std::span<const Buffer> payloads) {
   if (!is_leader()) return fail(ErrorCode::not_leader, "node {} leads group {}", leader_, config_.group);
   if (transfer_to_) return fail(ErrorCode::unavailable, "leadership is moving to node {}", transfer_to_);
   if (payloads.empty()) return fail(ErrorCode::invalid_argument, "nothing to propose");
@@ -16,7 +16,7 @@ Result<LogIndex> Raft::Machine::propose(std::span<const Payload> payloads) {
     return fail(ErrorCode::overloaded, "{} bytes wait to be committed", uncommitted_bytes_);
   wake();
   LogIndex first = log_.last_index() + 1;
-  for (const Payload& payload : payloads) append_as_leader(EntryKind::normal, payload);
+  for (const Buffer& payload : payloads) append_as_leader(EntryKind::normal, payload);
   broadcast_append();
   return first;
 }
@@ -25,7 +25,7 @@ void Raft::Machine::log_readable() {
   if (is_leader()) broadcast_append();
 }
 
-LogIndex Raft::Machine::append_as_leader(EntryKind kind, Payload payload) {
+LogIndex Raft::Machine::append_as_leader(EntryKind kind, Buffer payload) {
   LogIndex index = log_.last_index() + 1;
   Entry entry{.term = hard_.term, .index = index, .kind = kind, .payload = std::move(payload)};
   proposed_.push_back({index, entry.cost()});

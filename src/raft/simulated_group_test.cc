@@ -289,9 +289,9 @@ void SimulatedGroup::deliver(Message message) {
   SimulatedNode& n = node(message.to.value);
   if (!n.raft) return;
   // Through the codec, as a real network would.
-  Bytes wire;
-  ByteWriter out(wire);
+  BufferWriter out;
   encode(message, out);
+  const Bytes wire = joined(out.take());
   ByteReader in(wire);
   Result<Message> decoded = decode(in, message.from, message.to);
   ASSERT(decoded.has_value() && in.at_end() && describe(*decoded) == describe(message));
@@ -362,7 +362,7 @@ void SimulatedGroup::received(SimulatedNode& n, const ReceivedChunk& piece) {
 Result<LogIndex> SimulatedGroup::propose(uint32_t id, Bytes payload) {
   SimulatedNode& n = node(id);
   if (!n.raft) return fail(ErrorCode::closed, "crashed");
-  Payload shared = make_payload(std::move(payload));
+  const Buffer shared = std::move(payload);
   Result<LogIndex> index = n.raft->propose({&shared, 1});
   pump(id);
   return index;

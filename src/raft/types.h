@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "base/bytes.h"
+#include "base/buffer.h"
 #include "base/id.h"
 #include "base/result.h"
 
@@ -22,8 +22,7 @@ constexpr LogIndex operator-(LogIndex at, uint64_t by) { return {at.value < by ?
 constexpr uint64_t operator-(LogIndex high, LogIndex low) { return high.value - low.value; }
 constexpr Term operator+(Term at, uint64_t by) { return {at.value + by}; }
 
-/// Shared and immutable: an entry is encoded once and referenced by the log, by every follower's message and by the
-/// state machine. Null means empty.
+/// A snapshot or a chunk of one, shared and immutable.
 using Payload = std::shared_ptr<const Bytes>;
 inline Payload make_payload(Bytes bytes) { return std::make_shared<const Bytes>(std::move(bytes)); }
 
@@ -37,9 +36,9 @@ struct Entry {
   Term term;
   LogIndex index;
   EntryKind kind = EntryKind::normal;
-  Payload payload;
+  Buffer payload;  // shared by the log, every follower's message and the state machine
 
-  BytesView bytes() const { return payload ? BytesView(*payload) : BytesView(); }
+  BytesView bytes() const { return payload; }
   /// What the entry weighs against limits: its payload and a fixed overhead.
   uint64_t cost() const { return bytes().size() + 24; }
 };

@@ -1,6 +1,7 @@
 // The ports as coroutines use them.
 #pragma once
 
+#include "base/receive_buffer.h"
 #include "ports/disk.h"
 #include "ports/network.h"
 #include "runtime/one_shot.h"
@@ -10,14 +11,13 @@ namespace asterism {
 inline auto read(Stream& stream, size_t max_bytes) {
   return async<Bytes>([&](auto done) { stream.read(max_bytes, std::move(done)); });
 }
-inline auto write(Stream& stream, std::vector<Bytes> pieces) {
+inline auto write(Stream& stream, Buffers pieces) {
   return async<void>([&](auto done) { stream.write(std::move(pieces), std::move(done)); });
 }
-inline auto write(Stream& stream, Bytes bytes) {
-  std::vector<Bytes> pieces;
-  pieces.push_back(std::move(bytes));
-  return write(stream, std::move(pieces));
-}
+inline auto write(Stream& stream, Buffer bytes) { return write(stream, pieces_of(std::move(bytes))); }
+/// Reads more: up to `max_bytes`, or the large body that `into` waits for. Errors: io; closed, also at the end of the
+/// stream.
+Task<Status> receive(Stream& stream, ReceiveBuffer& into, size_t max_bytes);
 inline auto accept(Listener& listener) {
   return async<std::unique_ptr<Stream>>([&](auto done) { listener.accept(std::move(done)); });
 }
@@ -27,18 +27,12 @@ inline auto connect(Network& network, const Address& address) {
 inline auto open(Disk& disk, const std::string& path, OpenMode mode) {
   return async<std::unique_ptr<File>>([&](auto done) { disk.open(path, mode, std::move(done)); });
 }
-inline auto append(File& file, std::vector<Bytes> pieces) {
+inline auto append(File& file, Buffers pieces) {
   return async<void>([&](auto done) { file.append(std::move(pieces), std::move(done)); });
 }
-inline auto append(File& file, Bytes bytes) {
-  std::vector<Bytes> pieces;
-  pieces.push_back(std::move(bytes));
-  return append(file, std::move(pieces));
-}
-inline auto append_synced(File& file, Bytes bytes) {
-  std::vector<Bytes> pieces;
-  pieces.push_back(std::move(bytes));
-  return async<void>([&](auto done) { file.append_synced(std::move(pieces), std::move(done)); });
+inline auto append(File& file, Buffer bytes) { return append(file, pieces_of(std::move(bytes))); }
+inline auto append_synced(File& file, Buffer bytes) {
+  return async<void>([&](auto done) { file.append_synced(pieces_of(std::move(bytes)), std::move(done)); });
 }
 inline auto read_at(File& file, uint64_t offset, uint64_t size) {
   return async<Bytes>([&](auto done) { file.read_at(offset, size, std::move(done)); });

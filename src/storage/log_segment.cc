@@ -72,14 +72,14 @@ Result<LogSegmentHeader> LogSegmentHeader::decode(BytesView in) {
   return header;
 }
 
-Bytes encode_batch_header(BatchHeader header, uint64_t seed, BytesView payload) {
-  ASSERT(payload.size() <= max_batch_payload_bytes);
-  header.payload_bytes = static_cast<uint32_t>(payload.size());
+static Bytes encode_header_of(BatchHeader header, uint64_t seed, size_t payload_bytes, uint64_t payload_checksum) {
+  ASSERT(payload_bytes <= max_batch_payload_bytes);
+  header.payload_bytes = static_cast<uint32_t>(payload_bytes);
   ASSERT(plausible(header));
   Bytes covered;
   covered.reserve(batch_header_bytes);
   ByteWriter writer(covered);
-  writer.u64_le(xxh3(payload));
+  writer.u64_le(payload_checksum);
   writer.u64_le(header.offset);
   writer.u64_le(static_cast<uint64_t>(header.timestamp_ms));
   writer.u32_le(header.payload_bytes);
@@ -93,6 +93,14 @@ Bytes encode_batch_header(BatchHeader header, uint64_t seed, BytesView payload) 
   out += covered;
   ASSERT(out.size() == batch_header_bytes);
   return out;
+}
+
+Bytes encode_batch_header(BatchHeader header, uint64_t seed, BytesView payload) {
+  return encode_header_of(header, seed, payload.size(), xxh3(payload));
+}
+
+Bytes encode_batch_header(BatchHeader header, uint64_t seed, std::span<const Buffer> payload) {
+  return encode_header_of(header, seed, size_of(payload), xxh3(payload));
 }
 
 std::optional<BatchHeader> decode_batch_header(BytesView in, uint64_t seed, uint32_t position) {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "base/bytes.h"
+#include "base/buffer.h"
 #include "base/result.h"
 
 namespace asterism {
@@ -54,6 +54,7 @@ struct BatchHeader {
 
 /// The header of `payload`, whose size and checksum it fills in.
 Bytes encode_batch_header(BatchHeader header, uint64_t seed, BytesView payload);
+Bytes encode_batch_header(BatchHeader header, uint64_t seed, std::span<const Buffer> payload);
 /// The header that `in` begins with; none where it is cut short, damaged or of another place.
 std::optional<BatchHeader> decode_batch_header(BytesView in, uint64_t seed, uint32_t position);
 bool payload_is_whole(const BatchHeader& header, BytesView payload);

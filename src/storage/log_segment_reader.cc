@@ -6,20 +6,22 @@ namespace asterism {
 
 namespace {
 
-constexpr uint64_t scan_chunk_bytes = 256u << 10;
+constexpr uint64_t first_chunk_bytes = 4096, scan_chunk_bytes = 256u << 10;
 
-/// A piece of the file in memory.
+/// A piece of the file in memory. It grows while reads follow one another, and is small where they skip payloads.
 struct Window {
   File& file;
   uint64_t end;
-  Bytes bytes;
+  Buffer bytes;
   uint64_t begin = 0;
 
   /// At least `size` bytes from `position`, or fewer where the file has no more.
   Task<Result<BytesView>> at(uint64_t position, uint64_t size) {
     if (position >= begin && position + size <= begin + bytes.size())
       co_return BytesView(bytes).substr(position - begin);
-    const uint64_t most = std::min(std::max(size, scan_chunk_bytes), end - position);
+    const bool follows = !bytes.empty() && position < begin + bytes.size() + large_payload_bytes;
+    const uint64_t chunk = follows ? std::min(8 * bytes.size(), scan_chunk_bytes) : first_chunk_bytes;
+    const uint64_t most = std::min(std::max(size, chunk), end - position);
     CO_TRY(bytes, co_await read_at(file, position, most));
     begin = position;
     co_return BytesView(bytes);

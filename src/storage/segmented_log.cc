@@ -2,6 +2,7 @@
 #include "storage/segmented_log.h"
 
 #include <algorithm>
+#include <array>
 
 #include "runtime/io.h"
 #include "storage/log_change.h"
@@ -80,7 +81,7 @@ Task<Result<uint64_t>> SegmentedLog::append(std::vector<NewBatch> batches) {
   uint64_t bytes = 0, records = 0;
   for (const NewBatch& batch : batches) {
     if (batch.records == 0) co_return fail(ErrorCode::invalid_argument, "a batch without records");
-    bytes += batch_header_bytes + batch.payload.size();
+    bytes += batch_header_bytes + batch.prefix.size() + batch.payload.size();
     records += batch.records;
     if (bytes > max_append_bytes)
       co_return fail(ErrorCode::too_large, "more than {} bytes to append at once", max_append_bytes);
@@ -103,24 +104,25 @@ Task<Result<uint64_t>> SegmentedLog::append_held(std::vector<NewBatch>& batches,
     CO_TRY_STATUS(co_await roll());
 
   std::vector<BatchHeader> headers;
-  std::vector<Bytes> pieces;
+  BufferWriter out;
   uint64_t offset = end_, position = writer_->index.end_position;
   for (NewBatch& batch : batches) {
+    const std::array payload{std::move(batch.prefix), std::move(batch.payload)};
     BatchHeader& header = headers.emplace_back();
     header = {.offset = offset,
               .records = batch.records,
               .timestamp_ms = batch.timestamp_ms,
               .position = static_cast<uint32_t>(position),
               .durable = durable_position_,
-              .payload_bytes = static_cast<uint32_t>(batch.payload.size()),
+              .payload_bytes = static_cast<uint32_t>(size_of(payload)),
               .payload_checksum = 0,
               .ordinal = batch.ordinal};
-    pieces.push_back(encode_batch_header(header, writer_->seed, batch.payload));
-    if (!batch.payload.empty()) pieces.push_back(std::move(batch.payload));
+    out.tail() += encode_batch_header(header, writer_->seed, payload);
+    for (const Buffer& piece : payload) out.add(piece);
     offset = header.end_offset();
     position = header.end_position();
   }
-  CO_TRY_STATUS(co_await write_batches(std::move(pieces), bytes));
+  CO_TRY_STATUS(co_await write_batches(out.take(), bytes));
   Segment& segment = segments_.back();
   for (const BatchHeader& header : headers) writer_->index.add(header, options_.index_interval_bytes);
   segment.bytes = writer_->index.end_position;
@@ -130,7 +132,7 @@ Task<Result<uint64_t>> SegmentedLog::append_held(std::vector<NewBatch>& batches,
 }
 
 /// A partial write is undone on failure.
-Task<Status> SegmentedLog::write_batches(std::vector<Bytes> pieces, uint64_t bytes) {
+Task<Status> SegmentedLog::write_batches(Buffers pieces, uint64_t bytes) {
   File& file = *writer_->file;
   const uint64_t before = writer_->index.end_position;
   ASSERT(before + bytes <= UINT32_MAX);
@@ -263,9 +265,8 @@ Task<void> SegmentedLog::write_mark() {
   mark.offset = end_;
   mark.position = position;
   mark.durable = durable_position_;
-  std::vector<Bytes> pieces;
-  pieces.push_back(encode_batch_header(mark, writer_->seed, {}));
-  if (!co_await write_batches(std::move(pieces), batch_header_bytes)) co_return;
+  if (!co_await write_batches(pieces_of(encode_batch_header(mark, writer_->seed, BytesView())), batch_header_bytes))
+    co_return;
   writer_->index.add(mark, options_.index_interval_bytes);
   segments_.back().bytes = writer_->index.end_position;
 }

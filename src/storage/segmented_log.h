@@ -20,7 +20,7 @@ namespace asterism {
 /// - sync() by the owner before it acknowledges; calls that wait together share one sync.
 /// - The owner has the batch in the write-ahead log already, and acknowledges that. Then this log is a copy in the
 ///   place where it is read: after sync() the owner releases what lies before durable() there. When it replays, it cuts
-///   this log with truncate_from() at the first batch that it finds below end(), and appends from there on.
+///   this log with truncate_from() behind what it has synced, and appends from there on.
 ///
 /// Changes take effect one at a time, in the order in which their tasks get hold of the log. A change that is given up
 /// (its task destroyed) and a failed sync break the log: it refuses further changes, and must be opened again. A write
@@ -40,8 +40,9 @@ class SegmentedLog {
   struct NewBatch {
     uint32_t records = 1;      // at least one
     int64_t timestamp_ms = 0;  // the latest in it
-    Bytes payload;
+    Buffer payload;
     uint64_t ordinal = 0;  // see BatchHeader
+    Buffer prefix{};       // stored and read as the beginning of the payload
   };
 
   /// Finds the end: reads the last segment from where its index ends, up to a torn tail. Where the log was not closed
@@ -76,7 +77,7 @@ class SegmentedLog {
     uint64_t ordinal = 0;
   };
   struct Batches {
-    Bytes buffer;  // what the payloads are views of
+    Buffer buffer;  // what the payloads are views of
     std::vector<StoredBatch> batches;
     uint64_t next = 0;  // read on from here
     Batches() = default;
@@ -172,7 +173,7 @@ class SegmentedLog {
   Task<Status> create_segment(LogSegmentHeader header);
   Task<Result<std::unique_ptr<File>>> create_named(const std::string& path, Bytes bytes);
   Task<Status> roll();
-  Task<Status> write_batches(std::vector<Bytes> pieces, uint64_t bytes);
+  Task<Status> write_batches(Buffers pieces, uint64_t bytes);
   Task<Status> sync_held();
   Task<void> write_mark();
   Task<Status> write_index(const SegmentIndex& index, bool durably);

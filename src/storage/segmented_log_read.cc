@@ -196,6 +196,11 @@ Task<Result<std::unique_ptr<SegmentedLog::Batches>>> SegmentedLog::try_read(uint
   CO_TRY(const uint32_t from, co_await find_batch(*open, offset));
   // With room for the headers of a few batches; a first batch that is larger is read once more, as a whole.
   uint64_t size = std::min(bounds.max_bytes, max_read_bytes) + 1024;
+  // What lies an interval or more behind an entry of the index, and before the next one, is of a batch that is cut off.
+  const auto& entries = open->index.entries;
+  const auto next = std::ranges::upper_bound(entries, from + size, {}, &SegmentIndex::Entry::position);
+  if (next != entries.begin() && next != entries.end() && std::prev(next)->position > from)
+    size = std::min<uint64_t>(size, std::prev(next)->position - from + options_.index_interval_bytes);
   while (true) {
     size = std::min<uint64_t>(size, open->index.end_position - from);
     CO_TRY(batches->buffer, co_await read_at(*open->file, from, size));

@@ -88,7 +88,7 @@ WriteAheadLog::Batch& WriteAheadLog::open_batch(bool in_new_segment) {
     next_.value += segment_header_bytes;
   }
   batch.base = next_;
-  batch.bytes.reserve(latest_batch_bytes_);
+  batch.bytes = pooled_room(latest_batch_bytes_);
   batch.bytes.resize(mark_bytes);
   next_.value += mark_bytes;
   batch.end = next_;

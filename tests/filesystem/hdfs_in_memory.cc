@@ -132,7 +132,7 @@ class Transfer {
     PacketWriter packets(range->begin);
     for (uint64_t at = range->begin; at < range->end; at += packet_data_bytes) {
       const Bytes data = block.substr(at, std::min<uint64_t>(packet_data_bytes, range->end - at));
-      std::vector<Bytes> pieces{packets.next_header(data), data};
+      Buffers pieces{packets.next_header(data), data};
       if (!co_await write(*stream_, std::move(pieces))) co_return false;
     }
     if (!co_await write(*stream_, packets.end())) co_return false;

@@ -1,6 +1,6 @@
-"""A partition whose files are damaged on one node comes back from the others."""
+"""The files of a partition: they alone hold large batches, and when they are damaged the others bring them back."""
 
-from cluster import command, wait_until
+from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from kafka_clients import Confluent, Member, bootstrap
 
 RECORDS, RECORD_BYTES = 3000, 1000
@@ -34,3 +34,21 @@ def test_a_flipped_byte(cluster):
     member = Member(client, "damaged", "damaged")
     wait_until(lambda: len(member.received) == RECORDS + 1, 20, "all records")
     member.stop()
+
+
+def test_large_batches_are_written_once_and_outlive_a_kill_of_all(tmp_path):
+    records = [b"%0*d" % (300_000, i) for i in range(100)]
+    with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET) as cluster:
+        client = Confluent(bootstrap(cluster))
+        client.create("large", 1)
+        client.produce("large", records, 1)
+        cluster.kill_all()
+        for node in cluster.nodes:
+            logged = sum(each.stat().st_size for each in (cluster.data / node["name"]).glob("data/wal/*"))
+            assert logged < len(records) * 300_000 / 4
+        cluster.begin()
+        member = Member(client, "large", "large")
+        wait_until(lambda: len(member.received) == len(records), 60, "all records")
+        member.stop()
+        assert [value for _, _, value in member.received] == records
+        assert "damaged" not in "".join(cluster.log(node) for node in range(3))

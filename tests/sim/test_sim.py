@@ -41,6 +41,7 @@ FOUND_WITHIN = {
     "count_members_early": 30,
     "keep_deleted_partitions": 40,
     "store_unchecked_batches": 30,
+    "refer_before_sync": 60,
     "answer_unreplicated": 20,
     "promote_early": 90,
     "forget_lacking_copies": 200,

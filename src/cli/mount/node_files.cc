@@ -57,7 +57,7 @@ Names::Entry entry_of(const json::object& status) {
 
 std::unexpected<Error> strange() { return fail(ErrorCode::corrupt, "the node answered something else"); }
 
-Task<Result<HttpResponse>> converse(Stream& stream, std::vector<Bytes> request) {
+Task<Result<HttpResponse>> converse(Stream& stream, Buffers request) {
   CO_TRY_STATUS(co_await write(stream, std::move(request)));
   HttpResponseDecoder decoder({.body_bytes_max = answer_bytes_max});
   Bytes in;
@@ -99,11 +99,10 @@ Task<Result<NodeFiles::Connection>> NodeFiles::connect() {
 }
 
 Task<Result<HttpResponse>> NodeFiles::exchange(Connection& connection, const Call& call, std::string target) {
-  std::vector<Bytes> request;
-  request.push_back(fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\nContent-Length: {}\r\n", to_string(call.method), target,
-                                access_.nodes()[connection.node].address.to_string(), call.body.size()));
-  for (const auto& [name, value] : connection.headers) request.back() += fmt::format("{}: {}\r\n", name, value);
-  request.back() += "\r\n";
+  Bytes head = fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\nContent-Length: {}\r\n", to_string(call.method), target,
+                           access_.nodes()[connection.node].address.to_string(), call.body.size());
+  for (const auto& [name, value] : connection.headers) head += fmt::format("{}: {}\r\n", name, value);
+  Buffers request = pieces_of(head + "\r\n");
   if (!call.body.empty()) request.push_back(call.body);
   co_return co_await with_timeout(call.body.empty() ? answer_limit : answer_limit_with_bytes,
                                   converse(*connection.stream, std::move(request)));

@@ -5,6 +5,9 @@
 
 namespace asterism {
 
+/// The disk writes while the rest arrives, instead of all in publish().
+constexpr uint64_t write_back_bytes = 8 << 20;
+
 static std::string folder_of_file(const std::string& path) { return path.substr(0, path.rfind('/') + 1); }
 
 uint64_t LocalStore::identity(const std::string& path, bool is_new) {
@@ -42,10 +45,13 @@ Task<Result<uint64_t>> LocalStore::write(std::string path, uint64_t offset, Byte
   }
   if (!file) co_return fail(file.error());
   const uint64_t written = identity(path, is_new);
-  std::vector<Bytes> pieces;
-  pieces.push_back(std::move(bytes));
+  unwritten_bytes_ += bytes.size();
   CO_TRY_STATUS(write_where_told(file->get(), path));
-  CO_TRY_STATUS(write_all_at(file->get(), offset, pieces, path));
+  CO_TRY_STATUS(write_all_at(file->get(), offset, pieces_of(std::move(bytes)), path));
+  if (unwritten_bytes_ >= write_back_bytes) {
+    begin_write_back(file->get());
+    unwritten_bytes_ = 0;
+  }
   co_return written;
 }
 

@@ -26,6 +26,7 @@ class LocalStore final : public swarm::Store {
   const std::string folder_;
   std::map<std::string, uint64_t> identities_;
   uint64_t last_identity_ = 0;
+  uint64_t unwritten_bytes_ = 0;
 };
 
 }  // namespace asterism

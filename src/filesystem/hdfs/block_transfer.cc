@@ -46,15 +46,21 @@ Task<void> BlockTransfer::run() {
 template <class T>
 Task<std::optional<T>> BlockTransfer::next(Result<std::optional<T>> (*take)(BytesView&)) {
   while (true) {
-    BytesView left = BytesView(received_).substr(taken_);
+    BytesView left = received_.view();
     auto taken = take(left);
     if (!taken) co_return std::nullopt;
-    taken_ = received_.size() - left.size();
+    received_.skip(received_.view().size() - left.size());
     if (*taken) co_return std::move(*taken);
-    received_.erase(0, std::exchange(taken_, 0));
-    const auto bytes = co_await read(*stream_, block_read_bytes);
-    if (!bytes || bytes->empty()) co_return std::nullopt;
-    received_ += *bytes;
+    if (!co_await receive(*stream_, received_, block_read_bytes)) co_return std::nullopt;
+  }
+}
+
+Task<std::optional<Packet>> BlockTransfer::next_packet() {
+  while (true) {
+    auto packet = receive_packet(received_);
+    if (!packet) co_return std::nullopt;
+    if (*packet) co_return std::move(*packet);
+    if (!co_await receive(*stream_, received_, block_read_bytes)) co_return std::nullopt;
   }
 }
 
@@ -86,7 +92,7 @@ Task<bool> BlockTransfer::receive_block(const proto::WriteBlock& writing) {
 
 /// Whether all of them came.
 Task<bool> BlockTransfer::receive_packets(const proto::WriteBlock& writing, OpenWrite& open) {
-  while (const auto packet = co_await next(take_packet)) {
+  while (const auto packet = co_await next_packet()) {
     open.heard = executor_.now();
     bool good = true;
     if (open.refused) {
@@ -96,7 +102,7 @@ Task<bool> BlockTransfer::receive_packets(const proto::WriteBlock& writing, Open
       good = is_whole(*packet, writing.checksum()) && begin <= have;
       // A client may send again what it has no acknowledgement for.
       if (good && begin + packet->data.size() > have)
-        good = may_go_on(open, co_await open.writer->write(Bytes(packet->data.substr(have - begin))));
+        good = may_go_on(open, co_await open.writer->write(packet->block.keep(packet->data.substr(have - begin))));
     }
     open.syncs |= packet->sync;
     // Hadoop's client sends nothing for an hsync() right after the end of a block.
@@ -173,7 +179,7 @@ Task<bool> BlockTransfer::refuse_token() {
   return refuse(proto::ERROR_ACCESS_TOKEN, "the block's token is invalid or expired");
 }
 
-Task<Result<Bytes>> BlockTransfer::read_block(const proto::Block& block, uint64_t offset, size_t size) {
+Task<Result<Buffer>> BlockTransfer::read_block(const proto::Block& block, uint64_t offset, size_t size) {
   if (block.pool() == piece_pool) co_return co_await files_.read_piece(block.id(), offset, size);
   if (file_ == nullptr) {
     CO_TRY(file_, co_await files_.open(block_reader, Names::path_by_id(block.id())));
@@ -189,24 +195,24 @@ Task<bool> BlockTransfer::send_block(const proto::ReadBlock& reading) {
   const auto size_at = [&](uint64_t offset) { return std::min<uint64_t>(block_read_bytes, range->end - offset); };
   auto data = co_await read_block(block, range->begin, size_at(range->begin));
   if (!data) co_return co_await refuse(proto::ERROR, data.error().message);
-  std::vector<Bytes> pieces(1);
-  put_read_accepted(pieces.front(), *range);
+  BufferWriter out;
+  put_read_accepted(out.tail(), *range);
   PacketWriter packets(range->begin);
   for (uint64_t at = range->begin; at < range->end;) {
     if (data->size() != size_at(at)) co_return false;
     for (size_t begin = 0; begin < data->size(); begin += packet_data_bytes) {
-      Bytes packet = data->substr(begin, packet_data_bytes);
-      pieces.push_back(packets.next_header(packet));
-      pieces.push_back(std::move(packet));
+      const Buffer packet = data->slice(begin, packet_data_bytes);
+      out.tail() += packets.next_header(packet);
+      out.add(packet);
     }
     at += data->size();
-    if (!co_await write(*stream_, std::exchange(pieces, {}))) co_return false;
     if (at == range->end) break;
+    if (!co_await write(*stream_, out.take())) co_return false;
     data = co_await read_block(block, at, size_at(at));
     if (!data) co_return false;  // the client goes on with another copy
   }
-  pieces.push_back(packets.end());
-  if (!co_await write(*stream_, std::move(pieces))) co_return false;
+  out.tail() += packets.end();
+  if (!co_await write(*stream_, out.take())) co_return false;
   co_return (co_await next(take_read_status)).has_value();
 }
 

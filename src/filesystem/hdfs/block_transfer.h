@@ -32,6 +32,7 @@ class BlockTransfer {
  private:
   template <class T>
   Task<std::optional<T>> next(Result<std::optional<T>> (*take)(BytesView&));
+  Task<std::optional<Packet>> next_packet();
   Task<bool> refuse(proto::TransferStatus status, std::string message);
   bool may_read(const proto::BlockHeader& header) const;
   Task<bool> refuse_token();
@@ -50,7 +51,7 @@ class BlockTransfer {
   Task<void> wait_for_second();
   Task<bool> make_safe(OpenWrite& write, const std::deque<Acknowledgement>& ready, bool awaited);
 
-  Task<Result<Bytes>> read_block(const proto::Block& block, uint64_t offset, size_t size);
+  Task<Result<Buffer>> read_block(const proto::Block& block, uint64_t offset, size_t size);
   Task<bool> send_block(const proto::ReadBlock& reading);
   Task<bool> send_checksum(const proto::ChecksumBlock& wanted);
 
@@ -59,8 +60,7 @@ class BlockTransfer {
   const Tokens* tokens_;
   Executor& executor_;
   std::unique_ptr<Stream> stream_;
-  Bytes received_;
-  size_t taken_ = 0;                  // of what was received
+  ReceiveBuffer received_;
   std::unique_ptr<FileReader> file_;  // that is being read, if its blocks are no pieces
   std::deque<Acknowledgement> acknowledgements_;
   bool all_acknowledged_ = false;  // the last one too, or none can be

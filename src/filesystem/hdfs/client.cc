@@ -61,14 +61,18 @@ class Incoming {
   template <class Take>
   Task<Status> next(Take take) {
     while (true) {
-      BytesView left = BytesView(received_).substr(taken_);
+      BytesView left = received_.view();
       CO_TRY(const bool taken, take(left));
-      taken_ = received_.size() - left.size();
+      received_.skip(received_.view().size() - left.size());
       if (taken) co_return Status();
-      received_.erase(0, std::exchange(taken_, 0));
-      CO_TRY(const Bytes more, co_await asterism::read(stream_, received_at_once));
-      if (more.empty()) co_return fail(ErrorCode::closed, "the node closed the connection");
-      received_ += more;
+      CO_TRY_STATUS(co_await receive(stream_, received_, received_at_once));
+    }
+  }
+  Task<Result<Packet>> next_packet() {
+    while (true) {
+      CO_TRY(auto packet, receive_packet(received_));
+      if (packet) co_return std::move(*packet);
+      CO_TRY_STATUS(co_await receive(stream_, received_, received_at_once));
     }
   }
   Task<Status> next_message(google::protobuf::MessageLite& message) {
@@ -77,8 +81,7 @@ class Incoming {
 
  private:
   Stream& stream_;
-  Bytes received_;
-  size_t taken_ = 0;
+  ReceiveBuffer received_;
 };
 
 Status check(const proto::OperationResponse& response) {
@@ -92,10 +95,10 @@ void set_header(proto::ClientHeader& header, const proto::LocatedBlock& block, c
 }
 
 /// Completes when all are acknowledged. They end the block if they are the `last` ones, and are synced otherwise.
-Task<Status> send_packets(Stream& stream, Incoming& incoming, PacketWriter& writer, BytesView content, bool last) {
-  std::vector<Bytes> packets;
+Task<Status> send_packets(Stream& stream, Incoming& incoming, PacketWriter& writer, Buffer content, bool last) {
+  Buffers packets;
   for (size_t at = 0; at < content.size(); at += packet_data_bytes) {
-    Bytes data(content.substr(at, packet_data_bytes));
+    Buffer data = content.slice(at, packet_data_bytes);
     packets.push_back(writer.next_header(data));
     packets.push_back(std::move(data));
   }
@@ -168,7 +171,7 @@ Task<Result<Bytes>> Client::exchange(std::string_view method, Bytes request) {
 
 // Writing.
 
-Task<Status> Client::create(std::string path, Bytes content, Instant deadline, const Syncs* syncs) {
+Task<Status> Client::create(std::string path, Buffer content, Instant deadline, const Syncs* syncs) {
   proto::CreateRequest request;
   request.set_path(path);
   request.mutable_permission()->set_mode(0644);
@@ -181,7 +184,7 @@ Task<Status> Client::create(std::string path, Bytes content, Instant deadline, c
   co_return co_await write_and_complete(std::move(path), std::move(content), deadline, syncs);
 }
 
-Task<Status> Client::append(std::string path, Bytes content, Instant deadline, const Syncs* syncs) {
+Task<Status> Client::append(std::string path, Buffer content, Instant deadline, const Syncs* syncs) {
   proto::AppendRequest request;
   request.set_path(path);
   request.set_client(name_);
@@ -189,7 +192,7 @@ Task<Status> Client::append(std::string path, Bytes content, Instant deadline, c
   co_return co_await write_and_complete(std::move(path), std::move(content), deadline, syncs);
 }
 
-Task<Status> Client::write_and_complete(std::string path, Bytes content, Instant deadline, const Syncs* syncs) {
+Task<Status> Client::write_and_complete(std::string path, Buffer content, Instant deadline, const Syncs* syncs) {
   proto::CompleteRequest completion;
   completion.set_path(path);
   completion.set_client(name_);
@@ -213,7 +216,7 @@ Task<Status> Client::complete(proto::CompleteRequest request, Instant deadline) 
   }
 }
 
-Task<Status> Client::write_block(const proto::LocatedBlock& block, const Bytes& content, const Syncs* syncs) {
+Task<Status> Client::write_block(const proto::LocatedBlock& block, const Buffer& content, const Syncs* syncs) {
   if (block.datanodes().empty()) co_return fail(ErrorCode::internal, "no datanode was assigned to the block");
   CO_TRY(const auto stream, co_await dial(network_, address_of(block.datanodes(0))));
   proto::WriteBlock operation;
@@ -235,10 +238,10 @@ Task<Status> Client::write_block(const proto::LocatedBlock& block, const Bytes& 
   CO_TRY_STATUS(check(response));
 
   PacketWriter writer(0);
-  BytesView left = content;
+  Buffer left = content;
   while (syncs != nullptr && left.size() > syncs->every_bytes) {
-    CO_TRY_STATUS(co_await send_packets(*stream, incoming, writer, left.substr(0, syncs->every_bytes), false));
-    left.remove_prefix(syncs->every_bytes);
+    CO_TRY_STATUS(co_await send_packets(*stream, incoming, writer, left.slice(0, syncs->every_bytes), false));
+    left = left.slice(syncs->every_bytes);
     co_await syncs->done(content.size() - left.size());
   }
   co_return co_await send_packets(*stream, incoming, writer, left, true);
@@ -247,28 +250,36 @@ Task<Status> Client::write_block(const proto::LocatedBlock& block, const Bytes& 
 // Reading.
 
 Task<Result<Bytes>> Client::read(std::string path, Instant deadline) {
+  Bytes content;
+  CO_TRY(std::ignore, co_await read_blocks(std::move(path), deadline, &content));
+  co_return content;
+}
+
+Task<Result<uint64_t>> Client::check_file(std::string path, Instant deadline) {
+  return read_blocks(std::move(path), deadline, nullptr);
+}
+
+Task<Result<uint64_t>> Client::read_blocks(std::string path, Instant deadline, Bytes* into) {
   proto::GetBlockLocationsRequest request;
   request.set_path(std::move(path));
   request.set_offset(0);
   request.set_bytes(INT64_MAX);
   CO_TRY(const auto located, co_await ask<GetBlockLocations>(std::move(request), deadline));
-  Bytes content;
+  uint64_t bytes = 0;
   for (const proto::LocatedBlock& block : located.blocks().blocks()) {
-    Result<Bytes> data = fail(ErrorCode::io, "no node has the block");
+    Status done = fail(ErrorCode::io, "no node has the block");
     for (const proto::Datanode& datanode : block.datanodes()) {
-      data = co_await with_deadline(deadline, read_block(block, datanode));
-      if (data) break;
+      if (into != nullptr) into->resize(bytes);
+      done = co_await with_deadline(deadline, read_block(block, datanode, into));
+      if (done) break;
     }
-    CO_TRY(Bytes part, std::move(data));
-    if (content.empty())
-      content = std::move(part);
-    else
-      content += part;
+    CO_TRY_STATUS(done);
+    bytes += block.block().bytes();
   }
-  co_return content;
+  co_return bytes;
 }
 
-Task<Result<Bytes>> Client::read_block(const proto::LocatedBlock& block, const proto::Datanode& from) {
+Task<Status> Client::read_block(const proto::LocatedBlock& block, const proto::Datanode& from, Bytes* into) {
   CO_TRY(const auto stream, co_await dial(network_, address_of(from)));
   proto::ReadBlock operation;
   set_header(*operation.mutable_header(), block, name_);
@@ -282,26 +293,21 @@ Task<Result<Bytes>> Client::read_block(const proto::LocatedBlock& block, const p
   CO_TRY_STATUS(co_await incoming.next_message(response));
   CO_TRY_STATUS(check(response));
 
-  Bytes content;
-  content.reserve(std::min<uint64_t>(block.block().bytes(), wanted_block_bytes));
+  uint64_t bytes = 0;
   for (bool last = false; !last;) {
-    CO_TRY_STATUS(co_await incoming.next([&](BytesView& in) -> Result<bool> {
-      TRY(const auto packet, take_packet(in));
-      if (!packet) return false;
-      if (!is_whole(*packet, response.read_checksum().checksum()) || packet->offset != content.size())
-        return fail(ErrorCode::corrupt, "a packet is damaged");
-      content += packet->data;
-      last = packet->last;
-      return true;
-    }));
+    CO_TRY(const Packet packet, co_await incoming.next_packet());
+    if (!is_whole(packet, response.read_checksum().checksum()) || packet.offset != bytes)
+      co_return fail(ErrorCode::corrupt, "a packet is damaged");
+    if (into != nullptr) *into += packet.data;
+    bytes += packet.data.size();
+    last = packet.last;
   }
-  if (content.size() != block.block().bytes()) co_return fail(ErrorCode::corrupt, "a block is cut off");
+  if (bytes != block.block().bytes()) co_return fail(ErrorCode::corrupt, "a block is cut off");
   proto::ReadStatus status;
   status.set_status(proto::CHECKSUM_OK);
   Bytes end;
   put_message(end, status);
-  CO_TRY_STATUS(co_await write(*stream, std::move(end)));
-  co_return content;
+  co_return co_await write(*stream, std::move(end));
 }
 
 }  // namespace asterism::hdfs

@@ -34,11 +34,13 @@ class Client {
   };
 
   /// A new file, whole when it completes.
-  Task<Status> create(std::string path, Bytes content, Instant deadline, const Syncs* syncs = nullptr);
+  Task<Status> create(std::string path, Buffer content, Instant deadline, const Syncs* syncs = nullptr);
   /// Behind what the file has.
-  Task<Status> append(std::string path, Bytes content, Instant deadline, const Syncs* syncs = nullptr);
+  Task<Status> append(std::string path, Buffer content, Instant deadline, const Syncs* syncs = nullptr);
   /// The whole file, from whichever nodes the service names.
   Task<Result<Bytes>> read(std::string path, Instant deadline);
+  /// Reads and checks it likewise, and keeps only its length.
+  Task<Result<uint64_t>> check_file(std::string path, Instant deadline);
 
  private:
   Client(Network& network, std::string name, std::unique_ptr<Stream> stream)
@@ -46,10 +48,11 @@ class Client {
   static Bytes write_request(const google::protobuf::MessageLite& request);
   static Status read_response(BytesView answer, google::protobuf::MessageLite& response);
   Task<Result<Bytes>> exchange(std::string_view method, Bytes request);
-  Task<Status> write_and_complete(std::string path, Bytes content, Instant deadline, const Syncs* syncs);
+  Task<Status> write_and_complete(std::string path, Buffer content, Instant deadline, const Syncs* syncs);
   Task<Status> complete(proto::CompleteRequest request, Instant deadline);
-  Task<Status> write_block(const proto::LocatedBlock& block, const Bytes& content, const Syncs* syncs);
-  Task<Result<Bytes>> read_block(const proto::LocatedBlock& block, const proto::Datanode& from);
+  Task<Status> write_block(const proto::LocatedBlock& block, const Buffer& content, const Syncs* syncs);
+  Task<Result<uint64_t>> read_blocks(std::string path, Instant deadline, Bytes* into);
+  Task<Status> read_block(const proto::LocatedBlock& block, const proto::Datanode& from, Bytes* into);
 
   Network& network_;
   const std::string name_;

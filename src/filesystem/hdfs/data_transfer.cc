@@ -81,28 +81,56 @@ Status check_served(const Operation& operation) {
   return {};
 }
 
-Result<std::optional<Packet>> take_packet(BytesView& in) {
-  if (in.size() < packet_head_bytes) return std::nullopt;
+namespace {
+
+/// Of what follows a packet's head.
+struct PacketSizes {
+  size_t header = 0, content = 0;
+};
+
+Result<PacketSizes> read_packet_head(BytesView in) {
   const size_t length = load_big_endian<uint32_t>(in.data());
-  const size_t header_bytes = load_big_endian<uint16_t>(in.data() + packet_length_bytes);
   if (length < packet_length_bytes) return fail(ErrorCode::corrupt, "a packet's length is malformed");
   if (length > packet_bytes_max)
     return fail(ErrorCode::too_large, "a packet of {} bytes; {} are allowed", length, packet_bytes_max);
-  const size_t content_bytes = length - packet_length_bytes;
-  if (in.size() < packet_head_bytes + header_bytes + content_bytes) return std::nullopt;
+  return PacketSizes{load_big_endian<uint16_t>(in.data() + packet_length_bytes), length - packet_length_bytes};
+}
+
+Result<Packet> read_packet_body(BytesView body, PacketSizes sizes) {
   proto::PacketHeader header;
-  TRY_STATUS(parse_message(in.substr(packet_head_bytes, header_bytes), header));
-  if (header.data_bytes() < 0 || static_cast<size_t>(header.data_bytes()) > content_bytes || header.offset() < 0)
+  TRY_STATUS(parse_message(body.substr(0, sizes.header), header));
+  if (header.data_bytes() < 0 || static_cast<size_t>(header.data_bytes()) > sizes.content || header.offset() < 0)
     return fail(ErrorCode::corrupt, "a packet's header is malformed");
-  const BytesView content = in.substr(packet_head_bytes + header_bytes, content_bytes);
-  const size_t checksums = content_bytes - static_cast<size_t>(header.data_bytes());
-  in.remove_prefix(packet_head_bytes + header_bytes + content_bytes);
+  const BytesView content = body.substr(sizes.header, sizes.content);
+  const size_t checksums = sizes.content - static_cast<size_t>(header.data_bytes());
   return Packet{.offset = static_cast<uint64_t>(header.offset()),
                 .sequence = header.sequence(),
                 .last = header.last(),
                 .sync = header.sync(),
                 .checksums = content.substr(0, checksums),
                 .data = content.substr(checksums)};
+}
+
+}  // namespace
+
+Result<std::optional<Packet>> take_packet(BytesView& in) {
+  if (in.size() < packet_head_bytes) return std::nullopt;
+  TRY(const PacketSizes sizes, read_packet_head(in));
+  if (in.size() < packet_head_bytes + sizes.header + sizes.content) return std::nullopt;
+  TRY(Packet packet, read_packet_body(in.substr(packet_head_bytes), sizes));
+  in.remove_prefix(packet_head_bytes + sizes.header + sizes.content);
+  return packet;
+}
+
+Result<std::optional<Packet>> receive_packet(ReceiveBuffer& in) {
+  if (in.view().size() < packet_head_bytes) return std::nullopt;
+  TRY(const PacketSizes sizes, read_packet_head(in.view()));
+  auto body = in.take(packet_head_bytes, sizes.header + sizes.content);
+  if (!body) return std::nullopt;
+  Buffer block = std::move(*body);
+  TRY(Packet packet, read_packet_body(block, sizes));
+  packet.block = std::move(block);
+  return packet;
 }
 
 bool is_whole(const Packet& packet, const proto::Checksum& checksum) {

@@ -12,7 +12,7 @@
 #include <optional>
 #include <variant>
 
-#include "base/bytes.h"
+#include "base/receive_buffer.h"
 #include "base/result.h"
 #include "filesystem/hdfs/data_transfer.pb.h"
 
@@ -40,10 +40,13 @@ struct Packet {
   bool sync = false;     // is to be on disk before it is acknowledged
   BytesView checksums;   // views of what was received
   BytesView data;
+  Buffer block{};  // that holds them, from receive_packet()
 };
 
 /// Errors: corrupt, too_large. Whether its data is whole is asked with is_whole.
 Result<std::optional<Packet>> take_packet(BytesView& in);
+/// The same without a copy of a large packet.
+Result<std::optional<Packet>> receive_packet(ReceiveBuffer& in);
 /// Each chunk has its checksum, as the operation announced them.
 bool is_whole(const Packet& packet, const proto::Checksum& checksum);
 

@@ -82,7 +82,7 @@ Task<void> Publisher::serve(std::unique_ptr<Stream> stream) {
 Task<void> Publisher::write_waiting(Subscription& subscription) {
   auto& waiting = subscription.waiting;
   while (true) {
-    std::vector<Bytes> pieces;
+    Buffers pieces;
     size_t bytes = 0;
     for (; !waiting.empty() && bytes < write_bytes; waiting.pop_front()) {
       pieces.push_back(*waiting.front());

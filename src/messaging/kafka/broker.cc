@@ -8,12 +8,23 @@ namespace asterism::kafka {
 namespace {
 
 template <class Response>
-Bytes frame(const RequestHeader& header, Response& response) {
+Buffers frame(const RequestHeader& header, Response& response) {
   Bytes out(length_bytes, '\0');
   encode_response_header(Response::api, header.api_version, header.correlation_id, out);
   encode(response, header.api_version, out);
   store_big_endian(out.data(), static_cast<uint32_t>(out.size() - length_bytes));
-  return out;
+  return pieces_of(std::move(out));
+}
+
+Buffers frame(const RequestHeader& header, FetchResponse& response) {
+  BufferWriter out;
+  out.tail().resize(length_bytes);
+  encode_response_header(ApiKey::fetch, header.api_version, header.correlation_id, out.tail());
+  encode(response, header.api_version, out);
+  const auto length = static_cast<uint32_t>(out.size() - length_bytes);
+  Buffers pieces = out.take();
+  store_big_endian(pieces.front().mutable_data(), length);
+  return pieces;
 }
 
 }  // namespace
@@ -45,22 +56,22 @@ Error error_of(const asterism::Error& error) {
 }
 
 template <class Request>
-Task<Result<Bytes>> Broker::answer(Client& client, const RequestHeader& header, BytesView body) {
+Task<Result<Buffers>> Broker::answer(Client& client, const RequestHeader& header, BytesView body) {
   CO_TRY(Request request, decode<Request>(body, header.api_version));
-  if constexpr (std::is_same_v<Request, FetchRequest>) {
-    messaging::Partition::Fetched fetched;  // what the response points into
-    auto response = co_await serve(client, std::move(request), fetched);
-    co_return frame(header, response);
-  } else if constexpr (std::is_same_v<Request, ProduceRequest>) {
-    auto response = co_await serve(client, std::move(request));
-    co_return response ? frame(header, *response) : Bytes();
-  } else if constexpr (requires { serve(client, std::move(request), header.api_version); }) {
+  if constexpr (requires { serve(client, std::move(request), header.api_version); }) {
     auto response = co_await serve(client, std::move(request), header.api_version);
     co_return frame(header, response);
   } else {
     auto response = co_await serve(client, std::move(request));
     co_return frame(header, response);
   }
+}
+
+Task<Result<Buffers>> Broker::serve_produce(Client& client, const RequestHeader& header, const Buffer& message,
+                                            BytesView body) {
+  CO_TRY(auto request, decode<ProduceRequest>(body, header.api_version));
+  auto response = co_await produce(client, std::move(request), message);
+  co_return response ? frame(header, *response) : Buffers();
 }
 
 Task<Result<Bytes>> Broker::step_login(Client& client, Bytes message) {
@@ -77,14 +88,14 @@ Task<Result<Bytes>> Broker::step_login(Client& client, Bytes message) {
 
 /// The first version of the handshake: what follows has a length in front and nothing else. A failure ends the
 /// connection.
-Task<Result<Bytes>> Broker::serve_bare_login(Client& client, BytesView message) {
+Task<Result<Buffers>> Broker::serve_bare_login(Client& client, BytesView message) {
   CO_TRY(const Bytes answer, co_await step_login(client, Bytes(message)));
   Bytes out;
   ByteWriter(out).u32_be(static_cast<uint32_t>(answer.size()));
-  co_return out + answer;
+  co_return pieces_of(out + answer);
 }
 
-Task<Result<Bytes>> Broker::serve_login(Client& client, const RequestHeader& header, BytesView request) {
+Task<Result<Buffers>> Broker::serve_login(Client& client, const RequestHeader& header, BytesView request) {
   if (header.api_key == static_cast<int16_t>(ApiKey::sasl_handshake)) {
     CO_TRY(const auto asked, decode<SaslHandshakeRequest>(request, header.api_version));
     SaslHandshakeResponse response;
@@ -108,7 +119,8 @@ Task<Result<Bytes>> Broker::serve_login(Client& client, const RequestHeader& hea
   co_return frame(header, response);
 }
 
-Task<Result<Bytes>> Broker::serve(Client& client, BytesView request) {
+Task<Result<Buffers>> Broker::serve(Client& client, const Buffer& message) {
+  BytesView request = message;
   if (client.bare_login) co_return co_await serve_bare_login(client, request);
   CO_TRY(RequestHeader header, decode_header(request));
   const Api* api = find_api(header.api_key);
@@ -130,7 +142,7 @@ Task<Result<Bytes>> Broker::serve(Client& client, BytesView request) {
     co_return fail(ErrorCode::unauthorized, "{} came before a login", api->name);
   switch (api->key) {
     case ApiKey::produce:
-      co_return co_await answer<ProduceRequest>(client, header, request);
+      co_return co_await serve_produce(client, header, message, request);
     case ApiKey::fetch:
       co_return co_await answer<FetchRequest>(client, header, request);
     case ApiKey::list_offsets:
@@ -170,7 +182,7 @@ Task<Result<Bytes>> Broker::serve(Client& client, BytesView request) {
   }
 }
 
-Task<Result<Bytes>> Broker::serve_group(Client& client, const RequestHeader& header, BytesView request) {
+Task<Result<Buffers>> Broker::serve_group(Client& client, const RequestHeader& header, BytesView request) {
   switch (static_cast<ApiKey>(header.api_key)) {
     case ApiKey::find_coordinator:
       co_return co_await answer<FindCoordinatorRequest>(client, header, request);

@@ -50,19 +50,21 @@ class Broker {
 
   /// The whole answer with its length; nothing where the client wants none. Errors end the connection: corrupt,
   /// unsupported.
-  Task<Result<Bytes>> serve(Client& client, BytesView request);
+  Task<Result<Buffers>> serve(Client& client, const Buffer& message);
 
  private:
   ServiceContext& context() const;
-  Task<Result<Bytes>> serve_group(Client& client, const RequestHeader& header, BytesView request);
-  Task<Result<Bytes>> serve_login(Client& client, const RequestHeader& header, BytesView request);
-  Task<Result<Bytes>> serve_bare_login(Client& client, BytesView message);
+  Task<Result<Buffers>> serve_produce(Client& client, const RequestHeader& header, const Buffer& message,
+                                      BytesView body);
+  Task<Result<Buffers>> serve_group(Client& client, const RequestHeader& header, BytesView request);
+  Task<Result<Buffers>> serve_login(Client& client, const RequestHeader& header, BytesView request);
+  Task<Result<Buffers>> serve_bare_login(Client& client, BytesView message);
   Task<Result<Bytes>> step_login(Client& client, Bytes message);
   bool is_announced(const Api& api) const;
 
   // requests_data.cc
-  Task<std::optional<ProduceResponse>> serve(Client& client, ProduceRequest request);
-  Task<FetchResponse> serve(Client& client, FetchRequest request, messaging::Partition::Fetched& fetched);
+  Task<std::optional<ProduceResponse>> produce(Client& client, ProduceRequest request, const Buffer& message);
+  Task<FetchResponse> serve(Client& client, FetchRequest request);
   Task<bool> collect(const Client& client, const FetchRequest& request, FetchResponse& response,
                      messaging::Partition::Fetched& fetched);
   Task<ListOffsetsResponse> serve(Client& client, ListOffsetsRequest request);
@@ -104,7 +106,7 @@ class Broker {
   Task<IncrementalAlterConfigsResponse> serve(Client& client, IncrementalAlterConfigsRequest request);
 
   template <class Request>
-  Task<Result<Bytes>> answer(Client& client, const RequestHeader& header, BytesView body);
+  Task<Result<Buffers>> answer(Client& client, const RequestHeader& header, BytesView body);
 
   messaging::PartitionedLog& log_;
   FetchSessions sessions_;

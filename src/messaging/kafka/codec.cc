@@ -16,7 +16,7 @@ std::string Uuid::to_string() const {
 }
 
 size_t Records::size() const {
-  return std::accumulate(pieces.begin(), pieces.end(), size_t{0},
+  return std::accumulate(pieces.begin(), pieces.end(), size_of(shared),
                          [](size_t sum, BytesView piece) { return sum + piece.size(); });
 }
 
@@ -57,6 +57,7 @@ void Encoder::put(const Blob& value) {
 void Encoder::put(const Records& value) {
   put_length(static_cast<int64_t>(value.size()));
   for (BytesView piece : value.pieces) out_.raw(piece);
+  for (const Buffer& piece : value.shared) sharing_ != nullptr ? sharing_->add(piece) : out_.raw(piece);
 }
 
 void Decoder::get(Uuid& value) {

@@ -22,7 +22,7 @@
 #include <type_traits>
 #include <vector>
 
-#include "base/bytes.h"
+#include "base/buffer.h"
 #include "base/result.h"
 
 namespace asterism::kafka {
@@ -40,9 +40,10 @@ struct Blob {
   Bytes bytes;
 };
 
-/// Record batches, one after the other. Decoded: a view of the message. Encoded: the pieces, in order.
+/// Record batches, one after the other. Decoded: a view of the message. Encoded: the pieces, then the shared ones.
 struct Records {
   std::vector<BytesView> pieces;
+  Buffers shared{};
 
   size_t size() const;
 };
@@ -59,6 +60,10 @@ class Encoder {
   /// `out` must outlive it.
   Encoder(Bytes& out, int16_t message_version, bool flexible, size_t text_bytes = text_bytes_max)
       : version(message_version), out_(out), flexible_(flexible), text_bytes_(text_bytes) {}
+  /// Does not copy large shared records.
+  Encoder(BufferWriter& out, int16_t message_version, bool flexible) : Encoder(out.tail(), message_version, flexible) {
+    sharing_ = &out;
+  }
 
   template <class... Fields>
   void operator()(Fields&... fields) {
@@ -123,6 +128,7 @@ class Encoder {
   void put_length(int64_t length);
 
   ByteWriter out_;
+  BufferWriter* sharing_ = nullptr;
   const bool flexible_;
   const size_t text_bytes_;
   bool ended_ = false;  // the struct at hand wrote its tagged fields

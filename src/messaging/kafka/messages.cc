@@ -67,6 +67,10 @@ void encode(Message& message, int16_t version, Bytes& out) {
   Encoder(out, version, find_api(static_cast<int16_t>(Message::api))->flexible(version))(message);
 }
 
+void encode(FetchResponse& message, int16_t version, BufferWriter& out) {
+  Encoder(out, version, find_api(static_cast<int16_t>(ApiKey::fetch))->flexible(version))(message);
+}
+
 #define BOTH_WAYS(Message)                                                  \
   template Result<Message##Request> decode(BytesView in, int16_t version);  \
   template Result<Message##Response> decode(BytesView in, int16_t version); \

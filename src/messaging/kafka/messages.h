@@ -28,6 +28,8 @@ template <class Message>
 Result<Message> decode(BytesView in, int16_t version);
 template <class Message>
 void encode(Message& message, int16_t version, Bytes& out);
+struct FetchResponse;
+void encode(FetchResponse& message, int16_t version, BufferWriter& out);
 
 struct ProduceRequest {
   static constexpr ApiKey api = ApiKey::produce;

@@ -72,9 +72,9 @@ Bytes write_record(const Record& record, int64_t base_timestamp, int64_t offset_
   return bytes;
 }
 
-void seal(Bytes& batch) {
+void seal(std::span<char> batch) {
   store_big_endian(batch.data() + at_length, static_cast<int32_t>(batch.size() - at_epoch));
-  store_big_endian(batch.data() + at_crc, crc32c(BytesView(batch).substr(at_attributes)));
+  store_big_endian(batch.data() + at_crc, crc32c(BytesView(batch.data(), batch.size()).substr(at_attributes)));
 }
 
 }  // namespace
@@ -123,13 +123,13 @@ void place_batch(char* batch, int64_t base_offset, int32_t leader_epoch) {
   store_big_endian(batch + at_epoch, leader_epoch);
 }
 
-void stamp_batch(Bytes& batch, int64_t timestamp_ms) {
+void stamp_batch(std::span<char> batch, int64_t timestamp_ms) {
   const auto attributes = load_big_endian<uint16_t>(batch.data() + at_attributes);
   store_big_endian(batch.data() + at_attributes, static_cast<uint16_t>(attributes | append_time_bit));
   set_max_timestamp(batch, timestamp_ms);
 }
 
-void set_max_timestamp(Bytes& batch, int64_t timestamp_ms) {
+void set_max_timestamp(std::span<char> batch, int64_t timestamp_ms) {
   store_big_endian(batch.data() + at_max_timestamp, timestamp_ms);
   seal(batch);
 }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "base/bytes.h"
@@ -50,9 +51,9 @@ bool batch_is_whole(const RecordBatch& header, BytesView in);
 /// Gives the batch its place in a log.
 void place_batch(char* batch, int64_t base_offset, int32_t leader_epoch);
 /// Has all of its records carry this time, and renews the checksum.
-void stamp_batch(Bytes& batch, int64_t timestamp_ms);
+void stamp_batch(std::span<char> batch, int64_t timestamp_ms);
 /// Corrects the latest timestamp that its header names, and renews the checksum.
-void set_max_timestamp(Bytes& batch, int64_t timestamp_ms);
+void set_max_timestamp(std::span<char> batch, int64_t timestamp_ms);
 /// Makes it a batch of an idempotent producer, and renews the checksum.
 void number_batch(Bytes& batch, int64_t producer_id, int16_t producer_epoch, int32_t base_sequence);
 

@@ -106,7 +106,7 @@ class Poll final : public messaging::Watcher {
 
 }  // namespace
 
-Task<std::optional<ProduceResponse>> Broker::serve(Client& client, ProduceRequest request) {
+Task<std::optional<ProduceResponse>> Broker::produce(Client& client, ProduceRequest request, const Buffer& message) {
   const Instant deadline = deadline_in(context().executor, request.timeout_ms);
   const bool acks_known = request.acks >= -1 && request.acks <= 1;
   ProduceResponse response;
@@ -135,7 +135,8 @@ Task<std::optional<ProduceResponse>> Broker::serve(Client& client, ProduceReques
         if (partition) result.error = rejection(client, partition->group(), records, result.error);
         continue;
       }
-      auto appending = co_await partition->append(records, messaging::TopicSettings::of(topic->settings), deadline);
+      auto appending =
+          co_await partition->append(message.keep(records), messaging::TopicSettings::of(topic->settings), deadline);
       if (appending)
         begun.push_back({response.topics.size() - 1, answered.partitions.size() - 1, partition, std::move(*appending)});
       else
@@ -186,7 +187,7 @@ Task<bool> Broker::collect(const Client& client, const FetchRequest& request, Fe
               std::min<uint64_t>(left, static_cast<uint64_t>(std::max(each.max_bytes, 0))), fetched);
           if (!got) result.error = code_of(got.error());
         }
-        result.records.pieces.assign(fetched.batches.begin() + static_cast<ptrdiff_t>(before), fetched.batches.end());
+        result.records.shared.assign(fetched.batches.begin() + static_cast<ptrdiff_t>(before), fetched.batches.end());
         result.high_watermark = result.last_stable_offset = static_cast<int64_t>(partition->end());
         result.log_start_offset = static_cast<int64_t>(partition->start());
       }
@@ -196,8 +197,9 @@ Task<bool> Broker::collect(const Client& client, const FetchRequest& request, Fe
   co_return urgent;
 }
 
-Task<FetchResponse> Broker::serve(Client& client, FetchRequest request, Partition::Fetched& fetched) {
+Task<FetchResponse> Broker::serve(Client& client, FetchRequest request) {
   FetchResponse response;
+  Partition::Fetched fetched;
   const auto new_session = static_cast<int32_t>(context().random.between(1, INT32_MAX));
   response.error = sessions_.open(context().executor.now(), new_session, request);
   if (response.error != Error::none) co_return response;

@@ -1,5 +1,6 @@
 #include "messaging/kafka/server.h"
 
+#include <algorithm>
 #include <deque>
 
 #include "messaging/kafka/api.h"
@@ -31,14 +32,12 @@ class Server::Connection {
   Task<void> run() {
     tasks_.spawn(write_answers());
     while (!closed_) {
-      auto bytes = co_await read(*stream_, knows_client() ? read_bytes : login_bytes_max);
-      if (!bytes || bytes->empty()) break;
-      server_.counters_.bytes_received += bytes->size();
-      received_ += *bytes;
+      const uint64_t before = received_.received();
+      if (!co_await receive(*stream_, received_, knows_client() ? read_bytes : login_bytes_max)) break;
+      server_.counters_.bytes_received += received_.received() - before;
       while (!closed_ && take_request()) {
         while (!closed_ && is_full()) co_await answered_.wait();
       }
-      received_.erase(0, std::exchange(taken_, 0));
     }
     // Finishes and answers pending requests while the client still listens.
     while (!closed_ && !answers_.empty()) co_await answered_.wait();
@@ -49,7 +48,7 @@ class Server::Connection {
  private:
   struct Answer {
     bool ready = false;
-    Bytes bytes;  // none: the client wants none
+    Buffers bytes;  // none: the client wants none
   };
 
   bool knows_client() const { return client_.login == nullptr; }
@@ -59,7 +58,7 @@ class Server::Connection {
 
   /// False where no whole request is there.
   bool take_request() {
-    const BytesView left = BytesView(received_).substr(taken_);
+    const BytesView left = received_.view();
     if (left.size() < length_bytes) return false;
     const auto size = load_big_endian<uint32_t>(left.data());
     if (size > (knows_client() ? request_bytes_max : login_bytes_max)) {
@@ -67,16 +66,16 @@ class Server::Connection {
       close();
       return false;
     }
-    if (left.size() < length_bytes + size) return false;
+    auto request = received_.take(length_bytes, size);
+    if (!request) return false;
     auto answer = std::make_shared<Answer>();
     answers_.push_back(answer);
     under_way_ += size;
-    tasks_.spawn(answer_request(Bytes(left.substr(length_bytes, size)), std::move(answer)));
-    taken_ += length_bytes + size;
+    tasks_.spawn(answer_request(std::move(*request), std::move(answer)));
     return true;
   }
 
-  Task<void> answer_request(Bytes request, std::shared_ptr<Answer> answer) {
+  Task<void> answer_request(Buffer request, std::shared_ptr<Answer> answer) {
     const Instant begun = server_.log_.context().executor.now();
     const auto key = request.size() < 2 ? int16_t{-1} : load_big_endian<int16_t>(request.data());
     auto body = co_await server_.broker_.serve(client_, request);
@@ -93,11 +92,11 @@ class Server::Connection {
 
   Task<void> write_answers() {
     while (!closed_) {
-      std::vector<Bytes> pieces;
+      Buffers pieces;
       while (!answers_.empty() && answers_.front()->ready) {
-        Bytes& bytes = answers_.front()->bytes;
-        server_.counters_.bytes_sent += bytes.size();
-        if (!bytes.empty()) pieces.push_back(std::move(bytes));
+        Buffers& bytes = answers_.front()->bytes;
+        server_.counters_.bytes_sent += size_of(bytes);
+        std::ranges::move(bytes, std::back_inserter(pieces));
         answers_.pop_front();
       }
       answered_.wake_all();
@@ -119,8 +118,7 @@ class Server::Connection {
   Server& server_;
   std::unique_ptr<Stream> stream_;
   Client client_;
-  Bytes received_;
-  size_t taken_ = 0;                             // of what was received
+  ReceiveBuffer received_;
   std::deque<std::shared_ptr<Answer>> answers_;  // in the order of the requests
   size_t under_way_ = 0;
   bool closed_ = false;

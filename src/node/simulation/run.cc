@@ -333,6 +333,8 @@ void Run::all() {
   // Not every service repairs damaged files, and versions of the first feature level have tables only.
   has_services_ = !damage && !member_plan.upgrades();
   const bool has_definitions = has_services_ && choose_definitions(simulation_.stream(91), shape.tuning);
+  // Batches of the log's workload have 70 to 150 bytes.
+  shape.tuning.referenced_bytes_min = simulation_.stream(92).between(1, 250);
   cluster_ = std::make_unique<SimulatedCluster>(simulation_, shape, journal_);
   load_ = std::make_unique<Load>(*cluster_, journal_, verdict_, plan);
   workloads_.push_back(std::make_unique<RegisterLoad>(*cluster_, verdict_, register_plan));

@@ -18,7 +18,7 @@ struct RealDiskTest : TestCore {
 TEST_F(RealDiskTest, WhatIsAppendedIsReadBackInOrder) {
   run([](Disk& on) -> Task<void> {
     auto file = std::move(*co_await open(on, "a", OpenMode::create));
-    std::vector<Bytes> pieces;
+    Buffers pieces;
     pieces.push_back("one");
     pieces.push_back("two");
     EXPECT_TRUE(co_await append(*file, std::move(pieces)));

@@ -10,9 +10,9 @@ namespace asterism {
 namespace {
 
 struct Operation {
-  enum class Kind : uint8_t { append, append_synced, reserve, read, sync, truncate };
+  enum class Kind : uint8_t { append, append_synced, reserve, write_back, read, sync, truncate };
   Kind kind;
-  std::vector<Bytes> pieces;
+  Buffers pieces;
   uint64_t offset = 0, size = 0;
   Result<Bytes> outcome = Bytes();  // set by the pool's thread, read in the loop afterwards
   Callback<Bytes> done;             // only for the loop; empty once the file was destroyed
@@ -48,9 +48,7 @@ struct FileState : std::enable_shared_from_this<FileState> {
     {
       std::lock_guard lock(mutex);
       if (queue.size() != 1 || queue[0]->kind != Operation::Kind::append_synced || error) return false;
-      uint64_t bytes = 0;
-      for (const Bytes& piece : queue[0]->pieces) bytes += piece.size();
-      if (!end.takes(queue[0]->offset, bytes)) return false;
+      if (!end.takes(queue[0]->offset, size_of(queue[0]->pieces))) return false;
       operation = queue[0];
     }
     const auto blocks = end.prepare(operation->pieces);
@@ -150,13 +148,14 @@ struct FileState : std::enable_shared_from_this<FileState> {
     if (operation.kind == Operation::Kind::reserve) {
       const uint64_t from = std::max(operation.offset, end.reserved()), to = operation.offset + operation.size;
       if (from < to && write_zeros_at(descriptor.get(), from, to - from, path)) end.reserve(to);
+    } else if (operation.kind == Operation::Kind::write_back) {
+      begin_write_back(descriptor.get());
     } else if (operation.kind == Operation::Kind::truncate) {
       end.reserve(0);
       appended = operation.size;
       TRY_STATUS(truncate_file(descriptor.get(), operation.size, path));
     } else {
-      appended = operation.offset;
-      for (const Bytes& piece : operation.pieces) appended += piece.size();
+      appended = operation.offset + size_of(operation.pieces);
       TRY_STATUS(write_all_at(descriptor.get(), operation.offset, operation.pieces, path));
     }
     return Bytes();
@@ -201,15 +200,16 @@ class RealFile final : public File {
     state_->started.clear();
   }
 
-  void append(std::vector<Bytes> pieces, Callback<void> done) override {
+  void append(Buffers pieces, Callback<void> done) override {
     append(Operation::Kind::append, std::move(pieces), std::move(done));
   }
-  void append_synced(std::vector<Bytes> pieces, Callback<void> done) override {
+  void append_synced(Buffers pieces, Callback<void> done) override {
     append(Operation::Kind::append_synced, std::move(pieces), std::move(done));
   }
   void reserve(uint64_t bytes) override {
     start({.kind = Operation::Kind::reserve, .pieces = {}, .offset = size_, .size = bytes, .done = nullptr});
   }
+  void write_back() override { start({.kind = Operation::Kind::write_back, .pieces = {}, .done = nullptr}); }
   void read_at(uint64_t offset, uint64_t size, Callback<Bytes> done) override {
     const uint64_t most = offset >= size_ ? 0 : std::min(size, size_ - offset);
     start({.kind = Operation::Kind::read, .pieces = {}, .offset = offset, .size = most, .done = std::move(done)});
@@ -225,9 +225,9 @@ class RealFile final : public File {
   uint64_t size() const override { return size_; }
 
  private:
-  void append(Operation::Kind kind, std::vector<Bytes> pieces, Callback<void> done) {
+  void append(Operation::Kind kind, Buffers pieces, Callback<void> done) {
     const uint64_t offset = size_;
-    for (const Bytes& piece : pieces) size_ += piece.size();
+    size_ += size_of(pieces);
     start({.kind = kind, .pieces = std::move(pieces), .offset = offset, .done = without_bytes(std::move(done))});
   }
   static Callback<Bytes> without_bytes(Callback<void> done) {

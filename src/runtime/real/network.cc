@@ -60,6 +60,7 @@ struct StreamState : std::enable_shared_from_this<StreamState> {
 
   /// False where nothing is there yet. Reads into the core's buffer, so that idle streams own none.
   bool try_read() {
+    if (!filling.empty()) return try_fill();
     error_code error;
     const size_t room = std::min(max_bytes, RealCore::Impl::scratch_bytes);
     const size_t got = socket.read_some(boost::asio::buffer(core.scratch.get(), room), error);
@@ -77,15 +78,31 @@ struct StreamState : std::enable_shared_from_this<StreamState> {
     return true;
   }
 
+  bool try_fill() {
+    error_code error;
+    filled += socket.read_some(boost::asio::buffer(filling.data() + filled, filling.size() - filled), error);
+    more_is_likely = filled == filling.size();
+    const bool failed = error && error != boost::asio::error::would_block && error != boost::asio::error::interrupted;
+    if (!failed && !more_is_likely) return false;
+    if (error == boost::asio::error::eof)
+      outcome = fail(ErrorCode::closed, "the peer closed the connection");
+    else if (error)
+      outcome = socket_failure(error, "read");
+    else
+      outcome = std::move(filling);
+    return true;
+  }
+
   void finish_read() {
+    filling.clear();
     if (auto done = std::exchange(read_done, nullptr)) done(std::exchange(outcome, Bytes()));
   }
 
-  void start_write(std::vector<Bytes> pieces) {
+  void start_write(Buffers pieces) {
     written = std::move(pieces);
     std::vector<boost::asio::const_buffer> buffers;
     buffers.reserve(written.size());
-    for (const Bytes& piece : written) buffers.push_back(boost::asio::buffer(piece));
+    for (const Buffer& piece : written) buffers.push_back(boost::asio::buffer(piece.view()));
     // As much in one system call as the socket takes.
     auto all = [](const error_code& error, size_t) { return error ? size_t{0} : SIZE_MAX; };
     boost::asio::async_write(socket, buffers, all, [self = shared_from_this()](const error_code& error, size_t) {
@@ -123,8 +140,10 @@ struct StreamState : std::enable_shared_from_this<StreamState> {
   size_t max_bytes = 0;
   Callback<Bytes> read_done;
   Result<Bytes> outcome;
+  Bytes filling;  // empty unless a fill() is under way
+  size_t filled = 0;
   Callback<void> write_done;
-  std::vector<Bytes> written;
+  Buffers written;
 };
 
 class RealStream final : public Stream {
@@ -142,7 +161,14 @@ class RealStream final : public Stream {
     state_->max_bytes = max_bytes;
     state_->start_read();
   }
-  void write(std::vector<Bytes> pieces, Callback<void> done) override {
+  void fill(Bytes bytes, size_t filled, Callback<Bytes> done) override {
+    ASSERT(!state_->read_done && filled < bytes.size());
+    state_->read_done = std::move(done);
+    state_->filling = std::move(bytes);
+    state_->filled = filled;
+    state_->start_read();
+  }
+  void write(Buffers pieces, Callback<void> done) override {
     ASSERT(!state_->write_done);
     state_->write_done = std::move(done);
     state_->start_write(std::move(pieces));

@@ -40,7 +40,7 @@ TEST_F(RealNetworkTest, PiecesArriveInOrderAndEndIsAnEmptyRead) {
   auto [near, far] = pair();
   EXPECT_EQ(near->remote_address(), far->local_address());
   run([](Stream& from, Stream& to) -> Task<void> {
-    std::vector<Bytes> pieces;
+    Buffers pieces;
     pieces.push_back("one ");
     pieces.push_back("");
     pieces.push_back("two");
@@ -52,6 +52,26 @@ TEST_F(RealNetworkTest, PiecesArriveInOrderAndEndIsAnEmptyRead) {
     auto end = co_await read(to, 100);
     EXPECT_TRUE(end && end->empty());
   }(*near, *far));
+}
+
+TEST_F(RealNetworkTest, ALargeBodyIsFilledExactlyAndAShortOneIsAnError) {
+  auto [near, far] = pair();
+  static constexpr size_t size = 2 << 20;
+  Bytes sent(2 * size - 1, 'x');
+  for (size_t i = 0; i < sent.size(); i += 4093) sent[i] = static_cast<char>(i);
+  group.spawn([](Stream& from, Bytes bytes) -> Task<void> {
+    EXPECT_TRUE(co_await write(from, std::move(bytes)));
+    from.close();
+  }(*near, sent));
+  run([](Stream& to, const Bytes& expected) -> Task<void> {
+    ReceiveBuffer in;
+    std::optional<Bytes> body;
+    while (!(body = in.take(0, size))) EXPECT_TRUE(co_await receive(to, in, 4096));
+    EXPECT_TRUE(*body == expected.substr(0, size));
+    EXPECT_EQ(in.received(), size);
+    EXPECT_FALSE(in.take(0, size));
+    EXPECT_EQ((co_await receive(to, in, 4096)).error().code, ErrorCode::closed);
+  }(*far, sent));
 }
 
 TEST_F(RealNetworkTest, MegabytesPassWhole) {

@@ -44,12 +44,11 @@ bool ReservedEnd::takes(uint64_t offset, uint64_t bytes) const {
   return ready_ && offset == end_ && bytes <= most_bytes && blocks_for(offset + bytes) <= reserved_;
 }
 
-ReservedEnd::Blocks ReservedEnd::prepare(const std::vector<Bytes>& pieces) {
-  uint64_t size = end_ - block_of(end_), total = size;
-  for (const Bytes& piece : pieces) total += piece.size();
-  make_room(blocks_for(total));
-  for (const Bytes& piece : pieces) {
-    piece.copy(blocks_.get() + size, piece.size());
+ReservedEnd::Blocks ReservedEnd::prepare(const Buffers& pieces) {
+  uint64_t size = end_ - block_of(end_);
+  make_room(blocks_for(size + size_of(pieces)));
+  for (const Buffer& piece : pieces) {
+    piece.view().copy(blocks_.get() + size, piece.size());
     size += piece.size();
   }
   std::memset(blocks_.get() + size, 0, blocks_for(size) - size);

@@ -38,7 +38,7 @@ class ReservedEnd {
     BytesView bytes;
     uint64_t offset = 0;
   };
-  Blocks prepare(const std::vector<Bytes>& pieces);
+  Blocks prepare(const Buffers& pieces);
   /// Records that the bytes from prepare() are written.
   void advance();
   int descriptor() const { return direct_.get(); }

@@ -80,20 +80,20 @@ static Status write_vectors(std::vector<iovec> vectors, const std::string& path,
   return {};
 }
 
-static std::vector<iovec> vectors_of(const std::vector<Bytes>& pieces) {
+static std::vector<iovec> vectors_of(const Buffers& pieces) {
   std::vector<iovec> vectors;
   vectors.reserve(pieces.size());
-  for (const Bytes& piece : pieces)
+  for (const Buffer& piece : pieces)
     if (!piece.empty()) vectors.push_back({const_cast<char*>(piece.data()), piece.size()});
   return vectors;
 }
 
-Status write_all(int descriptor, const std::vector<Bytes>& pieces, const std::string& path) {
+Status write_all(int descriptor, const Buffers& pieces, const std::string& path) {
   return write_vectors(vectors_of(pieces), path,
                        [&](const iovec* vectors, int count, uint64_t) { return ::writev(descriptor, vectors, count); });
 }
 
-Status write_all_at(int descriptor, uint64_t offset, const std::vector<Bytes>& pieces, const std::string& path) {
+Status write_all_at(int descriptor, uint64_t offset, const Buffers& pieces, const std::string& path) {
   return write_vectors(vectors_of(pieces), path, [&](const iovec* vectors, int count, uint64_t done) {
     return ::pwritev(descriptor, vectors, count, static_cast<off_t>(offset + done));
   });
@@ -128,10 +128,12 @@ Status write_direct(int descriptor, BytesView blocks, uint64_t offset, const std
                        });
 }
 
+void begin_write_back(int descriptor) { (void)::sync_file_range(descriptor, 0, 0, SYNC_FILE_RANGE_WRITE); }
+
 void forget_cached(int descriptor) { (void)::posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED); }
 
 Result<Bytes> read_file_at(int descriptor, uint64_t offset, uint64_t size, const std::string& path) {
-  Bytes bytes(size, '\0');
+  Bytes bytes = pooled_bytes(size);
   size_t filled = 0;
   while (filled < size) {
     const ssize_t got = retry(

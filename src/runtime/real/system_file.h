@@ -33,9 +33,9 @@ class Descriptor {
 /// `path` in these is only for messages, where a descriptor is given too.
 Result<Descriptor> open_file(const std::string& path, OpenMode mode);
 Result<uint64_t> size_of_file(int descriptor, const std::string& path);
-Status write_all(int descriptor, const std::vector<Bytes>& pieces, const std::string& path);
+Status write_all(int descriptor, const Buffers& pieces, const std::string& path);
 /// The same from a place in the file on. The descriptor must not be in the mode of appending.
-Status write_all_at(int descriptor, uint64_t offset, const std::vector<Bytes>& pieces, const std::string& path);
+Status write_all_at(int descriptor, uint64_t offset, const Buffers& pieces, const std::string& path);
 Status write_zeros_at(int descriptor, uint64_t offset, uint64_t size, const std::string& path);
 /// Ends the mode of appending, in which the system ignores places.
 Status write_where_told(int descriptor, const std::string& path);
@@ -43,6 +43,8 @@ Status write_where_told(int descriptor, const std::string& path);
 Result<Descriptor> open_direct(int descriptor, const std::string& path);
 /// Writes whole blocks from aligned memory and makes them durable.
 Status write_direct(int descriptor, BytesView blocks, uint64_t offset, const std::string& path);
+/// Has the disk begin to write the file's dirty pages. Errors are left to the next sync.
+void begin_write_back(int descriptor);
 /// Drops the file's clean pages from the page cache.
 void forget_cached(int descriptor);
 /// Fewer bytes only at the end of the file.

@@ -53,19 +53,11 @@ void TlsStream::read(size_t max_bytes, Callback<Bytes> done) {
   again();
 }
 
-void TlsStream::write(std::vector<Bytes> pieces, Callback<void> done) {
+void TlsStream::write(Buffers pieces, Callback<void> done) {
   ASSERT(!write_done_);
   write_done_ = std::move(done);
-  size_t total = 0;
-  for (const Bytes& piece : pieces) total += piece.size();
   // Each piece is a record at least, and a record costs more than copying a small piece.
-  if (pieces.size() > 1 && total <= joined_max) {
-    Bytes joined;
-    joined.reserve(total);
-    for (const Bytes& piece : pieces) joined += piece;
-    pieces.clear();
-    pieces.push_back(std::move(joined));
-  }
+  if (pieces.size() > 1 && size_of(pieces) <= joined_max) pieces = pieces_of(joined(pieces));
   pieces_ = std::move(pieces);
   piece_ = offset_ = 0;
   again();
@@ -182,16 +174,14 @@ void TlsStream::flush() {
   sending_.erase(0, *taken);
   if (sending_.empty()) return;
   flushing_ = true;
-  std::vector<Bytes> pieces;
-  pieces.push_back(std::exchange(sending_, {}));
-  inner_->write(std::move(pieces), [this](Status status) {
+  inner_->write(pieces_of(std::exchange(sending_, {})), [this](Status status) {
     flushing_ = false;
     if (!status && !failure_) failure_ = status.error();
     step();
   });
 }
 
-void TlsStream::fill() {
+void TlsStream::read_inner() {
   if (filling_ || ended_) return;
   filling_ = true;
   inner_->read(fill_bytes, [this](Result<Bytes> bytes) {
@@ -219,7 +209,7 @@ void TlsStream::step() {
     if (made != 1) failure_ = error_of(made);
     if (made != 1 && !failure_ && ended_) failure_ = Error{ErrorCode::closed, "TLS: the other end closed"};
     if (made == 1 || failure_) return complete(failure_ ? Status(fail(*failure_)) : Status());
-    return fill();
+    return read_inner();
   }
   const bool writes = write_done_ != nullptr;
   if (writes && !encrypt()) {
@@ -243,11 +233,11 @@ void TlsStream::step() {
     }
     // The handshake that this made may let a write go on.
     if (write_done_ && !flushing_ && SSL_is_init_finished(ssl_.get())) again();
-    return fill();
+    return read_inner();
   }
   if (write_done_ && !flushing_) {
     if (SSL_is_init_finished(ssl_.get())) return again();
-    return ended_ ? complete(fail(ErrorCode::closed, "TLS: the other end closed")) : fill();
+    return ended_ ? complete(fail(ErrorCode::closed, "TLS: the other end closed")) : read_inner();
   }
 }
 

@@ -27,7 +27,7 @@ class TlsStream final : public Stream {
   void handshake(Callback<void> done);
 
   void read(size_t max_bytes, Callback<Bytes> done) override;
-  void write(std::vector<Bytes> pieces, Callback<void> done) override;
+  void write(Buffers pieces, Callback<void> done) override;
   Result<size_t> try_write(BytesView bytes) override;
   void close() override;
   Address local_address() const override { return inner_->local_address(); }
@@ -43,7 +43,7 @@ class TlsStream final : public Stream {
   std::optional<Error> error_of(int returned);
   void take_output();
   void flush();
-  void fill();
+  void read_inner();
 
   std::unique_ptr<Stream> inner_;
   SslPtr ssl_;
@@ -60,7 +60,7 @@ class TlsStream final : public Stream {
   Callback<Bytes> read_done_;
   size_t read_max_ = 0;
   Callback<void> write_done_;
-  std::vector<Bytes> pieces_;
+  Buffers pieces_;
   size_t piece_ = 0, offset_ = 0;
 
   struct Step final : Ready {

@@ -9,7 +9,7 @@ class SimStream final : public Stream {
   SimStream(std::shared_ptr<Connection> connection, int side) : connection_(std::move(connection)), side_(side) {}
   ~SimStream() override { connection_->detach(side_); }
   void read(size_t max_bytes, Callback<Bytes> done) override { connection_->read(side_, max_bytes, std::move(done)); }
-  void write(std::vector<Bytes> pieces, Callback<void> done) override {
+  void write(Buffers pieces, Callback<void> done) override {
     connection_->write(side_, std::move(pieces), std::move(done));
   }
   Result<size_t> try_write(BytesView bytes) override { return connection_->try_write(side_, bytes); }
@@ -56,12 +56,12 @@ void Connection::read(int side, size_t max_bytes, Callback<Bytes> done) {
   if (!end.received.empty() || end.ended || end.failed || end.closed) poke(side);
 }
 
-void Connection::write(int side, std::vector<Bytes> pieces, Callback<void> done) {
+void Connection::write(int side, Buffers pieces, Callback<void> done) {
   Side& end = sides_[side];
   ASSERT(!end.write_done);
   end.write_done = std::move(done);
   if (!end.failed && !end.closed)
-    for (Bytes& piece : pieces)
+    for (Buffer& piece : pieces)
       if (!piece.empty()) end.unsent.push_back(std::move(piece));
   if (end.unsent.empty())
     poke(side);
@@ -100,16 +100,12 @@ size_t Connection::segment_size(int side, size_t size) {
 void Connection::pump(int side) {
   Side& end = sides_[side];
   while (!end.unsent.empty()) {
-    Bytes& piece = end.unsent.front();
+    Buffer& piece = end.unsent.front();
     const size_t size = segment_size(side, piece.size());
     if (size == 0) break;
-    if (size == piece.size()) {
-      send(1 - side, Segment::Kind::data, std::move(piece));
-      end.unsent.pop_front();
-    } else {
-      send(1 - side, Segment::Kind::data, piece.substr(0, size));
-      piece.erase(0, size);
-    }
+    send(1 - side, Segment::Kind::data, Bytes(piece.view().substr(0, size)));
+    piece = piece.slice(size);
+    if (piece.empty()) end.unsent.pop_front();
   }
   if (end.unsent.empty() && end.write_done) poke(side);
 }

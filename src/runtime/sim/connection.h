@@ -37,7 +37,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Called by streams.
   std::unique_ptr<Stream> attach(int side);
   void read(int side, size_t max_bytes, Callback<Bytes> done);
-  void write(int side, std::vector<Bytes> pieces, Callback<void> done);
+  void write(int side, Buffers pieces, Callback<void> done);
   Result<size_t> try_write(int side, BytesView bytes);
   void close(int side);
   void detach(int side);
@@ -78,7 +78,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     Callback<Bytes> read_done;
     size_t read_max = 0;
     Callback<void> write_done;
-    std::deque<Bytes> unsent;
+    std::deque<Buffer> unsent;
     std::deque<Segment> in_flight;  // towards this end
     std::deque<Bytes> received;
     size_t buffered = 0;  // bytes in flight and received

@@ -242,7 +242,7 @@ TEST_F(DiskTest, PortErrorsAndListing) {
     EXPECT_TRUE(co_await make_directory(disk, "a/b"));
     auto file = (co_await open(disk, "a/b/f", OpenMode::create)).value();
     EXPECT_EQ((co_await open(disk, "a/b/f", OpenMode::create)).error().code, ErrorCode::already_exists);
-    std::vector<Bytes> pieces{"ab", "cd"};
+    Buffers pieces{"ab", "cd"};
     EXPECT_TRUE(co_await append(*file, std::move(pieces)));
     EXPECT_EQ(file->size(), 4u);
     EXPECT_EQ((co_await read_at(*file, 1, 2)).value(), "bc");

@@ -32,19 +32,16 @@ class SimFile final : public File {
   }
   ~SimFile() override { queue_->open = false; }
 
-  void append(std::vector<Bytes> pieces, Callback<void> done) override {
+  void append(Buffers pieces, Callback<void> done) override {
     ASSERT(writable_);
-    size_t total = 0;
-    for (const Bytes& piece : pieces) total += piece.size();
+    const size_t total = size_of(pieces);
     size_ += total;
     disk_.submit<void>(
         queue_, SimDisk::Cost::append, total,
         [&store = disk_.store_, inode = inode_, queue = queue_, pieces = std::move(pieces)]() -> Status {
           if (queue->sync_failed) return after_failed_sync();
           if (pieces.size() == 1) return store.append(*inode, pieces[0]);
-          Bytes all;
-          for (const Bytes& piece : pieces) all += piece;
-          return store.append(*inode, all);
+          return store.append(*inode, joined(pieces));
         },
         std::move(done));
   }
@@ -75,7 +72,7 @@ class SimFile final : public File {
         },
         std::move(done));
   }
-  void append_synced(std::vector<Bytes> pieces, Callback<void> done) override {
+  void append_synced(Buffers pieces, Callback<void> done) override {
     auto appended = std::make_shared<Status>();
     append(std::move(pieces), [appended](Status status) { *appended = std::move(status); });
     sync([appended, done = std::move(done)](Status synced) mutable {

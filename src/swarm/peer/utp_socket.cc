@@ -23,8 +23,8 @@ class UtpSocket::UtpStream final : public Stream, Ready {
     reading_ = std::move(done);
     flush();
   }
-  void write(std::vector<Bytes> pieces, Callback<void> done) override {
-    for (const Bytes& piece : pieces) unwritten_ += piece;
+  void write(Buffers pieces, Callback<void> done) override {
+    for (const Buffer& piece : pieces) unwritten_ += piece.view();
     writing_ = std::move(done);
     flush();
   }
@@ -114,16 +114,12 @@ Task<Result<std::unique_ptr<Stream>>> UtpSocket::connect(Address address) {
 }
 
 Task<void> UtpSocket::receive_all() {
-  while (true) {
-    const auto datagram = co_await receive(*socket_);
-    if (!datagram) {
-      co_await sleep_for(100ms);
-      continue;
-    }
-    const auto packet = UtpPacket::decode(datagram->bytes);
+  for (DatagramReader reader(*socket_);;) {
+    const Datagram datagram = co_await reader.next();
+    const auto packet = UtpPacket::decode(datagram.bytes);
     if (!packet) continue;
     const bool is_syn = packet->type == UtpPacket::Type::syn;
-    const Key key{datagram->from, static_cast<uint16_t>(packet->connection + is_syn)};
+    const Key key{datagram.from, static_cast<uint16_t>(packet->connection + is_syn)};
     if (const auto known = streams_.find(key); known != streams_.end()) {
       known->second->take(*packet);
     } else if (is_syn && streams_.size() < streams_max) {
