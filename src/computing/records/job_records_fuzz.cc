@@ -33,6 +33,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   BytesView lines = text;
   Collector collector(std::make_shared<Spec>(*spec), {.partitions = 3, .buffer_bytes = 1 << 16});
   if (!collector.take(lines, 0)) return 0;
-  for (RunPiece& piece : collector.sorted().drain_frames(SIZE_MAX)) reduce_frames(*spec, std::move(piece.frames));
+  for (RunPiece& piece : collector.sorted().drain_frames(SIZE_MAX)) reduce_frames(*spec, Bytes(piece.frames));
   return 0;
 }

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <span>
 
+#include "base/buffer.h"
 #include "base/utf8.h"
 
 namespace asterism::computing {
@@ -119,7 +120,7 @@ Result<Bytes> LineCutter::cut(Bytes bytes, bool last) {
   const size_t whole = last ? bytes.size() : bytes.rfind('\n') + 1;
   Bytes lines = std::exchange(rest_, bytes.substr(whole));
   bytes.resize(whole);
-  lines = lines.empty() ? std::move(bytes) : std::move(lines) + bytes;
+  lines = lines.empty() ? std::move(bytes) : joined(Buffers{std::move(lines), std::move(bytes)});
   if (!lines.empty() && !lines.ends_with('\n')) lines += '\n';
   return lines;
 }

@@ -49,7 +49,7 @@ Result<Bytes> run_in_memory(std::string_view options, BytesView lines) {
   while (!lines.empty()) {
     TRY_STATUS(collector.take(lines, 0));
     runs.emplace_back();
-    while (!collector.sorted().empty()) runs.back().push_back(collector.sorted().drain_frames(100).at(0).frames);
+    while (!collector.sorted().empty()) runs.back().emplace_back(collector.sorted().drain_frames(100).at(0).frames);
   }
   Merger merger(runs.size());
   const auto reducer = make_reducer(*spec);

@@ -59,6 +59,11 @@ void FrameWriter::add_encoded(BytesView bytes) {
   out_ += bytes;
 }
 
+size_t FrameWriter::end_run() {
+  if (frame_at_ != Bytes::npos) end_frame();
+  return std::exchange(largest_, 0);
+}
+
 Bytes FrameWriter::take() {
   if (frame_at_ != Bytes::npos) end_frame();
   return std::exchange(out_, {});
@@ -120,10 +125,12 @@ void SortBuffer::drain(const std::function<bool(uint32_t, BytesView, const Recor
 std::vector<RunPiece> SortBuffer::drain_frames(size_t bytes) {
   std::vector<RunPiece> pieces;
   FrameWriter writer;
+  writer.reserve(std::min(bytes, arena_.size()));
+  std::vector<size_t> bounds{0};
   const auto end_piece = [&] {
     if (pieces.empty()) return;
-    pieces.back().frames = writer.take();
-    pieces.back().largest_frame = std::exchange(writer, {}).largest();
+    pieces.back().largest_frame = writer.end_run();
+    bounds.push_back(writer.size());
   };
   size_t taken = 0;
   drain([&](uint32_t partition, BytesView encoded, const Record&) {
@@ -135,6 +142,8 @@ std::vector<RunPiece> SortBuffer::drain_frames(size_t bytes) {
     return (taken += encoded.size()) < bytes;
   });
   end_piece();
+  const Buffer frames = writer.take();
+  for (size_t i = 0; i < pieces.size(); ++i) pieces[i].frames = frames.slice(bounds[i], bounds[i + 1] - bounds[i]);
   return pieces;
 }
 
@@ -151,7 +160,7 @@ Merger::Merger(size_t runs) : cursors_(runs) {
   for (size_t run = 0; run < runs; ++run) waiting_.push_back(run);
 }
 
-void Merger::feed(size_t run, Bytes frames, bool last) {
+void Merger::feed(size_t run, Buffer frames, bool last) {
   cursors_[run].next = std::move(frames);
   cursors_[run].last = last;
 }
@@ -163,7 +172,7 @@ Merger::Advance Merger::advance(Cursor& cursor) {
       cursor.at = cursor.frame_end = 0;
       if (cursor.current.empty()) return cursor.last ? Advance::ended : Advance::starved;
     }
-    const auto size = load_little_endian<uint32_t>(&cursor.current[cursor.at]);
+    const auto size = load_little_endian<uint32_t>(cursor.current.data() + cursor.at);
     cursor.at += frame_header_bytes;
     cursor.frame_end = cursor.at + size;
   }

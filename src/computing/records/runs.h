@@ -7,7 +7,7 @@
 #include <functional>
 #include <vector>
 
-#include "base/bytes.h"
+#include "base/buffer.h"
 #include "base/result.h"
 
 namespace asterism::computing {
@@ -21,12 +21,16 @@ struct Record {
 /// Appends records to a buffer of frames.
 class FrameWriter {
  public:
+  /// For about so many bytes, before the first record.
+  void reserve(size_t bytes) { out_ = pooled_room(bytes + bytes / 16); }
   void add(const Record& record);
   /// `bytes` is one encoded record, or any payload.
   void add_encoded(BytesView bytes);
   size_t size() const { return out_.size(); }
   /// The size of the largest frame so far.
   size_t largest() const { return largest_; }
+  /// The next record begins a frame. Returns largest(), which begins anew.
+  size_t end_run();
   /// Whole frames.
   Bytes take();
 
@@ -43,7 +47,7 @@ Result<size_t> check_frames(BytesView bytes);
 /// A part of one partition's run.
 struct RunPiece {
   uint32_t partition = 0;
-  Bytes frames;
+  Buffer frames;
   size_t largest_frame = 0;
 };
 
@@ -82,7 +86,7 @@ class Merger {
   /// Whether the run has room for more frames.
   bool wants(size_t run) const { return cursors_[run].next.empty() && !cursors_[run].last; }
   /// The frames have passed check_frames().
-  void feed(size_t run, Bytes frames, bool last);
+  void feed(size_t run, Buffer frames, bool last);
   /// Passes records on until `take` returns false, all have ended, or a run that wants() frames has none.
   /// Errors: corrupt.
   Status merge(const std::function<bool(const Record&)>& take);
@@ -92,7 +96,7 @@ class Merger {
 
  private:
   struct Cursor {
-    Bytes current, next;
+    Buffer current, next;
     size_t at = 0, frame_end = 0;
     bool last = false;
     Record record;

@@ -187,8 +187,8 @@ Task<Status> AttemptRun::take_map_output(Bytes lines) {
 }
 
 Task<Status> AttemptRun::collect(CollectorPtr collector, Bytes lines) {
-  const auto text = std::make_shared<const Bytes>(std::move(lines));
-  for (BytesView rest = *text; !rest.empty();) {
+  const Buffer text = std::move(lines);
+  for (BytesView rest = text; !rest.empty();) {
     auto work = [collector, text, rest, input = piece_->input()]() mutable -> Result<BytesView> {
       TRY_STATUS(collector->take(rest, input));
       return rest;

@@ -19,8 +19,7 @@ struct MergedRuns::State {
   uint64_t records = 0;
 
   Result<Bytes> step() {
-    Bytes lines;
-    lines.reserve(reducer ? step_bytes + step_bytes / 8 : 0);
+    Bytes lines = pooled_room(reducer ? step_bytes + step_bytes / 16 : 0);
     Status added;
     TRY_STATUS(merger.merge([&](const Record& record) {
       ++records;

@@ -8,7 +8,7 @@ namespace asterism::computing {
 static constexpr Duration transfer_limit = 30s;
 
 /// A node that is frozen or cut off is given up when the failure detector says so, long before the call's deadline.
-static Task<Result<Bytes>> call_holder(ServiceContext& context, NodeId node, RpcMethod method, Bytes payload) {
+static Task<Result<Bytes>> call_holder(ServiceContext& context, NodeId node, RpcMethod method, Buffers payload) {
   const auto unreachable = [&] {
     return fail(ErrorCode::unavailable, "{} is down", context.member.cluster.name_of(node));
   };
@@ -16,8 +16,8 @@ static Task<Result<Bytes>> call_holder(ServiceContext& context, NodeId node, Rpc
   OneShot<Bytes> outcome;
   auto sender = outcome.sender();
   const auto call = [&]() -> Task<void> {
-    sender.send(co_await context.member.rpc.call(node, method, std::move(payload),
-                                                 context.executor.now() + transfer_limit, RpcPriority::bulk));
+    sender.send(co_await context.member.rpc.call_shared(node, method, std::move(payload),
+                                                        context.executor.now() + transfer_limit, RpcPriority::bulk));
   };
   const auto watch = [&]() -> Task<void> {
     while (context.member.liveness.up(node)) co_await sleep_for(500ms);
@@ -35,12 +35,12 @@ ShuffleWriter::ShuffleWriter(ServiceContext& context, uint64_t job, uint64_t att
   for (const NodeId node : holders) holders_.push_back({node});
 }
 
-void ShuffleWriter::queue(Holder& holder, BytesView bytes) {
-  if (holder.pending.empty()) {
-    ByteWriter out(holder.pending);
+void ShuffleWriter::queue(Holder& holder, const Buffer& bytes) {
+  if (holder.pending.size() == 0) {
+    ByteWriter out(holder.pending.tail());
     for (const uint64_t number : {job_, attempt_, holder.bytes}) out.varint(number);
   }
-  holder.pending += bytes;
+  holder.pending.add(bytes);
   holder.bytes += bytes.size();
 }
 
@@ -64,7 +64,7 @@ Task<Status> ShuffleWriter::push(std::vector<RunPiece> pieces) {
 }
 
 Task<void> ShuffleWriter::send(Holder& holder) {
-  Bytes payload = std::exchange(holder.pending, {});
+  Buffers payload = holder.pending.take();
   if (holder.failure) co_return;
   const auto sent = co_await call_holder(context_, holder.node, method::push, std::move(payload));
   if (!sent) holder.failure = sent.error();
@@ -73,7 +73,7 @@ Task<void> ShuffleWriter::send(Holder& holder) {
 Task<Status> ShuffleWriter::flush() {
   TaskGroup sending(context_.executor);
   for (Holder& holder : holders_)
-    if (!holder.pending.empty()) sending.spawn(send(holder));
+    if (holder.pending.size() > 0) sending.spawn(send(holder));
   co_await sending.join();
   for (size_t i = 0; i < std::min<size_t>(partitions_, holders_.size()); ++i)
     if (holders_[i].failure && holders_[(i + 1) % holders_.size()].failure)
@@ -145,7 +145,7 @@ Task<Result<Bytes>> ShuffleReader::read(const Run& run, uint64_t offset, uint64_
     if (lost_.contains({run.task, node})) continue;
     Bytes request;
     for (const uint64_t number : {report_.job(), run.attempt, start + offset, size}) ByteWriter(request).varint(number);
-    auto bytes = co_await call_holder(context_, node, method::fetch, std::move(request));
+    auto bytes = co_await call_holder(context_, node, method::fetch, pieces_of(std::move(request)));
     const size_t whole = bytes && bytes->size() == size ? check_frames(*bytes).value_or(0) : 0;
     if (whole > 0) {
       bytes->resize(whole);

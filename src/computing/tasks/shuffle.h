@@ -45,10 +45,10 @@ class ShuffleWriter {
   struct Holder {
     NodeId node;
     uint64_t bytes = 0;  // including those that are pending
-    Bytes pending{};
+    BufferWriter pending{};
     std::optional<Error> failure{};
   };
-  void queue(Holder& holder, BytesView bytes);
+  void queue(Holder& holder, const Buffer& bytes);
   Task<Status> flush();
   Task<void> send(Holder& holder);
 

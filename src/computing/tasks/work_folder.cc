@@ -28,7 +28,7 @@ std::string WorkFolder::path_of(uint64_t job, uint64_t attempt) {
   return fmt::format("{}/{}-{:016x}", folder, job, attempt);
 }
 
-Task<Status> WorkFolder::append_to(std::string path, uint64_t offset, Bytes bytes) {
+Task<Status> WorkFolder::append_to(std::string path, uint64_t offset, Buffer bytes) {
   Disk& disk = context_.disk;
   CO_TRY(const uint64_t free, co_await free_space(disk));
   if (free < std::min(spared_bytes, spared_factor * bytes.size()))
@@ -42,11 +42,11 @@ Task<Status> WorkFolder::append_to(std::string path, uint64_t offset, Bytes byte
 }
 
 Task<Result<Bytes>> WorkFolder::serve_push(RpcRequest request) {
-  ByteReader in(request.payload);
+  const Buffer payload = std::move(request.payload);
+  ByteReader in(payload);
   const uint64_t job = in.varint(), attempt = in.varint(), offset = in.varint();
   if (in.failed()) co_return fail(ErrorCode::invalid_argument, "malformed map output");
-  request.payload.erase(0, request.payload.size() - in.remaining());
-  CO_TRY_STATUS(co_await append_to(path_of(job, attempt), offset, std::move(request.payload)));
+  CO_TRY_STATUS(co_await append_to(path_of(job, attempt), offset, payload.slice(in.rest())));
   reading_.erase(path_of(job, attempt));
   co_return Bytes();
 }

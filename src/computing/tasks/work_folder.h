@@ -17,7 +17,7 @@ class WorkFolder {
 
   static std::string path_of(uint64_t job, uint64_t attempt);
   /// Appends to a file of `offset` bytes; 0 makes it. Errors: no_space, io, not_found, corrupt (another size).
-  Task<Status> append_to(std::string path, uint64_t offset, Bytes bytes);
+  Task<Status> append_to(std::string path, uint64_t offset, Buffer bytes);
   /// The jobs that have files here. Errors: io.
   Task<Result<std::set<uint64_t>>> jobs();
   Task<Status> remove_jobs(std::set<uint64_t> ended);
