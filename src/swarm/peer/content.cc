@@ -92,7 +92,8 @@ Task<Status> Content::write(uint32_t piece, BytesView bytes) {
       if (there.bytes != part) co_return differs(span.file);
       continue;
     }
-    CO_TRY(const uint64_t identity, co_await store_.write(part_name(span.file), span.in_file, Bytes(part)));
+    CO_TRY(const uint64_t identity,
+           co_await store_.write(part_name(span.file), span.in_file, std::move(pooled_room(part.size()).append(part))));
     if (state.identity.value_or(identity) != identity)
       co_return fail(ErrorCode::corrupt, "{} was removed during the fetch: get the torrent again",
                      part_name(span.file));

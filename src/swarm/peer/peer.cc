@@ -95,7 +95,7 @@ Task<void> Peer::upload_all() {
     }
     const size_t batch = torrent_.limits_uploads() ? 1 : upload_batch_bytes;
     uint64_t bytes = 0;
-    out_.reserve(batch + 2 * block_bytes);
+    if (out_.empty()) out_ = pooled_room(batch + 2 * block_bytes);
     for (; !queued_.empty() && queued_.front().piece == piece && bytes < batch; queued_.pop_front()) {
       const Block block = queued_.front();
       send({MessageId::piece, block, BytesView(*loaded->bytes).substr(block.offset, block.bytes)});
