@@ -37,6 +37,7 @@ add_test(NAME extra.beside_hadoop CONFIGURATIONS extra
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.beside_hadoop PROPERTIES TIMEOUT 900 LABELS extra SKIP_REGULAR_EXPRESSION "[0-9] skipped")
 python_test(swarms.torrents 180 swarms cluster tests/swarms/test_torrents.py)
+python_test(swarms.members 400 swarms cluster tests/swarms/test_torrent_members.py)
 python_test(swarms.clients 400 swarms cluster tests/swarms/test_torrent_clients.py)
 python_test(ledger.bitcoin 90 ledger cluster tests/ledger/test_bitcoin.py
             tests/ledger/test_bitcoin_zmq.py tests/ledger/test_mining.py)
@@ -101,6 +102,11 @@ add_test(NAME long.large_sort CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_large_sort.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.large_sort PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
+add_test(NAME long.ten_times CONFIGURATIONS long
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_ten_times.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(long.ten_times PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.million_files CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_million_files.py

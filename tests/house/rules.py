@@ -318,6 +318,7 @@ SERVICE_NAMES = {
     "files": (r"src/(filesystem|cli/fs|cli/mount)/|console/src/files\.",
               r"filesystem/|hdfs|trash|describe_files|files_commands|cli/fs/|FilesPage"),
     "jobs": (r"src/(computing|cli/job)/|console/src/jobs\.", r"computing|job_commands|cli/job/|JobsPage"),
+    "swarms": (r"src/(swarm|cli/torrent)/|console/src/swarms\.", r"swarm/|describe_swarms|torrent_commands|cli/torrent/|SwarmsPage"),
     "ledgers": (r"src/(ledger|cli/ledger)/|console/src/(bitcoin|ethereum|chain\w+)\.", r"ledger|ethereum|bitcoin|ChainsPage"),
     "applications": (r"src/(application|cli/app)/|console/src/applications\.",
                      r"application/\w+\.h|application::|erlang|app_commands|cli/app/|ApplicationsPage"),
