@@ -23,7 +23,7 @@ add_test(NAME cli.up COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider t
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(cli.up PROPERTIES TIMEOUT 480 LABELS cli
   # Ports of their own, because these run beside tests that hold the lock "cluster".
-  ENVIRONMENT "ASTERISM=$<TARGET_FILE:asterism>;ASTERISM_TEST_PORT_OFFSET=21000")
+  ENVIRONMENT "ASTERISM=$<TARGET_FILE:asterism>;ASTERISM_TEST_PORT_OFFSET=12000")
 
 # pjdfstest runs where ASTERISM_PJDFSTEST names its folder, with its program built there.
 set(mount_test /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/filesystem/test_mount.py)

@@ -7,15 +7,14 @@ import time
 
 import pytest
 
-from cluster import ASTERISM, Cluster, wait_until
+from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, wait_until
 
-OFFSET = 22000
 FIGURES = {"operations", "ops_per_s", "p50_ms", "p95_ms", "p99_ms", "p999_ms", "max_ms"}
 
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("bench") / "data", 3, OFFSET) as running:
+    with Cluster(tmp_path_factory.mktemp("bench") / "data") as running:
         yield running
 
 
@@ -100,7 +99,7 @@ def test_relaxed_is_the_keyspaces_durable_writes(cluster):
 
 def test_a_rate_is_held_and_a_stall_is_charged_for_all_it_delays(tmp_path):
     # One node: nobody else can suspect it while it stands still, so that what waits is served late instead of failing.
-    with Cluster(tmp_path / "data", 1, OFFSET + 10) as cluster:
+    with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET) as cluster:
         out = bench(cluster, "write", "--seconds", 2, "--rate", 500, "--rows", 1000)
         assert abs(out["operations"] + out["not_begun"] - 1000) < 20 and out["operations"] > 500, out
         going = subprocess.Popen([ASTERISM, "bench", "write", "--seconds", "5", "--rate", "500", "--rows", "1000",

@@ -7,14 +7,13 @@ import pytest
 
 from cluster import ASTERISM, Cluster
 
-OFFSET = 22800
 # Answers every call with the number 42.
 CODE = "600a600c600039600a6000f3602a60005260206000f3"
 
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("chain") / "data", 3, OFFSET) as running:
+    with Cluster(tmp_path_factory.mktemp("chain") / "data") as running:
         yield running
 
 

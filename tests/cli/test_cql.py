@@ -12,14 +12,12 @@ import time
 
 import pytest
 
-from cluster import ASTERISM, Cluster
-
-OFFSET = 20700
+from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster
 
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("cql") / "data", 3, OFFSET) as running:
+    with Cluster(tmp_path_factory.mktemp("cql") / "data") as running:
         done = cql(running, "-e", "CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', "
                    "'replication_factor': 3}; CREATE TABLE shop.orders (customer text, placed int, total decimal, "
                    "tags set<text>, PRIMARY KEY (customer, placed)); "
@@ -181,7 +179,7 @@ def test_the_prompt(cluster, tmp_path):
 def test_users_log_in_over_tls(tmp_path):
     password = tmp_path / "password"
     password.write_text("wrong\n")
-    with Cluster(tmp_path / "data", 1, OFFSET + 1000, tls=True, authentication=True) as secured:
+    with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET, tls=True, authentication=True) as secured:
         text = ("-e", "LIST ROLES")
         refused = cql(secured, *text)
         assert refused.returncode == 1 and "--user" in refused.stderr, refused.stderr

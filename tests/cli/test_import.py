@@ -12,12 +12,10 @@ import pytest
 
 from cluster import ASTERISM, Cluster, wait_until
 
-OFFSET = 20800
-
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("import") / "data", 3, OFFSET) as running:
+    with Cluster(tmp_path_factory.mktemp("import") / "data") as running:
         done = cql(running, "-e", "CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', "
                    "'replication_factor': 3}")
         assert done.returncode == 0, done.stderr

@@ -10,9 +10,7 @@ import time
 
 import pytest
 
-from cluster import ASTERISM, Cluster, wait_until
-
-OFFSET, OTHER = 21600, 21800
+from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, wait_until
 
 
 def run(data, *arguments, timeout=60, input=None):
@@ -54,7 +52,7 @@ def snapshot_files(data):
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("snapshot") / "data", 3, OFFSET) as running:
+    with Cluster(tmp_path_factory.mktemp("snapshot") / "data") as running:
         yield running
 
 
@@ -160,7 +158,7 @@ def test_everything_comes_back_in_a_cluster_of_another_size(cluster, tmp_path):
     for path in [backup, *backup.rglob("*")]:
         path.chmod(0o555 if path.is_dir() else 0o444)
     files = sorted(backup.rglob("*"))
-    with Cluster(tmp_path / "one", 1, OTHER) as other:
+    with Cluster(tmp_path / "one", 1, OTHER_PORT_OFFSET) as other:
         for again in range(2):
             done = restore(other.data, copies)
             assert done["rows"] > 30_000 and done["tables"] == 3
@@ -207,7 +205,7 @@ def many(cluster, tmp_path_factory):
 
 
 def test_a_node_killed_while_restore_runs(cluster, many, tmp_path):
-    with Cluster(tmp_path / "other", 3, OTHER) as other:
+    with Cluster(tmp_path / "other", 3, OTHER_PORT_OFFSET) as other:
         arguments = ["restore", *[many / node for node in ("n1", "n2", "n3")], "--keyspace", "many", "--json",
                      "--concurrency", "1", "--data", other.data]
         going = subprocess.Popen([ASTERISM, *map(str, arguments)], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
@@ -225,7 +223,7 @@ def test_a_node_killed_while_restore_runs(cluster, many, tmp_path):
 
 def test_a_restore_that_was_killed_is_given_again(cluster, many, tmp_path):
     sources = [many / node for node in ("n1", "n2")]
-    with Cluster(tmp_path / "other", 1, OTHER) as other:
+    with Cluster(tmp_path / "other", 1, OTHER_PORT_OFFSET) as other:
         going = subprocess.Popen([ASTERISM, "restore", *map(str, sources), "--keyspace", "many", "--concurrency", "1",
                                   "--data", str(other.data)], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         wait_until(lambda: run(other.data, "cql", "-e", "SELECT k FROM many.rows LIMIT 1").returncode == 0, 20, "rows")
@@ -240,7 +238,7 @@ def test_a_restore_that_was_killed_is_given_again(cluster, many, tmp_path):
 
 
 def test_a_damaged_file_is_named_and_nothing_of_it_is_written(cluster, many, tmp_path):
-    with Cluster(tmp_path / "other", 1, OTHER) as other:
+    with Cluster(tmp_path / "other", 1, OTHER_PORT_OFFSET) as other:
         for victim in "manifest.json", "schema", "store/CURRENT", "sst":
             broken = tmp_path / victim.replace("/", "-")
             shutil.copytree(many / "n1", broken)
@@ -350,7 +348,7 @@ def test_a_node_that_dies_meanwhile_leaves_no_snapshot(cluster):
 def test_with_users_and_tls(tmp_path):
     password = tmp_path / "password"
     password.write_text("correct horse\n")
-    with Cluster(tmp_path / "tls", 1, OTHER, tls=True, authentication=True, admin_password_file=password) as secure:
+    with Cluster(tmp_path / "tls", 1, OTHER_PORT_OFFSET, tls=True, authentication=True, admin_password_file=password) as secure:
         data = secure.data
         login = ["--user", "admin", "--password-file", password]
         made = run(data, "cql", *login, "-e", "CREATE KEYSPACE k WITH replication = {'class': 'SimpleStrategy', "

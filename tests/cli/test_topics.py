@@ -9,12 +9,10 @@ import pytest
 from cluster import ASTERISM, Cluster, wait_until
 from kafka_clients import Confluent, Member, bootstrap
 
-OFFSET = 22400
-
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("topics") / "data", 3, OFFSET) as running:
+    with Cluster(tmp_path_factory.mktemp("topics") / "data") as running:
         yield running
 
 

@@ -10,12 +10,10 @@ import time
 
 import pytest
 
-from cluster import Cluster, is_alive, wait_until
+from cluster import PORT_OFFSET, Cluster, is_alive, wait_until
 
 ASTERISM = os.environ.get("ASTERISM", "./asterism")
-# Ports of their own, so that a cluster of the developer's is not in the way.
-OFFSET = 20000
-CQL, HTTP = 9042 + OFFSET, 7070 + OFFSET
+CQL, HTTP = 9042 + PORT_OFFSET, 7070 + PORT_OFFSET
 
 
 def command(*arguments, timeout=30):
@@ -65,7 +63,7 @@ def data(tmp_path):
 
 
 def test_up_names_every_endpoint_and_sigterm_stops_all_within_two_seconds(data):
-    with Up(data, "--port-offset", OFFSET) as up:
+    with Up(data, "--port-offset", PORT_OFFSET) as up:
         assert up.ready["ready"] is True
         assert up.ready["pid"] == up.process.pid
         assert 0 < up.ready["seconds"] < 20
@@ -81,7 +79,7 @@ def test_up_names_every_endpoint_and_sigterm_stops_all_within_two_seconds(data):
 
 
 def test_a_frozen_node_does_not_delay_the_end(data):
-    with Up(data, "--nodes", 1, "--port-offset", OFFSET) as up:
+    with Up(data, "--nodes", 1, "--port-offset", PORT_OFFSET) as up:
         os.kill(up.nodes[0]["pid"], signal.SIGSTOP)
         code, seconds = up.stop(signal.SIGINT)
         assert code == 0 and seconds < 2
@@ -89,14 +87,14 @@ def test_a_frozen_node_does_not_delay_the_end(data):
 
 
 def test_nodes_end_with_a_supervisor_that_was_killed(data):
-    with Up(data, "--port-offset", OFFSET) as up:
+    with Up(data, "--port-offset", PORT_OFFSET) as up:
         up.process.kill()
         up.process.wait()
         wait_until(lambda: not any(is_alive(node["pid"]) for node in up.nodes), 20, "the nodes to end")
 
 
 def test_a_killed_node_stays_down_until_it_is_started_again(data):
-    with Up(data, "--port-offset", OFFSET) as up:
+    with Up(data, "--port-offset", PORT_OFFSET) as up:
         killed = up.nodes[1]
         os.kill(killed["pid"], signal.SIGKILL)
         assert up.event() == {"event": "node_down", "name": "n2", "pid": killed["pid"], "signal": 9}
@@ -129,7 +127,7 @@ def test_a_killed_node_stays_down_until_it_is_started_again(data):
 
 
 def test_a_started_node_outlives_its_supervisor_and_is_taken_on_by_the_next(data):
-    with Up(data, "--port-offset", OFFSET) as up:
+    with Up(data, "--port-offset", PORT_OFFSET) as up:
         os.kill(up.nodes[2]["pid"], signal.SIGKILL)
         up.event()
         started = json.loads(command("node", "start", "n3", "--data", data, "--json").stdout)
@@ -144,7 +142,7 @@ def test_a_started_node_outlives_its_supervisor_and_is_taken_on_by_the_next(data
 
 
 def test_up_goes_on_with_the_same_folder(data):
-    with Up(data, "--port-offset", OFFSET) as up:
+    with Up(data, "--port-offset", PORT_OFFSET) as up:
         before = up.nodes
         up.stop()
     with Up(data) as up:
@@ -155,7 +153,7 @@ def test_up_goes_on_with_the_same_folder(data):
 
 
 def test_datacenters_have_the_name_that_they_were_given(data):
-    options = ["--nodes", 2, "--datacenters", 2, "--port-offset", OFFSET]
+    options = ["--nodes", 2, "--datacenters", 2, "--port-offset", PORT_OFFSET]
     with Up(data, "--datacenter", "datacenter1", *options) as up:
         assert [node["datacenter"] for node in up.nodes] == ["datacenter1", "datacenter2"]
         status = command("status", "--data", data)
@@ -167,24 +165,24 @@ def test_datacenters_have_the_name_that_they_were_given(data):
 
 
 def test_one_supervisor_per_folder(data):
-    with Up(data, "--port-offset", OFFSET):
+    with Up(data, "--port-offset", PORT_OFFSET):
         second = command("up", "--data", data)
         assert second.returncode == 1 and "already runs" in second.stderr
 
 
 def test_a_port_in_use_is_named_with_what_to_try(data):
     with socket.create_server(("127.0.0.2", CQL)):
-        up = command("up", "--data", data, "--port-offset", OFFSET, "--json")
+        up = command("up", "--data", data, "--port-offset", PORT_OFFSET, "--json")
     assert up.returncode == 1 and up.stdout == ""
     for word in (f"127.0.0.2:{CQL}", "--port-offset", "--cql-port", "--http-port", "--data"):
         assert word in up.stderr
-    with Up(data, "--cql-port", CQL + 1, "--http-port", HTTP, "--rpc-port", 7000 + OFFSET) as up:
+    with Up(data, "--cql-port", CQL + 1, "--http-port", HTTP, "--rpc-port", 7000 + PORT_OFFSET) as up:
         assert up.nodes[0]["cql"] == CQL + 1
 
 
 def test_a_taken_port_is_an_error_once_a_small_file_is_stored(data, tmp_path):
-    hdfs = "127.0.0.1", 8020 + OFFSET
-    with socket.create_server(hdfs), Up(data, "--nodes", 1, "--port-offset", OFFSET) as up:
+    hdfs = "127.0.0.1", 8020 + PORT_OFFSET
+    with socket.create_server(hdfs), Up(data, "--nodes", 1, "--port-offset", PORT_OFFSET) as up:
         assert up.nodes[0]["hdfs"] is None
         assert command("verify", "--data", data).returncode == 0
         up.stop()
@@ -199,12 +197,12 @@ def test_a_taken_port_is_an_error_once_a_small_file_is_stored(data, tmp_path):
 
 
 def test_one_port_of_a_service_may_be_off(data):
-    with Up(data, "--nodes", 1, "--port-offset", OFFSET, "--bitcoin-port", 0) as up:
+    with Up(data, "--nodes", 1, "--port-offset", PORT_OFFSET, "--bitcoin-port", 0) as up:
         assert up.nodes[0]["bitcoin"] is None and answers(up.nodes[0], "ethereum")
 
 
 def test_a_damaged_configuration_is_named(data):
-    with Up(data, "--nodes", 1, "--port-offset", OFFSET) as up:
+    with Up(data, "--nodes", 1, "--port-offset", PORT_OFFSET) as up:
         up.stop()
     with open(data / "n1" / "node.toml", "a") as file:
         file.write("\nnonsense")
@@ -215,7 +213,7 @@ def test_a_damaged_configuration_is_named(data):
 
 def test_node_start_says_what_is_missing(data):
     assert "holds no cluster" in command("node", "start", "n1", "--data", data).stderr
-    with Up(data, "--nodes", 1, "--port-offset", OFFSET):
+    with Up(data, "--nodes", 1, "--port-offset", PORT_OFFSET):
         assert "has no node n9: it has n1" in command("node", "start", "n9", "--data", data).stderr
 
 
@@ -239,7 +237,7 @@ def test_joining_says_what_is_missing(data, tmp_path):
 
 
 def test_people_get_a_table_without_colours_in_a_pipe(data):
-    up = subprocess.Popen([ASTERISM, "up", "--data", str(data), "--port-offset", str(OFFSET)],
+    up = subprocess.Popen([ASTERISM, "up", "--data", str(data), "--port-offset", str(PORT_OFFSET)],
                           stdout=subprocess.PIPE, text=True)
     lines = []
     for line in up.stdout:
@@ -268,7 +266,7 @@ def test_usage(tmp_path):
 
 
 def test_commands_say_that_no_cluster_runs(tmp_path):
-    with Cluster(tmp_path / "data", 1, OFFSET) as stopped:
+    with Cluster(tmp_path / "data", 1) as stopped:
         address = f"127.0.0.1:{stopped.port}"
     for words in ["cql", address], ["fs", "ls", "/"], ["topic", "list"], ["chain", "status"]:
         done = command(*words, "--data", stopped.data)

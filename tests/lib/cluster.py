@@ -18,6 +18,7 @@ PORT_OFFSET = int(os.environ.get("ASTERISM_TEST_PORT_OFFSET", 10000))
 OTHER_PORT_OFFSET = PORT_OFFSET + 500
 # Linux gives ports from here on to outgoing connections, so a test cannot rely on finding one of them free.
 FIRST_EPHEMERAL_PORT = 32768
+HIGHEST_STANDARD_PORT = 18444
 
 
 def wait_until(condition, seconds, what, every=0.02):
@@ -63,6 +64,7 @@ class Cluster:
     and the ends of the logs are shown. `options` are more of what `asterism up` takes: racks=3, authentication=True."""
 
     def __init__(self, data, nodes=3, port_offset=PORT_OFFSET, **options):
+        assert HIGHEST_STANDARD_PORT + port_offset < FIRST_EPHEMERAL_PORT, "the offset reaches ephemeral ports"
         self.port_offset = port_offset
         self.data = pathlib.Path(data)
         self.options = []
