@@ -196,6 +196,19 @@ def test_a_taken_port_is_an_error_once_a_small_file_is_stored(data, tmp_path):
     assert refused.returncode == 1 and "--hdfs-port chooses another port" in refused.stderr
 
 
+def test_a_service_whose_port_was_taken_stays_off_on_nodes_that_start_later(data):
+    with socket.create_server(("127.0.0.1", 8545 + PORT_OFFSET)):
+        with Up(data, "--nodes", 2, "--port-offset", PORT_OFFSET) as up:
+            os.kill(up.nodes[1]["pid"], signal.SIGKILL)
+            assert up.event()["event"] == "node_down"
+            said = json.loads(command("node", "start", "n2", "--data", data, "--json").stdout)
+            assert said == {**up.nodes[1], "pid": said["pid"]} and said["ethereum"] is None
+            assert command("node", "add", "--data", data).returncode == 0
+            assert not any(answers({"address": f"127.0.0.{k}", "cql": 8545 + PORT_OFFSET}) for k in (2, 3))
+    with Up(data) as up:
+        assert all(answers(node, "ethereum") for node in up.nodes)
+
+
 def test_one_port_of_a_service_may_be_off(data):
     with Up(data, "--nodes", 1, "--port-offset", PORT_OFFSET, "--bitcoin-port", 0) as up:
         assert up.nodes[0]["bitcoin"] is None and answers(up.nodes[0], "ethereum")

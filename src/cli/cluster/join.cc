@@ -299,7 +299,7 @@ Status begin_joining(Joining& joining) {
 }
 
 /// Starts its process, or waits for one that an earlier attempt started: without it that one may end when it serves.
-Result<ProcessName> have_it_serve(const std::string& data, const NodeConfig& config) {
+Result<ProcessName> have_it_serve(const std::string& data, NodeConfig config) {
   Result<ProcessName> process =
       fail(ErrorCode::timeout, "{} runs but does not serve: see {}", config.name, log_path(config));
   const auto outcome = look_until(serve_limit, [&]() -> std::optional<Status> {

@@ -5,11 +5,12 @@
 
 #include "cli/cluster_folder.h"
 #include "cli/output.h"
+#include "runtime/real/line_socket.h"
 
 namespace asterism {
 
 constexpr Duration start_limit = 60s;
-constexpr Duration stop_limit = 10s, ending_limit = 10s;
+constexpr Duration stop_limit = 10s, ending_limit = 10s, supervisor_limit = 5s;
 
 std::string launch_report(const Status& status) {
   if (status) return JsonLine().boolean("ready", true).str();
@@ -43,6 +44,7 @@ Result<std::unique_ptr<NodeLaunch>> NodeLaunch::start(RealCore& core, const Node
   options.program = own_program();
   options.arguments = {"node", "run", "--name", config.name, "--data", config.data_folder, "--report"};
   if (config.insecure) options.arguments.push_back("--insecure");
+  // A port that only lacks its secret is left to the node, which logs why it is closed and still runs the service.
   for (const auto& [service, port] : all_ports())
     if (config.service_address(port.name).port == 0 &&
         (config.faces.at(port.name).port == 0 || !config.lacks_secret(port))) {
@@ -77,8 +79,22 @@ Status await_killed(RealCore& core, const NodeConfig& config) {
   return {};
 }
 
-Result<ProcessName> launch_and_wait(const NodeConfig& config) {
+static void follow_supervisor(RealCore& core, NodeConfig& config) {
+  std::optional<Result<std::string>> answer;
+  ask_line(core, config.data_folder + "/../up.sock", R"({"action":"services-off"})", supervisor_limit,
+           [&](Result<std::string> line) { answer = std::move(line); });
+  core.run_until([&] { return answer.has_value(); }, start_limit);
+  if (!answer || !*answer) return;
+  boost::system::error_code error;
+  const boost::json::value names = boost::json::parse(**answer, error);
+  if (!names.is_array()) return;
+  for (const ServiceDescriptor& service : all_services())
+    if (std::ranges::count(names.get_array(), boost::json::value(service.name)) > 0) config.turn_off(service);
+}
+
+Result<ProcessName> launch_and_wait(NodeConfig& config) {
   RealCore core;
+  follow_supervisor(core, config);
   TRY_STATUS(await_killed(core, config));
   if (auto process = running_process(config))
     return fail(ErrorCode::already_exists, "{} is already running as process {}", config.name, process->pid);

@@ -30,8 +30,9 @@ class NodeLaunch {
 Status await_killed(RealCore& core, const NodeConfig& config);
 
 /// Starts the process of a node in the background and waits until it serves. Errors: already_exists where it runs or a
-/// port is in use; timeout where it runs and does not serve yet; what the process reported.
-Result<ProcessName> launch_and_wait(const NodeConfig& config);
+/// port is in use; timeout where it runs and does not serve yet; what the process reported. Services that a running
+/// `up` has turned off on all nodes are turned off in `config`.
+Result<ProcessName> launch_and_wait(NodeConfig& config);
 
 /// Ends the process of a node, where it runs: politely at first. It has ended, or was killed, afterwards.
 Status stop_process(const NodeConfig& config);

@@ -84,7 +84,7 @@ Status Supervisor::find_service_ports() {
                           options_.service_ports.contains(std::string(port.name)) ||
                           std::ranges::any_of(nodes_, holds_data);
       if (wanted) return fail(ErrorCode::unavailable, "{}", taken);
-      services_off_.push_back(taken);
+      services_off_[service.name] = taken;
       for (Node& each : nodes_) each.config.turn_off(service);
       break;
     }
@@ -116,6 +116,8 @@ void Supervisor::look_at_folders() {
       Node& node = nodes_.emplace_back();
       node.config = std::move(config);
       node.joined = announced_;
+      for (const ServiceDescriptor& service : all_services())
+        if (services_off_.contains(service.name)) node.config.turn_off(service);
     }
   }
   adopt_running();
@@ -183,6 +185,11 @@ void Supervisor::answer(const std::string& question, LineReply reply) {
   const std::string action = text("action"), name = text("node");
   if (stopping_) return reply(error_line("the cluster stops"));
   if (action == "list") return reply(list());
+  if (action == "services-off") {
+    boost::json::array names;
+    for (const auto& [service, why] : services_off_) names.emplace_back(service);
+    return reply(boost::json::serialize(names));
+  }
   if (action == "add") return change_members(action, "", std::move(reply));
   auto found = std::ranges::find(nodes_, name, [](const Node& node) { return node.config.name; });
   if (found == nodes_.end()) return reply(error_line("there is no such node"));
@@ -326,7 +333,7 @@ void Supervisor::announce_ready() {
   print_line("");
   for (const auto& [command, what] : hints)
     print_line(fmt::format("  {}{}   {}", bold(command), std::string(width - command.size(), ' '), dim(what)));
-  for (const std::string& off : services_off_) print_line("  " + off);
+  for (const auto& [service, why] : services_off_) print_line("  " + why);
   if (admin_password_) print_line("  " + password_notice());
 }
 

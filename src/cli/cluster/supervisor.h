@@ -21,7 +21,8 @@ namespace asterism {
 /// {"nodes": {"n1": {"state": "running", "cut_off": false, "adopted": false}, …}} (running, frozen, starting, down);
 /// {"node": "n2", "action": "kill"} (freeze, thaw, start, cut-off, heal) gives {} or {"error": "…"} when it is done;
 /// decommission, remove, cancel, and add without a node, do so when the command `asterism node …` that does it has
-/// begun. A later failure is the "problem" of the list.
+/// begun. A later failure is the "problem" of the list. {"action": "services-off"} gives the names of the services that
+/// are off because a port was taken: ["ledgers"].
 class Supervisor {
  public:
   Supervisor(ClusterOptions options, bool json) : options_(std::move(options)), json_(json) {}
@@ -85,8 +86,8 @@ class Supervisor {
   std::string problem_;
   bool announced_ = false, stopping_ = false;
   std::optional<Error> failure_;
-  std::vector<std::string> services_off_;      // why, in words
-  std::optional<std::string> admin_password_;  // made up by this start
+  std::map<std::string_view, std::string> services_off_;  // why, by name
+  std::optional<std::string> admin_password_;             // made up by this start
   TaskGroup tasks_{core_.executor()};
 };
 
