@@ -231,13 +231,24 @@ TEST_F(Swarm, APeerThatClaimsLargeMetadataAndSendsNoneIsDropped) {
   EXPECT_TRUE(completion(leech));
 }
 
+TEST_F(Swarm, TheHandshakeOfAHybridTorrentIsUpgradedWhereThePeerOffersIt) {
+  SimulatedPeer& seed = add_seed({.format = "hybrid"});
+  const Link::Swarms both = metainfo_->link.swarms();
+  for (const Link::Swarms& known : {both, {both.front()}, {both.back()}}) {
+    SimulatedPeer& from = add_peer();
+    Link link(finish(from, from.session.context().utp->connect(seed.address())).value());
+    EXPECT_TRUE(finish(from, link.open(known, Bytes(20, 'p'), false, from.machine.random())));
+    EXPECT_EQ(link.theirs.swarm, known.back());
+  }
+}
+
 TEST_F(Swarm, AnEncryptedHandshakeOverUtpIsAccepted) {
   SimulatedPeer& seed = add_seed();
   SimulatedPeer& from = add_peer();
   auto stream = finish(from, from.session.context().utp->connect(seed.address()));
   ASSERT_TRUE(stream);
   Link link(std::move(*stream));
-  EXPECT_TRUE(finish(from, link.open({metainfo_->link.id(), Bytes(20, 'p')}, true, from.machine.random())));
+  EXPECT_TRUE(finish(from, link.open(metainfo_->link.swarms(), Bytes(20, 'p'), true, from.machine.random())));
   EXPECT_EQ(link.theirs.peer_id, seed.session.context().peer_id);
 }
 

@@ -36,13 +36,11 @@ def content(name):
 def exchange(nodes, clients, name, client, options, seed_options=(), **settings):
     """Starts one client that fetches what the nodes seed, and one that seeds. Returns the link for the nodes."""
     put(nodes, f"/out/{name}", content(name))
-    file = clients.folder / f"{name}-out.torrent"
-    link = torrent(nodes, "seed", f"/out/{name}", "--piece-size", "32K", "-o", file, *options, *seed_options)["magnet"]
+    link = torrent(nodes, "seed", f"/out/{name}", "--piece-size", "32K", *options, *seed_options)["magnet"]
     path = clients.give(f"{name}-seed", f"{name}-in", content(name + "-in"))
     made = torrent(nodes, "create", path, "--local", "--piece-size", "32K", "-o", clients.folder / f"{name}.torrent", *options)
     clients.start(client, f"{name}-seed", made["file"], **settings)
-    # From a link libtorrent 2.0.8 now and then stops a hybrid torrent: see "What is supported" in docs/swarms.md.
-    clients.start(client, f"{name}-leech", file if "hybrid" in options else link, **settings)
+    clients.start(client, f"{name}-leech", link, **settings)
     return made["magnet"]
 
 

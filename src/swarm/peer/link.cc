@@ -92,15 +92,16 @@ Task<Status> Link::begin_encrypted(Bytes swarm, Random& random) {
   co_return Status();
 }
 
-Task<Status> Link::accept_encrypted(const std::function<std::vector<Bytes>()>& swarms, Random& random) {
+Task<Status> Link::accept_encrypted(const Served& served, Random& random) {
   CO_TRY_STATUS(co_await fill(public_key_bytes));
   CO_TRY(const Bytes shared, co_await exchange_keys(random));
   CO_TRY_STATUS(co_await skip_padding(sha1("req1" + shared)));
   CO_TRY(const Bytes obscured, co_await take(sha1_bytes));
-  const std::vector<Bytes> served = swarms();
+  Swarms all;
+  for (Swarms& swarms : served()) std::ranges::move(swarms, std::back_inserter(all));
   const Bytes mask = sha1("req3" + shared);
-  const auto swarm = std::ranges::find(served, obscured, [&](const Bytes& each) { return obscured_swarm(each, mask); });
-  if (swarm == served.end()) co_return fail(ErrorCode::not_found, "the torrent is not served");
+  const auto swarm = std::ranges::find(all, obscured, [&](const Bytes& each) { return obscured_swarm(each, mask); });
+  if (swarm == all.end()) co_return fail(ErrorCode::not_found, "the torrent is not served");
   Rc4 encrypt(sha1("keyB" + shared + *swarm)), decrypt(sha1("keyA" + shared + *swarm));
   CO_TRY(const Bytes offer, co_await take(14, &decrypt));
   const auto methods = load_big_endian<uint32_t>(offer.data() + 8);
@@ -122,22 +123,27 @@ Task<Status> Link::take_handshake() {
   co_return Status();
 }
 
-Task<Status> Link::open(Handshake own, bool encrypted, Random& random) {
+Task<Status> Link::open(Swarms swarms, Bytes peer_id, bool encrypted, Random& random) {
+  const Handshake own{.swarm = swarms.front(), .peer_id = std::move(peer_id), .offers_v2 = swarms.size() > 1};
   if (encrypted) CO_TRY_STATUS(co_await begin_encrypted(own.swarm, random));
   CO_TRY_STATUS(co_await send(own.encode()));
   CO_TRY_STATUS(co_await take_handshake());
-  if (theirs.swarm != own.swarm) co_return fail(ErrorCode::not_found, "the peer has another torrent");
+  if (std::ranges::count(swarms, theirs.swarm) == 0)
+    co_return fail(ErrorCode::not_found, "the peer has another torrent");
   co_return Status();
 }
 
-Task<Status> Link::accept(Bytes peer_id, std::function<std::vector<Bytes>()> swarms, Random& random) {
+Task<Status> Link::accept(Served served, Bytes peer_id, Random& random) {
   CO_TRY_STATUS(co_await fill(Handshake::prefix.size()));
-  if (!in.starts_with(Handshake::prefix)) CO_TRY_STATUS(co_await accept_encrypted(swarms, random));
+  if (!in.starts_with(Handshake::prefix)) CO_TRY_STATUS(co_await accept_encrypted(served, random));
   CO_TRY_STATUS(co_await fill(Handshake::bytes_before_id));
   CO_TRY(const Handshake begun, Handshake::decode(in));
-  if (std::ranges::count(swarms(), begun.swarm) == 0) co_return fail(ErrorCode::not_found, "the torrent is not served");
-  CO_TRY_STATUS(co_await send(Handshake{begun.swarm, std::move(peer_id)}.encode()));
-  co_return co_await take_handshake();
+  for (const Swarms& swarms : served()) {
+    if (std::ranges::count(swarms, begun.swarm) == 0) continue;
+    CO_TRY_STATUS(co_await send(Handshake{begun.offers_v2 ? swarms.back() : begun.swarm, peer_id}.encode()));
+    co_return co_await take_handshake();
+  }
+  co_return fail(ErrorCode::not_found, "the torrent is not served");
 }
 
 }  // namespace asterism::swarm

@@ -13,9 +13,15 @@ class Link {
   explicit Link(std::unique_ptr<Stream> stream, bool utp = false)
       : remote(stream->remote_address()), is_utp(utp), stream_(std::move(stream)) {}
 
-  Task<Status> open(Handshake own, bool encrypted, Random& random);
-  /// Takes both plain and encrypted handshakes. `swarms` gives the names of the swarms that are served.
-  Task<Status> accept(Bytes peer_id, std::function<std::vector<Bytes>()> swarms, Random& random);
+  /// Of one torrent, as Magnet::swarms() gives them.
+  using Swarms = std::vector<Bytes>;
+  using Served = std::function<std::vector<Swarms>()>;
+
+  /// Both upgrade the connection of a hybrid torrent to v2 where the peer can. libtorrent drops a peer that answers
+  /// with the v1 name after a tracker has listed it under the v2 name.
+  Task<Status> open(Swarms swarms, Bytes peer_id, bool encrypted, Random& random);
+  /// Takes both plain and encrypted handshakes.
+  Task<Status> accept(Served served, Bytes peer_id, Random& random);
 
   /// Appends to `in`.
   Task<Status> receive();
@@ -34,7 +40,7 @@ class Link {
   Task<Status> skip_padding(Bytes marker);
   Task<Result<Bytes>> exchange_keys(Random& random);
   Task<Status> begin_encrypted(Bytes swarm, Random& random);
-  Task<Status> accept_encrypted(const std::function<std::vector<Bytes>()>& swarms, Random& random);
+  Task<Status> accept_encrypted(const Served& served, Random& random);
   void use_ciphers(Rc4 encrypt, Rc4 decrypt);
   Task<Status> take_handshake();
 

@@ -38,11 +38,11 @@ Status Session::join_dht(const Address& address, Dht::Options options) {
 Task<void> Session::greet(std::unique_ptr<Stream> stream, bool utp) {
   auto link = std::make_unique<Link>(std::move(stream), utp);
   const auto served = [this] {
-    std::vector<Bytes> all;
-    for (const auto& [id, torrent] : torrents_) std::ranges::move(torrent->swarms(), std::back_inserter(all));
+    std::vector<Link::Swarms> all;
+    for (const auto& [id, torrent] : torrents_) all.push_back(torrent->swarms());
     return all;
   };
-  if (!co_await with_timeout(Torrent::handshake_limit, link->accept(context_.peer_id, served, context_.ports.random)))
+  if (!co_await with_timeout(Torrent::handshake_limit, link->accept(served, context_.peer_id, context_.ports.random)))
     co_return;
   for (const auto& [id, torrent] : torrents_)
     if (std::ranges::count(torrent->swarms(), link->theirs.swarm) > 0) co_return torrent->adopt(std::move(link));

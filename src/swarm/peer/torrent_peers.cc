@@ -52,7 +52,7 @@ Task<Result<std::unique_ptr<Link>>> Torrent::open_link(Address address, bool utp
     stream = co_await connect(context_.ports.network, address);
   if (!stream) co_return fail(ErrorCode::unavailable, "{}", stream.error().message);
   auto opened = std::make_unique<Link>(std::move(*stream), utp);
-  CO_TRY_STATUS(co_await opened->open({link().id(), context_.peer_id}, encrypted, context_.ports.random));
+  CO_TRY_STATUS(co_await opened->open(link().swarms(), context_.peer_id, encrypted, context_.ports.random));
   co_return opened;
 }
 

@@ -4,12 +4,12 @@
 
 namespace asterism::swarm {
 
-constexpr uint64_t fast_bit = 0x04, extensions_bit = 0x10'0000;
+constexpr uint64_t fast_bit = 0x04, v2_bit = 0x10, extensions_bit = 0x10'0000;
 constexpr uint32_t hashes_of_a_request_max = 512;
 
 Bytes Handshake::encode() const {
   Bytes out(prefix);
-  ByteWriter(out).u64_be((fast ? fast_bit : 0) | (extensions ? extensions_bit : 0));
+  ByteWriter(out).u64_be((fast ? fast_bit : 0) | (extensions ? extensions_bit : 0) | (offers_v2 ? v2_bit : 0));
   return out + swarm + peer_id;
 }
 
@@ -18,7 +18,7 @@ Result<Handshake> Handshake::decode(BytesView in) {
     return fail(ErrorCode::corrupt, "the peer does not speak BitTorrent");
   const auto reserved = load_big_endian<uint64_t>(in.data() + prefix.size());
   return Handshake{Bytes(in.substr(28, sha1_bytes)), Bytes(in.substr(bytes_before_id, sha1_bytes)),
-                   (reserved & fast_bit) != 0, (reserved & extensions_bit) != 0};
+                   (reserved & fast_bit) != 0, (reserved & extensions_bit) != 0, (reserved & v2_bit) != 0};
 }
 
 /// How many of a Block's fields the message has.

@@ -16,6 +16,8 @@ struct Handshake {
 
   Bytes swarm{}, peer_id{};
   bool fast = true, extensions = true;
+  /// The swarm has a hybrid torrent's v1 name, and the answer may have its v2 name (BEP 52).
+  bool offers_v2 = false;
 
   Bytes encode() const;
   /// Of at least `bytes_before_id` bytes. Errors: corrupt.
