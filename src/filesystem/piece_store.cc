@@ -127,8 +127,9 @@ Task<void> PieceStore::abandon(uint64_t piece) {
 
 Task<void> PieceStore::abandon_idle() {
   std::vector<uint64_t> idle;
+  // A call that was cancelled has left its piece busy, but has let go of it.
   for (const auto& [piece, open] : open_)
-    if (!open->busy && ++open->idle_turns > idle_turns_max) idle.push_back(piece);
+    if (open.use_count() == 1 && ++open->idle_turns > idle_turns_max) idle.push_back(piece);
   for (const uint64_t piece : idle) co_await abandon(piece);
 }
 

@@ -1,6 +1,7 @@
 #include "filesystem/piece_store.h"
 
 #include "runtime/io.h"
+#include "runtime/timeout.h"
 #include "storage/test_rig.h"
 
 namespace asterism {
@@ -48,6 +49,20 @@ TEST(PieceStore, TakesTheNextBytesOnly) {
     for (int i = 0; i <= PieceStore::idle_turns_max; ++i) co_await store.abandon_idle();
     EXPECT_FALSE(store.writes(1));
     EXPECT_EQ((co_await store.finish(1)).error().code, ErrorCode::not_found);
+  }(rig.disk()));
+}
+
+TEST(PieceStore, APieceWhoseWriteWasCancelledIsAbandoned) {
+  TestRig rig;
+  rig.run([](Disk& disk) -> Task<void> {
+    PieceStore store(disk);
+    must(co_await store.write(1, 0, pieces_of("abc")));
+    EXPECT_FALSE(co_await with_timeout(Duration(0), store.write(1, 3, pieces_of("def"))));
+    EXPECT_FALSE(co_await store.finish(1)) << "what the file has is not known";
+    for (int i = 0; i <= PieceStore::idle_turns_max; ++i) co_await store.abandon_idle();
+    EXPECT_FALSE(store.writes(1));
+    co_await store_piece(store, 1, "again", 5);
+    EXPECT_EQ(must(co_await store.read(1, 0, 5)), "again");
   }(rig.disk()));
 }
 
