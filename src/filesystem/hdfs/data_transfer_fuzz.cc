@@ -22,6 +22,34 @@ bool take_one(BytesView& in, Take take) {
   return true;
 }
 
+/// Delivers some bytes as a stream does, at most `step` at a time. False at the end of the input.
+bool deliver(BytesView& in, size_t step, ReceiveBuffer& to) {
+  auto body = to.begin_body();
+  const size_t size = body ? body->bytes.size() - body->filled : std::min(in.size(), to.read_bytes(step));
+  if (size == 0 || size > in.size()) return false;
+  if (body) {
+    in.copy(body->bytes.data() + body->filled, size);
+    to.feed_body(std::move(body->bytes));
+  } else {
+    to.feed(Bytes(in.substr(0, size)));
+  }
+  in.remove_prefix(size);
+  return true;
+}
+
+/// However the bytes arrive, the same packets are received as are taken from all of them.
+void receive_in_steps(BytesView all, size_t step) {
+  ReceiveBuffer buffer;
+  for (BytesView unsent = all;;) {
+    auto received = receive_packet(buffer);
+    while (received && !*received && deliver(unsent, step, buffer)) received = receive_packet(buffer);
+    const auto taken = take_packet(all);
+    ASSERT(received.has_value() == taken.has_value() && (!taken || received->has_value() == taken->has_value()));
+    if (!taken || !*taken) return;
+    ASSERT((*received)->data == (*taken)->data && (*received)->checksums == (*taken)->checksums);
+  }
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -32,6 +60,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   }
   for (BytesView in = all; take_one(in, take_packet);) {
   }
+  for (const size_t step : {7, 5000, 1 << 20}) receive_in_steps(all, step);
   proto::Checksum checksum;
   checksum.set_type(proto::CHECKSUM_CRC32C);
   checksum.set_chunk_bytes(chunk_bytes);
