@@ -14,7 +14,7 @@ struct Operation {
   Kind kind;
   Buffers pieces;
   uint64_t offset = 0, size = 0;
-  Result<Bytes> outcome = Bytes();  // set by the pool's thread, read in the loop afterwards
+  Result<Bytes> outcome = Bytes();  // set by the pool's thread; before that, the block for a read
   Callback<Bytes> done;             // only for the loop; empty once the file was destroyed
 
   bool syncs() const { return kind == Kind::sync || kind == Kind::append_synced; }
@@ -140,9 +140,9 @@ struct FileState : std::enable_shared_from_this<FileState> {
     finish();
   }
 
-  Result<Bytes> perform(const Operation& operation) {
+  Result<Bytes> perform(Operation& operation) {
     if (operation.kind == Operation::Kind::read)
-      return read_file_at(descriptor.get(), operation.offset, operation.size, path);
+      return read_file_into(descriptor.get(), operation.offset, std::move(*operation.outcome), path);
     if (error) return std::unexpected(*error);
     end.leave();
     if (operation.kind == Operation::Kind::reserve) {
@@ -212,7 +212,12 @@ class RealFile final : public File {
   void write_back() override { start({.kind = Operation::Kind::write_back, .pieces = {}, .done = nullptr}); }
   void read_at(uint64_t offset, uint64_t size, Callback<Bytes> done) override {
     const uint64_t most = offset >= size_ ? 0 : std::min(size, size_ - offset);
-    start({.kind = Operation::Kind::read, .pieces = {}, .offset = offset, .size = most, .done = std::move(done)});
+    // The block is allocated here: what the loop frees of another thread's heap stays resident while that one sleeps.
+    start({.kind = Operation::Kind::read,
+           .pieces = {},
+           .offset = offset,
+           .outcome = pooled_bytes(most),
+           .done = std::move(done)});
   }
   void sync(Callback<void> done) override {
     start({.kind = Operation::Kind::sync, .pieces = {}, .done = without_bytes(std::move(done))});

@@ -133,7 +133,11 @@ void begin_write_back(int descriptor) { (void)::sync_file_range(descriptor, 0, 0
 void forget_cached(int descriptor) { (void)::posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED); }
 
 Result<Bytes> read_file_at(int descriptor, uint64_t offset, uint64_t size, const std::string& path) {
-  Bytes bytes = pooled_bytes(size);
+  return read_file_into(descriptor, offset, pooled_bytes(size), path);
+}
+
+Result<Bytes> read_file_into(int descriptor, uint64_t offset, Bytes bytes, const std::string& path) {
+  const size_t size = bytes.size();
   size_t filled = 0;
   while (filled < size) {
     const ssize_t got = retry(

@@ -49,6 +49,8 @@ void begin_write_back(int descriptor);
 void forget_cached(int descriptor);
 /// Fewer bytes only at the end of the file.
 Result<Bytes> read_file_at(int descriptor, uint64_t offset, uint64_t size, const std::string& path);
+/// The same, as many as `bytes` has, and in their place.
+Result<Bytes> read_file_into(int descriptor, uint64_t offset, Bytes bytes, const std::string& path);
 /// fdatasync: contents and size, not times.
 Status sync_data(int descriptor, const std::string& path);
 Status truncate_file(int descriptor, uint64_t size, const std::string& path);
