@@ -112,8 +112,8 @@ class PieceClaim {
 /// the writer lives. Used by one core.
 class PieceWriter {
  public:
-  /// Beyond what so many bytes the slowest node lacks, write() waits for it.
-  static constexpr size_t under_way_max = 8 << 20;
+  /// write() waits while the slowest node lacks more than this.
+  static constexpr size_t under_way_max = 3 << 20;
 
   PieceWriter(PieceNetwork& network, uint64_t piece, std::vector<NodeId> nodes, size_t needed);
 
