@@ -80,12 +80,13 @@ Result<size_t> check_frames(BytesView bytes) {
   }
 }
 
-void SortBuffer::add(uint32_t partition, const Record& record) {
+SortBuffer::SortBuffer(size_t capacity) : capacity_(capacity) {
   // Growing by copies would take twice the memory. Pages that are never touched cost nothing.
-  if (constexpr size_t small = 64 << 10; arena_.size() > small && arena_.capacity() < capacity_) {
-    arena_.reserve(capacity_);
-    entries_.reserve(capacity_ / (sizeof(Entry) + 3));
-  }
+  arena_.reserve(capacity_);
+  entries_.reserve(capacity_ / (sizeof(Entry) + 3));
+}
+
+void SortBuffer::add(uint32_t partition, const Record& record) {
   const size_t offset = arena_.size();
   append_record(arena_, record);
   const size_t size = record.order.size() + record.key.size();

@@ -54,8 +54,9 @@ struct RunPiece {
 /// Collects records, and gives them back by partition and in order. Equal records keep their order.
 class SortBuffer {
  public:
-  /// It may pass its capacity by what is added after full().
-  explicit SortBuffer(size_t capacity) : capacity_(capacity) {}
+  /// It may pass its capacity by what is added after full(). Make it in the thread that destroys it: memory that
+  /// another thread frees stays resident for a while.
+  explicit SortBuffer(size_t capacity);
 
   void add(uint32_t partition, const Record& record);
   bool empty() const { return entries_.empty(); }

@@ -235,7 +235,8 @@ Task<Status> AttemptRun::reduce() {
   CO_TRY_STATUS(complete);
   shuffle_.emplace(context_, job().id(), report_.id(), std::vector{context_.self}, 1);
   CO_TRY(runs, co_await MergedRuns::narrow(context_, reader, *shuffle_, std::move(runs), memory_bytes_));
-  MergedRuns merged(context_, reader, std::move(runs), memory_bytes_, make_reducer(*spec_));
+  // A third is left to the output that is on its way to other nodes.
+  MergedRuns merged(context_, reader, std::move(runs), memory_bytes_ / 3 * 2, make_reducer(*spec_));
   const auto source = [&] {
     report_.set_progress(merged.progress());
     return merged.next();
