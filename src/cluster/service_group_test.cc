@@ -4,17 +4,21 @@
 #include <gtest/gtest.h>
 
 #include "cluster/test_member.h"
+#include "raft/stored_map_key.h"
 #include "runtime/io.h"
 #include "runtime/sim/machine.h"
+#include "runtime/sim/sim_network.h"
 
 namespace asterism {
 namespace service_group_test {
 
 constexpr size_t machines = 3;
 
-/// Keeps every text that it was told under its place in the order, and says how many there are.
+/// Keeps every text that it was told under its place in the order, and says how many there are. The first key of its
+/// map changes with each.
 struct Texts final : raft::StoredMachine {
   static constexpr uint64_t end = uint64_t{1} << 32;
+  static constexpr BytesView latest_key{"\0", 1};
   uint64_t count = 0;
 
   using StoredMachine::StoredMachine;
@@ -25,7 +29,7 @@ struct Texts final : raft::StoredMachine {
   }
   Result<Bytes> take(const raft::Entry&, BytesView text) override {
     if (text == "refuse") return fail(ErrorCode::invalid_argument, "as you wish");
-    TRY_STATUS(map_.apply(std::vector<OrderedMap::Change>{{key(count), Bytes(text)}}));
+    TRY_STATUS(map_.apply(std::vector<OrderedMap::Change>{{key(count), Bytes(text)}, {Bytes(latest_key), key(count)}}));
     return std::to_string(++count);
   }
   Status load() override {
@@ -102,6 +106,15 @@ struct Cluster {
   }
   Instant soon(size_t at) { return machine(at).executor().now() + 30s; }
   Result<Bytes> tell(size_t at, const std::string& text) { return run(at, node(at).group->propose(text, soon(at))); }
+  std::vector<std::string> verify() {
+    std::vector<std::string> found;
+    const auto compare = [](Node& on, Instant deadline, std::vector<std::string>& out) -> Task<Result<Bytes>> {
+      out = co_await on.group->verify(deadline);
+      co_return Bytes();
+    };
+    EXPECT_TRUE(run(1, compare(node(1), soon(1), found)));
+    return found;
+  }
   Result<Bytes> ask(size_t at) { return run(at, node(at).group->query("", soon(at))); }
 };
 
@@ -196,20 +209,32 @@ TEST(ServiceGroup, AMemberThatIsFarBehindGetsACopy) {
   EXPECT_EQ(cluster.node(2).texts()->all(), told);
 }
 
+TEST(ServiceGroup, ACopyIsOfOneStateAlthoughItsFirstPieceIsSentAgain) {
+  for (const Duration cut : {550ms, 700ms, 1100ms, 1600ms, 8000ms}) {
+    Cluster cluster;
+    const std::string text(500, 'x');
+    cluster.machine(2).crash(sim::Crash::power);
+    for (int i = 0; i < 100; ++i) ASSERT_TRUE(cluster.tell(0, text));
+    cluster.machine(2).start();
+    const Bytes first = raft::stored_key(cluster.node(0).group->id(), 1, raft::entry_kind, Texts::latest_key);
+    ASSERT_TRUE(cluster.simulation.run_until(
+        [&] { return cluster.runs(2) && cluster.node(2).state().map().get(first)->has_value(); }, 60s));
+    for (const uint32_t to : {0, 1}) cluster.simulation.network().block(2, to);
+    ASSERT_TRUE(cluster.tell(0, text));
+    cluster.simulation.run_for(cut);
+    ASSERT_TRUE(cluster.tell(0, text));
+    for (const uint32_t to : {0, 1}) cluster.simulation.network().unblock(2, to);
+    cluster.simulation.run_for(5s);  // connections are made again
+    ASSERT_TRUE(cluster.settle());
+    EXPECT_EQ(cluster.verify(), std::vector<std::string>()) << cut / 1ms;
+  }
+}
+
 TEST(GroupVerifier, ComparesAllReplicas) {
   Cluster cluster;
   for (int i = 0; i < 20; ++i) ASSERT_TRUE(cluster.tell(0, std::to_string(i)));
   ASSERT_TRUE(cluster.settle());
-  const auto verify = [&] {
-    std::vector<std::string> found;
-    const auto run = [](Node& node, Instant deadline, std::vector<std::string>& out) -> Task<Result<Bytes>> {
-      out = co_await node.group->verify(deadline);
-      co_return Bytes();
-    };
-    EXPECT_TRUE(cluster.run(1, run(cluster.node(1), cluster.soon(1), found)));
-    return found;
-  };
-  EXPECT_EQ(verify(), std::vector<std::string>());
+  EXPECT_EQ(cluster.verify(), std::vector<std::string>());
   KeyValueStore::Batch batch;
   Bytes key;
   ByteWriter out(key);
@@ -218,8 +243,8 @@ TEST(GroupVerifier, ComparesAllReplicas) {
   out.raw("m" + Texts::key(3));
   batch.put(key, "something else");
   cluster.node(2).state().apply(batch);
-  ASSERT_EQ(verify().size(), 1u);
-  EXPECT_NE(verify()[0].find("differs from that on"), std::string::npos) << verify()[0];
+  ASSERT_EQ(cluster.verify().size(), 1u);
+  EXPECT_NE(cluster.verify()[0].find("differs from that on"), std::string::npos) << cluster.verify()[0];
 }
 
 /// Its state store is deleted, or damaged so that it does not open.

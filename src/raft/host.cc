@@ -53,7 +53,7 @@ struct Host::Group {
 
   struct Copying {
     SnapshotMeta meta;
-    std::unique_ptr<StoredMap::Copy> copy;
+    std::unique_ptr<StoredMap::Copy> copy;  // null once it was given up
     Instant asked;
   };
   std::map<NodeId, Copying> copying;  // the stored map, to members that need it whole
@@ -308,17 +308,22 @@ void Host::send_chunk(Group& group, const ChunkRequest& request) {
   group.raft->send_snapshot_chunk(request.to, request.meta, request.offset, make_payload(std::move(piece)), done);
 }
 
-/// What is sent holds the snapshot and whatever has taken effect since, which does not do so again.
+/// What is sent holds the snapshot and whatever has taken effect since, which does not do so again. The receiver joins
+/// all pieces that name the same snapshot, so a copy of a later state has to wait for a new one.
 void Host::send_copy(Group& group, StoredMap& map, const ChunkRequest& request) {
   auto& copying = group.copying[request.to];
-  if (request.offset == 0 && group.log->snapshot() == request.meta)
-    copying = {request.meta, map.copy(), executor_.now()};
-  if (copying.copy && copying.meta == request.meta)
-    if (const auto piece = copying.copy->read(request.offset, options_.snapshot_chunk_bytes)) {
-      copying.asked = executor_.now();
-      return group.raft->send_snapshot_chunk(request.to, request.meta, request.offset, piece->data, piece->last);
-    }
-  group.copying.erase(request.to);
+  const bool is_latest = group.log->snapshot() == request.meta;
+  const bool may_begin = copying.meta != request.meta || (!copying.copy && map.applied() == request.meta.index);
+  if (request.offset == 0 && is_latest && may_begin) copying = {request.meta, map.copy(), executor_.now()};
+  if (copying.meta == request.meta) {
+    if (copying.copy)
+      if (const auto piece = copying.copy->read(request.offset, options_.snapshot_chunk_bytes)) {
+        copying.asked = executor_.now();
+        return group.raft->send_snapshot_chunk(request.to, request.meta, request.offset, piece->data, piece->last);
+      }
+    copying.copy.reset();
+    if (is_latest) take_snapshot(group);
+  }
   group.raft->send_snapshot_chunk(request.to, request.meta, request.offset, nullptr, false);
 }
 
@@ -513,9 +518,10 @@ void Host::maybe_snapshot(Group& group) {
   uint64_t most = std::max(options_.snapshot_after_bytes, last_size);
   if (group.machine.kept_log())
     most = std::max(options_.entry_bytes_most / std::max<size_t>(awake_.size(), 2), least_entry_bytes);
-  std::erase_if(group.copying,
-                [&](const auto& copying) { return copying.second.asked + copying_limit < executor_.now(); });
-  if (!group.copying.empty()) most = std::max(most, copying_bytes_most);
+  for (auto& [node, copying] : group.copying) {
+    if (copying.asked + copying_limit < executor_.now()) copying.copy.reset();
+    if (copying.copy) most = std::max(most, copying_bytes_most);
+  }
   if (log.entry_bytes() >= most) take_snapshot(group);
 }
 

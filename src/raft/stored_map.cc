@@ -128,25 +128,23 @@ void StoredMap::sync(Callback<void> done) {
 
 std::unique_ptr<StoredMap::Copy> StoredMap::copy() const {
   auto at = store_.map().iterate({key(generation_, 0), key(generation_, end_kind), false});
-  at.seek_first();
-  return std::unique_ptr<Copy>(new Copy(std::move(at), prefix_bytes));
+  return std::unique_ptr<Copy>(new Copy(std::move(at), key(generation_, 0)));
 }
 
 Result<StoredMap::Copy::Piece> StoredMap::Copy::read(uint64_t offset, size_t bytes) {
-  const size_t latest = latest_.data ? latest_.data->size() : 0;
-  if (latest_.data && offset == offset_) return latest_;
-  if (offset != offset_ + latest || latest_.last)
-    return fail(ErrorCode::invalid_argument, "a piece from {} on is not to be had", offset);
+  const auto first = first_keys_.find(offset);
+  if (first == first_keys_.end()) return fail(ErrorCode::invalid_argument, "no piece begins at byte {}", offset);
   Bytes data;
   ByteWriter out(data);
-  for (; at_.valid() && data.size() < bytes; at_.next()) {
-    out.sized(at_.key().substr(prefix_));
+  for (at_.seek(first->second); at_.valid() && data.size() < bytes; at_.next()) {
+    out.sized(at_.key().substr(prefix_bytes));
     out.sized(at_.value());
   }
-  if (!at_.valid()) TRY_STATUS(at_.status());
-  offset_ = offset;
-  latest_ = {make_payload(std::move(data)), !at_.valid()};
-  return latest_;
+  if (at_.valid())
+    first_keys_.try_emplace(offset + data.size(), at_.key());
+  else
+    TRY_STATUS(at_.status());
+  return Piece{make_payload(std::move(data)), !at_.valid()};
 }
 
 bool StoredMap::receive(uint64_t offset, BytesView piece) {

@@ -47,16 +47,14 @@ class StoredMap final : public OrderedMap {
       Payload data;
       bool last = false;
     };
-    /// The next piece, or the latest one again. Errors: invalid_argument for any other offset; corrupt, io.
+    /// The next piece, or an earlier one again. Errors: invalid_argument for any other offset; corrupt, io.
     Result<Piece> read(uint64_t offset, size_t bytes);
 
    private:
     friend class StoredMap;
-    explicit Copy(KeyValueStore::Iterator at, size_t prefix) : at_(std::move(at)), prefix_(prefix) {}
+    Copy(KeyValueStore::Iterator at, Bytes first) : at_(std::move(at)), first_keys_{{0, std::move(first)}} {}
     KeyValueStore::Iterator at_;
-    size_t prefix_;
-    uint64_t offset_ = 0;
-    Piece latest_;
+    std::map<uint64_t, Bytes> first_keys_;  // of pieces, by their offsets
   };
   std::unique_ptr<Copy> copy() const;
 
