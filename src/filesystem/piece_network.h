@@ -113,7 +113,7 @@ class PieceClaim {
 class PieceWriter {
  public:
   /// write() waits while the slowest node lacks more than this.
-  static constexpr size_t under_way_max = 3 << 20;
+  static constexpr size_t under_way_max = 8 << 20;
 
   PieceWriter(PieceNetwork& network, uint64_t piece, std::vector<NodeId> nodes, size_t needed);
 

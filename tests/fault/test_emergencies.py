@@ -248,9 +248,7 @@ def test_an_upload_that_gave_up_a_paused_node_gets_its_copy(cluster):
         yield CONTENT * 20
 
     upload(cluster, "/large", content())
-    # The writer begins a second piece if it notices the loss before its last write.
-    pieces = len(list((cluster.data / "n1").glob("data/files/*/*")))
-    assert pieces in (1, 2) and f"lack a copy: {pieces}" in must(cluster, "status")
+    assert "lack a copy: 1" in must(cluster, "status")
     cluster.thaw(2)
     wait_until(lambda: not status(cluster)["warnings"], 20, "the copy")
     must(cluster, "verify")
