@@ -20,24 +20,15 @@ class MessageParser : public http::basic_parser<is_request> {
   using Base = http::basic_parser<is_request>;
 
   explicit MessageParser(HttpLimits limits) : limits_(limits) {
-    Base::header_limit(static_cast<uint32_t>(std::min<size_t>(limits.head_bytes_max, UINT32_MAX)));
+    // Beast applies its own limit to each call, so its result would depend on how the head is cut.
+    Base::header_limit(UINT32_MAX);
     Base::body_limit(limits.body_bytes_max);
   }
 
   Status feed(Bytes& in) {
-    size_t used = 0;
-    Status status;
-    while (status && used < in.size() && !Base::is_done()) {
-      const bool in_head = !Base::is_header_done();
-      BeastError error;
-      const size_t taken = Base::put(boost::asio::const_buffer(in.data() + used, in.size() - used), error);
-      used += taken;
-      if (in_head) head_bytes_ += taken;
-      if (error == http::error::need_more) break;
-      if (error) status = failed(error);
-    }
-    in.erase(0, used);
-    if (status) status = check_pending(in.size());
+    BytesView left = in;
+    const Status status = parse(left);
+    in.erase(0, in.size() - left.size());
     return status;
   }
 
@@ -49,56 +40,69 @@ class MessageParser : public http::basic_parser<is_request> {
   const HttpLimits& limits() const { return limits_; }
   BeastError refuse(int with_status, http::error why) {
     error_status = with_status;
-    refused_ = true;
     return http::make_error_code(why);
   }
 
-  void on_field_impl(http::field, View name, View value, BeastError& error) override {
-    if (!Base::is_header_done()) {
-      headers.emplace_back(std_view(name), std_view(value));
-      return;
-    }
-    // The trailer of a chunked body is ignored.
-    trailer_bytes_ += name.size() + value.size();
-    if (trailer_bytes_ > limits_.head_bytes_max) error = refuse(400, http::error::header_limit);
+  void on_field_impl(http::field, View name, View value, BeastError&) override {
+    if (Base::is_header_done()) return;  // the trailer of a chunked body is ignored
+    headers.emplace_back(std_view(name), std_view(value));
   }
   void on_body_init_impl(const boost::optional<uint64_t>&, BeastError&) override {}
   size_t on_body_impl(View piece, BeastError&) override {
     body.append(piece.data(), piece.size());
     return piece.size();
   }
-  void on_chunk_header_impl(uint64_t, View extensions, BeastError& error) override {
-    if (extensions.size() > limits_.head_bytes_max) error = refuse(400, http::error::header_limit);
-  }
+  void on_chunk_header_impl(uint64_t size, View, BeastError&) override { chunk_bytes_missing_ = size; }
   size_t on_chunk_body_impl(uint64_t, View piece, BeastError&) override {
     body.append(piece.data(), piece.size());
+    chunk_bytes_missing_ -= piece.size();
     return piece.size();
   }
   void on_finish_impl(BeastError&) override {}
 
  private:
+  /// Beast is shown no more of a head, a chunk's header or a trailer than the limit allows. One that is incomplete then
+  /// is too long, however it has arrived.
+  Status parse(BytesView& left) {
+    while (!left.empty() && !Base::is_done() && !is_partial_last_chunk(left)) {
+      const bool in_head = !Base::is_header_done();
+      const size_t allowed = bytes_allowed();
+      const BytesView shown = left.substr(0, allowed);
+      BeastError error;
+      const size_t taken = Base::put(boost::asio::const_buffer(shown.data(), shown.size()), error);
+      left.remove_prefix(taken);
+      if (in_head) head_bytes_ += taken;
+      if (error == http::error::need_more) return shown.size() < allowed ? Status() : too_long();
+      if (error) return failed(error);
+    }
+    return {};
+  }
+  bool is_between_chunks() const { return Base::is_header_done() && Base::chunked() && chunk_bytes_missing_ == 0; }
+  /// Beast 1.81 asserts that a last chunk which it has seen once has five bytes at the next call, although "0\r\n\r"
+  /// has four (corrected in its pull request 2861). No body ends in fewer than five, so waiting for them loses nothing.
+  bool is_partial_last_chunk(BytesView left) const {
+    return is_between_chunks() && left.starts_with('0') && left.size() < http_last_chunk.size();
+  }
+  size_t bytes_allowed() const {
+    if (!Base::is_header_done()) return limits_.head_bytes_max - head_bytes_;
+    return is_between_chunks() ? limits_.head_bytes_max : SIZE_MAX;
+  }
+  Status too_long() {
+    if (Base::is_header_done())
+      return fail(ErrorCode::corrupt, "a chunk's header or a trailer has more than {} bytes", limits_.head_bytes_max);
+    error_status = 431;
+    return fail(ErrorCode::too_large, "the head has more than {} bytes", limits_.head_bytes_max);
+  }
   Status failed(const BeastError& error) {
-    if (!refused_ && error == http::error::header_limit) error_status = 431;
-    if (!refused_ && error == http::error::body_limit) error_status = 413;
+    if (error == http::error::header_limit) error_status = 431;  // a folded field of more than 4 KiB
+    if (error == http::error::body_limit) error_status = 413;
     const bool size = error_status == 431 || error_status == 413;
     return fail(size ? ErrorCode::too_large : ErrorCode::corrupt, "{}", error.message());
   }
-  /// Beast limits what it looks at in one call; the limits are for the whole head, and for a chunk's header.
-  Status check_pending(size_t pending) {
-    if (Base::is_done()) pending = 0;
-    if (head_bytes_ + (Base::is_header_done() ? 0 : pending) > limits_.head_bytes_max) {
-      error_status = 431;
-      return fail(ErrorCode::too_large, "the head has more than {} bytes", limits_.head_bytes_max);
-    }
-    if (Base::is_header_done() && pending > limits_.head_bytes_max)
-      return fail(ErrorCode::corrupt, "a chunk's header or a trailer has more than {} bytes", limits_.head_bytes_max);
-    return {};
-  }
 
   HttpLimits limits_;
-  size_t head_bytes_ = 0;
-  size_t trailer_bytes_ = 0;
-  bool refused_ = false;
+  size_t head_bytes_ = 0;             // that Beast has taken
+  uint64_t chunk_bytes_missing_ = 0;  // of the current chunk's data
 };
 
 /// Path and query of "/a%20b?x=1&y", also behind "http://host".
@@ -169,6 +173,7 @@ class HttpRequestDecoder::Parser final : public MessageParser<true> {
     // RFC 9112 3.2.
     if (!error && (hosts > 1 || (hosts == 0 && version_ >= 11))) error = refuse(400, http::error::bad_field);
     expects_continue &= version_ >= 11;
+    request.keep_alive = keep_alive();  // Beast would also obey a Connection field in the trailer
   }
 
   int version_ = 0;
@@ -189,7 +194,6 @@ HttpRequest HttpRequestDecoder::take() {
   HttpRequest request = std::move(parser_->request);
   request.headers = std::move(parser_->headers);
   if (!parser_->streamed) request.body = take_body();
-  request.keep_alive = parser_->keep_alive();
   return request;
 }
 

@@ -56,29 +56,50 @@ std::optional<Bytes> decode_streamed(BytesView input, size_t piece) {
   return body;
 }
 
+std::optional<HttpResponse> decode_response(BytesView input, size_t piece) {
+  HttpResponseDecoder decoder(limits);
+  Bytes in;
+  for (size_t offset = 0; offset < input.size(); offset += piece) {
+    in += input.substr(offset, piece);
+    if (!decoder.feed(in)) return std::nullopt;
+  }
+  if (!decoder.end()) return std::nullopt;
+  return decoder.take();
+}
+
+void check_request(BytesView input, size_t piece) {
+  const Outcome whole = decode(input, input.size() + 1);
+  const Outcome pieces = decode(input, piece);
+  ASSERT(whole.done == pieces.done);
+  if (whole.done) {
+    ASSERT(whole.left == pieces.left && whole.request.path == pieces.request.path);
+    ASSERT(whole.request.headers == pieces.request.headers && whole.request.body == pieces.request.body);
+    ASSERT(whole.request.query == pieces.request.query && whole.request.keep_alive == pieces.request.keep_alive);
+  }
+  if (pieces.done) ASSERT(decode_streamed(input, piece) == pieces.request.body);
+}
+
+void check_response(BytesView input, size_t piece) {
+  const std::optional<HttpResponse> response = decode_response(input, input.size() + 1);
+  const std::optional<HttpResponse> cut_response = decode_response(input, piece);
+  ASSERT(response.has_value() == cut_response.has_value());
+  if (!response) return;
+  ASSERT(response->headers == cut_response->headers && response->body == cut_response->body);
+  const Bytes encoded = encode_response({200, {}, response->body}, false, true, WallTime{0});
+  const std::optional<HttpResponse> again = decode_response(encoded, encoded.size());
+  ASSERT(again && again->body == response->body);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
   const BytesView input(reinterpret_cast<const char*>(data + 1), size - 1);
-  const Outcome whole = decode(input, input.size() + 1);
-  const Outcome pieces = decode(input, size_t{1} + data[0]);
-  if (input.size() <= limits.head_bytes_max) ASSERT(whole.done == pieces.done);
-  if (whole.done && pieces.done) {
-    ASSERT(whole.left == pieces.left && whole.request.path == pieces.request.path);
-    ASSERT(whole.request.headers == pieces.request.headers && whole.request.body == pieces.request.body);
-    ASSERT(whole.request.query == pieces.request.query && whole.request.keep_alive == pieces.request.keep_alive);
-  }
-  if (pieces.done) ASSERT(decode_streamed(input, size_t{1} + data[0]) == pieces.request.body);
-
-  HttpResponseDecoder response(limits);
-  Bytes in(input);
-  if (response.feed(in) && response.end()) {
-    HttpResponse answer = response.take();
-    const HttpResponse plain{200, {}, answer.body};
-    HttpResponseDecoder again(limits);
-    Bytes encoded = encode_response(plain, false, true, WallTime{0});
-    ASSERT(again.feed(encoded) && again.done() && again.take().body == answer.body);
-  }
+  const size_t piece = size_t{1} + data[0];
+  // Random bytes seldom form a head that announces chunks.
+  for (const Bytes head : {"", "PUT / HTTP/1.1\r\nHost: n\r\nTransfer-Encoding: chunked\r\n\r\n"})
+    check_request(head + Bytes(input), piece);
+  for (const Bytes head : {"", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"})
+    check_response(head + Bytes(input), piece);
   return 0;
 }

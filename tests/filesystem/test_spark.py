@@ -94,6 +94,15 @@ def test_hadoop(cluster, tmp_path, scheme):
     assert "No such file" in first("-ls", f"/{scheme}", fails=True)
 
 
+def test_many_empty_files_over_webhdfs(cluster, tmp_path):
+    """The client sends each as a last chunk alone, whose five bytes now and then arrive in three reads."""
+    first, _, third = (hadoop(f"{node['address']}:{node['webhdfs']}", tmp_path, "webhdfs", HADOOP_USER_NAME="ada")
+                       for node in cluster.nodes)
+    first("-mkdir", "/empty")
+    first("-touchz", *(f"/empty/{number}" for number in range(1000)))
+    assert third("-count", "/empty").split()[:3] == ["1", "1000", "0"]
+
+
 @pytest.mark.parametrize("steps", ([200_000], [100] * 2000 + [6_000_000, 7], [10, (1 << 20) - 10]),
                          ids=("once", "often", "at the end of a block"))
 def test_synced_bytes_outlive_their_node(tmp_path, steps):
