@@ -55,8 +55,9 @@ Task<Result<Bytes>> Link::take(size_t size, Rc4* cipher) {
 }
 
 Task<Status> Link::skip_padding(Bytes marker) {
-  while (!in.contains(marker)) {
-    if (in.size() >= padding_bytes_max + marker.size()) co_return bad_handshake();
+  const size_t searched_bytes = padding_bytes_max + marker.size();
+  while (!BytesView(in).substr(0, searched_bytes).contains(marker)) {
+    if (in.size() >= searched_bytes) co_return bad_handshake();
     CO_TRY_STATUS(co_await receive());
   }
   in.erase(0, in.find(marker) + marker.size());
