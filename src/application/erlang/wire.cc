@@ -22,8 +22,21 @@ Task<Result<Bytes>> Wire::packet() {
   if (size > packet_bytes_max) co_return fail(ErrorCode::too_large, "a packet has {} bytes", size);
   CO_TRY_STATUS(co_await fill(2 + size));
   Bytes packet(buffered().substr(2, size));
-  skip(2 + size);
+  skipped_ += 2 + size;
   co_return packet;
+}
+
+size_t Wire::frame_bytes() const {
+  return buffered().size() < frame_header_bytes ? 0 : load_big_endian<uint32_t>(buffered().data());
+}
+
+Result<std::optional<BytesView>> Wire::take_frame() {
+  const size_t size = frame_bytes();
+  if (size > frame_bytes_max) return fail(ErrorCode::too_large, "it sent a message of more than 1 MiB");
+  if (buffered().size() < frame_header_bytes + size) return std::nullopt;
+  const BytesView frame = buffered().substr(frame_header_bytes, size);
+  skipped_ += frame_header_bytes + size;
+  return frame;
 }
 
 }  // namespace asterism::application

@@ -8,18 +8,27 @@ namespace asterism::application {
 
 class Wire {
  public:
+  static constexpr size_t frame_header_bytes = 4, frame_bytes_max = 1 << 20;
+
   explicit Wire(std::unique_ptr<Stream> stream) : stream_(std::move(stream)) {}
 
   Stream& stream() { return *stream_; }
-  /// The bytes that have arrived and were not skipped; valid until the next fill().
+  /// The bytes that have arrived and were not taken; valid until the next fill().
   BytesView buffered() const { return BytesView(buffer_).substr(skipped_); }
-  void skip(size_t bytes) { skipped_ += bytes; }
   /// Waits until so many bytes are buffered. Errors: closed, io.
   Task<Status> fill(size_t bytes);
   /// The next packet that has two bytes of length. Errors: likewise; too_large beyond 1 KiB.
   Task<Result<Bytes>> packet();
+  /// The next frame that follows the handshake, valid until the next fill(); an empty one is a tick. Nothing where it
+  /// is not all buffered: wait with fill_frame(). Errors: too_large.
+  Result<std::optional<BytesView>> take_frame();
+  /// Waits for the next frame's length, or for the whole frame where its length is buffered. Errors: closed, io.
+  Task<Status> fill_frame() { return fill(frame_header_bytes + frame_bytes()); }
 
  private:
+  /// 0 where the length is not buffered.
+  size_t frame_bytes() const;
+
   std::unique_ptr<Stream> stream_;
   Bytes buffer_;
   size_t skipped_ = 0;

@@ -10,7 +10,6 @@ namespace asterism::application {
 constexpr Duration setup_limit = 7s, tick_every = 15s, peer_silence_limit = 60s;
 /// A peer whose messages wait is not read from, and after this time it is disconnected.
 constexpr Duration backlog_limit = 10s, backlog_poll = 2ms;
-constexpr size_t frame_header_bytes = 4;
 
 Distribution::Distribution(Executor& executor, Network& network, Random& random, Processes& processes, Options options,
                            Log log)
@@ -60,9 +59,9 @@ void Distribution::forward(const Signal& signal) {
   if (peer->broken) return;
   Bytes& out = peer->unsent;
   const size_t begin = out.size();
-  out.append(frame_header_bytes, '\0');
+  out.append(Wire::frame_header_bytes, '\0');
   encode_signal(signal, out);
-  store_big_endian<uint32_t>(out.data() + begin, out.size() - begin - frame_header_bytes);
+  store_big_endian<uint32_t>(out.data() + begin, out.size() - begin - Wire::frame_header_bytes);
   peer->charge = Charge(unsent_, out.size());
   if (unsent_->bytes > unsent_bytes_max && out.size() > unsent_share_bytes) abandon(*peer);
   peer->news.wake_all();
@@ -167,22 +166,19 @@ Task<Status> Distribution::receive(Peer& peer) {
   Wire& wire = *peer.wire;
   const auto account = std::make_shared<Account>();
   while (!peer.broken) {
-    const BytesView buffered = wire.buffered();
-    const size_t size = buffered.size() < frame_header_bytes ? 0 : load_big_endian<uint32_t>(buffered.data());
-    if (size > frame_bytes_max) co_return fail(ErrorCode::too_large, "it sent a message of more than 1 MiB");
-    if (buffered.size() < frame_header_bytes + size) {
-      CO_TRY_STATUS(co_await with_timeout(peer_silence_limit, wire.fill(frame_header_bytes + size)));
+    CO_TRY(const auto frame, wire.take_frame());
+    if (!frame) {
+      CO_TRY_STATUS(co_await with_timeout(peer_silence_limit, wire.fill_frame()));
       co_await yield_now();
       continue;
     }
-    wire.skip(frame_header_bytes + size);
-    if (size == 0) {
+    if (frame->empty()) {
       // Answering ticks keeps peers with a shorter net_ticktime connected.
-      if (peer.unsent.empty()) peer.unsent.assign(frame_header_bytes, '\0');
+      if (peer.unsent.empty()) peer.unsent.assign(Wire::frame_header_bytes, '\0');
       peer.news.wake_all();
       continue;
     }
-    CO_TRY(auto signal, decode_signal(buffered.substr(frame_header_bytes, size), message_limits));
+    CO_TRY(auto signal, decode_signal(*frame, message_limits));
     if (!signal) continue;
     if (signal->from.is(Term::Kind::pid) && node_of(signal->from) != peer.name)
       co_return fail(ErrorCode::corrupt, "it sent a signal of another node's process");
@@ -203,7 +199,7 @@ Task<void> Distribution::transmit(Peer& peer) {
     co_return Status();
   };
   while (true) {
-    if (!co_await with_timeout(tick_every, filled(peer))) peer.unsent.append(frame_header_bytes, '\0');
+    if (!co_await with_timeout(tick_every, filled(peer))) peer.unsent.append(Wire::frame_header_bytes, '\0');
     const Charge charge = std::move(peer.charge);
     if (!co_await with_timeout(peer_silence_limit, write_all(peer.wire->stream(), std::exchange(peer.unsent, {}))))
       co_return abandon(peer);

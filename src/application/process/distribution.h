@@ -11,7 +11,7 @@ namespace asterism::application {
 /// Used by one core. The arguments must outlive it.
 class Distribution {
  public:
-  static constexpr size_t peers_max = 256, frame_bytes_max = 1 << 20;
+  static constexpr size_t peers_max = 256;
   /// While so much waits for all peers together, one that has more than its share is disconnected. Senders are not
   /// charged for it, or a peer that does not read could stop an application.
   static constexpr size_t unsent_bytes_max = 64 << 20, unsent_share_bytes = unsent_bytes_max / peers_max;

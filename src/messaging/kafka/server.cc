@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "messaging/kafka/api.h"
+#include "messaging/kafka/frame.h"
 #include "messaging/partitioned_log.h"
 #include "runtime/io.h"
 
@@ -58,19 +59,17 @@ class Server::Connection {
 
   /// False where no whole request is there.
   bool take_request() {
-    const BytesView left = received_.view();
-    if (left.size() < length_bytes) return false;
-    const auto size = load_big_endian<uint32_t>(left.data());
-    if (size > (knows_client() ? request_bytes_max : login_bytes_max)) {
-      server_.log_.context().log.warning("closed {}: a request of {} bytes", client_.address.to_string(), size);
+    auto received = receive_request(received_, knows_client() ? request_bytes_max : login_bytes_max);
+    if (!received) {
+      server_.log_.context().log.warning("closed {}: {}", client_.address.to_string(), received.error().message);
       close();
       return false;
     }
-    auto request = received_.take(length_bytes, size);
+    std::optional<Bytes>& request = *received;
     if (!request) return false;
     auto answer = std::make_shared<Answer>();
     answers_.push_back(answer);
-    under_way_ += size;
+    under_way_ += request->size();
     tasks_.spawn(answer_request(std::move(*request), std::move(answer)));
     return true;
   }
