@@ -4,10 +4,10 @@ import contextlib
 import json
 
 import pytest
-from cassandra import Unavailable, WriteTimeout
+from cassandra import Unavailable
 from cassandra.policies import DCAwareRoundRobinPolicy
 
-from cluster import Cluster, command, wait_until
+from cluster import Cluster, command, nodes_agree, wait_until
 from cql import CL, SimpleStatement, connect
 
 
@@ -91,14 +91,6 @@ def test_datacenters(tmp_path):
         local_levels_count_the_coordinators_datacenter_only(cluster, driver, session)
 
 
-def is_unavailable(session):
-    with pytest.raises((Unavailable, WriteTimeout)) as said:
-        session.execute(SimpleStatement("INSERT INTO places.t (k, v) VALUES (1, 1)", consistency_level=CL.QUORUM))
-    if said.type is WriteTimeout:
-        return False
-    return (said.value.required_replicas, said.value.alive_replicas) == (3, 2)
-
-
 def local_levels_count_the_coordinators_datacenter_only(cluster, driver, session):
     assert {host.datacenter for host in driver.metadata.all_hosts()} == {"dc1", "dc2"}
     session.execute("CREATE KEYSPACE places WITH replication = "
@@ -125,9 +117,14 @@ def local_levels_count_the_coordinators_datacenter_only(cluster, driver, session
             assert near.execute(select, (k,)).one().v == k
         select.consistency_level = CL.LOCAL_ONE
         assert near.execute(select, (7,)).one().v == 7
-        wait_until(lambda: is_unavailable(near), 10, "the other datacenter to be known as down")
-        with pytest.raises(Unavailable):
-            near.execute(each)
+        wait_until(lambda: nodes_agree(cluster), 10, "both coordinators to find the other datacenter down")
+        quorum = SimpleStatement("INSERT INTO places.t (k, v) VALUES (1, 1)", consistency_level=CL.QUORUM)
+        for coordinator in (host for host in local.metadata.all_hosts() if host.datacenter == "dc1"):
+            with pytest.raises(Unavailable) as said:
+                near.execute(quorum, host=coordinator)
+            assert (said.value.required_replicas, said.value.alive_replicas) == (3, 2)
+            with pytest.raises(Unavailable):
+                near.execute(each, host=coordinator)
     finally:
         for i in (1, 3):
             cluster.start(i)

@@ -1,6 +1,7 @@
 """A real cluster under test: `asterism up --json` on a folder of its own, and faults by signal."""
 
 import contextlib
+import http.client
 import json
 import os
 import pathlib
@@ -57,6 +58,25 @@ def answers(address, port):
 
 def command(*arguments, timeout=60):
     return subprocess.run([ASTERISM, *map(str, arguments)], capture_output=True, text=True, timeout=timeout)
+
+
+def own_status(node):
+    """What this node knows, or None if it does not answer."""
+    connection = http.client.HTTPConnection(node["address"], node["http"], timeout=5)
+    with contextlib.closing(connection), contextlib.suppress(OSError, http.client.HTTPException):
+        connection.request("GET", "/status")
+        return json.load(connection.getresponse())
+    return None
+
+
+def nodes_agree(cluster):
+    """Whether all running nodes have applied the same metadata, and each finds the killed members down and the others
+    up. Nodes learn these things one by one, and `asterism status` or a client shows what only one of them knows. Needs
+    a cluster without logins and TLS."""
+    killed = {node["name"] for node in cluster.nodes if not is_alive(node["pid"])}
+    views = [own_status(node) for node in cluster.nodes if node["name"] not in killed]
+    return (all(views) and len({view["metadata"]["applied"] for view in views}) == 1 and
+            all(member["up"] == (member["name"] not in killed) for view in views for member in view["nodes"]))
 
 
 class Cluster:
