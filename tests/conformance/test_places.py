@@ -97,7 +97,7 @@ def local_levels_count_the_coordinators_datacenter_only(cluster, driver, session
                     "{'class': 'NetworkTopologyStrategy', 'dc1': 2, 'dc2': 2}")
     session.execute("CREATE TABLE places.t (k int PRIMARY KEY, v int)")
     local = connect(cluster, policy=DCAwareRoundRobinPolicy("dc1"), level=CL.LOCAL_QUORUM, timeout=15)
-    near = local.connect()
+    near = local.connect(wait_for_all_pools=True)  # by default it returns with the first node
     used = {near.execute("SELECT * FROM places.t").response_future.coordinator_host.address
             for _ in range(10)}
     assert used == {"127.0.0.1", "127.0.0.3"}, "the policy keeps to its own datacenter"
