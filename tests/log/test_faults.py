@@ -7,7 +7,7 @@ import time
 
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from cluster import command, wait_until
+from cluster import command, nodes_agree, wait_until
 from kafka_clients import Confluent, Member, Python, ask, bootstrap, text
 from kafka_load import Producer
 
@@ -101,6 +101,8 @@ def test_a_dead_node_is_not_named_and_all_groups_are_listed(cluster):
     for group in groups:
         assert command("group", "reset", group, "listed", "--to", "0", "--data", cluster.data).returncode == 0
     cluster.kill(2)
+    # Clients ask any broker, whichever they began with.
+    wait_until(lambda: nodes_agree(cluster), 20, "both brokers to find the third down")
     wait_until(lambda: sorted(client.admin.list_topics(timeout=20).brokers) == [1, 2], 20, "two brokers")
     described = ask(cluster, DESCRIBE_CLUSTER, 0, b"\0\0", tagged=True)
     assert [node["address"].encode() in described for node in cluster.nodes] == [True, True, False]

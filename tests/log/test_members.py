@@ -4,7 +4,7 @@ leaves."""
 import json
 import threading
 
-from cluster import Cluster, command, wait_until
+from cluster import Cluster, command, nodes_agree, wait_until
 from kafka_clients import Confluent, Member, bootstrap
 from kafka_load import Producer
 
@@ -60,6 +60,7 @@ def test_a_group_goes_on_while_members_change(tmp_path):
             producing.join()
 
         # n1 is gone: its partitions have other replicas, and clients know.
+        wait_until(lambda: nodes_agree(cluster), 20, "every broker to know that n1 has left")
         found = client.admin.list_topics("moving", 20)
         assert {broker.host for broker in found.brokers.values()} == {"127.0.0.2", "127.0.0.3", "127.0.0.4"}
         for partition in found.topics["moving"].partitions.values():
