@@ -14,6 +14,12 @@ def test_a_flipped_byte(cluster):
     client = Confluent(bootstrap(cluster))
     client.create("damaged", 1)
     client.produce("damaged", [b"%0*d" % (RECORD_BYTES, i) for i in range(RECORDS)], 1)
+
+    def has_all_records():
+        return sum(each.stat().st_size for each in segments(cluster, 1)) > RECORDS * RECORD_BYTES
+
+    # A majority has acknowledged the records, and this node need not be part of it.
+    wait_until(has_all_records, 20, "the node to have the partition")
     cluster.kill(1)
     (segment,) = segments(cluster, 1)
     with open(segment, "r+b") as file:
@@ -22,11 +28,8 @@ def test_a_flipped_byte(cluster):
         file.seek(20)
         file.write(bytes([byte[0] ^ 1]))
     cluster.start(1)
-
-    def restored():
-        return sum(each.stat().st_size for each in segments(cluster, 1)) > RECORDS * RECORD_BYTES
     wait_until(lambda: ".damaged-1" in cluster.log(1), 20, "the node to set the files aside")
-    wait_until(restored, 20, "the partition to come back")
+    wait_until(has_all_records, 20, "the partition to come back")
     # It goes on with the others.
     client.produce("damaged", [b"the last record"], 1)
     wait_until(lambda: any(b"the last record" in each.read_bytes() for each in segments(cluster, 1)), 20, "the last record")
