@@ -9,7 +9,7 @@ import time
 import pytest
 from cassandra import DriverException
 
-from cluster import ASTERISM, Cluster, command, wait_until
+from cluster import ASTERISM, Cluster, command, nodes_agree, wait_until
 from cql import Writers, connect, execute_concurrent_with_args, keyspace
 
 LONG = os.environ.get("ASTERISM_LONG") == "1"
@@ -61,6 +61,13 @@ def tokens_by_node(driver):
     return found
 
 
+def tokens_after_change(cluster, driver):
+    """The driver asks any one node, and looks at the tokens of nodes that it knows only when it is told to."""
+    wait_until(lambda: nodes_agree(cluster), 20, "every node to know the end of the change")
+    driver.refresh_nodes(force_token_rebuild=True)
+    return tokens_by_node(driver)
+
+
 def test_a_node_that_stores_too_much_gets_other_tokens(tmp_path):
     with Cluster(tmp_path / "data") as cluster, connect(cluster) as driver:
         session = driver.connect()
@@ -88,9 +95,7 @@ def test_a_node_that_stores_too_much_gets_other_tokens(tmp_path):
             said = json.loads(done.stdout)
             assert said["event"] == "rebalanced" and said["steps"] > 0 and said["shards_moved"] > 0, said
             assert said["unevenness"] < 0.2 < said["unevenness_before"], said
-        # This driver hears of it, and looks at the tokens of nodes that it knows only when it is told to.
-        driver.refresh_nodes(force_token_rebuild=True)
-        assert tokens_by_node(driver) != old
+        assert tokens_after_change(cluster, driver) != old
         written = writers.stop()
         assert written > 100 and not writers.errors, writers.errors[:5]
         assert not writers.lost(session)
@@ -217,8 +222,7 @@ def test_a_step_of_the_balancer_can_be_turned_back(tmp_path, by):
         back = command("node", by, *([change["node"]] if by == "cancel" else []), "--data", cluster.data, timeout=120)
         assert back.returncode == 0, back.stderr
         assert moving.wait(60) == 1 and "was cancelled" in moving.stderr.read()
-        driver.refresh_nodes(force_token_rebuild=True)
-        now = tokens_by_node(driver)
+        now = tokens_after_change(cluster, driver)
         assert "change" not in status(cluster) and len(now) == (3 if by == "cancel" else 4)
         assert {address: now[address] for address in old} == old
         select = session.prepare("SELECT v FROM lopsided.t WHERE k = ?")

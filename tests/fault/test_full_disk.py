@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from cluster import Cluster, command, wait_until
+from cluster import Cluster, command, nodes_agree, wait_until
 from cql import connect, keyspace
 
 DISK_MB = 320
@@ -83,6 +83,8 @@ def test_a_full_disk_refuses_writes_and_serves_reads(small_disk):
             assert done.returncode == 1 and re.search(r"on n\d(, n\d)* the disk is full", done.stderr), done.stderr
         ballast.unlink()
         wait_until(lambda: phases(cluster) == ["serving"] * 3, 30, "the nodes to go on")
+        # Each node has started anew, and the reads below go through all of them.
+        wait_until(lambda: nodes_agree(cluster), 20, "the nodes to find one another up")
         wait_until(lambda: write(6000), 20, "a write that succeeds")
         assert [node["pid"] for node in cluster.nodes] == pids
         for k in acknowledged:

@@ -7,7 +7,7 @@ import shutil
 import pytest
 import requests
 
-from cluster import Cluster, command, wait_until
+from cluster import Cluster, command, nodes_agree, wait_until
 from cql import connect, keyspace
 
 
@@ -94,6 +94,8 @@ def test_records_with_one_replica(tmp_path):
         damage_log(cluster.data / "n2" / "data")
         cluster.start(1)
         assert "of topic single" in wait_until(lambda: errors(cluster), 30, "an error")
+        # `status` asks the node with the newest metadata, and `verify` the first one.
+        wait_until(lambda: nodes_agree(cluster), 20, "every node to know of the loss")
         assert run(cluster, "verify").returncode == 1
         assert run(cluster, "topic", "delete", "single").returncode == 0
         wait_for_ok(cluster)
