@@ -3,7 +3,7 @@
 import random
 import time
 
-from cluster import answers, wait_until
+from cluster import answers, nodes_agree, wait_until
 from cql import CL, SimpleStatement, Writers, connect, keyspace
 
 # How long a node may take to be of use again after it was started, thawed or joined again.
@@ -39,7 +39,9 @@ def load_under_faults(cluster, faults, seconds, every_s=8, lasting_s=3, seed=Non
             time.sleep(lasting_s)
             faults[kind][1](victim)
             ended = time.monotonic()
-            wait_until(lambda: serves(cluster, sessions[victim], victim), RECOVERY_S, f"node {victim} after {kind}")
+            # During the next fault either of the others may need this node for its quorum.
+            wait_until(lambda: serves(cluster, sessions[victim], victim) and nodes_agree(cluster), RECOVERY_S,
+                       f"node {victim} after {kind}")
             slowest_return_s = max(slowest_return_s, time.monotonic() - ended)
             healthy.add(victim)
         time.sleep(2)
@@ -58,7 +60,7 @@ def load_under_faults(cluster, faults, seconds, every_s=8, lasting_s=3, seed=Non
 
 
 def serves(cluster, session, i):
-    """It answers at QUORUM, so it sees others and is seen."""
+    """It answers at QUORUM, so it reaches at least one other node."""
     if not answers(cluster.nodes[i]["address"], cluster.port):
         return False
     try:

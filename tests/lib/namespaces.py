@@ -43,7 +43,8 @@ class NamespaceCluster:
         self.data = pathlib.Path(data)
         self.tag = f"ast{os.getpid() % 100000}"
         self.processes = [None] * 3
-        self.nodes = [{"name": f"n{k}", "address": f"{NETWORK}.{k}", "cql": 9042, "pid": 0} for k in (1, 2, 3)]
+        self.nodes = [{"name": f"n{k}", "address": f"{NETWORK}.{k}", "cql": 9042, "http": 7070, "pid": 0}
+                      for k in (1, 2, 3)]
         self.port = 9042
 
     def __enter__(self):

@@ -35,7 +35,7 @@ def listed(cluster, name):
 
 
 def console(cluster, node=0):
-    return f"http://{cluster.nodes[node]['address']}:{cluster.nodes[node].get('http', 7070)}"
+    return f"http://{cluster.nodes[node]['address']}:{cluster.nodes[node]['http']}"
 
 
 def put(cluster, path, content):
