@@ -101,6 +101,8 @@ def test_a_killed_node_goes_on_where_it_was(cluster, nodes):
     payment = nodes[0].sendtoaddress(address, 1)
     balance, tip = nodes[0].getbalance(), nodes[0].generatetoaddress(3, address)[-1]
     total = nodes[0].gettxoutsetinfo()["total_amount"]
+    # Without these three blocks the next two would begin a shorter branch.
+    wait_until(lambda: agree(nodes), 20, "all nodes to have the blocks")
     cluster.kill(0)
     missed = nodes[1].generatetoaddress(2, address)[-1]
     cluster.start(0)

@@ -7,7 +7,7 @@ import pytest
 import zmq
 
 from cluster import Cluster, wait_until
-from test_bitcoin import Node
+from test_bitcoin import Node, agree
 
 TOPICS = ["hashblock", "hashtx", "rawblock", "rawtx", "sequence"]
 SHORT_S = 30
@@ -95,6 +95,8 @@ def test_payments_and_other_nodes(cluster, context):
         return len(polled.poll(200)) == 2
 
     wait_until(both_hear, SHORT_S, "both to be subscribed")
+    # The payment may spend a coin that only the latest block has made mature.
+    wait_until(lambda: agree([payer, other]), SHORT_S, "the other node to have the latest block")
     payment = payer.sendtoaddress(address, 2)
     raw = payer.getrawtransaction(payment)
     while transactions.until("rawtx").hex() != raw:

@@ -25,8 +25,12 @@ def pay(cluster, node, sender, receiver, value=1):
 
 
 def wait_for(cluster, transaction, nodes=EVERYBODY):
-    wait_until(lambda: all(ask(cluster, node, "eth_getTransactionReceipt", transaction) for node in nodes), LONG_S,
-               "the transaction to be in a block of each node")
+    """Nodes that find a block at the same time have the transaction in different ones, until the next is found."""
+    def is_in_one_block():
+        receipts = [ask(cluster, node, "eth_getTransactionReceipt", transaction) for node in nodes]
+        return all(receipts) and len({receipt["blockHash"] for receipt in receipts}) == 1
+
+    wait_until(is_in_one_block, LONG_S, "the transaction to be in the same block on each node")
 
 
 def balance(cluster, node, account):
