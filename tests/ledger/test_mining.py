@@ -73,7 +73,9 @@ def test_sides_of_a_cut_network(nodes):
 
 
 def test_a_disconnected_peer_comes_back(nodes):
-    peer = next(each for each in nodes[0].getpeerinfo() if not each["inbound"])
+    # After the cut the chain may have come over a connection that another node made.
+    peer = wait_until(lambda: next((each for each in nodes[0].getpeerinfo() if not each["inbound"]), None), 40,
+                      "the node to connect to a peer")
     nodes[0].disconnectnode("", peer["id"])
     wait_until(lambda: peer["id"] not in {each["id"] for each in nodes[0].getpeerinfo()}, 20, "the peer to go")
     wait_until(lambda: peer["addr"] in {each["addr"] for each in nodes[0].getpeerinfo()}, 40, "the peer to come back")
