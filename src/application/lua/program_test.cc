@@ -96,6 +96,26 @@ TEST(Sandbox, StopsWhatAllocatesWithoutEnd) {
   }
 }
 
+TEST(Sandbox, RefusesToResumeWhenNoMemoryIsLeft) {
+  // The function that ipairs calls cannot be interrupted, so it gets all the memory.
+  const std::string body = R"(
+    local dead = coroutine.create(function() end)
+    coroutine.resume(dead)
+    local function exhaust()
+      local kept = {}
+      for i = 1, 1 << 18 do kept[i] = false end
+      pcall(function() for i = 1, #kept do kept[i] = {} end end)
+      coroutine.resume(dead)
+    end
+    for _ in ipairs(setmetatable({}, {__index = exhaust})) do end
+  )";
+  // The padding varies how many bytes are left, and at which step the hook stops the application.
+  for (int bytes = 100; bytes < 900; bytes += 100) {
+    Rig rig(fmt::format("padding = ('x'):rep({})", bytes) + body, 10s);
+    EXPECT_THAT(rig.run().why, HasSubstr(" MiB")) << bytes;
+  }
+}
+
 TEST(Sandbox, StopsAFloodAndEmptiesTheMailbox) {
   Rig rig("local idle, text = process.spawn(process.sleep), ('x'):rep(1000) while true do process.send(idle, text) end",
           10s);

@@ -16,6 +16,10 @@ constexpr Duration counted_gap_max = 50ms;
 /// Of a turn that cannot be interrupted, because a function in C has called Lua.
 constexpr Duration turn_time_max = 200ms;
 constexpr size_t block_overhead_bytes = 16, string_overhead_bytes = 64;
+/// lua_resume makes these strings outside its protection, where a refused allocation aborts the process. Lua has one
+/// copy of a short string, so it allocates nothing for those that are kept alive.
+constexpr const char* resume_errors[] = {"cannot resume dead coroutine", "cannot resume non-suspended coroutine",
+                                         "C stack overflow", "error in error handling"};
 
 /// Raises the message at the top of the stack, with the place in the user's code.
 int raise_at_user(lua_State* state) {
@@ -148,6 +152,10 @@ int Sandbox::open(lua_State* state) {
   for (const luaL_Reg& library : libraries) {
     luaL_requiref(state, library.name, library.func, 1);
     lua_pop(state, 1);
+  }
+  for (const char* text : resume_errors) {
+    lua_pushstring(state, text);
+    luaL_ref(state, LUA_REGISTRYINDEX);
   }
   constexpr luaL_Reg primitives[] = {{"coroutine", make_coroutine},
                                      {"keys", sorted_keys},
