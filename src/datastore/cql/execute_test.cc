@@ -231,6 +231,23 @@ TEST_F(Execute, Functions) {
   EXPECT_EQ(run("SELECT k FROM t WHERE k = 2 AND u > minTimeuuid('2020-01-01') ALLOW FILTERING"), "2\n");
 }
 
+// Would not end if each level typed its arguments twice.
+TEST_F(Execute, DeeplyNestedCalls) {
+  const auto nested = [](std::string_view before, std::string text, std::string_view after) {
+    for (int i = 0; i < 30; ++i) text = fmt::format("{}{}{}", before, text, after);
+    return text;
+  };
+  run("CREATE TABLE t (k int PRIMARY KEY, ts timestamp)");
+  const std::string key = nested("cast(cast(", "(int) 7", " AS bigint) AS int)");
+  const std::string day = nested("toTimestamp(toDate(", "(timestamp) '2020-01-02 03:04:05Z'", "))");
+  EXPECT_EQ(run(fmt::format("INSERT INTO t (k, ts) VALUES ({}, {})", key, day)), "ok");
+  EXPECT_EQ(run(fmt::format("SELECT {}, {} FROM t", nested("blobAsInt(intAsBlob(", "k", "))"),
+                            nested("toTimestamp(toDate(", "ts", "))"))),
+            "7|2020-01-02T00:00:00.000Z\n");
+  EXPECT_EQ(run(fmt::format("SELECT {} FROM t", nested("toTimestamp(toDate(", "k", "))"))),
+            "error: Invalid call to function totimestamp, none of its type signatures match");
+}
+
 TEST_F(Execute, CastsAsJavaMakesThem) {
   run("CREATE TABLE t (k int PRIMARY KEY, d double, f float, i inet)");
   const auto casts = [&](const char* number, const char* address) {

@@ -164,11 +164,20 @@ Answer<Expression> call_overload(const FunctionPtr& function, const Term& term, 
   return call;
 }
 
-std::vector<FunctionPtr> overloads(const Term& term, const datastore::Table* table) {
+using OwnTypes = std::vector<std::optional<DataType>>;
+
+/// Of a call's arguments. Found once for all overloads, or each level of nested calls would multiply the work.
+OwnTypes argument_types(const Term& term, const datastore::Table* table) {
+  OwnTypes types;
+  for (const Term& item : term.items) types.push_back(own_type(item, table));
+  return types;
+}
+
+std::vector<FunctionPtr> overloads(const Term& term, const OwnTypes& types, const datastore::Table* table) {
   const std::string_view name = bare_name(term.text);
   if (name.starts_with("castas") && term.items.size() == 1) {
     auto to = DataType::parse(name.substr(6));
-    auto from = own_type(term.items[0], table);
+    const auto& from = types[0];
     if (to && from) {
       if (auto cast = find_cast(*from, *to)) return {cast};
     }
@@ -178,10 +187,10 @@ std::vector<FunctionPtr> overloads(const Term& term, const datastore::Table* tab
 }
 
 /// Whether the terms can be the function's arguments, as far as their own types tell.
-bool could_call(const ScalarFunction& function, const Term& term, const datastore::Table* table) {
+bool could_call(const ScalarFunction& function, const Term& term, const OwnTypes& types) {
   if (function.arguments.size() != term.items.size()) return false;
   for (size_t i = 0; i < term.items.size(); ++i) {
-    auto own = own_type(term.items[i], table);
+    const auto& own = types[i];
     if (own && !is_assignable(function.arguments[i], *own)) return false;
     if (!own && !mentions_variables(term.items[i]) && term.items[i].kind != Term::Kind::null &&
         !to_bytes(function.arguments[i], term.items[i], "argument")) {
@@ -192,11 +201,12 @@ bool could_call(const ScalarFunction& function, const Term& term, const datastor
 }
 
 Answer<Expression> make_call(const Term& term, const Receiver& receiver, MarkerSpecs& specs) {
-  const auto found = overloads(term, receiver.table);
+  const OwnTypes types = argument_types(term, receiver.table);
+  const auto found = overloads(term, types, receiver.table);
   if (found.empty()) return invalid("Unknown function {} called", term.text);
   std::vector<FunctionPtr> fitting;
   for (const auto& function : found) {
-    if (could_call(*function, term, receiver.table)) fitting.push_back(function);
+    if (could_call(*function, term, types)) fitting.push_back(function);
   }
   if (fitting.empty()) {
     std::string known;
@@ -230,8 +240,9 @@ std::optional<DataType> own_type(const Term& term, const datastore::Table* table
     return type ? std::optional(*type) : std::nullopt;
   }
   if (term.kind != Term::Kind::function) return std::nullopt;
-  for (const auto& function : overloads(term, table)) {
-    if (could_call(*function, term, table)) return function->result;
+  const OwnTypes types = argument_types(term, table);
+  for (const auto& function : overloads(term, types, table)) {
+    if (could_call(*function, term, types)) return function->result;
   }
   return std::nullopt;
 }

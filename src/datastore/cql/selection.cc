@@ -197,14 +197,17 @@ std::optional<DataType> SelectionMaker::type_of(const Selector& selector) {
     case Selector::Kind::term:
       return own_type(*selector.constant, &table_);
     default: {
+      if (!known_types_) known_types_ = std::make_shared<KnownTypes>();
+      if (const auto known = known_types_->find(&selector); known != known_types_->end()) return known->second;
       // Typing a call may register aggregates and markers: undo it.
       const std::vector<BindMarker> unnamed(specs_.size());
       MarkerSpecs scratch_specs(unnamed);
       SelectPlan scratch;
       scratch.table = plan_.table;
       SelectionMaker maker(scratch, scratch_specs);
+      maker.known_types_ = known_types_;
       auto made = maker.make(selector, nullptr);
-      return made ? std::optional(made->type) : std::nullopt;
+      return (*known_types_)[&selector] = made ? std::optional(made->type) : std::nullopt;
     }
   }
 }

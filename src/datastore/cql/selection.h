@@ -1,6 +1,8 @@
 // Resolves the select clause.
 #pragma once
 
+#include <map>
+
 #include "datastore/cql/plan_select.h"
 
 namespace asterism::cql {
@@ -13,6 +15,8 @@ class SelectionMaker {
   Selection column(const Column& column) const;
 
  private:
+  using KnownTypes = std::map<const Selector*, std::optional<DataType>>;
+
   Answer<Selection> make(const Selector& selector, const DataType* wanted);
   Answer<Selection> function(const Selector& selector);
   Answer<Selection> aggregate(const Selector& selector);
@@ -27,6 +31,8 @@ class SelectionMaker {
   const Table& table_;
   MarkerSpecs& specs_;
   bool in_aggregate_ = false;
+  /// What type_of() has found, shared with the makers that it uses: else each level of nested calls doubles the work.
+  std::shared_ptr<KnownTypes> known_types_;
 };
 
 }  // namespace asterism::cql
