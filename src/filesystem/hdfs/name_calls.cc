@@ -1,6 +1,7 @@
 #include "filesystem/hdfs/name_calls.h"
 
 #include <algorithm>
+#include <set>
 
 #include "runtime/timeout.h"
 
@@ -223,10 +224,12 @@ NameCalls::Answer<GetXattrs> NameCalls::serve(const Caller& caller, const GetXat
   GetXattrs::Response response;
   if (call.request.xattrs().empty())
     for (const auto& [name, value] : attributes) add_attribute(response, name, value);
+  // Each one once: a request that repeats a name could ask for gigabytes.
+  std::set<std::string_view> answered;
   for (const proto::Xattr& wanted : call.request.xattrs()) {
     const auto found = attributes.find(attribute_name(wanted));
     if (found == attributes.end()) co_return refuse(java::io, "At least one of the attributes provided was not found.");
-    add_attribute(response, found->first, found->second);
+    if (answered.insert(found->first).second) add_attribute(response, found->first, found->second);
   }
   co_return response;
 }

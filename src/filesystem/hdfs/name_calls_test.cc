@@ -142,6 +142,19 @@ TEST_F(NameCallsTest, ABlockHasAsManyHostsAsItsFileHasReplicas) {
   }
 }
 
+TEST_F(NameCallsTest, AnAttributeIsAnsweredOnceHoweverOftenItIsNamed) {
+  put("/f", 1);
+  for (const char* name : {"user.a", "user.b"})
+    ASSERT_TRUE(cluster.run(0, cluster.files(0).set_attribute(caller.user, "/f", name, "value")));
+  GetXattrs call;
+  call.request.set_path("/f");
+  for (const char* name : {"b", "a", "b", "a"}) call.request.add_xattrs()->set_name(name);
+  const auto answer = ask(call).value();
+  ASSERT_EQ(answer.xattrs_size(), 2);
+  EXPECT_EQ(answer.xattrs(0).name(), "b");
+  EXPECT_EQ(answer.xattrs(1).name(), "a");
+}
+
 TEST_F(NameCallsTest, OnlyHadoopsClientSeesNoColons) {
   put("/d/12:00", 1);
   EXPECT_EQ(ask_about<GetListing>("/d")->listing().entries(0).name(), "12:00");
