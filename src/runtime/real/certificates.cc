@@ -22,6 +22,7 @@ struct Deleter {
   void operator()(EVP_PKEY* key) const { EVP_PKEY_free(key); }
   void operator()(BIO* buffer) const { BIO_free(buffer); }
   void operator()(X509_REQ* request) const { X509_REQ_free(request); }
+  void operator()(EVP_PKEY_CTX* context) const { EVP_PKEY_CTX_free(context); }
   void operator()(X509_EXTENSION* extension) const { X509_EXTENSION_free(extension); }
 };
 using CertificatePtr = std::unique_ptr<X509, Deleter>;
@@ -66,6 +67,12 @@ KeyPtr make_key() {
   KeyPtr key(EVP_EC_gen("P-256"));
   ASSERT(key != nullptr);
   return key;
+}
+
+/// False for the point at infinity: OpenSSL reads it as a key and verifies signatures with it, but cannot write it.
+bool is_valid_public_key(EVP_PKEY* key) {
+  const std::unique_ptr<EVP_PKEY_CTX, Deleter> context(EVP_PKEY_CTX_new(key, nullptr));
+  return context != nullptr && EVP_PKEY_public_check(context.get()) == 1;
 }
 
 /// Without issuer and signature.
@@ -163,7 +170,8 @@ Result<std::string> sign_certificate_request(const Identity& authority, const st
   char group[64] = {};
   const bool good = key != nullptr && EVP_PKEY_get_base_id(key) == EVP_PKEY_EC &&
                     EVP_PKEY_get_group_name(key, group, sizeof(group), nullptr) == 1 &&
-                    std::string_view(group) == "prime256v1" && X509_REQ_verify(asked.get(), key) == 1;
+                    std::string_view(group) == "prime256v1" && is_valid_public_key(key) &&
+                    X509_REQ_verify(asked.get(), key) == 1;
   ERR_clear_error();
   if (!good) return fail(ErrorCode::invalid_argument, "this is no request for a certificate that its own key signed");
   TRY(const CertificatePtr made, issue(authority, key, name, addresses));

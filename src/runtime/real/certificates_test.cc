@@ -65,6 +65,17 @@ TEST_F(CertificateRequest, OtherKindsOfKeysAreRefused) {
   }
 }
 
+TEST_F(CertificateRequest, ThePointAtInfinityIsNoKey) {
+  // The key is the one byte 00. With it the generator's x and the digest are a valid signature.
+  request = R"(-----BEGIN CERTIFICATE REQUEST-----
+MHowIgIBADAAMBkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDAgAAoAAwCgYIKoZIzj0EAwIDSAAwRQIg
+axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpYCIQDw4YBiMj+NO54L6iJi6V+g3ybfM5PC
+uSh4Qr3LJFCtxQ==
+-----END CERTIFICATE REQUEST-----
+)";
+  EXPECT_FALSE(sign_certificate_request(authority, request, "n9", {"10.0.0.9"}));
+}
+
 TEST_F(CertificateRequest, NonsenseIsRefused) {
   EXPECT_FALSE(make_certificate_request("no key", "n9"));
   for (const std::string& bad : {std::string(), std::string("no request"), authority.certificate, secret})
