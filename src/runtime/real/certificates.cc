@@ -42,7 +42,7 @@ BufferPtr reader_of(const std::string& text) {
   return BufferPtr(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
-/// Suppresses the password prompt for an encrypted key.
+/// Suppresses the password prompt for a PEM text that says it is encrypted.
 int no_password(char*, int, int, void*) { return -1; }
 
 KeyPtr read_key(const std::string& pem) {
@@ -165,7 +165,7 @@ Result<std::string> make_certificate_request(const std::string& key_pem, const s
 
 Result<std::string> sign_certificate_request(const Identity& authority, const std::string& request,
                                              const std::string& name, const std::vector<std::string>& addresses) {
-  const RequestPtr asked(PEM_read_bio_X509_REQ(reader_of(request).get(), nullptr, nullptr, nullptr));
+  const RequestPtr asked(PEM_read_bio_X509_REQ(reader_of(request).get(), nullptr, no_password, nullptr));
   EVP_PKEY* const key = asked ? X509_REQ_get0_pubkey(asked.get()) : nullptr;
   char group[64] = {};
   const bool good = key != nullptr && EVP_PKEY_get_base_id(key) == EVP_PKEY_EC &&

@@ -76,6 +76,14 @@ uSh4Qr3LJFCtxQ==
   EXPECT_FALSE(sign_certificate_request(authority, request, "n9", {"10.0.0.9"}));
 }
 
+TEST_F(CertificateRequest, NoPasswordIsAskedFor) {
+  const std::string encrypted = "Proc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC," + std::string(32, '0') + "\n\n";
+  request.insert(request.find('\n') + 1, encrypted);
+  testing::internal::CaptureStderr();
+  EXPECT_FALSE(sign_certificate_request(authority, request, "n9", {"10.0.0.9"}));
+  EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
+}
+
 TEST_F(CertificateRequest, NonsenseIsRefused) {
   EXPECT_FALSE(make_certificate_request("no key", "n9"));
   for (const std::string& bad : {std::string(), std::string("no request"), authority.certificate, secret})
