@@ -28,6 +28,7 @@ std::vector<Files::Range> choose_ranges(const files::proto::Answer& opened, bool
     offset += extent.bytes();
   }
   if (!scattered) return in_entry;
+  ASSERT(!extents.empty());
   const auto most = std::ranges::max_element(extents, {}, [](const auto& part) { return part.second; });
   const uint64_t begin = most->first * PieceStore::piece_bytes_max;
   return {{begin, std::min(PieceStore::piece_bytes_max, offset - begin)}};
@@ -150,6 +151,7 @@ Task<void> ClusterFiles::gather(std::string path, Answer edited) {
     question.set_open(true);
     const auto opened = co_await names_.ask(administrator, std::move(question));
     if (!opened) co_return;
+    if (scattered && opened->pieces().empty()) co_return;  // another client has emptied the file since the edit
     const auto gathered = co_await gather_ranges(path, *opened, choose_ranges(*opened, scattered));
     if (!gathered) co_return;
     edited = *gathered;

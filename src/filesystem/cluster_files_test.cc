@@ -184,6 +184,29 @@ TEST(ClusterFiles, ScatteredFilesAreWrittenAnew) {
   EXPECT_NE(cluster.parts(0, "/f").front().piece, first);
 }
 
+TEST(ClusterFiles, AScatteredFileIsEmptiedBeforeItIsWrittenAnew) {
+  Cluster cluster(3);
+  ASSERT_TRUE(cluster.run(0, Cluster::write(cluster.files(0), "/f", some_bytes(500'000, 1))));
+  Files::Edit scatter, empty;
+  for (uint64_t i = 0; i < Files::edit_ranges_max; ++i) scatter.ranges.push_back({i * 150, 1});
+  empty.length = 0;
+  Bytes bytes(Files::edit_ranges_max, 'x');
+  const auto next = [&]() -> Task<Result<Bytes>> { co_return std::exchange(bytes, {}); };
+  // Both edits are in flight together, so the second is applied before the first one's node asks for the extents.
+  const auto scatter_and_empty = [&]() -> Task<Status> {
+    TaskGroup beside(cluster.machine(0).executor());
+    beside.spawn([](Task<Result<Names::Entry>> edit) -> Task<void> {
+      EXPECT_TRUE(co_await std::move(edit));
+    }(cluster.files(0).edit(ann, "/f", scatter, next)));
+    co_await sleep_for(1us);
+    CO_TRY(std::ignore, co_await cluster.files(0).edit(ann, "/f", empty, next));
+    co_await beside.join();
+    co_return Status();
+  };
+  ASSERT_TRUE(cluster.run(0, scatter_and_empty()));
+  cluster.expect(1, "/f", "");
+}
+
 TEST(ClusterFiles, QuotasHoldAtAllNodes) {
   Cluster cluster(3);
   const FileUser hdfs = FileUser::named("hdfs");
