@@ -96,7 +96,9 @@ object transaction_json(const Transaction& transaction, const std::vector<Unspen
 void add_place(object& json, const Blockchain& chain, const BlockNode& node) {
   json["blockhash"] = id_json(node.id);
   json["confirmations"] = std::max<int64_t>(confirmations(chain, node), 0);
-  json["time"] = json["blocktime"] = node.block.header.time_s;
+  // Not in one chain of assignments: a new member may move the others.
+  json["blocktime"] = node.block.header.time_s;
+  json["time"] = node.block.header.time_s;
 }
 
 double difficulty(uint32_t bits) {
