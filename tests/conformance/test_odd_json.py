@@ -289,3 +289,14 @@ def test_json_rpc(client, port, calls):
             client.post(path, {"id": 1, "method": method, "params": changed}, port)
     for changed in variants([{"jsonrpc": "2.0", "id": 1, "method": "help", "params": {"command": "help"}}], ODD):
         client.post(path, changed, port)
+
+
+def test_a_batch_of_bitcoin_calls_has_bounded_answers(client):
+    """A short call for a large block has a long answer. A thousand of them would exceed a node's memory."""
+    block = client.ask("bitcoin", "generatetodescriptor", 1, "raw(6a" + "00" * 900_000 + ")")[0]
+    calls = [{"id": i, "method": "getblock", "params": [block, 0]} for i in range(40)]
+    answers = client.answer("/", calls, "bitcoin")
+    assert [each["id"] for each in answers] == list(range(40))
+    sizes = [len(each["result"]) for each in answers if each["error"] is None]
+    assert sum(sizes[:-1]) < 64 << 20 < sum(sizes)
+    assert all("too large" in each["error"]["message"] for each in answers[len(sizes):])

@@ -20,6 +20,15 @@ object error_json(const RpcError& error) {
   return {{"code", static_cast<int>(error.code)}, {"message", to_utf8(error.message)}};
 }
 
+Json answer_to(const Json& request, Outcome<Json> outcome) {
+  const Json* id = request.is_object() ? request.get_object().if_contains("id") : nullptr;
+  object answer;
+  answer["result"] = outcome ? std::move(*outcome) : Json();
+  answer["error"] = outcome ? Json() : Json(error_json(outcome.error()));
+  answer["id"] = id != nullptr ? *id : Json();
+  return answer;
+}
+
 }  // namespace
 
 Server::Server(BitcoinNode& node, const Publisher& publisher, Executor& executor, Network& network, Disk& disk,
@@ -95,9 +104,17 @@ Task<HttpResponse> Server::answer(HttpRequest request) {
     co_return HttpResponse::json(status, to_text(answered) + "\n");
   }
   if (batch->size() > batch_max) co_return HttpResponse::text(413, "too many calls in one batch\n");
-  boost::json::array answers;
-  for (const Json& each : *batch) answers.push_back(co_await answer_one(each, wallet_name, status));
-  co_return HttpResponse::json(200, to_text(answers) + "\n");
+  std::string answers = "[";
+  for (const Json& each : *batch) {
+    if (answers.size() > 1) answers += ',';
+    if (answers.size() > batch_answers_bytes_max) {
+      answers += to_text(answer_to(each, refuse(Code::misc, "the answers of the batch are too large: ask for less")));
+    } else {
+      answers += to_text(co_await answer_one(each, wallet_name, status));
+    }
+  }
+  answers += "]\n";
+  co_return HttpResponse::json(200, std::move(answers));
 }
 
 /// Bitcoin Core 27 answers as JSON-RPC 1.0 does, whatever version the request names.
@@ -123,12 +140,8 @@ Task<Json> Server::answer_one(const Json& request, const std::optional<std::stri
       outcome = co_await methods_.run(name->get_string(), params != nullptr ? *params : Json(), std::move(call));
     }
   }
-  object answer;
-  answer["result"] = outcome ? std::move(*outcome) : Json();
-  answer["error"] = outcome ? Json() : Json(error_json(outcome.error()));
-  answer["id"] = member("id") != nullptr ? *member("id") : Json();
   if (!outcome) status = status_of(outcome.error().code);
-  co_return answer;
+  co_return answer_to(request, std::move(outcome));
 }
 
 }  // namespace asterism::bitcoin::rpc

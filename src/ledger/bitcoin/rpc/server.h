@@ -30,6 +30,8 @@ class Server {
  public:
   static constexpr size_t body_bytes_max = 9 << 20;  // a block in hexadecimal digits
   static constexpr size_t batch_max = 1'000;
+  /// Once the answers of a batch are larger, its remaining calls are refused without being run.
+  static constexpr size_t batch_answers_bytes_max = 64 << 20;
 
   /// What is passed outlives the server.
   Server(BitcoinNode& node, const Publisher& publisher, Executor& executor, Network& network, Disk& disk,
