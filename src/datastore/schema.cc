@@ -81,7 +81,6 @@ static Result<Table> from_proto(const pb::Table& in) {
   table.next_column = in.next_column();
   for (const auto& entry : in.dropped())
     table.dropped.push_back({entry.name(), entry.type(), entry.dropped_us(), static_cast<ColumnKind>(entry.kind())});
-  table.dropped_ids = dropped_ids(table);
   return table;
 }
 
@@ -428,6 +427,7 @@ Status Schema::restore(BytesView snapshot) {
   for (const auto& entry : in.tables()) {
     TRY(Table table, from_proto(entry));
     if (!keyspaces_.contains(table.keyspace)) return fail(ErrorCode::corrupt, "a table without its keyspace");
+    table.dropped_ids = dropped_ids(table);
     put(std::make_shared<const Table>(std::move(table)));
   }
   next_table_ = std::max(first_table, in.next_table());

@@ -195,6 +195,25 @@ TEST(Schema, SnapshotsRestoreEverything) {
   }
 }
 
+// As `restore` makes a table that has lost a column: its columns get new ids, and one of them gets the dropped one's.
+TEST(Schema, ANewTableHasNoDroppedIds) {
+  Rig rig;
+  ASSERT_EQ(rig.apply(Schema::create_keyspace(simple("1"))), Rig::fine);
+  Table saved = table("t");
+  for (Column& column : saved.columns) column.id = saved.next_column++;
+  saved.columns[0].id = saved.next_column++;
+  ASSERT_EQ(rig.apply(Schema::create_table(saved)), Rig::fine);
+  EXPECT_TRUE(rig.schema.table("ks", "t")->dropped_ids.empty());
+
+  AlterTableCommand alter;
+  alter.keyspace = "ks";
+  alter.table = "t";
+  alter.drop = {"v"};
+  ASSERT_EQ(rig.apply(Schema::alter_table(alter)), Rig::fine);
+  ASSERT_TRUE(rig.schema.restore(rig.schema.snapshot()));
+  EXPECT_EQ(rig.schema.table("ks", "t")->dropped_ids, std::vector<uint32_t>{5});
+}
+
 TEST(Schema, CreationsAreToldFromOtherCommands) {
   Keyspace keyspace;
   keyspace.name = "ks";
