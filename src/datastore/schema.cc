@@ -142,6 +142,12 @@ size_t Keyspace::replication_factor() const {
   return sum;
 }
 
+bool is_valid_name(std::string_view name) {
+  return !name.empty() && name.size() <= 48 && std::ranges::all_of(name, [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
+  });
+}
+
 Status check_replication(std::map<std::string, std::string>& replication) {
   auto strategy = replication.find("class");
   if (strategy == replication.end())
@@ -439,18 +445,30 @@ Status Schema::restore(BytesView snapshot) {
 
 static Bytes serialized(const pb::SchemaCommand& command) { return command.SerializeAsString(); }
 
+/// Statements use the position of a key column as an index.
+static bool has_each_position_once(const Table& table, ColumnKind kind) {
+  std::set<uint32_t> positions;
+  const size_t count = table.count(kind);
+  for (const Column& column : table.columns)
+    if (column.kind == kind && column.position < count) positions.insert(column.position);
+  return positions.size() == count;
+}
+
 Status Schema::check_creation(BytesView command) {
   pb::SchemaCommand parsed;
   const bool read = parsed.ParseFromArray(command.data(), static_cast<int>(command.size()));
   if (read && parsed.has_create_keyspace()) {
     Keyspace keyspace = from_proto(parsed.create_keyspace());
-    if (keyspace.name.empty()) return fail(ErrorCode::invalid_argument, "a keyspace without a name");
+    if (!is_valid_name(keyspace.name)) return fail(ErrorCode::invalid_argument, "a keyspace without a valid name");
     return check_replication(keyspace.replication);
   }
   if (read && parsed.has_create_table()) {
     TRY(const Table table, from_proto(parsed.create_table()));
-    if (table.id.size() != 16 || table.name.empty() || table.partition_key_size() == 0)
-      return fail(ErrorCode::invalid_argument, "a table without name, id or partition key");
+    if (table.id.size() != 16 || !is_valid_name(table.name) || table.partition_key_size() == 0)
+      return fail(ErrorCode::invalid_argument, "a table without a valid name, an id or a partition key");
+    if (!has_each_position_once(table, ColumnKind::partition_key) ||
+        !has_each_position_once(table, ColumnKind::clustering))
+      return fail(ErrorCode::invalid_argument, "the positions of a table's key columns must count from 0");
     return {};
   }
   return fail(ErrorCode::invalid_argument, "it makes neither a keyspace nor a table");

@@ -73,6 +73,9 @@ struct Keyspace {
   PlacementRule rule() const;
 };
 
+/// Of a keyspace or a table: 1 to 48 letters, digits and underscores.
+bool is_valid_name(std::string_view name);
+
 /// "org.apache.cassandra.locator.SimpleStrategy", "SimpleStrategy" → "SimpleStrategy"; likewise the other.
 /// Errors: invalid_argument where the class or its options make no sense, such as a factor that is no number.
 Status check_replication(std::map<std::string, std::string>& replication);

@@ -229,6 +229,21 @@ TEST(Schema, CreationsAreToldFromOtherCommands) {
     EXPECT_FALSE(Schema::check_creation(other));
 }
 
+TEST(Schema, CreationsHaveNamesAndKeysThatCqlCouldHaveMade) {
+  Keyspace long_named = simple("1");
+  long_named.name = std::string(70'000, 'x');
+  EXPECT_FALSE(Schema::check_creation(Schema::create_keyspace(long_named)));
+  EXPECT_FALSE(Schema::check_creation(Schema::create_table(table(long_named.name))));
+  for (const ColumnKind kind : {ColumnKind::partition_key, ColumnKind::clustering}) {
+    for (const uint32_t position : {0u, 3u, UINT32_MAX}) {
+      Table odd = table("t");
+      odd.columns[0].kind = kind;
+      odd.columns[0].position = position;
+      EXPECT_FALSE(Schema::check_creation(Schema::create_table(odd))) << position;
+    }
+  }
+}
+
 TEST(Schema, GarbageCommandsAreRefused) {
   Rig rig;
   for (const Bytes& garbage : {Bytes(), Bytes("x"), Bytes(100, '\xff'), Bytes(1000, '\x0a')})

@@ -11,17 +11,12 @@
 
 namespace asterism::cql {
 
+using datastore::is_valid_name;
 using datastore::Keyspace;
 using datastore::Schema;
 using wire::SchemaChange;
 
 namespace {
-
-bool is_valid_name(std::string_view name) {
-  return !name.empty() && name.size() <= 48 && std::ranges::all_of(name, [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
-  });
-}
 
 /// Fills in what the options say; `keyspace` is the one that there is, or a new one.
 Answer<void> keyspace_options(const Options& options, const Schema& schema, Keyspace& keyspace) {
