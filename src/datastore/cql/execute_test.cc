@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/hash.h"
 #include "datastore/cql/paging.h"
 #include "datastore/cql/plan_schema.h"
 
@@ -246,6 +247,18 @@ TEST_F(Execute, DeeplyNestedCalls) {
             "7|2020-01-02T00:00:00.000Z\n");
   EXPECT_EQ(run(fmt::format("SELECT {} FROM t", nested("toTimestamp(toDate(", "k", "))"))),
             "error: Invalid call to function totimestamp, none of its type signatures match");
+}
+
+// No statement writes such a cell, but /restore/rows stores what it is sent.
+TEST_F(Execute, AnElementOfAColumnThatIsNoCollectionIsIgnored) {
+  run("CREATE TABLE t (k text PRIMARY KEY, v int)");
+  const TablePtr table = schema_.table("ks", "t");
+  datastore::Row row;
+  row.cells.push_back({.column = table->find("v")->id, .has_path = true, .path = "path", .value = "four"});
+  datastore::Mutation mutation(table->number, murmur3_token("a"), "a");
+  mutation.add_row({}, row);
+  ASSERT_TRUE(wait(tables_.write(table, std::move(mutation), datastore::Consistency::one, {})));
+  EXPECT_EQ(run("SELECT k, v FROM t"), "a|null\n");
 }
 
 TEST_F(Execute, CastsAsJavaMakesThem) {

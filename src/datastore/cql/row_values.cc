@@ -70,7 +70,7 @@ void RowValues::set_cells(const datastore::Row& row, int64_t now_s) {
     while (end < row.cells.size() && row.cells[end].column == cell.column) ++end;
     const Column* column = table_->find(cell.column);
     if (column != nullptr && cell.has_path) {
-      set_collection(*column, {&row.cells[i], end - i}, now_s);
+      if (column->type.is_multi_cell()) set_collection(*column, {&row.cells[i], end - i}, now_s);
     } else if (column != nullptr && cell.is_live(now_s)) {
       const size_t index = index_of(*column);
       values_[index] = cell.value;
