@@ -469,6 +469,8 @@ Status Schema::check_creation(BytesView command) {
     if (!has_each_position_once(table, ColumnKind::partition_key) ||
         !has_each_position_once(table, ColumnKind::clustering))
       return fail(ErrorCode::invalid_argument, "the positions of a table's key columns must count from 0");
+    if (std::ranges::any_of(table.dropped, [](const auto& column) { return column.kind > ColumnKind::regular; }))
+      return fail(ErrorCode::invalid_argument, "a dropped column is of an unknown kind");
     return {};
   }
   return fail(ErrorCode::invalid_argument, "it makes neither a keyspace nor a table");

@@ -244,6 +244,14 @@ TEST(Schema, CreationsHaveNamesAndKeysThatCqlCouldHaveMade) {
   }
 }
 
+TEST(Schema, ADroppedColumnIsOfAKnownKind) {
+  Table odd = table("t");
+  odd.dropped = {{"d", "int", 1, ColumnKind::regular}};
+  EXPECT_TRUE(Schema::check_creation(Schema::create_table(odd)));
+  odd.dropped[0].kind = static_cast<ColumnKind>(4);
+  EXPECT_FALSE(Schema::check_creation(Schema::create_table(odd)));
+}
+
 TEST(Schema, GarbageCommandsAreRefused) {
   Rig rig;
   for (const Bytes& garbage : {Bytes(), Bytes("x"), Bytes(100, '\xff'), Bytes(1000, '\x0a')})
