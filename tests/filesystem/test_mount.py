@@ -233,12 +233,18 @@ def test_a_file_that_is_replaced_elsewhere_is_read_to_its_end(cluster: Cluster, 
             wait_until(lambda: os.fstat(file.fileno()).st_nlink == 0, 5, "the kernel to ask for the attributes")
 
 
-def test_a_full_disk_is_named(tmp_path: pathlib.Path) -> None:
+def test_a_full_disk_is_named(tmp_path: pathlib.Path, capfd: pytest.CaptureFixture[str]) -> None:
     def fill(path: pathlib.Path, step: int) -> None:
         with pytest.raises(OSError) as refused, open(path, "wb", buffering=0) as file:
             for _ in range(1000):
                 file.write(bytes(step))
         assert refused.value.errno == errno.ENOSPC
+
+    printed: list[str] = []
+
+    def printed_errors() -> str:
+        printed.append(capfd.readouterr().err)
+        return "".join(printed)
 
     disk = tmp_path / "disk"
     disk.mkdir()
@@ -260,6 +266,10 @@ def test_a_full_disk_is_named(tmp_path: pathlib.Path) -> None:
                 for k in range(2000):
                     (mount.folder / str(k)).write_bytes(bytes(60_000))
             assert refused.value.errno == errno.ENOSPC
+            # The mount tries a closed file's bytes once more, after close() has returned. If it is ended before it has
+            # given them up, it exits with 1. An error of open() names the file, and leaves no bytes.
+            if refused.value.filename is None:
+                wait_until(lambda: "60000 bytes of file" in printed_errors(), 30, "the mount to report the lost bytes")
             (disk / "ballast").unlink()
         finally:
             mount.end()
