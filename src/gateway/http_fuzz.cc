@@ -85,9 +85,9 @@ void check_response(BytesView input, size_t piece) {
   ASSERT(response.has_value() == cut_response.has_value());
   if (!response) return;
   ASSERT(response->headers == cut_response->headers && response->body == cut_response->body);
-  const Bytes encoded = encode_response({200, {}, response->body}, false, true, WallTime{0});
-  const std::optional<HttpResponse> again = decode_response(encoded, encoded.size());
-  ASSERT(again && again->body == response->body);
+  Bytes encoded = encode_response({200, {}, response->body}, false, true, WallTime{0});
+  HttpResponseDecoder again(limits);
+  ASSERT(again.feed(encoded) && again.done() && again.take().body == response->body);
 }
 
 }  // namespace
