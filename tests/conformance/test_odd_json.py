@@ -1,4 +1,4 @@
-"""No JSON ends a node: every route and every method of JSON-RPC gets a request that it accepts, and then the same with
+"""No JSON ends a node: each route and JSON-RPC method listed here gets a well-formed request, and then the same with
 each value in turn left out, or replaced by values of other types and at the limits of numbers."""
 
 import base64
