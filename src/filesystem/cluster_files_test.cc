@@ -198,7 +198,7 @@ TEST(ClusterFiles, AScatteredFileIsEmptiedBeforeItIsWrittenAnew) {
     beside.spawn([](Task<Result<Names::Entry>> edit) -> Task<void> {
       EXPECT_TRUE(co_await std::move(edit));
     }(cluster.files(0).edit(ann, "/f", scatter, next)));
-    co_await sleep_for(1us);
+    co_await sleep_for(1us);  // of simulated time, in which the first edit is sent
     CO_TRY(std::ignore, co_await cluster.files(0).edit(ann, "/f", empty, next));
     co_await beside.join();
     co_return Status();

@@ -70,6 +70,7 @@ void RowValues::set_cells(const datastore::Row& row, int64_t now_s) {
     while (end < row.cells.size() && row.cells[end].column == cell.column) ++end;
     const Column* column = table_->find(cell.column);
     if (column != nullptr && cell.has_path) {
+      // /restore/rows can store an element in a column of another type. It is skipped like a cell of an unknown column.
       if (column->type.is_multi_cell()) set_collection(*column, {&row.cells[i], end - i}, now_s);
     } else if (column != nullptr && cell.is_live(now_s)) {
       const size_t index = index_of(*column);
