@@ -12,22 +12,22 @@ namespace asterism {
 
 /// What went wrong, in the terms a protocol face needs to choose its own error code.
 enum class ErrorCode : uint8_t {
-  invalid_argument,  // the caller's input is wrong; repeating it cannot help
-  not_found,
-  already_exists,
-  unsupported,  // well-formed, but this build does not offer it
-  unauthorized,
-  unavailable,  // too few live replicas, or no leader: nothing was done
-  timeout,      // the deadline passed; the operation may or may not have happened
-  overloaded,   // a bound was hit; try later
-  closed,       // the peer or the owner went away
-  not_leader,   // another node leads this group
-  wrong_epoch,  // the caller's shard map is older or newer than ours
-  too_large,    // a limit on size, depth or count was passed
-  corrupt,      // stored or received bytes fail their checksum or their format
-  no_space,     // the disk is full
-  io,           // the operating system refused
-  internal,
+  invalid_argument = 0,  // the caller's input is wrong; repeating it cannot help
+  not_found = 1,
+  already_exists = 2,
+  unsupported = 3,  // well-formed, but this build does not offer it
+  unauthorized = 4,
+  unavailable = 5,   // too few live replicas, or no leader: nothing was done
+  timeout = 6,       // the deadline passed; the operation may or may not have happened
+  overloaded = 7,    // a bound was hit; try later
+  closed = 8,        // the peer or the owner went away
+  not_leader = 9,    // another node leads this group
+  wrong_epoch = 10,  // the caller's shard map is older or newer than ours
+  too_large = 11,    // a limit on size, depth or count was passed
+  corrupt = 12,      // stored or received bytes fail their checksum or their format
+  no_space = 13,     // the disk is full
+  io = 14,           // the operating system refused
+  internal = 15,
 };
 
 /// The code's name as it appears in messages and logs, such as "not_found".

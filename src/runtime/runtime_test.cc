@@ -2,7 +2,9 @@
 
 #include "runtime/channel.h"
 #include "runtime/one_shot.h"
+#include "runtime/run_to_end.h"
 #include "runtime/task_group.h"
+#include "runtime/test_cancel.h"
 #include "runtime/timeout.h"
 
 namespace asterism {
@@ -266,6 +268,57 @@ TEST_F(RuntimeTest, JoinWaitsForTheLastTask) {
   EXPECT_FALSE(joined);
   advance(3ms);
   EXPECT_TRUE(joined);
+}
+
+Task<void> wait_in_five_ways(Event& event, int& resumed) {
+  co_await sleep_for(1ms);
+  ++resumed;
+  co_await yield_now();
+  ++resumed;
+  co_await long_turn();
+  ++resumed;
+  co_await next_stage();
+  ++resumed;
+  co_await event.wait();
+  ++resumed;
+}
+
+TEST_F(RuntimeTest, CancelAtStopsTwiceAtEachSuspension) {
+  std::vector<int> progress;
+  for_each_cancel_point([&](size_t point) {
+    Event event;
+    int resumed = 0;
+    bool cancelled = false;
+    auto keep = [](Task<bool> task, bool& out) -> Task<void> { out = co_await std::move(task); };
+    group.spawn(keep(cancel_at(point, wait_in_five_ways(event, resumed)), cancelled));
+    run();
+    advance(1ms);
+    event.set();
+    run();
+    EXPECT_EQ(group.size(), 0u);
+    progress.push_back(resumed);
+    return cancelled;
+  });
+  EXPECT_EQ(progress, (std::vector<int>{0, 0, 1, 1, 2, 2, 3, 3, 4, 4, 5}));
+}
+
+TEST_F(RuntimeTest, RunToEndOutlivesItsCallerAndDestroysTheResult) {
+  for_each_cancel_point([&](size_t point) {
+    Semaphore semaphore(1);
+    bool ended = false, cancelled = false;
+    const auto work = [&]() -> Task<Semaphore::Permit> {
+      co_await sleep_for(1ms);
+      ended = true;
+      co_return co_await semaphore.acquire();
+    };
+    const auto call = [&]() -> Task<void> { cancelled = co_await cancel_at(point, run_to_end(group, work())); };
+    group.spawn(call());
+    run();
+    advance(1ms);
+    EXPECT_TRUE(ended);
+    EXPECT_EQ(semaphore.available(), 1u);
+    return cancelled;
+  });
 }
 
 }  // namespace

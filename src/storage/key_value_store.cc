@@ -66,7 +66,7 @@ Task<Result<std::unique_ptr<KeyValueStore>>> KeyValueStore::open(Disk& disk, Opt
   co_return std::unique_ptr<KeyValueStore>(new KeyValueStore(disk, std::move(engine), flushed));
 }
 
-Task<Result<std::string>> KeyValueStore::quarantine(Disk& disk, const std::string& path) {
+Task<Result<std::string>> KeyValueStore::quarantine(Disk& disk, const std::string& path, std::string before) {
   const size_t slash = path.rfind('/');
   const std::string parent = slash == std::string::npos ? "" : path.substr(0, slash);
   const std::string name = slash == std::string::npos ? path : path.substr(slash + 1);
@@ -78,6 +78,7 @@ Task<Result<std::string>> KeyValueStore::quarantine(Disk& disk, const std::strin
   }
   if (!parent.empty()) aside = parent + "/" + aside;
   CO_TRY(auto files, co_await list(disk, path));
+  std::erase_if(files, [&](const DirectoryEntry& file) { return !before.empty() && path + "/" + file.name >= before; });
   CO_TRY_STATUS(co_await make_directory(disk, aside));
   // CURRENT first: without it what is left of the folder is no store, so a crash in between leaves an empty one.
   std::ranges::sort(files, {}, [](const DirectoryEntry& file) { return std::pair(file.name != "CURRENT", file.name); });

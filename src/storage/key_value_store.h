@@ -50,8 +50,9 @@ class KeyValueStore {
   /// io, no_space.
   static Task<Result<std::unique_ptr<KeyValueStore>>> open(Disk& disk, Options options);
   /// Moves the files of a store that is not open to the folder "path.damaged-N", so that an empty one can be opened in
-  /// its place and filled from replicas. Returns that folder's name.
-  static Task<Result<std::string>> quarantine(Disk& disk, const std::string& path);
+  /// its place and filled from replicas. Returns that folder's name. With `before`, only files whose paths sort before
+  /// it.
+  static Task<Result<std::string>> quarantine(Disk& disk, const std::string& path, std::string before = {});
   /// Closes without flushing: what was applied since the last flush must come from the write-ahead log again.
   ~KeyValueStore();
 

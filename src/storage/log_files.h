@@ -8,6 +8,7 @@
 #include "ports/clock.h"
 #include "ports/disk.h"
 #include "runtime/channel.h"
+#include "storage/disk_reserve.h"
 #include "storage/log_segment.h"
 
 namespace asterism {
@@ -36,6 +37,7 @@ class LogFiles {
 
   Disk& disk() { return disk_; }
   const Clock& clock() const { return clock_; }
+  DiskReserve& reserve() { return reserve_; }
   size_t open_files() const { return recent_.size(); }
 
   // For the logs. Segments are named by their log and base.
@@ -72,6 +74,7 @@ class LogFiles {
   Disk& disk_;
   const Clock& clock_;
   const size_t max_open_;
+  DiskReserve reserve_{disk_, clock_};
   std::list<Entry> recent_;      // the latest used first
   std::map<Key, Place> places_;  // its order matters to nothing
   size_t retiring_ = 0;

@@ -135,6 +135,11 @@ class SegmentedLog {
   /// Reads everything and reports the first damage in each segment. Errors: io.
   Task<Result<std::vector<Damage>>> verify();
 
+  /// Where the segment that holds this offset ends.
+  uint64_t segment_end(uint64_t offset) const { return end_of(segment_of(offset)); }
+  /// The paths of the segments before the one that begins at `base`, and no others, sort before this.
+  std::string first_path_of(uint64_t base) const { return index_path_of(base); }
+
   uint64_t stored_bytes() const;
   size_t segments() const { return segments_.size(); }
   /// For segments that begin from now on; see Options.

@@ -42,6 +42,8 @@ class WriteAheadLog {
     /// Names the log for good where this opening creates it, so that bytes of another log are never taken for its
     /// own. Draw it from Random.
     uint64_t new_log_id = 1;
+    /// An earlier durable_end(). A log that ends before it was cut short, which its own bytes cannot tell.
+    Position reaches{};
     uint64_t segment_bytes = 64u << 20;
     /// Of a record's payload; max_payload_bytes at most.
     uint64_t max_record_bytes = max_payload_bytes;

@@ -69,6 +69,8 @@ Task<Status> WriteAheadLog::Opening::run() {
   CO_TRY_STATUS(co_await sync_directory(disk, parent_of(directory)));
   CO_TRY_STATUS(co_await find_segments());
   CO_TRY_STATUS(check_chain());
+  if (found_.empty() && log_.options_.reaches != Position{})
+    co_return fail(ErrorCode::corrupt, "{} has no segment, and had some", directory);
   log_.log_id_ = found_.empty() ? log_.options_.new_log_id : found_.front().header.log_id;
   for (size_t i = 0; i < found_.size(); ++i) {
     const SegmentHeader& header = found_[i].header;
@@ -179,6 +181,7 @@ Task<Status> WriteAheadLog::Opening::replay_last(Found& found) {
                         fmt::format("no whole record begins there, but byte {} proves that one did", *proof));
   }
   const Position end{found.base.value + whole};
+  if (end < log_.options_.reaches) co_return damaged(found, whole, "the log ends there, and was longer");
   // A final mark that says that all before it is durable leaves nothing in doubt. Else what was replayed may be in the
   // page cache only, even after a sync failed and later ones succeed.
   if (!any_record_ && known_durable_ != Position{}) {

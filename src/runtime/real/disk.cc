@@ -70,7 +70,7 @@ class RealDisk final : public Disk {
   }
   void remove(const std::string& path, Callback<void> done) override { start_on(path, unlink_file, std::move(done)); }
   void make_directory(const std::string& path, Callback<void> done) override {
-    start_on(path, make_folder, std::move(done));
+    start_on(path, make_private_folder, std::move(done));
   }
   void sync_directory(const std::string& path, Callback<void> done) override {
     start_on(path, sync_folder, std::move(done));

@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <sys/file.h>
 #include <sys/inotify.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <boost/asio/posix/stream_descriptor.hpp>
@@ -37,6 +38,15 @@ Status write_file(const std::string& path, BytesView content) {
 Status remove_file(const std::string& path) { return unlink_file(path); }
 Status make_folders(const std::string& path) { return make_folder(path); }
 bool file_exists(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
+
+Status change_file_mode(const std::string& path, uint32_t cleared, uint32_t set) {
+  struct stat status;
+  if (::stat(path.c_str(), &status) != 0) return fail(error_from_errno(errno, "read the mode of " + path));
+  const mode_t before = status.st_mode & ALLPERMS;
+  const mode_t after = (before & ~cleared) | set;
+  if (after == before || ::chmod(path.c_str(), after) == 0) return {};
+  return fail(error_from_errno(errno, "change the mode of " + path));
+}
 
 Result<std::vector<std::string>> list_folder(const std::string& path) {
   TRY(auto entries, list_entries(path));

@@ -19,6 +19,8 @@ Result<Bytes> read_file(const std::string& path, uint64_t max_bytes = 1 << 20);
 Status write_file(const std::string& path, BytesView content);
 Status remove_file(const std::string& path);
 Status make_folders(const std::string& path);
+/// Clears and sets permission bits of a file or folder, unless it has that mode already. Errors: not_found, io.
+Status change_file_mode(const std::string& path, uint32_t cleared, uint32_t set);
 bool file_exists(const std::string& path);
 /// The names in a folder, sorted. Errors: not_found, io.
 Result<std::vector<std::string>> list_folder(const std::string& path);

@@ -263,7 +263,7 @@ Result<Child> spawn(const SpawnOptions& options) {
     posix_spawn_file_actions_addopen(&plan.actions, 0, "/dev/null", O_RDONLY, 0);
   if (!options.output_path.empty()) {
     posix_spawn_file_actions_addopen(&plan.actions, 1, options.output_path.c_str(), O_WRONLY | O_CREAT | O_APPEND,
-                                     0644);
+                                     0640);
     posix_spawn_file_actions_adddup2(&plan.actions, 1, 2);
   }
   if (options.with_pipe) {

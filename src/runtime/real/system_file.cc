@@ -163,11 +163,11 @@ Status rename_file(const std::string& from, const std::string& to) {
 
 Status unlink_file(const std::string& path) { return status_of(::unlink(path.c_str()), "remove " + path); }
 
-Status make_folder(const std::string& path) {
+static Status make_folder_with_mode(const std::string& path, mode_t mode) {
   for (size_t end = 0; end != std::string::npos;) {
     end = path.find('/', end + 1);
     const std::string part = path.substr(0, end);
-    if (::mkdir(part.c_str(), 0755) == 0 || errno == EEXIST) continue;
+    if (::mkdir(part.c_str(), mode) == 0 || errno == EEXIST) continue;
     const int error = errno;
     struct stat status;
     if (::stat(part.c_str(), &status) == 0) continue;
@@ -178,6 +178,9 @@ Status make_folder(const std::string& path) {
   if (!S_ISDIR(status.st_mode)) return fail(ErrorCode::io, "make folder {}: a file has that name", path);
   return {};
 }
+
+Status make_folder(const std::string& path) { return make_folder_with_mode(path, 0755); }
+Status make_private_folder(const std::string& path) { return make_folder_with_mode(path, 0700); }
 
 Result<std::vector<DirectoryEntry>> list_entries(const std::string& path) {
   std::unique_ptr<DIR, int (*)(DIR*)> folder(::opendir(path.c_str()), ::closedir);

@@ -58,6 +58,8 @@ Status rename_file(const std::string& from, const std::string& to);
 Status unlink_file(const std::string& path);
 /// With all parents.
 Status make_folder(const std::string& path);
+/// The same, but the folders that it creates are closed to other accounts.
+Status make_private_folder(const std::string& path);
 /// Sorted by name.
 Result<std::vector<DirectoryEntry>> list_entries(const std::string& path);
 Status sync_folder(const std::string& path);

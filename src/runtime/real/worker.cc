@@ -117,8 +117,8 @@ class Supervision {
       end = fail(started.error());
     running_.erase(std::exchange(pid_, 0));
     kill_children_except(running_);
-    if (end && enclosure_ && end->exceeded == ProgramLimit::none && !end->succeeded())
-      end->exceeded = enclosure_->exceeded();
+    // Also after exit code 0: a shell reports only the last command of a pipeline.
+    if (end && enclosure_ && end->exceeded == ProgramLimit::none) end->exceeded = enclosure_->exceeded();
     enclosure_.reset();
     if (end && end->exceeded == ProgramLimit::none && unread_bytes() > output_left())
       end->exceeded = ProgramLimit::output;
