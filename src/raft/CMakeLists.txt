@@ -1,1 +1,1 @@
-asterism_folder(raft DEPENDS storage)
+asterism_folder(raft DEPENDS storage UNWINDS)

@@ -16,6 +16,7 @@
 //    answered first, it durably remembers this node's incarnation before it answers and says so in its later vote for
 //    c; c then drops the vote of the older incarnation. The same holds with s = c.
 //  - A late reply of an older incarnation is recognised by its life number and ignored.
+// A pair of voters, and a group with too few intact ones, have other ways back: see election.cc.
 // The life number and the recovering mark are part of HardState, so a restart in the middle changes nothing.
 #pragma once
 

@@ -79,7 +79,8 @@ Result<Configuration> plan_change(const Configuration& now, ConfigurationTarget 
   if (next.voters.empty()) return fail(ErrorCode::invalid_argument, "a configuration needs a voter");
   TRY_STATUS(validate(next));
   size_t changed = difference(now.voters, next.voters).size() + difference(next.voters, now.voters).size();
-  if (changed <= 1) return next;
+  // One voter more or less than an even number could decide without half of them, who would not know of it.
+  if (changed == 0 || (changed == 1 && now.voters.size() % 2 == 1)) return next;
   next.voters_outgoing = now.voters;
   next.learners_next = intersection(next.learners, now.voters);
   next.learners = difference(next.learners, now.voters);

@@ -18,8 +18,9 @@ struct ConfigurationTarget {
 /// Sorted, free of duplicates and of zero ids, disjoint where the roles exclude each other, with at least one voter.
 Status validate(const Configuration& configuration);
 
-/// The configuration to append next on the way from `now` to the target: the target itself where at most one voter
-/// differs (4.1), else the joint one (4.3). invalid_argument: the target is malformed. unavailable: `now` is joint.
+/// The configuration to append next on the way from `now` to the target: the target itself where at most one of an
+/// odd number of voters differs (4.1), else the joint one (4.3). invalid_argument: the target is malformed.
+/// unavailable: `now` is joint.
 Result<Configuration> plan_change(const Configuration& now, ConfigurationTarget target);
 
 /// The configuration that follows a joint one: outgoing voters go, learners_next become learners.

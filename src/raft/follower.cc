@@ -9,6 +9,7 @@ void Raft::Machine::follow(NodeId leader) {
   elapsed_ = 0;
   last_contact_tick_ = now_;
   had_contact_ = true;
+  survivors_.reset();
 }
 
 bool Raft::Machine::well_formed(const Message& m) const {
@@ -26,9 +27,17 @@ bool Raft::Machine::well_formed(const Message& m) const {
   return true;
 }
 
+// Of an entry in the leader's log. Terms never fall along a log, so this needs no entry that a snapshot has replaced.
+bool Raft::Machine::contradicts_committed(LogIndex index, Term term) const {
+  return index <= hard_.commit && term > log_.term(hard_.commit).value_or(term);
+}
+
 void Raft::Machine::on_append(Message& m) {
   if (is_leader() || !well_formed(m)) return;
   follow(m.from);
+  const auto contradicts = [&](const Entry& entry) { return contradicts_committed(entry.index, entry.term); };
+  out_.diverged |= contradicts_committed(m.index, m.log_term) || std::ranges::any_of(m.entries, contradicts);
+  if (out_.diverged) return;
   if (m.index < hard_.commit && m.index + m.entries.size() < hard_.commit) {
     send({.kind = MessageKind::append_reply, .to = m.from, .index = hard_.commit});
     return;

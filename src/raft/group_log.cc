@@ -74,6 +74,15 @@ Status GroupLog::apply(const Write& write, Payload data) {
   return add(write.entries);
 }
 
+void GroupLog::begin_after(LogIndex index, Term term, Payload snapshot) {
+  Write write;
+  write.hard_state = hard_state_;
+  write.hard_state.term = term;
+  write.hard_state.commit = index;
+  write.snapshot = {index, term, configurations_.latest().configuration};
+  ASSERT(apply(write, std::move(snapshot)).has_value());
+}
+
 void GroupLog::compact(SnapshotMeta meta, Payload data) {
   ASSERT(meta.index >= snapshot_meta_.index && meta.index <= last_index());
   while (!entries_.empty() && entries_.front().index <= meta.index) {

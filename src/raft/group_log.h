@@ -34,6 +34,11 @@ class GroupLog final : public LogView {
   std::vector<Entry> entries(LogIndex first, LogIndex last, uint64_t max_bytes) const override;
   std::optional<SnapshotMeta> snapshot() const override;
 
+  /// Before the first base of a group that this node has lost: a crash behind that record must not make it a voter.
+  void begin_recovering() { hard_state_.recovering = true; }
+  /// Likewise, where the entries up to here are committed, applied and in the kept log.
+  void begin_after(LogIndex index, Term term, Payload snapshot);
+
   /// Must outlive it.
   void keep(KeptLog& kept) { kept_ = &kept; }
 

@@ -1,9 +1,10 @@
 #include "raft/host.h"
 
 #include <algorithm>
-#include <list>
 
 #include "base/assert.h"
+#include "raft/defects.h"
+#include "raft/host_group.h"
 
 namespace asterism::raft {
 
@@ -15,52 +16,6 @@ constexpr uint64_t copying_bytes_most = 32 << 20;
 constexpr Duration copying_limit = 5s;  // without a request for more
 /// No snapshot of a group that keeps its log is worth a sync for fewer bytes of entries.
 constexpr uint64_t least_entry_bytes = 64 << 10;
-
-/// Records for the write-ahead log. `write`: what to report as persisted; none for a base of the host's own.
-struct Host::Append {
-  std::weak_ptr<Group> group;    // it may be removed meanwhile
-  std::optional<LogIndex> base;  // of its snapshot
-  std::optional<uint64_t> write;
-  GroupLog::Records records{};
-  bool unsynced = false;     // the records refer to entries that the kept log has not synced yet
-  Callback<void> release{};  // the kept log, which waits for the records
-  size_t done = 0;           // of the records
-  Position first{};          // where they begin
-};
-
-struct Host::Group {
-  ShardId id;
-  StateMachine& machine;
-  std::unique_ptr<GroupLog> log;
-  std::optional<Raft> raft;
-  bool touched = false;
-  bool awake = false;
-  bool base_pending = false;
-  bool snapshot_pending = false;  // a kept log or a stored map is synced for it
-  bool campaigns = false;         // as soon as it has started
-  Role role = Role::follower;
-  std::list<Append> unwritten;  // in order, behind one that is unsynced
-
-  struct Proposal {
-    Term term;
-    OneShot<Committed>::Sender sender;
-  };
-  std::map<LogIndex, Proposal> proposals;
-  std::map<uint64_t, OneShot<LogIndex>::Sender> asked;       // by read context
-  std::multimap<LogIndex, OneShot<LogIndex>::Sender> reads;  // wait until this index is applied
-  Bytes receiving;                                           // snapshot chunks so far
-  std::map<LogIndex, Payload> received;                      // whole snapshots that wait for their Write
-
-  struct Copying {
-    SnapshotMeta meta;
-    std::unique_ptr<StoredMap::Copy> copy;  // null once it was given up
-    Instant asked;
-  };
-  std::map<NodeId, Copying> copying;  // the stored map, to members that need it whole
-  bool receiving_copy = false;        // so far all of its pieces were whole
-
-  Group(ShardId shard, StateMachine& state) : id(shard), machine(state) {}
-};
 
 /// Carries out what the groups want once a turn, however many inputs they had.
 struct Host::Turn final : Ready {
@@ -96,111 +51,6 @@ void Host::start(WriteAheadLog& wal) {
   tidy();
 }
 
-Status Host::add_group(ShardId id, Configuration first, StateMachine& machine, Past past) {
-  ASSERT(wal_ != nullptr && !groups_.contains(id) && !starting_.contains(id));
-  auto group = std::make_shared<Group>(id, machine);
-  auto replayed = replayed_.extract(id);
-  if (!replayed.empty() && !replayed.mapped()->whole())
-    return fail(ErrorCode::corrupt, "the log has records of group {} but not its first", id);
-  group->log = replayed.empty() ? std::make_unique<GroupLog>(std::move(first)) : std::move(replayed.mapped());
-  GroupLog& log = *group->log;
-  bool lost = false;
-  if (StoredMap* map = machine.stored_map()) {
-    lost = !replayed.empty() &&
-           !map->begin(log.snapshot_data() ? *log.snapshot_data() : Bytes(), log.snapshot_meta().index);
-    if (lost) {
-      log_.error("the state of group {} is lost here; it is recovered from the other members", id);
-      log = GroupLog(log.configurations().latest().configuration);
-    }
-    if (replayed.empty() || lost) map->begin();
-    map->forget_previous();
-    TRY_STATUS(machine.restore({}));
-  } else if (log.snapshot_data()) {
-    TRY_STATUS(machine.restore(*log.snapshot_data()));
-  }
-  KeptLog* kept = machine.kept_log();
-  if (kept != nullptr) watch_kept_log(group, *kept);
-  if (log.referenced() > log.snapshot_meta().index) {
-    if (kept == nullptr)
-      return fail(ErrorCode::corrupt, "records of group {} refer to a log that it does not keep", id);
-    start_when_read(group, *kept);
-    return {};
-  }
-  start_group(group, lost || past == Past::lost || (options_.recovering && replayed.empty() && past != Past::none));
-  // A first record before anything is promised: a restart must know the first configuration.
-  if (replayed.empty() || lost) write_base(*group);
-  return {};
-}
-
-void Host::watch_kept_log(const GroupPtr& group, KeptLog& kept) {
-  group->log->keep(kept);
-  kept.begin(group->log->snapshot_meta().index);
-  kept.on_failure([this, id = group->id](const Error& error) { kept_log_failed(id, error); });
-  kept.on_readable([this, weak = std::weak_ptr(group)] {
-    const GroupPtr there = weak.lock();
-    if (there == nullptr || stopped()) return;
-    there->raft->log_readable();
-    touch(*there);
-  });
-}
-
-void Host::kept_log_failed(ShardId id, const Error& error) {
-  if (error.code != ErrorCode::corrupt) return stop(error);
-  log_.error("the files of group {} are damaged: {}", id, error.message);
-  end_group(id);
-  if (on_damage_) on_damage_(id);
-}
-
-void Host::start_when_read(const GroupPtr& group, KeptLog& kept) {
-  starting_[group->id] = group;
-  kept.read_referenced(group->log->referenced(), [this, weak = std::weak_ptr(group)](Result<std::vector<Entry>> read) {
-    const GroupPtr there = weak.lock();
-    if (there == nullptr || stopped()) return;
-    const Status taken = read ? there->log->take_payloads(std::move(*read)) : Status(fail(read.error()));
-    if (!taken) return kept_log_failed(there->id, taken.error());
-    starting_.erase(there->id);
-    start_group(there, false);
-    if (there->campaigns) campaign(there->id);
-  });
-}
-
-void Host::start_group(GroupPtr group, bool recovering) {
-  GroupLog& log = *group->log;
-  if (KeptLog* kept = group->machine.kept_log()) {
-    const LogIndex before = log.snapshot_meta().index;
-    const LogIndex stored = options_.defects.has(defect::rewrite_referenced) ? before : log.referenced();
-    if (stored > before) kept->adopt(log.entries(before + 1, stored, UINT64_MAX));
-    kept->append(log.entries(stored + 1, log.last_index(), UINT64_MAX));
-  }
-  Config config;
-  config.id = options_.self;
-  config.group = group->id;
-  config.seed = random_.next() | 1;
-  config.election_ticks = options_.election_ticks;
-  config.heartbeat_ticks = options_.heartbeat_ticks;
-  config.quiesce_after_ticks = options_.quiesce_after_ticks;
-  config.recovering = recovering;
-  config.incarnation = static_cast<uint64_t>(std::max<int64_t>(clock_.wall_now().us, 1));
-  group->raft.emplace(config, Restored{log.hard_state(), log.configurations(), log.snapshot_meta().index}, log);
-  touch(*group);
-  groups_[config.group] = std::move(group);
-}
-
-void Host::end_group(ShardId id) {
-  starting_.erase(id);
-  auto found = groups_.find(id);
-  if (found == groups_.end()) return;
-  fail_waiters(*found->second, ErrorCode::closed, "the group ended here");
-  awake_.erase(id);
-  groups_.erase(found);
-}
-
-void Host::remove_group(ShardId id) {
-  end_group(id);
-  replayed_.erase(id);
-  if (!stopped()) wal_->release(id, Position::last());
-}
-
 std::vector<ShardId> Host::unclaimed_groups() const {
   std::vector<ShardId> groups;
   for (const auto& [id, log] : replayed_) groups.push_back(id);
@@ -212,9 +62,51 @@ Host::Group* Host::find(ShardId id) const {
   return it == groups_.end() ? nullptr : it->second.get();
 }
 
-NodeId Host::leader(ShardId id) const {
-  Group* group = find(id);
-  return group ? group->raft->leader() : NodeId{};
+NodeId Host::leader(ShardId id) const { return known_leader(id).node; }
+
+Host::KnownLeader Host::known_leader(ShardId id) const {
+  if (stopped() && !options_.defects.has(defect::lead_while_stopped)) {
+    const auto noted = leaders_while_stopped_.find(id);
+    return noted == leaders_while_stopped_.end() ? KnownLeader() : noted->second;
+  }
+  const Group* group = find(id);
+  if (group == nullptr) return {};
+  return {group->raft->leader(), group->raft->term()};
+}
+
+bool Host::is_leader(ShardId id) const { return leader(id) == options_.self && (!stopped() || is_only_voter(id)); }
+
+bool Host::is_only_voter(ShardId id) const {
+  const Configuration& now = raft(id).configuration();
+  return !now.joint() && now.voters == std::vector{options_.self};
+}
+
+void Host::note_leader(ShardId id, KnownLeader leader) {
+  ASSERT(stopped());
+  leaders_while_stopped_[id] = leader;
+}
+
+bool Host::awaits_base(ShardId id) const { return find(id)->base_pending; }
+
+KeptLog* Host::kept_log(ShardId id) const {
+  const Group* group = find(id);
+  return group ? group->machine.kept_log() : nullptr;
+}
+
+uint64_t Host::bytes_behind(ShardId id, LogIndex match) const {
+  const Group& group = *find(id);
+  if (match < group.log->snapshot_meta().index) return UINT64_MAX;
+  uint64_t bytes = 0;
+  for (const Entry& entry : group.log->entries(match + 1, group.raft->commit_index(), UINT64_MAX))
+    bytes += entry.cost();
+  return bytes;
+}
+
+uint64_t Host::kept_entry_bytes() const {
+  uint64_t bytes = 0;
+  for (const auto& [id, group] : groups_)
+    if (group->machine.kept_log()) bytes += group->log->entry_bytes();
+  return bytes;
 }
 
 const Raft& Host::raft(ShardId id) const { return *find(id)->raft; }
@@ -268,6 +160,12 @@ void Host::step_all() {
 
 void Host::carry_out(Group& group) {
   Output output = group.raft->take();
+  if (output.diverged) {
+    log_.error("group {} went on without entries that were committed here", group.id);
+    diverged_.insert(group.id);
+    return end_as_damaged(group.id,
+                          {ErrorCode::corrupt, "the other nodes went on without entries that were committed here"});
+  }
   for (const Message& message : output.messages) send_message(message);
   if (output.write) write(group, std::move(*output.write));
   if (output.soft_state) {
@@ -354,7 +252,9 @@ void Host::write(Group& group, Write write) {
   KeptLog* kept = group.machine.kept_log();
   // Until this write is durable, a restart looks in the kept log for the entries that it replaces.
   const bool replaces = !write.snapshot && !write.entries.empty() && write.entries[0].index <= group.log->last_index();
-  if (kept != nullptr && replaces && !options_.defects.has(defect::cut_referenced)) next.release = kept->hold();
+  const bool resets = write.snapshot && !options_.defects.has(defect::leave_reset_unfinished);
+  if (kept != nullptr && (replaces || resets) && !options_.defects.has(defect::cut_referenced))
+    next.release = kept->hold();
   if (Status done = group.log->apply(write, data); !done) return stop(done.error());
   if (kept != nullptr) {
     if (write.snapshot) kept->reset(write.snapshot->index);
@@ -441,6 +341,8 @@ void Host::durable(Append& append, const Status& done) {
     if (KeptLog* kept = group->machine.kept_log()) kept->released(*append.base);
     if (append.write && group->machine.stored_map()) group->machine.stored_map()->forget_previous();
   }
+  // A snapshot that was taken meanwhile has no base yet.
+  if (!append.write && *append.base < group->log->snapshot_meta().index) write_base(*group);
   if (!append.write) return;
   group->raft->persisted(*append.write);
   touch(*group);
@@ -525,6 +427,17 @@ void Host::maybe_snapshot(Group& group) {
   if (log.entry_bytes() >= most) take_snapshot(group);
 }
 
+/// A group at rest takes no part in the sharing of entry_bytes_most, so it keeps only what all groups could.
+void Host::rest(Group& group) {
+  group.awake = false;
+  awake_.erase(group.id);
+  KeptLog* kept = group.machine.kept_log();
+  if (kept == nullptr || options_.defects.has(defect::rest_without_snapshot)) return;
+  kept->rest();
+  const uint64_t most = std::min(least_entry_bytes, options_.entry_bytes_most / groups_.size());
+  if (group.log->entry_bytes() >= most) take_snapshot(group);
+}
+
 void Host::take_snapshot(Group& group) {
   SnapshotMeta meta = group.raft->describe_snapshot();
   if (group.snapshot_pending || meta.index <= group.log->snapshot_meta().index || meta.index > group.log->last_index())
@@ -547,6 +460,7 @@ void Host::take_snapshot(Group& group) {
     if (KeptLog* log = there->machine.kept_log()) log->covered(meta.index);
     there->log->compact(meta, data);
     write_base(*there);
+    if (!there->awake) rest(*there);  // entries may have come during the sync
   };
   kept ? kept->sync(std::move(synced)) : map->sync(std::move(synced));
 }
@@ -600,6 +514,9 @@ void Host::receive(NodeId from, const Buffer& batch) {
       if (!held_timer_.armed()) held_timer_.arm(executor_.now() + hold_for, [this] { take_held_chunks(); });
       continue;
     }
+    // Leaders stop at the reserve. A follower with a smaller disk falls behind, and goes on voting and deleting.
+    KeptLog* kept = message->entries.empty() ? nullptr : group->machine.kept_log();
+    if (kept != nullptr && kept->reserve().level() == DiskReserve::Level::half_used) continue;
     group->raft->step(std::move(*message));
     touch(*group);
   }
@@ -650,15 +567,25 @@ void Host::campaign(ShardId id) {
   touch(*group);
 }
 
-bool Host::lead_alone(ShardId id, Term known) {
+void Host::allow_election_among(ShardId id, Survivors survivors) {
   Group* group = find(id);
-  if (group == nullptr || stopped()) return false;
-  const bool leads = group->raft->lead_alone(known);
+  if (group == nullptr || stopped()) return;
+  group->raft->allow_election_among(std::move(survivors));
   touch(*group);
-  return leads;
+}
+
+void Host::update_reluctance(Group& group) {
+  group.raft->set_reluctant(damaged_.contains(group.id) || (low_on_disk_ && group.machine.kept_log()));
+  touch(group);
+}
+
+void Host::set_low_on_disk(bool low) {
+  if (std::exchange(low_on_disk_, low) == low) return;
+  for (auto& [id, group] : groups_) update_reluctance(*group);
 }
 
 size_t Host::hand_over() {
+  if (stopped()) return 0;
   std::vector<ShardId> led;
   for (const auto& [id, group] : groups_)
     if (group->raft->configuration().voters.size() > 1 && is_leader(id)) led.push_back(id);
@@ -706,6 +633,8 @@ Task<Result<Host::Committed>> Host::propose(ShardId id, Bytes payload) {
 
 Task<Status> Host::read_barrier(ShardId id) {
   Group* group = find(id);
+  // Nothing can be committed without it.
+  if (stopped() && is_leader(id) && group->raft->applied_index() == group->raft->commit_index()) co_return Status{};
   if (group == nullptr || stopped()) co_return fail(ErrorCode::unavailable, "group {} does not run here", id);
   if (options_.defects.has(defect::read_without_asking)) co_return Status{};
   make_up_ticks();
@@ -745,8 +674,7 @@ void Host::tick() {
     Group& group = *find(id);
     group.raft->tick();
     if (group.raft->quiet() && !group.touched && !group.raft->has_output()) {
-      group.awake = false;
-      awake_.erase(id);
+      rest(group);
       // A group that goes to rest under a leader that is dead already must hear of it.
       if (unreachable_.contains(group.raft->leader())) {
         group.raft->report_unreachable(group.raft->leader());
@@ -778,6 +706,8 @@ void Host::stop(const Error& error) {
     group->unwritten.clear();
     group->asked.clear();
     group->reads.clear();
+    const bool leads_alone = group->raft->role() == Role::leader && is_only_voter(id);
+    leaders_while_stopped_[id] = {leads_alone ? options_.self : NodeId{}, group->raft->term()};
   }
   if (on_change_)
     for (auto& [id, group] : groups_) on_change_(id);

@@ -38,6 +38,9 @@ class StateMachine {
   /// Where everything lies that it knows, if on disk. It must outlive the group. Then snapshot() is never called, and
   /// restore() with nothing says that the map is there, or another one in its place.
   virtual StoredMap* stored_map() { return nullptr; }
+
+  /// Whether the node cannot go on without the group: then the host stops where it would end the group as damaged.
+  virtual bool is_essential() const { return false; }
 };
 
 /// One entry must fit into a record of the write-ahead log and into a message between nodes.
@@ -82,10 +85,11 @@ class Host {
   Status replay(const Record& record);
   void start(WriteAheadLog& wal);
   /// What this node knew of a group of which nothing was replayed: perhaps something, where the host is recovering;
-  /// none, as the group is new; or something that it has lost.
-  enum class Past : uint8_t { unknown, none, lost };
+  /// the same where no other node has the group, so that it goes on from its kept log; none, as the group is new; or
+  /// something that it has lost; or, as the only replica, what its damaged kept log has behind the damage.
+  enum class Past : uint8_t { unknown, only_replica, none, lost, behind_damage };
   /// Starts a group: from what was replayed, or else with `first` as its first configuration. The machine must outlive
-  /// the host. Where records refer to its kept log, the group runs once that is read, or ends as damaged.
+  /// the host. Where its kept log must be read or set aside first, the group runs after that, or ends as damaged.
   /// Errors: corrupt (its snapshot cannot be restored).
   Status add_group(ShardId group, Configuration first, StateMachine& machine, Past past = Past::unknown);
   /// Ends a group here, or gives up what was replayed of one, and forgets all that is stored of it. Not from inside a
@@ -94,6 +98,10 @@ class Host {
   bool has_group(ShardId group) const { return groups_.contains(group); }
   /// Those of which something was replayed and that were not added yet.
   std::vector<ShardId> unclaimed_groups() const;
+  bool was_replayed(ShardId group) const { return replayed_.contains(group); }
+  /// Whether a record with everything that the group has, such as its first, is on its way to the disk.
+  bool awaits_base(ShardId group) const;
+  bool lost_its_log() const { return options_.recovering; }
 
   /// A batch from another node's host. Malformed ones are dropped.
   void receive(NodeId from, const Buffer& batch);
@@ -107,8 +115,8 @@ class Host {
   };
   /// Stands for election now, if the group's rules allow it.
   void campaign(ShardId group);
-  /// See Raft::lead_alone.
-  bool lead_alone(ShardId group, Term known);
+  /// See Raft::allow_election_among.
+  void allow_election_among(ShardId group, Survivors survivors);
   /// Completes when the entry is applied here. Errors: not_leader (message: nothing was done), unavailable (nothing
   /// was done), overloaded, closed (leadership was lost: it may or may not be applied later).
   Task<Result<Committed>> propose(ShardId group, Bytes payload);
@@ -119,6 +127,9 @@ class Host {
   /// unavailable, overloaded.
   Task<Status> read_barrier(ShardId group);
 
+  /// While so, groups that keep their logs leave leading to other nodes.
+  void set_low_on_disk(bool low);
+
   /// Hands over to other voters what this node leads, as far as any of them answers and has everything. Returns how
   /// many groups it still leads that others could.
   size_t hand_over();
@@ -126,10 +137,30 @@ class Host {
   /// Starts to change the membership. Errors: those of Raft::propose_config_change.
   Status change_configuration(ShardId group, ConfigurationTarget target);
 
-  /// 0: unknown.
+  struct KnownLeader {
+    NodeId node{};  // 0: unknown
+    Term term{};
+  };
+  /// Of groups that run here. A stopped host knows what note_leader() has told it, and that it leads the groups whose
+  /// only voter it is.
+  KnownLeader known_leader(ShardId group) const;
   NodeId leader(ShardId group) const;
-  bool is_leader(ShardId group) const { return leader(group) == options_.self; }
+  bool is_leader(ShardId group) const;
+  bool serves_reads(ShardId group) const { return leader(group) == options_.self; }
+  /// For a stopped host. Naming this node, which then serves reads, does not change is_leader().
+  void note_leader(ShardId group, KnownLeader leader);
   const Raft& raft(ShardId group) const;
+  /// Of the committed entries behind this index; UINT64_MAX where some of them have left memory.
+  uint64_t bytes_behind(ShardId group, LogIndex match) const;
+  /// In memory, of all groups that keep their logs: see HostOptions::entry_bytes_most.
+  uint64_t kept_entry_bytes() const;
+  /// Null where the group does not run here, or has none.
+  KeptLog* kept_log(ShardId group) const;
+  /// Whether a read has found its kept log damaged. The group goes on here, but leaves leading to others.
+  bool is_damaged(ShardId group) const { return damaged_.contains(group); }
+  std::set<ShardId> damaged_groups() const { return damaged_; }
+  /// The groups that have gone on without entries that were committed here, since the last call.
+  std::set<ShardId> take_diverged() { return std::exchange(diverged_, {}); }
   /// Null where the group does not run here, or has none.
   const StoredMap* stored_map(ShardId group) const;
   /// Calls the listener when the group's stored map is exactly at that index, unless the listener is destroyed before.
@@ -141,7 +172,8 @@ class Host {
   void allow_references(std::function<bool()> allowed) { references_allowed_ = std::move(allowed); }
   /// Called after a group's leader, term or configuration changed.
   void on_change(std::function<void(ShardId)> listener) { on_change_ = std::move(listener); }
-  /// Called after a group ended here because its files are damaged. Not to be answered from inside the call.
+  /// Called after a group ended here because its files are damaged and cannot be written, or because it has
+  /// diverged (Output::diverged). Not to be answered from inside the call.
   void on_damage(std::function<void(ShardId)> listener) { on_damage_ = std::move(listener); }
 
   struct Counters {
@@ -159,7 +191,14 @@ class Host {
   Group* find(ShardId group) const;
   void watch_kept_log(const GroupPtr& group, KeptLog& kept);
   void start_when_read(const GroupPtr& group, KeptLog& kept);
-  void start_group(GroupPtr group, bool recovering);
+  void start_from_files(const GroupPtr& group, KeptLog& kept, bool skips_damage);
+  void start_beside_files(const GroupPtr& group, KeptLog& kept);
+  void start_anew(const GroupPtr& group);
+  void start_group(const GroupPtr& group);
+  void end_as_damaged(ShardId group, const Error& error);
+  bool is_only_voter(ShardId group) const;
+  void rest(Group& group);
+  void update_reluctance(Group& group);
   void kept_log_failed(ShardId group, const Error& error);
   void end_group(ShardId group);
   void touch(Group& group);
@@ -204,7 +243,9 @@ class Host {
   WriteAheadLog* wal_ = nullptr;
   std::map<ShardId, std::unique_ptr<GroupLog>> replayed_;
   std::unordered_map<ShardId, GroupPtr> groups_;
-  std::map<ShardId, GroupPtr> starting_;  // wait for the entries that their records refer to
+  std::map<ShardId, GroupPtr> starting_;  // wait for their kept logs
+  std::set<ShardId> damaged_, diverged_;
+  std::map<ShardId, KnownLeader> leaders_while_stopped_;
   std::set<NodeId> unreachable_;
   std::set<ShardId> awake_;                  // are ticked
   std::vector<ShardId> touched_;             // have output to carry out
@@ -220,6 +261,7 @@ class Host {
   std::unique_ptr<Turn> turn_;
   Counters counters_;
   uint64_t next_context_ = 1;
+  bool low_on_disk_ = false;
   std::optional<Error> failure_;
 };
 

@@ -3,6 +3,9 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "raft/defects.h"
+#include "runtime/io.h"
+#include "storage/key_value_store.h"
 
 namespace asterism::raft {
 
@@ -51,8 +54,13 @@ void KeptLog::applied(LogIndex index) {
 }
 
 void KeptLog::begin(LogIndex index) {
-  applied_ = covered_ = released_ = index;
-  ends_.clear();
+  applied_ = covered_ = released_ = expected_last_ = index;
+  expected_first_ = first_;
+}
+
+void KeptLog::released(LogIndex index) {
+  released_ = index;
+  if (cut_record_ > first_record_) cut_before(cut_record_);
 }
 
 void KeptLog::covered(LogIndex index) {
@@ -61,7 +69,8 @@ void KeptLog::covered(LogIndex index) {
 }
 
 void KeptLog::reset(LogIndex index) {
-  begin(index);
+  applied_ = covered_ = released_ = index;
+  ends_.clear();
   windows_.clear();
   Change& change = changes_.emplace_back();
   change.reset = index;
@@ -100,6 +109,7 @@ void KeptLog::append(const std::vector<Entry>& entries) {
     change.entries.push_back(entry);
     change.first_records.push_back(note(entry));
     change.bytes += entry.cost();
+    reserve().note_written(entry.cost());
   }
   start_changing();
 }
@@ -116,12 +126,95 @@ void KeptLog::sync(Callback<void> done) {
   start_changing();
 }
 
+template <class T>
+void KeptLog::run(Task<Result<T>> task, Callback<T> done) {
+  tasks_.spawn([](Task<Result<T>> inner, Callback<T> then) -> Task<void> { then(co_await std::move(inner)); }(
+                                                               std::move(task), std::move(done)));
+}
+
+void KeptLog::report_damage(Error error) {
+  if (damage_ || options_.defects.has(defect::ignore_damaged_reads)) return;
+  damage_ = std::move(error);
+  if (on_damage_) on_damage_();
+}
+
+template <class T>
+Result<T> KeptLog::checked(Result<T> read) {
+  if (!read && read.error().code == ErrorCode::corrupt) report_damage(read.error());
+  return read;
+}
+
 void KeptLog::read_referenced(LogIndex last, Callback<std::vector<Entry>> done) {
-  tasks_.spawn([](KeptLog& self, LogIndex to, Callback<std::vector<Entry>> then) -> Task<void> {
-    auto entries = co_await self.read_entries(to);
-    if (!entries && entries.error().code == ErrorCode::corrupt) self.damage_ = entries.error();
-    then(std::move(entries));
-  }(*this, last, std::move(done)));
+  run(read_entries(last), std::move(done));
+}
+
+void KeptLog::adopt_files(bool skips_damage, std::move_only_function<void(const Entry&)> apply,
+                          Callback<LogIndex> done) {
+  run(adopt_all(skips_damage, std::move(apply)), std::move(done));
+}
+
+void KeptLog::set_files_aside(Callback<std::string> done) { run(move_files_aside(), std::move(done)); }
+
+Task<Status> KeptLog::read_all(std::function<void(const Entry&)> visit) {
+  for (uint64_t place = log_->start(); place < log_->end();) {
+    CO_TRY(const auto read, co_await log_->read(place, {.max_bytes = window_bytes}));
+    if (read->batches.empty()) co_return fail(ErrorCode::corrupt, "{} lacks entry {}", options_.directory, place + 1);
+    for (const auto& batch : read->batches) visit(decode_stored(read->buffer, batch));
+    place = read->next;
+  }
+  co_return Status();
+}
+
+Task<Status> KeptLog::set_damage_aside() {
+  uint64_t whole_from = log_->start();
+  for (uint64_t place = whole_from; place < log_->end();) {
+    const auto read = co_await log_->read(place, {.max_bytes = window_bytes});
+    if (!read && read.error().code != ErrorCode::corrupt) co_return fail(read.error());
+    const bool whole = read && !(*read)->batches.empty();
+    place = whole ? (*read)->next : log_->segment_end(place);
+    if (!whole) whole_from = place;
+  }
+  if (whole_from == log_->start() || whole_from == log_->end()) co_return Status();
+  std::string first_kept = log_->first_path_of(whole_from);
+  log_.reset();
+  CO_TRY(std::ignore, co_await KeyValueStore::quarantine(files_.disk(), options_.directory, std::move(first_kept)));
+  co_return co_await open();
+}
+
+Task<Result<LogIndex>> KeptLog::adopt_all(bool skips_damage, std::move_only_function<void(const Entry&)> apply) {
+  CO_TRY_STATUS(co_await open());
+  if (skips_damage) CO_TRY_STATUS(co_await set_damage_aside());
+  // No entry says which record comes next.
+  if (log_->start() > 0 && log_->start() == log_->end())
+    co_return fail(ErrorCode::corrupt, "{} has no entry", options_.directory);
+  // Damage must be found before anything is applied.
+  CO_TRY_STATUS(co_await read_all([](const Entry&) {}));
+  applied_ = first_ - 1;
+  applied_end_ = first_record_;
+  adopts_ = true;
+  const Status read = co_await read_all([&](const Entry& entry) {
+    // The term of the entry before the first is not known any more, and only this node could tell it to others.
+    if (terms_.empty() && applied_.value > 0) terms_.push_back({entry.term, applied_, first_record_});
+    note(entry);
+    apply(entry);
+    applied(entry.index);
+  });
+  adopts_ = false;
+  if (!read) co_return fail(ErrorCode::io, "{}", read.error().message);
+  covered_ = applied_;
+  co_return applied_;
+}
+
+Task<Result<std::string>> KeptLog::move_files_aside() {
+  if (removed_) co_await removed_->wait();
+  while (opening_) co_await opened_.wait();
+  log_.reset();
+  first_ = LogIndex{1};
+  first_record_ = 0;
+  const auto files = co_await list(files_.disk(), options_.directory);
+  if (!files && files.error().code != ErrorCode::not_found) co_return fail(files.error());
+  if (!files || files->empty()) co_return std::string();
+  co_return co_await KeyValueStore::quarantine(files_.disk(), options_.directory);
 }
 
 Task<Result<std::vector<Entry>>> KeptLog::read_entries(LogIndex last) {
@@ -139,16 +232,32 @@ Task<Result<std::vector<Entry>>> KeptLog::read_entries(LogIndex last) {
   co_return entries;
 }
 
+/// The opening is a task of the log's own: a caller may be destroyed while it waits.
 Task<Status> KeptLog::open() {
+  if (log_ && !opening_) co_return Status();
+  if (!std::exchange(opening_, true)) tasks_.spawn(open_once());
   while (opening_) co_await opened_.wait();
-  if (log_) co_return Status();
-  opening_ = true;
-  if (removed_) co_await removed_->wait();
-  auto opened = co_await SegmentedLog::open(files_, executor_, options_);
+  co_return opening_outcome_;
+}
+
+Task<void> KeptLog::open_once() {
+  opening_outcome_ = co_await open_files();
+  if (!opening_outcome_) log_.reset();
   opening_ = false;
   opened_.wake_all();
-  if (!opened) co_return fail(opened.error());
-  log_ = std::move(*opened);
+}
+
+Task<Status> KeptLog::open_files() {
+  if (removed_) co_await removed_->wait();
+  CO_TRY(log_, co_await SegmentedLog::open(files_, executor_, options_));
+  reserve().note_opened(log_->stored_bytes());
+  // The group's snapshot came from elsewhere, and the process ended before the files had followed it.
+  const bool reset_unfinished = expected_first_ > expected_last_ && log_->start() < expected_last_.value;
+  if (reset_unfinished && !options_.defects.has(defect::leave_reset_unfinished))
+    CO_TRY_STATUS(co_await log_->reset(expected_last_.value));
+  if (log_->end() < expected_last_.value)
+    co_return fail(ErrorCode::corrupt, "{} ends at entry {}, and had {}", options_.directory, log_->end(),
+                   expected_last_);
   co_return co_await note_start();
 }
 
@@ -218,6 +327,10 @@ Task<Status> KeptLog::carry_out(Change& change) {
 }
 
 Task<Result<std::vector<KeptLog::Batch>>> KeptLog::read(uint64_t record, uint64_t max_bytes) {
+  co_return checked(co_await read_batches(record, max_bytes));
+}
+
+Task<Result<std::vector<KeptLog::Batch>>> KeptLog::read_batches(uint64_t record, uint64_t max_bytes) {
   CO_TRY_STATUS(co_await open());
   std::vector<Batch> found;
   if (record >= applied_end_) co_return found;
@@ -243,24 +356,55 @@ Task<Result<std::vector<KeptLog::Batch>>> KeptLog::read(uint64_t record, uint64_
 
 Task<Result<std::optional<KeptLog::Batch>>> KeptLog::find_time(int64_t timestamp_ms) {
   CO_TRY_STATUS(co_await open());
-  CO_TRY(const auto found, co_await log_->find_time(timestamp_ms));
+  CO_TRY(const auto found, checked(co_await log_->find_time(timestamp_ms)));
   if (!found || found->offset >= applied_.value) co_return std::optional<Batch>();
   co_return Batch{LogIndex{found->offset + 1}, found->ordinal, found->timestamp_ms, {}};
 }
 
-Task<Status> KeptLog::cut_before(uint64_t record) {
+void KeptLog::scrub(LogIndex from, Callback<LogIndex> done) { run(check_entries(from), std::move(done)); }
+
+Task<Result<LogIndex>> KeptLog::check_entries(LogIndex from) {
+  CO_TRY_STATUS(checked(co_await open()));
+  uint64_t place = from.value - 1;
+  for (uint64_t bytes = 0; bytes < window_bytes;) {
+    place = std::max(place, log_->start());
+    CO_TRY(const auto read, checked(co_await log_->read(place, {.max_bytes = window_bytes - bytes})));
+    // A log that is written all the time has new entries after every pause.
+    if (read->batches.empty() || read->next >= log_->end()) co_return LogIndex{};
+    bytes += read->buffer.size();
+    place = read->next;
+  }
+  co_return LogIndex{place + 1};
+}
+
+void KeptLog::cut_before(uint64_t record) {
+  cut_record_ = std::max(cut_record_, record);
+  cut_wanted_ = true;
+  if (!std::exchange(cutting_, true)) tasks_.spawn(carry_out_cuts());
+}
+
+Task<void> KeptLog::carry_out_cuts() {
+  // One that fails is tried again by the next call.
+  while (std::exchange(cut_wanted_, false)) (void)checked(co_await cut());
+  cutting_ = false;
+}
+
+Task<Status> KeptLog::cut() {
   CO_TRY_STATUS(co_await open());
-  CO_TRY(const auto found, co_await log_->find_ordinal(record));
+  CO_TRY(const auto found, co_await log_->find_ordinal(cut_record_));
   if (!found) co_return Status();
   // Entries that no snapshot covers are read or appended again when the group starts.
+  if (found->offset > released_.value && on_cut_waits_) on_cut_waits_();
   const uint64_t place = std::min(found->offset, released_.value);
-  if (place > log_->start()) CO_TRY_STATUS(co_await log_->truncate_before(place));
+  if (place <= log_->start()) co_return co_await note_start();
+  CO_TRY_STATUS(co_await log_->truncate_before(place));
+  if (std::exchange(damage_, std::nullopt) && on_damage_) on_damage_();
   co_return co_await note_start();
 }
 
 Task<Result<uint64_t>> KeptLog::end_of_expired(SegmentedLog::Retention retention) {
   CO_TRY_STATUS(co_await open());
-  CO_TRY(const uint64_t place, co_await log_->end_of_expired(retention));
+  CO_TRY(const uint64_t place, checked(co_await log_->end_of_expired(retention)));
   if (place <= log_->start()) co_return first_record_;
   CO_TRY(const auto next, co_await log_->locate(place, {.max_bytes = 1}));
   co_return next.empty() ? applied_end_ : std::min(next.front().batch.ordinal, applied_end_);
@@ -353,18 +497,21 @@ std::vector<Entry> KeptLog::entries(LogIndex first, LogIndex last, uint64_t max_
 }
 
 Task<void> KeptLog::read_window(LogIndex first) {
-  Status opened = co_await open();
+  bool found = false;
+  Status opened = checked(co_await open());
   if (opened && first >= first_) {
-    auto read = co_await log_->read(first.value - 1, {.max_bytes = window_bytes, .before = covered_.value});
+    auto read = checked(co_await log_->read(first.value - 1, {.max_bytes = window_bytes, .before = covered_.value}));
     if (read && !(*read)->batches.empty()) {
       Window window{first, {}};
       for (const auto& batch : (*read)->batches) window.entries.push_back(decode_stored((*read)->buffer, batch));
+      found = true;
       windows_.push_front(std::move(window));
       if (windows_.size() > windows_most) windows_.pop_back();
     }
   }
   reading_ = false;
-  if (on_readable_) on_readable_();
+  // After damage Raft would ask again at once, and without end.
+  if (on_readable_ && (found || !damage_)) on_readable_();
 }
 
 }  // namespace asterism::raft

@@ -67,13 +67,22 @@ class KeptLog {
   /// Where each term began, ascending.
   const std::vector<TermRun>& terms() const { return terms_; }
 
-  /// Gives up entries that hold only records before this one, as far as a durable snapshot covers them.
-  Task<Status> cut_before(uint64_t record);
+  /// Gives up entries that hold only records before this one, in the background, once a durable snapshot covers them.
+  void cut_before(uint64_t record);
   /// The first applied record behind the segments that may go.
   Task<Result<uint64_t>> end_of_expired(SegmentedLog::Retention retention);
   /// See SegmentedLog.
   void limit_segments(uint32_t bytes, int64_t age_ms);
   uint64_t stored_bytes() const { return log_ ? log_->stored_bytes() : 0; }
+  DiskReserve& reserve() const { return files_.reserve(); }
+  /// What a read has found. It is forgotten when the log is cut, and found again if it is still there.
+  const std::optional<Error>& damage() const { return damage_; }
+  /// For damage that only the state machine can tell: records are gone that it has not given up.
+  void report_damage(Error error);
+  /// Whether adopt_files() is applying the entries.
+  bool adopts() const { return adopts_; }
+  /// Reads and checks some entries from this index on. Calls back with the index to go on from; 0 at the end.
+  void scrub(LogIndex from, Callback<LogIndex> done);
   /// Deletes the files. Nothing may be done with it afterwards. Errors: corrupt (damaged files stay), io.
   Task<Status> erase();
 
@@ -90,7 +99,17 @@ class KeptLog {
   /// A snapshot covers the entries up to here, all of them applied.
   void covered(LogIndex index);
   /// That snapshot is durable: no start will ask for the entries up to here.
-  void released(LogIndex index) { released_ = index; }
+  void released(LogIndex index);
+  /// Where the write-ahead log has lost the group, instead of begin(): takes the entries in the files for applied.
+  /// `apply` gets each one. Calls back with the last one's index. Errors: corrupt (nothing was applied), io.
+  /// With `skips_damage`, the segments up to the last damaged one are set aside first, unless no other is left.
+  void adopt_files(bool skips_damage, std::move_only_function<void(const Entry&)> apply, Callback<LogIndex> done);
+  /// Moves the files, if there are any, to a folder beside theirs. Calls back with that folder, or "".
+  void set_files_aside(Callback<std::string> done);
+  /// erase() will leave the files.
+  void note_damage(Error error) { damage_ = std::move(error); }
+  /// Frees what was read for members that were behind.
+  void rest() { windows_.clear(); }
   /// The entries from the snapshot on up to `last`, which the write-ahead log refers to. Errors: corrupt, io.
   void read_referenced(LogIndex last, Callback<std::vector<Entry>> done);
   /// Takes note of such entries, which are in the files already.
@@ -114,6 +133,10 @@ class KeptLog {
   void on_readable(std::move_only_function<void()> listener) { on_readable_ = std::move(listener); }
   /// Called once, when a file failed: nothing is written any more.
   void on_failure(std::move_only_function<void(const Error&)> listener) { on_failure_ = std::move(listener); }
+  /// Called when damage() changes. Writes go on.
+  void on_damage(std::move_only_function<void()> listener) { on_damage_ = std::move(listener); }
+  /// Called when a cut waits for a snapshot.
+  void on_cut_waits(std::move_only_function<void()> listener) { on_cut_waits_ = std::move(listener); }
 
  private:
   struct Change {
@@ -130,7 +153,21 @@ class KeptLog {
   };
 
   Task<Status> open();
+  Task<void> open_once();
+  Task<Status> open_files();
   Task<Status> note_start();
+  template <class T>
+  Result<T> checked(Result<T> read);
+  Task<Result<std::vector<Batch>>> read_batches(uint64_t record, uint64_t max_bytes);
+  Task<Result<LogIndex>> check_entries(LogIndex from);
+  Task<void> carry_out_cuts();
+  Task<Status> cut();
+  Task<Status> read_all(std::function<void(const Entry&)> visit);
+  Task<Status> set_damage_aside();
+  Task<Result<LogIndex>> adopt_all(bool skips_damage, std::move_only_function<void(const Entry&)> apply);
+  Task<Result<std::string>> move_files_aside();
+  template <class T>
+  void run(Task<Result<T>> task, Callback<T> done);
   void start_changing();
   Task<void> carry_out_changes();
   Task<Status> carry_out(Change& change);
@@ -146,8 +183,12 @@ class KeptLog {
   const Measure measure_;
   std::shared_ptr<Event> removed_;
   std::unique_ptr<SegmentedLog> log_;  // its record n is the entry of index n + 1
-  std::optional<Error> damage_;        // that read_referenced() found
-  bool opening_ = false, changing_ = false;
+  bool adopts_ = false;
+  std::optional<Error> damage_;
+  Status opening_outcome_;  // of the latest attempt
+  bool opening_ = false, changing_ = false, cutting_ = false, cut_wanted_ = false;
+  uint64_t cut_record_ = 0;
+  LogIndex expected_first_{1}, expected_last_;  // in the files, by the snapshot that the group started from
   WaitQueue opened_, written_;
 
   LogIndex first_{1}, covered_, released_, applied_;
@@ -159,7 +200,7 @@ class KeptLog {
   std::deque<Change> changes_;
   mutable std::deque<Window> windows_;  // read for members that are behind; those read last are in front
   mutable bool reading_ = false;
-  std::move_only_function<void()> on_readable_;
+  std::move_only_function<void()> on_readable_, on_damage_, on_cut_waits_;
   std::move_only_function<void(const Error&)> on_failure_;
   mutable TaskGroup tasks_;
 };

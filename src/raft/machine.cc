@@ -41,6 +41,7 @@ void Raft::Machine::tick() {
   if (resting_) return;
   ++now_;
   if (hard_.recovering) tick_recovery();
+  if (now_ > survivors_until_tick_) survivors_.reset();
   expire_forwarded();
   if (is_leader())
     tick_leader();
@@ -66,8 +67,10 @@ void Raft::Machine::tick_leader() {
 
 void Raft::Machine::tick_follower() {
   ++elapsed_;
-  if (elapsed_ < timeout_ || !promotable()) return;
-  campaign(false);
+  if (elapsed_ < timeout_) return;
+  if (promotable() || survivors_) return campaign(false);
+  // It cannot campaign, but its host must learn that the leader is silent.
+  if (leader_) become_follower(hard_.term, {});
 }
 
 // What must be durable before a message of this kind may leave. A leader's own traffic needs nothing: its term became
@@ -97,6 +100,8 @@ void Raft::Machine::send(Message m) {
     m.incarnation = life_of(config_.id);
     m.recovering = hard_.recovering;
   }
+  if (m.kind == MessageKind::pre_vote_reply || m.kind == MessageKind::pre_vote || m.kind == MessageKind::vote)
+    m.recovering = hard_.recovering;
   uint64_t after = dependency(m.kind);
   if (after > persisted_)
     held_.push_back({after, std::move(m)});
@@ -266,6 +271,8 @@ void Raft::Machine::dispatch(Message& m) {
 void Raft::Machine::commit_to(LogIndex index) {
   ASSERT(index <= log_.last_index());
   if (index <= hard_.commit) return;
+  // After a restart, elections without a majority depend on whether the latest configuration is committed.
+  state_dirty_ |= hard_.commit < history_.latest().index && history_.latest().index <= index;
   hard_.commit = index;
   size_t done = 0;
   for (; done < proposed_.size() && proposed_[done].last <= index; ++done) uncommitted_bytes_ -= proposed_[done].bytes;

@@ -27,7 +27,8 @@ class Raft::Machine {
 
   // election.cc
   void campaign(bool force);
-  bool lead_alone(Term known);
+  void allow_election_among(Survivors survivors);
+  void set_reluctant(bool reluctant);
 
   // replication.cc
   Result<LogIndex> propose(std::span<const Buffer> payloads);
@@ -61,6 +62,7 @@ class Raft::Machine {
   struct Vote {
     NodeId node;
     bool granted;
+    bool recovering;
     uint64_t life;
   };
   struct Held {
@@ -100,6 +102,7 @@ class Raft::Machine {
   };
 
   const Configuration& configuration() const { return history_.latest().configuration; }
+  const Configuration& committed_configuration() const;
   bool is_leader() const { return role_ == Role::leader; }
 
   // machine.cc
@@ -122,13 +125,18 @@ class Raft::Machine {
   bool promotable() const;
   bool sticky() const;
   void reset_election_timer();
-  void become_candidate(bool pre, bool force);
+  void become_candidate(bool pre, bool force, Term term);
   void become_leader();
+  void lead_survivors();
   void on_vote_request(const Message& m);
   void on_vote_reply(const Message& m);
-  void count_vote(NodeId node, bool granted, uint64_t life);
+  const Vote* vote_of(NodeId node) const;
+  bool has_intact_vote(NodeId node) const;
+  bool survivors_have_all_committed() const;
+  bool survivors_agree() const;
   void tally();
   void quorum_check();
+  bool counts(const Progress& peer) const { return !peer.recovering || is_pair(configuration()); }
 
   // replication.cc
   Progress* find_progress(NodeId node);
@@ -149,6 +157,7 @@ class Raft::Machine {
   void follow(NodeId leader);
   void on_append(Message& m);
   bool well_formed(const Message& m) const;
+  bool contradicts_committed(LogIndex index, Term term) const;
   void on_heartbeat(const Message& m);
   void note_appended(const Entry& entry);
 
@@ -181,6 +190,7 @@ class Raft::Machine {
   // recovery.cc
   uint64_t life_of(NodeId node) const;
   bool learn_life(NodeId node, uint64_t life);
+  void tell_later_life(NodeId node);
   void tick_recovery();
   void on_recover(const Message& m);
   void on_recover_reply(const Message& m);
@@ -195,6 +205,9 @@ class Raft::Machine {
 
   std::vector<Vote> votes_;
   bool force_votes_ = false;
+  std::unique_ptr<Survivors> survivors_;
+  uint64_t survivors_until_tick_ = 0;
+  bool reluctant_ = false;
 
   LogIndex term_start_;  // the noop of this leader
   std::vector<Proposed> proposed_;

@@ -104,18 +104,19 @@ void Raft::Machine::tick_transfer() {
 }
 
 void Raft::Machine::on_timeout_now(const Message& m) {
-  if (m.from == leader_ && !is_leader()) campaign(true);
+  if (m.from == leader_ && !is_leader() && !reluctant_) campaign(true);
 }
 
-// A leader gives way to a voter of higher priority that has everything and answers.
+// A leader gives way to a voter of higher priority that has everything and answers; a reluctant one to any that
+// answers.
 void Raft::Machine::maybe_hand_over() {
   const Configuration& c = configuration();
-  if (c.priorities.empty() || transfer_to_ || now_ < next_hand_over_tick_ || hard_.commit < term_start_) return;
+  if (transfer_to_ || now_ < next_hand_over_tick_ || hard_.commit < term_start_) return;
   const Progress* best = nullptr;
-  uint8_t best_priority = c.priority_of(config_.id);
+  int best_priority = reluctant_ ? -1 : c.priority_of(config_.id);
   for (const Progress& peer : progress_) {
     bool able = c.is_voter(peer.node) && peer.node != config_.id && !peer.recovering && peer.active &&
-                peer.match == log_.last_index();
+                peer.match >= (reluctant_ ? hard_.commit : log_.last_index());
     if (!able || c.priority_of(peer.node) <= best_priority) continue;
     best = &peer;
     best_priority = c.priority_of(peer.node);

@@ -7,20 +7,20 @@ namespace asterism::raft {
 
 enum class MessageKind : uint8_t {
   pre_vote = 1,  // 9.6
-  pre_vote_reply,
-  vote,  // 3.4
-  vote_reply,
-  append,  // 3.5
-  append_reply,
-  heartbeat,  // small, so that a host can pack those of many groups into one frame per pair of nodes
-  heartbeat_reply,
-  snapshot_chunk,  // chapter 5
-  snapshot_reply,
-  read_index,  // a follower asks its leader (6.4)
-  read_index_reply,
-  timeout_now,  // 3.10
-  recover,      // a node that lost its disk announces its new incarnation; see config.h
-  recover_reply,
+  pre_vote_reply = 2,
+  vote = 3,  // 3.4
+  vote_reply = 4,
+  append = 5,  // 3.5
+  append_reply = 6,
+  heartbeat = 7,  // small, so that a host can pack those of many groups into one frame per pair of nodes
+  heartbeat_reply = 8,
+  snapshot_chunk = 9,  // chapter 5
+  snapshot_reply = 10,
+  read_index = 11,  // a follower asks its leader (6.4)
+  read_index_reply = 12,
+  timeout_now = 13,  // 3.10
+  recover = 14,      // a node that lost its disk announces its new incarnation; see config.h
+  recover_reply = 15,
 };
 const char* to_string(MessageKind kind);
 
@@ -44,8 +44,9 @@ struct Message {
   bool reject = false;
   bool force = false;       // vote: asked for by the leader, so a fresh leader does not stand in its way (3.10)
   bool quiesce = false;     // heartbeat: stop ticking until something happens
-  bool recovering = false;  // replies: do not count me
-  bool done = false;        // snapshot_chunk: the last; recover_reply: from a leader that committed in its term
+  bool recovering = false;  // replies: do not count me; pre_vote, vote: my log may lack entries
+  bool done = false;        // snapshot_chunk: the last; recover_reply: from a leader that committed in its term;
+                            // pre_vote, vote: a recovering node may grant it too (election.cc)
 
   std::vector<Entry> entries{};                    // append
   std::vector<Incarnation> incarnations{};         // vote_reply

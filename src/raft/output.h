@@ -64,12 +64,15 @@ struct Output {
   std::optional<SoftState> soft_state;
   /// The configuration in force changed, and with it the peers to connect to.
   bool configuration_changed = false;
+  /// The leader's log lacks entries that are committed here: it was elected with Survivors::may_lose_entries. This
+  /// replica is of no use any more.
+  bool diverged = false;
   std::vector<ReceivedChunk> received_chunks;
   std::vector<ChunkRequest> chunk_requests;
 
   bool empty() const {
     return messages.empty() && !write && committed.empty() && reads.empty() && !soft_state && !configuration_changed &&
-           received_chunks.empty() && chunk_requests.empty();
+           !diverged && received_chunks.empty() && chunk_requests.empty();
   }
 };
 

@@ -42,6 +42,23 @@ bool quorum_lost(const Configuration& configuration, May&& may) {
   return !has_quorum(configuration, may);
 }
 
+/// Two voters: each of them takes part in every decision.
+inline bool is_pair(const Configuration& configuration) {
+  return configuration.voters.size() == 2 && !configuration.joint();
+}
+
+/// Whether the `intact` nodes have every committed entry, where the longest of their logs ends in `latest`: every
+/// majority of its new voters includes one of them. A later configuration needs such a majority too (plan_change).
+/// Unless `latest` is committed, the voters of the one before may have gone on without it.
+template <class Intact>
+bool has_all_committed(const Configuration& latest, const Configuration& committed, Intact&& intact) {
+  const auto meet_every_majority = [&](const std::vector<NodeId>& voters) {
+    const size_t lost = voters.size() - static_cast<size_t>(std::ranges::count_if(voters, intact));
+    return !voters.empty() && lost < majority_of(voters.size());
+  };
+  return meet_every_majority(latest.voters) && meet_every_majority(committed.voters);
+}
+
 /// A majority of the voters other than `self`, in both halves; never where there is no other (recovery, config.h).
 template <class Holds>
 bool has_majority_of_others(const Configuration& configuration, NodeId self, Holds&& holds) {

@@ -32,7 +32,8 @@ Result<LogIndex> Raft::propose_config_change(ConfigurationTarget target) {
 Status Raft::read_index(uint64_t context) { return machine_->read_index(context); }
 Status Raft::transfer_leadership(NodeId to) { return machine_->transfer_leadership(to); }
 void Raft::campaign() { machine_->campaign(false); }
-bool Raft::lead_alone(Term known) { return machine_->lead_alone(known); }
+void Raft::allow_election_among(Survivors survivors) { machine_->allow_election_among(std::move(survivors)); }
+void Raft::set_reluctant(bool reluctant) { machine_->set_reluctant(reluctant); }
 void Raft::persisted(uint64_t id) { machine_->persisted(id); }
 void Raft::applied(LogIndex index) { machine_->applied(index); }
 SnapshotMeta Raft::describe_snapshot() const { return machine_->describe_snapshot(); }
@@ -56,7 +57,9 @@ bool Raft::recovering() const { return machine_->hard_.recovering; }
 LogIndex Raft::commit_index() const { return machine_->hard_.commit; }
 LogIndex Raft::applied_index() const { return machine_->applied_; }
 LogIndex Raft::last_index() const { return machine_->log_.last_index(); }
+Term Raft::last_term() const { return machine_->log_.last_term(); }
 const Configuration& Raft::configuration() const { return machine_->history_.latest().configuration; }
+const Configuration& Raft::committed_configuration() const { return machine_->committed_configuration(); }
 LogIndex Raft::configuration_index() const { return machine_->history_.latest().index; }
 const HardState& Raft::hard_state() const { return machine_->hard_; }
 bool Raft::lease_valid() const { return machine_->lease_valid(); }

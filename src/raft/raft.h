@@ -10,6 +10,21 @@
 
 namespace asterism::raft {
 
+/// Lost replicas may have led terms that no survivor has heard of. A replica that returns can tell the new leader's
+/// entries from its own only by their terms.
+/// Stored ids depend on this number.
+inline constexpr uint64_t terms_skipped_after_loss = 100;
+
+/// The replicas that are left of a group that has lost its majority for good.
+struct Survivors {
+  /// Besides this node. Learners and recovering nodes count too: the longest log leads.
+  std::vector<NodeId> nodes;
+  /// They elect a leader even where committed entries may have been on lost replicas alone.
+  bool may_lose_entries = false;
+  /// The latest term that a lost replica is known to have led.
+  Term known{};
+};
+
 /// The host's loop for a group: call inputs in any order and number, then take() and carry out what it holds, then, as
 /// writes become durable, persisted(). Inputs tolerate lost, repeated and reordered messages. Not reentrant.
 class Raft {
@@ -39,11 +54,11 @@ class Raft {
   Status transfer_leadership(NodeId to);
   /// Campaigns now, if it may.
   void campaign();
-  /// Makes this node the leader and only voter without an election, in a term above `known`. For a group whose other
-  /// voter is dead: with two voters this node has every committed entry, and the other can commit nothing alone. For a
-  /// node that has never heard of its group, it begins the group anew. False for any other configuration, while this
-  /// node recovers, and while a leader's lease may last.
-  bool lead_alone(Term known);
+  /// For two election timeouts, this node's campaigns can also be won without a majority: by the votes of all
+  /// survivors. The winner makes the intact ones the voters. See election.cc for when that loses nothing.
+  void allow_election_among(Survivors survivors);
+  /// A reluctant node hands leadership over, refuses it when offered, and campaigns after the others.
+  void set_reluctant(bool reluctant);
 
   /// Write `id` and all before it are durable and the LogView shows them.
   void persisted(uint64_t id);
@@ -85,9 +100,12 @@ class Raft {
   LogIndex commit_index() const;
   LogIndex applied_index() const;
   LogIndex last_index() const;
+  Term last_term() const;
   const Configuration& configuration() const;
   /// The index of the configuration entry in force; the change is decided once it is committed.
   LogIndex configuration_index() const;
+  /// The latest that is known to be committed: configuration(), or the one before.
+  const Configuration& committed_configuration() const;
   const HardState& hard_state() const;
   /// True while reads are answered without a round.
   bool lease_valid() const;

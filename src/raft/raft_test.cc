@@ -15,6 +15,8 @@ namespace raft_test {
 struct Weather {
   double loss = 0.05, duplication = 0.05, crash = 0.004, partition = 0.006, wipe = 0;
   bool membership = false;
+  /// How often a node is told who is left. Up to two are declared dead and go on running, which must do no harm.
+  double survivors = 0;
   uint32_t steps = 3000;
 };
 
@@ -126,6 +128,18 @@ class Storm {
     }
     misfortune();
     if (weather_.membership && unit() < 0.02) change();
+    if (weather_.survivors > 0 && unit() < weather_.survivors) name_survivors();
+  }
+
+  void name_survivors() {
+    const uint32_t id = any();
+    if (!group_.node(id).raft) return;
+    Survivors survivors;
+    if (declared_dead_.size() < 2 && unit() < 0.02) declared_dead_.insert(any());
+    for (uint32_t other = 1; other <= group_.size(); ++other)
+      if (!declared_dead_.contains(other) || unit() < 0.2) survivors.nodes.push_back({other});
+    group_.node(id).raft->allow_election_among(std::move(survivors));
+    group_.pump(id);
   }
 
   void misfortune() {
@@ -186,6 +200,7 @@ class Storm {
   Weather weather_;
   SimulatedGroup group_;
   std::set<std::pair<uint32_t, uint32_t>> cut_;
+  std::set<uint32_t> declared_dead_;
   uint64_t life_ = 0;
 };
 
@@ -230,6 +245,10 @@ TEST(RaftStorm, chapter_4_membership_changes) {
 }
 TEST(RaftStorm, wiped_disks_recover) { expect_survives(60, 3, 3, {.wipe = 0.004}); }
 TEST(RaftStorm, wiped_disks_recover_among_five) { expect_survives(40, 5, 5, {.wipe = 0.004}); }
+TEST(RaftStorm, wiped_disks_recover_in_a_pair) { expect_survives(60, 2, 2, {.wipe = 0.004}); }
+TEST(RaftStorm, elections_among_survivors_lose_nothing) {
+  expect_survives(60, 5, 4, {.crash = 0.004, .partition = 0.006, .membership = true, .survivors = 0.1});
+}
 
 // The first seed whose run breaks an invariant; 0 where none does.
 uint64_t found_after(PlantedBug bug, uint32_t nodes, Weather weather, uint64_t seeds) {

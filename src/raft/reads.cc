@@ -71,7 +71,7 @@ uint64_t Raft::Machine::quorum_round() const {
   return quorum_value(configuration(), [&](NodeId node) -> uint64_t {
     if (node == config_.id) return round_;
     auto found = std::ranges::lower_bound(progress_, node, {}, &Progress::node);
-    return found == progress_.end() || found->node != node || found->recovering ? 0 : found->acked_round;
+    return found == progress_.end() || found->node != node || !counts(*found) ? 0 : found->acked_round;
   });
 }
 

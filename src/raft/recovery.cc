@@ -28,6 +28,10 @@ bool Raft::Machine::learn_life(NodeId node, uint64_t life) {
   return true;
 }
 
+void Raft::Machine::tell_later_life(NodeId node) {
+  send({.kind = MessageKind::recover_reply, .to = node, .incarnation = life_of(node)});
+}
+
 void Raft::Machine::tick_recovery() {
   if (now_ % config_.heartbeat_ticks != 0) return;
   for (NodeId node : configuration().members()) {
@@ -40,8 +44,7 @@ void Raft::Machine::on_recover(const Message& m) {
   bool news = learn_life(m.from, m.incarnation);
   if (m.incarnation == 0) return;
   // Incarnations come from wall clocks, which may step back between two losses of a disk.
-  if (m.incarnation < life_of(m.from))
-    return send({.kind = MessageKind::recover_reply, .to = m.from, .incarnation = life_of(m.from)});
+  if (m.incarnation < life_of(m.from)) return tell_later_life(m.from);
   Progress* peer = is_leader() ? find_progress(m.from) : nullptr;
   if (peer != nullptr) {
     if (!peer->recovering && !news) peer->forget(log_.last_index() + 1);
@@ -58,7 +61,9 @@ void Raft::Machine::on_recover(const Message& m) {
 }
 
 void Raft::Machine::on_recover_reply(const Message& m) {
-  if (hard_.recovering && m.incarnation > life_of(config_.id)) {
+  // A replica that moved away and comes back has forgotten its life too, and its leader would never count its replies.
+  if ((hard_.recovering || m.from == leader_) && m.incarnation > life_of(config_.id)) {
+    hard_.recovering = true;
     learn_life(config_.id, m.incarnation + 1);
     recovery_answers_ = {};
   }

@@ -103,7 +103,10 @@ void Raft::Machine::send_heartbeat(Progress& to, bool quiesce) {
 // Whether a reply may be taken into account: not one from before its sender lost its disk (config.h).
 bool Raft::Machine::accept_reply(Progress& from, const Message& m) {
   learn_life(from.node, m.incarnation);
-  if (m.incarnation < life_of(from.node)) return false;
+  if (m.incarnation < life_of(from.node)) {
+    tell_later_life(from.node);
+    return false;
+  }
   from.active = true;
   from.unreachable = false;
   from.recovering = m.recovering;
@@ -150,7 +153,7 @@ void Raft::Machine::on_append_refused(Progress& from, const Message& m) {
 void Raft::Machine::on_heartbeat_reply(const Message& m) {
   Progress* from = is_leader() ? find_progress(m.from) : nullptr;
   if (from == nullptr || m.from == config_.id || !accept_reply(*from, m)) return;
-  if (m.context <= round_ && !m.recovering) from->acked_round = std::max(from->acked_round, m.context);
+  if (m.context <= round_ && counts(*from)) from->acked_round = std::max(from->acked_round, m.context);
   confirm_reads();
   // Something sent earlier may be lost: an empty append asks where the follower is.
   bool behind = from->match < log_.last_index() || from->commit_sent < hard_.commit || m.recovering;
@@ -171,7 +174,7 @@ void Raft::Machine::own_progress() {
 void Raft::Machine::maybe_commit() {
   LogIndex reached{quorum_value(configuration(), [&](NodeId node) -> uint64_t {
     const Progress* peer = find_progress(node);
-    return peer == nullptr || peer->recovering ? 0 : peer->match.value;
+    return peer == nullptr || !counts(*peer) ? 0 : peer->match.value;
   })};
   if (reached <= hard_.commit || log_.term(reached) != hard_.term) return;
   commit_to(reached);

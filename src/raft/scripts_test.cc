@@ -191,6 +191,8 @@ class Script {
       g.restart(arg(1));
     } else if (name == "wipe") {
       g.wipe(arg(1), arg(2), true);
+    } else if (name == "empty") {
+      g.wipe(arg(1), 0, false);
     } else if (name == "hold") {
       g.node(arg(1)).hold_disk = true;
     } else if (name == "persist") {

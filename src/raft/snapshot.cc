@@ -52,6 +52,8 @@ void Raft::Machine::on_snapshot_chunk(const Message& m) {
   if (is_leader() || !m.snapshot || m.snapshot->index.value == 0 || m.snapshot->term > m.term) return;
   follow(m.from);
   const SnapshotMeta& meta = *m.snapshot;
+  out_.diverged |= contradicts_committed(meta.index, meta.term);
+  if (out_.diverged) return;
   if (meta.index <= hard_.commit || log_.matches(meta.index, meta.term)) {
     commit_to(std::max(hard_.commit, meta.index));
     incoming_.reset();

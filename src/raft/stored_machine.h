@@ -17,7 +17,7 @@ struct CommandId {
 
 class StoredMachine : public StateMachine {
  public:
-  /// Outcomes are known for so many entries. A caller that retries a command does so long before.
+  /// Outcomes are known for so many entries. Later retries must not be proposed (cluster/group_client.h).
   static constexpr uint64_t outcomes_kept = 10'000;
 
   /// The store must outlive it.

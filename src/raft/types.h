@@ -27,9 +27,9 @@ using Payload = std::shared_ptr<const Bytes>;
 inline Payload make_payload(Bytes bytes) { return std::make_shared<const Bytes>(std::move(bytes)); }
 
 enum class EntryKind : uint8_t {
-  normal,         // the state machine's
-  config_change,  // payload is an encoded Configuration, in force from the moment it is appended (4.1)
-  noop,           // a leader's first entry (6.4); the state machine ignores it
+  normal = 0,         // the state machine's
+  config_change = 1,  // payload is an encoded Configuration, in force from the moment it is appended (4.1)
+  noop = 2,           // a leader's first entry (6.4); the state machine ignores it
 };
 
 struct Entry {
