@@ -3,7 +3,9 @@ descriptor. ASTERISM is the program of main.cc."""
 
 import json
 import socket
+from concurrent.futures import ThreadPoolExecutor
 
+import pytest
 import requests
 
 from cluster import PORT_OFFSET, Cluster, command
@@ -13,6 +15,15 @@ PORT = 7100 + PORT_OFFSET
 
 def add(node, **options):
     return requests.post(f"http://{node['address']}:{node['counter']}/add", timeout=30, **options)
+
+
+def get(node, path, **parameters):
+    return requests.get(f"http://{node['address']}:{node['counter']}{path}", params=parameters, timeout=30)
+
+
+def await_total(node, least):
+    answers = (get(node, "/total", least=least) for _ in range(5))
+    return next(answer.text for answer in answers if answer.status_code == 200)
 
 
 def test_it_is_served_replicated_and_reported(tmp_path):
@@ -29,6 +40,21 @@ def test_it_is_served_replicated_and_reported(tmp_path):
         assert cluster.nodes[0]["counter"] == PORT + 1
         assert add(cluster.nodes[0]).text == "25"
         assert command("counter", "--data", cluster.data).stdout == "25\n"
+
+
+def test_the_total_follows_counters_in_many_groups_although_a_node_is_killed(tmp_path):
+    with Cluster(tmp_path / "data") as cluster, ThreadPoolExecutor() as pool:
+        assert get(cluster.nodes[2], "/total", least=1).status_code == 204
+        for name in range(30):
+            assert add(cluster.nodes[name % 3], params={"name": name}).text == "1"
+        total = pool.submit(await_total, cluster.nodes[2], 31)
+        assert command("verify", "--data", cluster.data).returncode == 0
+        assert add(cluster.nodes[0], params={"name": 7}).text == "2"
+        cluster.kill(0)
+        assert total.result() == "31"
+        assert get(cluster.nodes[1], "/value", name=7).text == "2"
+        assert get(cluster.nodes[1], "/value", name="n" * 101).status_code == 400
+        assert get(cluster.nodes[1], "/total", least="many").status_code == 400
 
 
 def test_its_setting_has_a_range(tmp_path):
@@ -61,8 +87,19 @@ def test_permissions_are_granted_on_its_resources(tmp_path):
         assert "cannot be granted on queues" in refused.stderr
 
 
-def test_the_simulator_runs_its_workload_and_finds_its_planted_bug():
-    planted = command("sim", "--json", "--plant", "count_twice", "--seeds", 100, "--until-failure")
-    last = json.loads(planted.stdout.splitlines()[-1])
-    assert planted.returncode == 1 and "the counter is" in last["failure"]
-    assert command("sim", "--seed", last["seed"], "--seeds", 1).returncode == 0
+def test_the_simulator_runs_its_workload():
+    assert command("sim", "--service", "counter", "--seeds", 5).returncode == 0
+
+
+@pytest.mark.parametrize("bug, seed, symptom", [
+    ("count_twice", 1, "the counter is"),
+    ("repeat_batch", 2, "the counter is"),
+    ("repeat_hand_over", 2, "the total is"),
+    ("drop_hand_over", 1, "the total is"),
+    ("forget_timers", 1, "the total is"),
+])
+def test_the_simulator_finds_a_planted_bug(bug, seed, symptom):
+    """The search starts at a seed that finds the bug, and that passes without it in the test above."""
+    planted = command("sim", "--json", "--plant", bug, "--seed", seed, "--seeds", 100, "--until-failure")
+    last = next(run for run in map(json.loads, planted.stdout.splitlines()) if run.get("failure"))
+    assert planted.returncode == 1 and symptom in last["failure"]

@@ -1,0 +1,36 @@
+// Sends requests to the leaders of a GroupSet's groups, until one answers. Internal to GroupSet.
+#pragma once
+
+#include "cluster/group_directory.h"
+
+namespace asterism::group_set {
+
+/// A node that does not answer within this time may have lost its leadership without a word.
+inline constexpr Duration call_attempt_limit = 3s;
+
+/// Used by one core.
+class Caller {
+ public:
+  /// In flight to one node, beside one request for changes per group. A connection that serves RpcOptions::max_serving
+  /// requests reads no messages of Raft either.
+  static constexpr uint64_t calls_max = 512;
+
+  /// All must outlive it.
+  Caller(Member& member, DirectorySection& directory, RpcMethod method)
+      : member_(member), directory_(directory), method_(method) {}
+
+  /// Creates the group unless it exists. The request may be served more than once. Errors: unsupported (see
+  /// DirectorySection); timeout: it may or may not have been served.
+  Task<Result<Reply>> call(Request request, Instant deadline);
+
+ private:
+  NodeId choose_node(ShardId group, size_t attempt) const;
+  Task<Result<Bytes>> call_in_turn(NodeId node, BytesView request, Instant deadline);
+
+  Member& member_;
+  DirectorySection& directory_;
+  const RpcMethod method_;
+  std::map<NodeId, Semaphore> turns_;
+};
+
+}  // namespace asterism::group_set

@@ -1,0 +1,78 @@
+#include "cluster/group_directory.h"
+
+#include "runtime/timeout.h"
+
+namespace asterism::group_set {
+
+DirectorySection::DirectorySection(Member& member, const GroupSet::Options& options)
+    : member_(member), options_(options) {
+  own_layout_.set_groups(options.groups);
+  own_layout_.set_hash(Layout::XXH3_MODULO);
+  member.metadata.state().add_section(options.name, *this);
+}
+
+Status DirectorySection::check_layout(const Layout& layout) const {
+  if (ids_.empty()) return {};
+  if (layout.groups() == stored_layout_.groups() && layout.hash() == stored_layout_.hash()) return {};
+  return fail(ErrorCode::unsupported, "{} is stored in {} groups by hash {}, and this program uses {} by hash {}",
+              options_.name, stored_layout_.groups(), static_cast<int>(stored_layout_.hash()), layout.groups(),
+              static_cast<int>(layout.hash()));
+}
+
+Task<Result<ShardId>> DirectorySection::find_or_create(uint32_t number, Instant deadline) {
+  ASSERT(number < options_.groups);
+  CO_TRY_STATUS(check_layout(own_layout_));
+  if (!ids_.contains(number)) CO_TRY_STATUS(co_await with_deadline(deadline, create(number, deadline)));
+  const auto found = ids_.find(number);
+  if (found == ids_.end()) co_return fail(ErrorCode::unavailable, "this node does not know group {} yet", number);
+  co_return found->second;
+}
+
+Task<Status> DirectorySection::create(uint32_t number, Instant deadline) {
+  Semaphore& creating = creating_.try_emplace(number, 1).first->second;
+  const Semaphore::Permit turn = co_await creating.acquire();
+  if (ids_.contains(number)) co_return check_layout(own_layout_);
+  // Below the level the command itself fails, unless this node is merely behind.
+  (void)co_await member_.wait_for_level(options_.level, deadline);
+  Create command;
+  *command.mutable_layout() = own_layout_;
+  command.set_number(number);
+  CO_TRY_STATUS(co_await member_.metadata.propose(options_.name, command.SerializeAsString(), deadline));
+  co_return Status{};
+}
+
+Result<Bytes> DirectorySection::apply(uint64_t index, BytesView command) {
+  TRY_STATUS(member_.cluster.check_active(options_.level));
+  Create create;
+  TRY_STATUS(parse(command, create));
+  TRY_STATUS(check_layout(create.layout()));
+  const uint32_t number = create.number();
+  if (number >= create.layout().groups()) return fail(ErrorCode::invalid_argument, "there is no group {}", number);
+  if (ids_.contains(number)) return Bytes{};
+  stored_layout_ = create.layout();
+  ids_[number] = member_.cluster.create_groups(options_.name + "/", number, 1, GroupSet::replicas, index).front();
+  return Bytes{};
+}
+
+Bytes DirectorySection::snapshot() const {
+  if (ids_.empty()) return {};  // versions without the service can read the metadata
+  Directory directory;
+  *directory.mutable_layout() = stored_layout_;
+  for (const auto& [number, id] : ids_) {
+    Directory::Group& group = *directory.add_groups();
+    group.set_number(number);
+    group.set_id(id.value);
+  }
+  return directory.SerializeAsString();
+}
+
+Status DirectorySection::restore(BytesView snapshot) {
+  Directory directory;
+  TRY_STATUS(parse(snapshot, directory));
+  stored_layout_ = directory.layout();
+  ids_.clear();
+  for (const Directory::Group& group : directory.groups()) ids_[group.number()] = ShardId{group.id()};
+  return {};
+}
+
+}  // namespace asterism::group_set

@@ -1,0 +1,99 @@
+// The state machine of one group of a GroupSet: a service derives its own from it.
+#pragma once
+
+#include "cluster/group_set_limits.h"
+#include "cluster/recent_changes.h"
+#include "cluster/stored_outbox.h"
+#include "cluster/stored_sessions.h"
+#include "cluster/stored_timers.h"
+#include "raft/host.h"
+#include "runtime/channel.h"
+
+namespace asterism {
+
+namespace group_set {
+class Batch;
+class Entry;
+class Errands;
+class Server;
+}  // namespace group_set
+
+/// Commands reach take() from clients, from timers and from other groups. Only a client gets the outcome, so the other
+/// two kinds should not fail. Limits: group_set_limits.h.
+class GroupMachine : public raft::StateMachine {
+ public:
+  /// The references must outlive the machine.
+  struct Context {
+    StateStore& store;
+    const Defects& defects;
+    ShardId id;
+    uint32_t number = 0;  // within the set
+    uint32_t groups = 0;  // of the set
+  };
+  /// A timer whose command fails with `overloaded` runs again after this time.
+  static constexpr Duration timer_retry = 1s;
+
+  explicit GroupMachine(const Context& context);
+
+  uint32_t number() const { return context_.number; }
+  uint32_t group_of(BytesView key) const { return group_set::group_of(key, context_.groups); }
+
+  Result<Bytes> apply(const raft::Entry& entry) final;
+  Bytes snapshot() const final { return {}; }
+  Status restore(BytesView) final;
+  raft::StoredMap* stored_map() final { return &map_; }
+
+ protected:
+  /// Does what the command says, the same on every replica. After an error nothing may have changed, so call
+  /// hand_over() and set_timer() before the map is written. The outcomes of each session's latest batch are stored: to
+  /// avoid writing a large value twice, return its key.
+  virtual Result<Bytes> take(BytesView command) = 0;
+  /// Called on the leader. None: there is no answer yet, and a query that waits asks again after notify().
+  virtual Result<std::optional<Bytes>> answer(BytesView question) const = 0;
+  /// The map is another one: whatever is kept of it in memory must be read anew. Errors: corrupt, io.
+  virtual Status load() { return {}; }
+
+  // For take() alone. Errors of all: corrupt, io.
+
+  /// The leader's wall clock when it proposed the entry. It can step back, as at a change of leader.
+  WallTime now() const;
+  /// Wakes the queries that wait for this subject.
+  void notify(BytesView subject);
+  /// take() gets the command once, when now() has reached the time. Replaces a timer of that name. Errors: too_large.
+  Status set_timer(BytesView name, WallTime time, BytesView command);
+  Status cancel_timer(BytesView name);
+  /// take() of the target gets the command once, after all that this group has handed to it before. Errors:
+  /// invalid_argument (no such group), too_large; overloaded (the outbox for the target is full), but never within a
+  /// command that was itself handed over, since two groups could then wait for each other.
+  Status hand_over(uint32_t target, BytesView command);
+
+  /// Keys that begin with ff are this class's own.
+  raft::StoredMap map_;
+
+ private:
+  friend class group_set::Errands;
+  friend class group_set::Server;
+
+  /// The entry that is being applied.
+  struct Applying {
+    uint64_t index = 0;
+    WallTime time;
+    bool is_delivery = false;
+  };
+
+  Result<Bytes> apply_parsed(const group_set::Entry& entry);
+  Result<Bytes> apply_batch(const group_set::Batch& batch);
+  Bytes take_all(const group_set::Batch& batch);
+  Result<Bytes> apply_delivery(const group_set::Delivery& delivery);
+  Status run_due_timers();
+
+  const Context context_;
+  group_set::StoredSessions sessions_{map_, context_.defects};
+  group_set::StoredTimers timers_{map_};
+  group_set::StoredOutbox outbox_{map_, context_.defects};
+  group_set::RecentChanges changes_;
+  std::optional<Applying> applying_;
+  WaitQueue changed_, earlier_timer_, new_target_;
+};
+
+}  // namespace asterism
