@@ -104,8 +104,12 @@ Status ClusterState::note_groups(const meta::ClusterCommand& command) {
   for (int i = 0; i < std::min(led.groups_size(), led.terms_size()); ++i)
     groups_.led(ShardId{led.groups(i)}, led.terms(i), NodeId{led.node()});
   const auto& moved = command.moved();
-  for (int i = 0; i < std::min(moved.groups_size(), moved.epochs_size()); ++i)
-    groups_.moved(ShardId{moved.groups(i)}, Epoch{moved.epochs(i)});
+  for (int i = 0; i < std::min(moved.groups_size(), moved.epochs_size()); ++i) {
+    if (!moved.copied())
+      groups_.moved(ShardId{moved.groups(i)}, Epoch{moved.epochs(i)});
+    else if (change_ && change_->late_votes)
+      groups_.copied(ShardId{moved.groups(i)}, Epoch{moved.epochs(i)});
+  }
   if (command.has_moved()) finish_if_done();
   return {};
 }
@@ -147,11 +151,12 @@ Bytes ClusterState::snapshot() const {
     entry.set_range_to(shard.range.to);
     for (NodeId replica : shard.replicas) entry.add_replicas(replica.value);
     entry.set_epoch(shard.epoch.value);
-    entry.set_mode(static_cast<uint32_t>(shard.mode));
+    entry.set_mode(1);
     for (NodeId node : shard.target) entry.add_target(node.value);
     for (NodeId node : shard.caught_up) entry.add_caught_up(node.value);
     entry.set_settling(shard.settling);
     for (NodeId node : shard.former) entry.add_former(node.value);
+    for (NodeId node : shard.stand_ins) entry.add_stand_ins(node.value);
   }
   for (const auto& [id, group] : groups_.all()) GroupMap::to_proto(group, *out.add_groups());
   out.set_next_shard(next_shard_);
@@ -172,6 +177,7 @@ Bytes ClusterState::snapshot() const {
     change.set_began(change_->began);
     change.set_dead(change_->dead);
     change.set_loses_data(change_->loses_data);
+    change.set_late_votes(change_->late_votes);
     for (NodeId node : change_->given_up) change.add_given_up(node.value);
     change.set_moves(change_->moves.value);
     for (int64_t token : change_->tokens) change.add_tokens(token);
@@ -194,12 +200,7 @@ Status ClusterState::restore(BytesView snapshot) {
   TRY_STATUS(check_level());
   for (const auto& node : in.nodes()) add_node(from_proto(node));
   for (const auto& entry : in.shards()) {
-    Shard shard{ShardId{entry.id()},
-                entry.scope(),
-                {entry.range_after(), entry.range_to()},
-                {},
-                Epoch{entry.epoch()},
-                static_cast<ShardMode>(entry.mode())};
+    Shard shard{ShardId{entry.id()}, entry.scope(), {entry.range_after(), entry.range_to()}, {}, Epoch{entry.epoch()}};
     const auto read = [](const auto& from, std::vector<NodeId>& to) {
       for (uint32_t node : from) to.push_back(NodeId{node});
     };
@@ -207,6 +208,7 @@ Status ClusterState::restore(BytesView snapshot) {
     read(entry.target(), shard.target);
     read(entry.caught_up(), shard.caught_up);
     read(entry.former(), shard.former);
+    read(entry.stand_ins(), shard.stand_ins);
     shard.settling = entry.settling();
     insert_shard(std::move(shard));
   }
@@ -224,6 +226,7 @@ Status ClusterState::restore(BytesView snapshot) {
     change_->began = in.change().began();
     change_->dead = in.change().dead();
     change_->loses_data = in.change().loses_data();
+    change_->late_votes = in.change().late_votes();
     for (uint32_t node : in.change().given_up()) change_->given_up.insert(NodeId{node});
     change_->moves = NodeId{in.change().moves()};
     change_->tokens.assign(in.change().tokens().begin(), in.change().tokens().end());
@@ -300,7 +303,7 @@ void ClusterState::add_node(NodeInfo node) {
 }
 
 void ClusterState::add_shard(const std::string& scope, TokenRange range, std::vector<NodeId> replicas) {
-  insert_shard({ShardId{next_shard_++}, scope, range, std::move(replicas), Epoch{1}, ShardMode::leaderless});
+  insert_shard({ShardId{next_shard_++}, scope, range, std::move(replicas), Epoch{1}});
 }
 
 void ClusterState::insert_shard(Shard shard) {
@@ -389,14 +392,23 @@ Bytes ClusterState::led_command(NodeId node, const std::vector<std::pair<ShardId
   return command.SerializeAsString();
 }
 
-Bytes ClusterState::moved_command(const std::vector<std::pair<ShardId, Epoch>>& groups) {
+static Bytes encode_moved(const std::vector<std::pair<ShardId, Epoch>>& groups, bool copied) {
   meta::ClusterCommand command;
   auto& moved = *command.mutable_moved();
   for (const auto& [group, epoch] : groups) {
     moved.add_groups(group.value);
     moved.add_epochs(epoch.value);
   }
+  moved.set_copied(copied);
   return command.SerializeAsString();
+}
+
+Bytes ClusterState::moved_command(const std::vector<std::pair<ShardId, Epoch>>& groups) {
+  return encode_moved(groups, false);
+}
+
+Bytes ClusterState::copied_command(const std::vector<std::pair<ShardId, Epoch>>& groups) {
+  return encode_moved(groups, true);
 }
 
 Bytes ClusterState::raise_level_command(FeatureLevel level) {

@@ -46,8 +46,6 @@ struct NodeInfo {
   }
 };
 
-enum class ShardMode : uint8_t { consensus, leaderless, primary };
-
 /// The unit of placement.
 ///
 /// A shard moves in two phases, each begun and ended by a command of the metadata log that raises the epoch
@@ -59,11 +57,11 @@ struct Shard {
   TokenRange range;
   std::vector<NodeId> replicas;
   Epoch epoch;
-  ShardMode mode = ShardMode::leaderless;
   std::vector<NodeId> target{};     // the replicas that it shall have; empty where it does not move
   std::vector<NodeId> caught_up{};  // of the movers, in this phase
   bool settling = false;
-  std::vector<NodeId> former{};  // replicas that it moved away from: they may still store its rows
+  std::vector<NodeId> former{};     // replicas that it moved away from: they may still store its rows
+  std::vector<NodeId> stand_ins{};  // all of the target that lives, where a mover was given up
 
   bool has_replica(NodeId node) const;
   bool moving() const { return !target.empty(); }
@@ -73,7 +71,8 @@ struct Shard {
   bool answers(NodeId node) const;
   /// All nodes that hold it, each once, replicas first.
   std::vector<NodeId> holders() const;
-  /// Nodes that must compare data with the replicas before the phase ends: the new replicas, or one that stays.
+  /// Nodes that must compare data with the replicas before the phase ends: the new replicas, or one that stays,
+  /// or the stand-ins.
   std::vector<NodeId> movers() const;
 };
 
@@ -90,6 +89,7 @@ struct MemberChange {
   std::vector<int64_t> tokens{};  // which it shall have
   std::set<NodeId> given_up{};    // nodes that an operator has declared dead
   bool loses_data = false;        // it goes on even if only dead nodes had some data
+  bool late_votes = false;        // the node that comes copies groups, and gets its votes in them as a member
 
   bool replaces() const { return comes && leaves; }
   /// The node that no replica has to be compared with; 0: there is none.
@@ -138,6 +138,8 @@ class ClusterState final : public MetadataSection {
   bool has_all_writes(const Shard& shard, const NodeTest& asked, const NodeTest& dead) const;
   /// The same for the dead nodes of a change. If it loses data, all replicas that are not dead are enough too.
   bool may_move(const Shard& shard, const MemberChange& change, const NodeTest& asked) const;
+  /// Whether a shard's rows, or a part of them, have been with the node.
+  bool has_had_rows(NodeId node) const;
   /// The nodes that would get shards back if the change were cancelled.
   std::set<NodeId> needed_to_cancel() const;
   /// Whether that node was a member, or was to be one, and is not any more.
@@ -193,12 +195,15 @@ class ClusterState final : public MetadataSection {
   static Bytes caught_up_command(NodeId node, const std::vector<std::pair<ShardId, Epoch>>& shards);
   static Bytes ready_command(NodeId node);
   static Bytes cancel_command(NodeId node);
-  /// The change under way no longer waits for the data of this node. With `lose_data` it cannot be cancelled any more.
+  /// The change under way no longer waits for the data of this node. With `lose_data` only the death of the node
+  /// that comes cancels it.
   static Bytes give_up_command(NodeId node, bool lose_data);
   /// A node leads these groups, each since a term.
   static Bytes led_command(NodeId node, const std::vector<std::pair<ShardId, uint64_t>>& groups);
   /// The voters of these groups are their targets, as they were at an epoch.
   static Bytes moved_command(const std::vector<std::pair<ShardId, Epoch>>& groups);
+  /// The targets of these groups have caught up. Only during a change with MemberChange::late_votes.
+  static Bytes copied_command(const std::vector<std::pair<ShardId, Epoch>>& groups);
   /// Only where every member supports that level.
   static Bytes raise_level_command(FeatureLevel level);
   /// Errors: those of ClusterSettings::set.
@@ -211,6 +216,7 @@ class ClusterState final : public MetadataSection {
   Status remove_member(uint64_t index, NodeId node, bool dead);
   Status move_tokens(uint64_t index, NodeId node, std::vector<int64_t> now, std::vector<int64_t> tokens);
   Status cancel_change(NodeId node);
+  void turn_back();
   Status give_up(NodeId node, bool lose_data);
   Status note_groups(const meta::ClusterCommand& command);
   void note_caught_up(ShardId id, Epoch epoch, NodeId node);
@@ -221,6 +227,7 @@ class ClusterState final : public MetadataSection {
   void split_at(int64_t token);
   void aim(Shard& shard, std::vector<NodeId> replicas);
   GroupMap::Members future_members() const;
+  void pass_over_dead();
   void switch_over(Shard& shard);
   void finish_if_done();
   void merge_shards();

@@ -29,6 +29,13 @@ inline constexpr FeatureLevel sync_feature_level = 7, losses_feature_level = 7;
 /// Section cluster's command `give_up`; records of the write-ahead log that refer to entries in a kept log. Services
 /// name what they add at this level and later ones in their own headers.
 inline constexpr FeatureLevel give_up_feature_level = 8, references_feature_level = 8;
-inline constexpr FeatureLevel newest_feature_level = 8;
+/// A node that joins takes its share of each scope's groups, and votes in them only once it is a member: the field
+/// `copied` of the command `moved`.
+inline constexpr FeatureLevel late_votes_feature_level = 9;
+/// A change of members ends although nodes that were given up are among its targets.
+inline constexpr FeatureLevel dead_targets_feature_level = 9;
+/// Ids of pieces of files depend on the term: the field `by_term` of a step.
+inline constexpr FeatureLevel piece_ids_feature_level = 9;
+inline constexpr FeatureLevel newest_feature_level = 9;
 
 }  // namespace asterism

@@ -10,8 +10,13 @@ constexpr Duration try_again_after = 10ms;
 /// A node that does not answer may have lost its leadership without a word.
 constexpr Duration attempt_limit = 3s;
 
+/// A first attempt leaves the rest of StoredMachine::outcomes_kept to those that may follow.
+constexpr uint64_t first_attempt_entries_most = 1000;
+
 // Requests: the group as varint, then the command or question. Answers: u8 0 and the outcome, or the error's code plus
 // one and its message: errors of RPC itself say that no peer answered.
+// group_propose_since has two varints before that request: a committed index, and how far the log may have grown
+// beyond it. Its answer begins with the commit index, and ends there where the log has grown further.
 
 Bytes encode_request(ShardId group, BytesView payload) {
   Bytes request;
@@ -45,6 +50,8 @@ GroupClient::GroupClient(NodeId self, Executor& executor, Random& random, Rpc& r
                          raft::Host& host, const StateStore& store)
     : self_(self), executor_(executor), random_(random), rpc_(rpc), cluster_(cluster), host_(host), store_(store) {
   rpc.handle(rpc_method::group_propose, [this](RpcRequest request) { return serve_propose(std::move(request)); });
+  rpc.handle(rpc_method::group_propose_since,
+             [this](RpcRequest request) { return serve_propose_since(std::move(request)); });
   rpc.handle(rpc_method::group_ask, [this](RpcRequest request) { return serve_ask(std::move(request)); });
 }
 
@@ -57,15 +64,51 @@ NodeId GroupClient::find_leader(ShardId id, size_t attempt) const {
   return group->replicas[attempt % group->replicas.size()];
 }
 
-Task<Result<Bytes>> GroupClient::call_leader(ShardId group, RpcMethod method, Bytes payload, Instant deadline) {
-  const Bytes request = encode_request(group, payload);
+Task<Result<Result<Bytes>>> GroupClient::send_question(NodeId leader, BytesView request, Instant deadline) {
+  CO_TRY(Bytes answer, co_await rpc_.call(leader, rpc_method::group_ask, Bytes(request), deadline));
+  co_return Result<Result<Bytes>>(std::in_place, decode_answer(std::move(answer)));
+}
+
+Task<Result<Result<Bytes>>> GroupClient::send_command(NodeId leader, Command& command, Instant deadline) {
+  using Outcome = Result<Result<Bytes>>;
+  const bool repeated = command.may_be_taken;
+  if (!repeated) command.since = committed_[command.group];
+  if (!repeated && host_.has_group(command.group))
+    command.since = std::max(command.since, host_.raft(command.group).commit_index());
+  Bytes request;
+  ByteWriter out(request);
+  out.varint(command.since.value);
+  out.varint(repeated || command.refused ? raft::StoredMachine::outcomes_kept - 1 : first_attempt_entries_most);
+  out.raw(command.payload);
+  auto answer = co_await rpc_.call(leader, rpc_method::group_propose_since, std::move(request), deadline);
+  if (!answer && answer.error().code == ErrorCode::unsupported) {  // an earlier version leads
+    answer = co_await rpc_.call(leader, rpc_method::group_propose, command.payload, deadline);
+    if (answer) co_return Outcome(std::in_place, decode_answer(std::move(*answer)));
+  }
+  if (!answer) {
+    command.may_be_taken |= answer.error().code == ErrorCode::timeout || answer.error().code == ErrorCode::closed;
+    co_return fail(answer.error());
+  }
+  ByteReader in(*answer);
+  committed_[command.group] = raft::LogIndex{in.varint()};
+  if (!in.at_end()) co_return Outcome(std::in_place, decode_answer(Bytes(in.rest())));
+  if (repeated)
+    co_return Outcome(std::in_place,
+                      fail(ErrorCode::timeout,
+                           "the outcome of the command is unknown: its answer was lost, and group {} has "
+                           "taken more than {} others since",
+                           command.group, raft::StoredMachine::outcomes_kept));
+  if (std::exchange(command.refused, true)) co_return fail(ErrorCode::overloaded, "many commands wait");
+  co_return co_await send_command(leader, command, deadline);
+}
+
+Task<Result<Bytes>> GroupClient::call_leader(ShardId group, Attempt send, Instant deadline) {
   for (size_t attempt = 0;; ++attempt) {
     if (cluster_.groups().find(group) == nullptr) co_return fail(ErrorCode::not_found, "there is no group {}", group);
     if (const NodeId leader = find_leader(group, attempt)) {
-      const Instant now = executor_.now();
-      auto answer = co_await rpc_.call(leader, method, request, std::min(deadline, now + attempt_limit));
-      if (answer) co_return decode_answer(std::move(*answer));
-      if (answer.error().code == ErrorCode::too_large) co_return answer;
+      auto outcome = co_await send(leader, std::min(deadline, executor_.now() + attempt_limit));
+      if (outcome) co_return std::move(*outcome);
+      if (outcome.error().code == ErrorCode::too_large) co_return fail(outcome.error());
     }
     if (executor_.now() + try_again_after >= deadline)
       co_return fail(ErrorCode::timeout, "group {} has no leader that answers", group);
@@ -78,11 +121,34 @@ Task<Result<Bytes>> GroupClient::propose(ShardId group, Bytes command, Instant d
 }
 
 Task<Result<Bytes>> GroupClient::propose(ShardId group, raft::CommandId id, Bytes command, Instant deadline) {
-  co_return co_await call_leader(group, rpc_method::group_propose, raft::StoredMachine::encode(id, command), deadline);
+  Command sent{.group = group, .payload = encode_request(group, raft::StoredMachine::encode(id, command))};
+  co_return co_await call_leader(
+      group, [&](NodeId leader, Instant until) { return send_command(leader, sent, until); }, deadline);
 }
 
 Task<Result<Bytes>> GroupClient::ask(ShardId group, Bytes question, Instant deadline) {
-  co_return co_await call_leader(group, rpc_method::group_ask, std::move(question), deadline);
+  const Bytes request = encode_request(group, question);
+  co_return co_await call_leader(
+      group, [&](NodeId leader, Instant until) { return send_question(leader, request, until); }, deadline);
+}
+
+Task<Result<Bytes>> GroupClient::serve_propose_since(RpcRequest request) {
+  ByteReader in(request.payload);
+  const raft::LogIndex since{in.varint()};
+  const uint64_t entries_most = in.varint();
+  const ShardId group{in.varint()};
+  while (store_.behind() && executor_.now() < request.deadline) co_await sleep_for(try_again_after);
+  if (!host_.is_leader(group)) co_return fail(ErrorCode::not_leader, "group {} is led elsewhere", group);
+  Bytes answer;
+  ByteWriter out(answer);
+  if (host_.raft(group).last_index() > since + entries_most) {
+    out.varint(host_.raft(group).commit_index().value);
+    co_return answer;
+  }
+  CO_TRY(auto committed, co_await host_.propose(group, Bytes(in.rest())));
+  out.varint(committed.index.value);
+  out.raw(encode_answer(committed.outcome));
+  co_return answer;
 }
 
 Task<Result<Bytes>> GroupClient::serve_propose(RpcRequest request) {

@@ -26,15 +26,28 @@ class GroupClient {
   void answer(const std::string& kind, Answer answer) { answers_[kind] = std::move(answer); }
 
   /// Has a command take effect once, and returns its outcome. Errors: the command's own; timeout: it may or may not
-  /// take effect.
+  /// take effect, also where an attempt got no answer and the group has forgotten the outcomes of that time.
   Task<Result<Bytes>> propose(ShardId group, Bytes command, Instant deadline);
-  /// The same for a client that may ask again elsewhere with the same id.
+  /// The same for a client that may ask again elsewhere with the same id, within StoredMachine::outcomes_kept entries.
   Task<Result<Bytes>> propose(ShardId group, raft::CommandId id, Bytes command, Instant deadline);
   /// Errors: those of the answer; timeout.
   Task<Result<Bytes>> ask(ShardId group, Bytes question, Instant deadline);
 
  private:
-  Task<Result<Bytes>> call_leader(ShardId group, RpcMethod method, Bytes payload, Instant deadline);
+  /// One try at one node. An error has it tried again; an outcome, which may be an error, ends the call.
+  using Attempt = std::function<Task<Result<Result<Bytes>>>(NodeId leader, Instant deadline)>;
+  struct Command {
+    ShardId group;
+    Bytes payload;
+    raft::LogIndex since{};     // every attempt's entry lies behind this one
+    bool may_be_taken = false;  // an attempt got no answer
+    bool refused = false;       // once, because `since` was old
+  };
+
+  Task<Result<Bytes>> call_leader(ShardId group, Attempt send, Instant deadline);
+  Task<Result<Result<Bytes>>> send_question(NodeId leader, BytesView request, Instant deadline);
+  Task<Result<Result<Bytes>>> send_command(NodeId leader, Command& command, Instant deadline);
+  Task<Result<Bytes>> serve_propose_since(RpcRequest request);
   NodeId find_leader(ShardId group, size_t attempt) const;
   Task<Result<Bytes>> serve_propose(RpcRequest request);
   Task<Result<Bytes>> serve_ask(RpcRequest request);
@@ -47,6 +60,7 @@ class GroupClient {
   raft::Host& host_;
   const StateStore& store_;
   std::map<std::string, Answer> answers_;
+  std::map<ShardId, raft::LogIndex> committed_;  // as the leaders have said
 };
 
 }  // namespace asterism

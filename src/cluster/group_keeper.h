@@ -35,22 +35,40 @@ class GroupKeeper {
   /// When the node is a member. Groups begin at once; none ends, and nothing that is stored of one is removed, before
   /// the node has heard what was agreed on while it was away.
   void start();
+  /// Whether the node knows what was agreed on while it was away, and has begun all groups that lie on it by that.
+  bool has_begun_all() const { return begun_all_; }
+
+  /// Whether the group lies here, and does not run because its files are damaged.
+  bool has_ended_as_damaged(ShardId group) const { return ended_.contains(group); }
+  /// Sets aside what this node has of a damaged group, and begins it as one that it has lost.
+  void begin_anew(ShardId group);
+  /// The nodes of a group that the change of members has not given up, or that are up nevertheless.
+  std::vector<NodeId> survivors_of(const GroupInfo& group) const;
+  /// Whether the survivors of the group elect a leader by themselves although they may lack committed entries.
+  bool may_lose_entries(const GroupInfo& group) const;
 
  private:
   using Terms = std::vector<std::pair<ShardId, uint64_t>>;
   using Epochs = std::vector<std::pair<ShardId, Epoch>>;
+  /// What the metadata is to be told of the groups that this node leads.
+  struct News {
+    Terms led;
+    Epochs copied, moved;
+  };
 
   Task<void> run();
   Task<void> learn_past();
   const Machines* machines_of(const GroupInfo& group) const;
   void begin_and_end();
-  void begin(const GroupInfo& group);
+  void begin(const GroupInfo& group, bool lost = false);
   void replace_damaged();
-  bool may_become_voters(const raft::Raft& raft, const std::vector<NodeId>& wanted) const;
-  bool is_last_survivor(const GroupInfo& group) const;
-  Task<void> revive_groups();
-  bool change_voters(const GroupInfo& group, Epochs& moved);
+  bool is_gone(NodeId node) const;
+  std::vector<NodeId> reachable_voters(const GroupInfo& group) const;
+  bool have_caught_up(ShardId group, const std::vector<NodeId>& wanted) const;
+  Task<void> look_at_leaderless();
+  bool change_voters(const GroupInfo& group, News& news);
   Task<void> look_at_led();
+  Task<void> tell(Bytes command);
 
   NodeId self_;
   Executor& executor_;
@@ -62,10 +80,11 @@ class GroupKeeper {
   const Defects defects_;
   std::map<std::string, Machines> machines_;
   std::map<ShardId, const Machines*> open_;
-  std::set<ShardId> damaged_;  // whose files are of no use any more
+  std::set<ShardId> damaged_;  // as the host has told, and not looked at yet
+  std::set<ShardId> ended_;
   /// Index in the metadata log up to which a group may have been here before; all, until the past is known.
   uint64_t started_at_ = UINT64_MAX;
-  bool metadata_changed_ = false, leaders_changed_ = false, moving_ = false;
+  bool metadata_changed_ = false, leaders_changed_ = false, moving_ = false, begun_all_ = false;
   WaitQueue news_;
   TaskGroup tasks_;
 };

@@ -9,6 +9,8 @@ namespace group_keeper_test {
 constexpr size_t founders = 3, newcomer = 3;
 constexpr uint32_t groups = 4;
 constexpr NodeId newcomer_id{4};
+/// Later on, a node has no vote while its join can be cancelled.
+constexpr FeatureLevel early_votes_level = late_votes_feature_level - 1;
 
 /// Holds the latest command.
 struct Note final : raft::StoredMachine {
@@ -27,7 +29,9 @@ struct Note final : raft::StoredMachine {
 struct Node final : TestMember, MetadataSection {
   std::map<ShardId, std::unique_ptr<Note>> notes;
 
-  explicit Node(sim::Machine& m) : TestMember(m, {.count = founders}) { boot(run()); }
+  explicit Node(sim::Machine& m) : TestMember(m, {.count = founders}, {.supported_level = early_votes_level}) {
+    boot(run());
+  }
   ~Node() override { halt(); }
   Task<Status> run() {
     CO_TRY_STATUS(co_await open());
@@ -58,7 +62,7 @@ class CancelledJoin : public testing::TestWithParam<std::tuple<char, bool>> {
     for (size_t i = 0; i <= newcomer; ++i)
       simulation.add_machine({}).set_process([](sim::Machine& m) { return std::make_unique<Node>(m); });
     for (size_t i = 0; i < founders; ++i) simulation.machine(i).start();
-    EXPECT_TRUE(simulation.run_until([&] { return node(0).cluster.level() == newest_feature_level; }, 60s));
+    EXPECT_TRUE(simulation.run_until([&] { return node(0).cluster.level() == early_votes_level; }, 60s));
   }
   Node& node(size_t i) { return static_cast<Node&>(*simulation.machine(i).process()); }
   Instant soon() { return simulation.machine(0).executor().now() + 30s; }

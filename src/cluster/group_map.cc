@@ -38,7 +38,8 @@ const GroupInfo* GroupMap::find(ShardId id) const {
 }
 
 size_t GroupMap::moving() const {
-  return static_cast<size_t>(std::ranges::count_if(groups_, [](const auto& entry) { return entry.second.moving(); }));
+  const auto moves = [](const auto& entry) { return entry.second.moving() && !entry.second.copied; };
+  return static_cast<size_t>(std::ranges::count_if(groups_, moves));
 }
 
 std::map<NodeId, size_t> GroupMap::load(const Members& members) const {
@@ -72,9 +73,13 @@ void GroupMap::drop(const std::string& scope) {
   std::erase_if(groups_, [&](const auto& entry) { return entry.second.scope == scope; });
 }
 
-void GroupMap::aim(const Members& members, NodeId newcomer) {
+void GroupMap::aim(const Members& members, NodeId newcomer, bool spread) {
   std::map<NodeId, size_t> held = load(members);
   std::map<ShardId, std::vector<NodeId>> wanted;
+  struct Share {
+    size_t replicas = 0, newcomers = 0;
+  };
+  std::map<std::string_view, Share> scopes;
   size_t total = 0;
   for (const auto& [id, group] : groups_) {
     std::vector<NodeId>& nodes = wanted[id] = group.replicas;
@@ -84,15 +89,20 @@ void GroupMap::aim(const Members& members, NodeId newcomer) {
       ++held[nodes.back()];
     }
     total += nodes.size();
+    scopes[group.scope].replicas += nodes.size();
+    scopes[group.scope].newcomers += contains(nodes, newcomer);
   }
   // From the node that holds most, as long as the newcomer holds less than its share.
   for (auto& [id, nodes] : wanted) {
     if (!newcomer || !members.contains(newcomer) || held[newcomer] >= total / members.size()) break;
     if (contains(nodes, newcomer) || nodes.empty()) continue;
+    Share& scope = scopes[groups_.at(id).scope];
+    if (spread && scope.newcomers * members.size() >= scope.replicas) continue;
     const auto busiest = std::ranges::max_element(nodes, {}, [&](NodeId node) { return held[node]; });
     if (held[*busiest] <= held[newcomer] + 1) continue;
     --held[*busiest];
     ++held[newcomer];
+    ++scope.newcomers;
     *busiest = newcomer;
   }
   for (auto& [id, group] : groups_) {
@@ -101,6 +111,7 @@ void GroupMap::aim(const Members& members, NodeId newcomer) {
     if (target == group.target) continue;
     // A move that is given up may have begun: its leader makes the replicas the voters again.
     group.target = stays ? group.replicas : target;
+    group.copied = false;
     ++group.epoch.value;
   }
 }
@@ -110,7 +121,17 @@ void GroupMap::moved(ShardId id, Epoch epoch) {
   if (it == groups_.end() || !it->second.moving() || it->second.epoch != epoch) return;
   it->second.replicas = std::move(it->second.target);
   it->second.target.clear();
+  it->second.copied = false;
   ++it->second.epoch.value;
+}
+
+void GroupMap::copied(ShardId id, Epoch epoch) {
+  auto it = groups_.find(id);
+  if (it != groups_.end() && it->second.moving() && it->second.epoch == epoch) it->second.copied = true;
+}
+
+void GroupMap::resume() {
+  for (auto& [id, group] : groups_) group.copied = false;
 }
 
 void GroupMap::led(ShardId id, uint64_t term, NodeId leader) {
@@ -131,6 +152,7 @@ void GroupMap::to_proto(const GroupInfo& group, meta::Group& out) {
   out.set_made(group.made);
   out.set_leader(group.leader.value);
   out.set_term(group.term);
+  out.set_copied(group.copied);
 }
 
 void GroupMap::add_from_proto(const meta::Group& in) {
@@ -145,6 +167,7 @@ void GroupMap::add_from_proto(const meta::Group& in) {
   group.made = in.made();
   group.leader = NodeId{in.leader()};
   group.term = in.term();
+  group.copied = in.copied();
 }
 
 }  // namespace asterism

@@ -28,6 +28,7 @@ struct GroupInfo {
   uint64_t made = 0;             // when, as index in the metadata log
   NodeId leader;                 // the latest that told of itself, and its term
   uint64_t term = 0;
+  bool copied = false;  // its target has caught up, and waits for the end of a join to get its vote
 
   bool moving() const { return !target.empty(); }
   /// What its voters shall be.
@@ -44,15 +45,21 @@ class GroupMap {
   const std::map<ShardId, GroupInfo>& all() const { return groups_; }
   /// Null where there is none.
   const GroupInfo* find(ShardId id) const;
+  /// Without those that are copied.
   size_t moving() const;
 
   /// Places each group on the members with the fewest, on distinct racks as far as there are enough.
   void create(std::vector<GroupInfo> groups, const Members& members);
   void drop(const std::string& scope);
   /// Has groups move so that they lie on these members alone. `newcomer` gets its share of them; 0: no newcomer.
-  void aim(const Members& members, NodeId newcomer);
+  /// `spread`: it gets no more than its share of any one scope.
+  void aim(const Members& members, NodeId newcomer, bool spread = true);
   /// The group's voters are its target. Nothing happens where it has moved on since that epoch.
   void moved(ShardId id, Epoch epoch);
+  /// Likewise where its target has caught up.
+  void copied(ShardId id, Epoch epoch);
+  /// The join is over: the groups that were copied go on moving.
+  void resume();
   void led(ShardId id, uint64_t term, NodeId leader);
 
   static void to_proto(const GroupInfo& group, meta::Group& out);

@@ -80,6 +80,22 @@ TEST(GroupMap, NewcomersGetTheirShareAndWhoLeavesKeepsNothing) {
   EXPECT_EQ(map.all().begin()->second.replicas.size(), 3u);
 }
 
+TEST(GroupMap, ANewcomerTakesItsShareOfEachScope) {
+  GroupMap map;
+  for (uint64_t scope = 0; scope < 4; ++scope) {
+    std::vector<GroupInfo> made(4);
+    for (uint64_t i = 0; i < made.size(); ++i) {
+      made[i].id = ShardId{4 * scope + i + 1};
+      made[i].scope = fmt::format("topic/{}", scope);
+    }
+    map.create(std::move(made), members({1, 2, 3}));
+  }
+  map.aim(members({1, 2, 3, 4}), NodeId{4});
+  std::map<std::string, size_t> moving;
+  for (const auto& [id, group] : map.all()) moving[group.scope] += group.moving();
+  for (const auto& [scope, groups] : moving) EXPECT_EQ(groups, 1u) << scope;
+}
+
 TEST(GroupMap, AMoveThatIsGivenUpGoesBack) {
   GroupMap map;
   create(map, 1, members({1, 2, 3}));

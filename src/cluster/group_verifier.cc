@@ -13,6 +13,7 @@ namespace {
 
 constexpr Duration poll = 2ms, standstill_max = 1s, opening_pause = 100ms;
 constexpr int tries = 20;  // while it is written to
+constexpr std::string_view is_ahead = "it changes all the time";
 
 /// On any thread.
 uint64_t digest_of(const OrderedMap& map) {
@@ -57,7 +58,7 @@ Task<Result<Bytes>> GroupVerifier::serve_digest(RpcRequest request) {
       (*freeze)(*map);
       break;
     }
-    if (map->applied() > wanted) co_return fail(ErrorCode::wrong_epoch, "it changes all the time");
+    if (map->applied() > wanted) co_return fail(ErrorCode::wrong_epoch, "{}", is_ahead);
     if (std::exchange(seen, map->applied()) != map->applied()) until = executor_.now() + standstill_max;
     if (executor_.now() >= std::min(until, request.deadline)) co_return fail(ErrorCode::wrong_epoch, "it lags behind");
     co_await sleep_for(poll);
@@ -87,14 +88,15 @@ Task<std::string> GroupVerifier::compare(ShardId id, Instant deadline) {
   const auto name_of = [this](NodeId node) { return cluster_.name_of(node); };
   std::string problem;
   uint64_t before = 0;
+  std::optional<NodeId> foremost;
   for (int attempt = 0; attempt < tries; ++attempt) {
     const GroupInfo* group = cluster_.groups().find(id);
     if (group == nullptr) co_return std::string();
     const std::string scope = group->scope;
     std::vector<NodeId> replicas = group->replicas;
-    // The leader is ahead, so that the others reach its index.
-    if (const auto leader = std::ranges::find(replicas, group->leader); leader != replicas.end())
-      std::iter_swap(replicas.begin(), leader);
+    // The leader is ahead, so that the others reach its index. The metadata may still name an earlier one.
+    if (const auto first = std::ranges::find(replicas, foremost.value_or(group->leader)); first != replicas.end())
+      std::iter_swap(replicas.begin(), first);
     std::vector<Result<Bytes>> digests(replicas.size());
     digests[0] = co_await ask(replicas.front(), id, {}, deadline);
     if (digests[0]) {
@@ -116,6 +118,7 @@ Task<std::string> GroupVerifier::compare(ShardId id, Instant deadline) {
     if (*odd) co_return fmt::format("{} on {} differs from that on {}", scope, name, name_of(replicas[0]));
     problem = fmt::format("{} on {}: {}", scope, name, odd->error().message);
     if (odd->error().code != ErrorCode::wrong_epoch && odd->error().code != ErrorCode::not_found) break;
+    if (odd->error().message == is_ahead) foremost = replicas[odd - digests.begin()];
     if (odd->error().code == ErrorCode::not_found) co_await sleep_for(opening_pause);
   }
   co_return problem;

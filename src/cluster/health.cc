@@ -1,5 +1,6 @@
 #include "cluster/health.h"
 
+#include "cluster/group_repair.h"
 #include "cluster/node_sets.h"
 #include "cluster/voters.h"
 
@@ -68,6 +69,42 @@ bool Health::voters_are_complete() const {
          std::ranges::all_of(now.voters, [&](NodeId node) { return cluster_.nodes().contains(node); });
 }
 
+std::string Health::way_out(const MemberChange& change, const std::set<NodeId>& needed) const {
+  for (NodeId node : needed) {
+    if (change.is_dead(node)) continue;
+    // The others may be too few for the replicas.
+    const char* action = change.replaces() && node != change.comes->id ? "replace" : "remove";
+    return fmt::format("Start {0}; if it is gone for good, run asterism node {1} {0}", cluster_.name_of(node), action);
+  }
+  return "If it stays so, asterism status names what is lost";
+}
+
+Problem Health::describe(const StuckGroup& stuck) const {
+  const GroupInfo* group = cluster_.groups().find(stuck.group);
+  const ScopeName scope = name_of(group != nullptr ? group->scope : "the metadata");
+  const std::string subject = group != nullptr ? fmt::format("part {} of {}", group->number, scope.name) : scope.name;
+  std::vector<std::string> names;
+  for (NodeId node : stuck.lost) names.push_back(cluster_.name_of(node));
+  const auto is_lost = [&](NodeId node) { return contains(stuck.lost, node); };
+  const char* words =
+      "{} has no leader: its replicas on {} are lost, and the others may lack what was acknowledged "
+      "last{}. To go on from the best one, run {}";
+  if (stuck.reason == StuckGroup::Reason::too_few_intact && std::ranges::all_of(stuck.survivors, is_lost))
+    words =
+        "{} has no leader: all its replicas, on {}, are lost{}. To go on with what is left, perhaps nothing, run {}";
+  if (stuck.reason == StuckGroup::Reason::all_damaged && group != nullptr && group->replicas.size() == 1)
+    words =
+        "{} is damaged on {}, its only replica{}. To set its files aside up to the last damaged one and go on with "
+        "the rest, run {}";
+  else if (stuck.reason == StuckGroup::Reason::all_damaged)
+    words =
+        "{} is damaged on {}, and no whole replica is left{}. To set its files aside and go on without their "
+        "records, run {}";
+  const char* more = group != nullptr ? "" : "; the same may hold for all data with replicas there";
+  return {scope.service, fmt::format(fmt::runtime(words), subject, fmt::join(names, ", "), more, recover_command),
+          true};
+}
+
 std::string Health::change_waits_for() const {
   if (!cluster_.change()) return {};
   if (!metadata_has_majority()) return "the metadata has no majority";
@@ -86,13 +123,14 @@ std::string Health::change_waits_for() const {
       if (!enough || (!contains(shard.target, node) && !change.is_dead(node))) needs(shard.scope, node);
   }
   for (const auto& [id, group] : cluster_.groups().all()) {
-    if (!group.moving()) continue;
+    if (!group.moving() || group.copied) continue;
     for (NodeId node : down(group.target))
       if (!has_majority(group.target) || (!group.has_replica(node) && !change.cancelled)) needs(group.scope, node);
     if (!has_majority(group.replicas))
       for (NodeId node : down(group.replicas)) needs(group.scope, node);
   }
-  if (!nodes.empty()) return fmt::format("{}, needed for {}", are_down(nodes), list(scopes));
+  if (!nodes.empty())
+    return fmt::format("{}, needed for {}. {}", are_down(nodes), list(scopes), way_out(change, nodes));
   if (cluster_.moving() > 0 || change.ready || change.cancelled) return {};
   if (!member_.liveness.up(change.subject())) return are_down({change.subject()});
   if (change.comes) return {};
@@ -106,9 +144,13 @@ std::string Health::lost_without(NodeId node) const {
   const auto dead = [&](NodeId each) {
     return each == node || (cluster_.change() && cluster_.change()->is_dead(each));
   };
+  // A cancelled join cannot go forward again.
+  const bool goes_back = cluster_.change() && cluster_.change()->cancelled && cluster_.change()->comes;
   std::set<std::string> scopes;
-  for (const auto& [id, shard] : cluster_.shards())
-    if (!cluster_.has_all_writes(shard, std::not_fn(dead), dead)) scopes.insert(shard.scope);
+  for (const auto& [id, shard] : cluster_.shards()) {
+    const bool has_no_target = goes_back && shard.moving() && std::ranges::all_of(shard.target, dead);
+    if (has_no_target || !cluster_.has_all_writes(shard, std::not_fn(dead), dead)) scopes.insert(shard.scope);
+  }
   for (const auto& [id, group] : cluster_.groups().all())
     if (2 * static_cast<size_t>(std::ranges::count_if(group.replicas, dead)) > group.replicas.size())
       scopes.insert(group.scope);

@@ -5,6 +5,11 @@
 
 namespace asterism {
 
+struct StuckGroup;
+
+/// What a problem tells an operator to run for a group that is stuck.
+inline constexpr const char* recover_command = "asterism recover --lose-data";
+
 struct Problem {
   std::string service, what;
   bool lost = false;  // data of which no copy is left; otherwise a warning
@@ -30,6 +35,7 @@ class Health {
   std::vector<Problem> lost_majorities() const;
   /// Whether the metadata log's voters are the members, or max_voters of them, and that is committed.
   bool voters_are_complete() const;
+  Problem describe(const StuckGroup& stuck) const;
   /// Why the membership change cannot end; empty if it makes progress, or there is none.
   std::string change_waits_for() const;
   /// The data of which acknowledged writes may be on no other nodes than this one and those declared dead; or empty.
@@ -39,6 +45,7 @@ class Health {
   bool has_majority(const std::vector<NodeId>& nodes) const;
   std::vector<NodeId> down(std::vector<NodeId> nodes) const;
   std::string are_down(const std::set<NodeId>& nodes) const;
+  std::string way_out(const MemberChange& change, const std::set<NodeId>& needed) const;
   std::string list(const std::set<std::string>& scopes) const;
 
   const Member& member_;

@@ -8,12 +8,14 @@ namespace asterism {
 
 Liveness::Liveness(NodeId self, Executor& executor, Rpc& rpc, Log log)
     : self_(self), executor_(executor), rpc_(rpc), log_(std::move(log)) {
-  // The payload is the caller's feature level (varint), or empty where its version knew of none. The answer is empty
-  // but for those that are no members any more.
+  // The payload is the caller's feature level (varint) and its Groups (u8), as far as its version knew of them. The
+  // answer is empty but for those that are no members any more.
   rpc.handle(rpc_method::ping, [this](RpcRequest request) -> Task<Result<Bytes>> {
     ByteReader in(request.payload);
     const uint64_t level = request.payload.empty() ? first_feature_level : in.varint();
     if (!in.failed()) levels_[request.from] = static_cast<FeatureLevel>(std::min<uint64_t>(level, UINT32_MAX));
+    const Groups groups = in.at_end() ? Groups::running : static_cast<Groups>(in.u8());
+    if (std::exchange(groups_[request.from], groups) != groups && on_groups_change_) on_groups_change_(request.from);
     const bool gone = is_gone_ && is_gone_(request.from);
     co_return gone ? Bytes("gone") : Bytes();
   });
@@ -28,7 +30,20 @@ void Liveness::watch(NodeId node) {
 void Liveness::forget(NodeId node) {
   watched_.erase(node);
   levels_.erase(node);
+  groups_.erase(node);
   detector_.forget(node);
+}
+
+Liveness::Groups Liveness::groups_of(NodeId node) const {
+  if (node == self_) return own_groups_ ? own_groups_() : Groups::running;
+  const auto told = groups_.find(node);
+  return told == groups_.end() ? Groups::running : told->second;
+}
+
+std::vector<NodeId> Liveness::callers() const {
+  std::vector<NodeId> nodes;
+  for (const auto& [node, groups] : groups_) nodes.push_back(node);
+  return nodes;
 }
 
 std::optional<FeatureLevel> Liveness::level_of(NodeId node) const {
@@ -68,9 +83,11 @@ Task<void> Liveness::ping_loop(NodeId node, Watched& watched) {
     }
   }(*this, node, watched));
   while (true) {
-    Bytes level;
-    ByteWriter(level).varint(own_level_);
-    auto pong = co_await rpc_.call(node, rpc_method::ping, std::move(level), executor_.now() + ping_timeout,
+    Bytes ping;
+    ByteWriter out(ping);
+    out.varint(own_level_);
+    out.u8(static_cast<uint8_t>(groups_of(self_)));
+    auto pong = co_await rpc_.call(node, rpc_method::ping, std::move(ping), executor_.now() + ping_timeout,
                                    RpcPriority::control);
     if (pong) {
       if (!pong->empty() && told_gone_) told_gone_();

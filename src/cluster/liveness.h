@@ -28,6 +28,15 @@ class Liveness {
   /// What a node that is up has told; nothing before it has.
   std::optional<FeatureLevel> level_of(NodeId node) const;
 
+  /// How a node's Raft groups are, which it tells with each ping too.
+  enum class Groups : uint8_t { running = 0, stopped = 1, recovering = 2 };
+  void announce(std::function<Groups()> groups) { own_groups_ = std::move(groups); }
+  Groups groups_of(NodeId node) const;
+  /// Called when another node tells something else than before.
+  void on_groups_change(std::function<void(NodeId)> listener) { on_groups_change_ = std::move(listener); }
+  /// The nodes that have pinged this one, watched or not.
+  std::vector<NodeId> callers() const;
+
   /// Starts to watch a node; again: nothing happens.
   void watch(NodeId node);
   void forget(NodeId node);
@@ -61,6 +70,9 @@ class Liveness {
   std::map<NodeId, Watched> watched_;
   FeatureLevel own_level_ = first_feature_level;
   std::map<NodeId, FeatureLevel> levels_;
+  std::function<Groups()> own_groups_;
+  std::map<NodeId, Groups> groups_;
+  std::function<void(NodeId)> on_groups_change_;
   std::vector<std::function<void(NodeId, bool)>> listeners_;
   std::function<bool(NodeId)> is_gone_;
   std::function<void()> told_gone_;

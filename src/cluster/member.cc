@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/group_repair.h"
 #include "cluster/rpc_methods.h"
 #include "cluster/voters.h"
 #include "storage/marks.h"
@@ -11,7 +12,8 @@ namespace {
 
 constexpr const char* state_folder = "state";
 constexpr Duration member_poll = 10ms, peers_patience = 500ms, level_patience = 3s, own_proposal_limit = 5s;
-constexpr Duration raise_level_every = 200ms;
+constexpr Duration raise_level_every = 200ms, first_record_poll = 1ms;
+constexpr Duration tell_of_wait = 5s, tell_of_wait_again = 60s;
 constexpr Duration early_campaigns = 500ms;  // the longest pause between two
 
 MemberOptions completed(MemberOptions options) {
@@ -20,6 +22,16 @@ MemberOptions completed(MemberOptions options) {
   options.wal.directory = Member::wal_folder;
   options.state.path = state_folder;
   return options;
+}
+
+/// Whether the next feature level is about to become active: all nodes are up, and none has told of a lower one.
+bool level_rises(const Member& member) {
+  const FeatureLevel next = member.cluster.level() + 1;
+  return member.all_up() &&
+         std::ranges::all_of(
+             member.cluster.nodes(),
+             [&](const auto& entry) { return member.liveness.level_of(entry.first).value_or(next) >= next; }) &&
+         next <= member.options.supported_level;
 }
 
 }  // namespace
@@ -58,8 +70,11 @@ Member::Member(MemberPorts its_ports, MemberOptions its_options)
       log_files(ports.disk, ports.clock),
       keeper(options.self, ports.executor, metadata, cluster, host, liveness, options.log.child("groups"),
              options.defects),
+      founding_(ports.executor, ports.random, rpc, liveness, host, options.log),
       tasks_(ports.executor) {
   rpc.handle(rpc_method::raft, [this](RpcRequest request) -> Task<Result<Bytes>> {
+    const bool has_no_metadata_log = is_open() && seeds_.nodes.empty();
+    if (!has_no_metadata_log && !takes_part_.is_set()) co_await takes_part_.wait();
     host.receive(request.from, std::move(request.payload));
     co_return Bytes{};
   });
@@ -69,12 +84,28 @@ Member::Member(MemberPorts its_ports, MemberOptions its_options)
   metadata.state().add_section(ClusterState::section_name, cluster);
   metadata.state().set_guard([this] { return cluster.check_level(); });
   liveness.announce(options.supported_level);
-  liveness.on_change(
-      [this](NodeId node, bool up) { up ? host.report_reachable(node) : host.report_unreachable(node); });
+  liveness.announce([this] {
+    if (host.stopped()) return Liveness::Groups::stopped;
+    const bool recovers = host.has_group(metadata_shard) && host.raft(metadata_shard).recovering();
+    return recovers ? Liveness::Groups::recovering : Liveness::Groups::running;
+  });
+  liveness.on_change([this](NodeId node, bool) { tell_host_of(node); });
+  liveness.on_groups_change([this](NodeId node) {
+    // It may have lost its disk between two pings, and resting groups must not wait for it to speak first.
+    if (liveness.groups_of(node) == Liveness::Groups::recovering) host.report_unreachable(node);
+    tell_host_of(node);
+  });
   liveness.on_removal([this](NodeId node) { return cluster.removed(node); }, [this] { leave(); });
 }
 
 Member::~Member() { stop(); }
+
+void Member::tell_host_of(NodeId node) {
+  if (liveness.up(node) && liveness.groups_of(node) != Liveness::Groups::stopped)
+    host.report_reachable(node);
+  else
+    host.report_unreachable(node);
+}
 
 Task<Status> Member::open_state() {
   CO_TRY(const bool marked, co_await has_mark(ports.disk, damaged_state_mark));
@@ -108,6 +139,7 @@ Task<Status> Member::open(OtherOwners others) {
   group_client_ =
       std::make_unique<GroupClient>(options.self, ports.executor, ports.random, rpc, cluster, host, *state_);
   group_verifier_ = std::make_unique<GroupVerifier>(ports.executor, ports.disk, rpc, cluster, host, *state_);
+  group_repair_ = std::make_unique<GroupRepair>(*this);
   co_return Status{};
 }
 
@@ -117,6 +149,11 @@ const NodeInfo* Member::seed(NodeId node) const {
 }
 
 Status Member::start(Seeds seeds) {
+  TRY_STATUS(listen(std::move(seeds)));
+  return take_part();
+}
+
+Status Member::listen(Seeds seeds) {
   seeds_ = std::move(seeds);
   ASSERT(is_open() && seed(options.self) != nullptr);
   for (const NodeInfo& node : seeds_.nodes) {
@@ -124,14 +161,34 @@ Status Member::start(Seeds seeds) {
     rpc.warm_up(node.id);
   }
   TRY_STATUS(rpc.listen(seed(options.self)->rpc_address()));
+  for (const NodeInfo& node : seeds_.nodes) liveness.watch(node.id);
+  return {};
+}
+
+Task<bool> Member::is_new_founder(Duration least) {
+  if (!seeds_.founders) co_return false;
+  std::map<NodeId, std::string> others;
+  for (const NodeInfo& node : seeds_.nodes)
+    if (node.id != options.self) others[node.id] = node.name;
+  co_return co_await founding_.is_new(std::move(others), least);
+}
+
+/// Even the answer to a pre-vote lets others begin, who would then tell this member that it has lost its disk.
+Task<void> Member::admit_messages() {
+  while (host.awaits_base(metadata_shard) && !host.stopped()) co_await sleep_for(first_record_poll);
+  takes_part_.set();
+}
+
+Status Member::take_part() {
   TRY_STATUS(metadata.start(seeds_.first_configuration()));
   metadata.state().on_change([this] { follow_metadata(); });
-  for (const NodeInfo& node : seeds_.nodes) liveness.watch(node.id);
+  tasks_.spawn(admit_messages());
   if (seeds_.founders) {
     tasks_.spawn(campaign_early());
     tasks_.spawn(found_cluster());
   }
   tasks_.spawn(tend_members());
+  tasks_.spawn(outvote_removed());
   return {};
 }
 
@@ -189,11 +246,20 @@ Status Member::check_membership() const {
 }
 
 Task<Status> Member::join(std::function<Status()> may_wait) {
+  Instant tell_at = ports.executor.now() + tell_of_wait;
   while (true) {
     CO_TRY_STATUS(cluster.check_level());
     if (may_wait) CO_TRY_STATUS(may_wait());
     const bool known = seeds_.founders ? !cluster.nodes().empty() : cluster.node(options.self) != nullptr;
     if (known || left.is_set()) break;
+    // Members that are no seeds hear only from pings that this one has lost its log. It may be their resting leader.
+    for (NodeId caller : liveness.callers()) liveness.watch(caller);
+    if (ports.executor.now() >= tell_at) {
+      options.log.warning(
+          "waits for the metadata, which only a leader sends: a majority of its voters must run "
+          "with their logs");
+      tell_at = tell_at + tell_of_wait_again;
+    }
     co_await sleep_for(member_poll);
   }
   CO_TRY_STATUS(check_membership());
@@ -202,12 +268,17 @@ Task<Status> Member::join(std::function<Status()> may_wait) {
   CO_TRY_STATUS(cluster.check_level());
   follow_metadata();
   keeper.start();
+  group_repair_->start();
   // Clients that come at once should find the replicas that are there.
   for (const Instant until = ports.executor.now() + peers_patience; !all_up() && ports.executor.now() < until;)
     co_await sleep_for(member_poll);
   tasks_.spawn(announce_address());
   tasks_.spawn(raise_level());
-  co_return Status{};
+  // A new cluster that loses a node in its first moments would stay at the first level until that node is back.
+  for (const Instant until = ports.executor.now() + level_patience; level_rises(*this) && ports.executor.now() < until;)
+    co_await sleep_for(member_poll);
+  // Its own log may end before the entry that removed it: then only its peers have told it by now.
+  co_return check_membership();
 }
 
 /// Updates this member's addresses in the metadata, if they differ.
@@ -242,7 +313,7 @@ Task<void> Member::raise_level() {
         continue;
       }
     }
-    co_await sleep_for(raise_level_every);
+    co_await sleep_for(level_rises(*this) ? member_poll : raise_level_every);
   }
 }
 
@@ -266,11 +337,13 @@ std::optional<Error> Member::failure() const {
 
 Task<Status> Member::close() {
   tasks_.cancel();
+  group_repair_->stop();
   co_return co_await wal_->close();
 }
 
 void Member::stop() {
   tasks_.cancel();
+  if (group_repair_) group_repair_->stop();
   rpc.stop();
 }
 

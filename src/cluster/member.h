@@ -1,6 +1,7 @@
 // One member of a cluster: the engine that a node, each of its services and each test stand on.
 #pragma once
 
+#include "cluster/founding.h"
 #include "cluster/group_client.h"
 #include "cluster/group_keeper.h"
 #include "cluster/group_verifier.h"
@@ -8,6 +9,8 @@
 #include "storage/log_files.h"
 
 namespace asterism {
+
+class GroupRepair;
 
 /// How long a member waits for a leader of the metadata log before it goes on with what it knows.
 inline constexpr Duration metadata_patience = 3s;
@@ -67,6 +70,13 @@ class Member {
   /// Listens to other members, takes part in the metadata log, and founds the cluster if there is none. Errors:
   /// already_exists (the port is in use), corrupt.
   Status start(Seeds seeds);
+  /// The two halves of start(). Between them a member whose log is empty finds out whether it may take part as it is.
+  Status listen(Seeds seeds);
+  Status take_part();
+  /// Whether open() found no record of the metadata log.
+  bool has_empty_log() const { return !host.was_replayed(metadata_shard); }
+  /// See Founding::is_new. Never for a member that was added: it cannot tell, and recovers like one that lost its disk.
+  Task<bool> is_new_founder(Duration least);
   /// Waits until the metadata names this member; then runs its groups, announces its endpoints and raises the feature
   /// level. An error of `may_wait` ends the wait. Errors: not_found (it has left), invalid_argument (it is no member,
   /// or in another rack), unsupported (the cluster's feature level).
@@ -84,11 +94,12 @@ class Member {
   bool all_up() const;
 
   bool is_open() const { return wal_ != nullptr; }
-  /// These four exist once it is open.
+  /// These exist once it is open.
   WriteAheadLog& wal() const { return *wal_; }
   StateStore& state() const { return *state_; }
   GroupClient& group_client() const { return *group_client_; }
   GroupVerifier& group_verifier() const { return *group_verifier_; }
+  GroupRepair& group_repair() const { return *group_repair_; }
 
   // Destroyed from the end: each part may use those before it.
   const MemberPorts ports;
@@ -111,6 +122,8 @@ class Member {
  private:
   Task<Status> open_state();
   const NodeInfo* seed(NodeId node) const;
+  void tell_host_of(NodeId node);
+  Task<void> admit_messages();
   Task<void> campaign_early();
   Task<void> found_cluster();
   Status check_membership() const;
@@ -120,12 +133,16 @@ class Member {
   void leave();
   Task<void> tend_members();
   void tend_voters();
+  Task<void> outvote_removed();
   void forget_peers();
   bool gone_for_good(NodeId node);
 
   std::unique_ptr<WriteAheadLog> wal_;
   std::unique_ptr<GroupClient> group_client_;
   std::unique_ptr<GroupVerifier> group_verifier_;
+  std::unique_ptr<GroupRepair> group_repair_;
+  Founding founding_;
+  Event takes_part_;  // its first record is durable
   Seeds seeds_;
   std::map<NodeId, Instant> removed_at_;  // when this member learned of it
   TaskGroup tasks_;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "cluster/cluster_state.h"
+#include "cluster/defects.h"
 #include "cluster/node_sets.h"
 
 namespace asterism {
@@ -28,6 +29,7 @@ std::vector<NodeId> Shard::holders() const {
 }
 
 std::vector<NodeId> Shard::movers() const {
+  if (!stand_ins.empty()) return stand_ins;
   std::vector<NodeId> coming = without(target, replicas);
   if (coming.empty() && moving()) coming.push_back(target.front());
   return coming;
@@ -89,6 +91,8 @@ Status ClusterState::add_member(uint64_t index, NodeInfo node, NodeId replaces) 
   change_.emplace();
   change_->comes = std::move(node);
   change_->leaves = replaces;
+  change_->late_votes =
+      !replaces && level_ >= late_votes_feature_level && !defects_.has(defect::vote_before_membership);
   if (!replaces)
     for (int64_t token : change_->comes->tokens) split_at(token);
   begin_moves(index);
@@ -146,22 +150,61 @@ Status ClusterState::cancel_change(NodeId node) {
     return fail(ErrorCode::not_found, "node {} neither joins nor leaves nor gets other tokens", node);
   if (change_->cancelled) return {};
   if (change_->loses_data) return fail(ErrorCode::invalid_argument, "a change with --lose-data cannot be cancelled");
-  change_->cancelled = true;
-  change_->ready = false;
-  begin_moves(change_->began);
+  turn_back();
   return {};
+}
+
+void ClusterState::turn_back() {
+  change_->cancelled = true;
+  change_->ready = change_->late_votes = false;
+  begin_moves(change_->began);
 }
 
 Status ClusterState::give_up(NodeId dead, bool lose_data) {
   TRY_STATUS(check_active(give_up_feature_level));
   if (!change_) return {};
-  if (change_->comes && change_->comes->id == dead) TRY_STATUS(cancel_change(dead));
+  const bool passes_over = level_ >= dead_targets_feature_level;
+  if (change_->comes && change_->comes->id == dead && !change_->cancelled) {
+    if (passes_over)
+      turn_back();
+    else
+      TRY_STATUS(cancel_change(dead));
+  }
   if (!change_) return {};
   change_->given_up.insert(dead);
   change_->loses_data |= lose_data;
-  if (!change_->comes && change_->leaves == dead && !change_->cancelled) change_->dead = change_->ready = true;
+  const bool leaves = !change_->comes && change_->leaves == dead;
+  // Nothing can go back to a dead node, so it leaves after all.
+  const bool resumes = leaves && passes_over && std::exchange(change_->cancelled, false);
+  if (leaves && !change_->cancelled) change_->dead = change_->ready = true;
+  if (resumes) begin_moves(change_->began);
+  pass_over_dead();
   finish_if_done();
   return {};
+}
+
+/// A dead node cannot catch up. It becomes a replica that has missed writes, and all others of the target get them in
+/// its place, so that every quorum has them. Where there is no other, only a change that loses data goes on.
+void ClusterState::pass_over_dead() {
+  if (!change_ || change_->given_up.empty() || level_ < dead_targets_feature_level) return;
+  if (defects_.has(defect::wait_for_dead_targets)) return;
+  const auto dead = [&](NodeId node) { return change_->is_dead(node); };
+  for (auto& [id, shard] : shards_) {
+    if (!shard.moving() || std::ranges::none_of(shard.movers(), dead)) continue;
+    std::vector<NodeId> living = shard.target;
+    std::erase_if(living, dead);
+    if (living.empty() && !change_->loses_data) continue;
+    shard.stand_ins = std::move(living);
+    shard.caught_up.clear();
+    shard.settling = false;
+    raise_epoch(shard);
+    if (shard.stand_ins.empty()) switch_over(shard);
+  }
+  // No leader is left that could say so. The change that removes these nodes begins the group anew.
+  for (const auto& [id, group] : groups_.all()) {
+    const bool all_dead = std::ranges::all_of(group.replicas, dead) && std::ranges::all_of(group.target, dead);
+    if (change_->loses_data && all_dead) groups_.moved(id, group.epoch);
+  }
 }
 
 bool ClusterState::has_all_writes(const Shard& shard, const NodeTest& asked, const NodeTest& dead) const {
@@ -189,6 +232,12 @@ bool ClusterState::may_move(const Shard& shard, const MemberChange& change, cons
           std::ranges::all_of(shard.replicas, [&](NodeId node) { return asked(node) || dead(node); }));
 }
 
+bool ClusterState::has_had_rows(NodeId node) const {
+  return nodes_.contains(node) || std::ranges::any_of(shards_, [&](const auto& entry) {
+           return entry.second.answers(node) || contains(entry.second.caught_up, node);
+         });
+}
+
 std::set<NodeId> ClusterState::needed_to_cancel() const {
   std::set<NodeId> needed;
   for (const auto& [id, shard] : shards_)
@@ -200,7 +249,9 @@ void ClusterState::begin_moves(uint64_t index) {
   const Ring ring = target_ring();
   for (auto& [id, shard] : shards_) aim(shard, placement_(shard.scope, shard.range.to, ring));
   if (!change_->moves)
-    groups_.aim(future_members(), change_->comes && !change_->cancelled ? change_->comes->id : NodeId{});
+    groups_.aim(future_members(), change_->comes && !change_->cancelled ? change_->comes->id : NodeId{},
+                level_ >= late_votes_feature_level);
+  pass_over_dead();
   change_->shards = moving();
   change_->began = index;
   finish_if_done();
@@ -237,6 +288,7 @@ void ClusterState::aim(Shard& shard, std::vector<NodeId> replicas) {
     shard.former = without(shard.former, shard.target);
   }
   shard.caught_up.clear();
+  shard.stand_ins.clear();
   shard.settling = false;
   raise_epoch(shard);
 }
@@ -265,6 +317,7 @@ void ClusterState::switch_over(Shard& shard) {
   shard.former.insert(shard.former.end(), shard.replicas.begin(), shard.replicas.end());
   shard.replicas = std::move(shard.target);
   shard.target.clear();
+  shard.stand_ins.clear();
   shard.former = without(shard.former, shard.replicas);
   std::ranges::sort(shard.former);
   shard.former.erase(std::ranges::unique(shard.former).begin(), shard.former.end());
@@ -275,6 +328,7 @@ void ClusterState::finish_if_done() {
   if (!change_ || moving() > 0 || !(change_->ready || change_->cancelled)) return;
   const MemberChange change = std::move(*change_);
   change_.reset();
+  groups_.resume();
   NodeId gone = change.leaves;
   if (change.cancelled) {
     gone = change.comes ? change.comes->id : NodeId{};
@@ -339,7 +393,10 @@ std::vector<ShardId> ClusterState::create_groups(const std::string& scope, uint3
     group.made = index;
     made.push_back(group.id);
   }
-  groups_.create(std::move(groups), future_members());
+  GroupMap::Members members = future_members();
+  // Nothing may depend on a node whose join can still fail, unless the group needs it for its number of replicas.
+  if (change_ && change_->late_votes && copies < members.size()) members.erase(change_->comes->id);
+  groups_.create(std::move(groups), members);
   return made;
 }
 
@@ -356,6 +413,7 @@ void ClusterState::create_shards(const std::string& scope) {
   const Ring target = target_ring();
   for (auto& [id, shard] : shards_)
     if (shard.scope == scope) aim(shard, placement_(scope, shard.range.to, target));
+  pass_over_dead();
 }
 
 void ClusterState::replace_shards(const std::string& scope) {

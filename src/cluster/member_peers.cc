@@ -57,6 +57,19 @@ void Member::tend_voters() {
     options.log.info("the metadata log changes its voters");
 }
 
+/// A node that has left may be stopped before the metadata log has dropped it, and half of the voters with it.
+Task<void> Member::outvote_removed() {
+  while (!left.is_set()) {
+    co_await sleep_for(tend_every);
+    if (metadata.leader()) continue;
+    std::vector<NodeId> nodes = host.raft(metadata_shard).configuration().members();
+    const auto is_down = [&](NodeId node) { return !liveness.up(node); };
+    if (std::ranges::none_of(nodes, [&](NodeId node) { return cluster.removed(node) && is_down(node); })) continue;
+    std::erase_if(nodes, is_down);
+    host.allow_election_among(metadata_shard, {.nodes = std::move(nodes)});
+  }
+}
+
 void Member::forget_peers() {
   if (left.is_set()) return;
   const raft::Configuration& group = host.raft(metadata_shard).configuration();
@@ -75,6 +88,7 @@ Task<void> Member::tend_members() {
   co_await metadata.know_past();
   std::set<NodeId> known;
   for (const NodeInfo& node : seeds_.nodes) known.insert(node.id);
+  for (NodeId caller : liveness.callers()) known.insert(caller);  // join() has watched them
   while (true) {
     for (const auto& [id, node] : cluster.nodes()) known.insert(id);
     if (const auto& change = cluster.change(); change && change->comes) known.insert(change->comes->id);

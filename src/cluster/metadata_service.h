@@ -42,6 +42,7 @@ class MetadataService final : public raft::StateMachine {
   /// Completes when a barrier has succeeded since this node started. Before that, what the metadata does not name may
   /// be new instead of gone, and nothing that is stored for it may be deleted.
   Task<void> know_past();
+  bool knows_past() const { return knows_past_; }
 
   /// Completes when this node has applied the log up to `index`. Errors: timeout.
   Task<Status> applied(uint64_t index, Instant deadline);
@@ -53,6 +54,7 @@ class MetadataService final : public raft::StateMachine {
   Result<Bytes> apply(const raft::Entry& entry) override;
   Bytes snapshot() const override { return state_.snapshot(); }
   Status restore(BytesView snapshot) override;
+  bool is_essential() const override { return true; }
 
  private:
   Task<Result<Bytes>> serve_propose(RpcRequest request);

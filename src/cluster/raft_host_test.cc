@@ -231,6 +231,15 @@ TEST(RaftHost, ElectsProposesAndReadsEverywhere) {
   EXPECT_EQ(cluster.write(leader, 77, "c").error().code, ErrorCode::unavailable);
 }
 
+bool is_elected_alone(Cluster& cluster, size_t survivor, bool may_lose_entries) {
+  Host& host = cluster.node(survivor).host;
+  for (int i = 0; i < 50 && !host.is_leader(ShardId{0}); ++i) {
+    host.allow_election_among(ShardId{0}, {.nodes = {}, .may_lose_entries = may_lose_entries});
+    cluster.simulation.run_for(100ms);
+  }
+  return host.is_leader(ShardId{0});
+}
+
 TEST(RaftHost, TheSurvivorOfTwoLeadsAloneWithEverythingCommitted) {
   for (const bool leader_dies : {true, false}) {
     Cluster cluster({.machines = 2});
@@ -238,9 +247,9 @@ TEST(RaftHost, TheSurvivorOfTwoLeadsAloneWithEverythingCommitted) {
     ASSERT_TRUE(cluster.write(leader, 0, "a"));
     const size_t dead = leader_dies ? leader : 1 - leader, survivor = 1 - dead;
     cluster.machine(dead).crash(sim::Crash::power);
-    EXPECT_FALSE(cluster.node(survivor).host.lead_alone(ShardId{0}, {})) << "a lease may still last";
     cluster.simulation.run_for(3s);
-    ASSERT_TRUE(cluster.node(survivor).host.lead_alone(ShardId{0}, {}));
+    ASSERT_FALSE(cluster.node(survivor).host.is_leader(ShardId{0})) << "nothing forces a leader by itself";
+    ASSERT_TRUE(is_elected_alone(cluster, survivor, false));
     EXPECT_EQ(cluster.write(survivor, 0, "b").value(), "a");
     cluster.machine(survivor).crash(sim::Crash::power);
     for (size_t i = 0; i < 2; ++i) cluster.machine(i).start();
@@ -265,12 +274,13 @@ TEST(RaftHost, RecoversTwiceAlthoughItsClockWentBack) {
   }
 }
 
-TEST(RaftHost, OneOfThreeDoesNotLeadAlone) {
+TEST(RaftHost, OneOfThreeLeadsAloneOnlyWhereEntriesMayBeLost) {
   Cluster cluster;
   ASSERT_GE(cluster.leader(), 0);
   for (size_t i = 1; i < 3; ++i) cluster.machine(i).crash(sim::Crash::kill);
   cluster.simulation.run_for(3s);
-  EXPECT_FALSE(cluster.node(0).host.lead_alone(ShardId{0}, {}));
+  EXPECT_FALSE(is_elected_alone(cluster, 0, false));
+  EXPECT_TRUE(is_elected_alone(cluster, 0, true));
 }
 
 TEST(RaftHost, AcknowledgedWritesSurviveThePowerLossOfAll) {
@@ -432,10 +442,7 @@ TEST(RaftHost, KeptLogsHoldEveryEntryAndBringMembersUpToDate) {
   write(400, 500);
   cluster.simulation.run_for(1s);
   for (size_t i = 0; i < 3; ++i)
-    if (i != laggard)
-      cluster.machine(i).spawn([](KeptLog& log) -> Task<void> {
-        EXPECT_TRUE(co_await log.cut_before(901));
-      }(*cluster.node(i).logs[ShardId{0}]));
+    if (i != laggard) cluster.node(i).logs[ShardId{0}]->cut_before(901);
   cluster.simulation.run_for(1s);
   written.erase(written.begin(), written.find(900));
   EXPECT_EQ(cluster.kept(leader, 0), written);

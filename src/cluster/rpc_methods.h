@@ -8,9 +8,13 @@ namespace asterism::rpc_method {
 inline constexpr RpcMethod ping = 1;
 inline constexpr RpcMethod raft = 2;  // one way: a batch of Raft messages
 inline constexpr RpcMethod metadata_propose = 3;
-inline constexpr RpcMethod metadata_wait = 4;  // answers once the index in the payload (varint) is applied
-inline constexpr RpcMethod group_propose = 5;  // a command to the group that this node leads
-inline constexpr RpcMethod group_ask = 6;      // a question to its machine
-inline constexpr RpcMethod group_digest = 7;   // a checksum of a replica's map
+inline constexpr RpcMethod metadata_wait = 4;        // answers once the index in the payload (varint) is applied
+inline constexpr RpcMethod group_propose = 5;        // a command to the group that this node leads
+inline constexpr RpcMethod group_ask = 6;            // a question to its machine
+inline constexpr RpcMethod group_digest = 7;         // a checksum of a replica's map
+inline constexpr RpcMethod took_part = 8;            // founding.h
+inline constexpr RpcMethod group_propose_since = 9;  // group_propose, refused where it might be applied twice
+inline constexpr RpcMethod group_survey = 10;        // group_survey.h
+inline constexpr RpcMethod group_recover = 11;       // group_repair.h
 
 }  // namespace asterism::rpc_method

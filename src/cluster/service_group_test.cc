@@ -131,6 +131,29 @@ TEST(ServiceGroup, IsCreatedOnceAtItsFirstUse) {
   EXPECT_EQ(cluster.node(0).cluster.groups().all().size(), 1u);
 }
 
+TEST(ServiceGroup, ACommandIsNotRetriedOnceItsOutcomeIsForgotten) {
+  constexpr size_t writers = 200, each = raft::StoredMachine::outcomes_kept / writers + 1;
+  Cluster cluster;
+  ASSERT_TRUE(cluster.tell(0, "first"));
+  ASSERT_TRUE(cluster.settle());
+  cluster.simulation.run_for(2s);
+  const uint32_t leader = cluster.node(0).host.leader(cluster.node(0).group->id()).value - 1;
+  const uint32_t asker = (leader + 1) % machines;
+  cluster.simulation.network().clog(leader, asker, 8s);
+  for (size_t i = 0; i < writers; ++i)
+    cluster.machine(leader).spawn([](Node& node, Instant deadline) -> Task<void> {
+      co_await sleep_for(50ms);
+      for (size_t k = 0; k < each; ++k) EXPECT_TRUE(co_await node.group->propose("other", deadline));
+    }(cluster.node(leader), cluster.soon(leader)));
+
+  const Result<Bytes> outcome = cluster.tell(asker, "once");
+  ASSERT_TRUE(cluster.settle());
+  EXPECT_EQ(std::ranges::count(cluster.node(leader).texts()->all(), "once"), 1);
+  ASSERT_FALSE(outcome);
+  EXPECT_TRUE(outcome.error().message.contains("outcome of the command is unknown")) << outcome.error().message;
+  EXPECT_TRUE(cluster.tell(asker, "next"));
+}
+
 TEST(ServiceGroup, IsNotCreatedBelowItsFeatureLevel) {
   Cluster cluster(1, groups_feature_level - 1);
   EXPECT_EQ(cluster.tell(0, "early").error().code, ErrorCode::unsupported);

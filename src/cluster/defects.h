@@ -1,0 +1,39 @@
+// Planted bugs that only an emergency shows: a lost or damaged disk, or a death during a change of members. And those
+// of a GroupSet.
+#pragma once
+
+#include "raft/defects.h"
+
+namespace asterism::defect {
+
+/// A node with an empty log takes itself for new, and votes.
+inline constexpr Defect vote_with_empty_log{"vote_with_empty_log"};
+/// A node that joins gets its votes, and the old replicas lose theirs, before it is a member.
+inline constexpr Defect vote_before_membership{"vote_before_membership"};
+/// A group waits for the votes of nodes that were declared dead.
+inline constexpr Defect wait_for_dead_voters{"wait_for_dead_voters"};
+/// A move ends only when all of its target has caught up, dead nodes too.
+inline constexpr Defect wait_for_dead_targets{"wait_for_dead_targets"};
+/// A group that has lost too many replicas is not reported, so no operator recovers it.
+inline constexpr Defect hide_stuck_groups{"hide_stuck_groups"};
+
+inline constexpr Defect of_emergencies[] = {
+    vote_with_empty_log,  vote_before_membership, wait_for_dead_voters, wait_for_dead_targets, hide_stuck_groups,
+    erase_unlogged_files, leave_reset_unfinished, ignore_damaged_reads, lead_while_stopped,    rest_without_snapshot};
+
+// Only a service with a GroupSet shows these. Its descriptor lists the ones that its workload finds.
+
+/// A batch that a session sends again is applied again.
+inline constexpr Defect repeat_batch{"repeat_batch"};
+/// A session that was evicted is taken for a new one.
+inline constexpr Defect revive_session{"revive_session"};
+/// A command that is handed over again is applied again.
+inline constexpr Defect repeat_hand_over{"repeat_hand_over"};
+/// A command leaves the outbox although its target has not acknowledged it.
+inline constexpr Defect drop_hand_over{"drop_hand_over"};
+/// A replica that starts does not look for the timers in its state.
+inline constexpr Defect forget_timers{"forget_timers"};
+/// A leader that does not know all changes since an index reports only those that it knows.
+inline constexpr Defect miss_changes{"miss_changes"};
+
+}  // namespace asterism::defect
