@@ -5,6 +5,7 @@
 #include <deque>
 
 #include "gateway/access.pb.h"
+#include "gateway/all_chain_users.h"
 
 namespace asterism {
 namespace {
@@ -77,6 +78,13 @@ bool is_below(std::string_view path, std::string_view resource) {
 }
 
 std::unexpected<Error> missing(const std::string& name) { return fail(ErrorCode::not_found, "{} doesn't exist", name); }
+
+void add_all_chain_users(std::map<std::string, Role, std::less<>>& roles) {
+  Role role;
+  role.name = all_chain_users;
+  role.grants[chain_resources] = {Permission::alter};
+  roles.emplace(all_chain_users, std::move(role));
+}
 
 Bytes serialized(const access::AccessCommand& command) { return command.SerializeAsString(); }
 
@@ -155,9 +163,12 @@ Status AccessState::change(BytesView command) {
   access::AccessCommand parsed;
   if (!parsed.ParseFromArray(command.data(), static_cast<int>(command.size())))
     return fail(ErrorCode::invalid_argument, "malformed access command");
+  const bool keeps_chains_open = roles_.empty() && !parsed.guards_chains();
   switch (parsed.command_case()) {
     case access::AccessCommand::kCreate:
-      return create_now(from_proto(parsed.create()));
+      TRY_STATUS(create_now(from_proto(parsed.create())));
+      if (keeps_chains_open) add_all_chain_users(roles_);
+      return {};
     case access::AccessCommand::kAlter:
       return alter_now(from_proto(parsed.alter()));
     case access::AccessCommand::kDrop:
@@ -190,7 +201,9 @@ Status AccessState::change(BytesView command) {
       return {};
     case access::AccessCommand::kFound:
       if (has_superuser()) return fail(ErrorCode::already_exists, "there is a superuser already");
-      return found_now(from_proto(parsed.found()));
+      TRY_STATUS(found_now(from_proto(parsed.found())));
+      if (keeps_chains_open) add_all_chain_users(roles_);
+      return {};
     case access::AccessCommand::kAddToken:
     case access::AccessCommand::kDropToken:
     case access::AccessCommand::kClaimToken:
@@ -270,6 +283,7 @@ void AccessState::forget_now(const std::string& resource) {
 Bytes AccessState::snapshot() const {
   access::AccessSnapshot out;
   for (const auto& [name, role] : roles_) to_proto(role, *out.add_roles());
+  out.set_guards_chains(!roles_.empty());
   tokens_.save(out);
   return out.SerializeAsString();
 }
@@ -280,6 +294,7 @@ Status AccessState::restore(BytesView snapshot) {
     return fail(ErrorCode::corrupt, "malformed snapshot of section access");
   roles_.clear();
   for (const auto& role : in.roles()) roles_.emplace(role.name(), from_proto(role));
+  if (!roles_.empty() && !in.guards_chains()) add_all_chain_users(roles_);
   tokens_.load(in);
   ++version_;
   rights_.clear();
@@ -291,12 +306,14 @@ Status AccessState::restore(BytesView snapshot) {
 Bytes AccessState::create(const Role& role) {
   access::AccessCommand command;
   to_proto(role, *command.mutable_create());
+  command.set_guards_chains(true);
   return serialized(command);
 }
 
 Bytes AccessState::found(const Role& role) {
   access::AccessCommand command;
   to_proto(role, *command.mutable_found());
+  command.set_guards_chains(true);
   return serialized(command);
 }
 

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "gateway/all_chain_users.h"
+
 namespace asterism {
 namespace access_test {
 
@@ -152,6 +154,45 @@ TEST_F(AccessTest, SnapshotsHoldEverything) {
   EXPECT_TRUE(copy.role("ada")->member_of.contains("bob"));
   EXPECT_EQ(copy.role("ada")->password, state.role("ada")->password);
   EXPECT_EQ(copy.restore("\xff\xff").error().code, ErrorCode::corrupt);
+}
+
+// As versions without permissions on chains wrote them, each with the one role ada, which may log in.
+const Bytes earlier_found =
+    "\x4a\x07\x0a\x03"
+    "ada\x10\x01";
+const Bytes earlier_create =
+    "\x0a\x07\x0a\x03"
+    "ada\x10\x01";
+const Bytes earlier_snapshot = earlier_create;
+
+TEST_F(AccessTest, ClustersOfEarlierVersionsKeepTheirRightsOnChains) {
+  ASSERT_TRUE(state.restore(earlier_snapshot));
+  EXPECT_TRUE(state.role("ada")->login);
+  EXPECT_TRUE(allow(all_chain_users, Permission::alter, "chains/ethereum"));
+  EXPECT_FALSE(state.role(all_chain_users)->login);
+  for (const Bytes& command : {earlier_found, earlier_create}) {
+    AccessState replayed;
+    ASSERT_TRUE(replayed.apply(1, command));
+    EXPECT_EQ(replayed.snapshot(), state.snapshot());
+  }
+}
+
+TEST_F(AccessTest, RightsOnChainsStayRevokedAfterASnapshot) {
+  EXPECT_EQ(apply(earlier_found), "");
+  for (const Bytes& revoke :
+       {AccessState::forbid(all_chain_users, chain_resources, everything), AccessState::drop(all_chain_users)}) {
+    EXPECT_EQ(apply(revoke), "");
+    ASSERT_TRUE(state.restore(state.snapshot()));
+    EXPECT_FALSE(allow(all_chain_users, Permission::alter, "chains/ethereum"));
+  }
+}
+
+TEST_F(AccessTest, NewClustersGiveNoRightsOnChains) {
+  ASSERT_TRUE(state.restore(state.snapshot()));
+  make("bob");
+  EXPECT_EQ(apply(earlier_create), "");
+  ASSERT_TRUE(state.restore(state.snapshot()));
+  EXPECT_EQ(state.role(all_chain_users), nullptr);
 }
 
 TEST_F(AccessTest, MalformedCommandsChangeNothing) {

@@ -28,20 +28,6 @@ class Counted {
   size_t& count_;
 };
 
-class Turn {
- public:
-  Turn(bool& busy, WaitQueue& next) : busy_(busy), next_(next) { busy_ = true; }
-  Turn(const Turn&) = delete;
-  ~Turn() {
-    busy_ = false;
-    next_.wake_one();
-  }
-
- private:
-  bool& busy_;
-  WaitQueue& next_;
-};
-
 }  // namespace
 
 Authenticator::Authenticator(const AccessState& state, Disk& disk, Random& random, Audit audit,
@@ -59,8 +45,7 @@ Task<Status> Authenticator::run(std::move_only_function<Status()> work) {
     co_return fail(ErrorCode::overloaded, "too many logins are under way on this node: try again later");
   }
   const Counted counted(waiting_);
-  while (busy_) co_await turn_.wait();
-  const Turn turn(busy_, turn_);
+  const auto turn = co_await turn_.acquire();
   co_return co_await run_blocking(disk_, std::move(work));
 }
 

@@ -62,9 +62,8 @@ class Authenticator {
   AuthenticatorOptions options_;
   AuthenticatorCounters counters_;
   PasswordVerifier nobody_;  // what passwords of unknown users are checked against; none fits
-  bool busy_ = false;
   size_t waiting_ = 0;
-  WaitQueue turn_;
+  Semaphore turn_{1};
   Bytes proof_key_;
   std::set<Bytes> known_proofs_;    // what log_in_for_request() has checked
   std::deque<Bytes> older_proofs_;  // the same, the oldest first

@@ -6,6 +6,7 @@
 
 #include "runtime/sim/machine.h"
 #include "runtime/task_group.h"
+#include "runtime/test_cancel.h"
 
 namespace asterism {
 namespace authenticator_test {
@@ -113,6 +114,21 @@ TEST_F(AuthenticatorTest, AFloodIsRefusedBeyondItsBound) {
   EXPECT_EQ(std::ranges::count(outcomes, "in"), 3);
   EXPECT_EQ(authenticator->counters().overloaded, 7u);
   EXPECT_EQ(log_in({{"ada", "secret"}})[0], "in");
+}
+
+TEST_F(AuthenticatorTest, ACancelledLoginPassesItsTurnOn) {
+  for_each_cancel_point([&](size_t point) {
+    const auto login = [&] { return authenticator->log_in("ada", "secret", {"10.0.0.9", 4000}); };
+    std::vector<std::string> outcomes;
+    std::optional<bool> cancelled;
+    machine.spawn(keep(login(), outcomes));
+    machine.spawn([](Task<bool> task, std::optional<bool>& out) -> Task<void> { out = co_await std::move(task); }(
+                                                                    cancel_at(point, login()), cancelled));
+    machine.spawn(keep(login(), outcomes));
+    simulation.run_for(60s);
+    EXPECT_EQ(outcomes, (std::vector<std::string>{"in", "in"}));
+    return cancelled.value();
+  });
 }
 
 TEST_F(AuthenticatorTest, VerifiersHaveSaltsOfTheirOwn) {

@@ -298,7 +298,7 @@ Task<void> HttpServer::serve_websocket(Connection& connection, HttpRequest reque
     uint64_t& count;
   } open(counters_.websockets_open);
   WebSocketConnection socket(*connection.stream, std::move(connection.in), options_.websocket);
-  co_await route.handler(socket);
+  co_await route.handler(socket, request);
 }
 
 Task<bool> HttpServer::send(Connection& connection, const HttpResponse& response, bool head_only, bool keep_alive) {

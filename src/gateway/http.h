@@ -19,8 +19,9 @@ namespace asterism {
 /// Answers one request. It is destroyed, at any point where it waits, when its time is up or the server stops.
 using HttpHandler = std::function<Task<HttpResponse>(HttpRequest)>;
 
-/// Has one WebSocket for as long as it runs; destroyed, at any point where it waits, when the server stops.
-using WebSocketHandler = std::function<Task<void>(WebSocketConnection&)>;
+/// Has one WebSocket, and the request that opened it, for as long as it runs; destroyed, at any point where it waits,
+/// when the server stops.
+using WebSocketHandler = std::function<Task<void>(WebSocketConnection&, const HttpRequest&)>;
 
 /// What to refuse a WebSocket with, if anything.
 using WebSocketGuard = std::function<Task<std::optional<HttpResponse>>(const HttpRequest&)>;

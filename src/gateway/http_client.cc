@@ -57,12 +57,20 @@ Task<Result<std::unique_ptr<HttpClientExchange>>> HttpClientExchange::begin(Netw
 Task<Status> HttpClientExchange::write(Bytes bytes) {
   ASSERT(body_ == HttpFraming::chunked);
   if (bytes.empty()) co_return Status();
-  co_return co_await with_timeout(limit_, write_all(*stream_, encode_chunk(std::move(bytes))));
+  co_return co_await send(encode_chunk(std::move(bytes)));
+}
+
+Task<Status> HttpClientExchange::send(Buffers pieces) {
+  if (unwritable_) co_return fail(ErrorCode::closed, "nothing more can be written");
+  unwritable_ = true;
+  CO_TRY_STATUS(co_await with_timeout(limit_, write_all(*stream_, std::move(pieces))));
+  unwritable_ = false;
+  co_return Status();
 }
 
 Task<Result<HttpResponse>> HttpClientExchange::finish() {
   if (body_ == HttpFraming::chunked) {
-    (void)co_await with_timeout(limit_, write_all(*stream_, Bytes(http_last_chunk)));
+    (void)co_await send(pieces_of(Bytes(http_last_chunk)));
   }
   while (!decoder_.head_done()) CO_TRY_STATUS(co_await receive());
   HttpResponse head = decoder_.take();

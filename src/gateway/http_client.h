@@ -40,12 +40,14 @@ class HttpClientExchange {
 
  private:
   HttpClientExchange(std::unique_ptr<Stream> stream, const HttpCall& call, HttpFraming body);
+  Task<Status> send(Buffers pieces);
   Task<Status> receive();
 
   std::unique_ptr<Stream> stream_;
   const Duration limit_;
   const HttpFraming body_;
-  Bytes in_, begun_;  // not decoded yet; of the body, that came with the head
+  bool unwritable_ = false;  // a write has failed, or was cancelled and may still be in flight
+  Bytes in_, begun_;         // not decoded yet; of the body, that came with the head
   HttpResponseDecoder decoder_;
 };
 

@@ -75,13 +75,17 @@ Task<Status> HttpExchange::write(Bytes bytes) {
 }
 
 Task<Status> HttpExchange::send(Buffers pieces) {
+  if (unwritable_) co_return fail(ErrorCode::closed, "nothing more can be written");
   wire_.counters.bytes_sent += size_of(pieces);
-  co_return co_await with_timeout(wire_.silence_limit, write_all(wire_.stream, std::move(pieces)));
+  unwritable_ = true;
+  CO_TRY_STATUS(co_await with_timeout(wire_.silence_limit, write_all(wire_.stream, std::move(pieces))));
+  unwritable_ = false;
+  co_return Status();
 }
 
 Task<bool> HttpExchange::end(Duration drop_limit) {
   const bool has_body = request_.method != HttpMethod::head;
-  if (!begun_ || (has_body && body_.framing == HttpFraming::known && body_.bytes > 0)) co_return false;
+  if (!begun_ || unwritable_ || (has_body && body_.framing == HttpFraming::known && body_.bytes > 0)) co_return false;
   if (has_body && body_.framing == HttpFraming::chunked && !co_await send(pieces_of(Bytes(http_last_chunk))))
     co_return false;
   // Closing while the client sends would reset the connection before the client has seen the response.

@@ -46,6 +46,7 @@ class HttpExchange {
   Wire wire_;
   HttpRequest request_;
   bool unreadable_ = false;  // the rest of what the client sends
+  bool unwritable_ = false;  // a write has failed, or was cancelled and may still be in flight
   bool continued_ = false;
   bool begun_ = false, keep_alive_ = false;
   HttpLength body_{};  // of the response; `bytes`: that are still to come

@@ -7,6 +7,7 @@
 #include "runtime/io.h"
 #include "runtime/sim/machine.h"
 #include "runtime/sim/sim_network.h"
+#include "runtime/test_cancel.h"
 #include "runtime/timeout.h"
 
 namespace asterism {
@@ -51,6 +52,7 @@ struct HttpTest : testing::Test {
   static Task<Status> stream(HttpExchange& exchange) {
     if (exchange.request().path.ends_with("/refuse"))
       co_return co_await exchange.respond(HttpResponse::text(403, "no"));
+    if (exchange.request().path.ends_with("/stall")) co_await sleep_for(1h);
     CO_TRY_STATUS(co_await exchange.begin(HttpResponse{}, std::nullopt));
     while (true) {
       CO_TRY(Bytes bytes, co_await exchange.read());
@@ -59,6 +61,14 @@ struct HttpTest : testing::Test {
       if (exchange.request().path.ends_with("/fail")) co_return fail(ErrorCode::io, "planted");
     }
   }
+
+  /// Gives up reading the body at `cancel_point`, as a handler with a time limit does, and then responds.
+  Task<Status> give_up_reading(HttpExchange& exchange) {
+    read_cancelled = co_await cancel_at(cancel_point, exchange.read());
+    co_return co_await exchange.respond(HttpResponse::text(503, "late"));
+  }
+  size_t cancel_point = 0;
+  bool read_cancelled = false;
 
   /// Says everything twice, until the client goes away.
   Task<void> repeat(WebSocketConnection& socket) {
@@ -84,8 +94,12 @@ struct HttpTest : testing::Test {
       router.add(HttpMethod::get, "/large", [](HttpRequest) -> Task<HttpResponse> {
         co_return HttpResponse::text(200, std::string(3'000'000, 'x'));
       });
-      router.set_stream("/stream", [](HttpExchange& exchange) { return stream(exchange); });
-      router.add_websocket("/repeat", [this](WebSocketConnection& socket) { return repeat(socket); });
+      router.set_stream("/stream", [this](HttpExchange& exchange) -> Task<Status> {
+        if (exchange.request().path.ends_with("/impatient")) return give_up_reading(exchange);
+        return stream(exchange);
+      });
+      router.add_websocket("/repeat",
+                           [this](WebSocketConnection& socket, const HttpRequest&) { return repeat(socket); });
       return std::make_unique<ServerProcess>(machine, std::move(router), options);
     });
     node.start();
@@ -343,6 +357,31 @@ TEST_F(HttpTest, Rfc9110_10_1_1_ARefusedBodyIsNotAskedFor) {
   };
   EXPECT_THAT(answer_to("/stream/refuse"), StartsWith("HTTP/1.1 403 "));
   EXPECT_THAT(answer_to("/stream"), HasSubstr("2\r\nhi\r\n"));
+}
+
+TEST_F(HttpTest, AHandlerMayRespondAfterItsReadWasCancelled) {
+  start();
+  const Bytes head = "PUT /stream/impatient HTTP/1.1\r\nConnection: close\r\nExpect: 100-continue\r\n" + host +
+                     "Content-Length: 2\r\n\r\n";
+  for_each_cancel_point([&](size_t point) {
+    cancel_point = point;
+    // While "100 Continue" is being written, nothing can follow it and the connection ends.
+    EXPECT_THAT(raw({head, "hi"}, 50ms), testing::AnyOf(testing::EndsWith("late"), Not(HasSubstr("503"))));
+    EXPECT_EQ(call({.target = "/echo"}).value().status, 200);
+    return read_cancelled;
+  });
+}
+
+TEST_F(HttpTest, AnUploadToAServerThatStopsReadingTimesOut) {
+  start();
+  int status = 0;
+  std::optional<Result<Bytes>> got;
+  client.spawn([](Task<Result<Bytes>> task, std::optional<Result<Bytes>>& out) -> Task<void> {
+    out = co_await std::move(task);
+  }(echoed(client.network(), node.address(80), "/stream/stall", 10'000, status), got));
+  ASSERT_TRUE(simulation.run_until([&] { return got.has_value(); }, 10min));
+  ASSERT_FALSE(*got);
+  EXPECT_EQ(got->error().code, ErrorCode::timeout);
 }
 
 TEST_F(HttpTest, SlowSendersGet408AndAreClosed) {

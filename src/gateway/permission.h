@@ -11,7 +11,16 @@
 namespace asterism {
 
 /// Each protocol has words of its own for them; their numbers are stored.
-enum class Permission : uint8_t { create, alter, drop, read, write, authorize, describe, execute };
+enum class Permission : uint8_t {
+  create = 0,
+  alter = 1,
+  drop = 2,
+  read = 3,
+  write = 4,
+  authorize = 5,
+  describe = 6,
+  execute = 7
+};
 inline constexpr size_t permission_count = 8;
 
 /// A set of permissions; one bit each, by number.

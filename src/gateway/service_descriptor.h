@@ -19,6 +19,7 @@ namespace simulation {
 class ClientView;
 class Verdict;
 class Workload;
+class EmergencyWorkload;
 }  // namespace simulation
 
 struct ServicePort {
@@ -63,6 +64,10 @@ struct ServiceDescriptor {
   /// A simulated run has the workload of at most one service, chosen by these weights. `plan` decides how busy it is.
   std::unique_ptr<simulation::Workload> (*make_workload)(simulation::ClientView& cluster, simulation::Verdict& verdict,
                                                          Random& plan) = nullptr;
+  /// For runs in which disks and machines are lost; null where the service has none.
+  std::unique_ptr<simulation::EmergencyWorkload> (*make_emergency_workload)(simulation::ClientView&,
+                                                                            simulation::Verdict&,
+                                                                            size_t nodes) = nullptr;
   uint32_t workload_weight = 1;
 };
 

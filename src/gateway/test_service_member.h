@@ -9,7 +9,8 @@ namespace asterism {
 
 class TestServiceMember : public TestMember {
  public:
-  explicit TestServiceMember(sim::Machine& on, TestMachines founders = {}) : TestMember(on, founders), on_(on) {
+  explicit TestServiceMember(sim::Machine& on, TestMachines founders = {}, MemberOptions chosen = {})
+      : TestMember(on, founders, std::move(chosen)), on_(on) {
     metadata.state().add_section(AccessState::section_name, access_);
   }
   ServiceContext& context() { return context_; }

@@ -1,7 +1,9 @@
 #include "gateway/url.h"
 
+#include <boost/url/ipv6_address.hpp>
 #include <boost/url/parse.hpp>
 #include <charconv>
+#include <optional>
 
 namespace asterism {
 
@@ -29,6 +31,17 @@ Result<Url> parse_url(std::string_view text) {
     url.target += target;
   }
   return url;
+}
+
+static std::optional<boost::urls::ipv6_address> as_ipv6(std::string_view text) {
+  if (const auto v4 = boost::urls::parse_ipv4_address(text)) return boost::urls::ipv6_address(*v4);
+  if (const auto v6 = boost::urls::parse_ipv6_address(text)) return *v6;
+  return std::nullopt;
+}
+
+bool is_same_ip_address(std::string_view one, std::string_view other) {
+  const auto parsed = as_ipv6(one);
+  return parsed ? parsed == as_ipv6(other) : one == other;
 }
 
 }  // namespace asterism

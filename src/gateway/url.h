@@ -19,4 +19,7 @@ struct Url {
 /// Of http and https. Errors: invalid_argument, in words that do not repeat the text, which may hold a key.
 Result<Url> parse_url(std::string_view text);
 
+/// Whether two literal IP addresses are the same, however each is written: ::ffff:127.0.0.1 is 127.0.0.1.
+bool is_same_ip_address(std::string_view one, std::string_view other);
+
 }  // namespace asterism
