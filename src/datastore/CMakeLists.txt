@@ -1,1 +1,6 @@
-asterism_folder(datastore DEPENDS gateway LIBRARIES PkgConfig::lz4)
+find_library(CCTZ_LIBRARY cctz REQUIRED)
+asterism_folder(datastore DEPENDS gateway LIBRARIES PkgConfig::lz4 PkgConfig::gmp ${CCTZ_LIBRARY} UNWINDS)
+include(zone_files.cmake)
+set(zone_files ${CMAKE_BINARY_DIR}/generated/datastore/zone_files.cc)
+write_zone_files(${zone_files})
+target_sources(asterism_datastore PRIVATE ${zone_files})

@@ -205,6 +205,8 @@ TEST(Calendar, TimestampsInAllZones) {
       {"2016-07-27 16:10:00 Australia/Sydney", "2016-07-27T06:10:00.000Z"},
       {"2016-09-27 16:10:00 Asia/Kolkata", "2016-09-27T10:40:00.000Z"},
       {"2024-07-01 12:00:00 Asia/Jerusalem", "2024-07-01T09:00:00.000Z"},
+      {"1947-06-01 12:00:00 Europe/Berlin", "1947-06-01T09:00:00.000Z"},
+      {"2116-07-01 12:00:00 Europe/Berlin", "2116-07-01T10:00:00.000Z"},
       {"2016-09-27 CET", "2016-09-26T22:00:00.000Z"},
       {"2016-09-27 16:10:00 GMT+02:00", "2016-09-27T14:10:00.000Z"},
       {"2016-09-27 16:10:00 UTC-0330", "2016-09-27T19:40:00.000Z"},
@@ -219,7 +221,7 @@ TEST(Calendar, TimestampsInAllZones) {
     EXPECT_EQ(print_timestamp(*read), expected) << text;
   }
   for (std::string_view text : {"2016-09-27 16:10:00 MEZ", "2016-09-27 16:10:00 Berlin", "2016-09-27 16:10:00CET",
-                                "2016-09-27 16:10:00 CET CET", "1950-07-01 12:00:00 Europe/Berlin",
+                                "2016-09-27 16:10:00 CET CET", "2016-09-27 16:10:00 ../zoneinfo/CET",
                                 "2016-09-27 24:01:00", "2016-09-27 16:10:00 GMT+"})
     EXPECT_FALSE(parse_timestamp(text)) << text;
   EXPECT_FALSE(parse_time("24:00:00"));

@@ -3,55 +3,16 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
-#include <vector>
 
 #include "base/ascii.h"
 #include "datastore/type.h"
+#include "datastore/varint.h"
 
 namespace asterism::datastore {
 
 namespace {
 
-constexpr uint64_t chunk_base = 10'000'000'000'000'000'000ULL;  // the greatest power of ten in 64 bits
-constexpr int chunk_digits = 19;
-
 bool is_negative(BytesView varint) { return !varint.empty() && (varint[0] & 0x80) != 0; }
-
-/// The magnitude as 64-bit limbs, least significant first.
-std::vector<uint64_t> magnitude(BytesView varint) {
-  std::vector<uint64_t> limbs((varint.size() + 7) / 8, is_negative(varint) ? ~0ULL : 0);
-  for (size_t i = 0; i < varint.size(); ++i) {
-    size_t place = varint.size() - 1 - i;
-    uint64_t& limb = limbs[place / 8];
-    int shift = static_cast<int>(place % 8) * 8;
-    limb = (limb & ~(0xffULL << shift)) | (uint64_t{static_cast<uint8_t>(varint[i])} << shift);
-  }
-  if (is_negative(varint)) {
-    uint64_t carry = 1;
-    for (uint64_t& limb : limbs) {
-      limb = ~limb + carry;
-      carry = carry != 0 && limb == 0 ? 1 : 0;
-    }
-  }
-  while (!limbs.empty() && limbs.back() == 0) limbs.pop_back();
-  return limbs;
-}
-
-Bytes from_magnitude(const std::vector<uint64_t>& limbs, bool negative) {
-  Bytes bytes(1, '\0');  // room for the sign
-  for (size_t i = limbs.size(); i-- > 0;) {
-    for (int shift = 56; shift >= 0; shift -= 8) bytes.push_back(static_cast<char>(limbs[i] >> shift));
-  }
-  if (negative) {
-    unsigned carry = 1;
-    for (size_t i = bytes.size(); i-- > 0;) {
-      unsigned sum = static_cast<uint8_t>(~bytes[i]) + carry;
-      bytes[i] = static_cast<char>(sum);
-      carry = sum >> 8;
-    }
-  }
-  return Bytes(shortest_varint(bytes));
-}
 
 /// Splits BigDecimal text; digits keep leading zeros.
 struct Written {
@@ -111,27 +72,28 @@ int compare_varint(BytesView a, BytesView b) {
   return a.compare(b);
 }
 
+mpz_class varint_to_integer(BytesView varint) {
+  mpz_class number;
+  mpz_import(number.get_mpz_t(), varint.size(), 1, 1, 0, 0, varint.data());
+  if (is_negative(varint)) number -= mpz_class(1) << (varint.size() * 8);
+  return number;
+}
+
+Bytes varint_from_integer(const mpz_class& number) {
+  const size_t size = mpz_sizeinbase(number.get_mpz_t(), 2) / 8 + 1;  // with room for the sign
+  // A 1 in front keeps the leading zeros, and gives a negative number its two's complement.
+  const mpz_class prefixed = number + (mpz_class(number < 0 ? 2 : 1) << (size * 8));
+  Bytes bytes(size + 1, '\0');
+  mpz_export(bytes.data(), nullptr, 1, 1, 0, 0, prefixed.get_mpz_t());
+  return Bytes(shortest_varint(BytesView(bytes).substr(1)));
+}
+
 std::string varint_to_text(BytesView varint) {
-  std::vector<uint64_t> limbs = magnitude(varint);
-  if (limbs.empty()) return "0";
-  std::string reversed;
-  while (!limbs.empty()) {
-    unsigned __int128 remainder = 0;
-    for (size_t i = limbs.size(); i-- > 0;) {
-      unsigned __int128 value = (remainder << 64) | limbs[i];
-      limbs[i] = static_cast<uint64_t>(value / chunk_base);
-      remainder = value % chunk_base;
-    }
-    while (!limbs.empty() && limbs.back() == 0) limbs.pop_back();
-    auto chunk = static_cast<uint64_t>(remainder);
-    for (int digit = 0; digit < chunk_digits && (chunk != 0 || !limbs.empty()); ++digit) {
-      reversed.push_back(static_cast<char>('0' + chunk % 10));
-      chunk /= 10;
-    }
-  }
-  if (is_negative(varint)) reversed.push_back('-');
-  std::reverse(reversed.begin(), reversed.end());
-  return reversed;
+  const mpz_class number = varint_to_integer(varint);
+  std::string text(mpz_sizeinbase(number.get_mpz_t(), 10) + 2, '\0');
+  mpz_get_str(text.data(), 10, number.get_mpz_t());
+  text.resize(text.find('\0'));
+  return text;
 }
 
 bool varint_from_text(std::string_view text, Bytes& out) {
@@ -143,25 +105,10 @@ bool varint_from_text(std::string_view text, Bytes& out) {
   if (text.empty() || !std::all_of(text.begin(), text.end(), is_digit)) return false;
   while (text.size() > 1 && text[0] == '0') text.remove_prefix(1);
   if (text.size() > max_number_size_bytes * 5 / 2) return false;
-  std::vector<uint64_t> limbs;
-  while (!text.empty()) {
-    size_t take = std::min<size_t>(text.size(), chunk_digits);
-    uint64_t chunk = 0;
-    uint64_t scale = 1;
-    for (char c : text.substr(0, take)) {
-      chunk = chunk * 10 + static_cast<uint64_t>(c - '0');
-      scale *= 10;
-    }
-    unsigned __int128 carry = chunk;
-    for (uint64_t& limb : limbs) {
-      unsigned __int128 value = static_cast<unsigned __int128>(limb) * scale + carry;
-      limb = static_cast<uint64_t>(value);
-      carry = value >> 64;
-    }
-    if (carry != 0) limbs.push_back(static_cast<uint64_t>(carry));
-    text.remove_prefix(take);
-  }
-  Bytes bytes = from_magnitude(limbs, negative);
+  mpz_class number;
+  number.set_str(std::string(text), 10);
+  if (negative) number = -number;
+  const Bytes bytes = varint_from_integer(number);
   if (bytes.size() > max_number_size_bytes) return false;
   out += bytes;
   return true;

@@ -14,7 +14,7 @@ BytesView shortest_varint(BytesView varint);
 /// <0, 0, >0. Empty compares as zero.
 int compare_varint(BytesView a, BytesView b);
 
-/// Decimal digits with a '-' if negative. Quadratic in the size: bound it by max_number_size_bytes.
+/// Decimal digits with a '-' if negative.
 std::string varint_to_text(BytesView varint);
 
 /// From [+-]digits, in the shortest form; false if malformed or longer than max_number_size_bytes.

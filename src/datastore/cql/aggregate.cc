@@ -1,16 +1,14 @@
 #include "datastore/cql/aggregate.h"
 
 #include <bit>
-#include <boost/multiprecision/cpp_int.hpp>
 #include <cmath>
 
 #include "datastore/number.h"
+#include "datastore/varint.h"
 
 namespace asterism::cql {
 
 namespace {
-
-using boost::multiprecision::cpp_int;
 
 class Count final : public Aggregate {
  public:
@@ -89,20 +87,10 @@ class FloatSum final : public Aggregate {
   int64_t count_ = 0;
 };
 
-cpp_int load_varint(BytesView value) {
-  if (value.empty()) return 0;
-  cpp_int number;
-  // As chars, bytes of 0x80 and above would count as negative.
-  const auto* bytes = reinterpret_cast<const uint8_t*>(value.data());
-  import_bits(number, bytes, bytes + value.size());
-  if (value[0] & 0x80) number -= cpp_int(1) << (value.size() * 8);
-  return number;
-}
-
-Bytes store_varint(const cpp_int& number) {
-  Bytes value;
-  datastore::varint_from_text(number.str(), value);
-  return value;
+mpz_class power_of_ten(int64_t exponent) {
+  mpz_class power;
+  mpz_ui_pow_ui(power.get_mpz_t(), 10, static_cast<unsigned long>(exponent));
+  return power;
 }
 
 /// varint, and decimal with its scale.
@@ -117,7 +105,7 @@ class ExactSum final : public Aggregate {
       scale = load_big_endian<int32_t>(value->data());
       value->remove_prefix(4);
     }
-    cpp_int number = load_varint(*value);
+    mpz_class number = datastore::varint_to_integer(*value);
     if (count_ == 1) scale_ = scale;
     const int64_t apart = scale - scale_;
     if (std::abs(apart) > max_digits) {
@@ -125,35 +113,35 @@ class ExactSum final : public Aggregate {
       return;
     }
     if (apart > 0) {
-      sum_ *= pow(cpp_int(10), static_cast<unsigned>(apart));
+      sum_ *= power_of_ten(apart);
       scale_ = scale;
     } else if (apart < 0) {
-      number *= pow(cpp_int(10), static_cast<unsigned>(-apart));
+      number *= power_of_ten(-apart);
     }
     sum_ += number;
-    too_large_ |= sum_ != 0 && msb(abs(sum_)) > max_digits * 4;
+    too_large_ |= mpz_sizeinbase(sum_.get_mpz_t(), 2) > max_digits * 4 + 1;
   }
   Answer<MaybeBytes> result() const override {
     if (too_large_) return invalid("The result of an aggregate has too many digits");
-    cpp_int value = sum_;
-    if (average_ && count_ > 0) value = decimal_ ? half_even(sum_, count_) : cpp_int(sum_ / count_);
+    mpz_class value = sum_;
+    if (average_ && count_ > 0) value = decimal_ ? half_even(sum_, count_) : mpz_class(sum_ / count_);
     Bytes bytes;
     if (decimal_) bytes = int_value(static_cast<int32_t>(scale_));
-    bytes += store_varint(value);
+    bytes += datastore::varint_from_integer(value);
     return bytes;
   }
 
  private:
   static constexpr int64_t max_digits = 4096;
-  static cpp_int half_even(const cpp_int& sum, int64_t count) {
-    cpp_int quotient = sum / count;
-    const cpp_int twice = abs(cpp_int(sum % count)) * 2;
+  static mpz_class half_even(const mpz_class& sum, int64_t count) {
+    mpz_class quotient = sum / count;
+    const mpz_class twice = abs(mpz_class(sum % count)) * 2;
     const bool odd = (quotient % 2) != 0;
     if (twice > count || (twice == count && odd)) quotient += sum < 0 ? -1 : 1;
     return quotient;
   }
   bool decimal_, average_;
-  cpp_int sum_ = 0;
+  mpz_class sum_ = 0;
   int64_t scale_ = 0;
   int64_t count_ = 0;
   bool too_large_ = false;
