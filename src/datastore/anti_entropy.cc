@@ -129,7 +129,8 @@ Task<Result<Bytes>> AntiEntropy::serve_hashes(RpcRequest request) {
   const int64_t until_s = purges ? static_cast<int64_t>(in.u64_le()) : purge_nothing;
   if (in.failed() || !in.at_end()) co_return fail(ErrorCode::corrupt, "a request for hashes is malformed");
   // Two replicas that both lost rows must not take one another for complete.
-  if (service_.rebuilding()) co_return fail(ErrorCode::unavailable, "node {} is being rebuilt", self_);
+  if (service_.rebuilding() && !gave_up_lost_rows_)
+    co_return fail(ErrorCode::unavailable, "node {} is being rebuilt", self_);
   CO_TRY_STATUS(co_await service_.admit(view, request.deadline));
   CO_TRY_STATUS(co_await close_epochs(view));
   CO_TRY(const Hashes hashes, co_await own_hashes(table, {after, to}, until_s));

@@ -47,6 +47,10 @@ class AntiEntropy {
   /// Compares every shard that this node replicates with all its other replicas, which must be up, and fetches what is
   /// missing here. Errors: unavailable (one is down: try again).
   Task<Status> rebuild(Instant deadline);
+  /// From now on others may compare with this node although it is being rebuilt. Two such nodes would else wait for
+  /// each other, and what only they had is lost.
+  void give_up_lost_rows() { gave_up_lost_rows_ = true; }
+  bool gave_up_lost_rows() const { return gave_up_lost_rows_; }
 
   /// For a mover of a shard: compares this node with a quorum of the replicas in each datacenter, and with those that
   /// the shard moves away from; the change's dead nodes need not be asked. Then everything that was acknowledged
@@ -120,6 +124,7 @@ class AntiEntropy {
   Pace pace_;           // of moves
   Duration hashing_{};  // the core's time since the last pause
   std::map<ShardId, Seen> seen_;
+  bool gave_up_lost_rows_ = false;
   TaskGroup tasks_;
 };
 

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "datastore/simulated_replicas.h"
+#include "runtime/test_cancel.h"
 
 namespace asterism::datastore {
 namespace batch_log_test {
@@ -80,6 +81,17 @@ TEST(Coordinator, LoggedBatchesFinishWithoutTheCoordinatorToo) {
     EXPECT_EQ(rows_there(cluster, 1), batch_rows) << "seed " << seed;
     EXPECT_EQ(kept(), 0u) << "seed " << seed;
   }
+}
+
+TEST(Coordinator, LoggedBatchesFinishAfterTheirCallerWasCancelled) {
+  for_each_cancel_point([](size_t point) {
+    SimulatedReplicas cluster;
+    const bool cancelled = cluster.run(0, cancel_at(point, write_logged(cluster.node(0), batch_for(cluster.node(0)))));
+    cluster.simulation.run_for(2 * BatchLog::take_over_after);
+    EXPECT_THAT(rows_there(cluster, 1), testing::AnyOf(0, batch_rows));
+    for (size_t at = 0; at < SimulatedReplicas::machines; ++at) EXPECT_EQ(batches_kept(cluster, at), 0u) << at;
+    return cancelled;
+  });
 }
 
 TEST(Coordinator, LoggedBatchesAreForgottenOnceTheyAreWritten) {

@@ -5,6 +5,7 @@
 
 #include "datastore/defects.h"
 #include "datastore/merge_results.h"
+#include "runtime/run_to_end.h"
 #include "runtime/timeout.h"
 
 namespace asterism::datastore {
@@ -437,31 +438,42 @@ Task<Served<void>> Coordinator::write_batch(std::vector<TableMutation> mutations
                                             Instant deadline) {
   std::erase_if(mutations, [](const TableMutation& entry) { return entry.mutation.empty(); });
   if (mutations.empty()) co_return Served<void>{};
-  std::optional<BatchLog::Entry> entry;
-  if (logged && mutations.size() > 1) {
-    if (batches_.refusing())
-      co_return std::unexpected(failure(RequestFailure::Kind::overloaded, "this node leaves the cluster"));
-    std::vector<BytesView> encoded;
-    for (const TableMutation& each : mutations) encoded.push_back(each.mutation.encoded());
-    Bytes batch = BatchLog::encode(encoded);
-    if (batch.size() > Mutation::max_bytes)
-      co_return std::unexpected(failure(RequestFailure::Kind::invalid, "Batch too large"));
-    auto kept = co_await batches_.keep(std::move(batch), deadline);
-    if (!kept) {
-      // It may be written down all the same, here or on another node: a timeout, after which clients try again.
-      RequestFailure failed = failure(RequestFailure::Kind::timeout, "the batch log could not be written");
-      if (kept.error().code == ErrorCode::no_space) failed.message += ": " + full_disks({options_.self}, cluster_);
-      failed.required = 1;
-      failed.of_batch_log = true;
-      co_return std::unexpected(std::move(failed));
-    }
-    entry = *kept;
-  }
+  if (!logged || mutations.size() == 1) co_return co_await write_all(std::move(mutations), consistency, deadline);
+  co_return co_await run_to_end(tasks_, write_logged(std::move(mutations), consistency, deadline));
+}
+
+Task<Served<void>> Coordinator::write_all(std::vector<TableMutation> mutations, Consistency consistency,
+                                          Instant deadline) {
   Parts parts(*this);
   for (TableMutation& each : mutations) parts.add(each.table, std::move(each.mutation).take());
-  auto served = co_await write_parts(std::move(parts).take(), consistency, deadline);
-  if (entry) served ? batches_.forget(*entry) : batches_.finish(*entry);
-  if (!served && entry) something_done(served.error());  // it goes on
+  return write_parts(std::move(parts).take(), consistency, deadline);
+}
+
+Task<Served<void>> Coordinator::write_logged(std::vector<TableMutation> mutations, Consistency consistency,
+                                             Instant deadline) {
+  if (batches_.refusing())
+    co_return std::unexpected(failure(RequestFailure::Kind::overloaded, "this node leaves the cluster"));
+  std::vector<BytesView> encoded;
+  for (const TableMutation& each : mutations) encoded.push_back(each.mutation.encoded());
+  Bytes batch = BatchLog::encode(encoded);
+  if (batch.size() > Mutation::max_bytes)
+    co_return std::unexpected(failure(RequestFailure::Kind::invalid, "Batch too large"));
+  const auto kept = co_await batches_.keep(std::move(batch), deadline);
+  if (!kept) {
+    // It may be written down all the same, here or on another node: a timeout, after which clients try again.
+    RequestFailure failed = failure(RequestFailure::Kind::timeout, "the batch log could not be written");
+    if (kept.error().code == ErrorCode::no_space) failed.message += ": " + full_disks({options_.self}, cluster_);
+    failed.required = 1;
+    failed.of_batch_log = true;
+    co_return std::unexpected(std::move(failed));
+  }
+  auto served = co_await write_all(std::move(mutations), consistency, deadline);
+  if (served) {
+    batches_.forget(*kept);
+  } else {
+    batches_.finish(*kept);
+    something_done(served.error());
+  }
   co_return served;
 }
 

@@ -75,6 +75,9 @@ class Coordinator final : public TableService {
                                 bool& retry);
   Task<Served<void>> write_until(TablePtr table, Writes writes, Consistency consistency, Instant deadline);
   Task<Served<void>> write_parts(std::vector<Part> parts, Consistency consistency, Instant deadline);
+  Task<Served<void>> write_all(std::vector<TableMutation> mutations, Consistency consistency, Instant deadline);
+  /// Must not be cancelled: until a restart, nothing else removes or finishes the batch that it has logged.
+  Task<Served<void>> write_logged(std::vector<TableMutation> mutations, Consistency consistency, Instant deadline);
   Task<void> write_to(std::shared_ptr<WriteState> state, NodeId node, bool counts);
   Task<Served<void>> write_encoded(TablePtr table, Bytes mutation, Consistency consistency, Instant deadline);
   Task<bool> write_from_batch(Bytes mutation);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "datastore/defects.h"
+#include "datastore/emergency_load.h"
 #include "gateway/service_descriptor.h"
 
 namespace asterism::datastore {
@@ -14,7 +15,8 @@ inline ServiceDescriptor describe_tables() {
           .required = true,
           .ports = {{.name = "cql", .standard = 9042, .clients = "CQL clients"}},
           .data_folder = store_folder,
-          .defects = defect::of_tables};
+          .defects = defect::of_tables,
+          .make_emergency_workload = simulation::make_emergency_keyspaces};
 }
 
 }  // namespace asterism::datastore

@@ -130,8 +130,14 @@ Task<void> Hints::deliver_loop() {
   }
 }
 
-/// Hints for a removed node go to the nodes that took its place.
-bool Hints::reachable(NodeId target) const { return liveness_.up(target) || cluster_.node(target) == nullptr; }
+bool Hints::is_dead(NodeId node) const {
+  return !liveness_.up(node) && cluster_.change() && cluster_.change()->is_dead(node);
+}
+
+/// Hints for a node that was removed or declared dead go to the others: a node that leaves cannot wait for it.
+bool Hints::reachable(NodeId target) const {
+  return liveness_.up(target) || cluster_.node(target) == nullptr || is_dead(target);
+}
 
 Task<void> Hints::deliver(NodeId target) {
   Bytes from = key(target, 0);
@@ -202,10 +208,11 @@ Task<Status> Hints::send(NodeId target, BytesView mutation) {
   // the target is about to come back. Those that are about to take its place may have compared themselves with it
   // already.
   std::vector<NodeId> targets = shard->holders();
-  if (shard->has_replica(target)) {
+  if (shard->has_replica(target) && !is_dead(target)) {
     targets = shard->movers();
     if (std::ranges::find(targets, target) == targets.end()) targets.push_back(target);
   }
+  std::erase_if(targets, [&](NodeId node) { return is_dead(node); });
   const RequestView request{metadata_.applied_index(), {{shard->id, shard->epoch}}};
   for (NodeId node : targets) {
     CO_TRY_STATUS(co_await ReplicaService::bring(rpc_, cluster_, node, request, mutation,

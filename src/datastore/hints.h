@@ -51,6 +51,7 @@ class Hints {
   Task<void> deliver(NodeId target);
   Task<bool> deliver_some(NodeId target, Bytes& from);
   Task<Status> send(NodeId target, BytesView mutation);
+  bool is_dead(NodeId node) const;
   bool reachable(NodeId target) const;
   Bytes key(NodeId target, uint64_t sequence) const;
 

@@ -25,7 +25,7 @@ struct DeletionTime {
 
 /// One value of one column, or of one element of a multi-cell collection. Views point into the bytes it was read from.
 struct Cell {
-  enum class Kind : uint8_t { live, expiring, tombstone };
+  enum class Kind : uint8_t { live = 0, expiring = 1, tombstone = 2 };
 
   uint32_t column = 0;  // Column::id: never reused within a table
   Kind kind = Kind::live;

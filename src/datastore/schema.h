@@ -15,7 +15,7 @@
 
 namespace asterism::datastore {
 
-enum class ColumnKind : uint8_t { partition_key, clustering, static_, regular };
+enum class ColumnKind : uint8_t { partition_key = 0, clustering = 1, static_ = 2, regular = 3 };
 
 struct Column {
   uint32_t id = 0;  // names its cells; never used again within the table

@@ -17,7 +17,7 @@ namespace asterism::cql::wire {
 
 /// A bound value: bytes in the type's serialized form, null, or unset (leave the column as it is; v4 and later).
 struct Value {
-  enum class Kind : uint8_t { value, null, unset };
+  enum class Kind : uint8_t { value = 0, null = 1, unset = 2 };
   Kind kind = Kind::null;
   BytesView bytes;
 
