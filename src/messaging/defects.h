@@ -17,6 +17,8 @@ inline constexpr Defect count_members_early{"count_members_early"};
 inline constexpr Defect keep_deleted_partitions{"keep_deleted_partitions"};
 /// A batch with malformed records is acknowledged.
 inline constexpr Defect store_unchecked_batches{"store_unchecked_batches"};
+/// A call that is destroyed while it waits for its turn at a partition keeps its place in the line.
+inline constexpr Defect keep_abandoned_turn{"keep_abandoned_turn"};
 
 inline constexpr Defect of_log[] = {acknowledge_uncommitted, forget_producers,        revoke_after_delete,
                                     count_members_early,     keep_deleted_partitions, store_unchecked_batches,

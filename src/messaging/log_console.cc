@@ -46,37 +46,27 @@ std::unexpected<Error> unreadable(LogError error) {
   return fail(ErrorCode::unavailable, "the partition changed while it was read: try again");
 }
 
+constexpr std::string_view no_topic_named = "send JSON with the topic's name";
+
+JsonDialect log_dialect() {
+  return {.status_of = [](const Error& error) { return error.code == ErrorCode::unauthorized ? 403 : 409; },
+          .tells_code = false,
+          .foreign = {ErrorCode::invalid_argument, std::string(no_topic_named)},
+          .malformed = no_topic_named,
+          .no_object = no_topic_named,
+          .unknown_member = nullptr};
+}
+
+/// None where the body lacks it. Errors: invalid_argument.
+Result<std::optional<uint64_t>> optional_number(const JsonCall& call, std::string_view key) {
+  const json::value* value = call.body.if_contains(key);
+  if (value == nullptr) return std::nullopt;
+  if (!value->is_int64() || value->get_int64() < 0)
+    return fail(ErrorCode::invalid_argument, "{} must be a whole number, 0 or more", key);
+  return static_cast<uint64_t>(value->get_int64());
+}
+
 }  // namespace
-
-struct LogConsole::Call {
-  std::optional<Principal> user;  // none where logins are off
-  json::object body;
-  std::string name;  // of the topic
-
-  /// Errors: invalid_argument.
-  Status read(const HttpRequest& request) {
-    const std::string* type = request.header("Content-Type");
-    json::error_code bad;
-    json::value parsed = json::parse(request.body, bad);
-    if (!bad && parsed.is_object()) body = std::move(parsed.get_object());
-    const json::value* named = body.if_contains("name");
-    // No form of another page can send this type.
-    if (!is_same_origin(request) || type == nullptr || !type->starts_with("application/json") || !named ||
-        !named->is_string())
-      return fail(ErrorCode::invalid_argument, "send JSON with the topic's name");
-    name = named->as_string();
-    return {};
-  }
-
-  /// None where the body lacks it. Errors: invalid_argument.
-  Result<std::optional<uint64_t>> number(std::string_view key) const {
-    const json::value* value = body.if_contains(key);
-    if (value == nullptr) return std::nullopt;
-    if (!value->is_int64() || value->get_int64() < 0)
-      return fail(ErrorCode::invalid_argument, "{} must be a whole number, 0 or more", key);
-    return static_cast<uint64_t>(value->get_int64());
-  }
-};
 
 LogConsole::LogConsole(PartitionedLog& log, LogReport& report) : log_(log), report_(report) {
   log.context().member.rpc.handle(log_records,
@@ -84,68 +74,61 @@ LogConsole::LogConsole(PartitionedLog& log, LogReport& report) : log_(log), repo
 }
 
 std::vector<ServiceRoute> LogConsole::routes() {
-  const auto to = [this](Handler handler) -> HttpHandler {
-    return [this, handler](HttpRequest request) { return serve(std::move(request), handler); };
-  };
-  return {{HttpMethod::get, "/log", to(&LogConsole::list)},
-          {HttpMethod::post, "/log/topic", to(&LogConsole::topic)},
-          {HttpMethod::post, "/log/records", to(&LogConsole::records)},
-          {HttpMethod::post, "/log/create", to(&LogConsole::create), true},
-          {HttpMethod::post, "/log/delete", to(&LogConsole::remove), true}};
+  const JsonRouter router(log_.context().http_guard, log_dialect());
+  const auto named = [this](Handler handler) { return std::bind_front(&LogConsole::serve_named, this, handler); };
+  return {router.route({.path = "/log", .method = HttpMethod::get}, std::bind_front(&LogConsole::list, this)),
+          router.route({.path = "/log/topic"}, named(&LogConsole::topic)),
+          router.route({.path = "/log/records"}, named(&LogConsole::records)),
+          router.route({.path = "/log/create", .superuser = true}, named(&LogConsole::create)),
+          router.route({.path = "/log/delete", .superuser = true}, named(&LogConsole::remove))};
 }
 
-Task<HttpResponse> LogConsole::serve(HttpRequest request, Handler handler) {
-  const auto refused = [](const Error& error) {
-    return HttpResponse::json(error.code == ErrorCode::unauthorized ? 403 : 409,
-                              json::serialize(json::object{{"error", error.message}}));
-  };
-  auto sender = co_await log_.context().http_guard.sender(request);
-  if (!sender) co_return std::move(sender).error();
-  Call call{std::move(*sender), {}, {}};
-  if (request.method == HttpMethod::post)
-    if (const Status read = call.read(request); !read) co_return refused(read.error());
-  const auto answered = co_await (this->*handler)(call);
-  co_return answered ? HttpResponse::json(200, json::serialize(*answered)) : refused(answered.error());
+Task<Result<json::object>> LogConsole::serve_named(Handler handler, const JsonCall& call) {
+  const json::value* name = call.body.if_contains("name");
+  if (name == nullptr || !name->is_string()) co_return fail(ErrorCode::invalid_argument, "{}", no_topic_named);
+  co_return co_await (this->*handler)(call);
 }
 
-Task<Result<json::object>> LogConsole::list(const Call& call) {
+Task<Result<json::object>> LogConsole::list(const JsonCall& call) {
   co_return co_await report_.collect(log_.context().executor.now() + report_limit,
-                                     [&call](std::string_view name) { return may_see(call.user, name); });
+                                     [&call](std::string_view name) { return may_see(call.sender, name); });
 }
 
-Task<Result<json::object>> LogConsole::create(const Call& call) {
-  CO_TRY(const auto partitions, call.number("partitions"));
+Task<Result<json::object>> LogConsole::create(const JsonCall& call) {
+  CO_TRY(const auto partitions, optional_number(call, "partitions"));
   PartitionedLog::NewTopic wanted;
-  wanted.name = call.name;
+  wanted.name = call.text("name");
   if (partitions) wanted.partitions = static_cast<int32_t>(std::min<uint64_t>(*partitions, INT32_MAX));
   CO_TRY(std::ignore, co_await log_.create(std::move(wanted), log_.context().executor.now() + change_limit));
   co_return json::object();
 }
 
-Task<Result<json::object>> LogConsole::remove(const Call& call) {
-  CO_TRY_STATUS(co_await log_.drop(call.name, log_.context().executor.now() + change_limit));
+Task<Result<json::object>> LogConsole::remove(const JsonCall& call) {
+  CO_TRY_STATUS(co_await log_.drop(call.text("name"), log_.context().executor.now() + change_limit));
   co_return json::object();
 }
 
-Task<Result<json::object>> LogConsole::topic(const Call& call) {
-  if (call.user && !may_see(call.user, call.name))
-    co_return fail(ErrorCode::unauthorized, "{} has no permission on topic {}", call.user->role(), call.name);
-  co_return co_await report_.collect_topic(call.name, log_.context().executor.now() + report_limit);
+Task<Result<json::object>> LogConsole::topic(const JsonCall& call) {
+  const std::string name = call.text("name");
+  if (call.sender && !may_see(call.sender, name))
+    co_return fail(ErrorCode::unauthorized, "{} has no permission on topic {}", call.sender->role(), name);
+  co_return co_await report_.collect_topic(name, log_.context().executor.now() + report_limit);
 }
 
-Task<Result<json::object>> LogConsole::records(const Call& call) {
-  if (call.user && !call.user->may(Permission::read, topic_resource(call.name)))
+Task<Result<json::object>> LogConsole::records(const JsonCall& call) {
+  const std::string name = call.text("name");
+  if (call.sender && !call.sender->may(Permission::read, topic_resource(name)))
     co_return fail(ErrorCode::unauthorized, "{} needs the permission select on topic {} to read its records",
-                   call.user->role(), call.name);
-  CO_TRY(const auto partition, call.number("partition"));
-  CO_TRY(const auto offset, call.number("offset"));
-  CO_TRY(const auto time, call.number("time"));
+                   call.sender->role(), name);
+  CO_TRY(const auto partition, optional_number(call, "partition"));
+  CO_TRY(const auto offset, optional_number(call, "offset"));
+  CO_TRY(const auto time, optional_number(call, "time"));
   if (offset && time) co_return fail(ErrorCode::invalid_argument, "give an offset or a time, not both");
-  const Topic* found = log_.topics().find(call.name);
-  if (found == nullptr) co_return fail(ErrorCode::not_found, "there is no topic {}", call.name);
+  const Topic* found = log_.topics().find(name);
+  if (found == nullptr) co_return fail(ErrorCode::not_found, "there is no topic {}", name);
   const uint64_t index = partition.value_or(0);
   if (index >= found->partitions.size())
-    co_return fail(ErrorCode::not_found, "topic {} has partitions 0 to {}", call.name, found->partitions.size() - 1);
+    co_return fail(ErrorCode::not_found, "topic {} has partitions 0 to {}", name, found->partitions.size() - 1);
   const ShardId group = found->partitions[index];
   const NodeId leader = log_.place(group).leader;
   if (!leader) co_return fail(ErrorCode::unavailable, "partition {} has no leader", index);

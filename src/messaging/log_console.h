@@ -1,6 +1,7 @@
 // The HTTP routes of the console's page "Log".
 #pragma once
 
+#include "gateway/json_router.h"
 #include "messaging/log_report.h"
 
 namespace asterism::messaging {
@@ -19,15 +20,15 @@ class LogConsole {
   std::vector<ServiceRoute> routes();
 
  private:
-  struct Call;
-  using Handler = Task<Result<boost::json::object>> (LogConsole::*)(const Call& call);
+  using Handler = Task<Result<boost::json::object>> (LogConsole::*)(const JsonCall& call);
 
-  Task<HttpResponse> serve(HttpRequest request, Handler handler);
-  Task<Result<boost::json::object>> list(const Call& call);
-  Task<Result<boost::json::object>> create(const Call& call);
-  Task<Result<boost::json::object>> remove(const Call& call);
-  Task<Result<boost::json::object>> topic(const Call& call);
-  Task<Result<boost::json::object>> records(const Call& call);
+  /// For the routes that need the topic's name.
+  Task<Result<boost::json::object>> serve_named(Handler handler, const JsonCall& call);
+  Task<Result<boost::json::object>> list(const JsonCall& call);
+  Task<Result<boost::json::object>> create(const JsonCall& call);
+  Task<Result<boost::json::object>> remove(const JsonCall& call);
+  Task<Result<boost::json::object>> topic(const JsonCall& call);
+  Task<Result<boost::json::object>> records(const JsonCall& call);
   Task<Result<Bytes>> serve_records(RpcRequest request);
 
   PartitionedLog& log_;

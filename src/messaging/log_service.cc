@@ -1,6 +1,7 @@
 #include "messaging/log_service.h"
 
 #include "messaging/defects.h"
+#include "messaging/emergency_load.h"
 #include "messaging/kafka/server.h"
 #include "messaging/log_console.h"
 #include "messaging/log_report.h"
@@ -62,6 +63,7 @@ ServiceDescriptor describe_log() {
           .defects = defect::of_log,
           .make = make_service<LogService>,
           .make_workload = simulation::make_workload<simulation::TopicLoad>,
+          .make_emergency_workload = simulation::make_emergency_topics,
           .workload_weight = 2};
 }
 

@@ -25,7 +25,7 @@ std::unexpected<Error> neighbour_error(LogError error) {
     case LogError::invalid_timestamp:
       return fail(ErrorCode::invalid_argument, "the topic does not allow the timestamp of a record");
     default:
-      return fail(ErrorCode::unavailable, "the partition's storage failed");
+      return fail(ErrorCode::unavailable, "the partition's disk is full, or its files are damaged");
   }
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "messaging/defects.h"
+#include "raft/defects.h"
 #include "runtime/timeout.h"
 
 namespace asterism::messaging {
@@ -29,17 +30,28 @@ raft::EntryShape measure(BytesView payload) {
 
 std::unexpected<LogError> refuse(LogError error) { return std::unexpected(error); }
 
-/// Lets the next call go on, however this one ends.
-struct Turn {
-  uint64_t& serving;
-  WaitQueue& turn;
-  ~Turn() {
-    ++serving;
-    turn.wake_all();
-  }
-};
-
 }  // namespace
+
+/// A call's place in the line, which it leaves however it ends.
+class Partition::Turn {
+ public:
+  explicit Turn(Partition& partition)
+      : partition_(partition), place_(partition.turns_.insert(partition.turns_.end(), this)) {}
+  Turn(const Turn&) = delete;
+  ~Turn() {
+    if (!has_come() && partition_.defects_.has(defect::keep_abandoned_turn)) {
+      *place_ = nullptr;
+      return;
+    }
+    partition_.turns_.erase(place_);
+    partition_.next_turn_.wake_all();
+  }
+  bool has_come() const { return partition_.turns_.front() == this; }
+
+ private:
+  Partition& partition_;
+  const std::list<Turn*>::iterator place_;
+};
 
 Partition::Partition(ShardId group, raft::Host& host, Executor& executor, const Clock& clock, RecentBatches& recent,
                      LogFiles& files, SegmentedLog::Options options)
@@ -49,8 +61,7 @@ Partition::Partition(ShardId group, raft::Host& host, Executor& executor, const 
       clock_(clock),
       recent_of_all_(recent),
       defects_(options.defects),
-      log_(files, executor, std::move(options), measure),
-      tasks_(executor) {}
+      log_(files, executor, std::move(options), measure) {}
 
 Partition::~Partition() { recent_of_all_.forget(this); }
 
@@ -59,7 +70,7 @@ Partition::~Partition() { recent_of_all_.forget(this); }
 Task<Answer<void>> Partition::become_ready(Instant deadline) {
   if (!leads()) co_return refuse(LogError::not_leader);
   const raft::Term term = host_.raft(group_).term();
-  if (ready_in_ == term) co_return Answer<void>();
+  if (ready_in_ == term || host_.stopped()) co_return Answer<void>();
   Status applied = co_await with_deadline(deadline, host_.read_barrier(group_));
   if (!leads() || host_.raft(group_).term() != term) co_return refuse(LogError::not_leader);
   if (!applied) co_return refuse(LogError::timed_out);
@@ -73,9 +84,8 @@ Task<Answer<void>> Partition::become_ready(Instant deadline) {
 
 Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append(Buffer records, TopicSettings settings,
                                                                       Instant deadline) {
-  const uint64_t ticket = next_ticket_++;
-  while (serving_ != ticket) co_await turn_.wait();
-  const Turn turn{serving_, turn_};
+  const Turn turn(*this);
+  while (!turn.has_come()) co_await next_turn_.wait();
   const auto header = kafka::read_batch_header(records);
   if (!header)
     co_return refuse(header.error().code == ErrorCode::unsupported ? LogError::unsupported_batch_format
@@ -125,6 +135,7 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_in_turn(Bu
   bool still_leads = false;  // as a majority of the replicas said
   while (true) {
     if (auto ready = co_await become_ready(deadline); !ready) co_return refuse(ready.error());
+    if (host_.stopped() && !defects_.has(defect::lead_while_stopped)) co_return refuse(LogError::storage_failed);
     const Producers& known = under_way_.knows(header.producer_id) ? under_way_ : producers_;
     const Producers::Check check = known.check(header);
     const bool refused =
@@ -142,6 +153,7 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_in_turn(Bu
       appending->repeated = true;
       co_return appending;
     }
+    if (log_.reserve().level() != DiskReserve::Level::untouched) co_return refuse(LogError::storage_failed);
     const std::span batch(records.mutable_data(), records.size());
     if (stamp) {
       kafka::stamp_batch(batch, appending->append_time_ms);
@@ -205,10 +217,19 @@ Task<Answer<void>> Partition::cut(uint64_t offset, Instant deadline) {
   co_return Answer<void>();
 }
 
+/// Files that were deleted by hand leave a log that looks whole. Only a leader that has applied everything can tell.
+Task<void> Partition::check_first_record(Instant deadline) {
+  if (log_.first_record() <= start_ || host_.stopped() || !co_await become_ready(deadline)) co_return;
+  if (log_.first_record() > start_)
+    log_.report_damage(
+        {ErrorCode::corrupt, fmt::format("the records from {} to {} are missing", start_, log_.first_record() - 1)});
+}
+
 Task<void> Partition::tidy(TopicSettings settings, Instant deadline) {
   log_.limit_segments(settings.segment_bytes, settings.segment_ms);
-  // What no snapshot covered when it was cut may go by now.
-  if (start_ > log_.first_record()) co_await cut_files();
+  // A restart or an error may have kept the files from being cut.
+  if (start_ > log_.first_record()) log_.cut_before(start_);
+  co_await check_first_record(deadline);
   if (!leads() || (settings.retention_ms < 0 && settings.retention_bytes < 0)) co_return;
   SegmentedLog::Retention retention;
   if (settings.retention_ms >= 0) retention.oldest_ms = clock_.wall_now().us / 1000 - settings.retention_ms;
@@ -222,10 +243,11 @@ Task<void> Partition::tidy(TopicSettings settings, Instant deadline) {
 Result<Bytes> Partition::apply(const raft::Entry& entry) {
   const uint64_t first = log_.applied_end();
   log_.applied(entry.index);
+  if (log_.adopts()) start_ = std::max(start_, log_.first_record());
   if (entry.bytes().starts_with(command_mark)) {
     ByteReader in(entry.bytes().substr(1));
     start_ = std::max(start_, in.varint());
-    tasks_.spawn(cut_files());
+    log_.cut_before(start_);
     return Bytes{};
   }
   const auto batch = kafka::read_batch_header(entry.bytes());
@@ -245,8 +267,6 @@ void Partition::remember(const raft::Entry& entry, uint64_t first, uint64_t end)
   recent_.push_back({first, end, entry.payload});
   recent_of_all_.add(this, entry.bytes().size(), [this] { recent_.pop_front(); });
 }
-
-Task<void> Partition::cut_files() { (void)co_await log_.cut_before(start_); }
 
 Bytes Partition::snapshot() const {
   Bytes bytes;
@@ -291,6 +311,8 @@ Task<Answer<void>> Partition::fetch(uint64_t offset, uint64_t max_bytes, Fetched
   };
   if (offset < end() && (recent_.empty() || offset < recent_.front().first)) {
     auto stored = co_await log_.read(offset, max_bytes);
+    if (!stored && stored.error().code == ErrorCode::not_found)
+      co_await check_first_record(executor_.now() + catch_up_limit);
     if (!stored) co_return refuse(offset < start_ ? LogError::offset_out_of_range : LogError::storage_failed);
     for (const auto& batch : *stored) add(batch.payload);
     co_return Answer<void>();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <expected>
+#include <list>
 #include <vector>
 
 #include "messaging/error.h"
@@ -32,7 +33,8 @@ class Partition final : public raft::StateMachine {
   ~Partition() override;
 
   ShardId group() const { return group_; }
-  bool leads() const { return host_.is_leader(group_); }
+  /// Also where the node's disk is full and no other replica can lead: then it serves reads alone.
+  bool leads() const { return host_.serves_reads(group_); }
 
   /// A batch on its way. Keep it until finish() is done.
   struct Appending {
@@ -43,13 +45,15 @@ class Partition final : public raft::StateMachine {
   };
   /// Takes the one batch that `records` are, which has its place in the log when this completes: those of two calls are
   /// in their order. It writes the offset into `records`, and keeps them. Errors: not_leader, corrupt_batch,
-  /// invalid_record, invalid_timestamp, batch_too_large, timed_out, and those of idempotent producers.
+  /// invalid_record, invalid_timestamp, batch_too_large, timed_out, storage_failed (the disk is full), and those of
+  /// idempotent producers.
   Task<Answer<std::unique_ptr<Appending>>> append(Buffer records, TopicSettings settings, Instant deadline);
   /// Completes when the batch is on the disks of a majority.
   Task<Answer<void>> finish(Appending& appending, Instant deadline);
 
   /// Completes when all that earlier leaders acknowledged is applied here: only then its end is that of the log.
   /// Errors: not_leader, timed_out.
+  Task<void> check_first_record(Instant deadline);
   Task<Answer<void>> become_ready(Instant deadline);
   /// Offsets of the first record, and behind the last that consumers may have.
   uint64_t start() const { return start_; }
@@ -105,6 +109,7 @@ class Partition final : public raft::StateMachine {
   Bytes start_snapshot() const override;
 
  private:
+  class Turn;
   struct Recent {
     uint64_t first = 0, end = 0;  // offsets
     Buffer batch;
@@ -116,7 +121,6 @@ class Partition final : public raft::StateMachine {
                                                           int64_t latest_ms, Instant deadline);
   Task<Answer<void>> finish_repeated(Appending& appending, Instant deadline);
   Task<Answer<Found>> search(uint64_t from, int64_t least_ms, int64_t enough_ms, Instant deadline);
-  Task<void> cut_files();
   void remember(const raft::Entry& entry, uint64_t first, uint64_t end);
 
   const ShardId group_;
@@ -135,10 +139,8 @@ class Partition final : public raft::StateMachine {
   raft::Term ready_in_;       // everything of earlier terms is applied
   uint64_t next_offset_ = 0;  // of the next batch
   Producers under_way_;       // of producers with batches that are not applied
-  uint64_t next_ticket_ = 0, serving_ = 0;
-  WaitQueue turn_;
-
-  TaskGroup tasks_;
+  std::list<Turn*> turns_;    // of the calls of append(), in their order
+  WaitQueue next_turn_;
 };
 
 }  // namespace asterism::messaging

@@ -85,7 +85,11 @@ Task<void> PartitionedLog::erase(std::shared_ptr<Partition> partition, std::shar
   const ShardId group = partition->group();
   Status erased = co_await partition->erase();
   partition.reset();
-  if (!erased && erased.error().code == ErrorCode::corrupt) {
+  const GroupInfo* known = context_.member.cluster.groups().find(group);
+  const bool damaged = !erased && erased.error().code == ErrorCode::corrupt;
+  if (damaged && known != nullptr && known->replicas == std::vector{context_.self}) {
+    erased = Status();  // the only replica begins anew from what is whole of them
+  } else if (damaged) {
     const auto aside = co_await KeyValueStore::quarantine(context_.disk, folder_of(group));
     if (aside) context_.log.error("the damaged files of group {} are kept in {}", group, *aside);
     erased = aside ? Status() : Status(fail(aside.error()));
@@ -132,9 +136,11 @@ PartitionPlace PartitionedLog::place(ShardId id) const {
   NodeId leader = group->leader;
   uint64_t term = group->term;
   // The replicas hear of elections before the metadata does.
-  if (context_.member.host.has_group(id) && context_.member.host.raft(id).term().value > term) {
-    leader = context_.member.host.leader(id);
-    term = context_.member.host.raft(id).term().value;
+  const raft::Host& host = context_.member.host;
+  const raft::Host::KnownLeader known = host.known_leader(id);
+  if (known.term.value > term || (host.stopped() && known.term.value == term)) {
+    leader = known.node;
+    term = known.term.value;
   }
   if (leader && is_up(leader)) place.leader = leader;
   place.leader_epoch = static_cast<int32_t>(term);
@@ -218,6 +224,8 @@ Task<void> PartitionedLog::wait_for_leaders(std::string name) {
 }
 
 Task<Result<int64_t>> PartitionedLog::new_producer(Instant deadline) {
+  // A node with a full disk can take no ids, and clients would not ask another. Those that are taken stay below 2^62.
+  if (context_.member.host.stopped()) co_return static_cast<int64_t>(context_.random.next() >> 2 | uint64_t{1} << 62);
   if (next_producer_ == producers_end_) {
     CO_TRY(const Bytes first, co_await context_.member.metadata.propose(
                                   Topics::section_name, Topics::take_producer_ids(producer_ids_at_once), deadline));

@@ -1,6 +1,6 @@
 #include "messaging/workload.h"
 
-#include "messaging/kafka/client.h"
+#include "messaging/workload_session.h"
 
 namespace asterism::simulation {
 
@@ -10,8 +10,6 @@ namespace {
 
 constexpr const char *first_topic = "events", *late_topic = "late";
 constexpr Duration topic_set_up_limit = 60s, topic_read_limit = 60s;
-/// Later versions of Fetch name topics by their ids.
-constexpr int16_t fetch_version = 12;
 
 std::string record_text(size_t producer, int32_t number) { return fmt::format("{} {}", producer, number); }
 
@@ -32,35 +30,10 @@ std::string TopicPlan::describe() const {
   return fmt::format("a topic with {} partitions, {} producers, {} consumers", partitions, producers, consumers);
 }
 
-/// A client on one machine, with a connection to the node that it asked last.
-class TopicLoad::Session {
+class TopicLoad::Session : public KafkaSession {
  public:
   Session(TopicLoad& load, size_t client)
-      : random(load.random_.next()), load_(load), machine_(load.cluster_.client_machine(client)) {}
-
-  /// Errors: those of KafkaClient.
-  template <class Response, class Request>
-  Task<Result<Response>> ask(size_t node, Request request, int16_t version) {
-    const Instant deadline = machine_.executor().now() + load_.plan_.patience;
-    if (!connection_ || node != node_) {
-      connection_.reset();
-      node_ = node;
-      CO_TRY(connection_,
-             co_await kafka::KafkaClient::connect(machine_.network(), load_.cluster_.address(node, "kafka"), deadline));
-    }
-    auto response = co_await connection_->ask<Response>(std::move(request), deadline, version);
-    if (response)
-      ++load_.operations_;
-    else
-      connection_.reset();
-    co_return response;
-  }
-  template <class Response, class Request>
-  Task<Result<Response>> ask(size_t node, Request request) {
-    return ask<Response>(node, std::move(request), kafka::find_api(static_cast<int16_t>(Request::api))->newest);
-  }
-
-  size_t some_node() { return load_.cluster_.some_node(random); }
+      : KafkaSession(load.cluster_, client, load.random_.next(), load.plan_.patience, load.operations_), load_(load) {}
 
   /// Asks a node which ones lead, after a pause.
   Task<void> find_leaders() {
@@ -78,13 +51,8 @@ class TopicLoad::Session {
       }
   }
 
-  sim::SeededRandom random;
-
  private:
   TopicLoad& load_;
-  sim::Machine& machine_;
-  size_t node_ = 0;
-  std::unique_ptr<kafka::KafkaClient> connection_;
 };
 
 TopicLoad::TopicLoad(ClientView& cluster, Verdict& verdict, Random& plan)
@@ -93,7 +61,7 @@ TopicLoad::TopicLoad(ClientView& cluster, Verdict& verdict, Random& plan)
       partitions_(plan_.partitions),
       leaders_(plan_.partitions + 1),
       seen_(plan_.partitions + 1),
-      sent_(plan_.producers, std::vector<int32_t>(plan_.partitions + 1)) {}
+      sent_(plan_.producers + 1, std::vector<int32_t>(plan_.partitions + 1)) {}
 
 TopicLoad::Place TopicLoad::place(size_t partition) const {
   return partition < plan_.partitions ? Place{first_topic, static_cast<int32_t>(partition)} : Place{late_topic, 0};
@@ -180,6 +148,7 @@ Task<bool> TopicLoad::send(Session& session, size_t partition, const Bytes& batc
     case Error::not_leader_or_follower:
     case Error::unknown_topic_or_partition:
     case Error::request_timed_out:
+    case Error::storage_error:
       co_return false;
     default:
       verdict_.fail(fmt::format("partition {} refused a batch with error {}", partition, static_cast<int>(error)));
@@ -210,7 +179,8 @@ Task<bool> TopicLoad::read_on(Session& session, size_t partition, uint64_t& posi
                             {{.partition = place(partition).partition,
                               .fetch_offset = static_cast<int64_t>(position),
                               .max_bytes = static_cast<int32_t>(session.random.between(1, 10'000))}}});
-  auto response = co_await session.ask<kafka::FetchResponse>(leaders_[partition], std::move(request), fetch_version);
+  auto response =
+      co_await session.ask<kafka::FetchResponse>(leaders_[partition], std::move(request), Session::fetch_version);
   if (!response || response->topics.size() != 1 || response->topics[0].partitions.size() != 1) co_return false;
   const auto& answered = response->topics[0].partitions[0];
   if (answered.error == Error::offset_out_of_range)
@@ -252,7 +222,9 @@ void TopicLoad::see(size_t partition, const kafka::Record& record) {
 
 Task<void> TopicLoad::final_check() {
   Session session(*this, 0);
+  const int64_t id = co_await new_producer(session);
   for (size_t partition = 0; partition < partitions_; ++partition) {
+    co_await produce_batch(session, plan_.producers, id, partition);
     size_t expected = 0;
     for (const auto& sent : sent_) expected += static_cast<size_t>(sent[partition]);
     const Instant until = cluster_.simulation().now() + topic_read_limit;
@@ -272,14 +244,14 @@ Task<void> TopicLoad::final_check() {
 }
 
 void TopicLoad::check_order(size_t partition) {
-  std::vector<int32_t> next(plan_.producers);
+  std::vector<int32_t> next(sent_.size());
   for (const std::string& text : seen_[partition]) {
     const auto producer = static_cast<size_t>(text.at(0) - '0');
     const std::string expected = record_text(producer, next.at(producer)++);
     if (text != expected)
       return verdict_.fail(fmt::format("partition {} has record '{}' instead of '{}'", partition, text, expected));
   }
-  for (size_t producer = 0; producer < plan_.producers; ++producer)
+  for (size_t producer = 0; producer < sent_.size(); ++producer)
     if (next[producer] != sent_[producer][partition])
       verdict_.fail(fmt::format("partition {} has {} records of producer {}, who sent {}", partition, next[producer],
                                 producer, sent_[producer][partition]));

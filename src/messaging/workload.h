@@ -29,7 +29,8 @@ class TopicLoad : public Workload {
   void start() override;
   /// Makes one more topic, with a single replica, and writes to it: nodes that restart now may not know it yet.
   Task<void> change_late() override;
-  /// On a cluster that is whole again: reads everything and compares it with what was sent.
+  /// On a cluster that is whole again: one more producer writes to every partition; then reads everything
+  /// and compares it with what was sent.
   Task<void> final_check() override;
 
  private:

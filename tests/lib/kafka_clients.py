@@ -149,11 +149,12 @@ class Python:
 
 
 class Member(threading.Thread):
-    """One consumer of a group, which commits all that it has received."""
+    """One consumer of a group, which commits all that it has received unless it is told not to."""
 
-    def __init__(self, client, group, topic):
+    def __init__(self, client, group, topic, commits=True):
         super().__init__(daemon=True)
         self.client, self.consumer = client, client.consumer(group, topic)
+        self.commits = commits
         self.received = []
         self.assigned = set()
         self.losses = 0  # how often partitions were taken from it
@@ -167,7 +168,7 @@ class Member(threading.Thread):
             got = self.client.poll(consumer)
             self.received += got
             try:
-                if got:
+                if got and self.commits:
                     self.client.commit(consumer)
             except (confluent_kafka.KafkaException, kafka.errors.KafkaError) as error:
                 self.errors.append(error)  # what it received comes again, here or elsewhere

@@ -1,5 +1,6 @@
 """A load whose records tell whether one is missing, there twice, or out of its order."""
 
+import contextlib
 import time
 
 import confluent_kafka
@@ -12,14 +13,14 @@ UNDER_WAY = 10_000  # records at most that are not acknowledged
 class Producer:
     """Numbers its records within each partition."""
 
-    def __init__(self, servers, topic, partitions):
+    def __init__(self, servers, topic, partitions, options=None):
         self.topic = topic
         self.sent = [0] * partitions
         self.acknowledged = [[] for _ in range(partitions)]
         self.errors = []
         self.producer = confluent_kafka.Producer({
             "bootstrap.servers": servers, "acks": "all", "enable.idempotence": True, "linger.ms": 5,
-            "socket.timeout.ms": 5000, "log_level": 2})
+            "socket.timeout.ms": 5000, "log_level": 2, **(options or {})})
 
     def delivered(self, error, message):
         if error:
@@ -48,13 +49,18 @@ class Producer:
 
 def read_all(servers, topic, counts):
     """The records of each partition up to its end."""
-    consumer = confluent_kafka.Consumer({"bootstrap.servers": servers, "group.id": "reader"})
+    consumer = confluent_kafka.Consumer({"bootstrap.servers": servers, "group.id": "reader", "fetch.wait.max.ms": 20})
     consumer.assign([confluent_kafka.TopicPartition(topic, p, 0) for p in range(len(counts))])
-    ends = [consumer.get_watermark_offsets(confluent_kafka.TopicPartition(topic, p), 20)[1] for p in range(len(counts))]
+
+    def offsets(partition):
+        """None while leadership changes."""
+        with contextlib.suppress(confluent_kafka.KafkaException):
+            return consumer.get_watermark_offsets(confluent_kafka.TopicPartition(topic, partition), 5)
+    ends = [wait_until(lambda: offsets(p), 20, f"the end of partition {p} of {topic}")[1] for p in range(len(counts))]
     found = [[] for _ in counts]
 
     def complete():
-        for message in consumer.consume(10_000, 0.2):
+        for message in consumer.consume(10_000, 0.05):
             assert not message.error(), message.error()
             found[message.partition()].append(int(message.value()))
         return all(len(found[p]) >= ends[p] for p in range(len(counts)))

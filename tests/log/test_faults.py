@@ -13,6 +13,7 @@ from kafka_load import Producer
 
 PARTITIONS = 4
 SECONDS = 20
+SESSION_S = 6
 EVERY_S, DOWN_S = 4, 1.5
 NOT_LEADER, OUT_OF_ORDER = 6, 45
 DELETE_RECORDS, OFFSET_FOR_LEADER_EPOCH, DESCRIBE_CLUSTER = 21, 23, 60  # APIs
@@ -45,17 +46,20 @@ def test_leaders_are_killed(cluster):
 def test_members_keep_their_partitions_when_their_coordinator_is_killed(cluster):
     client = Confluent(bootstrap(cluster))
     client.create("kept", PARTITIONS)
-    members = [Member(client, "kept", "kept") for _ in range(2)]
+    # librdkafka 2.0 can drop every coordinator that it finds, until its session ends, while it retries a commit.
+    members = [Member(client, "kept", "kept", commits=False) for _ in range(2)]
     wait_until(lambda: all(len(member.assigned) == 2 for member in members), 20, "two members to share the partitions")
+    losses = [member.losses for member in members]
     for victim in range(3):  # one of them is the coordinator
         cluster.kill(victim)
         client.produce("kept", [b"%d" % i for i in range(100)], PARTITIONS)
         wait_until(lambda: sum(len(member.received) for member in members) == 100 * (victim + 1), 30,
                    f"records while node {victim} is down")
         cluster.start(victim)
+    time.sleep(SESSION_S)  # a member that the last coordinator does not know has lost its partitions by then
+    assert [member.losses for member in members] == losses
     for member in members:
         member.stop()
-        assert member.losses == 0
 
 
 def produce(connection, sequence):

@@ -12,7 +12,7 @@
 
 namespace asterism::kafka {
 
-enum class Compression : uint8_t { none, gzip, snappy, lz4, zstd };
+enum class Compression : uint8_t { none = 0, gzip = 1, snappy = 2, lz4 = 3, zstd = 4 };
 
 inline constexpr size_t record_batch_header_bytes = 61;
 /// Of a batch, unpacked.

@@ -49,7 +49,9 @@ Error rejection(Client& client, ShardId partition, BytesView records, Error erro
   if (error == Error::out_of_order_sequence_number && before != client.retried_up_to.end() &&
       int64_t{before->second} + 1 == batch->base_sequence)
     error = Error::not_leader_or_follower;
-  if (error != Error::not_leader_or_follower && error != Error::request_timed_out) return error;
+  const bool is_retried =
+      error == Error::not_leader_or_follower || error == Error::request_timed_out || error == Error::storage_error;
+  if (!is_retried) return error;
   if (client.retried_up_to.size() == partitions_remembered) client.retried_up_to.clear();
   client.retried_up_to[partition] = batch->last_sequence();
   return error;

@@ -1,8 +1,6 @@
 #include "messaging/kafka/server.h"
 
-#include <algorithm>
-#include <deque>
-
+#include "gateway/pipeline.h"
 #include "messaging/kafka/api.h"
 #include "messaging/kafka/frame.h"
 #include "messaging/partitioned_log.h"
@@ -22,107 +20,64 @@ class Server::Connection {
  public:
   Connection(Server& server, std::unique_ptr<Stream> stream)
       : server_(server),
-        stream_(std::move(stream)),
-        client_{stream_->remote_address(), {}},
-        tasks_(server.log_.context().executor) {
+        client_{stream->remote_address(), {}},
+        pipeline_(server.log_.context().executor, std::move(stream),
+                  {.requests_max = requests_most,
+                   .bytes_max = bytes_under_way_most,
+                   .bytes_sent = &server.counters_.bytes_sent}) {
     ServiceContext& context = server.log_.context();
     if (context.logins != nullptr)
       client_.login = std::make_unique<Login>(*context.logins, context.random, client_.address);
   }
 
   Task<void> run() {
-    tasks_.spawn(write_answers());
-    while (!closed_) {
+    while (!pipeline_.closed()) {
       const uint64_t before = received_.received();
-      if (!co_await receive(*stream_, received_, knows_client() ? read_bytes : login_bytes_max)) break;
+      if (!co_await receive(pipeline_.stream(), received_, knows_client() ? read_bytes : login_bytes_max)) break;
       server_.counters_.bytes_received += received_.received() - before;
-      while (!closed_ && take_request()) {
-        while (!closed_ && is_full()) co_await answered_.wait();
+      while (!pipeline_.closed() && take_request()) {
+        while (pipeline_.full() || is_logging_in()) co_await pipeline_.progress();
       }
     }
-    // Finishes and answers pending requests while the client still listens.
-    while (!closed_ && !answers_.empty()) co_await answered_.wait();
-    close();
-    co_await tasks_.join();
+    co_await pipeline_.finish();
   }
 
  private:
-  struct Answer {
-    bool ready = false;
-    Buffers bytes;  // none: the client wants none
-  };
-
   bool knows_client() const { return client_.login == nullptr; }
-  bool is_full() const {
-    return answers_.size() >= (knows_client() ? requests_most : 1) || under_way_ >= bytes_under_way_most;
-  }
+  bool is_logging_in() const { return !knows_client() && pipeline_.pending() > 0 && !pipeline_.closed(); }
 
   /// False where no whole request is there.
   bool take_request() {
     auto received = receive_request(received_, knows_client() ? request_bytes_max : login_bytes_max);
     if (!received) {
-      server_.log_.context().log.warning("closed {}: {}", client_.address.to_string(), received.error().message);
-      close();
+      close(received.error());
       return false;
     }
     std::optional<Bytes>& request = *received;
     if (!request) return false;
-    auto answer = std::make_shared<Answer>();
-    answers_.push_back(answer);
-    under_way_ += request->size();
-    tasks_.spawn(answer_request(std::move(*request), std::move(answer)));
+    Pipeline::Ticket ticket = pipeline_.admit(request->size());
+    pipeline_.spawn(answer_request(std::move(*request), std::move(ticket)));
     return true;
   }
 
-  Task<void> answer_request(Buffer request, std::shared_ptr<Answer> answer) {
+  Task<void> answer_request(Buffer request, Pipeline::Ticket ticket) {
     const Instant begun = server_.log_.context().executor.now();
     const auto key = request.size() < 2 ? int16_t{-1} : load_big_endian<int16_t>(request.data());
     auto body = co_await server_.broker_.serve(client_, request);
-    under_way_ -= request.size();
-    if (!body) {
-      server_.log_.context().log.warning("closed {}: {}", client_.address.to_string(), body.error().message);
-      co_return close();
-    }
-    answer->bytes = std::move(*body);
-    answer->ready = true;
+    if (!body) co_return close(body.error());
+    ticket.answer(std::move(*body));
     if (find_api(key) != nullptr) server_.counters_.requests[key].record(server_.log_.context().executor.now() - begun);
-    ready_.wake_all();
   }
 
-  Task<void> write_answers() {
-    while (!closed_) {
-      Buffers pieces;
-      while (!answers_.empty() && answers_.front()->ready) {
-        Buffers& bytes = answers_.front()->bytes;
-        server_.counters_.bytes_sent += size_of(bytes);
-        std::ranges::move(bytes, std::back_inserter(pieces));
-        answers_.pop_front();
-      }
-      answered_.wake_all();
-      if (pieces.empty()) {
-        co_await ready_.wait();
-      } else if (!co_await write(*stream_, std::move(pieces))) {
-        close();
-      }
-    }
-  }
-
-  void close() {
-    if (std::exchange(closed_, true)) return;
-    stream_->close();
-    ready_.wake_all();
-    answered_.wake_all();
+  void close(const asterism::Error& why) {
+    server_.log_.context().log.warning("closed {}: {}", client_.address.to_string(), why.message);
+    pipeline_.close();
   }
 
   Server& server_;
-  std::unique_ptr<Stream> stream_;
   Client client_;
   ReceiveBuffer received_;
-  std::deque<std::shared_ptr<Answer>> answers_;  // in the order of the requests
-  size_t under_way_ = 0;
-  bool closed_ = false;
-  WaitQueue ready_, answered_;
-  TaskGroup tasks_;
+  Pipeline pipeline_;
 };
 
 Server::Server(messaging::PartitionedLog& log)
