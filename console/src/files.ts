@@ -192,7 +192,11 @@ export class FilesPage {
   }
 
   private async send(): Promise<void> {
-    for (const file of this.upload.files ?? []) {
+    // The field is emptied at once, since the next files may be chosen while these are on their way.
+    const files = [...this.upload.files ?? []];
+    this.upload.value = "";
+    this.complain(undefined);
+    for (const file of files) {
       const path = this.within(file.name);
       if (file.size > uploadMax) {
         this.complain(`${file.name} has more than 1 MiB. Type: hdfs dfs -put ${file.name} ${this.path}`);
@@ -203,9 +207,8 @@ export class FilesPage {
         if (!await confirmed(`Replace ${file.name}?`, "Its content is gone for good.", "Replace")) continue;
         answer = await this.write(path, file, true);
       }
-      this.complain(answer.error);
+      if (answer.error) this.complain(answer.error);
     }
-    this.upload.value = "";
     this.poll.now();
   }
 

@@ -7,6 +7,7 @@
 #include "filesystem/defects.h"
 #include "filesystem/lost_files.h"
 #include "runtime/io.h"
+#include "runtime/run_to_end.h"
 
 namespace asterism {
 
@@ -63,8 +64,12 @@ Task<bool> ClusterFiles::make_home(FileUser user, std::string path) {
   question.set_path(home);
   question.set_find(true);
   if (co_await names_.ask(administrator, std::move(question))) co_return false;
-  if (!co_await make_directory(administrator, home, 0755, true)) co_return false;
-  co_return (co_await set_owner(administrator, home, user.name, user.name)).has_value();
+  co_return (co_await run_to_end(tasks_, make_directory_for(user.name, home))).has_value();
+}
+
+Task<Status> ClusterFiles::make_directory_for(std::string owner, std::string path) {
+  CO_TRY_STATUS(co_await make_directory(administrator, path, 0755, true));
+  co_return co_await set_owner(administrator, path, owner, owner);
 }
 
 Task<Result<ClusterFiles::Answer>> ClusterFiles::take(FileUser user, Step step) {
@@ -269,6 +274,12 @@ Task<Status> ClusterFiles::set_attribute(FileUser user, std::string path, std::s
 // Contents.
 
 Task<Result<std::shared_ptr<FileWriter>>> ClusterFiles::create(FileUser user, std::string path, Creation creation) {
+  // Only the writer's destructor gives the lease back, so the writer is constructed even if the caller is cancelled.
+  return run_to_end(tasks_, create_writer(std::move(user), std::move(path), creation));
+}
+
+Task<Result<std::shared_ptr<FileWriter>>> ClusterFiles::create_writer(FileUser user, std::string path,
+                                                                      Creation creation) {
   if (creation.block_bytes != 0 && (creation.block_bytes < block_bytes_min || creation.block_bytes > block_bytes_max))
     co_return fail(ErrorCode::invalid_argument, "the block size has to be between {} and {} bytes, not {}",
                    block_bytes_min, block_bytes_max, creation.block_bytes);
@@ -359,6 +370,7 @@ Task<Result<std::shared_ptr<PieceWriter>>> ClusterFiles::begin_piece(uint8_t cop
   if (next_piece_ == pieces_end_) {
     Step step;
     step.mutable_take_pieces()->set_count(piece_ids_at_once);
+    step.mutable_take_pieces()->set_by_term(context_.member.cluster.level() >= piece_ids_feature_level);
     CO_TRY(const Answer answer, co_await names_.take(administrator, std::move(step)));
     next_piece_ = answer.first_piece();
     pieces_end_ = next_piece_ + piece_ids_at_once;

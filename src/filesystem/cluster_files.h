@@ -84,6 +84,7 @@ class ClusterFiles final : public Files {
   Task<Result<Answer>> take(FileUser user, Step step);
   Task<Result<Answer>> ask(FileUser user, Question question);
   Task<Status> change(FileUser user, Step step);
+  Task<Result<std::shared_ptr<FileWriter>>> create_writer(FileUser user, std::string path, Creation creation);
   /// As the names know it.
   Task<Result<Names::Quota>> ask_quota(FileUser user, std::string path);
   /// Errors: unsupported, naming `what`, while a member does not know the steps of Names::blocks_format.
@@ -97,6 +98,7 @@ class ClusterFiles final : public Files {
   Task<Result<Answer>> gather_ranges(const std::string& path, const Answer& opened, std::vector<Range> ranges);
   /// Whether the user's own directory was made just now, where the path leads into it.
   Task<bool> make_home(FileUser user, std::string path);
+  Task<Status> make_directory_for(std::string owner, std::string path);
   std::vector<NodeId> choose_nodes(size_t copies, size_t needed, const std::vector<NodeId>& avoided);
   Task<void> forget_copy(uint64_t piece);
   Task<void> renew_leases();

@@ -6,6 +6,7 @@
 #include <random>
 
 #include "filesystem/test_cluster.h"
+#include "runtime/test_cancel.h"
 
 namespace asterism {
 namespace cluster_files_test {
@@ -37,6 +38,14 @@ struct Cluster : TestCluster {
       content += more;
     }
     co_return content;
+  }
+  /// Runs cancel_at() on the first node, and lets what the task has started come to an end.
+  template <class T>
+  bool cancel(size_t point, Task<T> task) {
+    const auto as_result = [](Task<bool> inner) -> Task<Result<bool>> { co_return co_await std::move(inner); };
+    const bool cancelled = run(0, as_result(cancel_at(point, std::move(task)))).value();
+    simulation.run_for(2s);
+    return cancelled;
   }
   void expect(size_t at, const std::string& path, const Bytes& content) {
     const auto found = run(at, read(files(at), path));
@@ -590,6 +599,64 @@ TEST(ClusterFiles, TheFileOfAVanishedWriterIsFreeAfterAWhile) {
   EXPECT_FALSE(cluster.run(0, cluster.files(0).append(ann, "/f")));
   cluster.simulation.run_for(FileWriter::lease);
   EXPECT_TRUE(cluster.run(0, cluster.files(0).append(ann, "/f")));
+}
+
+TEST(ClusterFiles, TheFirstDirectoriesAreCreatedThoughTheFirstCallerIsCancelled) {
+  for_each_cancel_point([](size_t point) {
+    Cluster cluster(3);
+    const bool cancelled = cluster.cancel(point, cluster.files(0).find(ann, "/"));
+    EXPECT_TRUE(cluster.run(1, cluster.files(1).find(ann, "/user")));
+    EXPECT_TRUE(cluster.run(1, cluster.files(1).find(ann, "/tmp")));
+    return cancelled;
+  });
+}
+
+TEST(ClusterFiles, AHomeBelongsToItsUserThoughTheFirstCallerIsCancelled) {
+  Cluster cluster(3);
+  ASSERT_TRUE(cluster.run(0, cluster.files(0).find(ann, "/")));
+  for_each_cancel_point([&](size_t point) {
+    const FileUser user = FileUser::named(fmt::format("user{}", point));
+    const std::string home = "/user/" + user.name;
+    const bool cancelled = cluster.cancel(point, cluster.files(0).find(user, home));
+    const Status made = cluster.run(1, cluster.files(1).make_directory(user, home + "/d", 0755, false));
+    EXPECT_TRUE(made) << made.error().to_string();
+    return cancelled;
+  });
+}
+
+TEST(ClusterFiles, ACancelledCreateLeavesNoLease) {
+  Cluster cluster(3);
+  ASSERT_TRUE(cluster.run(0, cluster.files(0).find(ann, "/")));
+  for_each_cancel_point([&](size_t point) {
+    const std::string path = fmt::format("/tmp/{}", point);
+    const bool cancelled = cluster.cancel(point, cluster.files(0).create(ann, path, {}));
+    EXPECT_FALSE(cluster.run(1, cluster.files(1).is_written(ann, path)).value_or(false));
+    return cancelled;
+  });
+}
+
+/// Cancels `call` on the writer of a file that has `before`. A close that succeeds then must have stored `all`.
+void expect_no_loss_after_cancelling(const std::function<Task<Status>(FileWriter&)>& call, Bytes before, Bytes all) {
+  Cluster cluster(3);
+  for_each_cancel_point([&](size_t point) {
+    const std::string path = fmt::format("/tmp/{}", point);
+    const auto writer = cluster.run(0, cluster.files(0).create(ann, path, {})).value();
+    EXPECT_TRUE(cluster.run(0, writer->write(Bytes(before))));
+    const bool cancelled = cluster.cancel(point, call(*writer));
+    const bool closed = !cancelled && !cluster.run(0, cluster.files(0).is_written(ann, path)).value();
+    if (closed || cluster.run(0, writer->close())) cluster.expect(1, path, all);
+    return cancelled;
+  });
+}
+
+TEST(ClusterFiles, NoCloseHidesTheLossOfACancelledWrite) {
+  const Bytes more = some_bytes(Names::small_bytes_max + 1, 1);
+  expect_no_loss_after_cancelling([&](FileWriter& writer) { return writer.write(Bytes(more)); }, "head", "head" + more);
+}
+
+TEST(ClusterFiles, NoCloseHidesTheLossOfACancelledClose) {
+  const Bytes content = some_bytes(Names::small_bytes_max + 1, 1);
+  expect_no_loss_after_cancelling([](FileWriter& writer) { return writer.close(); }, content, content);
 }
 
 }  // namespace cluster_files_test

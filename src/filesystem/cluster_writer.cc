@@ -63,9 +63,14 @@ Task<Status> ClusterWriter::write(Buffer bytes) {
     small_ += bytes.view();
     co_return Status();
   }
-  Status done = co_await spill();
-  if (done) done = co_await write_pieces(std::move(bytes));
-  if (!done) error_ = done.error();
+  CO_TRY_STATUS(co_await finish_or_fail(spill()));
+  co_return co_await finish_or_fail(write_pieces(std::move(bytes)));
+}
+
+Task<Status> ClusterWriter::finish_or_fail(Task<Status> change) {
+  error_ = Error{ErrorCode::closed, "a write to the file was interrupted"};
+  const Status done = co_await std::move(change);
+  error_ = done ? std::nullopt : std::optional(done.error());
   co_return done;
 }
 
@@ -165,10 +170,7 @@ Task<Status> ClusterWriter::sync() {
   const auto turn = co_await turn_.acquire();
   if (error_) co_return fail(*error_);
   if (bytes_ == committed_bytes_) co_return Status();
-  // Stays if this task is cancelled: the names may or may not have the bytes then.
-  error_ = Error{ErrorCode::closed, "a sync of the file was interrupted"};
-  const Status done = co_await (piece_ && tail_ ? commit_tail() : commit_all(false));
-  error_ = done ? std::nullopt : std::optional(done.error());
+  const Status done = co_await finish_or_fail(piece_ && tail_ ? commit_tail() : commit_all(false));
   if (!tail_ && names_take_offsets()) tail_.emplace();
   co_return done;
 }
@@ -176,12 +178,9 @@ Task<Status> ClusterWriter::sync() {
 Task<Status> ClusterWriter::close() {
   const auto turn = co_await turn_.acquire();
   if (error_) co_return fail(*error_);
-  const Status done = co_await commit_all(true);
-  if (!done)
-    error_ = done.error();
-  else
-    closed_ = true;
-  co_return done;
+  CO_TRY_STATUS(co_await finish_or_fail(commit_all(true)));
+  closed_ = true;
+  co_return Status();
 }
 
 }  // namespace asterism

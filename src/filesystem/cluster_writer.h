@@ -28,6 +28,8 @@ class ClusterWriter final : public FileWriter {
   uint64_t writer() const { return writer_; }
 
  private:
+  /// Awaits `change`. If that fails or is cancelled, bytes may be missing, and all later calls fail.
+  Task<Status> finish_or_fail(Task<Status> change);
   Task<Status> write_pieces(Buffer bytes);
   /// Whether the open piece lacks a copy and more nodes are up than at the last call.
   bool has_room_for_more_copies();

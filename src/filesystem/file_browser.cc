@@ -11,18 +11,8 @@ namespace json = boost::json;
 
 namespace {
 
-HttpResponse answer(const Result<HttpResponse>& done) {
-  if (done) return *done;
-  const Error& error = done.error();
-  return HttpResponse::json(409,
-                            json::serialize(json::object{{"error", error.message}, {"code", to_string(error.code)}}));
-}
-
-/// No form of another page can send such a type.
-Status check_sender(const HttpRequest& request, std::string_view type) {
-  const std::string* sent = request.header("Content-Type");
-  if (is_same_origin(request) && sent != nullptr && sent->starts_with(type)) return {};
-  return fail(ErrorCode::invalid_argument, "only pages of this node may do this, with {}", type);
+Error foreign_page(std::string_view type) {
+  return {ErrorCode::invalid_argument, fmt::format("only pages of this node may do this, with {}", type)};
 }
 
 json::object to_json(std::string_view name, const Names::Entry& entry) {
@@ -46,25 +36,13 @@ FileUser FileBrowser::user_of(const HttpRequest& request) const {
   return FileUser::of(Principal(context_.access, login->name));
 }
 
-Result<FileBrowser::Order> FileBrowser::read_order(const HttpRequest& request) const {
-  TRY_STATUS(check_sender(request, "application/json"));
-  json::error_code bad;
-  const json::value body = json::parse(request.body, bad);
-  const json::object* members = bad ? nullptr : body.if_object();
-  if (members == nullptr) return fail(ErrorCode::invalid_argument, "the body is no JSON object");
-  const auto text = [&](const char* name) {
-    const json::value* value = members->if_contains(name);
-    return value != nullptr && value->is_string() ? std::string(value->get_string()) : std::string();
-  };
-  Order order{.user = user_of(request), .path = text("path"), .to = text("to"), .after = text("after")};
-  const auto number = [&](const char* name, uint64_t otherwise) {
-    const json::value* value = members->if_contains(name);
-    return value != nullptr && value->is_int64() ? static_cast<uint64_t>(std::max<int64_t>(0, value->get_int64()))
-                                                 : otherwise;
-  };
-  order.offset = number("offset", 0);
-  order.size = number("size", FileReader::read_bytes_max);
-  return order;
+FileBrowser::Order FileBrowser::read_order(const JsonCall& call) const {
+  return {.user = user_of(call.request),
+          .path = call.text("path"),
+          .to = call.text("to"),
+          .after = call.text("after"),
+          .offset = call.number("offset"),
+          .size = call.number("size", FileReader::read_bytes_max)};
 }
 
 // What there is.
@@ -165,7 +143,8 @@ Task<Result<HttpResponse>> FileBrowser::remove(Order order) {
 }
 
 Task<Result<HttpResponse>> FileBrowser::write(HttpRequest request) {
-  CO_TRY_STATUS(check_sender(request, "application/octet-stream"));
+  constexpr std::string_view type = "application/octet-stream";
+  if (!is_from_own_page(request, type)) co_return fail(foreign_page(type));
   const std::string* path = request.parameter("path");
   const std::string* replace = request.parameter("replace");
   const Files::Creation creation{.replace = replace != nullptr && *replace == "true"};
@@ -175,23 +154,24 @@ Task<Result<HttpResponse>> FileBrowser::write(HttpRequest request) {
   co_return HttpResponse::json(200, "{}");
 }
 
-ServiceRoute FileBrowser::route(std::string path, Handler handler) {
-  return {HttpMethod::post, std::move(path), [this, handler](HttpRequest request) -> Task<HttpResponse> {
-            auto order = read_order(request);
-            if (!order) co_return answer(fail(order.error()));
-            co_return answer(co_await (this->*handler)(std::move(*order)));
-          }};
-}
-
 std::vector<ServiceRoute> FileBrowser::routes() {
+  const JsonRouter router(context_.http_guard, {.status_of = [](const Error&) { return 409; },
+                                                .foreign = foreign_page("application/json"),
+                                                .unknown_member = nullptr});
+  const auto route = [&](std::string path, Handler handler) {
+    return router.route({.path = std::move(path)},
+                        [this, handler](JsonCall& call) { return (this->*handler)(read_order(call)); });
+  };
+  const auto upload = [this, router](HttpRequest request) -> Task<HttpResponse> {
+    const auto written = co_await write(std::move(request));
+    co_return written ? *written : router.refusal(written.error());
+  };
   return {route("/files/list", &FileBrowser::list),
           route("/files/read", &FileBrowser::read),
           route("/files/directory", &FileBrowser::make_directory),
           route("/files/rename", &FileBrowser::rename),
           route("/files/delete", &FileBrowser::remove),
-          {HttpMethod::post, "/files/write", [this](HttpRequest request) -> Task<HttpResponse> {
-             co_return answer(co_await write(std::move(request)));
-           }}};
+          {HttpMethod::post, "/files/write", upload}};
 }
 
 }  // namespace asterism

@@ -1,10 +1,8 @@
 // Files for people: what the console's page of files shows and does.
 #pragma once
 
-#include <boost/json/object.hpp>
-
 #include "filesystem/files.h"
-#include "gateway/service.h"
+#include "gateway/json_router.h"
 
 namespace asterism {
 
@@ -38,8 +36,7 @@ class FileBrowser {
   using Handler = Task<Result<HttpResponse>> (FileBrowser::*)(Order);
 
   FileUser user_of(const HttpRequest& request) const;
-  Result<Order> read_order(const HttpRequest& request) const;
-  ServiceRoute route(std::string path, Handler handler);
+  Order read_order(const JsonCall& call) const;
   Task<Result<HttpResponse>> list(Order order);
   Task<Result<HttpResponse>> read(Order order);
   Task<Result<HttpResponse>> make_directory(Order order);

@@ -84,7 +84,15 @@ class Names {
     uint8_t format = steps_format;  // the newest that every replica reads
   };
 
-  enum class Kind : uint8_t { directory = 1, file, symlink, fifo, socket, character_device, block_device };
+  enum class Kind : uint8_t {
+    directory = 1,
+    file = 2,
+    symlink = 3,
+    fifo = 4,
+    socket = 5,
+    character_device = 6,
+    block_device = 7
+  };
 
   struct Entry {
     Kind kind = Kind::directory;

@@ -1,6 +1,7 @@
 #include "filesystem/names_client.h"
 
 #include "filesystem/piece_network.h"
+#include "runtime/run_to_end.h"
 
 namespace asterism {
 
@@ -30,7 +31,8 @@ NamesClient::NamesClient(ServiceContext& context)
           [](StateStore& store, ShardId group) { return std::make_shared<NamesMachine>(store, group); },
           [this](Bytes question) -> Task<Result<Bytes>> {
             co_return group_.machine<NamesMachine>()->answer(question);
-          }) {
+          }),
+      tasks_(context.executor) {
   context.member.rpc.handle(rpc_method::names_full,
                             [this](RpcRequest) -> Task<Result<Bytes>> { co_return Bytes(1, is_full() ? '1' : '0'); });
 }
@@ -82,8 +84,12 @@ Bytes NamesClient::encode(const FileUser& user, Message message) const {
   return message.SerializeAsString();
 }
 
-Task<Status> NamesClient::create(Instant deadline) {
+Task<Status> NamesClient::create_if_missing(Instant deadline) {
   if (exists()) co_return Status();
+  co_return co_await run_to_end(tasks_, create(deadline));
+}
+
+Task<Status> NamesClient::create(Instant deadline) {
   // The first steps use the newest format if the cluster is about to allow it.
   (void)co_await context_.member.wait_for_level(blocks_feature_level, deadline);
   CO_TRY_STATUS(co_await group_.create(deadline));
@@ -103,7 +109,7 @@ Task<void> NamesClient::make_first_directories(Instant deadline) {
 
 Task<Result<NamesClient::Answer>> NamesClient::take(FileUser user, Step step) {
   const Instant deadline = context_.executor.now() + patience;
-  CO_TRY_STATUS(co_await create(deadline));
+  CO_TRY_STATUS(co_await create_if_missing(deadline));
   raft::CommandId id{context_.random.next(), context_.random.next()};
   if (user.request != 0) id = {user.request, static_cast<uint64_t>(step.step_case())};
   const Bytes command = encode(user, std::move(step));
@@ -119,7 +125,7 @@ Task<Result<NamesClient::Answer>> NamesClient::take(FileUser user, Step step) {
 
 Task<Result<NamesClient::Answer>> NamesClient::ask(FileUser user, Question question) {
   const Instant deadline = context_.executor.now() + patience;
-  CO_TRY_STATUS(co_await create(deadline));
+  CO_TRY_STATUS(co_await create_if_missing(deadline));
   const Bytes asked = encode(user, std::move(question));
   co_return co_await call_unless_full([&](Instant until) { return group_.query(asked, until); }, deadline);
 }

@@ -41,6 +41,8 @@ class NamesClient {
   bool exists() const { return bool(group_.id()); }
 
  private:
+  Task<Status> create_if_missing(Instant deadline);
+  /// Creates the group and the first directories.
   Task<Status> create(Instant deadline);
   /// `call` is repeatable, and takes its deadline. It is given up early where full disks keep the group from answering.
   template <class Call>
@@ -54,6 +56,7 @@ class NamesClient {
 
   ServiceContext& context_;
   ServiceGroup group_;
+  TaskGroup tasks_;
 };
 
 }  // namespace asterism

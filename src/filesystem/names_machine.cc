@@ -90,12 +90,21 @@ Names::Quota from_proto(const files::proto::Quota& quota) {
 
 // Steps.
 
-Result<Bytes> NamesMachine::take(const raft::Entry&, BytesView command) {
+Result<Bytes> NamesMachine::take(const raft::Entry& entry, BytesView command) {
   Step step;
   if (!step.ParseFromArray(command.data(), static_cast<int>(command.size())))
     return fail(ErrorCode::invalid_argument, "a malformed step of names");
-  TRY(const Answer answer, take_step(step));
+  TRY(const Answer answer, step.has_take_pieces() ? take_pieces(step.take_pieces(), entry.term) : take_step(step));
   return answer.SerializeAsString();
+}
+
+/// A group that has lost entries has forgotten ids whose pieces are still on disks. It has skipped terms too.
+Result<NamesMachine::Answer> NamesMachine::take_pieces(const Step::TakePieces& wanted, raft::Term term) {
+  const uint64_t least = wanted.by_term() ? term.value / raft::terms_skipped_after_loss << 32 : 0;
+  TRY(const uint64_t first, places_.take_ids(wanted.count(), least));
+  Answer answer;
+  answer.set_first_piece(first);
+  return answer;
 }
 
 Result<NamesMachine::Answer> NamesMachine::take_step(const Step& step) {
@@ -119,12 +128,6 @@ Result<NamesMachine::Answer> NamesMachine::take_step(const Step& step) {
     }
     case Step::kSetQuota:
       return set_quota(caller, step);
-    case Step::kTakePieces: {
-      Answer answer;
-      TRY(const uint64_t first, places_.take_ids(step.take_pieces().count()));
-      answer.set_first_piece(first);
-      return answer;
-    }
     case Step::kRenew:
       TRY_STATUS(renew(caller, step));
       break;

@@ -43,6 +43,7 @@ class NamesMachine final : public raft::StoredMachine {
   using Step = files::proto::Step;
   using Answer = files::proto::Answer;
 
+  Result<Answer> take_pieces(const Step::TakePieces& wanted, raft::Term term);
   Result<Answer> take_step(const Step& step);
   Status change_entry(const Names::Caller& caller, const Step& step);
   Result<Answer> change_or_count(const Names::Caller& caller, const Step& step);

@@ -63,9 +63,9 @@ bool lacks(const PiecePlaces::Place& place) { return place.nodes.size() < place.
 
 }  // namespace
 
-Result<uint64_t> PiecePlaces::take_ids(uint64_t count) {
+Result<uint64_t> PiecePlaces::take_ids(uint64_t count, uint64_t least) {
   TRY(const auto stored, map_.get("i"));
-  const uint64_t first = stored ? ByteReader(*stored).u64_be() : 1;
+  const uint64_t first = std::max(stored ? ByteReader(*stored).u64_be() : 1, least);
   Bytes next;
   ByteWriter(next).u64_be(first + count);
   TRY_STATUS(map_.apply(std::vector<OrderedMap::Change>{{"i", std::move(next)}}));

@@ -22,8 +22,8 @@ class PiecePlaces {
   /// The map must outlive it.
   explicit PiecePlaces(OrderedMap& map) : map_(map) {}
 
-  /// Ids that no piece had; returns the first of them.
-  Result<uint64_t> take_ids(uint64_t count);
+  /// Ids that no piece had; returns the first of them, which is `least` or above.
+  Result<uint64_t> take_ids(uint64_t count, uint64_t least = 1);
 
   Result<std::optional<Place>> find(uint64_t piece) const;
   /// Up to `max` pieces of which a node has copies, ascending from `from` on.

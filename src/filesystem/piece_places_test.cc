@@ -40,6 +40,8 @@ TEST(PiecePlaces, IdsAreNeverGivenTwice) {
   EXPECT_EQ(*PiecePlaces(map).take_ids(100), 1u);
   EXPECT_EQ(*PiecePlaces(map).take_ids(5), 101u);
   EXPECT_EQ(*PiecePlaces(map).take_ids(1), 106u);
+  EXPECT_EQ(*PiecePlaces(map).take_ids(1, 500), 500u);
+  EXPECT_EQ(*PiecePlaces(map).take_ids(1, 500), 501u);
 }
 
 }  // namespace piece_places_test

@@ -34,10 +34,10 @@ class Mount:
         assert line, f"mount ended with {self.process.wait(10)}"
         assert json.loads(line) == {"event": "mounted", "folder": str(folder)}
 
-    def end(self) -> None:
+    def end(self, code: int = 0) -> None:
         if self.process.poll() is None:
             self.process.send_signal(signal.SIGINT)
-        assert self.process.wait(20) == 0
+        assert self.process.wait(20) == code
         assert not os.path.ismount(self.folder)
 
 
@@ -233,18 +233,37 @@ def test_a_file_that_is_replaced_elsewhere_is_read_to_its_end(cluster: Cluster, 
             wait_until(lambda: os.fstat(file.fileno()).st_nlink == 0, 5, "the kernel to ask for the attributes")
 
 
+def wait_for_error(capfd: pytest.CaptureFixture[str], words: str) -> None:
+    printed: list[str] = []
+
+    def is_printed() -> bool:
+        printed.append(capfd.readouterr().err)
+        return words in "".join(printed)
+
+    wait_until(is_printed, 30, f"the mount to print '{words}'")
+
+
+def test_a_mount_that_has_lost_bytes_exits_with_an_error(cluster: Cluster, tmp_path: pathlib.Path,
+                                                         capfd: pytest.CaptureFixture[str]) -> None:
+    mount = Mount(cluster.data, tmp_path / "files")
+    try:
+        file = os.open(mount.folder / "doomed", os.O_WRONLY | os.O_CREAT)
+        fs(cluster, "rm", "/doomed")
+        os.write(file, b"12345")
+        with pytest.raises(OSError):
+            os.close(file)
+        wait_for_error(capfd, "5 bytes of file")
+    finally:
+        mount.end(1)
+    assert "5 bytes that programs wrote into the folder were not stored" in capfd.readouterr().err
+
+
 def test_a_full_disk_is_named(tmp_path: pathlib.Path, capfd: pytest.CaptureFixture[str]) -> None:
     def fill(path: pathlib.Path, step: int) -> None:
         with pytest.raises(OSError) as refused, open(path, "wb", buffering=0) as file:
             for _ in range(1000):
                 file.write(bytes(step))
         assert refused.value.errno == errno.ENOSPC
-
-    printed: list[str] = []
-
-    def printed_errors() -> str:
-        printed.append(capfd.readouterr().err)
-        return "".join(printed)
 
     disk = tmp_path / "disk"
     disk.mkdir()
@@ -266,13 +285,13 @@ def test_a_full_disk_is_named(tmp_path: pathlib.Path, capfd: pytest.CaptureFixtu
                 for k in range(2000):
                     (mount.folder / str(k)).write_bytes(bytes(60_000))
             assert refused.value.errno == errno.ENOSPC
-            # The mount tries a closed file's bytes once more, after close() has returned. If it is ended before it has
-            # given them up, it exits with 1. An error of open() names the file, and leaves no bytes.
+            # The mount tries a closed file's bytes once more, after close() has returned, and must give them up before
+            # there is room again. An error of open() names the file, and leaves no bytes.
             if refused.value.filename is None:
-                wait_until(lambda: "60000 bytes of file" in printed_errors(), 30, "the mount to report the lost bytes")
+                wait_for_error(capfd, "60000 bytes of file")
             (disk / "ballast").unlink()
         finally:
-            mount.end()
+            mount.end(1)
     run("umount", "-l", disk)
 
 

@@ -50,7 +50,8 @@ Status run(const MountOptions& options) {
   while (!ended) core.run_until([&] { return ended; }, 24h);
   const Status kept = run_task(core, files.flush_all()).value();
   session.reset();
-  return kept;
+  TRY_STATUS(kept);
+  return files.check_nothing_lost();
 }
 
 }  // namespace

@@ -51,9 +51,10 @@ Task<void> OpenFiles::close(uint64_t id) {
   }
   const Status sent = co_await send(file);
   if (file->handles > 0) co_return;  // it was opened again
-  if (!sent)
-    print_error(fmt::format("{} bytes of file {} are lost: {}", file->pending.bytes() + file->sending.bytes(), id,
-                            sent.error().message));
+  if (!sent) {
+    lost_bytes_ += file->dirty_bytes();
+    print_error(fmt::format("{} bytes of file {} are lost: {}", file->dirty_bytes(), id, sent.error().message));
+  }
   files_.erase(id);
 }
 
@@ -177,6 +178,13 @@ Task<Status> OpenFiles::flush_all() {
     if (!done && first) first = done;
   }
   co_return first;
+}
+
+Status OpenFiles::check_nothing_lost() const {
+  uint64_t bytes = lost_bytes_;
+  for (const auto& [id, file] : files_) bytes += file->removed ? 0 : file->dirty_bytes();
+  if (bytes == 0) return {};
+  return fail(ErrorCode::io, "{} bytes that programs wrote into the folder were not stored", bytes);
 }
 
 Task<Status> OpenFiles::resize(uint64_t id, uint64_t bytes) {

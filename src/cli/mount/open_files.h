@@ -38,6 +38,8 @@ class OpenFiles {
   /// Completes when all that was written outlives the loss of any node. After an error it can be called again.
   Task<Status> flush(uint64_t id);
   Task<Status> flush_all();
+  /// For the end of the mount: an error if written bytes were lost, or are still buffered.
+  Status check_nothing_lost() const;
   /// Also of a file that is not open.
   Task<Status> resize(uint64_t id, uint64_t bytes);
   /// Adds the effect of buffered writes.
@@ -60,6 +62,7 @@ class OpenFiles {
     Semaphore turn{1};
 
     bool is_dirty() const { return !pending.empty() || !sending.empty(); }
+    uint64_t dirty_bytes() const { return pending.bytes() + sending.bytes(); }
   };
   using FilePtr = std::shared_ptr<File>;
 
@@ -74,6 +77,7 @@ class OpenFiles {
   RealCore& core_;
   NodeFiles& nodes_;
   std::map<uint64_t, FilePtr> files_;
+  uint64_t lost_bytes_ = 0;  // of closed files
   TaskGroup tasks_;
 };
 

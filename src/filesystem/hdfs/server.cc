@@ -1,6 +1,7 @@
 #include "filesystem/hdfs/server.h"
 
 #include "filesystem/hdfs/block_transfer.h"
+#include "gateway/pipeline.h"
 #include "runtime/io.h"
 
 namespace asterism::hdfs {
@@ -33,52 +34,47 @@ class Server::CallConnection {
  public:
   CallConnection(Server& server, std::unique_ptr<Stream> stream)
       : server_(server),
-        stream_(std::move(stream)),
         here_(server.data_address(server.context_.self)),
         protocol_(server.tokens_ != nullptr ? RpcConnection(*server.tokens_, server.make_nonce()) : RpcConnection()),
-        tasks_(server.context_.executor) {
+        pipeline_(server.context_.executor, std::move(stream), {.in_order = false, .requests_max = calls_max}) {
     // By the address by which the client came, unless people have named another one.
     const NodeInfo* self = server.context_.member.cluster.node(server.context_.self);
     if (self != nullptr && self->advertised.contains(data_port)) return;
-    here_.ip = here_.host = stream_->local_address().host;
+    here_.ip = here_.host = pipeline_.stream().local_address().host;
     here_.port = server.data_port_;
   }
 
   Task<void> run() {
-    tasks_.spawn(send_answers());
-    while (!closed_) {
-      const auto bytes = co_await read(*stream_, read_bytes);
+    Stream& stream = pipeline_.stream();
+    while (!pipeline_.closed()) {
+      const auto bytes = co_await read(stream, read_bytes);
       if (!bytes || bytes->empty()) break;
       std::vector<RpcCall> calls;
       const bool known = !protocol_.login().empty();
-      const Status status = protocol_.receive(*bytes, calls, answers_);
+      const Status status = protocol_.receive(*bytes, calls, pipeline_.output());
+      pipeline_.flush();
       if (!known && !protocol_.login().empty())
-        (void)server_.context_.logins->note_login(protocol_.login(), stream_->remote_address(), status);
+        (void)server_.context_.logins->note_login(protocol_.login(), stream.remote_address(), status);
       for (RpcCall& call : calls) {
-        while (!closed_ && under_way_ >= calls_max) co_await answered_.wait();
-        ++under_way_;
-        tasks_.spawn(answer(std::move(call)));
+        while (pipeline_.full()) co_await pipeline_.progress();
+        Pipeline::Ticket ticket = pipeline_.admit(call.request.size());
+        pipeline_.spawn(answer(std::move(call), std::move(ticket)));
       }
-      ready_.wake_all();
       if (!status) {
-        server_.context_.log.warning("closed {}: {}", stream_->remote_address().to_string(), status.error().message);
+        server_.context_.log.warning("closed {}: {}", stream.remote_address().to_string(), status.error().message);
         break;
       }
+      // The protocol answers some messages itself, without a call.
+      while (pipeline_.full()) co_await pipeline_.progress();
     }
-    while (!closed_ && (under_way_ > 0 || !answers_.empty() || sending_)) co_await answered_.wait();
-    closed_ = true;
-    stream_->close();
-    ready_.wake_all();
-    co_await tasks_.join();
+    co_await pipeline_.finish();
   }
 
  private:
-  Task<void> answer(RpcCall call) {
+  Task<void> answer(RpcCall call, Pipeline::Ticket ticket) {
     const Instant begun = server_.context_.executor.now();
     const bool known = co_await answer_now(call);
-    --under_way_;
-    ready_.wake_all();
-    answered_.wake_all();
+    ticket.answer();
     if (known) server_.call_times_[call.method].record(server_.context_.executor.now() - begun);
   }
 
@@ -86,19 +82,20 @@ class Server::CallConnection {
   Task<bool> answer_now(const RpcCall& call) {
     auto decoded = decode_call(call.method, call.request);
     if (!decoded && decoded.error().code != ErrorCode::unsupported) {
-      put_error(answers_, call.id, decoded.error());
+      put_error(pipeline_.output(), call.id, decoded.error());
       co_return true;
     }
     const std::optional<FileUser> user = server_.user_of(call);
     if (!user) {
-      put_error(answers_, call.id, {std::string(java::access_control), call.user + " may not log in any more"});
+      put_error(pipeline_.output(), call.id,
+                {std::string(java::access_control), call.user + " may not log in any more"});
       co_return true;
     }
     const Caller caller{*user, here_, server_.context_.clock.wall_now(), call.from_hadoop};
     if (decoded && call.from_hadoop) std::visit([](auto& known) { show_colons_in(known.request); }, *decoded);
     const bool served =
         decoded && co_await std::visit([&](const auto& known) { return serve(caller, call.id, known); }, *decoded);
-    if (!served) put_unknown_method(answers_, call);
+    if (!served) put_unknown_method(pipeline_.output(), call);
     co_return served;
   }
 
@@ -107,41 +104,19 @@ class Server::CallConnection {
     if constexpr (requires { server_.calls_.serve(caller, call); }) {
       const auto response = co_await server_.calls_.serve(caller, call);
       if (response)
-        put_answer(answers_, id, *response);
+        put_answer(pipeline_.output(), id, *response);
       else
-        put_error(answers_, id, response.error());
+        put_error(pipeline_.output(), id, response.error());
       co_return true;
     } else {
       co_return false;
     }
   }
 
-  Task<void> send_answers() {
-    while (!closed_) {
-      if (answers_.empty()) {
-        co_await ready_.wait();
-        continue;
-      }
-      sending_ = true;
-      if (!co_await write(*stream_, std::exchange(answers_, {}))) {
-        closed_ = true;
-        stream_->close();
-      }
-      sending_ = false;
-      answered_.wake_all();
-    }
-    answered_.wake_all();
-  }
-
   Server& server_;
-  std::unique_ptr<Stream> stream_;
   DataAddress here_;
   RpcConnection protocol_;
-  Bytes answers_;
-  size_t under_way_ = 0;
-  bool sending_ = false, closed_ = false;
-  WaitQueue ready_, answered_;
-  TaskGroup tasks_;
+  Pipeline pipeline_;
 };
 
 Server::Server(ServiceContext& context, Files& files, const Tokens* tokens)
