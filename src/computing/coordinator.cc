@@ -9,6 +9,9 @@ static constexpr Duration round_every = 200ms, exchange_limit = 2s, rest_time = 
 /// The attempts of a node that is up and has not answered for so long are started elsewhere.
 static constexpr Duration silence_limit = 10s;
 
+/// The table keeps the ids of recorded attempts: the field `keeps_ids` of a change.
+constexpr FeatureLevel attempt_ids_feature_level = 9;
+
 Coordinator::Coordinator(ServiceContext& context, JobGroup& group)
     : context_(context), group_(group), tasks_(context.executor) {
   context.member.rpc.handle(method::attempt_ended, [this](RpcRequest) {
@@ -74,10 +77,15 @@ Task<void> Coordinator::exchange(NodeId node) {
 
 Task<Status> Coordinator::record_ends() {
   std::map<uint64_t, proto::Change> changes;
+  const auto is_recorded = [jobs = live_jobs()](const proto::Attempt& attempt) {
+    return jobs != nullptr && jobs->contains(attempt.job()) && jobs->at(attempt.job()).has_recorded(attempt);
+  };
   for (const auto& [node, report] : reports_)
     for (const proto::Attempt& attempt : report.attempts())
-      if (attempt.outcome() != proto::Attempt::RUNNING) *changes[attempt.job()].add_attempts() = attempt;
-  for (const auto& [job, change] : changes) {
+      if (attempt.outcome() != proto::Attempt::RUNNING && !is_recorded(attempt))
+        *changes[attempt.job()].add_attempts() = attempt;
+  for (auto& [job, change] : changes) {
+    change.set_keeps_ids(context_.member.cluster.level() >= attempt_ids_feature_level);
     const auto recorded = co_await group_.change(proto::Change::RECORD, job, change);
     if (!recorded && recorded.error().code != ErrorCode::not_found) co_return fail(recorded.error());
     for (const proto::Attempt& attempt : change.attempts()) {

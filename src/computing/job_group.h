@@ -11,12 +11,12 @@ class JobGroup {
  public:
   /// The questions that its leader answers. The first byte of a question is one of these, and a varint id follows.
   enum class Question : uint8_t {
-    live,        // varints: the last id, and those of jobs that are not cleaned up
-    list,        // sized proto::Job
-    job,         // proto::Submission without files and splits
-    submission,  // proto::Submission without splits
-    status,      // JSON
-    logs,        // JSON
+    live = 0,        // varints: the last id, and those of jobs that are not cleaned up
+    list = 1,        // sized proto::Job
+    job = 2,         // proto::Submission without files and splits
+    submission = 3,  // proto::Submission without splits
+    status = 4,      // JSON
+    logs = 5,        // JSON
   };
   using Answer = std::function<Result<Bytes>(JobTable& table, Question question, uint64_t id)>;
 

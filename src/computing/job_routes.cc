@@ -4,7 +4,6 @@
 
 #include "base/utf8.h"
 #include "computing/job_report.h"
-#include "computing/publisher.h"
 #include "gateway/base64.h"
 
 namespace asterism::computing {
@@ -14,21 +13,11 @@ namespace json = boost::json;
 
 constexpr size_t request_name_bytes_max = 128, sample_lines = 1000;
 
-HttpResponse refusal(const Error& error) {
-  const int status = is_transient(error)                       ? 503
-                     : error.code == ErrorCode::not_found      ? 404
-                     : error.code == ErrorCode::unauthorized   ? 403
-                     : error.code == ErrorCode::already_exists ? 409
-                                                               : 400;
-  return HttpResponse::json(status, json::serialize(json::object{{"error", to_utf8(error.message)}}));
-}
-
-Result<std::string> short_text(const json::object& body, std::string_view name) {
-  const json::value* value = body.if_contains(name);
-  const std::string_view text = value != nullptr && value->is_string() ? std::string_view(value->get_string()) : "";
+Result<std::string> short_text(const JsonCall& call, std::string_view name) {
+  std::string text = call.text(name);
   if (text.empty() || text.size() > request_name_bytes_max || text.contains('/') || text.contains('\0'))
     return fail(ErrorCode::invalid_argument, "\"{}\" must be a name of 1 to {} bytes", name, request_name_bytes_max);
-  return std::string(text);
+  return text;
 }
 
 Status read_files(const json::value& files, std::vector<JobRequest::File>& into) {
@@ -54,46 +43,29 @@ bool may_see(const std::optional<Principal>& sender, const proto::Job& job) {
 }  // namespace
 
 std::vector<ServiceRoute> JobRoutes::routes() {
-  std::vector<ServiceRoute> all;
-  for (const Route route :
-       {Route{"/jobs/run", &JobRoutes::run, " request user arguments files ", true},
-        Route{"/jobs/retry", &JobRoutes::retry, " request id ", true},
-        Route{"/jobs/sample", &JobRoutes::sample, " request user arguments ", true},
-        Route{"/jobs/list", &JobRoutes::list, ""}, Route{"/jobs/status", &JobRoutes::status, " id "},
-        Route{"/jobs/logs", &JobRoutes::logs, " id "}, Route{"/jobs/kill", &JobRoutes::kill, " id "},
-        Route{"/jobs/output", &JobRoutes::output, " id "}})
-    all.push_back({HttpMethod::post, route.path,
-                   [this, route](HttpRequest request) { return serve(route, std::move(request)); }});
-  return all;
+  const auto not_understood = [](std::string_view name) { return fmt::format("\"{}\" is not understood", name); };
+  const JsonRouter router(context_.http_guard, {.tells_code = false, .unknown_member = not_understood});
+  const auto route = [&](JsonRoute where, auto handler) {
+    return router.route(std::move(where), std::bind_front(handler, this));
+  };
+  const JsonMember id{"id"}, request{"request"}, user{"user"}, arguments{"arguments"}, files{"files"};
+  return {route({.path = "/jobs/run", .members = {request, user, arguments, files}, .proven = true}, &JobRoutes::run),
+          route({.path = "/jobs/retry", .members = {request, id}, .proven = true}, &JobRoutes::retry),
+          route({.path = "/jobs/sample", .members = {request, user, arguments}, .proven = true}, &JobRoutes::sample),
+          route({.path = "/jobs/list"}, &JobRoutes::list),
+          route({.path = "/jobs/status", .members = {id}}, &JobRoutes::status),
+          route({.path = "/jobs/logs", .members = {id}}, &JobRoutes::logs),
+          route({.path = "/jobs/kill", .members = {id}}, &JobRoutes::kill),
+          route({.path = "/jobs/output", .members = {id}}, &JobRoutes::output)};
 }
 
-Task<HttpResponse> JobRoutes::serve(Route route, HttpRequest request) {
-  // No form of another page can send this type.
-  const std::string* type = request.header("Content-Type");
-  if (!is_same_origin(request) || type == nullptr || !type->starts_with("application/json"))
-    co_return refusal({ErrorCode::unauthorized, "only pages of this node may do this, with application/json"});
-  HttpGuard& guard = context_.http_guard;
-  auto sender = co_await (route.proven ? guard.proven_sender(request) : guard.sender(request));
-  if (!sender) co_return std::move(sender).error();
-  json::error_code malformed;
-  json::value body = json::parse(request.body, malformed);
-  if (malformed || !body.is_object()) co_return refusal({ErrorCode::invalid_argument, "the body is no JSON object"});
-  for (const auto& member : body.get_object())
-    if (const std::string_view name = member.key();
-        name.contains(' ') || !route.members.contains(fmt::format(" {} ", name)))
-      co_return refusal({ErrorCode::invalid_argument, fmt::format("\"{}\" is not understood", name)});
-  const Call call{std::move(body.get_object()), std::move(*sender)};
-  auto answer = co_await (this->*route.handler)(call);
-  co_return answer ? HttpResponse::json(200, std::move(*answer)) : refusal(answer.error());
-}
-
-Result<JobRequest> JobRoutes::read_request(const Call& call) const {
+Result<JobRequest> JobRoutes::read_request(const JsonCall& call) const {
   JobRequest request;
-  TRY(request.request, short_text(call.body, "request"));
+  TRY(request.request, short_text(call, "request"));
   if (call.sender) {
     request.user = request.owner = call.sender->role();
   } else {
-    TRY(request.owner, short_text(call.body, "user"));
+    TRY(request.owner, short_text(call, "user"));
     if (context_.logins == nullptr) request.user = request.owner;
   }
   const json::value* arguments = call.body.if_contains("arguments");
@@ -104,7 +76,7 @@ Result<JobRequest> JobRoutes::read_request(const Call& call) const {
   return request;
 }
 
-Task<Result<proto::Submission>> JobRoutes::own_job(const Call& call, JobGroup::Question question) {
+Task<Result<proto::Submission>> JobRoutes::own_job(const JsonCall& call, JobGroup::Question question) {
   const json::value* id = call.body.if_contains("id");
   if (id == nullptr || !id->is_int64()) co_return fail(ErrorCode::invalid_argument, "\"id\" must be a number");
   if (!group_.exists()) co_return fail(ErrorCode::not_found, "there is no job {}", id->get_int64());
@@ -124,13 +96,13 @@ Task<Result<Bytes>> JobRoutes::start(JobRequest request) {
       {"id", submitted.id}, {"warnings", json::array(submitted.warnings.begin(), submitted.warnings.end())}});
 }
 
-Task<Result<Bytes>> JobRoutes::run(const Call& call) {
+Task<Result<Bytes>> JobRoutes::run(const JsonCall& call) {
   CO_TRY(JobRequest request, read_request(call));
   co_return co_await start(std::move(request));
 }
 
-Task<Result<Bytes>> JobRoutes::retry(const Call& call) {
-  CO_TRY(std::string name, short_text(call.body, "request"));
+Task<Result<Bytes>> JobRoutes::retry(const JsonCall& call) {
+  CO_TRY(std::string name, short_text(call, "request"));
   CO_TRY(const auto before, co_await own_job(call, JobGroup::Question::submission));
   const proto::Job& job = before.job();
   if (job.state() == proto::Job::RUNNING) co_return fail(ErrorCode::already_exists, "job {} still runs", job.id());
@@ -139,7 +111,7 @@ Task<Result<Bytes>> JobRoutes::retry(const Call& call) {
   co_return co_await start(std::move(request));
 }
 
-Task<Result<Bytes>> JobRoutes::sample(const Call& call) {
+Task<Result<Bytes>> JobRoutes::sample(const JsonCall& call) {
   const auto permit = co_await planning_.acquire();
   CO_TRY(JobRequest request, read_request(call));
   CO_TRY(const auto samples, co_await sample_inputs(context_, std::move(request), sample_lines));
@@ -149,7 +121,7 @@ Task<Result<Bytes>> JobRoutes::sample(const Call& call) {
   co_return json::serialize(json::object{{"inputs", std::move(inputs)}});
 }
 
-Task<Result<Bytes>> JobRoutes::list(const Call& call) {
+Task<Result<Bytes>> JobRoutes::list(const JsonCall& call) {
   json::array summaries;
   if (group_.exists()) {
     CO_TRY(const auto jobs, co_await group_.jobs());
@@ -159,24 +131,24 @@ Task<Result<Bytes>> JobRoutes::list(const Call& call) {
   co_return json::serialize(json::object{{"jobs", std::move(summaries)}});
 }
 
-Task<Result<Bytes>> JobRoutes::status(const Call& call) {
+Task<Result<Bytes>> JobRoutes::status(const JsonCall& call) {
   CO_TRY(const auto found, co_await own_job(call));
   co_return co_await group_.ask(JobGroup::Question::status, found.job().id());
 }
 
-Task<Result<Bytes>> JobRoutes::logs(const Call& call) {
+Task<Result<Bytes>> JobRoutes::logs(const JsonCall& call) {
   CO_TRY(const auto found, co_await own_job(call));
   co_return co_await group_.ask(JobGroup::Question::logs, found.job().id());
 }
 
-Task<Result<Bytes>> JobRoutes::kill(const Call& call) {
+Task<Result<Bytes>> JobRoutes::kill(const JsonCall& call) {
   CO_TRY(const auto found, co_await own_job(call));
   if (found.job().state() != proto::Job::KILLED)
     CO_TRY_STATUS(co_await group_.change(proto::Change::KILL, found.job().id()));
   co_return co_await group_.ask(JobGroup::Question::status, found.job().id());
 }
 
-Task<Result<Bytes>> JobRoutes::output(const Call& call) {
+Task<Result<Bytes>> JobRoutes::output(const JsonCall& call) {
   CO_TRY(const auto found, co_await own_job(call));
   const proto::Job& job = found.job();
   if (job.state() != proto::Job::SUCCEEDED || !job.output().starts_with('/'))

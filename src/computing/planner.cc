@@ -180,6 +180,18 @@ class Planner {
     if (spec_.update) job.set_fingerprint(fmt::format("{:016x}\n", fingerprint_));
   }
 
+  /// Whether the last job that has written into the table or topic had the same inputs.
+  bool repeats_last_load(const proto::Job& job, const std::vector<proto::Job>& earlier) const {
+    for (const proto::Job& other : earlier | std::views::reverse) {
+      if (other.output() != job.output()) continue;
+      if (other.state() == proto::Job::SUCCEEDED) return spec_.update && other.fingerprint() == job.fingerprint();
+      // A job that has not finished its load may have overwritten rows.
+      const bool began_load = other.maps_done() == other.maps() && other.reduces_done() == other.reduces();
+      if (began_load && spec_.output.kind == Place::Kind::table) return false;
+    }
+    return false;
+  }
+
   /// Returns whether the output is up to date.
   Task<Result<bool>> check_output(proto::Job& job, const std::vector<proto::Job>& earlier) {
     const Place& output = spec_.output;
@@ -187,12 +199,15 @@ class Planner {
       const auto table =
           co_await context_.neighbours.tables->execute(job.user(), {select_statement(output) + " LIMIT 1"});
       if (!table) co_return fail(table.error().code, "the output {}: {}", output.text(), table.error().message);
+      const bool is_empty = table->rows.empty() && !table->next;
+      co_return !is_empty && repeats_last_load(job, earlier);
     }
-    if (output.kind != Place::Kind::files) {
-      for (const proto::Job& other : earlier | std::views::reverse)
-        if (other.output() == job.output() && other.state() == proto::Job::SUCCEEDED)
-          co_return spec_.update&& other.fingerprint() == job.fingerprint();
-      co_return false;
+    if (output.kind == Place::Kind::topic) {
+      if (!repeats_last_load(job, earlier)) co_return false;
+      const auto topic = co_await context_.neighbours.topics->offsets(job.user(), output.name);
+      if (!topic && is_transient(topic.error())) co_return fail(topic.error());
+      // The user may lack the permission to read it.
+      co_return topic || topic.error().code != ErrorCode::not_found;
     }
     const auto found = co_await files_.find(job.user(), output.name);
     if (!found && found.error().code == ErrorCode::not_found) co_return false;

@@ -151,6 +151,36 @@ def test_a_chain_skips_steps_whose_inputs_are_unchanged(jobs):
     assert "exists" in jobs.error("sort", "-update", "-input", "/chain/in", "-output", "/in/text")
 
 
+def test_an_update_is_not_skipped_when_its_topic_is_gone(jobs):
+    step = "distinct", "-update", "-input", "/in/scores", "-output", "topic:updated"
+    assert [jobs.run(*step)["state"] for _ in range(2)] == ["succeeded", "skipped"]
+    deleted = command("topic", "delete", "updated", "--data", jobs.cluster.data)
+    assert deleted.returncode == 0, deleted.stderr
+    assert jobs.run(*step)["state"] == "succeeded"
+
+
+@pytest.mark.parametrize("loss", ["truncated", "overwritten"])
+def test_an_update_is_not_skipped_when_its_rows_are_gone(jobs, loss):
+    def cql(statement):
+        done = command("cql", "--data", jobs.cluster.data, "-e", statement)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    cql(f"CREATE KEYSPACE {loss} WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': 3}};"
+        f"CREATE TABLE {loss}.t (name text PRIMARY KEY, word text)")
+    step = "distinct", "-update", "-input", f"/in/{loss}", "-output", f"table:{loss}.t"
+    jobs.put(f"/in/{loss}", b"a\tgood\n")
+    assert [jobs.run(*step)["state"] for _ in range(2)] == ["succeeded", "skipped"]
+    if loss == "truncated":
+        cql(f"TRUNCATE {loss}.t")
+    else:
+        jobs.put("/in/half-valid", b"a\tbad\nb\ttoo\tmany\n")
+        assert "does not have the fields" in jobs.error("distinct", "-input", "/in/half-valid", "-output", f"table:{loss}.t")
+    assert "good" not in cql(f"SELECT word FROM {loss}.t")
+    assert jobs.run(*step)["state"] == "succeeded"
+    assert "good" in cql(f"SELECT word FROM {loss}.t")
+
+
 def test_mistakes_are_named_before_anything_starts(jobs):
     for name, text, mode in [("plain.py", "#!/usr/bin/env python3\n", 0o644), ("dos.py", "#!/bin/sh\r\ncat\r\n", 0o755),
                              ("exotic.x", "#!/usr/bin/env no-such-language\n", 0o755)]:
@@ -230,6 +260,29 @@ def test_a_mapper_that_loops_or_floods_is_stopped(jobs, mapper, limit, words):
     ("python3 -c 'x = b\"x\" * (200 << 20)'", "mapreduce.map.memory.mb=50", "more than 50 MiB of memory")])
 def test_a_mapper_that_forks_or_eats_memory_is_stopped(jobs, isolated, mapper, limit, words):
     assert words in jobs.error("-input", "/in/scores", "-output", "/out/never", "-mapper", mapper, "-D", limit)
+
+
+EATER = "python3 -c 'x = b\"x\" * (200 << 20)'"
+FORKER = "(for i in $(seq 40); do sleep 5 >/dev/null & done)"
+
+
+@pytest.mark.parametrize("role, first, limit, words", [
+    ("mapper", EATER, "mapreduce.map.memory.mb=50", "more than 50 MiB of memory"),
+    ("reducer", EATER, "mapreduce.reduce.memory.mb=50", "more than 50 MiB of memory"),
+    ("mapper", FORKER, "asterism.task.processes=10", "more than 10 processes")], ids=["map", "reduce", "processes"])
+def test_a_limit_that_hits_the_start_of_a_pipeline_fails_the_task(jobs, isolated, request, role, first, limit, words):
+    (jobs.folder / "pipeline.sh").write_text(f"{first} | cat\n")
+    output = f"/out/pipeline-{request.node.callspec.id}"
+    error = jobs.error("-input", "/in/scores", "-output", output, "-file", "pipeline.sh", f"-{role}", "sh pipeline.sh",
+                       "-D", limit)
+    assert f"the {role}" in error and words in error
+    assert jobs.names(output) is None
+
+
+def test_a_mapper_that_a_signal_ends_fails(jobs):
+    error = jobs.error("-input", "/in/scores", "-output", "/out/never", "-mapper", "sh -c 'cat; kill -TERM $$'",
+                       "-D", "mapreduce.map.maxattempts=1")
+    assert "was ended by signal 15" in error
 
 
 def test_a_mapper_sees_neither_the_nodes_nor_other_processes(jobs, isolated):

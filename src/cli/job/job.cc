@@ -5,10 +5,10 @@
 
 #include "cli/ask_nodes.h"
 #include "cli/job/commands.h"
-#include "cli/job/job_client.h"
 #include "cli/job/job_text.h"
 #include "cli/output.h"
 #include "cli/progress_bar.h"
+#include "cli/route_client.h"
 #include "cli/run_task.h"
 #include "computing/records/lines.h"
 #include "computing/tasks/trial.h"
@@ -64,7 +64,7 @@ void print_notes(const std::vector<std::string>& lines) {
 
 class JobCommand {
  public:
-  JobCommand(RealCore& core, JobClient client, const JobOptions& options)
+  JobCommand(RealCore& core, RouteClient client, const JobOptions& options)
       : core_(core), client_(std::move(client)), options_(options) {}
 
   Task<Status> run() {
@@ -93,7 +93,7 @@ class JobCommand {
       CO_TRY(file.path, absolute_path(file.path));
     }
     request.erase("files");
-    CO_TRY(const json::object answer, co_await client_.call("sample", std::move(request)));
+    CO_TRY(const json::object answer, co_await call("sample", std::move(request)));
     std::vector<std::pair<std::string, Bytes>> samples;
     for (const json::value& input : array_member(answer, "inputs")) {
       const std::string_view lines = input.at("lines").as_string();
@@ -112,7 +112,7 @@ class JobCommand {
   }
 
   Task<Status> list() {
-    CO_TRY(const json::object answer, co_await client_.call("list", {}));
+    CO_TRY(const json::object answer, co_await call("list", {}));
     print_lines(options_.json ? std::vector{json::serialize(answer)} : job_list_lines(array_member(answer, "jobs")));
     co_return Status();
   }
@@ -123,14 +123,24 @@ class JobCommand {
   Task<Status> chart() { return draw_chart(options_.id); }
 
  private:
+  /// Every route may be repeated: those that start a job have the request's name, and the same name starts no second.
+  Task<Result<json::object>> call(const std::string& route, json::object body, Duration patience = 30s) {
+    const bool reads_input = route == "run" || route == "retry" || route == "sample";
+    return client_.call({.path = "/jobs/" + route,
+                         .body = std::move(body),
+                         .repeatable = true,
+                         .limit = reads_input ? 70s : 12s,
+                         .patience = patience});
+  }
+
   Task<Status> show(std::string route, std::vector<std::string> (*describe)(const json::object&)) {
-    CO_TRY(const json::object answer, co_await client_.call(route, {{"id", options_.id}}));
+    CO_TRY(const json::object answer, co_await call(route, {{"id", options_.id}}));
     print_lines(options_.json ? std::vector{json::serialize(answer)} : describe(answer));
     co_return Status();
   }
 
   Task<Status> draw_chart(int64_t id) {
-    CO_TRY(const json::object answer, co_await client_.call("output", {{"id", id}}));
+    CO_TRY(const json::object answer, co_await call("output", {{"id", id}}));
     CO_TRY(const auto lines, chart_lines(answer.at("text").as_string()));
     print_lines(options_.json ? std::vector{json::serialize(answer)} : lines);
     co_return Status();
@@ -201,7 +211,7 @@ class JobCommand {
   }
 
   Task<Status> start(std::string route, json::object request) {
-    CO_TRY(const json::object started, co_await client_.call(route, std::move(request)));
+    CO_TRY(const json::object started, co_await call(route, std::move(request)));
     const int64_t id = integer_member(started, "id");
     for (const json::value& warning : array_member(started, "warnings"))
       if (warned_.emplace(warning.as_string()).second) print_error(printable(warning.as_string()));
@@ -226,7 +236,7 @@ class JobCommand {
   Task<Result<json::object>> wait_for(int64_t id) {
     ProgressBar bar(!options_.json);
     for (Duration pause = 20ms;; pause = std::min(pause + 10ms, show_every)) {
-      CO_TRY(json::object status, co_await client_.call("status", {{"id", id}}, waiting_patience));
+      CO_TRY(json::object status, co_await call("status", {{"id", id}}, waiting_patience));
       if (text_member(status, "phase") == "ended") co_return status;
       bar.show(status.at("progress").to_number<double>(), fmt::format("job {}: {}", id, job_progress_words(status)));
       co_await sleep_for(pause);
@@ -234,7 +244,7 @@ class JobCommand {
   }
 
   RealCore& core_;
-  JobClient client_;
+  RouteClient client_;
   const JobOptions& options_;
   std::string step_;
   std::set<std::string> warned_;
@@ -272,7 +282,10 @@ void add_job_commands(CLI::App& app, Chosen& chosen) {
     when_chosen(command, chosen, [options, action, &command]() -> Status {
       TRY_STATUS(take_command_options(command.remaining(), *options));
       RealCore core;
-      TRY(JobClient client, JobClient::open(core, options->data));
+      const RouteService jobs{
+          .absent = fmt::format("the nodes in {} run no jobs: name the service in --services", options->data),
+          .stopped = no_node_runs(options->data)};
+      TRY(RouteClient client, RouteClient::open(core, options->data, jobs));
       JobCommand running(core, std::move(client), *options);
       return *run_task(core, (running.*action)());
     });

@@ -63,6 +63,10 @@ std::string attempt_path(const proto::Job& job, uint64_t attempt) {
   return fmt::format("{}/attempt-{:016x}", job.staging(), attempt);
 }
 
+bool LiveJob::has_recorded(const proto::Attempt& attempt) const {
+  return attempt.task() < tasks.size() && std::ranges::count(tasks[attempt.task()].recorded(), attempt.id()) > 0;
+}
+
 Result<uint64_t> JobTable::last_id() const {
   TRY(const auto stored, map_.get("n"));
   return stored ? ByteReader(*stored).varint() : 0;
@@ -189,7 +193,7 @@ Result<uint64_t> JobTable::change_job(LiveJob& live, const proto::Change& change
     case proto::Change::RECORD:
       for (const proto::Attempt& attempt : change.attempts())
         if (attempt.task() < live.tasks.size() && job.state() == proto::Job::RUNNING && !live.tasks_done())
-          record(live, attempt, change.now_us(), changes);
+          record(live, attempt, change, changes);
       return 0;
     case proto::Change::KILL:
       if (job.sealed() != 0) return fail(ErrorCode::not_found, "job {} has computed its result already", job.id());
@@ -220,11 +224,13 @@ Result<uint64_t> JobTable::change_job(LiveJob& live, const proto::Change& change
   }
 }
 
-void JobTable::record(LiveJob& live, const proto::Attempt& attempt, int64_t now_us, Changes& changes) {
+void JobTable::record(LiveJob& live, const proto::Attempt& attempt, const proto::Change& change, Changes& changes) {
   proto::Job& job = live.job;
   proto::TaskState& task = live.tasks[attempt.task()];
   if (attempt.id() == task.latest_attempt() || attempt.id() == task.done().attempt()) return;
   task.set_latest_attempt(attempt.id());
+  if (task.recorded_size() == recorded_attempts_max) task.mutable_recorded()->erase(task.recorded().begin());
+  if (change.keeps_ids()) task.add_recorded(attempt.id());
   const auto store = [&](uint32_t number) {
     changes.push_back({detail_key(job.id(), Detail::task, number), live.tasks[number].SerializeAsString()});
   };
@@ -252,7 +258,7 @@ void JobTable::record(LiveJob& live, const proto::Attempt& attempt, int64_t now_
   if (wanted && succeeded) {
     if (!task.has_done())
       is_map ? job.set_maps_done(job.maps_done() + 1) : job.set_reduces_done(job.reduces_done() + 1);
-    if (job.maps_done() == job.maps() && job.mapped_us() == 0) job.set_mapped_us(now_us);
+    if (job.maps_done() == job.maps() && job.mapped_us() == 0) job.set_mapped_us(change.now_us());
     task.mutable_done()->set_attempt(attempt.id());
     *task.mutable_done()->mutable_copies() = attempt.copies();
     task.set_node(attempt.node());
@@ -265,7 +271,7 @@ void JobTable::record(LiveJob& live, const proto::Attempt& attempt, int64_t now_
     if (attempt.outcome() == proto::Attempt::FATAL || task.interruptions() >= interruptions_max ||
         task.failures() >= (is_map ? job.map_attempts() : job.reduce_attempts())) {
       end_job(job, proto::Job::FAILED, fmt::format("task {}: {}", task_name(job, attempt.task()), attempt.error()),
-              now_us);
+              change.now_us());
       job.set_error_log(attempt.log());
     }
   }

@@ -14,6 +14,8 @@ inline constexpr uint32_t table_format = 1;
 inline constexpr size_t live_jobs_max = 32, kept_jobs_max = 200;
 /// Of one task, before its job fails.
 inline constexpr uint32_t interruptions_max = 100;
+/// Ids of recorded attempts that a task keeps: more than the failures and interruptions that end its job.
+inline constexpr int recorded_attempts_max = 128;
 inline constexpr std::string_view read_counter = "Map input bytes", shuffled_counter = "Map output materialized bytes";
 inline constexpr std::string_view task_counters = "Map-Reduce Framework", job_counters = "Job Counters";
 
@@ -35,6 +37,8 @@ struct LiveJob {
   bool tasks_done() const {
     return job.reduces() > 0 ? job.reduces_done() == job.reduces() : job.maps_done() == job.maps();
   }
+  /// A node reports an ended attempt until an order to drop it arrives. Recording it again would count it twice.
+  bool has_recorded(const proto::Attempt& attempt) const;
 };
 
 /// All calls can fail with corrupt or io.
@@ -67,7 +71,7 @@ class JobTable {
   Result<uint64_t> submit(const proto::Change& change, Changes& changes);
   Status forget(const proto::Job& job, Changes& changes) const;
   Result<uint64_t> change_job(LiveJob& live, const proto::Change& change, Changes& changes);
-  void record(LiveJob& live, const proto::Attempt& attempt, int64_t now_us, Changes& changes);
+  void record(LiveJob& live, const proto::Attempt& attempt, const proto::Change& change, Changes& changes);
 
   OrderedMap& map_;
   Defects defects_;
