@@ -35,10 +35,23 @@ static TrackerMember decode_member(const Bencoded& value) {
   return {Bytes(value["name"].text), Bytes(value["key"].text), amount_of(value["sent"]), amount_of(value["received"])};
 }
 
+static Bytes encode_stamps(const std::vector<uint64_t>& stamps) {
+  Bytes bytes;
+  for (const uint64_t stamp : stamps) ByteWriter(bytes).u64_be(stamp);
+  return bytes;
+}
+
+static std::vector<uint64_t> decode_stamps(BytesView bytes) {
+  std::vector<uint64_t> stamps;
+  for (ByteReader in(bytes); !in.at_end();) stamps.push_back(in.u64_be());
+  return stamps;
+}
+
 static Bytes encode_stored(const StoredTorrent& stored) {
-  Bytes stamps;
-  for (const uint64_t stamp : stored.stamps) ByteWriter(stamps).u64_be(stamp);
-  return begin_record().text("metainfo", stored.metainfo).text("stamps", stamps).end().take();
+  Bencoder out = begin_record();
+  out.text("metainfo", stored.metainfo).text("stamps", encode_stamps(stored.stamps));
+  if (!stored.fetched_stamps.empty()) out.text("stamps_fetched", encode_stamps(stored.fetched_stamps));
+  return out.end().take();
 }
 
 Bytes CatalogEntry::encode() const {
@@ -67,10 +80,10 @@ Bytes CatalogMachine::add(const CatalogEntry& entry, const StoredTorrent& stored
   return out.text("torrent").raw(entry.encode()).end().take();
 }
 
-Bytes CatalogMachine::complete(const CatalogEntry& entry, BytesView metainfo) {
+Bytes CatalogMachine::complete(const CatalogEntry& entry, const StoredTorrent& stored) {
   Bencoder out = begin_record("complete");
   out.text("id", entry.id).number("revision", entry.revision);
-  return out.text("stored", encode_stored({.metainfo = Bytes(metainfo)})).end().take();
+  return out.text("stored", encode_stored(stored)).end().take();
 }
 
 Bytes CatalogMachine::remove(BytesView id) { return begin_record("remove").text("id", id).end().take(); }
@@ -244,9 +257,9 @@ Result<CatalogView> CatalogMachine::read_view(BytesView answer) {
 
 Result<StoredTorrent> CatalogMachine::read_torrent(BytesView answer) {
   TRY(const Bencoded record, read_record(answer));
-  StoredTorrent stored{.metainfo = Bytes(record["metainfo"].text)};
-  for (ByteReader in(record["stamps"].text); !in.at_end();) stored.stamps.push_back(in.u64_be());
-  return stored;
+  return StoredTorrent{.metainfo = Bytes(record["metainfo"].text),
+                       .stamps = decode_stamps(record["stamps"].text),
+                       .fetched_stamps = decode_stamps(record["stamps_fetched"].text)};
 }
 
 }  // namespace asterism::swarm

@@ -39,7 +39,10 @@ struct CatalogView {
 
 struct StoredTorrent {
   Bytes metainfo{};
+  /// Of each file, as it was when the torrent was made from it. Such files are served without a check.
   std::vector<uint64_t> stamps{};
+  /// Of each file, as it was when the fetch ended; 0 for a file that was not chosen. Earlier releases stored none.
+  std::vector<uint64_t> fetched_stamps{};
 };
 
 class CatalogMachine final : public raft::StoredMachine {
@@ -50,10 +53,10 @@ class CatalogMachine final : public raft::StoredMachine {
 
   using StoredMachine::StoredMachine;
 
-  /// Replaces the same owner's torrent in the same folder. Outcomes: already_exists, too_large.
+  /// Replaces the same owner's torrent in the same folder, also its metainfo. Outcomes: already_exists, too_large.
   static Bytes add(const CatalogEntry& entry, const StoredTorrent& stored);
   /// A fetch has ended. Outcomes: not_found (that revision is gone), too_large.
-  static Bytes complete(const CatalogEntry& entry, BytesView metainfo);
+  static Bytes complete(const CatalogEntry& entry, const StoredTorrent& stored);
   /// Outcomes: not_found.
   static Bytes remove(BytesView id);
   /// Outcomes: already_exists, too_large; not_found.

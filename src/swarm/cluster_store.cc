@@ -1,7 +1,7 @@
 #include "swarm/cluster_store.h"
 
 #include "base/hash.h"
-#include "swarm/wire/metainfo.h"
+#include "swarm/peer/torrent.h"
 
 namespace asterism::swarm {
 
@@ -79,6 +79,18 @@ Task<Result<uint64_t>> ClusterStore::write(std::string path, uint64_t offset, By
   // Another node has the file open for its creation, or had when it died.
   if (written.error().code == ErrorCode::already_exists) written.error().code = ErrorCode::unavailable;
   co_return fail(written.error());
+}
+
+Task<Result<std::vector<uint64_t>>> ClusterStore::stamps(const Metainfo& metainfo, std::vector<std::string> only) {
+  CO_TRY(const std::vector<bool> selected, select_files(metainfo, only));
+  std::vector<uint64_t> all(selected.size());
+  for (size_t i = 0; i < all.size(); ++i) {
+    if (!selected[i]) continue;
+    const auto found = co_await find(metainfo.files[i].path);
+    if (!found && found.error().code != ErrorCode::not_found) co_return fail(found.error());
+    if (found) all[i] = found->stamp;
+  }
+  co_return all;
 }
 
 Task<Status> ClusterStore::publish(std::string from, std::string to) {

@@ -5,6 +5,7 @@
 
 #include "gateway/neighbours.h"
 #include "swarm/peer/store.h"
+#include "swarm/wire/metainfo.h"
 
 namespace asterism::swarm {
 
@@ -22,6 +23,8 @@ class ClusterStore final : public Store {
   Task<Result<Read>> read(std::string path, uint64_t offset, size_t size) override;
   Task<Result<uint64_t>> write(std::string path, uint64_t offset, Bytes bytes) override;
   Task<Status> publish(std::string from, std::string to) override;
+  /// The present stamp of each file of the torrent; 0 for one that is missing or not chosen by `only`.
+  Task<Result<std::vector<uint64_t>>> stamps(const Metainfo& metainfo, std::vector<std::string> only);
 
  private:
   struct Opened {

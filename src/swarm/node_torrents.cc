@@ -20,9 +20,11 @@ constexpr uint32_t fetch_restarts_max = 3;
 
 NodeTorrents::NodeTorrents(ServiceContext& context, Catalog& catalog, Tracker& tracker)
     : context_(context), catalog_(catalog), tracker_(tracker), tasks_(context.executor) {
-  session_.emplace(PeerPorts{context.executor, context.random,
-                             context.outside != nullptr ? *context.outside : context.plain_clients, context.datagrams,
-                             context.compute, context.outside_tls, context.log, context.defects});
+  // The settings of other services bring the outside networks too.
+  const bool by_names = context.outside != nullptr && context.settings.is_set(torrent_hosts);
+  session_.emplace(PeerPorts{context.executor, context.random, by_names ? *context.outside : context.plain_clients,
+                             context.datagrams, context.compute, by_names ? context.outside_tls : nullptr, context.log,
+                             context.defects});
   context.member.rpc.handle(method::catch_up, [this](RpcRequest) -> Task<Result<Bytes>> {
     const Instant deadline = context_.executor.now() + catalog_limit;
     // The sender may have created the group a moment ago.
@@ -148,7 +150,12 @@ Task<void> NodeTorrents::watch_fetch(CatalogEntry entry, Torrent& torrent, Runni
     co_await sleep_for(restart_fetch_after);
     running.is_due = true;
   } else {
-    const Bytes command = CatalogMachine::complete(entry, torrent.metainfo()->encode());
+    const std::shared_ptr<const Metainfo> metainfo = torrent.metainfo();
+    ClusterStore store(*context_.neighbours.files, context_.clock, entry.owner, entry.folder);
+    StoredTorrent stored{.metainfo = metainfo->encode()};
+    // Without the stamps a repeated request hashes the files again.
+    if (auto stamps = co_await store.stamps(*metainfo, entry.only)) stored.fetched_stamps = std::move(*stamps);
+    const Bytes command = CatalogMachine::complete(entry, stored);
     while (true) {
       const auto noted = co_await catalog_.group().propose(command, context_.executor.now() + catalog_limit);
       if (noted || noted.error().code == ErrorCode::not_found) break;

@@ -1,14 +1,13 @@
 #include "swarm/routes.h"
 
 #include <boost/json/parse.hpp>
-#include <boost/json/serialize.hpp>
 #include <ranges>
 
 #include "base/ascii.h"
-#include "base/utf8.h"
 #include "gateway/base64.h"
 #include "runtime/compute.h"
 #include "swarm/cluster_store.h"
+#include "swarm/defects.h"
 #include "swarm/peer/tracker_client.h"
 
 namespace asterism::swarm {
@@ -18,59 +17,20 @@ namespace json = boost::json;
 constexpr Duration order_limit = 10s, nodes_limit = 2s;
 constexpr size_t hash_prefix_min = 6, key_letters_min = 16, key_letters_max = 64;
 
-struct SwarmRoutes::Order {
-  json::object body;
-  std::optional<Principal> role;  // none: it may do everything
-
-  std::string text(std::string_view name) const {
-    return body.contains(name) ? std::string(body.at(name).get_string()) : std::string();
-  }
-  uint64_t number(std::string_view name) const { return body.contains(name) ? body.at(name).get_int64() : 0; }
-  bool flag(std::string_view name) const { return body.contains(name) && body.at(name).get_bool(); }
-  std::vector<std::string> texts(std::string_view name) const {
-    std::vector<std::string> all;
-    if (body.contains(name))
-      for (const json::value& each : body.at(name).get_array()) all.emplace_back(each.get_string());
-    return all;
-  }
-  std::string user() const { return role ? role->role() : text("user"); }
+struct SwarmRoutes::Order : JsonCall {
+  std::string user() const { return sender ? sender->role() : text("user"); }
   bool may(Permission permission, const CatalogEntry& entry) const {
-    return !role || role->role() == entry.owner || role->may(permission, "torrents/" + to_hex(entry.id));
+    return !sender || sender->role() == entry.owner || sender->may(permission, "torrents/" + to_hex(entry.id));
   }
   Status may_add() const {
-    if (!role || role->may(Permission::create, "torrents")) return {};
-    return fail(ErrorCode::unauthorized, "{} lacks the permission CREATE ON ALL TORRENTS", role->role());
+    if (!sender || sender->may(Permission::create, "torrents")) return {};
+    return fail(ErrorCode::unauthorized, "{} lacks the permission CREATE ON ALL TORRENTS", sender->role());
   }
 };
 
-/// The letter of a member's type: t text, n number, b boolean, l list of texts.
-static char type_letter(const json::value& value) {
-  if (value.is_array()) return std::ranges::all_of(value.get_array(), &json::value::is_string) ? 'l' : '?';
-  if (value.is_int64()) return value.get_int64() >= 0 ? 'n' : '?';
-  return value.is_string() ? 't' : value.is_bool() ? 'b' : '?';
-}
-
-static Result<json::object> read_body(const HttpRequest& request, const std::string& fields) {
-  const std::string* type = request.header("Content-Type");
-  if (!is_same_origin(request) || type == nullptr || !type->starts_with("application/json"))
-    return fail(ErrorCode::unauthorized, "only pages of this node may do this, with application/json");
-  json::error_code malformed;
-  json::value body = json::parse(request.body, malformed);
-  if (malformed || !body.is_object()) return fail(ErrorCode::invalid_argument, "the body is no JSON object");
-  for (const auto& member : body.get_object()) {
-    const std::string name = percent_encode(member.key());
-    if (!(" " + fields + " ").contains(fmt::format(" {}:{} ", name, type_letter(member.value()))))
-      return fail(ErrorCode::invalid_argument, "the parameter {} is unknown, or has the wrong type", name);
-  }
-  return std::move(body.get_object());
-}
-
-static HttpResponse respond(const Result<json::object>& answer) {
-  if (answer) return HttpResponse::json(200, json::serialize(*answer));
-  const Error& error = answer.error();
-  const int status = may_pass(error) ? 503 : error.code == ErrorCode::unauthorized ? 403 : 400;
-  return HttpResponse::json(
-      status, json::serialize(json::object{{"error", to_utf8(error.message)}, {"code", to_string(error.code)}}));
+static int swarm_status_of(const Error& error) {
+  if (may_pass(error)) return 503;
+  return error.code == ErrorCode::unauthorized ? 403 : 400;
 }
 
 /// Without a slash at its end, unless it is the root.
@@ -132,29 +92,32 @@ static json::object merge_status(const CatalogEntry& entry, const std::vector<co
 
 Instant SwarmRoutes::deadline() const { return context_.executor.now() + order_limit; }
 
-ServiceRoute SwarmRoutes::route(std::string name, Answer (SwarmRoutes::*handler)(Order), std::string fields,
-                                bool superuser) {
-  const auto answer = [this, handler, fields = fields + " user:t"](HttpRequest request) -> Task<HttpResponse> {
-    auto sender = co_await context_.http_guard.sender(request);
-    if (!sender) co_return std::move(sender.error());
-    auto body = read_body(request, fields);
-    if (!body) co_return respond(fail(body.error()));
-    // With logins the folder's secret acts as the administrator, whichever user it names.
-    if (context_.http_guard.on()) body->erase("user");
-    co_return respond(co_await (this->*handler)({std::move(*body), std::move(*sender)}));
-  };
-  return {HttpMethod::post, "/swarms/" + name, answer, superuser};
-}
-
 std::vector<ServiceRoute> SwarmRoutes::routes() {
-  return {route("list", &SwarmRoutes::list, "torrent:t"),
-          route("show", &SwarmRoutes::show, "torrent:t member:t"),
-          route("make", &SwarmRoutes::make,
-                "path:t format:t piece_bytes:n private:b trackers:l web_seeds:l seed:b upload_rate:n"),
-          route("making", &SwarmRoutes::making, "making:n"),
-          route("get", &SwarmRoutes::get, "magnet:t metainfo:t into:t only:l upload_rate:n download_rate:n"),
-          route("stop", &SwarmRoutes::remove, "torrent:t"),
-          route("members", &SwarmRoutes::members, "add:t key:t remove:t allow:t disallow:t", true)};
+  using enum JsonMember::Type;
+  const JsonRouter router(context_.http_guard, {.status_of = swarm_status_of});
+  const auto route = [&](JsonRoute where, Answer (SwarmRoutes::*handler)(Order)) {
+    where.members.push_back({"user", text});
+    return router.route(std::move(where), [this, handler](JsonCall& call) {
+      // With logins the folder's secret acts as the administrator, whichever user it names.
+      if (context_.http_guard.on()) call.body.erase("user");
+      return (this->*handler)({std::move(call)});
+    });
+  };
+  const JsonMember torrent{"torrent", text}, upload_rate{"upload_rate", number};
+  const std::vector<JsonMember> of_make{{"path", text},    {"format", text},    {"piece_bytes", number},
+                                        {"private", flag}, {"trackers", texts}, {"web_seeds", texts},
+                                        {"seed", flag},    upload_rate};
+  const std::vector<JsonMember> of_get{{"magnet", text}, {"metainfo", text}, {"into", text},
+                                       {"only", texts},  upload_rate,        {"download_rate", number}};
+  const std::vector<JsonMember> of_members{
+      {"add", text}, {"key", text}, {"remove", text}, {"allow", text}, {"disallow", text}};
+  return {route({.path = "/swarms/list", .members = {torrent}}, &SwarmRoutes::list),
+          route({.path = "/swarms/show", .members = {torrent, {"member", text}}}, &SwarmRoutes::show),
+          route({.path = "/swarms/make", .members = of_make}, &SwarmRoutes::make),
+          route({.path = "/swarms/making", .members = {{"making", number}}}, &SwarmRoutes::making),
+          route({.path = "/swarms/get", .members = of_get}, &SwarmRoutes::get),
+          route({.path = "/swarms/stop", .members = {torrent}}, &SwarmRoutes::remove),
+          route({.path = "/swarms/members", .members = of_members, .superuser = true}, &SwarmRoutes::members)};
 }
 
 Task<Status> SwarmRoutes::change(Bytes command) {
@@ -219,7 +182,7 @@ SwarmRoutes::Answer SwarmRoutes::show(Order order) {
   CO_TRY(Metainfo metainfo, co_await run_computation(context_.compute, 100us, std::move(parse)));
   metainfo.link.trackers = parse_magnet(entry.link).value_or(Magnet()).trackers;
   if (order.body.contains("member")) {
-    if (order.role && !order.role->rights().superuser)
+    if (order.sender && !order.sender->rights().superuser)
       co_return fail(ErrorCode::unauthorized, "only a superuser may see a member's key");
     const auto member = std::ranges::find(catalog_.view().members, order.text("member"), &TrackerMember::name);
     if (member == catalog_.view().members.end()) co_return fail(ErrorCode::not_found, "the tracker has no such member");
@@ -280,6 +243,39 @@ SwarmRoutes::Answer SwarmRoutes::making(Order order) {
   co_return json::object{{"hashed", state.progress.hashed}, {"bytes", state.progress.bytes}};
 }
 
+/// Whether each chosen file has the stamp that it had when the torrent was complete.
+static bool is_unchanged(const std::vector<bool>& selected, const std::vector<uint64_t>& now,
+                         const StoredTorrent& stored) {
+  const std::vector<uint64_t>& then = stored.stamps.empty() ? stored.fetched_stamps : stored.stamps;
+  if (then.size() != selected.size()) return false;
+  for (size_t i = 0; i < selected.size(); ++i)
+    if (selected[i] && (now[i] == 0 || now[i] != then[i])) return false;
+  return true;
+}
+
+Task<Status> SwarmRoutes::keep_known(CatalogEntry& entry, StoredTorrent& stored) {
+  CO_TRY_STATUS(co_await catalog_.refresh(deadline()));
+  const auto found = catalog_.view().torrents.find(entry.id);
+  if (found == catalog_.view().torrents.end() || found->second.metainfo_bytes == 0) co_return Status();
+  const CatalogEntry known = found->second;
+  // The catalog refuses the request then.
+  if (known.owner != entry.owner || known.folder != entry.folder) co_return Status();
+  CO_TRY(StoredTorrent kept, co_await catalog_.read_torrent(entry.id, deadline()));
+  auto parse = [file = kept.metainfo] { return parse_metainfo(file); };
+  CO_TRY(const Metainfo metainfo, co_await run_computation(context_.compute, 100us, std::move(parse)));
+  CO_TRY(const std::vector<bool> selected, select_files(metainfo, entry.only));
+  if (stored.metainfo.empty()) stored.metainfo = kept.metainfo;
+  if (!known.complete) co_return Status();
+  ClusterStore store(*context_.neighbours.files, context_.clock, entry.owner, entry.folder);
+  CO_TRY(const std::vector<uint64_t> stamps, co_await store.stamps(metainfo, entry.only));
+  if (!is_unchanged(selected, stamps, kept)) co_return Status();
+  entry.complete = true;
+  entry.link = known.link;
+  entry.only = known.only;
+  stored = std::move(kept);
+  co_return Status();
+}
+
 SwarmRoutes::Answer SwarmRoutes::get(Order order) {
   CO_TRY_STATUS(order.may_add());
   CatalogEntry entry{.owner = order.user(),
@@ -303,6 +299,7 @@ SwarmRoutes::Answer SwarmRoutes::get(Order order) {
   CO_TRY_STATUS(parse_magnet(entry.link));
   CO_TRY_STATUS(check_peer_port(catalog_));
   CO_TRY_STATUS(co_await context_.neighbours.files->make_directory(entry.owner, entry.folder));
+  if (!context_.defects.has(defect::forget_fetched)) CO_TRY_STATUS(co_await keep_known(entry, stored));
   CO_TRY_STATUS(co_await change(CatalogMachine::add(entry, stored)));
   co_return json::object{{"hash", to_hex(entry.id)}};
 }

@@ -1,8 +1,7 @@
 // The requests of `asterism torrent` and of the console: POST /swarms/NAME with a JSON object.
 #pragma once
 
-#include <boost/json/object.hpp>
-
+#include "gateway/json_router.h"
 #include "swarm/node_torrents.h"
 #include "swarm/peer/maker.h"
 
@@ -28,9 +27,6 @@ class SwarmRoutes {
     std::optional<Result<boost::json::object>> result{};
   };
 
-  /// `fields`: the members that the body may have, each with the letter of its type.
-  ServiceRoute route(std::string name, Answer (SwarmRoutes::*handler)(Order), std::string fields,
-                     bool superuser = false);
   Answer list(Order order);
   Answer show(Order order);
   Answer make(Order order);
@@ -40,6 +36,8 @@ class SwarmRoutes {
   Answer members(Order order);
 
   Answer make_and_seed(Order order, MakeOptions options, std::string folder, MakeProgress& progress);
+  /// For a repeated `get`: takes over the metainfo that the catalog has, and the completion if it still holds.
+  Task<Status> keep_known(CatalogEntry& entry, StoredTorrent& stored);
   Task<Result<CatalogEntry>> find(const Order& order, Permission permission);
   /// Ends when the nodes that answer have followed the change.
   Task<Status> change(Bytes command);

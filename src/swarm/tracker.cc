@@ -64,7 +64,7 @@ Status Tracker::listen(const Address& address) {
   options.connections_max = tracker_connections_max;
   options.stream_silence_limit = options.head_limit;
   http_.emplace(context_.executor, std::move(listener), std::move(router), context_.log, options);
-  tasks_.spawn(serve_udp());
+  tasks_.spawn(serve_datagrams(*socket_, [this](Datagram datagram) { return take_datagram(std::move(datagram)); }));
   return {};
 }
 
@@ -228,14 +228,11 @@ Task<HttpResponse> Tracker::answer_http(HttpRequest request) {
   co_return HttpResponse::text(200, body ? std::move(*body) : encode_tracker_failure(body.error().message));
 }
 
-Task<void> Tracker::serve_udp() {
-  for (DatagramReader reader(*socket_);;) {
-    const Datagram datagram = co_await reader.next();
-    auto request = UdpRequest::decode(datagram.bytes);
-    if (!request) continue;
-    if (!loaded_.is_set()) co_await load_once();
-    answer_udp(std::move(*request), datagram.from);
-  }
+Task<void> Tracker::take_datagram(Datagram datagram) {
+  auto request = UdpRequest::decode(datagram.bytes);
+  if (!request) co_return;
+  if (!loaded_.is_set()) co_await load_once();
+  answer_udp(std::move(*request), datagram.from);
 }
 
 void Tracker::answer_udp(UdpRequest request, const Address& from) {

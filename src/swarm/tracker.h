@@ -30,7 +30,7 @@ class Tracker {
   Announced look_up(BytesView swarm, BytesView asker, size_t wanted);
   Task<HttpResponse> answer_http(HttpRequest request);
   Result<Bytes> scrape_http(std::string_view key, const HttpRequest& request);
-  Task<void> serve_udp();
+  Task<void> take_datagram(Datagram datagram);
   void answer_udp(UdpRequest request, const Address& from);
   Task<void> announce_udp(UdpRequest request, Address from);
 

@@ -57,6 +57,7 @@ class SwarmLoad final : public simulation::Workload {
   Task<void> stop_torrent(Known& known);
   Task<void> offer(Known& known, Seeds& seeds, bool with_liar);
   Task<void> have_fetched();
+  Task<void> fetch_again(const Known& known);
   Task<void> check_served(Known& known, Instant deadline);
 
   const int64_t pieces_;
@@ -218,6 +219,15 @@ Task<void> SwarmLoad::have_fetched() {
   while (goes_on()) co_await sleep_for(100ms);
 }
 
+/// Repeats the request of a fetch that has ended, while no seed is left outside the cluster.
+Task<void> SwarmLoad::fetch_again(const Known& known) {
+  const size_t node = cluster_.some_node(random_);
+  if (!co_await order(node, "get", {{"magnet", known.link.to_string()}, {"into", "/"}})) co_return;
+  const auto shown = co_await order(node, "show", {{"torrent", known.hash}});
+  if (!shown && shown.error().message.contains(to_string(ErrorCode::not_found)))
+    verdict_.fail(fmt::format("torrent {} has lost its metainfo: {}", known.name, shown.error().message));
+}
+
 Task<void> SwarmLoad::check_served(Known& known, Instant deadline) {
   Seeds seeds;
   std::string said;
@@ -230,7 +240,9 @@ Task<void> SwarmLoad::check_served(Known& known, Instant deadline) {
       continue;
     }
     seeds.clear();
-    if (co_await leech(known, way_to(known, node), 5s)) co_return;
+    if (!co_await leech(known, way_to(known, node), 5s)) continue;
+    if (known.is_fetch) co_await fetch_again(known);
+    co_return;
   }
   verdict_.fail(fmt::format("torrent {} is not served: {}", known.name, said));
 }

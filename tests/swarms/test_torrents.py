@@ -129,6 +129,43 @@ def test_a_web_seed_alone_is_enough(cluster, tmp_path):
     assert {name: content_of(cluster, f"/from/web/web/{name}") for name in FILES} == FILES
 
 
+def fetch_from_a_seed_that_leaves(cluster, path, into, *options):
+    """Returns the link."""
+    with local_seed(cluster, path, "--piece-size", "32K", "--listen", "127.0.0.1:16891") as made:
+        torrent(cluster, "get", made["magnet"], "--into", into, "--peer", "127.0.0.1:16891", *options)
+    return made["magnet"]
+
+
+def test_a_repeated_fetch_is_complete_at_once_and_deletes_nothing(cluster, tmp_path):
+    link = fetch_from_a_seed_that_leaves(cluster, write_files(tmp_path / "twice"), "/repeated")
+    torrent(cluster, "get", link, "--into", "/repeated", "--detach")
+    assert (listed(cluster, "twice")["state"], listed(cluster, "twice")["nodes"]) == ("seeding", 3)
+    again = command("torrent", "get", link, "--into", "/repeated", "--only", "sub", "--data", cluster.data)
+    assert again.returncode == 0 and "/repeated/twice is complete" in again.stdout
+    torrent(cluster, "get", link, "--dir", tmp_path / "copy")
+    assert read_files(tmp_path / "copy/twice") == FILES
+
+
+def test_a_repeated_fetch_notices_a_changed_file_and_keeps_the_metainfo(cluster, tmp_path):
+    def replace(content):
+        (tmp_path / "edited").write_bytes(content)
+        assert command("fs", "put", "-f", "--data", cluster.data, tmp_path / "edited", "/repeated/edited").returncode == 0
+
+    (tmp_path / "edited").write_bytes(b"before")
+    link = fetch_from_a_seed_that_leaves(cluster, tmp_path / "edited", "/repeated")
+    replace(b"after!")
+    assert "is not the torrent's file" in refusal(cluster, "get", link, "--into", "/repeated")
+    replace(b"before")
+    assert torrent(cluster, "get", link, "--into", "/repeated")["bytes"] == 6
+
+
+def test_a_fetched_file_that_is_removed_stops_its_torrent(cluster, tmp_path):
+    (tmp_path / "removed").write_bytes(b"removed")
+    fetch_from_a_seed_that_leaves(cluster, tmp_path / "removed", "/repeated")
+    assert command("fs", "rm", "--data", cluster.data, "/repeated/removed").returncode == 0
+    wait_until(lambda: listed(cluster, "removed")["state"] == "failed", 30, "the removal to be noticed", every=0.2)
+
+
 def test_any_node_tells_of_peers_that_announced_at_another(cluster):
     swarm = b"+ %\0" * 5
     assert ask_tracker(cluster.nodes[0], info_hash=swarm, event="started")[b"peers"] == b""
@@ -170,6 +207,15 @@ def test_bad_requests_are_refused_with_their_cause(cluster, tmp_path):
     assert "piece length" in refusal(cluster, "get", tmp_path / "bad")
     assert "power of two" in refusal(cluster, "create", tmp_path / "bad", "--piece-size", "20K")
     assert "/nowhere" in refusal(cluster, "seed", "/nowhere")
+
+
+@pytest.mark.parametrize("options, refused", [({"erlang_cookie": "private"}, True), ({"torrent_hosts": "names"}, False)])
+def test_only_its_own_setting_lets_a_torrent_use_https(tmp_path, options, refused):
+    with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET, **options) as own:
+        link = f"magnet:?xt=urn:btih:{'12' * 20}&dn=absent&tr=https://127.0.0.1:16899/announce"
+        torrent(own, "get", link, "--into", "/absent", "--detach")
+        problem = wait_until(lambda: listed(own, "absent")["problem"], 20, "the tracker's problem")
+        assert ("https needs a cluster with --torrent-hosts names" in problem) == refused, problem
 
 
 def test_a_fetch_into_the_cluster_goes_on_after_all_nodes_were_killed(cluster, tmp_path):

@@ -1,11 +1,12 @@
 #include "cli/torrent/cluster_torrents.h"
 
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
 #include "cli/ask_nodes.h"
 #include "cli/look_until.h"
 #include "cli/output.h"
+#include "cli/route_client.h"
+#include "cli/run_task.h"
 #include "gateway/base64.h"
 #include "runtime/real/secret.h"
 
@@ -15,55 +16,31 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr Duration swarms_call_limit = 30s, for_ever = 24h * 365;
+constexpr Duration for_ever = 24h * 365;
 constexpr size_t sent_metainfo_bytes_max = 700 << 10, member_key_bytes = 16;
 
-/// Asks one node for as long as it answers, then the next.
 class SwarmsClient {
  public:
-  static Result<SwarmsClient> open(const TorrentArguments& arguments) {
-    TRY(auto nodes, nodes_of_cluster(arguments.data));
-    return SwarmsClient(std::move(nodes), arguments.user);
-  }
+  explicit SwarmsClient(const TorrentArguments& arguments)
+      : user_(arguments.user),
+        routes_(RouteClient::open(
+            core_, arguments.data,
+            {.absent = "the nodes serve no swarms: start them with asterism up --services swarms,files",
+             .stopped = "no node answers: start the cluster with asterism up",
+             .first_answer_counts = true,
+             .tells_status = true})) {}
 
+  /// Every route may be repeated: the catalog has one entry for a hash, and one member for a name.
   Result<json::object> ask(const std::string& name, json::object body) {
+    if (!routes_) return fail(routes_.error());
     body["user"] = user_;
-    const HttpCall call{.method = HttpMethod::post,
-                        .target = "/swarms/" + name,
-                        .headers = {{"Content-Type", "application/json"}},
-                        .body = json::serialize(body),
-                        .limit = swarms_call_limit,
-                        .response_bytes_max = 64 << 20};
-    Error last{ErrorCode::unavailable, "no node answers: start the cluster with asterism up"};
-    for (size_t tried = 0; tried < nodes_.size(); ++tried, present_ = (present_ + 1) % nodes_.size()) {
-      const auto response = call_node(nodes_[present_], call);
-      if (!response) continue;
-      if (response->status == 404) {
-        last = {ErrorCode::unsupported,
-                "the nodes serve no swarms: start them with asterism up --services swarms,files"};
-        continue;
-      }
-      json::error_code malformed;
-      json::value answer = json::parse(response->body, malformed);
-      if (!answer.is_object())
-        return fail(ErrorCode::io, "the node answered {}: {}", response->status,
-                    printable(response->body.substr(0, 200)));
-      if (response->status == 200) return std::move(answer.get_object());
-      const bool missing = text_member(answer.get_object(), "code") == to_string(ErrorCode::not_found);
-      return fail(missing                   ? ErrorCode::not_found
-                  : response->status == 503 ? ErrorCode::unavailable
-                                            : ErrorCode::invalid_argument,
-                  "{}", text_member(answer.get_object(), "error"));
-    }
-    return fail(last);
+    return *run_task(core_, routes_->call({.path = "/swarms/" + name, .body = std::move(body), .repeatable = true}));
   }
 
  private:
-  SwarmsClient(std::vector<NodeConfig> nodes, std::string user) : nodes_(std::move(nodes)), user_(std::move(user)) {}
-
-  std::vector<NodeConfig> nodes_;
+  RealCore core_;
   std::string user_;
-  size_t present_ = 0;
+  Result<RouteClient> routes_;
 };
 
 json::array json_texts(const std::vector<std::string>& texts) { return json::array(texts.begin(), texts.end()); }
@@ -101,7 +78,7 @@ void print_torrent_row(const json::object& torrent) {
 }  // namespace
 
 Status make_cluster_torrent(const TorrentArguments& arguments, bool seeds) {
-  TRY(SwarmsClient client, SwarmsClient::open(arguments));
+  SwarmsClient client(arguments);
   const swarm::MakeOptions& make = arguments.make;
   json::object body{{"path", arguments.subject},
                     {"format", make.format},
@@ -129,7 +106,7 @@ Status make_cluster_torrent(const TorrentArguments& arguments, bool seeds) {
 
 Status get_cluster_torrent(const TorrentArguments& arguments, const swarm::Magnet& link,
                            const swarm::Metainfo* metainfo) {
-  TRY(SwarmsClient client, SwarmsClient::open(arguments));
+  SwarmsClient client(arguments);
   json::object body{{"into", arguments.into},
                     {"only", json_texts(arguments.only)},
                     {"magnet", link.to_string()},
@@ -167,7 +144,7 @@ Status get_cluster_torrent(const TorrentArguments& arguments, const swarm::Magne
 }
 
 Status list_torrents(const TorrentArguments& arguments) {
-  TRY(SwarmsClient client, SwarmsClient::open(arguments));
+  SwarmsClient client(arguments);
   json::object body;
   if (!arguments.subject.empty()) body["torrent"] = arguments.subject;
   TRY(const json::object listed, client.ask("list", std::move(body)));
@@ -183,7 +160,7 @@ Status list_torrents(const TorrentArguments& arguments) {
 }
 
 Status show_torrent(const TorrentArguments& arguments) {
-  TRY(SwarmsClient client, SwarmsClient::open(arguments));
+  SwarmsClient client(arguments);
   json::object body{{"torrent", arguments.subject}};
   if (!arguments.member.empty()) body["member"] = arguments.member;
   TRY(const json::object described, client.ask("show", std::move(body)));
@@ -196,14 +173,14 @@ Status show_torrent(const TorrentArguments& arguments) {
 }
 
 Status stop_torrent(const TorrentArguments& arguments) {
-  TRY(SwarmsClient client, SwarmsClient::open(arguments));
+  SwarmsClient client(arguments);
   TRY(const json::object stopped, client.ask("stop", {{"torrent", arguments.subject}}));
   print_line(arguments.json ? json::serialize(stopped) : text_member(stopped, "hash") + " is stopped; its files stay");
   return {};
 }
 
 Status change_tracker(const TorrentArguments& arguments, const std::string& action) {
-  TRY(SwarmsClient client, SwarmsClient::open(arguments));
+  SwarmsClient client(arguments);
   json::object body;
   if (!action.empty()) body[action] = arguments.subject;
   if (action == "add") body["key"] = to_hex(secret_bytes(member_key_bytes));

@@ -196,9 +196,12 @@ Task<Status> Content::look_for_changes() {
   for (size_t left = std::min(files_.size(), files_looked_at); left > 0; --left) {
     const size_t index = next_looked_at_++ % files_.size();
     const TorrentFile& file = metainfo_->files[index];
-    if (files_[index].stamp == 0) continue;
+    if (!files_[index].selected) continue;
     CO_TRY(const Store::Info now, co_await store_.find(file.path));
-    if (now.stamp == files_[index].stamp) continue;
+    if (now.bytes < file.bytes)
+      co_return fail(ErrorCode::corrupt, "{} has changed since the torrent was made: seed it again", file.path);
+    // Without a stamp, a change within the file shows only when its piece is sent.
+    if (files_[index].stamp == 0 || now.stamp == files_[index].stamp) continue;
     const uint64_t size = metainfo_->piece_bytes;
     for (uint64_t piece = file.offset / size; file.bytes > 0 && piece * size < file.offset + file.bytes; ++piece)
       CO_TRY_STATUS(co_await read_verified(static_cast<uint32_t>(piece)));

@@ -18,7 +18,7 @@ Dht::Dht(const PeerPorts& ports, std::unique_ptr<DatagramSocket> socket, Options
       tokens_(random_bytes(ports.random, sha1_bytes), dht_token_period),
       timer_(ports.executor),
       tasks_(ports.executor) {
-  tasks_.spawn(receive_all());
+  tasks_.spawn(serve_datagrams(*socket_, [this](const Datagram& datagram) { take_datagram(datagram); }));
 }
 
 void Dht::join() {
@@ -50,22 +50,19 @@ Task<std::vector<Address>> Dht::search(Bytes swarm, uint16_t port) {
   co_return std::move(state->peers);
 }
 
-Task<void> Dht::receive_all() {
-  for (DatagramReader reader(*socket_);;) {
-    const Datagram datagram = co_await reader.next();
-    auto message = Krpc::decode(datagram.bytes, v6_);
-    if (!message || message->kind == Krpc::Kind::error) continue;
-    const Instant now = ports_.executor.now();
-    const overlay::Contact sender{overlay::Key::of(message->sender), overlay::Locator(compact(datagram.from))};
-    if (message->kind == Krpc::Kind::response) {
-      take_response(std::move(*message), datagram.from, sender);
-    } else if (!options_.read_only && answers_.take(now, answers_per_second, answers_per_second)) {
-      send(sender.at.bytes(), answer(*message, datagram.from));
-      join();
-      if (!message->read_only) core_.queried_by(sender, now);
-    }
-    flush();
+void Dht::take_datagram(const Datagram& datagram) {
+  auto message = Krpc::decode(datagram.bytes, v6_);
+  if (!message || message->kind == Krpc::Kind::error) return;
+  const Instant now = ports_.executor.now();
+  const overlay::Contact sender{overlay::Key::of(message->sender), overlay::Locator(compact(datagram.from))};
+  if (message->kind == Krpc::Kind::response) {
+    take_response(std::move(*message), datagram.from, sender);
+  } else if (!options_.read_only && answers_.take(now, answers_per_second, answers_per_second)) {
+    send(sender.at.bytes(), answer(*message, datagram.from));
+    join();
+    if (!message->read_only) core_.queried_by(sender, now);
   }
+  flush();
 }
 
 void Dht::take_response(Krpc response, const Address& from, const overlay::Contact& sender) {

@@ -41,7 +41,7 @@ class Dht {
     OneShot<std::vector<overlay::Contact>>::Sender done{};
   };
 
-  Task<void> receive_all();
+  void take_datagram(const Datagram& datagram);
   void join();
   void take_response(Krpc response, const Address& from, const overlay::Contact& sender);
   Krpc answer(const Krpc& query, const Address& from);

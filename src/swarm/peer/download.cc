@@ -34,7 +34,7 @@ bool Download::may_request(uint32_t bytes) {
 std::optional<uint32_t> Download::choose(const std::vector<bool>& offered, bool idle) {
   if (const auto piece = picker_.take(offered, context_.ports.random)) return piece;
   // Pieces are fetched twice only when every missing one is under way.
-  if (!idle || copies_.size() < remaining_) return std::nullopt;
+  if (!idle || picker_.has_waiting()) return std::nullopt;
   for (size_t others = 1; others < copies_max; ++others)
     for (const auto& [piece, copies] : copies_)
       if (copies == others && offered[piece] && missing_[piece] && !storing_.contains(piece)) return piece;

@@ -21,6 +21,7 @@ class Picker {
   void put(uint32_t piece, Random& random);
   /// Removes the piece that it returns. `offered`: by piece.
   std::optional<uint32_t> take(const std::vector<bool>& offered, Random& random);
+  bool has_waiting() const { return !waiting_.empty(); }
 
  private:
   std::vector<uint16_t> holders_;

@@ -98,7 +98,7 @@ UtpSocket::UtpSocket(const PeerPorts& ports, std::unique_ptr<DatagramSocket> soc
       socket_(std::move(socket)),
       accept_(std::move(accept)),
       tasks_(ports.executor) {
-  tasks_.spawn(receive_all());
+  tasks_.spawn(serve_datagrams(*socket_, [this](const Datagram& datagram) { take_datagram(datagram); }));
 }
 
 Task<Result<std::unique_ptr<Stream>>> UtpSocket::connect(Address address) {
@@ -113,19 +113,16 @@ Task<Result<std::unique_ptr<Stream>>> UtpSocket::connect(Address address) {
   co_return std::unique_ptr<Stream>(std::move(stream));
 }
 
-Task<void> UtpSocket::receive_all() {
-  for (DatagramReader reader(*socket_);;) {
-    const Datagram datagram = co_await reader.next();
-    const auto packet = UtpPacket::decode(datagram.bytes);
-    if (!packet) continue;
-    const bool is_syn = packet->type == UtpPacket::Type::syn;
-    const Key key{datagram.from, static_cast<uint16_t>(packet->connection + is_syn)};
-    if (const auto known = streams_.find(key); known != streams_.end()) {
-      known->second->take(*packet);
-    } else if (is_syn && streams_.size() < streams_max) {
-      const auto sequence = static_cast<uint16_t>(random_.next());
-      accept_(std::make_unique<UtpStream>(*this, key, UtpConnection(*packet, sequence, executor_.now())));
-    }
+void UtpSocket::take_datagram(const Datagram& datagram) {
+  const auto packet = UtpPacket::decode(datagram.bytes);
+  if (!packet) return;
+  const bool is_syn = packet->type == UtpPacket::Type::syn;
+  const Key key{datagram.from, static_cast<uint16_t>(packet->connection + is_syn)};
+  if (const auto known = streams_.find(key); known != streams_.end()) {
+    known->second->take(*packet);
+  } else if (is_syn && streams_.size() < streams_max) {
+    const auto sequence = static_cast<uint16_t>(random_.next());
+    accept_(std::make_unique<UtpStream>(*this, key, UtpConnection(*packet, sequence, executor_.now())));
   }
 }
 

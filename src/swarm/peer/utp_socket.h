@@ -23,7 +23,7 @@ class UtpSocket {
   /// The peer, and the id in its packets.
   using Key = std::pair<Address, uint16_t>;
 
-  Task<void> receive_all();
+  void take_datagram(const Datagram& datagram);
 
   Executor& executor_;
   Random& random_;

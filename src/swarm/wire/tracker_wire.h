@@ -9,7 +9,7 @@ namespace asterism::swarm {
 
 struct Announce {
   /// The numbers are those of UDP.
-  enum class Event : uint8_t { none, completed, started, stopped };
+  enum class Event : uint8_t { none = 0, completed = 1, started = 2, stopped = 3 };
   static constexpr uint32_t wanted_usually = 50, wanted_max = 200;
 
   Bytes swarm{}, peer_id{};
@@ -41,7 +41,7 @@ Bytes encode_tracker_failure(std::string_view reason);
 /// Errors: corrupt; unauthorized with the tracker's reason.
 Result<Announced> parse_announced(BytesView body);
 
-enum class UdpAction : uint8_t { connect, announce, scrape, error };
+enum class UdpAction : uint8_t { connect = 0, announce = 1, scrape = 2, error = 3 };
 
 struct UdpRequest {
   static constexpr uint64_t protocol_id = 0x417'2710'1980;

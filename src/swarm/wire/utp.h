@@ -13,7 +13,7 @@
 namespace asterism::swarm {
 
 struct UtpPacket {
-  enum class Type : uint8_t { data, fin, state, reset, syn };
+  enum class Type : uint8_t { data = 0, fin = 1, state = 2, reset = 3, syn = 4 };
 
   Type type = Type::state;
   uint16_t connection = 0;
