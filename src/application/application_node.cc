@@ -106,9 +106,10 @@ Result<Bytes> ApplicationNode::serve(RpcMethod method, const RpcRequest& request
     ByteReader in(request.payload);
     const uint16_t port = in.u16_be();
     const std::string name(in.rest());
-    if (!fronts_.keep_open(port, name))
-      journal_.add(name, context_.clock.wall_now(), true, fmt::format("this node cannot serve the port {}", port));
-    return Bytes();
+    const Status open = fronts_.keep_open(port, name);
+    if (open) return Bytes();
+    journal_.add(name, context_.clock.wall_now(), true, fmt::format("this node cannot serve the port {}", port));
+    return fail(ErrorCode::invalid_argument, "{}", open.error().message);
   }
   holder_.wake();
   return Bytes();

@@ -13,7 +13,10 @@ inline constexpr Defect take_over_early{"take_over_early"};
 inline constexpr Defect save_in_background{"save_in_background"};
 /// A removed application's state is kept for the next one of its name.
 inline constexpr Defect keep_removed_state{"keep_removed_state"};
+/// A new version without `upgrade` is loaded without a call of its `init`.
+inline constexpr Defect upgrade_without_init{"upgrade_without_init"};
 
-inline constexpr Defect all[] = {run_without_lease, take_over_early, save_in_background, keep_removed_state};
+inline constexpr Defect all[] = {run_without_lease, take_over_early, save_in_background, keep_removed_state,
+                                 upgrade_without_init};
 
 }  // namespace asterism::application::defect

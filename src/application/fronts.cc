@@ -36,6 +36,13 @@ Result<HttpResponse> response_from(const Term& given) {
 
 Fronts::Front::Front(Executor& executor) : expiry(executor), passed_bytes(passed_bytes_max) {}
 
+Bytes Fronts::announcement(uint16_t port, std::string_view application) {
+  Bytes bytes;
+  ByteWriter(bytes).u16_be(port);
+  bytes += application;
+  return bytes;
+}
+
 Status Fronts::keep_open(uint16_t port, const std::string& application) {
   if (!fronts_.contains(port)) {
     TRY(auto listener, context_.clients.listen({host_, port}));

@@ -15,6 +15,8 @@ class Fronts {
   Fronts(const ServiceContext& context, Servers& servers, std::string host)
       : context_(context), servers_(servers), host_(std::move(host)) {}
 
+  /// The request of method::front: the port as u16, and its application.
+  static Bytes announcement(uint16_t port, std::string_view application);
   /// Serves the port for this application for the time `kept_for`. Errors: those of Network::listen.
   Status keep_open(uint16_t port, const std::string& application);
 

@@ -81,6 +81,8 @@ Task<Status> Holder::step(const std::string& name, Tenancy& tenancy) {
   }
   if (!instance) co_return co_await begin(name, tenancy);
   if (instance->version() != tenancy.version) co_return co_await upgrade(name, tenancy);
+  if (instance->rejection() && instance->rejection()->version == instance->version())
+    co_return co_await drop_rejected(name, tenancy);
   if (const uint64_t version = instance->ready_version(); version != tenancy.told_ready) {
     const Term number = Term::integer(static_cast<int64_t>(version));
     CO_TRY_STATUS(co_await parts_.registry.propose({ready, name, {}, instance->epoch(), "", number}, deadline()));
@@ -138,6 +140,20 @@ Task<Status> Holder::upgrade(const std::string& name, Tenancy& tenancy) {
   tenancy.version = record.version();
   if (!tenancy.instance->upgrade(record, std::move(release))) tenancy.instance.reset();
   co_return Status();
+}
+
+/// Rolls the registry back, so that a restart or a takeover does not start the rejected version.
+Task<Status> Holder::drop_rejected(const std::string& name, Tenancy& tenancy) {
+  const Instance::Rejection rejection = *tenancy.instance->rejection();
+  CO_TRY(const Term stored, co_await parts_.registry.ask({Request::Kind::record, name}, deadline()));
+  const Record record = Record::from(stored);
+  if (record.epoch != tenancy.instance->epoch() || record.must_leave())
+    co_return fail(ErrorCode::wrong_epoch, "{} is not to run on this node", name);
+  if (record.version() == rejection.version) {
+    const Request command{Request::Kind::roll_back, name, {}, 0, record.user};
+    CO_TRY_STATUS(co_await parts_.registry.propose(command, deadline(), rejection.roll_back));
+  }
+  co_return co_await upgrade(name, tenancy);
 }
 
 }  // namespace asterism::application

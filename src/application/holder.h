@@ -39,6 +39,7 @@ class Holder {
   Task<Status> step(const std::string& name, Tenancy& tenancy);
   Task<Status> begin(const std::string& name, Tenancy& tenancy);
   Task<Status> upgrade(const std::string& name, Tenancy& tenancy);
+  Task<Status> drop_rejected(const std::string& name, Tenancy& tenancy);
   Task<Result<Release>> fetch(const Record& record);
   void note_end(const std::string& name, Tenancy& tenancy);
   Instant deadline() const;

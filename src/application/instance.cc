@@ -87,9 +87,14 @@ void Instance::ended(std::string why, bool for_good) {
 }
 
 Term Instance::inspect() const {
+  Term rejected = Term::nil();
+  if (rejection_)
+    rejected = named({{"version", Term::integer(static_cast<int64_t>(rejection_->version))},
+                      {"error", Term::binary(rejection_->why)}});
   return named({{"processes", Term::integer(static_cast<int64_t>(owner_->processes))},
                 {"memory_bytes", Term::integer(static_cast<int64_t>(program_->memory_bytes()))},
                 {"mailbox_bytes", Term::integer(static_cast<int64_t>(owner_->mailbox_bytes))},
+                {"rejected", rejected},
                 {"tree", program_->list_processes(listed_processes_max)}});
 }
 
@@ -100,13 +105,24 @@ Term Instance::description() const {
                 {"epoch", Term::integer(static_cast<int64_t>(epoch_))},
                 {"port", release_.port != 0 ? Term::integer(release_.port) : Term::nil()},
                 {"settings", release_.settings},
+                {"skips_init", Term::boolean(parts_.context.defects.has(defect::upgrade_without_init))},
                 {"main", Term::binary(release_.main)},
                 {"files", release_.files}});
 }
 
 void Instance::ready(uint64_t version) {
   ready_ = version;
+  rejection_.reset();
   print(false, fmt::format("version {} runs", version));
+  news_.wake_all();
+}
+
+void Instance::reject(uint64_t version, std::string_view why) {
+  // The target of a rollback is not dropped in turn: it gets a fresh start.
+  if (version < ready_) return ended(std::string(why), false);
+  Random& random = parts_.context.random;
+  rejection_ = Rejection{version, to_utf8(why.substr(0, Journal::line_bytes_max)), {random.next(), random.next()}};
+  print(true, fmt::format("version {} is rejected: {}", version, rejection_->why));
   news_.wake_all();
 }
 
@@ -190,9 +206,7 @@ Task<Result<Term>> Instance::ask_registry(Request request) {
 
 Task<void> Instance::announce_port() {
   Member& member = parts_.context.member;
-  Bytes announcement;
-  ByteWriter(announcement).u16_be(release_.port);
-  announcement += name_;
+  const Bytes announcement = Fronts::announcement(release_.port, name_);
   for (; !end_; co_await sleep_for(Fronts::announce_every)) {
     if (parts_.processes.now() >= lease_end()) continue;
     for (const auto& [id, node] : member.cluster.nodes())

@@ -35,6 +35,13 @@ class Instance final : lua::ProgramHost {
     bool own_fault = true;  // it counts against the limit of restarts
   };
 
+  /// A new version that has failed to load, while the running one goes on.
+  struct Rejection {
+    uint64_t version = 0;
+    std::string why;
+    raft::CommandId roll_back;  // so that retries drop one version only
+  };
+
   /// It runs once it has a lease. `news` is woken when it is ready or has ended, and must outlive it.
   Instance(const InstanceParts& parts, const Record& record, Release release, WaitQueue& news);
   /// Its processes exit with the reason `shutdown`.
@@ -52,7 +59,9 @@ class Instance final : lua::ProgramHost {
   /// The latest version that has started; 0 if none has.
   uint64_t ready_version() const { return ready_; }
   const std::optional<End>& end() const { return end_; }
-  /// A map with its counts and its oldest processes.
+  /// The latest one, unless a version has started since.
+  const std::optional<Rejection>& rejection() const { return rejection_; }
+  /// A map with its counts, its oldest processes and its rejection.
   Term inspect() const;
 
  private:
@@ -63,6 +72,7 @@ class Instance final : lua::ProgramHost {
 
   Term description() const override;
   void ready(uint64_t version) override;
+  void reject(uint64_t version, std::string_view why) override;
   void print(bool error, std::string_view text) override;
   Result<Term> admit(const Term& address) override;
   void perform(Term request, Callback<Term> done) override;
@@ -80,6 +90,7 @@ class Instance final : lua::ProgramHost {
   Release release_;
   WaitQueue& news_;
   std::optional<End> end_;
+  std::optional<Rejection> rejection_;
   const std::shared_ptr<Owner> owner_;
   std::shared_ptr<lua::Program> program_;
   /// Requests about the state are served one at a time, in order.

@@ -11,7 +11,7 @@ namespace asterism::application {
 
 struct Record {
   /// The numbers are stored.
-  enum class Wish : uint8_t { run, stop, failed };
+  enum class Wish : uint8_t { run = 0, stop = 1, failed = 2 };
 
   std::string name{}, user{};
   Wish wish = Wish::run;
@@ -38,24 +38,24 @@ struct Record {
 struct Request {
   /// The numbers are stored.
   enum class Kind : uint8_t {
-    deploy,     // `text`: the user; `value`: the release; `node`: its node, if any
-    roll_back,  // `text`: the user
-    start,
-    stop,
-    remove,
-    move,     // to `node`
-    assign,   // to `node`, if the epoch is still `number` and the holder's count of renewals `value`
-    renew,    // the lease of `node`. Outcome: {Index, [{Name, Epoch, Version, MustLeave}]}
-    claim,    // `node` begins an epoch
-    ready,    // in epoch `number` the version `value` has started
-    release,  // the holder of epoch `number` has stopped it; `text`: why it failed, if it did
-    write,    // in epoch `number`; `value`: [{Key, EncodedValue or nil}]. No outcome
+    deploy = 0,     // `text`: the user; `value`: the release; `node`: its node, if any
+    roll_back = 1,  // `text`: the user
+    start = 2,
+    stop = 3,
+    remove = 4,
+    move = 5,      // to `node`
+    assign = 6,    // to `node`, if the epoch is still `number` and the holder's count of renewals `value`
+    renew = 7,     // the lease of `node`. Outcome: {Index, [{Name, Epoch, Version, MustLeave}]}
+    claim = 8,     // `node` begins an epoch
+    ready = 9,     // in epoch `number` the version `value` has started
+    release = 10,  // the holder of epoch `number` has stopped it; `text`: why it failed, if it did
+    write = 11,    // in epoch `number`; `value`: [{Key, EncodedValue or nil}]. No outcome
 
     list = 64,  // a list of Records
-    record,
-    code,  // the release of the version `number`
-    read,  // in epoch `number`, the key `text`: its encoded value or nil
-    keys,  // in epoch `number`, a list of keys with the prefix `text`, after `value` if that is a binary
+    record = 65,
+    code = 66,  // the release of the version `number`
+    read = 67,  // in epoch `number`, the key `text`: its encoded value or nil
+    keys = 68,  // in epoch `number`, a list of keys with the prefix `text`, after `value` if that is a binary
   };
 
   Kind kind = Kind::list;

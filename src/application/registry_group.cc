@@ -56,12 +56,12 @@ Task<Result<bool>> RegistryGroup::exists(Instant deadline) {
   co_return static_cast<bool>(group_.id());
 }
 
-Task<Result<Term>> RegistryGroup::propose(Request command, Instant deadline) {
+Task<Result<Term>> RegistryGroup::propose(Request command, Instant deadline, std::optional<raft::CommandId> id) {
   if (command.kind != Request::Kind::deploy) {
     CO_TRY(const bool there, co_await exists(deadline));
     if (!there) co_return fail(ErrorCode::not_found, "there is no application {}", command.name);
   }
-  CO_TRY(const Bytes outcome, co_await group_.propose(command.encode(), deadline));
+  CO_TRY(const Bytes outcome, co_await group_.propose(command.encode(), deadline, id));
   co_return decode_term(outcome);
 }
 

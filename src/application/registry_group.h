@@ -12,8 +12,9 @@ class RegistryGroup {
  public:
   explicit RegistryGroup(Member& member);
 
-  /// Errors: those of Registry::apply and ServiceGroup::propose. Only `deploy` creates the group.
-  Task<Result<Term>> propose(Request command, Instant deadline);
+  /// Errors: those of Registry::apply and ServiceGroup::propose. Only `deploy` creates the group. Commands with
+  /// the same id are applied once.
+  Task<Result<Term>> propose(Request command, Instant deadline, std::optional<raft::CommandId> id = {});
   /// Linearizable. Errors: likewise.
   Task<Result<Term>> ask(Request question, Instant deadline);
   Task<std::vector<std::string>> verify(Instant deadline) { return group_.verify(deadline); }

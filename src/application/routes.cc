@@ -9,17 +9,22 @@ namespace asterism::application {
 namespace {
 
 constexpr Duration route_limit = 15s, call_limit = 30s, inspect_limit = 1s;
+constexpr Duration listen_limit = 1s, listen_again_after = 100ms;
 
-/// `code` tells clients the error's kind.
-HttpResponse error_response(const Error& error) {
+int application_status_of(const Error& error) {
   using enum ErrorCode;
-  const ErrorCode code = error.code;
-  const int status = code == unauthorized                                                 ? 403
-                     : code == invalid_argument || code == too_large || code == not_found ? 409
-                                                                                          : 503;
-  return HttpResponse::json(
-      status,
-      term_to_json(named({{"error", Term::binary(error.message)}, {"code", Term::binary(asterism::to_string(code))}})));
+  if (error.code == unauthorized) return 403;
+  return error.code == invalid_argument || error.code == too_large || error.code == not_found ? 409 : 503;
+}
+
+constexpr std::string_view no_plain_object = "the request must be a JSON object, without a query";
+
+JsonDialect application_dialect() {
+  return {.status_of = application_status_of,
+          .checks_origin_only = true,
+          .malformed = "malformed JSON: {}",
+          .no_object = no_plain_object,
+          .unknown_member = [](std::string_view name) { return fmt::format("the member {:.64} is unknown", name); }};
 }
 
 Term member_of(const Term& map, std::string_view name) {
@@ -44,52 +49,46 @@ std::vector<ServiceRoute> Routes::all() {
     return [this, kind](Asked asked) { return change(kind, std::move(asked)); };
   };
   const Action actions[] = {
-      {"deploy", Permission::create, true, {"release"}, [this](Asked asked) { return deploy(std::move(asked)); }},
+      {"deploy", Permission::create, true, {{"release"}}, [this](Asked asked) { return deploy(std::move(asked)); }},
       {"rollback", Permission::create, true, {}, command(Kind::roll_back)},
       {"start", Permission::alter, true, {}, command(Kind::start)},
+      {"listen", Permission::alter, true, {}, [this](Asked asked) { return listen(std::move(asked)); }},
       {"stop", Permission::alter, false, {}, command(Kind::stop)},
-      {"move", Permission::alter, false, {"node"}, command(Kind::move)},
+      {"move", Permission::alter, false, {{"node"}}, command(Kind::move)},
       {"remove", Permission::drop, true, {}, command(Kind::remove)},
       {"inspect", Permission::read, false, {}, [this](Asked asked) { return inspect(std::move(asked)); }},
       {"call",
        Permission::write,
        true,
-       {"function", "arguments"},
+       {{"function"}, {"arguments"}},
        [this](Asked asked) { return call(std::move(asked)); }},
   };
+  const JsonRouter router(context_.http_guard, application_dialect());
   std::vector<ServiceRoute> routes{
-      {HttpMethod::get, "/applications", [this](HttpRequest request) { return list(std::move(request)); }}};
-  for (const Action& action : actions)
-    routes.push_back({HttpMethod::post, fmt::format("/applications/{}", action.path),
-                      [this, action](HttpRequest request) { return serve(action, std::move(request)); }});
+      router.route({.path = "/applications", .method = HttpMethod::get}, std::bind_front(&Routes::list, this))};
+  for (const Action& action : actions) {
+    JsonRoute route{
+        .path = fmt::format("/applications/{}", action.path), .members = action.members, .proven = action.runs_code};
+    route.members.push_back({"name"});
+    routes.push_back(router.route(std::move(route), std::bind_front(&Routes::serve, this, action)));
+  }
   return routes;
 }
 
-Task<HttpResponse> Routes::serve(const Action& action, HttpRequest request) {
-  if (!is_same_origin(request)) co_return HttpResponse::text(403, "only pages of this server may do this\n");
-  HttpGuard& guard = context_.http_guard;
-  const auto sender = co_await (action.runs_code ? guard.proven_sender(request) : guard.sender(request));
-  if (!sender) co_return sender.error();
-  const auto check = [&]() -> Result<Asked> {
-    if (!node_) return fail(ErrorCode::unavailable, "this node runs no applications");
-    TRY(const Term body, term_from_json(request.body));
-    if (!body.is(Term::Kind::map) || !request.query.empty())
-      return fail(ErrorCode::invalid_argument, "the request must be a JSON object, without a query");
-    for (size_t i = 0; i < body.items().size(); i += 2)
-      if (const BytesView key = body[i].text(); key != "name" && std::ranges::count(action.members, key) == 0)
-        return fail(ErrorCode::invalid_argument, "the member {:.64} is unknown", key);
-    Asked asked{*sender ? (*sender)->role() : "", Bytes(member_of(body, "name").text()), body};
-    const std::string_view application = action.path == "call" ? application_of(asked.name) : asked.name;
-    TRY_STATUS(check_application_name(application));
-    const auto may = [&](Permission permission) { return is_permitted(context_, asked.user, permission, application); };
-    // New code gets the state of the application that has its name.
-    if (may(action.permission) && (action.permission != Permission::create || may(Permission::alter))) return asked;
-    return fail(ErrorCode::unauthorized, "{} has no permission to {} {}", asked.user, action.path, application);
-  };
-  auto asked = check();
-  if (!asked) co_return error_response(asked.error());
-  const auto outcome = co_await action.run(std::move(*asked));
-  co_return outcome ? HttpResponse::json(200, term_to_json(*outcome)) : error_response(outcome.error());
+Task<Result<Bytes>> Routes::serve(const Action& action, JsonCall& call) {
+  if (!node_) co_return fail(ErrorCode::unavailable, "this node runs no applications");
+  Asked asked{.user = call.sender ? call.sender->role() : "", .name = {}, .body = {}};
+  CO_TRY(asked.body, term_from_parsed(std::move(call.body)));
+  if (!call.request.query.empty()) co_return fail(ErrorCode::invalid_argument, "{}", no_plain_object);
+  asked.name = member_of(asked.body, "name").text();
+  const std::string_view application = action.path == "call" ? application_of(asked.name) : asked.name;
+  CO_TRY_STATUS(check_application_name(application));
+  const auto may = [&](Permission permission) { return is_permitted(context_, asked.user, permission, application); };
+  // New code gets the state of the application that has its name.
+  if (!may(action.permission) || (action.permission == Permission::create && !may(Permission::alter)))
+    co_return fail(ErrorCode::unauthorized, "{} has no permission to {} {}", asked.user, action.path, application);
+  CO_TRY(const Term outcome, co_await action.run(std::move(asked)));
+  co_return term_to_json(outcome);
 }
 
 Term Routes::describe(const Record& record) const {
@@ -106,20 +105,17 @@ Term Routes::describe(const Record& record) const {
                 {"state_bytes", number(record.state_bytes)}});
 }
 
-Task<HttpResponse> Routes::list(HttpRequest request) {
-  const auto sender = co_await context_.http_guard.sender(request);
-  if (!sender) co_return sender.error();
-  const auto records = co_await registry_.ask({Request::Kind::list}, deadline());
-  if (!records) co_return error_response(records.error());
+Task<Result<Bytes>> Routes::list(const JsonCall& call) {
+  CO_TRY(const Term records, co_await registry_.ask({Request::Kind::list}, deadline()));
   std::vector<Term> applications, peers;
-  for (const Term& each : records->items())
+  for (const Term& each : records.items())
     if (const Record record = Record::from(each);
-        is_permitted(context_, *sender ? (*sender)->role() : "", Permission::read, record.name))
+        is_permitted(context_, call.sender ? call.sender->role() : "", Permission::read, record.name))
       applications.push_back(describe(record));
   if (node_)
     for (std::string& peer : node_->erlang_nodes()) peers.push_back(Term::binary(std::move(peer)));
-  co_return HttpResponse::json(200, term_to_json(named({{"applications", Term::list(std::move(applications))},
-                                                        {"erlang_nodes", Term::list(std::move(peers))}})));
+  co_return term_to_json(
+      named({{"applications", Term::list(std::move(applications))}, {"erlang_nodes", Term::list(std::move(peers))}}));
 }
 
 Result<NodeId> Routes::find_node(const Term& name) const {
@@ -159,6 +155,40 @@ Task<Result<Term>> Routes::call(Asked asked) {
   CO_TRY(Term result, co_await node_->servers().call(asked.name, Bytes(function.text()), arguments,
                                                      context_.executor.now() + call_limit));
   co_return Term::map({{Term::binary("result"), std::move(result)}});
+}
+
+/// Answers when every node that is up serves the application's port.
+Task<Result<Term>> Routes::listen(Asked asked) {
+  const Instant until = deadline();
+  CO_TRY(const Term stored, co_await registry_.ask({Request::Kind::record, asked.name}, until));
+  const Record record = Record::from(stored);
+  if (record.port == 0 || record.wish != Record::Wish::run)
+    co_return fail(ErrorCode::invalid_argument, "{} has no port, or does not run", record.name);
+  std::vector<NodeId> nodes;
+  for (const auto& [id, node] : context_.member.cluster.nodes()) nodes.push_back(id);
+  std::string problems;
+  for (const NodeId id : nodes) {
+    const Status open = co_await listen_on(id, Fronts::announcement(record.port, record.name), until);
+    if (open) continue;
+    problems += fmt::format("{}{} cannot serve the port {}: {}", problems.empty() ? "" : "; ",
+                            context_.member.cluster.name_of(id), record.port, open.error().message);
+  }
+  if (!problems.empty()) co_return fail(ErrorCode::invalid_argument, "{}", problems);
+  co_return describe(record);
+}
+
+/// A node that is down or lacks the service is passed over. One that is silent or still starting is asked again.
+Task<Status> Routes::listen_on(NodeId node, Bytes announcement, Instant until) {
+  Member& member = context_.member;
+  while (member.liveness.up(node)) {
+    const auto answer =
+        co_await member.rpc.call(node, method::front, announcement, context_.executor.now() + listen_limit);
+    if (answer || answer.error().code == ErrorCode::unsupported) break;
+    if (answer.error().code == ErrorCode::invalid_argument || context_.executor.now() >= until)
+      co_return fail(answer.error());
+    co_await sleep_for(listen_again_after);
+  }
+  co_return Status();
 }
 
 Task<Result<Term>> Routes::inspect(Asked asked) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "application/application_node.h"
+#include "gateway/json_router.h"
 
 namespace asterism::application {
 
@@ -22,16 +23,18 @@ class Routes {
     std::string_view path;
     Permission permission;
     bool runs_code;
-    std::vector<std::string_view> members;  // of the body, beside "name"
+    std::vector<JsonMember> members;  // of the body, beside "name"
     std::function<Task<Result<Term>>(Asked)> run;
   };
 
-  Task<HttpResponse> serve(const Action& action, HttpRequest request);
-  Task<HttpResponse> list(HttpRequest request);
+  Task<Result<Bytes>> serve(const Action& action, JsonCall& call);
+  Task<Result<Bytes>> list(const JsonCall& call);
   Task<Result<Term>> deploy(Asked asked);
   Task<Result<Term>> change(Request::Kind kind, Asked asked);
   Task<Result<Term>> call(Asked asked);
   Task<Result<Term>> inspect(Asked asked);
+  Task<Result<Term>> listen(Asked asked);
+  Task<Status> listen_on(NodeId node, Bytes announcement, Instant until);
   Result<NodeId> find_node(const Term& name) const;
   Term describe(const Record& record) const;
   Instant deadline() const;

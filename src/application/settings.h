@@ -17,7 +17,7 @@ inline constexpr uint16_t signals = 600;  // process/member_links.h
 inline constexpr uint16_t offer = 601;    // the node should renew its lease; an error if it runs no applications
 inline constexpr uint16_t where_is = 602;
 inline constexpr uint16_t inspect = 603;
-inline constexpr uint16_t front = 604;  // a port as u16, and its application: fronts.h
+inline constexpr uint16_t front = 604;  // Fronts::announcement; invalid_argument if the node cannot listen
 }  // namespace method
 
 /// A node renews its lease this often. Others take its applications no sooner than `lease_time` after they saw the last

@@ -15,9 +15,10 @@ constexpr uint64_t application_stream = 43;
 constexpr uint16_t simulated_console_port = 7070, simulated_own_port = 8080;
 constexpr size_t adders = 2, probers = 6, attempts_max = 200;
 
-/// The count is kept in memory, so that an instance which should have ended gives wrong answers.
+/// The count is kept in memory, so that an instance which should have ended gives wrong answers. So does a
+/// new version whose `init` has not run.
 constexpr std::string_view counter_source = R"(
-local counter = {}
+local counter, count = {}, 0
 function counter.init()
   count = state.get("count") or 0
   process.supervise{children = {{name = "epoch", run = function()
@@ -32,6 +33,9 @@ end
 function counter.http() return tostring(process.call("epoch", "get")) end
 return counter
 )";
+
+/// Makes a version that cannot be loaded into a running instance.
+constexpr std::string_view failing_upgrade = R"(counter.upgrade = function() error("as planned") end )";
 
 class CounterWorkload final : public simulation::Workload {
  public:
@@ -74,8 +78,10 @@ class CounterWorkload final : public simulation::Workload {
   }
 
  private:
-  static Term deployment(const std::string& name) {
-    const Term files = named({{"main.lua", Term::binary(Bytes(counter_source))}});
+  static Term deployment(const std::string& name, std::string_view addition = "") {
+    Bytes source(counter_source);
+    source.insert(source.rfind("return counter"), addition);
+    const Term files = named({{"main.lua", Term::binary(std::move(source))}});
     const Term port = name == "counter" ? Term::integer(simulated_own_port) : Term::nil();
     return named({{"name", Term::binary(name)},
                   {"release", named({{"files", files}, {"main", Term::binary("main")}, {"port", port}})}});
@@ -148,11 +154,12 @@ class CounterWorkload final : public simulation::Workload {
   Task<void> operate() {
     const Term name = Term::binary("counter"), only_name = named({{"name", name}});
     for (; goes_on(); co_await sleep_for(random_.between(500, 3000) * 1ms)) {
-      const uint64_t choice = random_.below(4);
+      const uint64_t choice = random_.below(5);
       const Term node = Term::binary(fmt::format("n{}", cluster_.some_node(random_) + 1));
       if (choice == 0) (void)co_await post(0, "move", named({{"name", name}, {"node", node}}));
       if (choice == 1) (void)co_await post(0, "deploy", deployment("counter"));
       if (choice == 2) (void)co_await post(0, "rollback", only_name);
+      if (choice == 4) (void)co_await post(0, "deploy", deployment("counter", failing_upgrade));
       if (choice != 3) continue;
       (void)co_await post(0, "stop", only_name);
       co_await sleep_for(random_.between(0, 600) * 1ms);

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import http.server
+import socket
 import threading
 
 import pytest
@@ -45,7 +46,8 @@ def test_the_counter_is_called_moved_stopped_and_removed(cluster):
 
 
 def test_the_queue_writes_results(cluster):
-    deploy(cluster, "queue")
+    # The second `init` asks for a worker that runs already.
+    assert deploy(cluster, "queue")["epoch"] == deploy(cluster, "queue")["epoch"]
     assert [call(cluster, "queue", "submit", text) for text in ("one", "two")] == [1, 2]
     wait_until(lambda: listed(cluster, "queue")["state_keys"] == 1, 30, "the jobs")
     assert command("fs", "cat", "--data", cluster.data, "/results/00000002").stdout == "TWO"
@@ -120,10 +122,65 @@ def test_a_new_version_runs_beside_old_processes_and_is_taken_back(cluster):
     assert deploy(cluster, "words", source % "two")["epoch"] == epoch
     assert call(cluster, "words", "words") == ["two", "one"]
     assert "now\ttwo" in [line["text"] for line in app(cluster, "logs", "words")]
-    assert "words.lua:1:" in refusal(cluster, "deploy", written(cluster, "words", "if"))
-    assert "words was stopped: words.lua:1: broken" in refusal(cluster, "deploy", written(cluster, "words", 'error("broken")'))
+    deploy(cluster, "words", source % "three")
     assert app(cluster, "rollback", "words")[0]["version"] == 2
-    assert call(cluster, "words", "words") == ["two", "two"]
+    assert call(cluster, "words", "words") == ["two", "one"]
+
+
+TOTAL = """local total = 0
+    return {init = function() total = state.get("total") or 0 starts = (starts or 0) + 1 end,
+            add = function(amount) total = total + amount state.put("total", total) return {total, starts} end}"""
+
+
+def test_a_new_version_without_upgrade_runs_init(cluster):
+    epoch = deploy(cluster, "total", TOTAL)["epoch"]
+    assert call(cluster, "total", "add", 100) == [100, 1]
+    assert deploy(cluster, "total", TOTAL)["epoch"] == epoch
+    assert call(cluster, "total", "add", 1) == [101, 2]
+
+
+@pytest.mark.parametrize("name, source, reason", [
+    ("syntax", "if", "syntax.lua:1:"),
+    ("top", 'starts = 7 error("broken")', "top.lua:1: broken"),
+    ("init", 'return {init = function() starts = 7 error("broken") end}', "init.lua:1: broken"),
+    ("upgrade", 'return {upgrade = function() starts = 7 error("broken") end}', "upgrade.lua:1: broken")])
+def test_a_version_that_fails_to_load_leaves_the_running_one_alone(cluster, name, source, reason):
+    before = deploy(cluster, name, TOTAL, "--node", "n1")
+    assert reason in refusal(cluster, "deploy", written(cluster, name, source))
+    assert listed(cluster, name) == before
+    assert call(cluster, name, "add", 1) == [1, 1]
+    assert app(cluster, "move", name, "n2")[0]["version"] == 1
+    assert call(cluster, name, "add", 1) == [2, 1]
+
+
+def test_a_version_that_fails_after_a_restart_is_dropped(cluster):
+    deploy(cluster, "restarted", TOTAL)
+    broken = written(cluster, "restarted", 'error("broken")')
+    assert "restarted.lua:1: broken" in refusal(cluster, "deploy", broken, "--memory-mib", 16)
+    assert (listed(cluster, "restarted")["state"], listed(cluster, "restarted")["version"]) == ("running", 1)
+    assert call(cluster, "restarted", "add", 1) == [1, 1]
+
+
+def test_a_move_fails_if_the_application_fails_there(cluster):
+    deploy(cluster, "settled", 'assert(app.node:find("^n1@"), "only on n1") return {}', "--node", "n1")
+    assert "only on n1" in refusal(cluster, "move", "settled", "n2")
+
+
+def test_a_deployment_ends_when_every_node_serves_its_port(cluster):
+    source = "return {http = function() return tostring(app.version) end}"
+    for version, port in enumerate([PORT + 2, PORT + 2, PORT + 3], 1):
+        deploy(cluster, "served", source, "--port", port)
+        for address in cluster.addresses():
+            assert requests.get(f"http://{address}:{port}/", timeout=30).text == str(version)
+
+
+def test_a_deployment_names_the_node_whose_port_is_taken(cluster):
+    path = written(cluster, "crowded", 'return {http = function() return "here" end}')
+    with socket.create_server(("127.0.0.3", PORT + 4)):
+        error = refusal(cluster, "deploy", path, "--port", PORT + 4, "--node", "n1")
+    assert f"n3 cannot serve the port {PORT + 4}" in error and "in use" in error
+    app(cluster, "start", "crowded")
+    assert requests.get(f"http://127.0.0.3:{PORT + 4}/", timeout=30).text == "here"
 
 
 def test_names_links_and_monitors_reach_other_nodes(cluster):
@@ -160,7 +217,7 @@ def test_a_runaway_is_stopped_and_its_neighbour_goes_on(cluster, node, body, err
 
 
 def test_code_is_run_only_with_the_folders_secret(cluster):
-    for action in "deploy", "rollback", "start", "remove", "call":
+    for action in "deploy", "rollback", "start", "listen", "remove", "call":
         assert post(cluster, 0, action, auth=(), name="counter").status_code == 403
     assert "the member force is unknown" in post(cluster, 0, "stop", name="counter", force=True).json()["error"]
     assert "an application's name" in refusal(cluster, "deploy", written(cluster, "Upper", "return {}"))

@@ -7,7 +7,7 @@ import subprocess
 
 import requests
 
-from cluster import ROOT, answers, command, wait_until
+from cluster import ROOT, command
 
 TOURS = dict(re.findall(r"```lua\n-- (\w+)\.lua\n(.*?)```", (ROOT / "docs/applications.md").read_text(), re.S))
 
@@ -33,12 +33,7 @@ def written(cluster, name, source):
 
 def deploy(cluster, name, source=None, *options):
     """Without a source: the program of that name in the documentation."""
-    deployed = app(cluster, "deploy", written(cluster, name, source or TOURS[name]), *options)[0]
-    if port := deployed["port"]:
-        # The command ends when one node has taken the application, and that node then tells the others of the port.
-        wait_until(lambda: all(answers(address, port) for address in cluster.addresses()), 20,
-                   f"every node to serve the port of {name}")
-    return deployed
+    return app(cluster, "deploy", written(cluster, name, source or TOURS[name]), *options)[0]
 
 
 def call(cluster, *arguments):

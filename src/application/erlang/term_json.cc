@@ -62,6 +62,10 @@ Result<Term> term_from_json(std::string_view text) {
   json::error_code error;
   const json::value value = json::parse(text, error);  // 32 levels at most
   if (error) return fail(ErrorCode::invalid_argument, "malformed JSON: {}", error.message());
+  return term_from_parsed(value);
+}
+
+Result<Term> term_from_parsed(const json::value& value) {
   bool finite = true;
   Term term = json_term(value, finite);
   if (!finite) return fail(ErrorCode::invalid_argument, "a number of the JSON is too large");

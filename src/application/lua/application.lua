@@ -4,6 +4,7 @@ local raise, list, type, ipairs, tonumber = sys.raise, sys.list, type, ipairs, t
 local none, UPGRADE, globals = atom["nil"], atom["$upgrade"], _G
 local process, tuple, atom = process, tuple, atom
 local backlog_bytes_max, backlog_waits_max = 4 << 20, 500
+local loading_waits_max = 500
 
 local function perform(...)
   sys.perform(...)
@@ -82,9 +83,10 @@ function json.decode(source) return sys.from_json(text(source, "JSON")) end
 -- The version that runs. Each has its own `require`, so old processes keep their modules.
 local module
 
-local function load_version(description)
+-- `access` becomes the metatable of the version's environment; its __newindex assigns global variables.
+local function load_version(description, access)
   local sources, loaded, environment = description.files, {}, {}
-  description.files = nil
+  description.files, description.skips_init = nil, nil
   globals.app = description
   function environment.require(name)
     if loaded[name] ~= nil then return loaded[name] end
@@ -95,13 +97,19 @@ local function load_version(description)
     loaded[name] = result == nil or result
     return loaded[name]
   end
-  sys.set_metatable(environment, {__index = globals, __newindex = globals, __metatable = "globals"})
+  access.__index, access.__metatable = globals, "globals"
+  sys.set_metatable(environment, access)
   local main = environment.require(description.main)
   if type(main) ~= "table" then error(description.main .. ".lua must return a table of functions", 0) end
   return main
 end
 
 local function respond(request)
+  -- The running version must not change the state that the new one has just read.
+  for _ = 1, loading_waits_max do
+    if not sys.is_loading() then break end
+    process.sleep(10)
+  end
   if not module.http then return {404, {}, "the application has no function http\n"} end
   local response = module.http(request)
   if type(response) ~= "table" then response = {body = response} end
@@ -131,23 +139,59 @@ local function accept_requests(parent, started)
   end
 end
 
+local function start(description)
+  module = load_version(description, {__newindex = globals})
+  if module.init then module.init() end
+  if not description.port then return end
+  local started = sys.reference()
+  sys.spawn_as(true, "", accept_requests, sys.self(), started)
+  process.receive(function(message) return message == started end)
+end
+
+-- Replaces the running version, or returns false and the error. Then the running version stays, and the global variables
+-- that the new one has set are restored.
+local function upgrade(description)
+  local running, assignments, access = globals.app, {}, {}
+  function access.__newindex(_, name, value)
+    assignments[name] = assignments[name] or {before = globals[name]}
+    assignments[name].after = value
+    globals[name] = value
+  end
+  local ok, problem = sys.try_loading(function()
+    local skips_init = description.skips_init -- a planted bug: application/defects.h
+    local loaded = load_version(description, access)
+    local hook = loaded.upgrade or not skips_init and loaded.init
+    if hook then hook() end
+    module = loaded
+  end)
+  access.__newindex = globals
+  if ok then return true end
+  for name, assignment in pairs(assignments) do
+    -- Another value is from a process of the running version.
+    if globals[name] == assignment.after then globals[name] = assignment.before end
+  end
+  globals.app = running
+  return false, problem
+end
+
 local function main()
-  local version
+  local first = sys.describe()
+  local version, rejected = first.version, nil
+  start(first)
+  sys.ready(version)
   local function take_version()
     local description = sys.describe()
-    if description.version == version then return end
-    local first, number = version == nil, description.version
-    module, version = load_version(description), number
-    local hook = module[first and "init" or "upgrade"]
-    if hook then hook() end
-    if first and description.port then
-      local started = sys.reference()
-      sys.spawn_as(true, "", accept_requests, sys.self(), started)
-      process.receive(function(message) return message == started end)
+    local number = description.version
+    if number == version or number == rejected then return end
+    local ok, problem = upgrade(description)
+    if ok then
+      version, rejected = number, nil
+      sys.ready(number)
+    else
+      rejected = number
+      sys.reject(number, problem)
     end
-    sys.ready(version)
   end
-  take_version()
   while true do
     local message = sys.receive()
     if message == UPGRADE then take_version() else sys.serve_one(module, message) end

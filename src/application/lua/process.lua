@@ -45,9 +45,19 @@ local function run(body, ...)
   sys.exit(problem)
 end
 
+-- Set while a new version is loaded into the running application. `members` is the set of the main process and of all
+-- processes that the load has started; `started` lists the latter, oldest first.
+local loading
+
 local function spawn(linked, label, body, ...)
   if type(body) ~= "function" then raise("a function is expected, not a " .. type(body)) end
-  return sys.spawn(sys.coroutine(run, body, ...), linked, label)
+  local load = loading
+  local pid = sys.spawn(sys.coroutine(run, body, ...), linked, label)
+  if load and load.members[sys.self()] then
+    load.members[pid] = true
+    table.insert(load.started, pid)
+  end
+  return pid
 end
 
 local process = {
@@ -226,6 +236,17 @@ local function supervise(options, parent, started)
   end
 end
 
+-- The children of an earlier version keep running when `init` asks for them again. Returns the options for the other
+-- children, and the supervisor of a child that was kept.
+local function without_running_children(options, load)
+  local missing, earlier = {}, nil
+  for _, child in ipairs(options.children) do
+    local parent = sys.parent_of(child.name)
+    if parent and not load.members[parent] then earlier = parent else table.insert(missing, child) end
+  end
+  return {children = missing, strategy = options.strategy, restarts = options.restarts, seconds = options.seconds}, earlier
+end
+
 function process.supervise(options)
   check_options(options, {children = "table", restarts = "number", seconds = "number",
     strategy = {one_for_one = true, one_for_all = true, rest_for_one = true}}, "a supervisor")
@@ -233,11 +254,33 @@ function process.supervise(options)
     check_options(child, {name = "string", run = "function", restart = {permanent = true, transient = true, temporary = true}}, "a child")
     if not child.name or not child.run then raise("a child needs name and run") end
   end
+  local load = loading
+  if load and load.members[sys.self()] then
+    local missing, earlier = without_running_children(options, load)
+    if earlier and #missing.children == 0 then return earlier end
+    if earlier then options = missing end
+  end
   local started = sys.reference()
   local pid = spawn(true, "supervisor", supervise, options, sys.self(), started)
   local message = receive(function(each) return each == started or is_tuple(each) and each[1] == EXIT and each[2] == pid end)
   if message ~= started then raise("the supervisor cannot start: " .. describe(message[3])) end
   return pid
+end
+
+-- New versions.
+
+function sys.is_loading() return loading ~= nil end
+
+-- As pcall, with the error as text. After an error the processes that `body` has started are stopped.
+function sys.try_loading(body)
+  local load = {members = {[sys.self()] = true}, started = {}}
+  loading = load
+  local ok, problem = pcall(body)
+  if not ok then
+    for _, pid in ipairs(load.started) do stop_child(pid) end
+  end
+  loading = nil
+  return ok, not ok and describe(problem) or nil
 end
 
 -- Erlang nodes.

@@ -61,6 +61,8 @@ std::vector<Sandbox::Function> Program::functions() {
       {"now", &Program::now},
       {"describe", &Program::describe},
       {"ready", &Program::ready},
+      {"reject", &Program::reject},
+      {"parent_of", &Program::parent_of},
       {"print", &Program::print},
       {"atom", &Program::atom},
       {"show", &Program::show},
@@ -195,6 +197,21 @@ Result<Program::Reply> Program::now(const Term&) {
 Result<Program::Reply> Program::ready(const Term& arguments) {
   host_->ready(arguments[0].number());
   return Reply();
+}
+
+Result<Program::Reply> Program::reject(const Term& arguments) {
+  host_->reject(arguments[0].number(), arguments[1].text());
+  return Reply();
+}
+
+/// The pid of the process that has spawned the one with this name; nothing unless both run.
+Result<Program::Reply> Program::parent_of(const Term& arguments) {
+  const std::string name = fmt::format("{}.{}", owner_->account->application, arguments[0].text());
+  const Process* parent = nullptr;
+  node_.visit(*owner_, [&](Process& process) {
+    if (process.name() == name) parent = node_.find(static_cast<Running&>(process).parent);
+  });
+  return parent != nullptr ? values({parent->pid()}) : Reply();
 }
 
 Result<Program::Reply> Program::print(const Term& arguments) {

@@ -14,6 +14,8 @@ class ProgramHost {
   virtual Term description() const = 0;
   /// The main process has loaded this version and run its `init` or `upgrade`.
   virtual void ready(uint64_t version) = 0;
+  /// This version has failed to load into the running program, which goes on with the version that it had.
+  virtual void reject(uint64_t version, std::string_view why) = 0;
   virtual void print(bool error, std::string_view text) = 0;
   /// `for_good`: a limit was exceeded. Otherwise the main process has exited.
   virtual void ended(std::string why, bool for_good) = 0;
@@ -65,7 +67,7 @@ class Program : public std::enable_shared_from_this<Program> {
   Result<Reply> monitor(const Term&), demonitor(const Term&), send(const Term&), receive(const Term&);
   Result<Reply> take(const Term&), sleep(const Term&), request(const Term&), request_spawn(const Term&);
   Result<Reply> answer(const Term&), reply(const Term&), perform(const Term&), outcome(const Term&);
-  Result<Reply> backlog(const Term&);
+  Result<Reply> backlog(const Term&), reject(const Term&), parent_of(const Term&);
 
   Processes& node_;
   const std::shared_ptr<Owner> owner_;

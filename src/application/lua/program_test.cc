@@ -20,21 +20,32 @@ class Rig final : public ProgramHost, public Clock {
   }
   ~Rig() { program->stop({}); }
   Rig& run() {
-    while (why.empty() && !is_ready && (!executor.idle() || executor.next_deadline())) {
+    while (why.empty() && !is_ready && rejected.empty() && (!executor.idle() || executor.next_deadline())) {
       if (executor.idle()) time = *executor.next_deadline();
       executor.run(100);
     }
     return *this;
   }
 
+  /// Loads a whole file as the next version.
+  Rig& deploy(std::string source) {
+    source_ = std::move(source);
+    ++version_;
+    is_ready = false;
+    rejected.clear();
+    program->upgrade();
+    return run();
+  }
+
   Instant now() const override { return time = time + tick; }
   WallTime wall_now() const override { return {time.ns / 1000}; }
   Term description() const override {
     return named({{"main", Term::binary("main")},
-                  {"version", Term::integer(1)},
+                  {"version", Term::integer(version_)},
                   {"files", named({{"main.lua", Term::binary(source_)}})}});
   }
   void ready(uint64_t) override { is_ready = true; }
+  void reject(uint64_t, std::string_view text) override { rejected = text; }
   void print(bool error, std::string_view text) override { (error ? errors : lines).emplace_back(text); }
   void ended(std::string text, bool) override { why = std::move(text); }
   Result<Term> admit(const Term& address) override { return address; }
@@ -47,11 +58,12 @@ class Rig final : public ProgramHost, public Clock {
   std::shared_ptr<Owner> owner = std::make_shared<Owner>(std::make_shared<Account>("test"));
   std::shared_ptr<Program> program;
   std::vector<std::string> lines, errors;
-  std::string why;
+  std::string why, rejected;
   bool is_ready = false;
 
  private:
   std::string source_;
+  int64_t version_ = 1;
 };
 
 /// The chunk's assertions hold.
@@ -250,6 +262,42 @@ TEST(Program, SupervisorsRestartByStrategyAndGiveUp) {
     end
     assert(not pcall(process.supervise, {children = {}, strategy = "other"}))
   )");
+}
+
+TEST(Program, RunsInitOfANewVersionUnlessItHasUpgrade) {
+  Rig rig("kept = 'global'", 10s);
+  rig.run().deploy("return {init = function() print('init', kept) end}");
+  rig.deploy("return {init = function() print('init') end, upgrade = function() print('upgrade') end}");
+  EXPECT_THAT(rig.lines, ElementsAre("end", "init\tglobal", "upgrade"));
+}
+
+TEST(Program, KeepsTheSupervisedChildrenThatInitAsksForAgain) {
+  Rig rig(R"(
+    function child(name) return {name = name, run = function() print(name) process.sleep() end} end
+    first = process.supervise{children = {child("a")}})",
+          10s);
+  rig.run().deploy("return {init = function() assert(process.supervise{children = {child('a')}} == first) end}");
+  EXPECT_TRUE(rig.is_ready) << rig.why << rig.rejected;
+  rig.deploy("return {init = function() process.supervise{children = {child('a'), child('b')}} end}");
+  EXPECT_TRUE(rig.is_ready) << rig.why << rig.rejected;
+  EXPECT_THAT(rig.lines, ElementsAre("a", "end", "b"));
+}
+
+TEST(Program, UndoesAVersionThatFailsToLoad) {
+  const std::string changes = R"(
+    kept, added = "new", true
+    process.spawn_link(process.sleep)
+    process.supervise{children = {{name = "child", run = process.sleep}}} )";
+  for (const char* ending : {"error('broken')", "return {init = function() error('broken') end}",
+                             "return {upgrade = function() error('broken') end}"}) {
+    Rig rig("kept = 'old' process.spawn(function() process.sleep(60000) print(kept, added, app.version) end)", 10s);
+    rig.run().deploy(changes + ending);
+    EXPECT_THAT(rig.rejected, HasSubstr("broken")) << ending;
+    rig.rejected.clear();
+    EXPECT_EQ(rig.run().why, "");
+    EXPECT_THAT(rig.lines, ElementsAre("end", "old\tnil\t1"));
+    EXPECT_EQ(rig.owner->processes, 1);
+  }
 }
 
 TEST(Program, PausesWithoutALease) {

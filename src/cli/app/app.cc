@@ -7,7 +7,8 @@
 #include "cli/ask_nodes.h"
 #include "cli/output.h"
 #include "cli/progress_bar.h"
-#include "gateway/http_guard.h"
+#include "cli/route_client.h"
+#include "cli/run_task.h"
 
 namespace asterism {
 
@@ -25,36 +26,17 @@ struct AppOptions {
   std::optional<int64_t> port, memory_mib, busy_ms;
 };
 
-/// Asks the nodes in turn, until one has answered that runs applications. No body: the list.
+/// No action: the list. Nothing is repeated, as a second deployment or call would take effect again.
 Result<json::object> ask_applications(const AppOptions& options, const std::string& action, const json::object& body) {
-  TRY(const auto nodes, nodes_of_cluster(options.data));
-  Error last{ErrorCode::unavailable,
-             fmt::format("no node of the cluster runs: start it with asterism up --data {}", options.data)};
-  for (const NodeConfig& node : nodes) {
-    // A frozen node would keep the request for long.
-    if (!call_node(node, {.target = "/healthz", .limit = 3s})) continue;
-    HttpCall call{.target = "/applications", .limit = app_answer_limit};
-    if (!action.empty()) {
-      call.method = HttpMethod::post;
-      call.target += "/" + action;
-      call.body = json::serialize(body);
-    }
-    if (const auto secret = read_secret(node)) call.headers.push_back(folder_secret_header(*secret));
-    TRY(const HttpResponse response, call_node(node, std::move(call)));
-    json::error_code malformed;
-    json::parse_options parsing;
-    parsing.max_depth = 200;
-    json::value answer = json::parse(response.body, malformed, {}, parsing);
-    if (response.status == 200 && answer.is_object()) return std::move(answer.get_object());
-    if (response.status == 404) {
-      last.message = "the nodes run no applications: see --services and --erlang-port of asterism up";
-      continue;
-    }
-    last.message = answer.is_object() ? text_member(answer.get_object(), "error") : printable(response.body);
-    // Another node must not do again what this one may have done.
-    if (!answer.is_object() || text_member(answer.get_object(), "code") != to_string(ErrorCode::unavailable)) break;
-  }
-  return fail(last);
+  const RouteService applications{
+      .absent = "the nodes run no applications: see --services and --erlang-port of asterism up",
+      .stopped = no_node_runs(options.data)};
+  RealCore core;
+  TRY(RouteClient client, RouteClient::open(core, options.data, applications));
+  return *run_task(core, client.call({.path = action.empty() ? "/applications" : "/applications/" + action,
+                                      .body = body,
+                                      .method = action.empty() ? HttpMethod::get : HttpMethod::post,
+                                      .limit = app_answer_limit}));
 }
 
 std::string app_summary(const json::object& application) {
@@ -63,29 +45,92 @@ std::string app_summary(const json::object& application) {
                      text_member(application, "state"), node.empty() ? "" : " on " + node);
 }
 
-/// Makes the change, and waits until the application has followed.
-Status change_application(const AppOptions& options, const std::string& action, const json::object& body) {
-  TRY(json::object application, ask_applications(options, action, body));
+/// Errors: not_found, and those of ask_applications().
+Result<json::object> find_application(const AppOptions& options, const std::string& name) {
+  TRY(const json::object all, ask_applications(options, "", {}));
+  for (const json::value& each : array_member(all, "applications"))
+    if (each.is_object() && text_member(each.get_object(), "name") == name) return each.get_object();
+  return fail(ErrorCode::not_found, "there is no application {}", name);
+}
+
+/// Returns the application when it is running, stopped or failed.
+Result<json::object> wait_until_settled(const AppOptions& options, json::object application) {
   const std::string name = text_member(application, "name");
   RealCore core;
   ProgressBar bar(!options.json);
   for (const Instant began = core.clock().now();;) {
     const std::string state = text_member(application, "state");
-    if (state == "failed" && action != "move")
-      return fail(ErrorCode::invalid_argument, "{}\nasterism app logs {} tells more{}",
-                  text_member(application, "error"), name,
-                  integer_member(application, "version") > 1 ? "; asterism app rollback " + name + " goes back" : "");
     if (state == "running" || state == "stopped" || state == "failed") break;
     if (core.clock().now() - began > app_settle_limit)
       return fail(ErrorCode::timeout, "{}: see asterism app logs {}", app_summary(application), name);
     if (core.clock().now() - began > 1s) bar.show(-1, app_summary(application));
     core.run_until([] { return false; }, app_poll);
-    TRY(const json::object all, ask_applications(options, "", {}));
-    for (const json::value& each : array_member(all, "applications"))
-      if (each.is_object() && text_member(each.get_object(), "name") == name) application = each.get_object();
+    TRY(application, find_application(options, name));
   }
   bar.clear();
-  print_line(options.json ? json::serialize(application) : app_summary(application));
+  return application;
+}
+
+/// Why the application has another version than this one.
+std::string why_version_is_gone(const AppOptions& options, const std::string& name, int64_t version) {
+  const json::object told = ask_applications(options, "inspect", {{"name", name}}).value_or(json::object());
+  const json::value* found = find_member(told, "instance.rejected");
+  const json::object* rejected = found != nullptr ? found->if_object() : nullptr;
+  if (rejected == nullptr || integer_member(*rejected, "version") != version)
+    return fmt::format("version {} was rejected or replaced: see asterism app logs {}", version, name);
+  return fmt::format("version {} is rejected: {}", version, text_member(*rejected, "error"));
+}
+
+/// Whether the settled application is what the action has asked for. `accepted` is the node's answer to the action.
+Status check_outcome(const AppOptions& options, const std::string& action, const json::object& accepted,
+                     const json::object& settled) {
+  const std::string name = text_member(settled, "name"), state = text_member(settled, "state");
+  const int64_t version = integer_member(accepted, "version");
+  const bool is_idle = text_member(accepted, "state").starts_with("stop") || text_member(accepted, "state") == "failed";
+  // The node of an application that does not run is only noted, for its next start.
+  if (action == "move" && is_idle) return {};
+  if (state == "failed")
+    return fail(ErrorCode::invalid_argument, "{}\nasterism app logs {} tells more{}", text_member(settled, "error"),
+                name, version > 1 ? "; asterism app rollback " + name + " goes back" : "");
+  if ((action == "deploy" || action == "rollback") && integer_member(settled, "version") != version)
+    return fail(ErrorCode::invalid_argument, "{}\n{}", why_version_is_gone(options, name, version),
+                app_summary(settled));
+  if (state != (action == "stop" ? "stopped" : "running"))
+    return fail(ErrorCode::invalid_argument, "another command has come between: {}", app_summary(settled));
+  if (action == "move" && text_member(settled, "node") != options.node)
+    return fail(ErrorCode::invalid_argument, "{}, not on {}", app_summary(settled), options.node);
+  return {};
+}
+
+/// Returns when every node that is up serves the port of the running application.
+Status wait_for_port(const AppOptions& options, const json::object& application) {
+  if (integer_member(application, "port") == 0) return {};
+  const auto open = ask_applications(options, "listen", {{"name", text_member(application, "name")}});
+  // Nodes of earlier releases lack the route.
+  if (open || open.error().code == ErrorCode::unsupported) return {};
+  return fail(open.error().code, "{}, but {}", app_summary(application), open.error().message);
+}
+
+/// Starts the earlier version again, after one that needed a restart has failed. Returns the error of the deployment.
+Status take_back(const AppOptions& options, const json::object& failed) {
+  auto earlier = ask_applications(options, "rollback", {{"name", text_member(failed, "name")}});
+  if (earlier) earlier = wait_until_settled(options, std::move(*earlier));
+  return fail(ErrorCode::invalid_argument, "version {} is rejected: {}\n{}", integer_member(failed, "version"),
+              text_member(failed, "error"),
+              earlier ? app_summary(*earlier) : "the rollback has failed: " + earlier.error().message);
+}
+
+/// Makes the change, and waits until the application has followed. `replaces_running`: a version that fails is dropped.
+Status change_application(const AppOptions& options, const std::string& action, const json::object& body,
+                          bool replaces_running = false) {
+  TRY(const json::object accepted, ask_applications(options, action, body));
+  TRY(const json::object settled, wait_until_settled(options, accepted));
+  const bool is_same_version = integer_member(settled, "version") == integer_member(accepted, "version");
+  if (replaces_running && is_same_version && text_member(settled, "state") == "failed")
+    return take_back(options, settled);
+  TRY_STATUS(check_outcome(options, action, accepted, settled));
+  if (action != "stop" && action != "move") TRY_STATUS(wait_for_port(options, settled));
+  print_line(options.json ? json::serialize(settled) : app_summary(settled));
   return {};
 }
 
@@ -104,8 +149,10 @@ Status deploy_application(const AppOptions& options) {
     (settings.is_object() ? settings.get_object() : settings.emplace_object())[setting.substr(0, equals)] =
         setting.substr(equals + 1);
   }
-  return change_application(options, "deploy",
-                            {{"name", options.name.empty() ? source.name : options.name}, {"release", release}});
+  const std::string name = options.name.empty() ? source.name : options.name;
+  const auto before = find_application(options, name);
+  const bool runs = before && text_member(*before, "state") == "running";
+  return change_application(options, "deploy", {{"name", name}, {"release", release}}, runs);
 }
 
 Status list_applications(const AppOptions& options) {
