@@ -1,5 +1,6 @@
 #include "ledger/ledger_service.h"
 
+#include "gateway/all_chain_users.h"
 #include "ledger/bitcoin/service.h"
 #include "ledger/defects.h"
 #include "ledger/ethereum/mining/node.h"
@@ -56,14 +57,15 @@ class LedgerService final : public Service {
     bitcoin_->report(page);
   }
   std::vector<ServiceRoute> routes() override {
+    const auto answer = [this](HttpRequest request, Caller caller) -> Task<HttpResponse> {
+      co_return HttpResponse::json(200, co_await served().answer(std::move(request.body), std::move(caller)));
+    };
     std::vector<ServiceRoute> all =
-        rpc_routes("/ledgers/ethereum",
+        rpc_routes(context_, ethereum_chain,
                    {"eth_accounts", "eth_blockNumber", "eth_getBalance", "eth_getBlockByHash", "eth_getBlockByNumber",
                     "eth_getCode", "eth_getTransactionByHash", "eth_getTransactionCount", "eth_getTransactionReceipt",
                     "debug_traceTransaction"},
-                   {"evm_mine", "eth_sendTransaction"}, [this](HttpRequest request) -> Task<HttpResponse> {
-                     co_return HttpResponse::json(200, co_await served().answer(std::move(request.body)));
-                   });
+                   {"evm_mine", "eth_sendTransaction"}, answer);
     std::ranges::move(bitcoin_->routes(), std::back_inserter(all));
     return all;
   }
@@ -113,6 +115,7 @@ ServiceDescriptor describe_ledgers() {
                 {.name = "bitcoin_zmq_tx", .clients = "subscribers by ZMQ to Bitcoin's transactions", .plain = true}},
       .settings = {&ethereum_mining, &ethereum_fork_url, &ethereum_fork_block, &ethereum_chain_id, &ethereum_base_fee,
                    &ethereum_mnemonic},
+      .resources = {chain_resources},
       .data_folder = ledgers_folder,
       .defects = defect::of_ledgers,
       .make = make_service<LedgerService>,

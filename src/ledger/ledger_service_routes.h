@@ -4,14 +4,16 @@
 #include <set>
 
 #include "gateway/service.h"
+#include "ledger/ledger_service_caller.h"
 
 namespace asterism::ledger {
 
 using RpcMethodNames = std::set<std::string, std::less<>>;
+using RpcHandler = std::function<Task<HttpResponse>(HttpRequest, Caller)>;
 
-/// POST `path` takes calls of `questions`, POST `path`/change those of `changes`; both take batches.
+/// POST /ledgers/CHAIN takes calls of `questions`, POST /ledgers/CHAIN/change those of `changes`; both take batches.
 /// `answer` gets what is allowed as it came.
-std::vector<ServiceRoute> rpc_routes(const std::string& path, RpcMethodNames questions, RpcMethodNames changes,
-                                     HttpHandler answer);
+std::vector<ServiceRoute> rpc_routes(const ServiceContext& context, std::string_view chain, RpcMethodNames questions,
+                                     RpcMethodNames changes, RpcHandler answer);
 
 }  // namespace asterism::ledger

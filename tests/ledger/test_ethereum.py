@@ -1,4 +1,4 @@
-"""Ethereum's clients, unchanged, through all three nodes. They come from npm: without it these tests are skipped."""
+"""Ethereum's clients, unchanged, through all three nodes. They come from npm."""
 
 import json
 import os
@@ -16,22 +16,16 @@ HERE = pathlib.Path(__file__).resolve().parent / "clients"
 FOLDER = pathlib.Path(os.environ.get("ASTERISM_BUILD", HERE.parents[2] / "build" / "release")) / "ledger_clients"
 
 
-def install(sources, folder, limit_s=150):
+def install(sources, folder, limit_s=300):
     """Puts the scripts beside the packages that they use, which stay for the next time."""
-    if shutil.which("npm") is None:
-        pytest.skip("needs npm")
     folder.mkdir(parents=True, exist_ok=True)
     wanted = (sources / "package.json").read_text()
     stamp = folder / "installed.json"
     if not stamp.exists() or stamp.read_text() != wanted:
         (folder / "package.json").write_text(wanted)
-        try:
-            done = subprocess.run(["npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--ignore-scripts"],
-                                  cwd=folder, capture_output=True, text=True, timeout=limit_s)
-        except subprocess.TimeoutExpired:
-            pytest.skip("npm takes too long to install the clients")
-        if done.returncode != 0:
-            pytest.skip(f"npm cannot install the clients: {done.stderr[-300:]}")
+        done = subprocess.run(["npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--ignore-scripts"],
+                              cwd=folder, capture_output=True, text=True, timeout=limit_s)
+        assert done.returncode == 0, f"npm cannot install the clients: {done.stderr}"
         stamp.write_text(wanted)
     for script in sources.iterdir():
         shutil.copy(script, folder)

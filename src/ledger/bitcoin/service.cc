@@ -31,7 +31,7 @@ class BitcoinService final : public Service {
   Status listen(std::string_view port, const Address& address) override {
     if (port == "bitcoin_zmq") return publisher_.listen(address);
     if (port == "bitcoin_zmq_tx") return publisher_.listen(address, Publisher::Port::transactions);
-    return port == peer_protocol ? node_.listen(address) : rpc_.listen(address, &context_.http_guard);
+    return port == peer_protocol ? node_.listen(address) : rpc_.listen(address, &context_);
   }
   void stop() override {
     rpc_.stop();
@@ -40,11 +40,13 @@ class BitcoinService final : public Service {
   }
   void report(MetricsPage& page) const override { node_.report(page); }
   std::vector<ServiceRoute> routes() override {
-    return ledger::rpc_routes("/ledgers/bitcoin",
+    return ledger::rpc_routes(context_, rpc::bitcoin_chain,
                               {"getblock", "getblockchaininfo", "getblockhash", "getmempoolinfo", "getpeerinfo",
                                "getrawmempool", "listwallets"},
                               {"createwallet", "generatetoaddress", "getnewaddress"},
-                              [this](HttpRequest request) { return rpc_.answer(std::move(request)); });
+                              [this](HttpRequest request, ledger::Caller caller) {
+                                return rpc_.answer(std::move(request), std::move(caller));
+                              });
   }
   /// Untrusted peers have no replicas to compare.
   Task<std::vector<std::string>> verify(Instant) override { co_return std::vector<std::string>(); }

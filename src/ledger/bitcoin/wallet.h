@@ -13,7 +13,7 @@ namespace asterism::bitcoin {
 
 inline constexpr int64_t wallet_fee_rate = 20'000;  // in satoshis per 1,000 virtual bytes, by default
 
-enum class AddressType : uint8_t { legacy, p2sh_segwit, bech32, bech32m };
+enum class AddressType : uint8_t { legacy = 0, p2sh_segwit = 1, bech32 = 2, bech32m = 3 };
 /// By the names of Bitcoin's nodes, such as bech32.
 std::optional<AddressType> parse_address_type(std::string_view name);
 
@@ -45,7 +45,7 @@ class Wallet {
 
     Expansion expansion() const { return source->descriptor.expand(index).value_or(Expansion{}); }
   };
-  enum class Keys : uint8_t { own, imported, none };  // private ones
+  enum class Keys : uint8_t { own = 0, imported = 1, none = 2 };  // private ones
   struct Coin {
     OutPoint place;
     Output output;

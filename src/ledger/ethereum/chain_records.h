@@ -150,7 +150,7 @@ struct LogCriteria {
   bool may_match(const Bloom& bloom) const;
 };
 
-enum class FilterKind : uint8_t { logs, blocks, transactions };
+enum class FilterKind : uint8_t { logs = 0, blocks = 1, transactions = 2 };
 struct Filter {
   FilterKind kind = FilterKind::logs;
   LogCriteria criteria{};

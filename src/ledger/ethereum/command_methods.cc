@@ -171,6 +171,19 @@ const Methods development_methods = {
       done, 3}},
 };
 
+/// The name without its prefix; empty if it has none of them.
+std::string_view development_name(std::string_view name) {
+  for (const std::string_view prefix : {"evm_", "hardhat_", "anvil_", "tenderly_"})
+    if (name.starts_with(prefix)) return name.substr(prefix.size());
+  return {};
+}
+
+/// Of a command of `mine`. Blocks are at least a second apart anyway, and hardhat's helpers always name that interval.
+bool moves_clock(const CommandKind& command) {
+  const Mine* blocks = std::get_if<Mine>(&command);
+  return blocks == nullptr || blocks->interval_s > 1;
+}
+
 }  // namespace
 
 std::optional<WantedFork> wanted_fork(RpcCall& call) {
@@ -192,12 +205,16 @@ const CommandMethod* find_command_method(std::string_view name) {
   static const CommandMethod evm_mine{mine_one, zero};
   if (name == "evm_mine") return &evm_mine;
   if (const auto found = ethereum_methods.find(name); found != ethereum_methods.end()) return &found->second;
-  for (const std::string_view prefix : {"evm_", "hardhat_", "anvil_", "tenderly_"}) {
-    if (!name.starts_with(prefix)) continue;
-    const auto found = development_methods.find(name.substr(prefix.size()));
-    return found == development_methods.end() ? nullptr : &found->second;
-  }
-  return nullptr;
+  const auto found = development_methods.find(development_name(name));
+  return found == development_methods.end() ? nullptr : &found->second;
+}
+
+bool rewrites_chain(std::string_view method, const json::value& parameters) {
+  if (method == "asterism_setNetworkActive") return true;
+  const std::string_view name = development_name(method);
+  if (name != "mine") return name != "snapshot" && development_methods.contains(name);
+  RpcCall call(method, parameters);
+  return std::ranges::any_of(find_command_method(method)->commands(call), moves_clock);
 }
 
 }  // namespace asterism::ledger

@@ -18,6 +18,9 @@ struct CommandMethod {
 /// evm_, hardhat_, anvil_ and tenderly_ mean the same.
 const CommandMethod* find_command_method(std::string_view name);
 
+/// Whether the call can undo blocks, or changes state, clock or mining other than by a transaction or a plain block.
+bool rewrites_chain(std::string_view method, const json::value& parameters);
+
 /// Where a call of hardhat_reset wants the chain to begin, if not with nothing.
 struct WantedFork {
   std::string url{};  // empty: the operator's

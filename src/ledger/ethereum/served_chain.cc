@@ -16,21 +16,29 @@ Error too_many_calls() { return {ErrorCode::overloaded, "too many calls are unde
 
 Task<Result<Semaphore::Permit>> turn_of(Semaphore& semaphore) { co_return co_await semaphore.acquire(); }
 
+Status status_of_response(BytesView members) {
+  json::error_code malformed;
+  const json::value response = json::parse(fmt::format("{{{}}}", members), malformed);
+  const json::string* message = member(member(response, "error"), "message").if_string();
+  if (message == nullptr) return {};
+  return fail(ErrorCode::invalid_argument, "{}", std::string_view(*message));
+}
+
 }  // namespace
 
-Task<Bytes> ServedChain::answer(Bytes request) {
+Task<Bytes> ServedChain::answer(Bytes request, Caller caller) {
   json::error_code error;
   const json::value parsed = json::parse(request, error);
   if (error) co_return encode_response(nullptr, encode_error({.code = RpcError::malformed, .message = "parse error"}));
   const json::array* batch = parsed.if_array();
-  if (batch == nullptr) co_return co_await answer_one(parsed);
+  if (batch == nullptr) co_return co_await answer_one(parsed, caller);
   if (batch->empty() || batch->size() > batch_max) {
     co_return encode_response(nullptr, encode_error({.code = RpcError::invalid_request,
                                                      .message = fmt::format("a batch has 1 to {} calls", batch_max)}));
   }
   Bytes answers;
   for (const json::value& one : *batch) {
-    const Bytes answer = co_await answer_one(one);
+    const Bytes answer = co_await answer_one(one, caller);
     if (answer.empty()) continue;
     answers += answers.empty() ? "[" : ",";
     answers += answer;
@@ -43,7 +51,7 @@ Task<Bytes> ServedChain::answer(Bytes request) {
   co_return answers.empty() ? answers : answers + "]";
 }
 
-Task<Bytes> ServedChain::answer_one(const json::value& request) {
+Task<Bytes> ServedChain::answer_one(const json::value& request, const Caller& caller) {
   const json::object* object = request.if_object();
   const json::value* method = object != nullptr ? object->if_contains("method") : nullptr;
   const json::value* id = object != nullptr ? object->if_contains("id") : nullptr;
@@ -53,8 +61,18 @@ Task<Bytes> ServedChain::answer_one(const json::value& request) {
   }
   const json::value* parameters = object->if_contains("params");
   const Bytes members =
-      co_await call(std::string(method->get_string()), parameters != nullptr ? *parameters : json::value());
+      co_await call_as(caller, std::string(method->get_string()), parameters != nullptr ? *parameters : json::value());
   co_return id == nullptr ? Bytes{} : encode_response(*id, members);
+}
+
+Task<Bytes> ServedChain::call_as(const Caller& caller, std::string method, json::value parameters) {
+  if (!rewrites_chain(method, parameters)) co_return co_await call(std::move(method), std::move(parameters));
+  AuditedRewrite rewrite(caller, method);
+  if (const Status allowed = rewrite.authorize(); !allowed)
+    co_return encode_error({.code = RpcError::refused, .message = allowed.error().message});
+  Bytes members = co_await call(std::move(method), std::move(parameters));
+  rewrite.set_outcome(status_of_response(members));
+  co_return members;
 }
 
 Task<Bytes> ServedChain::call(std::string method, json::value parameters) {

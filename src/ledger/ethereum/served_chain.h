@@ -4,11 +4,15 @@
 #include "base/log.h"
 #include "ledger/ethereum/command_methods.h"
 #include "ledger/ethereum/query.h"
+#include "ledger/ledger_service_caller.h"
 #include "ports/disk.h"
 #include "runtime/channel.h"
 #include "storage/frozen_map.h"
 
 namespace asterism::ledger {
+
+/// The chain's name in grants and in the audit log.
+inline constexpr std::string_view ethereum_chain = "ethereum";
 
 /// Used by one core.
 class ServedChain {
@@ -23,8 +27,8 @@ class ServedChain {
   virtual ~ServedChain() = default;
 
   /// Answers a call or a batch of JSON-RPC, whatever it is. Empty for notifications.
-  Task<Bytes> answer(Bytes request);
-  /// The members of one call's response (rpc_call.h).
+  Task<Bytes> answer(Bytes request, Caller caller);
+  /// The members of one call's response (rpc_call.h). Checks no permission.
   Task<Bytes> call(std::string method, json::value parameters);
 
   /// How much has happened since the chain began, and where it is.
@@ -58,7 +62,8 @@ class ServedChain {
   virtual Bytes answer_here(RpcCall& call);
 
  private:
-  Task<Bytes> answer_one(const json::value& request);
+  Task<Bytes> answer_one(const json::value& request, const Caller& caller);
+  Task<Bytes> call_as(const Caller& caller, std::string method, json::value parameters);
   Task<Bytes> run(const CommandMethod& method, RpcCall& call);
   Task<Bytes> ask_in_turn(const QueryMethod& method, const RpcCall& call);
   Task<Bytes> filter_changes(RpcCall& call);

@@ -21,7 +21,7 @@ class EthereumServer {
   void report(MetricsPage& page) const;
 
  private:
-  Task<std::optional<HttpResponse>> refusal(const HttpRequest& request);
+  Task<std::expected<Caller, HttpResponse>> admit(const HttpRequest& request);
 
   ServiceContext& context_;
   ServedChain& chain_;

@@ -26,7 +26,7 @@ Task<void> ClientSocket::run() {
     } else if (method != nullptr && id != nullptr && parameters != nullptr && *method == "eth_unsubscribe") {
       answer = encode_response(*id, unsubscribe(*parameters));
     } else {
-      answer = co_await chain_.answer(message->payload);
+      answer = co_await chain_.answer(message->payload, caller_);
     }
     if (!answer.empty() && !co_await socket_.send(std::move(answer))) co_return;
   }

@@ -16,8 +16,8 @@ class ClientSocket {
   static constexpr size_t told_max = 1000;
 
   /// All must outlive it.
-  ClientSocket(WebSocketConnection& socket, ServedChain& chain, Executor& executor)
-      : socket_(socket), chain_(chain), tasks_(executor) {}
+  ClientSocket(WebSocketConnection& socket, ServedChain& chain, Caller caller, Executor& executor)
+      : socket_(socket), chain_(chain), caller_(std::move(caller)), tasks_(executor) {}
 
   /// Until the client goes away.
   Task<void> run();
@@ -39,6 +39,7 @@ class ClientSocket {
 
   WebSocketConnection& socket_;
   ServedChain& chain_;
+  const Caller caller_;
   std::map<std::string, Subscription> subscriptions_;
   uint64_t next_ = 1;
   /// A log that a subscriber has heard of.

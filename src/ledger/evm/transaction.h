@@ -9,11 +9,11 @@
 namespace asterism::ledger {
 
 enum class TransactionType : uint8_t {
-  legacy,
-  access_list,  // EIP-2930
-  dynamic_fee,  // EIP-1559
-  blob,         // EIP-4844
-  set_code,     // EIP-7702
+  legacy = 0,
+  access_list = 1,  // EIP-2930
+  dynamic_fee = 2,  // EIP-1559
+  blob = 3,         // EIP-4844
+  set_code = 4,     // EIP-7702
 };
 
 /// What a transaction names in advance that it will access.

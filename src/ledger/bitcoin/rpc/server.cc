@@ -14,6 +14,10 @@ constexpr const char* cookie_file = ".cookie";
 constexpr size_t cookie_bytes_max = 256;
 constexpr size_t connections_max = 256;
 
+/// They undo blocks, set the clock, or decide which branches the node hears of.
+constexpr std::string_view rewriting_methods[] = {"invalidateblock",  "reconsiderblock", "submitblock",   "setmocktime",
+                                                  "setnetworkactive", "addnode",         "disconnectnode"};
+
 int status_of(Code code) { return code == Code::request ? 400 : code == Code::method ? 404 : 500; }
 
 object error_json(const RpcError& error) {
@@ -42,16 +46,19 @@ Server::Server(BitcoinNode& node, const Publisher& publisher, Executor& executor
       log_(std::move(log)),
       tasks_(executor) {}
 
-Status Server::listen(const Address& address, HttpGuard* logins) {
+Status Server::listen(const Address& address, const ServiceContext* context) {
   TRY(auto listener, network_.listen(address));
   HttpServerOptions options;
   options.limits.body_bytes_max = body_bytes_max;
   options.connections_max = connections_max;
   HttpRouter router;
-  const auto handler = [this, logins](HttpRequest request) -> Task<HttpResponse> {
-    if (logins != nullptr && !knows_cookie(request))
-      if (auto refused = co_await logins->refusal(request, false)) co_return std::move(*refused);
-    co_return co_await answer(std::move(request));
+  const auto handler = [this, context](HttpRequest request) -> Task<HttpResponse> {
+    std::expected<ledger::Caller, HttpResponse> caller =
+        ledger::Caller{.context = context, .chain = bitcoin_chain, .from = request.from};
+    if (context != nullptr && !knows_cookie(request))
+      caller = co_await ledger::identify_caller(*context, bitcoin_chain, request);
+    if (!caller) co_return std::move(caller.error());
+    co_return co_await answer(std::move(request), std::move(*caller));
   };
   router.add(HttpMethod::post, "/", handler);
   router.add(HttpMethod::post, std::string(wallet_path), handler);
@@ -85,7 +92,7 @@ bool Server::knows_cookie(const HttpRequest& request) const {
   return said && !cookie_.empty() && equal_in_constant_time(said->name + ":" + said->password, cookie_);
 }
 
-Task<HttpResponse> Server::answer(HttpRequest request) {
+Task<HttpResponse> Server::answer(HttpRequest request, ledger::Caller caller) {
   if (request.header("Origin") != nullptr && !is_same_origin(request)) {
     co_return HttpResponse::text(403, "only pages of this server may do this\n");
   }
@@ -100,7 +107,7 @@ Task<HttpResponse> Server::answer(HttpRequest request) {
   int status = 200;
   const auto* batch = body.if_array();
   if (batch == nullptr) {
-    const Json answered = co_await answer_one(body, wallet_name, status);
+    const Json answered = co_await answer_one(body, wallet_name, caller, status);
     co_return HttpResponse::json(status, to_text(answered) + "\n");
   }
   if (batch->size() > batch_max) co_return HttpResponse::text(413, "too many calls in one batch\n");
@@ -110,7 +117,7 @@ Task<HttpResponse> Server::answer(HttpRequest request) {
     if (answers.size() > batch_answers_bytes_max) {
       answers += to_text(answer_to(each, refuse(Code::misc, "the answers of the batch are too large: ask for less")));
     } else {
-      answers += to_text(co_await answer_one(each, wallet_name, status));
+      answers += to_text(co_await answer_one(each, wallet_name, caller, status));
     }
   }
   answers += "]\n";
@@ -118,7 +125,8 @@ Task<HttpResponse> Server::answer(HttpRequest request) {
 }
 
 /// Bitcoin Core 27 answers as JSON-RPC 1.0 does, whatever version the request names.
-Task<Json> Server::answer_one(const Json& request, const std::optional<std::string>& wallet_name, int& status) {
+Task<Json> Server::answer_one(const Json& request, const std::optional<std::string>& wallet_name,
+                              const ledger::Caller& caller, int& status) {
   const auto* members = request.if_object();
   const auto member = [&](std::string_view name) { return members != nullptr ? members->if_contains(name) : nullptr; };
   const Json* name = member("method");
@@ -137,11 +145,20 @@ Task<Json> Server::answer_one(const Json& request, const std::optional<std::stri
                 .random = random_,
                 .wallet_name = wallet_name,
                 .params = Params({})};
-      outcome = co_await methods_.run(name->get_string(), params != nullptr ? *params : Json(), std::move(call));
+      outcome = co_await run_as(caller, name->get_string(), params != nullptr ? *params : Json(), std::move(call));
     }
   }
   if (!outcome) status = status_of(outcome.error().code);
   co_return answer_to(request, std::move(outcome));
+}
+
+Task<Outcome<Json>> Server::run_as(const ledger::Caller& caller, std::string_view name, const Json& params, Call call) {
+  if (std::ranges::count(rewriting_methods, name) == 0) co_return co_await methods_.run(name, params, std::move(call));
+  ledger::AuditedRewrite rewrite(caller, name);
+  if (const Status allowed = rewrite.authorize(); !allowed) co_return refuse(Code::misc, "{}", allowed.error().message);
+  Outcome<Json> outcome = co_await methods_.run(name, params, std::move(call));
+  rewrite.set_outcome(outcome ? Status() : fail(ErrorCode::invalid_argument, "{}", outcome.error().message));
+  co_return outcome;
 }
 
 }  // namespace asterism::bitcoin::rpc

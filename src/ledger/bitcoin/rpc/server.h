@@ -4,8 +4,12 @@
 #include "gateway/http.h"
 #include "gateway/http_guard.h"
 #include "ledger/bitcoin/rpc/call.h"
+#include "ledger/ledger_service_caller.h"
 
 namespace asterism::bitcoin::rpc {
+
+/// The chain's name in grants and in the audit log.
+inline constexpr std::string_view bitcoin_chain = "bitcoin";
 
 /// Finds methods by their names and runs them.
 class Methods {
@@ -37,15 +41,17 @@ class Server {
   Server(BitcoinNode& node, const Publisher& publisher, Executor& executor, Network& network, Disk& disk,
          Random& random, Log log);
 
-  /// Where clients have to log in, by `logins` or with what the cookie file says; else any user and password do.
+  /// Where clients have to log in, as a role of `context` or with the cookie file; else any user and password do.
   /// Errors: those of Network::listen.
-  Status listen(const Address& address, HttpGuard* logins = nullptr);
+  Status listen(const Address& address, const ServiceContext* context = nullptr);
   void stop();
   /// Also without listen(), for other servers of the node. Asks for no login.
-  Task<HttpResponse> answer(HttpRequest request);
+  Task<HttpResponse> answer(HttpRequest request, ledger::Caller caller);
 
  private:
-  Task<Json> answer_one(const Json& request, const std::optional<std::string>& wallet_name, int& status);
+  Task<Json> answer_one(const Json& request, const std::optional<std::string>& wallet_name,
+                        const ledger::Caller& caller, int& status);
+  Task<Outcome<Json>> run_as(const ledger::Caller& caller, std::string_view name, const Json& params, Call call);
   Task<void> keep_cookie();
   bool knows_cookie(const HttpRequest& request) const;
 

@@ -1,0 +1,35 @@
+#include "ledger/ledger_service_caller.h"
+
+#include "gateway/all_chain_users.h"
+#include "gateway/service.h"
+
+namespace asterism::ledger {
+
+Task<std::expected<Caller, HttpResponse>> identify_caller(const ServiceContext& context, std::string_view chain,
+                                                          const HttpRequest& request) {
+  auto user = co_await context.http_guard.sender(request);
+  if (!user) co_return std::unexpected(std::move(user.error()));
+  co_return Caller{.context = &context, .chain = chain, .user = std::move(*user), .from = request.from};
+}
+
+AuditedRewrite::~AuditedRewrite() {
+  if (caller_.context == nullptr || caller_.context->logins == nullptr) return;
+  const std::string user = caller_.user ? caller_.user->role() : "";
+  // Without the parameters: the URL of a fork often holds a key.
+  const std::string what = fmt::format("CALL {} ON CHAIN {}", method_, caller_.chain);
+  caller_.context->logins->audit().change(user, caller_.from, what, outcome_);
+}
+
+Status AuditedRewrite::authorize() {
+  const std::optional<Principal>& user = caller_.user;
+  if (!user) return {};
+  const std::string resource = fmt::format("{}{}{}", chain_resources, resource_separator, caller_.chain);
+  if (user->may(Permission::alter, resource)) return {};
+  const RightsPtr of_all_users = caller_.context->access.rights(all_chain_users);
+  if (user->rights().login && of_all_users->allow(Permission::alter, resource)) return {};
+  outcome_ = fail(ErrorCode::unauthorized, "{} needs the permission ALTER ON CHAIN {}, which {} does not have", method_,
+                  caller_.chain, user->role());
+  return outcome_;
+}
+
+}  // namespace asterism::ledger
