@@ -6,7 +6,9 @@
 
 #include "cli/commands.h"
 #include "cli/output.h"
+#include "cluster/defects.h"
 #include "node/services.h"
+#include "node/simulation/emergencies.h"
 #include "node/simulation/mining.h"
 #include "runtime/real/core.h"
 #include "runtime/real/process.h"
@@ -29,7 +31,7 @@ struct SimOptions {
   int jobs = 1;
   std::vector<std::string> plant;
   std::string service, story;
-  bool miners = false, json = false, until_failure = false, worker = false;
+  bool miners = false, emergencies = false, json = false, until_failure = false, worker = false;
 
   bool tells_all() const { return story == all_events; }
   Defects defects() const {
@@ -69,7 +71,11 @@ int work(const SimOptions& options) {
     one.service = options.service;
     one.defects = options.defects();
     const Instant began = clock.now();
-    const RunResult result = options.miners ? simulation::run_miners(one) : simulation::run_cluster(one);
+    const auto is_planted = [&](Defect each) { return one.defects.has(each); };
+    const bool emergencies = options.emergencies || std::ranges::any_of(defect::of_emergencies, is_planted);
+    const RunResult result = options.miners ? simulation::run_miners(one)
+                             : emergencies  ? simulation::run_emergencies(one)
+                                            : simulation::run_cluster(one);
     std::string report;
     if (options.tells_all() || !result.ok()) {
       size_t begin = 0;
@@ -161,6 +167,7 @@ Status SimRunner::start(Worker& worker) {
     spawning.arguments.insert(spawning.arguments.end(), {"--plant", defect});
   if (!options_.service.empty()) spawning.arguments.insert(spawning.arguments.end(), {"--service", options_.service});
   if (options_.miners) spawning.arguments.emplace_back("--miners");
+  if (options_.emergencies) spawning.arguments.emplace_back("--emergencies");
   if (options_.tells_all()) spawning.arguments.emplace_back("--story");
   TRY(const Child child, spawn(spawning));
   worker.reader = read_lines(core_, child.pipe,
@@ -325,6 +332,8 @@ void add_sim(CLI::App& app, Chosen& chosen) {
       ->check(CLI::IsMember(simulated_services()));
   sim->add_flag("--until-failure", options->until_failure, "Stop after the first seed that fails");
   sim->add_flag("--miners", options->miners, "Run Bitcoin's miners, whose network is cut, instead of clusters");
+  sim->add_flag("--emergencies", options->emergencies,
+                "Lose disks and machines for good, and have an operator do what status says");
   sim->add_option("--story", options->story,
                   "Print all that happened, also in runs that pass; or tell the story of that name")
       ->type_name("[" + std::string(majority_attack) + "]")

@@ -34,17 +34,63 @@ SimulatedCluster::SimulatedCluster(sim::Simulation& simulation, ClusterShape sha
     present_.push_back(!config.joined);
     levels_.push_back(config.joined ? newest_feature_level : shape_.founders_level);
     if (shape_.skip_sync) machine.disk().store().set_sync_skipped("");
-    machine.set_process([this, i](sim::Machine& on) -> std::unique_ptr<sim::Process> {
-      NodeTuning tuning = shape_.tuning;
-      tuning.feature_level = levels_[i];
-      return std::make_unique<NodeProcess>(on, configs_[i], std::move(tuning), shape_.register_groups, checker_);
-    });
+    install_node(i);
     if (!config.joined) machine.start();
   }
   for (uint32_t i = 0; i < shape_.clients; ++i) {
     client_machine(i).set_process([](sim::Machine&) { return std::make_unique<ClientProcess>(); });
     client_machine(i).start();
   }
+}
+
+void SimulatedCluster::install_node(size_t node) {
+  node_machine(node).set_process([this, node](sim::Machine& on) -> std::unique_ptr<sim::Process> {
+    NodeTuning tuning = shape_.tuning;
+    tuning.feature_level = levels_[node];
+    return std::make_unique<NodeProcess>(on, configs_[node], std::move(tuning), shape_.register_groups, checker_);
+  });
+}
+
+void SimulatedCluster::bury(size_t node, sim::Crash how) {
+  if (node_machine(node).running()) node_machine(node).crash(how);
+  node_machine(node).set_process({});
+  present_[node] = false;
+  buried_.insert(node);
+}
+
+void SimulatedCluster::revive(size_t node) {
+  if (node_machine(node).running()) node_machine(node).crash(sim::Crash::kill);
+  install_node(node);
+  node_machine(node).start();
+  present_[node] = true;
+  buried_.erase(node);
+}
+
+Node* SimulatedCluster::freshest() {
+  Node* best = nullptr;
+  for (size_t i = 0; i < nodes(); ++i) {
+    Node* node = present(i) ? serving(i) : nullptr;
+    if (node != nullptr && (best == nullptr || node->metadata().applied_index() > best->metadata().applied_index()))
+      best = node;
+  }
+  return best;
+}
+
+NodeInfo SimulatedCluster::prepare_to_join(size_t machine) {
+  NodeConfig& config = configs_[machine];
+  const MemberConfig own = config.seeds.back();
+  config.seeds.clear();
+  for (const auto& [id, node] : freshest()->cluster().nodes())
+    config.seeds.push_back({id, node.name, node.host, node.rpc_port, node.place});
+  config.seeds.push_back(own);
+  NodeInfo info;
+  info.id = config.id;
+  info.name = config.name;
+  info.host = config.address;
+  info.rpc_port = config.rpc_port;
+  info.endpoints = {{"http", config.http_port}};  // it announces the others
+  info.place = config.place;
+  return info;
 }
 
 SimulatedCluster::~SimulatedCluster() {
@@ -59,7 +105,9 @@ std::vector<sim::Machine*> SimulatedCluster::node_machines() {
 }
 
 size_t SimulatedCluster::some_node(Random& random) const {
-  uint64_t left = random.below(static_cast<uint64_t>(std::ranges::count(present_, true)));
+  const auto count = static_cast<uint64_t>(std::ranges::count(present_, true));
+  if (count == 0) return 0;  // all are buried for the moment
+  uint64_t left = random.below(count);
   size_t node = 0;
   while (!present(node) || left-- > 0) ++node;
   return node;

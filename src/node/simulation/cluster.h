@@ -58,19 +58,28 @@ class SimulatedCluster final : public ClientView {
   /// Null where the node does not serve.
   Node* serving(size_t node);
   bool all_serving();
+  /// The present node that knows most of the metadata; null where none serves.
+  Node* freshest();
+  /// Gives a spare machine the members that freshest() knows as its seeds. Returns what it tells them of itself.
+  NodeInfo prepare_to_join(size_t node);
+  /// The machine dies, and runs no node when a fault or its end starts it, until revive().
+  void bury(size_t node, sim::Crash how);
+  void revive(size_t node);
+  bool is_buried(size_t node) const { return buried_.contains(node); }
   const NodeConfig& config(size_t node) const { return configs_[node]; }
-  /// Which feature level the node's version supports; in force like its configuration.
+  /// Which feature level the node's version supports; in force when its machine is started the next time.
   void set_level(size_t node, FeatureLevel level) { levels_[node] = level; }
-  /// In force when its machine is started the next time.
-  void set_config(size_t node, NodeConfig config) { configs_[node] = std::move(config); }
 
  private:
+  void install_node(size_t node);
+
   sim::Simulation& simulation_;
   ClusterShape shape_;
   JournalChecker& checker_;
   std::vector<NodeConfig> configs_;
   std::vector<bool> present_;
   std::vector<FeatureLevel> levels_;
+  std::set<size_t> buried_;
 };
 
 }  // namespace asterism::simulation

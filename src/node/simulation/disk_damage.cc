@@ -3,6 +3,17 @@
 namespace asterism::simulation {
 
 constexpr Duration down_most = 2s;
+constexpr double emptied_share = 0.25;
+
+void empty_folder(sim::FileStore& store, const std::string& folder) {
+  store.connect();
+  for (const DirectoryEntry& entry : store.list(folder).value_or(std::vector<DirectoryEntry>())) {
+    const std::string path = folder.empty() ? entry.name : folder + "/" + entry.name;
+    if (entry.directory) empty_folder(store, path);
+    ASSERT((entry.directory ? store.remove_directory(path) : store.remove(path)).has_value());
+  }
+  (void)store.sync_directory(folder);
+}
 
 DiskDamage::DiskDamage(SimulatedCluster& cluster, Duration mean)
     : cluster_(cluster), mean_(mean), random_(cluster.simulation().stream(78)) {}
@@ -38,9 +49,16 @@ void DiskDamage::strike() {
   if (!others_are_whole(victim)) return;
   sim::Machine& machine = cluster_.node_machine(victim);
   machine.crash(random_.chance(0.5) ? sim::Crash::kill : sim::Crash::power);
-  const std::string place = machine.disk().store().flip_random_byte(random_, random_.chance(0.5) ? "store/" : "wal/");
-  if (!place.empty()) ++flips_;
-  machine.tell("its disk flips a bit of " + place);
+  sim::FileStore& store = machine.disk().store();
+  if (random_.chance(emptied_share)) {
+    const std::string folder = random_.chance(0.5) ? Member::wal_folder : "";
+    empty_folder(store, folder);
+    machine.tell(fmt::format("its disk loses everything in '{}'", folder));
+  } else {
+    const std::string place = store.flip_random_byte(random_, random_.chance(0.5) ? "store/" : "wal/");
+    if (!place.empty()) ++flips_;
+    machine.tell("its disk flips a bit of " + place);
+  }
   restart_ = cluster_.simulation().after(sim::random_between(random_, 1ms, down_most), [&machine] {
     if (!machine.running()) machine.start();
   });

@@ -1,9 +1,12 @@
-// Disks that flip bits: on one stopped node at a time, so that the others hold everything.
+// Disks that flip bits or are emptied: on one stopped node at a time, so that the others hold everything.
 #pragma once
 
 #include "node/simulation/cluster.h"
 
 namespace asterism::simulation {
+
+/// Removes all files below a folder of a stopped machine, durably. "" is the whole disk.
+void empty_folder(sim::FileStore& store, const std::string& folder);
 
 class DiskDamage {
  public:

@@ -119,25 +119,13 @@ Task<void> MemberLoad::work() {
   working_ = false;
 }
 
-/// The metadata of the node that knows most of it; null where none serves.
+/// Null where no node serves that knows what was seen before: it could take a change for ended that it has not heard
+/// of.
 const ClusterState* MemberLoad::freshest() {
-  Node* best = nullptr;
-  for (size_t i = 0; i < cluster_.nodes(); ++i) {
-    Node* node = cluster_.present(i) ? cluster_.serving(i) : nullptr;
-    if (node != nullptr && (best == nullptr || node->metadata().applied_index() > best->metadata().applied_index()))
-      best = node;
-  }
-  return best != nullptr ? &best->cluster() : nullptr;
-}
-
-NodeConfig MemberLoad::joining_config(size_t machine) {
-  NodeConfig config = cluster_.config(machine);
-  const MemberConfig own = config.seeds.back();
-  config.seeds.clear();
-  for (const auto& [id, node] : freshest()->nodes())
-    config.seeds.push_back({id, node.name, node.host, node.rpc_port, node.place});
-  config.seeds.push_back(own);
-  return config;
+  Node* node = cluster_.freshest();
+  if (node == nullptr || node->metadata().applied_index() < seen_) return nullptr;
+  seen_ = node->metadata().applied_index();
+  return &node->cluster();
 }
 
 /// False: it was refused. Unanswered requests are retried. A frozen node may make the request long after its caller
@@ -157,17 +145,9 @@ Task<bool> MemberLoad::ask(std::function<Task<Status>(Node&, Instant)> request) 
   co_return false;
 }
 
-Task<bool> MemberLoad::begin(MemberStep what, size_t subject, size_t replaced) {
+Task<bool> MemberLoad::begin(MemberStep what, size_t subject, size_t replaced, NodeInfo info) {
   const NodeId id{static_cast<uint32_t>(subject + 1)};
   const NodeId dead = what == MemberStep::replace ? NodeId{static_cast<uint32_t>(replaced + 1)} : NodeId{};
-  const NodeConfig& config = cluster_.config(subject);
-  NodeInfo info;
-  info.id = id;
-  info.name = config.name;
-  info.host = config.address;
-  info.rpc_port = config.rpc_port;
-  info.endpoints = {{"cql", config.cql().port}, {"http", config.http_port}};
-  info.place = config.place;
   const std::function<Task<Status>(Node&, Instant)> request = [=](Node& node, Instant deadline) {
     if (what == MemberStep::decommission) return node.remove_member(id, deadline);
     if (what == MemberStep::remove) return node.remove_dead_member(id, deadline);
@@ -343,10 +323,11 @@ Task<void> MemberLoad::carry_out(MemberPlan::Step step) {
   size_t subject = cluster_.some_node(random_), replaced = 0;
   while (freshest() == nullptr) co_await sleep_for(100ms);
   if (stopping_) co_return;  // Everything heals, and the machines of the steps that have not begun run by then.
+  NodeInfo joiner;
   if (comes(step.what)) {
     replaced = subject;
     subject = cluster_.founders() + used_++;
-    cluster_.set_config(subject, joining_config(subject));
+    joiner = cluster_.prepare_to_join(subject);
   }
   // As `node add` does, some nodes start only when their change has begun.
   const bool starts_late = comes(step.what) && random_.chance(0.5);
@@ -358,7 +339,7 @@ Task<void> MemberLoad::carry_out(MemberPlan::Step step) {
     sim::Machine& machine = cluster_.node_machine(dead);
     if (machine.running()) machine.crash(random_.chance(0.5) ? sim::Crash::kill : sim::Crash::power);
   }
-  const bool begun = co_await begin(step.what, subject, replaced);
+  const bool begun = co_await begin(step.what, subject, replaced, joiner);
   if (begun && starts_late) co_await start_late(subject);
   if (begun) {
     cluster_.set_present(subject, step.what != MemberStep::remove);

@@ -54,20 +54,20 @@ class MemberLoad {
   Task<void> rebalance(MemberPlan::Step step);
   std::vector<int64_t> other_tokens(const std::vector<int64_t>& tokens);
   Task<bool> reaches_level(FeatureLevel level);
-  Task<bool> begin(MemberStep what, size_t subject, size_t replaced);
+  Task<bool> begin(MemberStep what, size_t subject, size_t replaced, NodeInfo info);
   Task<bool> ask(std::function<Task<Status>(Node&, Instant)> request);
   Task<void> finish(MemberPlan::Step step, size_t subject);
   void delay_news(size_t late, Duration time);
   std::optional<size_t> bystander(const ClusterState& state, NodeId subject, const std::vector<int64_t>& tokens);
   const ClusterState* freshest();
-  NodeConfig joining_config(size_t machine);
 
   SimulatedCluster& cluster_;
   Verdict& verdict_;
   MemberPlan plan_;
   std::function<void(size_t, Duration)> on_late_;
   sim::SeededRandom random_;
-  size_t used_ = 0;  // spare machines
+  size_t used_ = 0;    // spare machines
+  uint64_t seen_ = 0;  // the latest index of the metadata
   std::string refusal_;
   bool stopping_ = false, working_ = false;
 };

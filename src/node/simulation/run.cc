@@ -6,6 +6,7 @@
 
 #include "node/simulation/definitions.h"
 #include "node/simulation/disk_damage.h"
+#include "node/simulation/liveness_check.h"
 #include "node/simulation/load.h"
 #include "node/simulation/members.h"
 #include "node/simulation/node_call.h"
@@ -19,6 +20,7 @@ constexpr Duration form_limit = 60s;
 constexpr Duration set_up_limit = 120s;
 constexpr Duration converge_limit = 120s;
 constexpr Duration check_limit = 300s, verify_limit = 60s;
+constexpr uint64_t entry_bytes_most = 256 << 10;
 constexpr double members_share = 0.35;      // of runs in which members change
 constexpr double purges_share = 0.3;        // of runs in which deletions are forgotten
 constexpr double definitions_share = 0.35;  // of runs in which definitions and rights come and go
@@ -44,6 +46,7 @@ NodeTuning tuning_for(Random& random, Defects defects) {
   // Long after what is uneven is so, in most runs: a change that begins by itself keeps others from beginning.
   tuning.balance_every = sim::random_between(random, 200ms, 2s);
   tuning.balance_after = sim::random_between(random, 1s, 20s);
+  tuning.entry_bytes_most = entry_bytes_most;
   tuning.defects = defects;
   return tuning;
 }
@@ -85,7 +88,7 @@ class Run {
   bool set_up_loads();
   bool loads_ended() const;
   void check_services();
-  void tell_of_nodes();
+  bool settle();
   void count_purged();
   Task<void> look_for_differences(std::string& found, bool& done);
   Task<void> compare_services();
@@ -246,6 +249,16 @@ bool Run::converge() {
   return true;
 }
 
+bool Run::settle() {
+  const Instant until = simulation_.now() + converge_limit;
+  for (std::string found; !(found = find_unsettled(*cluster_, entry_bytes_most)).empty(); simulation_.run_for(100ms)) {
+    if (simulation_.now() < until) continue;
+    verdict_.fail("long after the last fault, " + found);
+    return false;
+  }
+  return true;
+}
+
 /// Until then everything goes wrong; then nothing does any more.
 void Run::load_for(Duration time) {
   load_->start();
@@ -368,41 +381,8 @@ void Run::end() {
   if (!change_late() || !restart_all() || !converge()) return;
   simulation_.run_for(15s);  // rows with a time to live are gone by then, whatever the clocks are off by
   count_purged();
-  if (!await("the final check", load_->final_check(), check_limit)) return;
+  if (!settle() || !await("the final check", load_->final_check(), check_limit)) return;
   check_services();
-}
-
-std::string describe_move(const GroupInfo& info, const raft::Raft& group) {
-  const raft::Configuration& now = group.configuration();
-  return fmt::format(
-      "group {} of {} moves from {} to {}: led by {} in term {}, log to {}, committed {}{}, voters {}{}, learners {}",
-      info.id, info.scope, fmt::join(info.replicas, " "), fmt::join(info.target, " "), group.leader(), group.term(),
-      group.last_index(), group.commit_index(), group.recovering() ? ", recovering" : "", fmt::join(now.voters, " "),
-      now.joint() ? " (joint)" : "", fmt::join(now.learners, " "));
-}
-
-/// What each node knows at the end of a run that failed.
-void Run::tell_of_nodes() {
-  for (size_t i = 0; cluster_ && i < cluster_->nodes(); ++i) {
-    Node* node = cluster_->serving(i);
-    if (node == nullptr) continue;
-    const raft::Raft& group = node->raft_host().raft(metadata_shard);
-    const ClusterState& state = node->cluster();
-    std::string change = "no change";
-    if (const auto& under_way = state.change())
-      change =
-          fmt::format("the change of n{}{}{}, {} shards to move", under_way->subject(),
-                      under_way->ready ? ", ready" : "", under_way->cancelled ? ", cancelled" : "", state.moving());
-    simulation_.tell(
-        static_cast<uint32_t>(i),
-        fmt::format("{}: metadata led by {} in term {}, log to {}, committed {}, applied {}{}, voters {}; {}",
-                    to_string(node->state()), group.leader(), group.term(), group.last_index(), group.commit_index(),
-                    group.applied_index(), group.recovering() ? ", recovering" : "",
-                    fmt::join(group.configuration().voters, " "), change));
-    for (const auto& [id, info] : state.groups().all())
-      if (info.moving() && node->raft_host().has_group(id))
-        simulation_.tell(static_cast<uint32_t>(i), describe_move(info, node->raft_host().raft(id)));
-  }
 }
 
 RunResult Run::go() {
@@ -412,10 +392,10 @@ RunResult Run::go() {
   result.nodes = nodes_;
   result.failure = verdict_.what();
   if (verdict_.failed()) {
-    tell_of_nodes();
+    tell_of_nodes(*cluster_);
     simulation_.tell(sim::Simulation::no_machine, "FAILED: " + verdict_.what());
   }
-  result.trace = simulation_.trace_hash();
+  note_course(simulation_, result);
   result.purged = purged_;
   if (load_) {
     result.operations = load_->operations();
@@ -423,11 +403,6 @@ RunResult Run::go() {
     result.refused = load_->refusals();
     result.unknown = load_->unknowns();
   }
-  for (size_t i = 0; i < static_cast<size_t>(sim::Fault::count_); ++i)
-    if (is_fault(static_cast<sim::Fault>(i))) result.faults += simulation_.counted(static_cast<sim::Fault>(i));
-  result.fault_summary = simulation_.fault_summary();
-  result.simulated = Duration(simulation_.now().ns);
-  result.story = simulation_.story();
   damage_.reset();
   nemesis_.reset();
   cluster_.reset();
@@ -438,6 +413,15 @@ RunResult Run::go() {
 }
 
 }  // namespace
+
+void note_course(sim::Simulation& simulation, RunResult& result) {
+  result.trace = simulation.trace_hash();
+  for (size_t i = 0; i < static_cast<size_t>(sim::Fault::count_); ++i)
+    if (is_fault(static_cast<sim::Fault>(i))) result.faults += simulation.counted(static_cast<sim::Fault>(i));
+  result.fault_summary = simulation.fault_summary();
+  result.simulated = Duration(simulation.now().ns);
+  result.story = simulation.story();
+}
 
 RunResult run_cluster(const RunOptions& options) { return Run(options).go(); }
 

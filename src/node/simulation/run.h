@@ -7,6 +7,10 @@
 #include "base/log.h"
 #include "base/time.h"
 
+namespace asterism::sim {
+class Simulation;
+}
+
 namespace asterism::simulation {
 
 struct RunOptions {
@@ -35,6 +39,9 @@ struct RunResult {
 
   bool ok() const { return failure.empty(); }
 };
+
+/// Fills in the trace, the faults, the time and the story.
+void note_course(sim::Simulation& simulation, RunResult& result);
 
 /// Takes about as much memory as the cluster's data, and no real time but that of computing.
 RunResult run_cluster(const RunOptions& options);

@@ -137,7 +137,8 @@ TEST(Snapshots, WhereANodeDiesMeanwhileAllHaveItOrTheOthersHaveNone) {
     Rig rig(seed);
     rig.write("row");
     const auto made = rig.begin(0, rig.cluster.serving(0)->snapshots().create("x"));
-    rig.simulation.run_for(sim::random_between(rig.simulation.random(), 0ms, usual + usual / 10));
+    // Up to the time of two snapshots, because each seed has disks of another speed.
+    rig.simulation.run_for(usual * static_cast<int64_t>(seed) / 10);
     rig.cluster.node_machine(1).crash(seed % 2 == 0 ? sim::Crash::power : sim::Crash::kill);
     EXPECT_TRUE(rig.simulation.run_until([&] { return made->has_value(); }, 900s)) << seed;
     rig.cluster.node_machine(1).start();
