@@ -152,9 +152,18 @@ static bool is_awaited(const NodeAnswer& answer, const std::vector<NodeAnswer>& 
   });
 }
 
+/// Whether its process runs and talks to the other nodes, and does not listen for HTTP yet.
+static bool waits_for_metadata(const NodeAnswer& answer, const boost::json::object* fresh) {
+  if (!answer.process || fresh == nullptr || answer.status.error().code == ErrorCode::timeout) return false;
+  return std::ranges::any_of(array_member(*fresh, "nodes"), [&](const boost::json::value& node) {
+    const boost::json::value* up = node.is_object() ? node.get_object().if_contains("up") : nullptr;
+    return up && *up == true && text_member(node.get_object(), "name") == answer.config.name;
+  });
+}
+
 const char* state_word(const NodeAnswer& answer, const std::vector<NodeAnswer>& all) {
-  if (!answer.status) return answer.up_elsewhere ? "up" : "down";
   const boost::json::object* fresh = freshest(all);
+  if (!answer.status) return answer.up_elsewhere ? "up" : waits_for_metadata(answer, fresh) ? "starting" : "down";
   if (text_member(*answer.status, "state") == "left") return "left";
   const boost::json::value* node = fresh ? find_member(*fresh, "change.node") : nullptr;
   if (node && node->is_string() && node->get_string() == std::string_view(answer.config.name)) {

@@ -29,6 +29,10 @@ bool changes_ports(const ClusterOptions& options) {
          !options.services.empty() || std::ranges::any_of(all_ports(), follows_option);
 }
 
+bool is_served(const ServiceDescriptor& service, const ClusterOptions& options) {
+  return service.required || options.services.empty() || std::ranges::count(options.services, service.name) > 0;
+}
+
 Status apply_ports(NodeConfig& config, const ClusterOptions& options) {
   const NodeConfig standard;
   const int offset = options.port_offset.value_or(0);
@@ -36,12 +40,9 @@ Status apply_ports(NodeConfig& config, const ClusterOptions& options) {
   TRY(config.rpc_port, port_of("RPC", options.rpc_port.value_or(standard.rpc_port) + offset));
   std::set<int> taken{config.http_port, config.rpc_port};
   apply_settings(config.settings, options);
-  const auto is_named = [&](const ServiceDescriptor& service) {
-    return options.services.empty() || std::ranges::find(options.services, service.name) != options.services.end();
-  };
   config.off.clear();
   for (const ServiceDescriptor& service : all_services())
-    if (service.ports.empty() && !is_named(service)) config.turn_off(service);
+    if (service.ports.empty() && !is_served(service, options)) config.turn_off(service);
   for (const auto& [service, port] : all_ports()) {
     const auto given = options.service_ports.find(std::string(port.name));
     const bool chosen = given != options.service_ports.end();
@@ -50,9 +51,29 @@ Status apply_ports(NodeConfig& config, const ClusterOptions& options) {
     const bool yields = !chosen && (number > UINT16_MAX || taken.contains(number));
     uint16_t& result = config.faces.at(port.name).port;
     result = 0;
-    if (!service.required && (!is_named(service) || number == offset || yields)) continue;
+    if (!service.required && (!is_served(service, options) || number == offset || yields)) continue;
     TRY(result, port_of(port.clients, number));
     taken.insert(number);
+  }
+  return {};
+}
+
+/// Changes only the ports that the options name: by themselves, by their service, or by their setting.
+Status apply_named_ports(NodeConfig& config, const ClusterOptions& options) {
+  const NodeConfig before = config;
+  TRY_STATUS(apply_ports(config, options));
+  if (options.port_offset) return {};
+  if (!options.http_port) config.http_port = before.http_port;
+  if (!options.rpc_port) config.rpc_port = before.rpc_port;
+  if (options.services.empty()) config.off = before.off;
+  for (const auto& [service, port] : all_ports()) {
+    const bool was_on = !before.is_off(service);
+    const bool is_switched = !options.services.empty() && is_served(service, options) != was_on;
+    const uint16_t old_port = before.faces.at(port.name).port;
+    uint16_t& new_port = config.faces.at(port.name).port;
+    const bool follows_setting = was_on && options.settings.contains(port.setting) && (old_port == 0 || new_port == 0);
+    if (!is_switched && !follows_setting && !options.service_ports.contains(std::string(port.name)))
+      new_port = old_port;
   }
   return {};
 }
@@ -169,17 +190,34 @@ static bool has_changed(const std::string& data, const std::vector<NodeConfig>& 
          });
 }
 
-/// Gives the nodes of a cluster whose members changed other ports.
-static Status change_ports(std::vector<NodeConfig>& nodes, const ClusterOptions& options) {
+/// Whether every member is nK on 127.0.0.K with its folder nK, as `up` and `node add` create them. Otherwise the
+/// settings were written by hand or by a join, and cannot be derived from the number of members.
+static bool has_local_layout(const NodeConfig& node) {
+  const auto is_local = [](const MemberConfig& member) {
+    return member.name == fmt::format("n{}", member.id) && member.address == fmt::format("127.0.0.{}", member.id);
+  };
+  return node.data_folder.ends_with("/" + node.name) && std::ranges::all_of(node.seeds, is_local);
+}
+
+/// Gives nodes other ports, and leaves their names, addresses and members as they are.
+static Result<std::vector<NodeConfig>> with_changed_ports(std::vector<NodeConfig> nodes,
+                                                          const ClusterOptions& options) {
+  if (!changes_ports(options)) return nodes;
+  const auto apply = std::ranges::all_of(nodes, has_local_layout) ? apply_ports : apply_named_ports;
+  const std::vector<NodeConfig> before = nodes;
   for (NodeConfig& node : nodes) {
+    const uint16_t old_rpc_port = node.rpc_port;
+    TRY_STATUS(apply(node, options));
+    if (node.rpc_port == old_rpc_port) continue;
+    for (MemberConfig& member : node.seeds) member.rpc_port = node.rpc_port;
+  }
+  if (nodes == before) return nodes;
+  for (const NodeConfig& node : nodes)
     if (running_process(node))
       return fail(ErrorCode::already_exists, "{} is running, so that its ports cannot be changed: stop it first",
                   node.name);
-    TRY_STATUS(apply_ports(node, options));
-    for (MemberConfig& member : node.seeds) member.rpc_port = node.rpc_port;
-  }
   for (const NodeConfig& node : nodes) TRY_STATUS(save_node_config(node));
-  return {};
+  return nodes;
 }
 
 Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& options) {
@@ -188,14 +226,7 @@ Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& opti
   const bool known = !nodes.empty();
   const bool new_ports = changes_ports(options);
   if (known) TRY_STATUS(check_datacenter(nodes, options));
-  if (known && has_changed(data, nodes)) {
-    if (new_ports && std::ranges::any_of(nodes, [&](const NodeConfig& node) {
-          NodeConfig changed = node;
-          return !apply_ports(changed, options) || changed != node;
-        }))
-      TRY_STATUS(change_ports(nodes, options));
-    return nodes;
-  }
+  if (known && has_changed(data, nodes)) return with_changed_ports(std::move(nodes), options);
   const auto members = known ? nodes.front().seeds.size() : static_cast<size_t>(options.nodes.value_or(3));
   if (known && options.nodes && static_cast<size_t>(*options.nodes) != members)
     return fail(ErrorCode::invalid_argument,
@@ -205,6 +236,7 @@ Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& opti
                                  : options.datacenter.empty() ? default_place.datacenter
                                                               : options.datacenter;
   TRY_STATUS(check_places(known ? nodes.front().seeds : std::vector<MemberConfig>(), members, datacenter, options));
+  if (!std::ranges::all_of(nodes, has_local_layout)) return with_changed_ports(std::move(nodes), options);
   const bool founded_whole = nodes.size() == members;
   if (founded_whole && !new_ports) return nodes;
 
@@ -255,6 +287,24 @@ Status change_settings(std::vector<NodeConfig>& nodes, const ClusterOptions& opt
     TRY_STATUS(save_node_config(node));
   }
   return {};
+}
+
+std::vector<Error> set_file_modes(const NodeConfig& config) {
+  std::vector<Error> errors;
+  const auto change = [&](const std::string& path, uint32_t cleared, uint32_t set) {
+    const Status changed = change_file_mode(path, cleared, set);
+    if (!changed && changed.error().code != ErrorCode::not_found) errors.push_back(changed.error());
+  };
+  change(config.data_folder + "/data", 0077, 0);
+  change(log_path(config), 0007, 0);
+  change(log_path(config) + ".1", 0007, 0);
+  if (!config.tls.enabled()) return errors;
+  for (const std::string& path : {config.data_folder + "/ca.pem", config.data_folder + "/../ca.pem"}) {
+    const auto text = read_file(path);
+    // An operator's own file may hold the authority's key too.
+    if (text && !text->contains("PRIVATE KEY")) change(path, 0, 0044);
+  }
+  return errors;
 }
 
 std::optional<ProcessName> running_process(const NodeConfig& config) {

@@ -52,12 +52,17 @@ Result<NodeConfig> find_node(const std::string& data, const std::string& name);
 Status retire_node(const NodeConfig& config);
 
 /// Reads the cluster or, in a new folder, founds it: node k listens on 127.0.0.k; nodes take turns in datacenters and,
-/// in each, in racks. Ports that the options name are written to the settings of a known cluster too. Errors:
-/// invalid_argument where `nodes`, `racks`, `datacenters` or `datacenter` contradict the folder.
+/// in each, in racks. Ports that the options name are written to the settings of a known cluster too; its other ports
+/// return to their defaults only if this function laid it out. Errors: invalid_argument where `nodes`, `racks`,
+/// `datacenters` or `datacenter` contradict the folder.
 Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& options);
 
 /// Writes the per-node options to the settings. Errors: already_exists where a node runs on others.
 Status change_settings(std::vector<NodeConfig>& nodes, const ClusterOptions& options);
+
+/// Closes data/ and node.log to other accounts, and lets them read ca.pem. Returns what could not be changed: a node
+/// also runs in a folder that it does not own.
+std::vector<Error> set_file_modes(const NodeConfig& config);
 
 /// The node's process, where it is alive.
 std::optional<ProcessName> running_process(const NodeConfig& config);

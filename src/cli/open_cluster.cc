@@ -33,6 +33,10 @@ Result<std::vector<OpenedNode>> open_cluster(RealCore& core, const std::string& 
   return nodes;
 }
 
+std::string no_node_runs(const std::string& data) {
+  return fmt::format("no node of the cluster runs: start it with asterism up --data {}", data);
+}
+
 Result<OpenedService> open_service(RealCore& core, const std::string& data, std::string_view port,
                                    std::string_view when_off) {
   TRY(std::vector<NodeConfig> nodes, nodes_of_cluster(data));
@@ -40,7 +44,7 @@ Result<OpenedService> open_service(RealCore& core, const std::string& data, std:
   std::erase_if(nodes, [&](const NodeConfig& node) { return node.service_address(port).port == 0; });
   if (nodes.empty()) return fail(ErrorCode::unavailable, "the nodes in {} {}", data, when_off);
   if (run_task(core, all_are_stopped(core, nodes, port)).value_or(false))
-    return fail(ErrorCode::unavailable, "no node of the cluster runs: start it with asterism up --data {}", data);
+    return fail(ErrorCode::unavailable, "{}", no_node_runs(data));
   return OpenedService{std::move(nodes), std::move(tls)};
 }
 

@@ -19,6 +19,9 @@ struct OpenedNode {
 /// All nodes of the folder, at least one. Errors: those of nodes_of_cluster() and asking_tls().
 Result<std::vector<OpenedNode>> open_cluster(RealCore& core, const std::string& data);
 
+/// The message for a cluster whose nodes are all stopped.
+std::string no_node_runs(const std::string& data);
+
 struct OpenedService {
   std::vector<NodeConfig> nodes;  // at least one
   std::unique_ptr<Network> tls;   // of the folder's first node; null without TLS

@@ -65,6 +65,11 @@ Status ClientFaces::listen() {
   return {};
 }
 
+void ClientFaces::close_http() {
+  join_http_.reset();
+  http_.reset();
+}
+
 /// Where HTTP is for this machine alone, others get what they need to join, and nothing else.
 void ClientFaces::listen_for_joiners() {
   const NodeConfig& config = node_.config();
@@ -131,6 +136,10 @@ HttpRouter ClientFaces::routes() {
         guarded([this, action](
                     HttpRequest request) { return change_members(node_, ports_.executor, action, std::move(request)); },
                 true));
+  const auto recover = [this](HttpRequest request) {
+    return recover_groups(node_, ports_.executor, std::move(request));
+  };
+  router.add(HttpMethod::post, "/recover", guarded(recover, true));
   const auto balance = [this](HttpRequest) { return balance_page(node_, ports_.executor); };
   router.add(HttpMethod::get, "/balance", guarded(balance, false));
   const auto settings = [this](HttpRequest request) {

@@ -22,6 +22,8 @@ class ClientFaces {
   Status listen_cql() { return cql_.listen(node_.config().cql()); }
   bool serves_cql() const { return cql_.listening(); }
   void close_cql() { cql_.stop(); }
+  /// Ends all HTTP requests. listen() may follow.
+  void close_http();
   void refuse_connections() { cql_.refuse_connections(); }
   void refuse_requests() { cql_.refuse_requests(); }
   /// Another node serves clients, or is about to stop: clients that registered hear of it.

@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "gateway/http_login.h"
+#include "gateway/json_router.h"
 #include "node/console_files.h"
 
 namespace asterism {
@@ -11,16 +12,12 @@ namespace {
 
 constexpr std::string_view actions_prefix = "/local/nodes/";
 
-HttpResponse error_answer(int status, std::string_view message) {
-  return HttpResponse::json(status, boost::json::serialize(boost::json::object{{"error", message}}));
-}
-
 /// What to refuse a POST with, if anything.
 std::optional<HttpResponse> refusal(const HttpRequest& request) {
-  if (!is_same_origin(request)) return error_answer(403, "only pages of this node may do this");
+  if (!is_same_origin(request)) return json_error(403, "only pages of this node may do this");
   const std::string* type = request.header("Content-Type");
   if (!type || (*type != "application/json" && !type->starts_with("application/json;")))
-    return error_answer(415, "the body must be application/json");
+    return json_error(415, "the body must be application/json");
   return std::nullopt;
 }
 
@@ -64,7 +61,7 @@ void ConsoleFace::add_routes(HttpRouter& router) {
     });
   router.add(HttpMethod::post, "/cql", [this](HttpRequest request) { return run_statement(std::move(request)); });
   router.add_websocket(
-      "/live", [this](WebSocketConnection& socket) { return feed_.serve(socket); },
+      "/live", [this](WebSocketConnection& socket, const HttpRequest&) { return feed_.serve(socket); },
       [this](const HttpRequest& request) { return guard_.refusal(request, false); });
   if (environment_ == nullptr || !environment_->is_supervised()) return;
   router.add(HttpMethod::post, std::string(actions_prefix),
@@ -76,7 +73,7 @@ void ConsoleFace::add_routes(HttpRouter& router) {
 Task<HttpResponse> ConsoleFace::run_statement(HttpRequest request) {
   if (auto refused = refusal(request)) co_return std::move(*refused);
   auto query = cql::JsonQuery::parse(request.body);
-  if (!query) co_return error_answer(400, query.error().message);
+  if (!query) co_return json_error(400, query.error().message);
   cql::JsonQueryContext context{statements_, roles_, node_.cluster(), node_.config().cluster_name, executor_};
   context.audit = node_.audit();
   context.from = request.from;
@@ -86,7 +83,7 @@ Task<HttpResponse> ConsoleFace::run_statement(HttpRequest request) {
     if (!known) co_return std::move(known).error();
     context.principal = &user.emplace(std::move(*known));
     if (!limits_.take(user->role(), executor_.now()))
-      co_return error_answer(429, fmt::format("{} has made too many requests: try again later", user->role()));
+      co_return json_error(429, fmt::format("{} has made too many requests: try again later", user->role()));
   }
   co_return HttpResponse::json(200, co_await cql::run_json_query(context, std::move(*query)));
 }
@@ -98,7 +95,7 @@ Task<HttpResponse> ConsoleFace::act_on_node(HttpRequest request) {
   const boost::json::object question{{"node", rest.substr(0, slash)},
                                      {"action", rest.substr(std::min(slash + 1, rest.size()))}};
   auto answer = co_await environment_->ask_supervisor(boost::json::serialize(question));
-  if (!answer) co_return error_answer(503, answer.error().message);
+  if (!answer) co_return json_error(503, answer.error().message);
   boost::json::error_code bad;
   const boost::json::value said = boost::json::parse(*answer, bad);
   const bool done = !bad && said.is_object() && !said.get_object().contains("error");
@@ -110,7 +107,7 @@ HttpResponse ConsoleFace::set_isolated(const HttpRequest& request) {
   boost::json::error_code bad;
   const boost::json::value value = boost::json::parse(request.body, bad);
   const boost::json::value* isolated = !bad && value.is_object() ? value.get_object().if_contains("isolated") : nullptr;
-  if (!isolated || !isolated->is_bool()) return error_answer(400, "isolated must be true or false");
+  if (!isolated || !isolated->is_bool()) return json_error(400, "isolated must be true or false");
   node_.isolate(isolated->get_bool());
   return HttpResponse::json(200, "{}");
 }

@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "gateway/scram.h"
+#include "gateway/url.h"
 #include "node/member_requests.h"
 #include "node/node_environment.h"
 #include "node/node_rpc.h"
@@ -158,7 +159,7 @@ Task<Result<HttpResponse>> JoinRequests::give_settings(Joiner joiner) {
       known = true;
     } else if (member.name == claim.name) {
       return fail(ErrorCode::already_exists, "there is a node {} already: choose another --name", claim.name);
-    } else if (member.host == claim.address) {
+    } else if (is_same_ip_address(member.host, claim.address)) {
       return fail(ErrorCode::already_exists, "{} is the address of {}: choose another --address", claim.address,
                   member.name);
     }

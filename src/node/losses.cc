@@ -39,6 +39,12 @@ Bytes Losses::record_command(NodeId node, bool with_groups) const {
   return losses.empty() ? Bytes() : record_letter + encode(losses);
 }
 
+Bytes Losses::diverged_command(NodeId node, const std::set<ShardId>& groups) const {
+  std::set<Loss> losses;
+  for (ShardId group : groups) losses.insert({Kind::diverged_group, group.value, cluster_.name_of(node)});
+  return record_letter + encode(losses);
+}
+
 Bytes Losses::accept_command() { return {accept_letter}; }
 
 Result<Bytes> Losses::apply(uint64_t, BytesView command) {
@@ -64,17 +70,26 @@ std::vector<Problem> Losses::report(const Health& health) const {
   for (const Loss& loss : losses_) {
     const auto add = [&](const std::string& service, const std::string& subject) {
       problems.push_back({service,
-                          fmt::format("{} are lost: {} had their only copy. Restore them, then run asterism verify "
+                          fmt::format("{} lost: {} had their only copy. Restore them, then run asterism verify "
                                       "--accept-losses",
                                       subject, loss.node),
                           true});
     };
     if (loss.kind == Kind::table) {
       if (const auto table = schema_.table(static_cast<uint32_t>(loss.number)))
-        add("tables", fmt::format("rows of {}.{}", table->keyspace, table->name));
+        add("tables", fmt::format("rows of {}.{} are", table->keyspace, table->name));
     } else if (const GroupInfo* group = cluster_.groups().find(ShardId{loss.number})) {
       const ScopeName scope = health.name_of(group->scope);
-      add(scope.service, fmt::format("records of part {} of {}", group->number, scope.name));
+      const std::string part = fmt::format("part {} of {}", group->number, scope.name);
+      if (loss.kind == Kind::group) {
+        add(scope.service, fmt::format("records of {} may be", part));
+        continue;
+      }
+      problems.push_back({scope.service,
+                          fmt::format("{} has lost acknowledged writes: it went on without {}, which had them. Write "
+                                      "them again, then run asterism verify --accept-losses",
+                                      part, loss.node),
+                          true});
     }
   }
   return problems;

@@ -1,4 +1,5 @@
-// The tables and consensus groups whose only replica was lost. No comparison of replicas can show that.
+// The tables and consensus groups whose only replica was lost, and groups that lost committed entries. No comparison of
+// replicas can show that.
 #pragma once
 
 #include <set>
@@ -18,6 +19,8 @@ class Losses final : public MetadataSection {
 
   /// For a node that lost its rows and, `with_groups`, its write-ahead log. Empty if all of that has other replicas.
   Bytes record_command(NodeId node, bool with_groups) const;
+  /// For a node that had entries of these groups which the other replicas went on without.
+  Bytes diverged_command(NodeId node, const std::set<ShardId>& groups) const;
   static Bytes accept_command();
   std::vector<Problem> report(const Health& health) const;
 
@@ -26,7 +29,7 @@ class Losses final : public MetadataSection {
   Status restore(BytesView snapshot) override;
 
  private:
-  enum class Kind : uint8_t { table = 1, group = 2 };
+  enum class Kind : uint8_t { table = 1, group = 2, diverged_group = 3 };
   struct Loss {
     Kind kind = Kind::table;
     uint64_t number = 0;

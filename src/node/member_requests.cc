@@ -137,6 +137,20 @@ Task<HttpResponse> change_members(Node& node, Executor& executor, MemberAction a
   co_return answer_of(co_await carry_out(node, action, body.get_object(), executor.now() + decide_limit));
 }
 
+Task<HttpResponse> recover_groups(Node& node, Executor& executor, HttpRequest request) {
+  constexpr Duration recover_limit = 30s;
+  if (!is_same_origin(request)) co_return HttpResponse::text(403, "only pages of this server may do this\n");
+  boost::json::error_code error;
+  const boost::json::value body = boost::json::parse(request.body, error);
+  if (error || !body.is_object()) co_return HttpResponse::text(400, "the body must be a JSON object\n");
+  const boost::json::value* lose_data = body.get_object().if_contains("lose_data");
+  const auto stuck = co_await node.recover(lose_data != nullptr && *lose_data == true, executor.now() + recover_limit);
+  if (!stuck) co_return HttpResponse::text(503, stuck.error().message + "\n");
+  boost::json::array groups;
+  for (const Problem& problem : *stuck) groups.push_back({{"service", problem.service}, {"what", problem.what}});
+  co_return HttpResponse::json(200, boost::json::serialize(boost::json::object{{"groups", std::move(groups)}}));
+}
+
 Task<HttpResponse> balance_page(Node& node, Executor& executor) {
   const BalanceOutlook outlook = co_await node.balance(executor.now() + decide_limit);
   const ClusterState& cluster = node.cluster();

@@ -16,6 +16,9 @@ const char* to_string(MemberAction action);
 /// the metadata log has no leader.
 Task<HttpResponse> change_members(Node& node, Executor& executor, MemberAction action, HttpRequest request);
 
+/// POST /recover with {"lose_data": bool}: Node::recover. Answers {"groups": [{"service", "what"}]}.
+Task<HttpResponse> recover_groups(Node& node, Executor& executor, HttpRequest request);
+
 /// GET /balance: {"ring", "unevenness", "unevenness_after", "load_mean", "load_matters", "load_excess",
 /// "load_excess_after", "nodes": [{"name", "share", "share_after", "load_share", "load_share_after", "tokens_moved"}],
 /// "steps": names}. `ring` differs where tokens do. A share is what the node stores, or does, beside the mean of its

@@ -59,6 +59,10 @@ void Node::Parts::make_parts() {
   member->rpc.handle(rpc_method::node_signs, [this](RpcRequest) -> Task<Result<Bytes>> {
     co_return Bytes(tuning.environment != nullptr && tuning.environment->can_sign() ? "yes" : "");
   });
+  member->rpc.handle(rpc_method::node_give_up_rows, [this](RpcRequest) -> Task<Result<Bytes>> {
+    tables->anti_entropy.give_up_lost_rows();
+    co_return Bytes();
+  });
   handle_departures();
   make_services();
 }
@@ -145,6 +149,16 @@ Task<void> Node::Parts::remove_dropped_rows() {
   }
 }
 
+/// A node that joins begins like one that has lost its disk, and learns from the metadata whether it had any rows.
+Task<Status> Node::Parts::skip_needless_rebuild() {
+  if (!rebuilding || !member->metadata.knows_past() || member->cluster.has_had_rows(config.id)) co_return Status{};
+  CO_TRY_STATUS(co_await tables->service.renew_fence());
+  CO_TRY_STATUS(co_await clear_mark(ports.disk, rebuilding_mark));
+  tables->service.set_rebuilding(false);
+  rebuilding = false;
+  co_return Status{};
+}
+
 /// A replica that lost its rows answers no reads until it has compared itself with every other replica.
 Task<void> Node::Parts::rebuild() {
   // With the rows it lost how much of the metadata it had promised to know.
@@ -165,7 +179,7 @@ Task<void> Node::Parts::rebuild() {
 }
 
 Task<void> Node::Parts::forget_recovery() {
-  while (member->host.recovering()) co_await sleep_for(100ms);
+  while (!member->keeper.has_begun_all() || member->host.recovering()) co_await sleep_for(100ms);
   if (Status forgotten = co_await clear_mark(ports.disk, recovering_mark); !forgotten)
     log.warning("the mark of a lost log stays: {}", forgotten.error().to_string());
 }
@@ -201,6 +215,12 @@ Node::~Node() = default;
 
 Task<Status> Node::start() {
   Status started = co_await start_all();
+  if (parts_->must_reopen) {
+    auto anew = std::make_unique<Parts>(parts_->config, parts_->ports, parts_->tuning, parts_->log);
+    parts_.reset();
+    parts_ = std::move(anew);
+    started = co_await start_all();
+  }
   // Damage that opening the files did not find: the next start must not come upon it again.
   if (!started && started.error().code == ErrorCode::corrupt && parts_->is_open())
     co_await set_mark(parts_->ports.disk, damaged_mark);
@@ -222,16 +242,19 @@ Task<Status> Node::start_all() {
   if (rebuilding) parts.tables->service.fence_lost();
   parts.tasks.spawn(parts.watch_for_failure());
   CO_TRY_STATUS(co_await parts.join());
+  CO_TRY_STATUS(co_await parts.skip_needless_rebuild());
   CO_TRY_STATUS(parts.tables->hints.start());
   CO_TRY_STATUS(parts.tables->coordinator.start());
   parts.tables->anti_entropy.start();
   parts.tables->mover.start([&parts] { return parts.may_leave(); });
   parts.tasks.spawn(parts.mark_levels());
+  parts.tasks.spawn(parts.keep_marking_log_end());
+  parts.tasks.spawn(parts.record_divergences());
   parts.tasks.spawn(parts.tend_load());
   parts.tasks.spawn(parts.watch_majorities());
   parts.tasks.spawn(parts.tend_balance());
   parts.serving = true;
-  if (rebuilding) parts.tasks.spawn(parts.rebuild());
+  if (parts.rebuilding) parts.tasks.spawn(parts.rebuild());
   if (parts.log_lost) parts.tasks.spawn(parts.forget_recovery());
   parts.faces = std::make_unique<ClientFaces>(*this, parts.ports, parts.tuning.environment, parts.log);
   CO_TRY_STATUS(parts.faces->listen());
@@ -253,6 +276,8 @@ Task<void> Node::stop() {
     parts.log.warning("the store was not flushed: {}", flushed.error().to_string());
   if (Status closed = co_await parts.member->close(); !closed)
     parts.log.warning("the log was not closed: {}", closed.error().to_string());
+  if (Status marked = co_await parts.mark_log_end(); !marked)
+    parts.log.warning("the log's end was not marked: {}", marked.error().to_string());
 }
 
 Task<Error> Node::failed() {
@@ -271,10 +296,12 @@ Liveness& Node::liveness() { return parts_->member->liveness; }
 Rpc& Node::rpc() { return parts_->member->rpc; }
 raft::Host& Node::raft_host() { return parts_->member->host; }
 Authenticator& Node::authenticator() { return *parts_->authenticator; }
+Neighbours& Node::neighbours() { return parts_->neighbours; }
 HttpGuard& Node::http_guard() { return *parts_->http_guard; }
 
 std::vector<ServiceRoute> Node::service_routes() {
   std::vector<ServiceRoute> all;
+  if (parts_->member->left.is_set()) return all;  // its services are stopped
   for (const ServiceDescriptor& service : all_services())
     if (!service.required && !parts_->config.is_off(service))
       std::ranges::move(parts_->services.find(service.name)->second->routes(), std::back_inserter(all));

@@ -32,6 +32,9 @@ class Snapshots;
 /// A file on a node's disk which says that it has lost its rows. The node removes it when it has fetched them again.
 inline constexpr const char* rebuilding_mark = "rebuilding";
 
+/// Within this time a node that runs calls one that has just started.
+inline constexpr Duration listen_for_cluster = 1500ms;
+
 /// The outside world as one core of a node gets it. All of it must outlive the node.
 struct NodePorts {
   Executor& executor;
@@ -98,6 +101,10 @@ struct NodeTuning {
   /// The same for nodes that do more than others, and how long it lets a step for load take effect before the next one.
   Duration balance_load_after = std::chrono::minutes(5);
   Duration balance_load_rest = std::chrono::minutes(10);
+  /// How long a lone founder with an empty log listens for the nodes of a cluster that it may have lost.
+  Duration listen_before_founding{0};
+  /// See raft::HostOptions.
+  uint64_t entry_bytes_most = raft::HostOptions().entry_bytes_most;
   /// Versions of the program that support less can be pretended.
   FeatureLevel feature_level = newest_feature_level;
   Defects defects;
@@ -130,7 +137,8 @@ class Node {
 
   /// Opens the storage, joins the cluster and begins to serve. Completes when clients are served. Damage to the storage
   /// is set aside and what was there comes from the other replicas. Errors: already_exists (a port is in use), io,
-  /// no_space, and closed where the node fails meanwhile. After an error only destroy it.
+  /// no_space, closed where the node fails meanwhile, and invalid_argument where its log is lost and no other node
+  /// has one. After an error only destroy it.
   Task<Status> start();
   /// Ends cleanly: what is written becomes durable and the next start is quick.
   Task<void> stop();
@@ -156,6 +164,7 @@ class Node {
   Snapshots& snapshots();
   Authenticator& authenticator();
   HttpGuard& http_guard();
+  Neighbours& neighbours();
   /// Of the services that are on at this node.
   std::vector<ServiceRoute> service_routes();
   /// By service: what its replicas hold that differs, in words.
@@ -163,6 +172,9 @@ class Node {
   Health health() const;
   /// Lost data, lost majorities and missing replicas. Reads none of the data.
   Task<std::vector<Problem>> find_problems(Instant deadline);
+  /// Has the groups and shards that only an operator can help go on from their best survivors. Returns them in words;
+  /// without `lose_data` nothing else is done. Errors: those of GroupRepair::recover.
+  Task<Result<std::vector<Problem>>> recover(bool lose_data, Instant deadline);
   /// Ends the reports of all that Losses has recorded.
   Task<Status> accept_losses(Instant deadline);
   /// As Coordinator::write_versions().

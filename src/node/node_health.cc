@@ -1,6 +1,7 @@
 // How a node reports lost data, lost majorities and missing replicas.
 #include <algorithm>
 
+#include "cluster/group_repair.h"
 #include "node/node_parts.h"
 #include "node/node_rpc.h"
 #include "runtime/io.h"
@@ -10,12 +11,47 @@ namespace asterism {
 
 constexpr Duration state_limit = 500ms;
 
-static Task<void> note_if_rebuilding(Rpc& rpc, NodeId node, Instant deadline, std::set<NodeId>& rebuilding) {
+/// Null where the node does not answer.
+static Task<boost::json::value> ask_load(Rpc& rpc, NodeId node, Instant deadline) {
   const auto answer = co_await rpc.call(node, rpc_method::node_load, {}, deadline);
   boost::json::error_code ignored;
-  const boost::json::value load = boost::json::parse(answer.value_or(""), ignored);
-  const boost::json::value* state = load.find_pointer("/state", ignored);
-  if (state != nullptr && *state == to_string(NodeState::rebuilding)) rebuilding.insert(node);
+  co_return boost::json::parse(answer.value_or(""), ignored);
+}
+
+static bool has_state(const boost::json::value& load, NodeState state) {
+  boost::json::error_code ignored;
+  const boost::json::value* told = load.find_pointer("/state", ignored);
+  return told != nullptr && *told == to_string(state);
+}
+
+static Task<void> note_if_rebuilding(Rpc& rpc, NodeId node, Instant deadline, std::set<NodeId>& rebuilding) {
+  const boost::json::value load = co_await ask_load(rpc, node, deadline);
+  boost::json::error_code ignored;
+  const boost::json::value* lacks = load.find_pointer("/lacks_rows", ignored);  // earlier versions do not say
+  if (lacks != nullptr ? *lacks == true : has_state(load, NodeState::rebuilding)) rebuilding.insert(node);
+}
+
+/// Until each node that is up serves, and has begun its groups.
+static Task<Status> wait_for_starts(Member& member, Instant deadline) {
+  constexpr Duration ask_again_after = 100ms, groups_begin_within = 1s;
+  std::vector<NodeId> nodes;
+  for (const auto& [node, info] : member.cluster.nodes()) nodes.push_back(node);
+  for (NodeId node : nodes) {
+    while (member.liveness.up(node) && has_state(co_await ask_load(member.rpc, node, deadline), NodeState::starting)) {
+      if (member.ports.executor.now() + groups_begin_within >= deadline)
+        co_return fail(ErrorCode::timeout, "the metadata has a leader, and {} does not serve yet: run this again",
+                       member.cluster.name_of(node));
+      co_await sleep_for(ask_again_after);
+    }
+  }
+  co_await sleep_for(groups_begin_within);
+  co_return Status();
+}
+
+static std::vector<Problem> describe_stuck(const Health& health, const std::vector<StuckGroup>& groups) {
+  std::vector<Problem> problems;
+  for (const StuckGroup& stuck : groups) problems.push_back(health.describe(stuck));
+  return problems;
 }
 
 /// Of this node, after its storage was set aside and a barrier has succeeded.
@@ -31,6 +67,19 @@ Task<void> Node::Parts::record_losses() {
     if (recorded) co_return;
     log.warning("the loss is not recorded yet: {}", recorded.error().message);
     co_await sleep_for(1s);
+  }
+}
+
+/// Other replicas may have been started from older copies of their disks, which only this node can notice.
+Task<void> Node::Parts::record_divergences() {
+  std::set<ShardId> groups;
+  while (true) {
+    co_await sleep_for(1s);
+    groups.merge(member->host.take_diverged());
+    if (groups.empty()) continue;
+    const Bytes command = losses->diverged_command(config.id, groups);
+    if (co_await member->metadata.propose(Losses::section_name, command, ports.executor.now() + metadata_patience))
+      groups.clear();
   }
 }
 
@@ -86,35 +135,92 @@ Task<std::string> Node::cluster_metrics() {
   co_return parts.cluster_metrics = page.text();
 }
 
+/// A replica that is being rebuilt compares with all others, and so waits for ever for one that is in the same state or
+/// dead.
+Task<Node::Parts::StuckRows> Node::Parts::find_stuck_rows() {
+  const ClusterState& cluster = member->cluster;
+  std::set<NodeId> emptied;
+  TaskGroup asking(ports.executor);
+  for (const NodeInfo* node : cluster.nodes_and_joiner())
+    if (member->liveness.up(node->id))
+      asking.spawn(note_if_rebuilding(member->rpc, node->id, ports.executor.now() + state_limit, emptied));
+  co_await asking.join();
+  const auto is_emptied = [&](NodeId node) { return emptied.contains(node); };
+  const auto is_dead = [&](NodeId node) { return cluster.change() && cluster.change()->is_dead(node); };
+  struct Counts {
+    size_t some_left = 0, none_left = 0;
+  };
+  std::map<std::string, Counts> keyspaces;
+  StuckRows stuck;
+  for (const auto& [id, shard] : cluster.shards()) {
+    const auto lost = static_cast<size_t>(std::ranges::count_if(shard.replicas, is_emptied));
+    const bool move_waits =
+        shard.moving() && lost > 0 && cluster.change() &&
+        !cluster.has_all_writes(shard, [&](NodeId node) { return !is_emptied(node) && !is_dead(node); }, is_dead);
+    // A node records the loss of a single replica by itself.
+    if (shard.replicas.size() < 2 || (lost < 2 && !move_waits)) continue;
+    Counts& counts = keyspaces[shard.scope];
+    ++(lost == shard.replicas.size() ? counts.none_left : counts.some_left);
+    std::ranges::copy_if(shard.replicas, std::inserter(stuck.nodes, stuck.nodes.end()), is_emptied);
+  }
+  for (const auto& [keyspace, counts] : keyspaces) {
+    const std::string what = counts.none_left > 0
+                                 ? fmt::format("all lost their rows: {}", counts.none_left)
+                                 : fmt::format("lost their rows on several nodes: {}", counts.some_left);
+    stuck.problems.push_back(
+        {"tables",
+         fmt::format("shards of keyspace {} whose replicas have {}. To go on with the rows that are "
+                     "left, run {}",
+                     keyspace, what, recover_command),
+         true});
+  }
+  co_return stuck;
+}
+
 Task<std::vector<Problem>> Node::find_problems(Instant deadline) {
   Parts& parts = *parts_;
   std::vector<Problem> problems = parts.losses->report(health());
   std::ranges::move(health().lost_majorities(), std::back_inserter(problems));
+  for (const auto& [id, node] : cluster().nodes()) {
+    const bool stopped = liveness().up(id) && liveness().groups_of(id) == Liveness::Groups::stopped;
+    if (id == parts.config.id ? parts.full : stopped)
+      problems.push_back(
+          {"cluster", fmt::format("{} takes no writes: its log says how much room its disk needs", node.name), false});
+  }
   if (!health().voters_are_complete())
     problems.push_back({"cluster", "the voters of the metadata are not complete yet", false, 1});
-  std::set<NodeId> rebuilding;
-  TaskGroup asking(parts.ports.executor);
-  for (const auto& [id, node] : parts.member->cluster.nodes())
-    if (parts.member->liveness.up(id))
-      asking.spawn(note_if_rebuilding(parts.member->rpc, id, parts.ports.executor.now() + state_limit, rebuilding));
-  co_await asking.join();
-  std::map<std::string, size_t> emptied;  // shards by keyspace
-  for (const auto& [id, shard] : parts.member->cluster.shards()) {
-    if (shard.replicas.empty()) continue;
-    // A node records the loss of a single replica by itself.
-    if (shard.replicas.size() > 1 &&
-        std::ranges::all_of(shard.replicas, [&](NodeId node) { return rebuilding.contains(node); }))
-      ++emptied[shard.scope];
-  }
-  for (const auto& [keyspace, shards] : emptied)
-    problems.push_back(
-        {"tables", fmt::format("shards of keyspace {} whose replicas have all lost their rows: {}", keyspace, shards),
-         true});
+  if (const size_t moving = cluster().change() ? 0 : cluster().moving(); moving > 0)
+    problems.push_back({"cluster", fmt::format("groups whose new replica has no vote yet: {}", moving), false, moving});
+  const Instant answered_by = parts.ports.executor.now() + state_limit;
+  const std::vector<StuckGroup> stuck = co_await parts.member->group_repair().find_stuck(answered_by);
+  std::ranges::move(describe_stuck(health(), stuck), std::back_inserter(problems));
+  std::ranges::move((co_await parts.find_stuck_rows()).problems, std::back_inserter(problems));
   for (auto& [name, service] : parts.services) {
     const auto found = co_await with_deadline(deadline, service->problems());
     if (!found) problems.push_back({name, "the check for missing data failed: " + found.error().message, false, 1});
     for (const Problem& problem : found.value_or(std::vector<Problem>())) problems.emplace_back(problem).service = name;
   }
+  co_return problems;
+}
+
+Task<Result<std::vector<Problem>>> Node::recover(bool lose_data, Instant deadline) {
+  GroupRepair& repair = parts_->member->group_repair();
+  std::vector<StuckGroup> stuck = co_await repair.find_stuck(deadline);
+  const Parts::StuckRows rows = co_await parts_->find_stuck_rows();
+  std::vector<Problem> problems = describe_stuck(health(), stuck);
+  problems.insert(problems.end(), rows.problems.begin(), rows.problems.end());
+  if (!lose_data) co_return problems;
+  for (const Problem& problem : problems) parts_->log.warning("an operator accepts the loss: {}", problem.what);
+  for (NodeId node : rows.nodes) {
+    CO_TRY(std::ignore, co_await rpc().call(node, rpc_method::node_give_up_rows, {}, deadline));
+  }
+  const bool has_metadata = std::ranges::find(stuck, metadata_shard, &StuckGroup::group) != stuck.end();
+  CO_TRY_STATUS(co_await repair.recover(std::move(stuck), deadline));
+  if (!has_metadata) co_return problems;
+  // Nodes without the metadata could not tell what else they have lost.
+  CO_TRY_STATUS(co_await wait_for_starts(*parts_->member, deadline));
+  CO_TRY(const std::vector<Problem> rest, co_await recover(lose_data, deadline));
+  problems.insert(problems.end(), rest.begin(), rest.end());
   co_return problems;
 }
 

@@ -5,9 +5,6 @@ namespace asterism {
 
 constexpr Duration mark_again_after = 200ms;
 
-/// There is one for each level that this node has seen active, so that an older version need not join to be refused.
-static std::string level_mark(FeatureLevel level) { return fmt::format("feature_level_{}", level); }
-
 Task<Status> Node::Parts::check_level_marks() {
   CO_TRY(const bool beyond, co_await has_mark(ports.disk, level_mark(supported_level() + 1)));
   if (!beyond) co_return Status{};

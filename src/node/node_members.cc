@@ -10,6 +10,8 @@ namespace asterism {
 
 constexpr Duration farewell = 500ms;  // in which drivers hear that a node has left, and go by themselves
 constexpr Duration time_to_propose = 5s;
+/// Later nodes get higher ids than all earlier ones, even if a join is cancelled.
+constexpr uint64_t skipped_ids_max = 32;
 
 /// A first user must be able to log in to make the others.
 Task<void> Node::Parts::found_superuser() {
@@ -33,7 +35,10 @@ Task<Status> Node::Parts::join() {
     seeds.nodes.push_back({seed.id, seed.name, seed.address, seed.rpc_port, {}, seed.place, {}, {}});
     if (seed.id == config.id) listen_for_services(seeds.nodes.back());
   }
-  CO_TRY_STATUS(member->start(seeds));
+  CO_TRY_STATUS(member->listen(seeds));
+  CO_TRY_STATUS(co_await check_empty_log());
+  if (Status taken = member->take_part(); !taken)
+    co_return taken.error().code == ErrorCode::corrupt ? co_await give_log_up(taken.error()) : taken;
   for (const auto& [group, machine] : tuning.groups)
     CO_TRY_STATUS(member->host.add_group(group, seeds.first_configuration(), *machine));
   member->metadata.state().on_change([this] {
@@ -66,6 +71,10 @@ Task<void> Node::Parts::serve_clients() {
   log.info("this node is no member any more");
   co_await sleep_for(farewell);
   co_await send_clients_away();
+  // Services would go on renewing leases and answering from metadata that gets no news. Requests to them end first.
+  faces->close_http();
+  for (auto& [name, served] : services) served->stop();
+  if (Status listening = faces->listen(); !listening) log.error("cannot serve HTTP: {}", listening.error().to_string());
 }
 
 /// A node that was just killed is noticed within a moment.
@@ -131,6 +140,8 @@ Task<Status> Node::Parts::turn_rebalance_back(Instant deadline) {
 
 Task<Status> Node::add_member(NodeInfo node, NodeId replaces, Instant deadline, bool lose_data) {
   Parts& parts = *parts_;
+  if (const NodeId next = cluster().next_node(); node.id.value > next.value + skipped_ids_max)
+    co_return fail(ErrorCode::invalid_argument, "node id {} is too high: the next free id is {}", node.id, next);
   CO_TRY_STATUS(co_await parts.turn_rebalance_back(deadline));
   bool loses = false;
   if (replaces) {
@@ -163,7 +174,7 @@ Task<Status> Node::remove_dead_member(NodeId node, Instant deadline, bool lose_d
 
 Task<Status> Node::give_up(NodeId node, Instant deadline, bool lose_data) {
   CO_TRY_STATUS(co_await parts_->member->wait_for_level(give_up_feature_level));
-  CO_TRY(const bool loses, co_await parts_->check_dead(node, "given up", lose_data));
+  CO_TRY(const bool lost, co_await parts_->check_dead(node, "given up", lose_data));
   // Shards that are on their way to the node would never arrive.
   const auto& change = cluster().change();
   const auto comes_to_node = [&](const auto& entry) {
@@ -171,6 +182,8 @@ Task<Status> Node::give_up(NodeId node, Instant deadline, bool lose_data) {
   };
   const bool blocks = std::ranges::any_of(cluster().shards(), comes_to_node) ||
                       std::ranges::any_of(cluster().groups().all(), comes_to_node);
+  // No list of the metadata shows which groups have given the node their votes.
+  const bool loses = lost || (lose_data && change && change->comes && change->comes->id == node);
   if (change && blocks && !change->without() && parts_->check_cancel())
     CO_TRY_STATUS(co_await cancel_change(change->subject(), deadline));
   co_return co_await parts_->change_members(ClusterState::give_up_command(node, loses), {}, deadline);

@@ -25,6 +25,10 @@ inline constexpr Duration node_poll = 10ms;
 inline constexpr const char* damaged_mark = "damaged";        // files of the store, found by reading
 inline constexpr const char* recovering_mark = "recovering";  // votes and entries of Raft groups
 
+/// There is one for each feature level that this node has seen active, so that an older version need not join to be
+/// refused.
+inline std::string level_mark(FeatureLevel level) { return fmt::format("feature_level_{}", level); }
+
 enum class DrainPhase : uint8_t { none, waiting, draining, drained };
 
 /// In the order in which they are made; destroyed from the end, tasks first.
@@ -36,6 +40,7 @@ struct Node::Parts {
   Instant started;
   bool serving = false, rebuilding = false, full = false;
   bool log_lost = false;
+  bool must_reopen = false;    // the start has found that the log is lost
   bool hole_accepted = false;  // the store was set aside because it lacks what the log let go
   std::optional<Error> failure;
   Event failed;
@@ -87,10 +92,26 @@ struct Node::Parts {
   void listen_for_services(NodeInfo& own);
   Task<bool> may_leave();
   boost::json::object load_object();
+  bool is_lone_founder() const { return !config.joined && config.seeds.size() == 1; }
+  Task<void> record_divergences();
+  Task<Status> mark_log_end();
+  Task<void> keep_marking_log_end();
+  Error lost_log_error() const;
+  Task<Status> wait_for_caller();
+  Task<Status> give_log_up(Error why);
+  Task<Status> check_empty_log();
+  Task<Status> mark_log_lost(bool has_leftovers);
+  Task<Status> skip_needless_rebuild();
   Task<Status> join();
   Task<void> found_superuser();
   Task<void> rebuild();
   Task<void> record_losses();
+  /// Keyspaces whose rebuilding waits for an operator, and the nodes that must give their rows up.
+  struct StuckRows {
+    std::vector<Problem> problems;
+    std::set<NodeId> nodes;
+  };
+  Task<StuckRows> find_stuck_rows();
   Health health() const;
   Task<void> watch_majorities();
   Task<Result<bool>> check_dead(NodeId node, const char* action, bool lose_data);

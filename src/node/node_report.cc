@@ -11,6 +11,7 @@ boost::json::object Node::Parts::load_object() {
   const auto ms = [](Duration time) { return std::chrono::duration<double, std::milli>(time).count(); };
   boost::json::object out{{"state", to_string(state())},
                           {"uptime_s", std::chrono::duration<double>(ports.executor.now() - started).count()}};
+  if (rebuilding) out["lacks_rows"] = !tables->anti_entropy.gave_up_lost_rows();
   if (!faces) return out;
   const cql::CqlCounters& cql = faces->cql_counters();
   const LoadWindow::Load& lately = load.load(ports.executor.now(), tables->coordinator.counters(), cql, loop_lag,

@@ -15,5 +15,7 @@ inline constexpr RpcMethod node_steady = 902;
 inline constexpr RpcMethod node_departure = 903;
 /// What a node does of a snapshot, asked and answered in JSON (snapshots.h): take, keep, drop, list.
 inline constexpr RpcMethod node_snapshot = 904;
+/// AntiEntropy::give_up_lost_rows.
+inline constexpr RpcMethod node_give_up_rows = 905;
 
 }  // namespace asterism::rpc_method

@@ -2,7 +2,9 @@
 #include "node/node_parts.h"
 
 #include <algorithm>
+#include <charconv>
 
+#include "cluster/defects.h"
 #include "datastore/descriptor.h"
 #include "runtime/io.h"
 
@@ -11,7 +13,43 @@ namespace asterism {
 using datastore::store_folder;
 
 constexpr const char* damaged_log_mark = "log-damaged";  // the log, not set aside yet
-constexpr Duration room_poll = 500ms;
+constexpr Duration room_poll = 500ms, caller_poll = 10ms;
+/// With a position in hexadecimal, up to which the log has been durable.
+constexpr std::string_view log_end_mark = "log-reaches-";
+constexpr Duration mark_log_end_every = 10s;
+
+static Task<Result<std::map<Position, std::string>>> find_log_end_marks(Disk& disk) {
+  CO_TRY(const auto entries, co_await list(disk, ""));
+  std::map<Position, std::string> marks;
+  for (const DirectoryEntry& entry : entries) {
+    if (!entry.name.starts_with(log_end_mark)) continue;
+    Position end;
+    std::from_chars(entry.name.data() + log_end_mark.size(), entry.name.data() + entry.name.size(), end.value, 16);
+    marks[end] = entry.name;
+  }
+  co_return marks;
+}
+
+static Task<Status> clear_log_end_marks(Disk& disk, Position before) {
+  CO_TRY(const auto marks, co_await find_log_end_marks(disk));
+  for (const auto& [end, name] : marks)
+    if (end < before) CO_TRY_STATUS(co_await clear_mark(disk, name));
+  co_return Status{};
+}
+
+Task<Status> Node::Parts::mark_log_end() {
+  const Position end = member->wal().durable_end();
+  CO_TRY_STATUS(co_await set_mark(ports.disk, fmt::format("{}{:016x}", log_end_mark, end.value)));
+  co_return co_await clear_log_end_marks(ports.disk, end);
+}
+
+Task<void> Node::Parts::keep_marking_log_end() {
+  for (Position marked; true;) {
+    co_await sleep_for(mark_log_end_every);
+    const Position end = member->wal().durable_end();
+    if (end != marked && co_await mark_log_end()) marked = end;
+  }
+}
 
 Task<Status> Node::Parts::set_aside(const char* folder, const Error& why) {
   CO_TRY_STATUS(co_await set_mark(ports.disk, rebuilding_mark));
@@ -34,6 +72,7 @@ Task<Status> Node::Parts::set_aside_marked(const Error& why) {
     log_lost = true;
     CO_TRY_STATUS(co_await set_mark(ports.disk, recovering_mark));
     CO_TRY_STATUS(co_await set_aside(Member::wal_folder, why));
+    CO_TRY_STATUS(co_await clear_log_end_marks(ports.disk, Position::last()));
     CO_TRY_STATUS(co_await clear_mark(ports.disk, damaged_log_mark));
   }
   if (store_damaged) CO_TRY_STATUS(co_await clear_mark(ports.disk, damaged_mark));
@@ -66,6 +105,7 @@ MemberOptions Node::Parts::member_options() const {
   options.raft.snapshot_after_bytes = tuning.snapshot_after_bytes;
   options.raft.record_bytes = tuning.defects.has(defect::uncut_records) ? SIZE_MAX : tuning.wal_record_bytes / 8;
   options.raft.referenced_bytes_min = tuning.referenced_bytes_min;
+  options.raft.entry_bytes_most = tuning.entry_bytes_most;
   options.raft.recovering = log_lost;
   options.wal.segment_bytes = tuning.wal_segment_bytes;
   options.wal.max_record_bytes = tuning.wal_record_bytes;
@@ -107,16 +147,23 @@ Task<Status> Node::Parts::open_once(bool& retry) {
   replica = std::make_unique<datastore::Replica>(replica_options, ports.executor, *store, log.child("replica"));
 
   Network& network = isolation ? *isolation : ports.network;
+  MemberOptions options = member_options();
+  CO_TRY(const auto log_ends, co_await find_log_end_marks(ports.disk));
+  if (!log_ends.empty()) options.wal.reaches = log_ends.rbegin()->first;
   member = std::make_unique<Member>(MemberPorts{ports.executor, ports.clock, ports.random, network, ports.disk},
-                                    member_options());
+                                    std::move(options));
   const auto replay_rows = [this](const Record& record) { return replica->replay(record); };
   const Status log_opened = co_await member->open({{datastore::replica_owner, replay_rows}});
   if (!log_opened) {
-    retry = log_opened.error().code == ErrorCode::corrupt;
-    if (retry) {
-      close_storage();
-      CO_TRY_STATUS(co_await set_mark(ports.disk, damaged_log_mark));
+    if (log_opened.error().code != ErrorCode::corrupt) co_return fail(log_opened.error());
+    if (is_lone_founder()) {
+      log.error("{} is damaged: {}", Member::wal_folder, log_opened.error().message);
+      CO_TRY_STATUS(member->rpc.listen({config.address, config.seeds.front().rpc_port}));
+      CO_TRY_STATUS(co_await wait_for_caller());
     }
+    retry = true;
+    close_storage();
+    CO_TRY_STATUS(co_await set_mark(ports.disk, damaged_log_mark));
     co_return fail(log_opened.error());
   }
 
@@ -129,6 +176,60 @@ Task<Status> Node::Parts::open_once(bool& retry) {
     co_return fail(hole);
   }
   co_return co_await replica->start(member->wal());
+}
+
+Error Node::Parts::lost_log_error() const {
+  return {ErrorCode::invalid_argument,
+          fmt::format("its write-ahead log in {0}/data/{1} is lost, and no other node has called. Nothing was deleted. "
+                      "If the cluster has other nodes, start them first; otherwise put the log back, or move {0}/data "
+                      "away to found a new cluster",
+                      config.data_folder, Member::wal_folder)};
+}
+
+/// Nothing is set aside while this node may be the whole cluster: its log may be put back.
+Task<Status> Node::Parts::wait_for_caller() {
+  for (const Instant until = ports.executor.now() + listen_for_cluster; member->liveness.callers().empty();) {
+    if (ports.executor.now() >= until) co_return fail(lost_log_error());
+    co_await sleep_for(caller_poll);
+  }
+  co_return Status{};
+}
+
+/// The log has opened, and lacks a part.
+Task<Status> Node::Parts::give_log_up(Error why) {
+  log.error("{} is damaged: {}", Member::wal_folder, why.message);
+  if (is_lone_founder()) CO_TRY_STATUS(co_await wait_for_caller());
+  CO_TRY_STATUS(co_await set_mark(ports.disk, damaged_log_mark));
+  must_reopen = true;
+  co_return fail(ErrorCode::closed, "the storage is opened again");
+}
+
+/// A node with an empty log may have voted and acknowledged before. Only a founder of a new cluster goes on as it is.
+Task<Status> Node::Parts::check_empty_log() {
+  if (!member->has_empty_log() || tuning.defects.has(defect::vote_with_empty_log)) co_return Status{};
+  const bool alone = is_lone_founder();
+  if (log_lost && !alone) co_return Status{};
+  CO_TRY(const bool has_served, co_await has_mark(ports.disk, level_mark(first_feature_level + 1)));
+  const bool has_leftovers = !log_lost && (has_served || store->flushed_position() > member->wal().end());
+  const bool knows_loss = log_lost || has_leftovers;
+  if (knows_loss && !alone) co_return co_await mark_log_lost(has_leftovers);
+  const Duration listen = knows_loss ? listen_for_cluster : alone ? tuning.listen_before_founding : Duration{0};
+  if (!co_await member->is_new_founder(listen)) co_return log_lost ? Status() : co_await mark_log_lost(has_leftovers);
+  if (!knows_loss) co_return Status{};
+  co_return fail(lost_log_error());
+}
+
+Task<Status> Node::Parts::mark_log_lost(bool has_leftovers) {
+  if (has_leftovers) {
+    CO_TRY_STATUS(co_await set_mark(ports.disk, damaged_log_mark));
+  } else {
+    CO_TRY_STATUS(co_await set_mark(ports.disk, rebuilding_mark));
+    CO_TRY_STATUS(co_await set_mark(ports.disk, recovering_mark));
+  }
+  if (has_leftovers || !config.joined)
+    log.warning("its log is empty, and the cluster is not new: it votes again when it has caught up");
+  must_reopen = true;
+  co_return fail(ErrorCode::closed, "the storage is opened again");
 }
 
 std::optional<Error> Node::Parts::find_failure() const {
@@ -153,7 +254,9 @@ Task<void> Node::Parts::watch_for_failure() {
 /// Log and store stay as they are, so what was acknowledged can be read, and are opened again when that can succeed: it
 /// copies a segment of the log, begins another and flushes what was replayed.
 Task<void> Node::Parts::wait_for_room() {
-  const uint64_t needed = 2 * (tuning.wal_segment_bytes + 2 * tuning.memtable_bytes);
+  // A small disk never has that much free where files or topics fill it up to their reserve.
+  const uint64_t needed =
+      std::min(2 * (tuning.wal_segment_bytes + 2 * tuning.memtable_bytes), member->log_files.reserve().bytes() / 2);
   full = true;
   log.error("the disk is full: reads go on, writes are refused until {} MiB are free", (needed + (1 << 20) - 1) >> 20);
   while (true) {

@@ -28,6 +28,17 @@ Task<Status> write_whole(Disk& disk, std::string path, Bytes content) {
   co_return co_await sync(*file);
 }
 
+Task<Result<LeftOut>> find_left_out(Disk& disk, const NodeConfig& config) {
+  CO_TRY(const auto entries, co_await list(disk, ""));
+  LeftOut kinds;
+  if (config.authentication) kinds.insert(left_out_users);
+  for (const ServiceDescriptor& service : all_services()) {
+    const bool has_data = std::ranges::count(entries, service.data_folder, &DirectoryEntry::name) > 0;
+    if (has_data && !service.required) kinds.insert(left_out_name(service));
+  }
+  co_return kinds;
+}
+
 }  // namespace
 
 Task<Result<Bytes>> Snapshots::serve(RpcRequest request) {
@@ -95,6 +106,7 @@ Task<Result<boost::json::object>> Snapshots::make(SnapshotManifest manifest) {
   // Acknowledged is what the store has applied, and what it has not is behind in the log: both are awaited.
   CO_TRY_STATUS(co_await replica_.sync());
   CO_TRY(manifest.files, co_await store_.copy_to(folder + "/" + snapshot_store));
+  CO_TRY(manifest.left_out, co_await find_left_out(disk, config_));
   // Behind the copy, so that it knows every column of every row in there.
   Bytes schema = schema_.snapshot();
   manifest.applied = metadata_.applied_index();
@@ -107,6 +119,7 @@ Task<Result<boost::json::object>> Snapshots::make(SnapshotManifest manifest) {
   co_return boost::json::object{{"bytes", static_cast<int64_t>(manifest.bytes())},
                                 {"files", static_cast<int64_t>(manifest.files.size() + 2)},
                                 {"ms", ms},
+                                {"left_out", boost::json::value_from(manifest.left_out)},
                                 {"folder", config_.data_folder + "/data/" + folder}};
 }
 

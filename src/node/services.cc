@@ -1,6 +1,7 @@
 #include "node/services.h"
 
 #include "application/application_service.h"
+#include "cluster/defects.h"
 #include "computing/jobs_service.h"
 #include "datastore/descriptor.h"
 #include "filesystem/files_service.h"
@@ -38,6 +39,7 @@ std::vector<const ServiceSetting*> all_settings() {
 
 std::vector<Defect> all_defects() {
   std::vector<Defect> all(std::begin(defect::of_engine), std::end(defect::of_engine));
+  std::ranges::copy(defect::of_emergencies, std::back_inserter(all));
   for (const ServiceDescriptor& service : all_services()) std::ranges::copy(service.defects, std::back_inserter(all));
   return all;
 }

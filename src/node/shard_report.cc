@@ -8,18 +8,6 @@
 namespace asterism {
 namespace {
 
-const char* mode_name(ShardMode mode) {
-  switch (mode) {
-    case ShardMode::consensus:
-      return "consensus";
-    case ShardMode::leaderless:
-      return "leaderless";
-    case ShardMode::primary:
-      break;
-  }
-  return "primary";
-}
-
 boost::json::array ids_of(const std::vector<NodeId>& nodes) {
   boost::json::array ids;
   for (const NodeId node : nodes) ids.emplace_back(node.value);
@@ -33,7 +21,7 @@ boost::json::object shard_object(const Shard& shard) {
                           {"to", std::to_string(shard.range.to)},
                           {"replicas", ids_of(shard.replicas)},
                           {"epoch", std::to_string(shard.epoch.value)},
-                          {"mode", mode_name(shard.mode)}};
+                          {"mode", "leaderless"}};
   if (shard.moving())
     out["move"] = {
         {"target", ids_of(shard.target)}, {"caught_up", ids_of(shard.caught_up)}, {"settling", shard.settling}};

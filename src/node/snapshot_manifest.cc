@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 
 #include "base/hash.h"
+#include "node/services.h"
 
 namespace asterism {
 
@@ -55,6 +56,36 @@ bool is_snapshot_name(std::string_view name) {
 
 std::string snapshot_checksum(BytesView bytes) { return fmt::format("{:016x}", xxh3(bytes)); }
 
+std::string left_out_name(const ServiceDescriptor& service) {
+  return std::string(service.resources.empty() ? service.name : service.resources.front());
+}
+
+static LeftOut all_left_out() {
+  LeftOut kinds{left_out_users};
+  for (const ServiceDescriptor& service : all_services())
+    if (!service.required) kinds.insert(left_out_name(service));
+  return kinds;
+}
+
+LeftOut left_out_in(const boost::json::object& object) {
+  const boost::json::value* listed = object.if_contains("left_out");
+  if (listed == nullptr || !listed->is_array()) return all_left_out();
+  LeftOut kinds;
+  for (const boost::json::value& each : listed->get_array())
+    if (each.is_string()) kinds.emplace(each.get_string());
+  return kinds;
+}
+
+std::string describe_left_out(const LeftOut& kinds) {
+  if (kinds.empty()) return "snapshots hold tables only; the cluster had no data of other services";
+  return fmt::format("snapshots hold tables only; left out of this one: {}", fmt::join(kinds, ", "));
+}
+
+std::string left_out_help() {
+  return fmt::format("Snapshots hold tables only. They leave out {},\npermissions and cluster settings.",
+                     fmt::join(all_left_out(), ", "));
+}
+
 uint64_t SnapshotManifest::bytes() const {
   uint64_t sum = schema_bytes;
   for (const auto& file : files) sum += file.bytes;
@@ -77,7 +108,8 @@ std::string SnapshotManifest::to_text() const {
                                                  {"nodes", std::move(members)},
                                                  {"schema_bytes", static_cast<int64_t>(schema_bytes)},
                                                  {"schema_xxh3", schema_xxh3},
-                                                 {"store", std::move(store)}});
+                                                 {"store", std::move(store)},
+                                                 {"left_out", boost::json::value_from(left_out)}});
   return fmt::format("{}\n{}{}\n", line, checksum_word, snapshot_checksum(line));
 }
 
@@ -114,6 +146,7 @@ Result<SnapshotManifest> SnapshotManifest::parse(BytesView text) {
     ok &= file.ok() && is_file_name(read.name);
     out.files.push_back(std::move(read));
   }
+  out.left_out = left_out_in(*object);
   if (!in.ok() || !ok) return fail(ErrorCode::corrupt, "its members are not those of a manifest");
   return out;
 }

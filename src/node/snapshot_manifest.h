@@ -8,10 +8,13 @@
 // one of both was not finished.
 #pragma once
 
+#include <boost/json/object.hpp>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "gateway/service_descriptor.h"
 #include "storage/key_value_store.h"
 
 namespace asterism {
@@ -28,6 +31,16 @@ inline constexpr uint64_t snapshot_file_bytes_max = 64 << 20;
 /// 1 to 64 letters, digits, '.', '_' and '-', beginning with a letter or digit.
 bool is_snapshot_name(std::string_view name);
 
+/// Kinds of data that snapshots leave out, by their plural nouns: "files", "users".
+using LeftOut = std::set<std::string>;
+inline constexpr const char* left_out_users = "users";
+std::string left_out_name(const ServiceDescriptor& service);
+/// The object's member "left_out". Earlier versions do not write it, and may have held every kind.
+LeftOut left_out_in(const boost::json::object& object);
+/// The sentences that commands print: about one snapshot, and in their help.
+std::string describe_left_out(const LeftOut& kinds);
+std::string left_out_help();
+
 struct SnapshotManifest {
   static constexpr int64_t format = 1;
 
@@ -40,6 +53,7 @@ struct SnapshotManifest {
   uint64_t schema_bytes = 0;
   std::string schema_xxh3;
   std::vector<KeyValueStore::CopiedFile> files;  // of the store
+  LeftOut left_out;                              // that the node held
 
   /// Of all files that it names.
   uint64_t bytes() const;

@@ -45,6 +45,14 @@ std::string sealed(std::string line) {
   return std::move(line) + "\nxxh3 " + checksum + "\n";
 }
 
+TEST(SnapshotManifest, OfAnEarlierVersionMayHaveLeftOutEverything) {
+  const std::string text = example().to_text();
+  EXPECT_TRUE(SnapshotManifest::parse(text).value().left_out.empty());
+  const std::string earlier = text.substr(0, text.find(R"(,"left_out")")) + "}";
+  EXPECT_EQ(SnapshotManifest::parse(sealed(earlier)).value().left_out,
+            (LeftOut{"applications", "chains", "files", "jobs", "topics", "torrents", "users"}));
+}
+
 TEST(SnapshotManifest, NamesNoFileElsewhereAndNoOtherFormat) {
   const std::string text = example().to_text(), line = text.substr(0, text.find('\n'));
   EXPECT_TRUE(SnapshotManifest::parse(sealed(line)));

@@ -192,7 +192,13 @@ Task<Result<boost::json::object>> Snapshots::create(std::string name) {
                      {"files", number_or_zero(*asked.answer, "files")},
                      {"ms", number_or_zero(*asked.answer, "ms")},
                      {"folder", text_or_empty(*asked.answer, "folder")}});
-  co_return boost::json::object{{"name", name}, {"id", id}, {"taken_us", taken_us}, {"nodes", std::move(parts)}};
+  LeftOut left_out;
+  for (const Asked& asked : taken) left_out.merge(left_out_in(*asked.answer));
+  co_return boost::json::object{{"name", name},
+                                {"id", id},
+                                {"taken_us", taken_us},
+                                {"nodes", std::move(parts)},
+                                {"left_out", boost::json::value_from(left_out)}};
 }
 
 Task<Result<boost::json::object>> Snapshots::list() {

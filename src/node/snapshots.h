@@ -1,4 +1,4 @@
-// Snapshots of the whole cluster: each node copies its store under a name (snapshot_manifest.h), all or none.
+// Snapshots of the cluster's tables: each node copies its store under a name (snapshot_manifest.h), all or none.
 #pragma once
 
 #include <boost/json/object.hpp>

@@ -1,4 +1,4 @@
-"""`asterism snapshot` and `restore`: everything goes into a snapshot and comes back in a cluster of another size."""
+"""`asterism snapshot` and `restore`: all tables go into a snapshot and come back in a cluster of another size."""
 
 import json
 import os
@@ -354,7 +354,7 @@ def test_with_users_and_tls(tmp_path):
         made = run(data, "cql", *login, "-e", "CREATE KEYSPACE k WITH replication = {'class': 'SimpleStrategy', "
                    "'replication_factor': 1}; CREATE TABLE k.t (k int PRIMARY KEY); INSERT INTO k.t (k) VALUES (1)")
         assert made.returncode == 0, made.stderr
-        create(data, "secure")
+        assert create(data, "secure")["left_out"] == ["users"]
         assert run(data, "cql", *login, "-e", "DROP KEYSPACE k").returncode == 0
         assert restore(data, folders(data, "secure", ("n1",)))["rows"] == 1
         shown = run(data, "cql", *login, "--json", "-e", "SELECT k FROM k.t")
@@ -367,3 +367,21 @@ def test_with_users_and_tls(tmp_path):
         secret.write_text("0" * len(right))
         refused = run(data, "snapshot", "list")
         assert refused.returncode == 1 and "read access to the node's folder" in refused.stderr
+
+
+def test_commands_say_what_a_snapshot_leaves_out(tmp_path):
+    with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET) as running:
+        data = running.data
+        for words in ["snapshot"], ["snapshot", "create"], ["restore"]:
+            assert "Snapshots hold tables only" in run(data, *words, "--help").stdout, words
+        cql(data, "CREATE KEYSPACE k WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};"
+                  "CREATE TABLE k.t (k int PRIMARY KEY)")
+        assert create(data, "tables")["left_out"] == []
+        for words in ["topic", "create", "orders"], ["fs", "mkdir", "/letters"], ["chain", "mine"]:
+            assert run(data, *words).returncode == 0
+        assert create(data, "more")["left_out"] == ["chains", "files", "topics"]
+        assert restore(data, folders(data, "more", ["n1"]))["left_out"] == ["chains", "files", "topics"]
+        assert restore(data, folders(data, "tables", ["n1"]))["left_out"] == []
+        for words in ["snapshot", "create", "again"], ["restore", *folders(data, "more", ["n1"])]:
+            done = run(data, *words)
+            assert done.returncode == 0 and "left out of this one: chains, files, topics\n" in done.stderr, done.stderr

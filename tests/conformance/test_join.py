@@ -11,8 +11,9 @@ import threading
 import time
 
 import pytest
+import requests
 from cassandra.auth import PlainTextAuthProvider
-from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, command, is_alive, wait_until
+from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, command, is_alive, own_status, wait_until
 from cql import connect, keyspace
 
 OTHER = "127.0.0.9"
@@ -270,3 +271,31 @@ def log_in_plainly(cluster):
     driver = connect(cluster, only=0, ssl_context=context)
     driver.connect()
     return driver
+
+
+def post_join(cluster, step, token, address, **more):
+    _, token_id, secret, _ = token.split("-")
+    body = {"id": token_id, "secret": secret, "claim": "ab" * 32, "name": "far", "address": address, **more}
+    node = cluster.nodes[0]
+    return requests.post(f"http://{node['address']}:{node['http']}/join/{step}", json=body, timeout=30)
+
+
+def test_a_join_cannot_use_up_the_node_ids(tmp_path):
+    with beside(tmp_path) as cluster:
+        token = make_token(cluster)["token"]
+        settings = post_join(cluster, "settings", token, OTHER).json()
+        node = {name: settings[name] for name in ("rpc", "cql", "http", "datacenter", "rack")}
+        node |= {"id": 4294967294, "name": "far", "address": OTHER}
+        first = cluster.nodes[0]
+        for refused in (post_join(cluster, "begin", token, OTHER, node=node),
+                        requests.post(f"http://{first['address']}:{first['http']}/members/add", json=node, timeout=30)):
+            assert (refused.status_code, refused.text) == (409, "node id 4294967294 is too high: the next free id is 2\n")
+        assert own_status(first)["next_node"] == 2
+
+
+def test_a_members_address_is_refused_however_it_is_written(tmp_path):
+    with beside(tmp_path) as cluster:
+        token = make_token(cluster)["token"]
+        for address in ("127.0.0.1", "::ffff:127.0.0.1", "::ffff:7f00:1", "0:0:0:0:0:ffff:7f00:0001"):
+            refused = post_join(cluster, "settings", token, address)
+            assert refused.status_code == 409 and f"{address} is the address of n1" in refused.text, refused.text

@@ -10,6 +10,7 @@ import time
 
 import pytest
 from selenium import webdriver
+from selenium.common.exceptions import ElementClickInterceptedException, StaleElementReferenceException
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common import utils
 from selenium.webdriver.common.by import By
@@ -53,6 +54,16 @@ class Page:
             found = self.find(f"button[aria-label='{label}']")
             return found and found[0].is_enabled() and found[0]
         wait_until(ready, seconds, f"the button {label}").click()
+
+    def click(self, selector, text):
+        """Clicks the element with that text, also where the page draws it anew meanwhile."""
+        def clicked():
+            with contextlib.suppress(StaleElementReferenceException, ElementClickInterceptedException):
+                for element in self.find(selector):
+                    if element.text == text:
+                        element.click()
+                        return True
+        wait_until(clicked, 20, f"{text} in {selector}")
 
     def size(self, width, height, phone=False):
         self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {

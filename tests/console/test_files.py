@@ -13,16 +13,16 @@ def cells(page, name):
 
 
 def answer(page, text):
-    next(button for button in page.find("dialog button") if button.text == text).click()
+    page.click("dialog button", text)
 
 
 def test_files_are_made_read_and_removed(page, cluster, tmp_path):
     page.open(cluster.nodes[0]["address"], cluster.nodes[0]["http"], "/#files")
     wait_until(lambda: cells(page, "user"), 20, "the first directories")
     page.find("#directory")[0].send_keys("März & Co")
-    next(button for button in page.find(".files .create button") if button.text == "Create").click()
+    page.click(".files .create button", "Create")
     wait_until(lambda: cells(page, "März & Co")[1:4] == ["0 entries", "n1 n2 n3", "console"], 20, "the new directory")
-    next(link for link in page.find(".entries a") if link.text == "März & Co/").click()
+    page.click(".entries a", "März & Co/")
     wait_until(lambda: "is empty" in page.text(".entries"), 20, "what is in it")
 
     (tmp_path / "q3.csv").write_text("month;total\nJuly;<b>12</b>\n")
@@ -39,14 +39,14 @@ def test_files_are_made_read_and_removed(page, cluster, tmp_path):
     page.find("dialog input")[0].send_keys("july.csv")
     answer(page, "Rename")
     wait_until(lambda: cells(page, "july.csv"), 20, "its new name")
-    next(link for link in page.find(".entries a") if link.text == "july.csv").click()
+    page.click(".entries a", "july.csv")
     wait_until(lambda: "July;<b>12</b>" in page.text(".files pre"), 20, "how it begins")
     page.driver.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(tmp_path)})
-    next(button for button in page.find(".files button") if button.text == "Download").click()
+    page.click(".files button", "Download")
     saved = tmp_path / "july.csv"
     wait_until(lambda: saved.exists() and saved.read_text() == (tmp_path / "q3.csv").read_text(), 20, "its copy")
 
-    next(link for link in page.find(".path a") if link.text == "/").click()
+    page.click(".path a", "/")
     page.press("Delete März & Co")
     wait_until(lambda: "Its 2 entries" in page.text("dialog"), 5, "the question")
     answer(page, "Delete")

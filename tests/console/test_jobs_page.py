@@ -17,7 +17,7 @@ def test_a_result_is_a_chart_and_a_job_is_killed(page, cluster, tmp_path):
 
     page.open(cluster.nodes[1]["address"], cluster.nodes[1]["http"], "/#jobs/2")
     wait_until(lambda: "<i>hm" in page.text(".jobs pre") and "running" in page.text(".tasks"), 20, "the task's error output")
-    next(button for button in page.find(".jobs button") if button.text == "Kill").click()
-    next(button for button in page.find("dialog button") if button.text == "Kill").click()
+    page.click(".jobs button", "Kill")
+    page.click("dialog button", "Kill")
     wait_until(lambda: "killed" in page.text(".jobs .facts"), 20, "the job's end")
     assert page.complaints() == []

@@ -14,7 +14,7 @@ REVERTS = "0x" + "6064600c60003960646000fd" + REASON.hex()
 
 
 def press(page, text, within=".chains"):
-    next(button for button in page.find(f"{within} button") if button.text == text).click()
+    page.click(f"{within} button", text)
 
 
 def search(page, what):

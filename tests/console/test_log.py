@@ -19,7 +19,7 @@ def test_topics_and_groups(page, shop):
     page.open(shop.nodes[1]["address"], shop.nodes[1]["http"], "/#log")
     wait_until(lambda: "Consumer groups" in page.text(".log"), 20, "the page")
     page.find("#topic-name")[0].send_keys("clicks")
-    next(button for button in page.find(".create button") if button.text == "Create").click()
+    page.click(".create button", "Create")
     wait_until(lambda: cells(page, "topics", "clicks")[1:4] == ["3", "3", "0"], 20, "the new topic")
 
     client = Confluent(bootstrap(shop))
@@ -33,7 +33,7 @@ def test_topics_and_groups(page, shop):
     wait_until(lambda: cells(page, "groups", "readers") == ["readers", "Empty", "0", "clicks", "30"], 20, "its lag")
 
     page.press("Delete clicks")
-    next(button for button in page.find("dialog button") if button.text == "Delete").click()
+    page.click("dialog button", "Delete")
     wait_until(lambda: not cells(page, "topics", "clicks"), 20, "the topic to be gone")
     assert page.complaints() == []
 

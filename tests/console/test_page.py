@@ -106,7 +106,7 @@ def test_the_node_that_serves_the_page_may_die(page, shop):
 def test_the_prompt_shows_rows_pages_and_where_an_error_is(page, shop):
     page.open(*at(shop), "/#tables")
     wait_until(lambda: page.find(".tree summary"), 20, "the tables")
-    next(summary for summary in page.find(".tree details details summary") if summary.text == "orders").click()
+    page.click(".tree details details summary", "orders")
     assert "partition key" in page.text(".tree")
     page.press("Show rows of shop.orders")
     wait_until(lambda: "100 rows so far" in page.text(".note"), 20, "the first page")

@@ -14,6 +14,6 @@ def test_a_path_is_seeded_shown_and_stopped(page, cluster):
     assert page.find("#magnet")[0].get_attribute("value").startswith("magnet:?xt=urn:btih:")
     wait_until(lambda: "No peer" in page.text(".swarm-peers"), 30, "the nodes, which all seed, to leave one another")
     page.press("Stop <b>image")
-    next(button for button in page.find("dialog button") if button.text == "Stop").click()
+    page.click("dialog button", "Stop")
     wait_until(lambda: "no torrents" in page.text(".torrents"), 20, "it to be gone")
     assert page.complaints() == []

@@ -1,42 +1,21 @@
-"""The emergencies of docs/cluster.md#emergencies on real processes, with data in every service."""
+"""The emergencies of docs/cluster.md#emergencies on real processes, with data in every service and under load."""
 
 import concurrent.futures
 import contextlib
 import itertools
-import json
-import os
 import re
 import shutil
-import subprocess
 import threading
 
 import confluent_kafka
 import pytest
 import requests
 
-from cluster import ASTERISM, Cluster, command, wait_until
+from cluster import Cluster, wait_until
 from cql import Raw, Writers, connect, keyspace
-
-ROWS, RECORDS, FILES = 60, 80, 12
-CONTENT = os.urandom(200_000)
-
-
-def run(cluster, *arguments):
-    return command(*arguments, "--data", cluster.data, timeout=100)
-
-
-def must(cluster, *arguments):
-    done = run(cluster, *arguments)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
-
-
-def status(cluster):
-    return json.loads(run(cluster, "status", "--json").stdout)
-
-
-def states(cluster):
-    return {node["name"]: node["state"] for node in status(cluster)["nodes"]}
+from emergency import (CONTENT, FILES, RECORDS, ROWS, begun, counts, file_url, fill, must, produce, replace, run,
+                       states, status, upload)
+from load import PARTITIONS, Load
 
 
 def get(node, path):
@@ -48,56 +27,13 @@ def metric(node, name):
     return found and float(found[1])
 
 
-def file_url(cluster, address, path, operation):
-    return f"http://{address}:{cluster.nodes[0]['webhdfs']}/webhdfs/v1{path}?user.name=root&op={operation}"
-
-
-def upload(cluster, path, content=CONTENT):
-    requests.put(file_url(cluster, "127.0.0.1", path, "CREATE&data=true"), data=content, timeout=60).raise_for_status()
-
-
-def produce(cluster):
-    records = cluster.data.parent / "records"
-    records.write_text("".join(f"{i}:{i}\n" for i in range(RECORDS)))
-    must(cluster, "produce", "orders", records, "--key-separator", ":")
-
-
-def fill(cluster, replicas=3):
-    must(cluster, "cql", "-e", "CONSISTENCY QUORUM; CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', "
-         f"'replication_factor': {replicas}}}; CREATE TABLE shop.t (k int PRIMARY KEY);" +
-         "".join(f"INSERT INTO shop.t (k) VALUES ({k});" for k in range(ROWS)))
-    must(cluster, "topic", "create", "orders", "--partitions", 8, "--replicas", replicas)
-    produce(cluster)
-    for k in range(FILES):
-        upload(cluster, f"/f{k}")
-    must(cluster, "chain", "send", 1, "--value", "1ether")
-
-
-def counts(cluster):
-    """Of rows and records. Files and the chain must be whole."""
-    address = next(node["address"] for node in status(cluster)["nodes"] if node["state"] == "up")
-    for k in range(FILES):
-        assert requests.get(file_url(cluster, address, f"/f{k}", "OPEN"), timeout=60).content == CONTENT
-    head = requests.post(f"http://{address}:{cluster.nodes[0]['ethereum']}", json={"id": 1, "method": "eth_blockNumber"})
-    assert head.json()["result"] == "0x1"
-    rows = re.search(r"\((\d+) rows", must(cluster, "cql", "-e", "CONSISTENCY QUORUM; SELECT k FROM shop.t"))
-    return int(rows[1]), len(must(cluster, "consume", "orders").splitlines())
-
-
-def replace(cluster, name, *options):
-    cluster.nodes.append(json.loads(must(cluster, "node", "replace", name, "--json", *options)))
-
-
 @contextlib.contextmanager
 def waiting(cluster, *arguments, reason):
     """A command whose change stands still for that reason."""
-    with subprocess.Popen([ASTERISM, "node", *arguments, "--data", cluster.data], stderr=subprocess.PIPE, text=True) as process:
-        try:
-            assert any(f"waiting: {reason}" in line for line in process.stderr)
-            assert reason in status(cluster)["change"]["waits_for"] and reason in must(cluster, "status")
-            yield process
-        finally:
-            process.kill()
+    with begun(cluster, *arguments) as process:
+        assert any(f"waiting: {reason}" in line for line in process.stderr)
+        assert reason in status(cluster)["change"]["waits_for"] and reason in must(cluster, "status")
+        yield process
 
 
 @pytest.fixture
@@ -110,84 +46,91 @@ def cluster(tmp_path):
 @pytest.mark.parametrize("way_out", ["start", "cancel", "remove", "replace"])
 def test_a_join_beside_a_dead_node(cluster, way_out):
     fill(cluster)
-    cluster.kill(0)
-    with waiting(cluster, "add", reason="n1 is down, needed for keyspace shop") as adding:
-        wait_until(lambda: metric(cluster.nodes[1], "log_partitions_leaderless") == 0, 10, "all leaders")
-        produce(cluster)
-        if way_out == "start":
-            cluster.start(0)
-        else:
-            must(cluster, "node", way_out, "n4" if way_out == "cancel" else "n1")
-        assert adding.wait(60) == (way_out == "cancel")
-        assert ("was cancelled" in adding.stderr.read()) == (way_out == "cancel")
-    members = {"start": "n1 n2 n3 n4", "cancel": "n1 n2 n3", "remove": "n2 n3 n4", "replace": "n2 n3 n4 n5"}
-    assert " ".join(states(cluster)) == members[way_out]
-    assert counts(cluster) == (ROWS, 2 * RECORDS)
+    with Load(cluster):
+        cluster.kill(0)
+        with waiting(cluster, "add", reason="n1 is down, needed for keyspace shop") as adding:
+            wait_until(lambda: metric(cluster.nodes[1], "log_partitions_leaderless") == 0, 10, "all leaders")
+            produce(cluster)
+            if way_out == "start":
+                cluster.start(0)
+            else:
+                must(cluster, "node", way_out, "n4" if way_out == "cancel" else "n1")
+            assert adding.wait(60) == (way_out == "cancel")
+            assert ("was cancelled" in adding.stderr.read()) == (way_out == "cancel")
+        members = {"start": "n1 n2 n3 n4", "cancel": "n1 n2 n3", "remove": "n2 n3 n4", "replace": "n2 n3 n4 n5"}
+        assert " ".join(states(cluster)) == members[way_out]
+        assert counts(cluster) == (ROWS, 2 * RECORDS)
 
 
 def test_a_node_that_dies_while_it_joins_is_removed(cluster):
     fill(cluster)
-    cluster.kill(0)
-    with waiting(cluster, "add", reason="n1 is down, needed for keyspace shop"):
-        cluster.nodes.append(status(cluster)["nodes"][3])
-        cluster.kill(3)
-        cluster.start(0)
-        must(cluster, "node", "remove", "n4")
-    assert list(states(cluster)) == ["n1", "n2", "n3"] and counts(cluster) == (ROWS, RECORDS)
+    with Load(cluster):
+        cluster.kill(0)
+        with waiting(cluster, "add", reason="n1 is down, needed for keyspace shop"):
+            cluster.nodes.append(status(cluster)["nodes"][3])
+            cluster.kill(3)
+            cluster.start(0)
+            must(cluster, "node", "remove", "n4")
+        assert list(states(cluster)) == ["n1", "n2", "n3"] and counts(cluster) == (ROWS, RECORDS)
 
 
 def test_all_machines_are_lost_in_turn(cluster):
     """Each the moment that the one before is replaced, and with its whole folder."""
     fill(cluster)
-    for i in 1, 2, 0:
-        name = cluster.nodes[i]["name"]
-        cluster.kill(i)
-        shutil.rmtree(cluster.data / name)
-        wait_until(lambda: states(cluster)[name] == "down", 10, "the loss to show")
-        replace(cluster, name)
-        assert len(list((cluster.data / cluster.nodes[-1]["name"]).glob("data/files/*/*"))) == FILES
-    assert list(states(cluster)) == ["n4", "n5", "n6"] and counts(cluster) == (ROWS, RECORDS)
-    must(cluster, "verify")
+    with Load(cluster):
+        for i in 1, 2, 0:
+            name = cluster.nodes[i]["name"]
+            cluster.kill(i)
+            shutil.rmtree(cluster.data / name)
+            wait_until(lambda: states(cluster)[name] == "down", 10, "the loss to show")
+            replace(cluster, name)
+            assert len(list((cluster.data / cluster.nodes[-1]["name"]).glob("data/files/*/*"))) == FILES
+        assert list(states(cluster)) == ["n4", "n5", "n6"] and counts(cluster) == (ROWS, RECORDS)
+        must(cluster, "verify")
 
 
 @pytest.mark.parametrize("action", ["remove", "replace"])
 def test_of_two_replicas_the_other_supplies_everything(cluster, action):
     fill(cluster, replicas=2)
-    cluster.kill(1)
-    must(cluster, "node", action, "n2")
-    produce(cluster)
-    assert counts(cluster) == (ROWS, 2 * RECORDS)
-    must(cluster, "verify")
+    with Load(cluster, replicas=2):
+        cluster.kill(1)
+        must(cluster, "node", action, "n2")
+        produce(cluster)
+        assert counts(cluster) == (ROWS, 2 * RECORDS)
+        must(cluster, "verify")
 
 
 @pytest.mark.parametrize("action", ["remove", "replace"])
 def test_a_single_replica_is_lost_only_on_request(cluster, action):
     fill(cluster, replicas=1)
-    cluster.kill(1)
-    refused = run(cluster, "node", action, "n2")
-    assert refused.returncode == 1 and "--lose-data" in refused.stderr and "keyspace shop, topic orders" in refused.stderr
-    assert "change" not in status(cluster)
-    must(cluster, "node", action, "n2", "--lose-data")
-    rows, records = counts(cluster)
-    assert 0 < rows < ROWS and 0 < records < RECORDS
-    produce(cluster)
-    assert counts(cluster) == (rows, records + RECORDS)
-    must(cluster, "verify")
+    with Load(cluster, replicas=2):
+        cluster.kill(1)
+        refused = run(cluster, "node", action, "n2")
+        assert refused.returncode == 1 and "--lose-data" in refused.stderr
+        assert "keyspace shop, topic orders" in refused.stderr
+        assert "change" not in status(cluster)
+        must(cluster, "node", action, "n2", "--lose-data")
+        rows, records = counts(cluster)
+        assert 0 < rows < ROWS and 0 < records < RECORDS
+        produce(cluster)
+        assert counts(cluster) == (rows, records + RECORDS)
+        must(cluster, "verify")
 
 
 def test_a_node_without_its_data_does_not_start(cluster):
     fill(cluster)
-    cluster.kill(1)
-    shutil.rmtree(cluster.data / "n2/data")
-    refused = run(cluster, "node", "start", "n2")
-    assert refused.returncode == 1 and "node replace n2" in refused.stderr
-    cluster.end()
-    shutil.rmtree(cluster.data / "n2")
-    cluster.begin()
-    assert [node["name"] for node in cluster.nodes] == ["n1", "n3"]
-    assert "n2 does not answer" in run(cluster, "verify").stderr
-    replace(cluster, "n2")
-    assert counts(cluster) == (ROWS, RECORDS)
+    with Load(cluster):
+        cluster.kill(1)
+        shutil.rmtree(cluster.data / "n2/data")
+        refused = run(cluster, "node", "start", "n2")
+        assert refused.returncode == 1 and "node replace n2" in refused.stderr
+        cluster.end()
+        shutil.rmtree(cluster.data / "n2")
+        cluster.begin()
+        assert [node["name"] for node in cluster.nodes] == ["n1", "n3"]
+        assert "n2 does not answer" in run(cluster, "verify").stderr
+        replace(cluster, "n2")
+        assert counts(cluster) == (ROWS, RECORDS)
 
 
 def test_a_node_that_leaves_answers_every_request_before_it_closes(cluster):
@@ -209,19 +152,20 @@ def test_a_node_that_leaves_answers_every_request_before_it_closes(cluster):
 
 def test_a_lost_majority_is_reported_everywhere(cluster):
     fill(cluster)
-    node = cluster.nodes[0]
-    assert get(node, "/healthz").text == "serving\n"
-    cluster.kill(1)
-    cluster.kill(2)
-    words = "log: no majority for topic orders: n2, n3 are down"
-    wait_until(lambda: words in must(cluster, "logs", "--level", "warning"), 20, "a warning")
-    assert words in must(cluster, "status")
-    health = get(node, "/healthz")
-    assert (health.status_code, health.text) == (503, "no majority: cluster, files, ledgers, log, tables\n")
-    assert metric(node, "log_partitions_leaderless") == 8
-    cluster.start(1)
-    wait_until(lambda: get(node, "/healthz").ok, 20, "a majority")
-    assert counts(cluster) == (ROWS, RECORDS)
+    with Load(cluster):
+        node = cluster.nodes[0]
+        assert get(node, "/healthz").text == "serving\n"
+        cluster.kill(1)
+        cluster.kill(2)
+        words = "log: no majority for topic orders, topic traffic: n2, n3 are down"
+        wait_until(lambda: words in must(cluster, "logs", "--level", "warning"), 20, "a warning")
+        assert words in must(cluster, "status")
+        health = get(node, "/healthz")
+        assert (health.status_code, health.text) == (503, "no majority: cluster, files, ledgers, log, tables\n")
+        assert metric(node, "log_partitions_leaderless") == 8 + PARTITIONS
+        cluster.start(1)
+        wait_until(lambda: get(node, "/healthz").ok, 20, "a majority")
+        assert counts(cluster) == (ROWS, RECORDS)
 
 
 def test_metrics_for_alerts(cluster):

@@ -1,14 +1,19 @@
-"""A disk fills up under all nodes: writes are refused, reads go on, and with room again the nodes go on by themselves."""
+"""A disk fills up: writes are refused or go to other nodes, reads go on, and with room again the nodes go on."""
 
 import json
 import os
 import re
+import shutil
 import subprocess
 
 import pytest
+import requests
 
 from cluster import Cluster, command, nodes_agree, wait_until
 from cql import connect, keyspace
+from emergency import CONTENT, Topic, brokers, file_url, must, send, upload, wait_for_ok
+from kafka_clients import bootstrap
+from load import Load
 
 DISK_MB = 320
 
@@ -90,3 +95,67 @@ def test_a_full_disk_refuses_writes_and_serves_reads(small_disk):
         for k in acknowledged:
             assert session.execute(select, (k,)).one().v.startswith(f"{k} ")
         driver.shutdown()
+
+
+def test_others_lead_for_a_node_whose_disk_is_full(small_disk):
+    cluster = Cluster(small_disk.parent / "cluster")
+    with cluster:
+        topic = Topic(cluster, "brim", partitions=3)
+        topic.append(5)
+        topic.check()  # makes the coordinators of consumer groups, of which a full node would not learn
+    data = cluster.data / "n1/data"
+    shutil.copytree(data, small_disk, dirs_exist_ok=True)
+    shutil.rmtree(data)
+    data.symlink_to(small_disk)
+    with cluster, Load(cluster) as load:
+        wait_until(lambda: 0 in topic.leaders(), 20, "n1 to lead")
+        fill(small_disk / "ballast")
+        topic.append(5, 300_000)
+        wait_until(lambda: 0 not in topic.leaders(), 20, "n1 to lead nothing")
+        load.goes_on()
+        # Which node an idempotent producer asks for its id is its own choice.
+        for idempotent in False, True:
+            for servers in brokers(cluster), bootstrap(cluster, 0):
+                topic.append(1, servers=servers, idempotent=idempotent)
+                topic.check(servers)
+        (small_disk / "ballast").unlink()
+        wait_until(lambda: phases(cluster) == ["serving"] * 3, 30, "n1 to go on")
+        wait_for_ok(cluster)
+
+
+@pytest.mark.parametrize("way_out", ["delete", pytest.param("retention", marks=pytest.mark.long)])
+def test_a_topic_fills_the_disk_of_a_single_node(small_disk, way_out):
+    with Cluster(small_disk, nodes=1) as cluster, Load(cluster, replicas=1):
+        other = Topic(cluster, "other", replicas=1)
+        other.append(5)
+        Topic(cluster, "brim", "segment.bytes=8000000", replicas=1)
+        sent = 0
+        while not send(brokers(cluster), "brim", 1, range(sent, sent + 20), 900_000, seconds=3):
+            sent += 20
+            assert sent < 2 * DISK_MB
+        assert sent > DISK_MB / 2
+        other.check()
+        last = must(cluster, "consume", "brim", "--from", sent - 1, "--count", 1)
+        assert int(last) == sent - 1
+        must(cluster, "cql", "-e", "INSERT INTO traffic.t (k) VALUES (-1)")
+        if way_out == "delete":
+            must(cluster, "topic", "delete", "brim")
+        else:
+            must(cluster, "topic", "set", "brim", "retention.bytes=10000000")
+        wait_until(lambda: shutil.disk_usage(small_disk).free > DISK_MB / 2 * 2**20, 45, "room")
+        other.append(5, 900_000)
+        other.check()
+
+
+@pytest.mark.long
+def test_files_fill_the_disk_of_a_single_node(small_disk):
+    def put(k):
+        return requests.put(file_url(cluster, "127.0.0.1", f"/brim/{k}", "CREATE&data=true"), CONTENT * 40, timeout=60)
+
+    with Cluster(small_disk, nodes=1) as cluster, Load(cluster, replicas=1):
+        stored = next(k for k in range(DISK_MB) if not put(k).ok)
+        assert stored * len(CONTENT) * 40 > DISK_MB / 2 * 2**20
+        assert requests.get(file_url(cluster, "127.0.0.1", "/brim/0", "OPEN")).content == CONTENT * 40
+        must(cluster, "fs", "rm", "-r", "/brim")
+        wait_until(lambda: shutil.disk_usage(small_disk).free > DISK_MB / 2 * 2**20, 150, "room", every=0.5)
+        upload(cluster, "/afterwards")

@@ -1,30 +1,14 @@
 """Data of which no copy is left is an error in `status` and `verify`, until an operator has dealt with it."""
 
-import json
 import os
 import shutil
 
 import pytest
 import requests
 
-from cluster import Cluster, command, nodes_agree, wait_until
+from cluster import Cluster, nodes_agree, wait_until
 from cql import connect, keyspace
-
-
-def run(cluster, *arguments):
-    return command(*arguments, "--data", cluster.data)
-
-
-def status(cluster):
-    return json.loads(run(cluster, "status", "--json").stdout)
-
-
-def errors(cluster):
-    return " ".join(error["what"] for error in status(cluster)["errors"])
-
-
-def wait_for_ok(cluster):
-    wait_until(lambda: run(cluster, "verify").returncode == run(cluster, "status").returncode == 0, 30, "no error")
+from emergency import damage_log, errors, run, status, wait_for_ok
 
 
 def fill_tables(cluster):
@@ -37,13 +21,6 @@ def fill_tables(cluster):
         for k in range(30):
             session.execute(f"INSERT INTO {table} (k) VALUES ({k})")
     driver.shutdown()
-
-
-def damage_log(data):
-    segment = min(data.glob("wal/*.wal"))
-    content = bytearray(segment.read_bytes())
-    content[200] ^= 1
-    segment.write_bytes(content)
 
 
 def delete_store(data):

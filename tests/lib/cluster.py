@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import pathlib
+import select
 import signal
 import socket
 import subprocess
@@ -101,6 +102,10 @@ class Cluster:
         return self
 
     def begin(self):
+        self.launch()
+        self.wait_until_ready()
+
+    def launch(self):
         # The supervisor's output goes on in a file: it must never wait for a reader.
         self.data.parent.mkdir(parents=True, exist_ok=True)
         errors = open(self.data.parent / (self.data.name + ".up.log"), "ab")
@@ -109,6 +114,11 @@ class Cluster:
             [ASTERISM, "up", "--json", *nodes, "--data", str(self.data), "--port-offset",
              str(self.port_offset), *self.options], stdout=subprocess.PIPE, stderr=errors, text=True)
         errors.close()
+
+    def wait_until_ready(self):
+        if not select.select([self.up.stdout], [], [], 120)[0]:
+            self.end()
+            raise AssertionError("up does not get ready: " + self.log_tails())
         line = self.up.stdout.readline()
         assert line, f"up ended with {self.up.wait(10)}: " + self.log_tails()
         self.ready = json.loads(line)

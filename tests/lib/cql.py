@@ -167,8 +167,8 @@ class Raw:
         assert answer and answer[1] == 2, answer
         return self
 
-    def query(self, text, stream=1):
-        body = struct.pack(">I", len(text)) + text.encode() + struct.pack(">HB", CL.ONE, 0)
+    def query(self, text, stream=1, level=CL.ONE):
+        body = struct.pack(">I", len(text)) + text.encode() + struct.pack(">HB", level, 0)
         self.send(self.frame(7, body, stream=stream))
         return self.receive()
 

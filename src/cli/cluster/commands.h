@@ -14,6 +14,7 @@ void add_logs(CLI::App& app, Chosen& chosen);
 void add_rebalance(CLI::App& app, Chosen& chosen);
 void add_settings(CLI::App& app, Chosen& chosen);
 void add_verify(CLI::App& app, Chosen& chosen);
+void add_recover(CLI::App& app, Chosen& chosen);
 
 inline void add_cluster_commands(CLI::App& app, Chosen& chosen) {
   add_up(app, chosen);
@@ -25,6 +26,7 @@ inline void add_cluster_commands(CLI::App& app, Chosen& chosen) {
   add_rebalance(app, chosen);
   add_settings(app, chosen);
   add_verify(app, chosen);
+  add_recover(app, chosen);
 }
 
 }  // namespace asterism

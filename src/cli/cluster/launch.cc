@@ -104,8 +104,8 @@ Result<ProcessName> launch_and_wait(NodeConfig& config) {
   std::optional<Status> ready;
   TRY(auto launch, NodeLaunch::start(core, config, {}, [&](Status status) { ready = std::move(status); }));
   if (!core.run_until([&] { return ready.has_value(); }, start_limit))
-    return fail(ErrorCode::timeout, "{} runs as process {} but does not serve yet: see {}", config.name,
-                launch->process().pid, log_path(config));
+    return fail(ErrorCode::timeout, "{} runs as process {} but does not serve yet: see {} and asterism status",
+                config.name, launch->process().pid, log_path(config));
   TRY_STATUS(*ready);
   return launch->process();
 }

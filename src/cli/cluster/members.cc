@@ -10,6 +10,7 @@
 #include "cli/look_until.h"
 #include "cli/output.h"
 #include "cli/progress_bar.h"
+#include "ports/loopback.h"
 #include "runtime/real/files.h"
 
 namespace asterism {
@@ -17,6 +18,7 @@ namespace {
 
 constexpr int silent_looks_most = 300;  // without any node that answers
 constexpr Duration any_time = std::chrono::hours(24 * 365);
+constexpr Duration catch_up_limit = 60s;
 
 struct MemberCommandOptions {
   std::string data = default_data_folder;
@@ -67,6 +69,20 @@ Result<boost::json::object> status_of_cluster(const std::string& data) {
   return *fresh;
 }
 
+/// Whether that change of that node is under way. `what`: add, replace, decommission or remove.
+bool shows_change(const boost::json::object& status, std::string_view what, const std::string& node) {
+  return text_at(status, "change.what") == what && text_at(status, "change.node") == node &&
+         !flag_at(status, "change.cancelled");
+}
+
+/// Takes the answer to a request for a change. A node can die after it has begun the change, and the next node that is
+/// asked then refuses it as a second one.
+Status unless_begun(Status answer, const std::string& data, std::string_view what, const std::string& node) {
+  if (answer) return {};
+  const auto status = status_of_cluster(data);
+  return status && shows_change(*status, what, node) ? Status() : answer;
+}
+
 /// Prints why a command waits on standard error, once that has stayed the same for some looks.
 class LastingReason {
  public:
@@ -81,13 +97,23 @@ class LastingReason {
   int looks_ = 0;
 };
 
-/// Until the metadata has its voters and every service its replicas, which follow the end of a change.
+bool has_member_down(const std::string& data) {
+  const boost::json::object status = status_of_cluster(data).value_or(boost::json::object());
+  return std::ranges::any_of(array_member(status, "nodes"), [](const boost::json::value& node) {
+    return node.is_object() && !flag_at(node.get_object(), "up");
+  });
+}
+
+/// Until the metadata has its voters and every service its replicas, which follow the end of a change. What another
+/// node that is down lacks may never come.
 Status wait_for_replicas(const MemberCommandOptions& options) {
   ProgressBar bar(!options.json);
   LastingReason reason;
   const RealCore core;
   const Instant began = core.clock().now();
-  uint64_t most = 0;
+  constexpr Duration standstill = 8s;
+  Instant progressed = began;
+  uint64_t most = 0, least = UINT64_MAX;
   int silent = 0;
   const auto outcome = look_until(any_time, [&]() -> std::optional<Status> {
     const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
@@ -104,6 +130,11 @@ Status wait_for_replicas(const MemberCommandOptions& options) {
       words += (words.empty() ? "" : "; ") + text_at(warning.get_object(), "what");
     }
     if (missing == 0) return Status();
+    if (missing < std::exchange(least, std::min(least, missing))) progressed = core.clock().now();
+    if (core.clock().now() > progressed + standstill && has_member_down(options.data)) {
+      print_error("another node is down, so this stays for now: " + words);
+      return Status();
+    }
     reason.note(words);
     most = std::max(most, missing);
     if (missing < most)
@@ -138,6 +169,17 @@ Status wait_for(const MemberCommandOptions& options, Watched& watched) {
     return std::nullopt;
   });
   return outcome.value_or(fail(ErrorCode::timeout, "the change has not ended"));
+}
+
+/// A new node opens its port for clients when it has itself applied the end of its change, which others may do first.
+Status wait_until_it_serves(const NodeConfig& config) {
+  const auto outcome = look_until(catch_up_limit, [&]() -> std::optional<Status> {
+    const auto status = ask_node(config, {.target = "/status", .limit = 1s});
+    if (status && is_member(*status, config.name)) return Status();
+    return std::nullopt;
+  });
+  return outcome.value_or(
+      fail(ErrorCode::timeout, "{} is a member but does not serve yet: see {}", config.name, log_path(config)));
 }
 
 /// Takes a node that is no member any more out of the folder, and ends its process.
@@ -219,14 +261,38 @@ Status begin_local_join(const MemberCommandOptions& options, NodeConfig& config,
   TRY_STATUS(check_ports_free(core, config));
   if (config.tls.enabled()) TRY_STATUS(give_certificate(options.data, config));
   TRY_STATUS(save_node_config(config));
-  Status begun = post_to_cluster(options.data, "/members/add", body);
+  Status begun = unless_begun(post_to_cluster(options.data, "/members/add", body), options.data,
+                              replaced.empty() ? "add" : "replace", config.name);
   // A refusal is certain; anything else may have begun, and is found again by the next attempt.
   if (!begun && begun.error().code == ErrorCode::already_exists) (void)remove_file(config.data_folder + "/node.toml");
   return begun;
 }
 
+/// A node that these commands start listens on a loopback address, which other machines cannot reach.
+Status check_one_machine(const MemberCommandOptions& options) {
+  TRY(const std::vector<NodeConfig> nodes, nodes_of_cluster(options.data));
+  TRY(const boost::json::object status, status_of_cluster(options.data));
+  const NodeConfig& own = nodes.front();
+  const auto is_elsewhere = [&](const boost::json::value& member) {
+    const std::string address = member.is_object() ? text_member(member.get_object(), "address") : own.address;
+    return address != own.address && !is_loopback(address);
+  };
+  if (std::ranges::none_of(array_member(status, "nodes"), is_elsewhere)) return {};
+  std::string steps = fmt::format(
+      "  on this machine: asterism node token --data {} >join.token\n"
+      "  on the new one:  asterism node start --join {} --token join.token",
+      options.data, Address{own.address, own.http_port}.to_string());
+  if (!options.name.empty())
+    steps += fmt::format("\n  on this machine: asterism node remove {} --data {}", options.name, options.data);
+  return fail(
+      ErrorCode::invalid_argument,
+      "the cluster has other machines, which cannot reach a node on this one's loopback. Let a machine join:\n{}",
+      steps);
+}
+
 /// Adds a node or, with a name in the options, replaces that one. A change that an earlier command began goes on.
 Status join_node(const MemberCommandOptions& options) {
+  TRY_STATUS(check_one_machine(options));
   const bool replacing = !options.name.empty();
   std::optional<NodeConfig> replaced;
   if (replacing) {
@@ -239,15 +305,17 @@ Status join_node(const MemberCommandOptions& options) {
   }
   TRY(const std::vector<NodeConfig> nodes, nodes_of_cluster(options.data));
   TRY(const boost::json::object status, status_of_cluster(options.data));
+  // A dead node may have gone with the other change. Then the new one is simply added.
+  const std::string member_replaced = replacing && is_member(status, options.name) ? options.name : "";
   Watched watched{text_at(status, "change.node")};
-  const bool resumes = text_at(status, "change.what") == (replacing ? "replace" : "add") &&
-                       text_at(status, "change.replaces") == options.name && !flag_at(status, "change.cancelled");
+  const bool resumes = text_at(status, "change.what") == (member_replaced.empty() ? "add" : "replace") &&
+                       text_at(status, "change.replaces") == member_replaced && !flag_at(status, "change.cancelled");
   NodeConfig config;
   if (resumes) {
     TRY(config, find_node(options.data, watched.name));
   } else {
     TRY(config, new_node(options, status, nodes, replaced ? &*replaced : nullptr));
-    TRY_STATUS(begin_local_join(options, config, options.name));
+    TRY_STATUS(begin_local_join(options, config, member_replaced));
     watched.name = config.name;
   }
   if (!running_process(config)) {
@@ -265,6 +333,7 @@ Status join_node(const MemberCommandOptions& options) {
     return fail(ErrorCode::closed, "the change was cancelled: {} is gone again", config.name);
   }
   if (replaced) TRY_STATUS(put_away(*replaced));
+  TRY_STATUS(wait_until_it_serves(config));
   TRY_STATUS(wait_for_replicas(options));
   const std::string words = replacing ? fmt::format("{} has taken the place of {}: {} shards moved", config.name,
                                                     options.name, watched.shards)
@@ -297,20 +366,27 @@ Status leave(const MemberCommandOptions& options, bool dead) {
   if (dead) TRY_STATUS(end_other_change(options));
   TRY(const boost::json::object status, status_of_cluster(options.data));
   Watched watched{options.name};
-  const bool resumes = text_at(status, "change.what") == (dead ? "remove" : "decommission") &&
-                       text_at(status, "change.node") == options.name && !flag_at(status, "change.cancelled");
-  // A dead node may have gone with the other change.
-  if (!resumes && (!dead || is_member(status, options.name)))
-    TRY_STATUS(post_to_cluster(options.data, dead ? "/members/remove_dead" : "/members/remove",
-                               {{"name", options.name}, {"lose_data", options.lose_data}}));
+  const char* what = dead ? "remove" : "decommission";
+  // A dead node may have gone with the other change, and a live one after an earlier command was interrupted.
+  const bool was_member =
+      config.id.value < count_at(status, "next_node") && text_at(status, "change.node") != config.name;
+  const bool has_gone = !is_member(status, options.name) && (dead || was_member);
+  if (!has_gone && !shows_change(status, what, options.name)) {
+    Status answer = post_to_cluster(options.data, dead ? "/members/remove_dead" : "/members/remove",
+                                    {{"name", options.name}, {"lose_data", options.lose_data}});
+    TRY_STATUS(unless_begun(std::move(answer), options.data, what, options.name));
+  }
   TRY_STATUS(wait_for(options, watched));
   if (watched.member) return fail(ErrorCode::closed, "the change was cancelled: {} is a member as before", config.name);
   if (running_process(config)) wait_for_last_clients(config);
   TRY_STATUS(put_away(config));
   TRY_STATUS(wait_for_replicas(options));
+  const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
+  const bool has_losses = problems && !array_member(*problems, "errors").empty();
+  const char* advice = has_losses ? "may hold data that asterism status reports as lost" : "can be deleted";
   print_change_outcome(options, "node_removed", config, watched,
-                       fmt::format("{} has left the cluster: {} shards moved. Its folder {} can be deleted",
-                                   config.name, watched.shards, config.data_folder));
+                       fmt::format("{} has left the cluster: {} shards moved. Its folder {} {}", config.name,
+                                   watched.shards, config.data_folder, advice));
   return {};
 }
 
@@ -387,7 +463,7 @@ std::string describe_change(const boost::json::object& change) {
 }
 
 void add_member_commands(CLI::App& node, Chosen& chosen) {
-  add_member_command(node, chosen, "add", "Start one more node and have it join the running cluster", join_node,
+  add_member_command(node, chosen, "add", "Start one more node in a running cluster of one machine", join_node,
                      nullptr);
   add_member_command(node, chosen, "decommission",
                      "Move a node's shards away, then take it out of the cluster and stop it", decommission,
@@ -395,7 +471,8 @@ void add_member_commands(CLI::App& node, Chosen& chosen) {
   add_member_command(node, chosen, "remove",
                      "Take a dead node out of the cluster: its shards come from those that stay", remove_dead,
                      "The dead node, such as n2");
-  add_member_command(node, chosen, "replace", "Have a new node take the place of a dead one", join_node,
+  add_member_command(node, chosen, "replace",
+                     "Have a new node take the place of a dead one, in a cluster of one machine", join_node,
                      "The dead node, such as n2");
   add_member_command(node, chosen, "cancel", "Turn the change back by which a node joins, leaves or is rebalanced",
                      cancel, "The node that joins, leaves or is rebalanced");

@@ -28,19 +28,37 @@ LogLevel level_of(const std::string& name) {
 std::string served_path(const NodeConfig& config) { return config.data_folder + "/node.served"; }
 bool has_served(const NodeConfig& config) { return read_file(served_path(config)) == std::to_string(config.id.value); }
 
-/// A node that has forgotten its log would vote for leaders that lack acknowledged entries. One that has lost only its
-/// rows is marked, or it would count as a complete replica.
+/// A missing data/ may be a volume that is not mounted, so the node does not fill it again unasked. One that has lost
+/// only its rows is marked, or it would count as a complete replica.
 Status check_deleted_data(const NodeConfig& config) {
   const std::string data = config.data_folder + "/data";
   if (!has_served(config)) return {};
   if (!file_exists(data + "/" + Member::wal_folder))
     return fail(
         ErrorCode::invalid_argument,
-        "it was a member with data, and {0} is gone. Put that back; or delete {1}, start the other nodes and run "
-        "asterism node replace {2}",
-        data + "/" + Member::wal_folder, config.data_folder, config.name);
+        "it was a member with data, and {0} is gone. Put that back; or delete {3}, and it copies everything from "
+        "the other nodes; or delete {1}, start the other nodes and run asterism node replace {2}",
+        data + "/" + Member::wal_folder, config.data_folder, config.name, served_path(config));
   if (file_exists(data + "/store")) return {};
   return write_file(data + "/" + rebuilding_mark, "");
+}
+
+/// A node's folder and its data/ hold the same random number, so that the volume of another node or cluster shows.
+Status check_own_data(const NodeConfig& config, Random& random) {
+  const std::string outer_path = config.data_folder + "/node.volume", inner_path = config.data_folder + "/data/volume";
+  const Result<Bytes> outer = read_file(outer_path), inner = read_file(inner_path);
+  if (outer && inner) {
+    if (*outer == *inner) return {};
+    return fail(ErrorCode::invalid_argument,
+                "{0}/data is not the one that it last ran with, but that of another node or cluster. Put the right "
+                "one there; or, if this is the right one, delete {1}",
+                config.data_folder, outer_path);
+  }
+  const Bytes number = inner.value_or(fmt::format("{:016x}\n", random.next()));
+  // A full disk must not keep the node from starting: the next start writes what is missing.
+  if (outer && !remove_file(outer_path)) return {};
+  if (inner || write_file(inner_path, number)) (void)write_file(outer_path, number);
+  return {};
 }
 
 /// Everything that the process owns, in the order in which it may be destroyed from the end.
@@ -78,6 +96,8 @@ struct NodeProcess {
     TRY(audit_sink, FileLogSink::open(audit_path(config)));
     TRY_STATUS(check_deleted_data(config));
     TRY(disk, core.open_disk(config.data_folder + "/data"));
+    TRY_STATUS(check_own_data(config, core.random()));
+    for (const Error& error : set_file_modes(config)) log().warning("{}", error.message);
     return {};
   }
   Audit audit() const { return Audit(Log(*audit_sink, config.name)); }

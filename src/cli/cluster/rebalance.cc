@@ -28,9 +28,15 @@ double number_or_zero(const boost::json::object& object, std::string_view name) 
   return value && value->is_number() ? value->to_number<double>() : 0;
 }
 
-/// The response to GET /balance.
+int64_t applied_index_of(const NodeAnswer& answer) {
+  const boost::json::value* applied = answer.status ? find_member(*answer.status, "metadata.applied") : nullptr;
+  return applied && applied->is_int64() ? applied->get_int64() : 0;
+}
+
+/// The response to GET /balance, from the freshest node: another may still have the ring from before the last step.
 Result<boost::json::object> look(const std::string& data) {
-  TRY(const auto answers, ask_status(data));
+  TRY(auto answers, ask_status(data));
+  std::ranges::sort(answers, std::greater(), applied_index_of);
   Status last = fail(ErrorCode::unavailable, "no node answers: start the cluster with asterism up");
   for (const NodeAnswer& answer : answers) {
     if (!answer.status || text_member(*answer.status, "state") != "serving") continue;

@@ -4,6 +4,7 @@
 #include "cli/cluster_folder.h"
 #include "cli/node_tls.h"
 #include "node/node.h"
+#include "ports/loopback.h"
 #include "runtime/one_shot.h"
 #include "runtime/real/files.h"
 #include "runtime/real/line_socket.h"
@@ -48,6 +49,12 @@ class ProcessEnvironment final : public NodeEnvironment {
   std::string secret_ = to_hex(secret_bytes(32));
   ProcessName self_ = current_process();
 };
+
+/// Whether other nodes could have joined it: from other machines, or in the cluster's folder.
+bool may_have_peers(const NodeConfig& config) {
+  const auto nodes = read_cluster(config.data_folder + "/..");
+  return !is_loopback(config.address) || (nodes && nodes->size() > 1);
+}
 
 /// A node that is made anew when its disk failed and works again.
 class RestartingNode final : public ServingNode {
@@ -109,6 +116,7 @@ class RestartingNode final : public ServingNode {
     NodeTuning made = NodeTuning::within(uint64_t{config_.memory_mib} << 20);
     made.environment = &environment_;
     made.audit = audit_;
+    if (may_have_peers(config_)) made.listen_before_founding = listen_for_cluster;
     return made;
   }
 

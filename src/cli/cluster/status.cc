@@ -5,7 +5,9 @@
 #include "cli/ask_nodes.h"
 #include "cli/cluster/commands.h"
 #include "cli/cluster/members.h"
+#include "cli/cluster_folder.h"
 #include "cli/output.h"
+#include "runtime/real/files.h"
 
 namespace asterism {
 namespace {
@@ -135,6 +137,21 @@ void print_table(const std::vector<NodeAnswer>& answers) {
   if (!shards.empty()) print_line(fmt::format("  {} {}", dim("shards"), shards));
 }
 
+/// Only its log can tell why a node whose process runs does not answer.
+void print_last_complaints(const std::vector<NodeAnswer>& answers) {
+  constexpr uint64_t log_bytes_max = 64 << 20;
+  for (const NodeAnswer& answer : answers) {
+    if (answer.status || !answer.process || answer.status.error().code == ErrorCode::timeout) continue;
+    const Bytes log = read_file(log_path(answer.config), log_bytes_max).value_or("");
+    const size_t error = log.rfind("Z error "), warning = log.rfind("Z warning ");
+    const size_t last = error == Bytes::npos || (warning != Bytes::npos && warning > error) ? warning : error;
+    if (last == Bytes::npos) continue;
+    const size_t begin = log.rfind('\n', last) + 1;
+    print_line(fmt::format("  {} {}", dim(answer.config.name + " logged"),
+                           printable(BytesView(log).substr(begin, log.find('\n', last) - begin))));
+  }
+}
+
 int run_status(const std::string& data, bool json) {
   auto answers = ask_status(data);
   if (!answers) {
@@ -147,6 +164,7 @@ int run_status(const std::string& data, bool json) {
     print_json(*answers, problems);
   } else {
     print_table(*answers);
+    print_last_complaints(*answers);
     print_problems(array_member(problems, "warnings"), coloured("warning", Colour::yellow));
     print_problems(array_member(problems, "errors"), coloured("error", Colour::red));
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <csignal>
+#include <ranges>
 
 #include "cli/cluster/first_superuser.h"
 #include "cli/cluster/own_authority.h"
@@ -12,9 +13,12 @@
 
 namespace asterism {
 
+/// In the error of Member::check_membership().
+constexpr std::string_view has_left_cluster = "has left this cluster";
+
 /// How long nodes get to end by themselves.
 static constexpr Duration term_limit = 1500ms;
-static constexpr Duration isolate_limit = 2s;
+static constexpr Duration isolate_limit = 2s, slow_start = 10s;
 /// A change of members that was not refused by then has begun.
 static constexpr Duration begin_limit = 1500ms;
 static constexpr size_t words_max = 4096;
@@ -58,6 +62,7 @@ Status Supervisor::prepare() {
   for (Node& node : nodes_)
     if (!node.watch) TRY_STATUS(launch(node));
   announce_ready();
+  slow_start_timer_.arm(core_.clock().now() + slow_start, [this] { tell_of_slow_start(); });
   return watch_all();
 }
 
@@ -145,9 +150,23 @@ void Supervisor::became_ready(Node& node, const Status& status) {
     }
     return reply(status ? "{}" : error_line(status.error().message));
   }
-  if (!status) return fail_start(status.error());
-  node.state = State::up;
+  if (status) {
+    node.state = State::up;
+    return announce_ready();
+  }
+  const bool has_left =
+      status.error().code == ErrorCode::not_found && status.error().message.contains(has_left_cluster);
+  const bool is_last = std::ranges::count(nodes_, false, &Node::left) == 1;
+  if (!has_left || is_last) return fail_start(status.error());
+  if (Status retired = go_on_without(node); !retired) fail_start(retired.error());
+}
+
+Status Supervisor::go_on_without(Node& node) {
+  TRY_STATUS(retire_node(node.config));
+  node.left = true;
+  print_error(fmt::format("{} has left the cluster, and is not started any more", node.config.name));
   announce_ready();
+  return {};
 }
 
 void Supervisor::adopt_running() {
@@ -284,14 +303,23 @@ Task<void> Supervisor::set_isolated(Node& node, bool isolated, LineReply reply) 
   reply("{}");
 }
 
+void Supervisor::tell_of_slow_start() const {
+  if (announced_ || stopping_) return;
+  for (const Node& node : nodes_)
+    if (node.state != State::up && !node.left)
+      print_error(fmt::format("{} does not serve yet: see {}, and run asterism status in another terminal",
+                              node.config.name, log_path(node.config)));
+}
+
 void Supervisor::announce_ready() {
   if (announced_ || stopping_) return;
-  if (!std::ranges::all_of(nodes_, [](const Node& node) { return node.state == State::up; })) return;
+  auto members = nodes_ | std::views::filter([](const Node& node) { return !node.left; });
+  if (!std::ranges::all_of(members, [](const Node& node) { return node.state == State::up; })) return;
   announced_ = true;
   const double seconds = std::chrono::duration<double>(core_.clock().now() - begun_).count();
   if (json_) {
     std::string list;
-    for (const Node& node : nodes_)
+    for (const Node& node : members)
       list += (list.empty() ? "" : ",") + node_json(node.config, node.watch->process().pid);
     JsonLine line;
     line.boolean("ready", true)
@@ -301,16 +329,16 @@ void Supervisor::announce_ready() {
     if (admin_password_) line.text("admin", admin_role).text("admin_password", *admin_password_);
     return print_line(line.str());
   }
-  print_line(bold(fmt::format("Asterism is up: {} nodes in {:.2f} s", nodes_.size(), seconds)) +
+  print_line(bold(fmt::format("Asterism is up: {} nodes in {:.2f} s", std::ranges::distance(members), seconds)) +
              dim(fmt::format("   data in {}", options_.data)));
   constexpr const char* row = "  {:5} {:13} {:21} {:29} {}";
   print_line("");
   print_line(dim(fmt::format(row, "node", "datacenter", "CQL", "HTTP", "process")));
-  for (const Node& node : nodes_)
+  for (const Node& node : members)
     print_line(fmt::format(row, node.config.name, node.config.place.datacenter, node.config.cql().to_string(),
                            (node.config.tls.enabled() ? "https://" : "http://") + node.config.http().to_string(),
                            node.watch->process().pid));
-  const NodeConfig& first = nodes_.front().config;
+  const NodeConfig& first = members.front().config;
   const std::string port = first.cql().port == NodeConfig().cql().port ? "" : fmt::format(" {}", first.cql().port);
   std::vector<std::pair<std::string, std::string>> hints;
   const auto hint = [&](std::string command, std::string_view what) { hints.emplace_back(std::move(command), what); };

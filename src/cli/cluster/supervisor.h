@@ -38,6 +38,7 @@ class Supervisor {
     std::unique_ptr<ProcessWatch> watch;  // there while the process lives
     bool cut_off = false;
     bool joined = false;   // since this process began, and was not announced yet
+    bool left = false;     // its start showed that it is no member any more
     bool adopted = false;  // another process started it: it cannot be cut off
     LineReply started;     // answers the pending start request
   };
@@ -54,6 +55,8 @@ class Supervisor {
   void members_changed(ExitStatus status);
   void ended(Node& node, ExitStatus status);
   void became_ready(Node& node, const Status& status);
+  /// Retires a node that has left the cluster while no command waited for that, so that the others start without it.
+  Status go_on_without(Node& node);
   /// Takes on nodes that another process started.
   void adopt_running();
   /// Learns of nodes that joined.
@@ -61,6 +64,7 @@ class Supervisor {
   Status find_service_ports();
   Status watch_all();
   void announce_ready();
+  void tell_of_slow_start() const;
   std::string password_notice() const;
   void fail_start(const Error& error);
   void begin_stop();
@@ -80,6 +84,7 @@ class Supervisor {
   std::string socket_;  // its path
   std::unique_ptr<LineServer> server_;
   Timer kill_timer_{core_.executor()}, watch_timer_{core_.executor()}, begun_timer_{core_.executor()};
+  Timer slow_start_timer_{core_.executor()};
   std::unique_ptr<ProcessWatch> member_change_;  // the command that goes on
   std::unique_ptr<ProcessWatch> superseded_;     // one whose change is turned back
   LineReply member_reply_;                       // answered once it has begun

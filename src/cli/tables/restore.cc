@@ -40,6 +40,7 @@ int run_restore(RestoreArguments& given) {
   const auto done = run_task(core, run.run(), &interrupted);
   if (done && *done) {
     print_line(run.summary());
+    if (!given.options.json) print_error(printable(describe_left_out(run.left_out())));
     return 0;
   }
   print_error(done ? done->error().message : "interrupted");
@@ -52,7 +53,7 @@ int run_restore(RestoreArguments& given) {
 void add_restore(CLI::App& app, Chosen& chosen) {
   auto given = std::make_shared<RestoreArguments>();
   RestoreOptions& options = given->options;
-  CLI::App* restore = app.add_subcommand("restore", "Restore a snapshot into a running cluster of any size");
+  CLI::App* restore = app.add_subcommand("restore", "Restore a snapshot's tables into a running cluster of any size");
   restore->add_option("folder", options.folders, "data/snapshots/NAME of each node, or copies of them")->required();
   add_data_option(*restore, options.data, "The folder of the cluster to restore into");
   restore->add_option("--keyspace", options.keyspace, "Only this keyspace");
@@ -70,9 +71,8 @@ void add_restore(CLI::App& app, Chosen& chosen) {
   restore->add_flag("--json", options.json, "Print the outcome as one line of JSON, and no progress");
   restore->footer(
       "Folders are only read, and checked before anything is written. Every cell keeps its timestamp, so that newer\n"
-      "data stays and restoring again changes nothing. Rows that are not in the snapshot stay as well; users and "
-      "their\n"
-      "rights are not part of it. Exit status: 0, 1 after an error, 2 for wrong usage.");
+      "data stays and restoring again changes nothing. Rows that are not in the snapshot stay as well.\n" +
+      left_out_help() + " Exit status: 0, 1 after an error, 2 for wrong usage.");
   restore->callback([given, &chosen] { chosen = [given] { return run_restore(*given); }; });
 }
 

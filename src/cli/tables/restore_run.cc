@@ -337,6 +337,12 @@ Task<void> RestoreRun::show_regularly() {
   }
 }
 
+LeftOut RestoreRun::left_out() const {
+  LeftOut kinds;
+  for (const auto& folder : folders_) kinds.merge(LeftOut(folder->manifest().left_out));
+  return kinds;
+}
+
 std::string RestoreRun::summary() const {
   const double seconds = std::max(1e-3, static_cast<double>((core_.executor().now() - begun_).count()) * 1e-9);
   const auto per_s = static_cast<uint64_t>(static_cast<double>(rows_) / seconds);
@@ -354,6 +360,7 @@ std::string RestoreRun::summary() const {
         .number("retries", static_cast<int64_t>(retries_))
         .raw("seconds", fmt::format("{:.3f}", seconds))
         .number("rows_per_s", static_cast<int64_t>(per_s))
+        .raw("left_out", boost::json::serialize(boost::json::value_from(left_out())))
         .str();
   if (options_.schema_only)
     return fmt::format("{} keyspaces and {} tables made; no rows were written", keyspaces_made_, tables_made_);

@@ -38,6 +38,8 @@ class RestoreRun {
   bool begun() const { return begun_.ns != 0; }
   /// The summary, as words or as JSON.
   std::string summary() const;
+  /// What the nodes of these folders held besides tables.
+  LeftOut left_out() const;
 
  private:
   /// "shop", "orders"

@@ -1,4 +1,4 @@
-// asterism snapshot: copies of all that a cluster stores, beside its data.
+// asterism snapshot: copies of a cluster's tables, beside its data.
 #include <CLI/CLI.hpp>
 #include <boost/json.hpp>
 
@@ -56,7 +56,9 @@ Status create(const SnapshotOptions& options) {
   auto made = ask(options, "/snapshots/create", Snapshots::take_limit + std::chrono::minutes(1) + margin);
   bar.clear();
   if (!made) return fail(made.error());
+  const LeftOut left_out = left_out_in(*made);
   if (options.json) {
+    (*made)["left_out"] = boost::json::value_from(left_out);
     (*made)["event"] = "snapshot_made";
     print_line(boost::json::serialize(*made));
     return {};
@@ -71,6 +73,7 @@ Status create(const SnapshotOptions& options) {
                            size_text(static_cast<uint64_t>(integer_member(node, "bytes"))),
                            fmt::format("{} ms", integer_member(node, "ms")), text_member(node, "folder")));
   }
+  print_error(printable(describe_left_out(left_out)));
   return {};
 }
 
@@ -122,13 +125,15 @@ CLI::App* add_command(CLI::App& snapshot, Chosen& chosen, const char* name, cons
 }  // namespace
 
 void add_snapshot(CLI::App& app, Chosen& chosen) {
-  CLI::App* snapshot = app.add_subcommand("snapshot", "Make, list and delete snapshots of all that a cluster stores");
+  CLI::App* snapshot = app.add_subcommand("snapshot", "Make, list and delete snapshots of a cluster's tables");
+  snapshot->footer(left_out_help());
   snapshot->require_subcommand(1);
   add_command(*snapshot, chosen, "create", "Make a snapshot on all nodes, beside their data", create, true)
       ->footer(
-          "All that was acknowledged before is in it. Only later changes take space: files are shared.\n"
+          "All rows that were acknowledged before are in it. Only later changes take space: files are shared.\n"
           "It lies in data/snapshots/NAME of each node's folder. Copy these folders elsewhere to have a backup;\n"
-          "asterism restore reads them.");
+          "asterism restore reads them.\n" +
+          left_out_help());
   add_command(*snapshot, chosen, "list", "Show the snapshots there are, and on which nodes", list, false);
   add_command(*snapshot, chosen, "delete", "Delete a snapshot from all nodes", remove, true);
 }
