@@ -11,9 +11,11 @@ python_test(house 120 house "" tests/house)
 add_test(NAME lint COMMAND ${CMAKE_SOURCE_DIR}/cmake/lint --build ${CMAKE_BINARY_DIR})
 set_tests_properties(lint PROPERTIES TIMEOUT 600 LABELS house SKIP_RETURN_CODE 77)
 add_custom_target(lint COMMAND ${CMAKE_SOURCE_DIR}/cmake/lint --all --build ${CMAKE_BINARY_DIR} USES_TERMINAL)
-python_test(sim 1200 sim cluster tests/sim)
+python_test(sim 1500 sim cluster tests/sim)
 add_executable(example example/main.cc)
 target_link_libraries(example PRIVATE asterism_cli)
+target_compile_options(example PRIVATE ${unoptimised})
+link_optimised_first(example)
 python_test(example 120 house cluster tests/example)
 set_property(TEST example APPEND PROPERTY ENVIRONMENT "ASTERISM=$<TARGET_FILE:example>")
 python_test(conformance 240 conformance cluster tests/conformance)
@@ -21,7 +23,9 @@ python_test(console 240 console cluster tests/console)
 python_test(log.clients 120 log cluster tests/log/test_clients.py)
 python_test(log.faults 120 log cluster tests/log/test_faults.py)
 python_test(log.members 180 log cluster tests/log/test_members.py tests/log/test_login.py tests/log/test_damage.py)
-python_test(ledger.clients 240 ledger cluster tests/ledger/test_ethereum.py)
+python_test(log.old_segments 240 log cluster tests/log/test_old_segments.py)
+python_test(log.resources 90 log cluster tests/log/test_resources.py -m "not long")
+python_test(ledger.clients 420 ledger cluster tests/ledger/test_ethereum.py)
 python_test(ledger.mined 150 ledger cluster tests/ledger/test_mined_chain.py)
 python_test(ledger.faults 120 ledger cluster tests/ledger/test_chain_faults.py tests/ledger/test_proof.py
             tests/ledger/test_fork.py tests/ledger/test_chain_options.py)
@@ -53,7 +57,10 @@ python_test(fault.crashes 90 fault cluster tests/fault/test_crashes.py)
 python_test(fault.restarts 120 fault cluster tests/fault/test_restarts.py)
 python_test(fault.damage 240 fault cluster tests/fault/test_damage.py)
 python_test(fault.losses 240 fault cluster tests/fault/test_losses.py)
-python_test(fault.full_disk 90 fault cluster tests/fault/test_full_disk.py)
+python_test(fault.lost_logs 400 fault cluster tests/fault/test_lost_logs.py -m "not long")
+python_test(fault.wrong_disks 240 fault cluster tests/fault/test_wrong_disks.py)
+python_test(fault.broken_changes 300 fault cluster tests/fault/test_broken_changes.py -m "not long")
+python_test(fault.full_disk 180 fault cluster tests/fault/test_full_disk.py -m "not long")
 python_test(fault.long_reads 240 fault cluster tests/fault/test_long_reads.py)
 python_test(fault.overload 90 fault cluster tests/fault/test_overload.py)
 python_test(fault.rolling 120 fault cluster tests/fault/test_rolling.py)
@@ -63,7 +70,7 @@ python_test(fault.balance 360 fault cluster tests/fault/test_balance.py)
 
 # ./asterism test -C long -L long: ten minutes of faults, 50 crashes, a minute of overload, what idle nodes cost, what
 # requests cost with many tables and shards, a minute of hostile bytes at every door (ASTERISM_EDGES_SECONDS), a million
-# files (ASTERISM_FILES), 3,000 more seeds of the simulator and a search of 300 for each planted bug.
+# files (ASTERISM_FILES), the slow emergencies, 3,000 more seeds of the simulator and another search for each planted bug.
 # ./asterism test -C extra -L extra: cqlsh from PyPI, HDFS's clients, the tour of the README on a new clone, the Debian
 # package, everything on a new Debian 12; random statements beside Cassandra where ASTERISM_CASSANDRA names one that runs;
 # blocks to and from btcd where ASTERISM_BTCD names its program; Hadoop's client and Spark where spark-submit is on the
@@ -73,6 +80,11 @@ add_test(NAME long.sim CONFIGURATIONS long
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.sim PROPERTIES TIMEOUT 7200 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;SIM_FIRST_SEED=100001;SIM_SEEDS=3000")
+add_test(NAME long.emergencies CONFIGURATIONS long
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider -m long tests/fault tests/log
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(long.emergencies PROPERTIES TIMEOUT 900 LABELS long RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.idle CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_idle.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

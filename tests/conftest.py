@@ -1,9 +1,46 @@
 import pathlib
+import re
 import sys
 
 import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
+
+# The only reasons for which a test may be skipped. Any other skip is a failure.
+ALLOWED_SKIPS = [
+    # Whoever runs the tests need not be root, and a container may forbid namespaces, mounts and cgroups.
+    r"needs? root|ip netns add fails here|no mount namespace|cannot be (made|entered|mounted) here",
+    # A release's archive has no commits.
+    r"this is no git checkout",
+    # Foundry publishes no program for every processor.
+    r"there is no anvil for this machine",
+    # Opt-in tests need programs that the packages of the tests do not bring, and a variable names most of them.
+    r"ASTERISM_[A-Z_]+ (names no|is not set)|spark-submit is not on the PATH|there is no (systemd-analyze|lintian)",
+    r"Elixir runs on Debian's Erlang",
+]
+
+
+def forbid_skip(report):
+    if not report.skipped or hasattr(report, "wasxfail"):
+        return
+    reason = report.longrepr[2]
+    if not any(re.search(allowed, reason) for allowed in ALLOWED_SKIPS):
+        report.outcome = "failed"
+        report.longrepr = f"{reason}\nThis is not among the ALLOWED_SKIPS of tests/conftest.py."
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport():
+    forbid_skip((yield).get_result())
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_make_collect_report():
+    forbid_skip((yield).get_result())
+
+
+def pytest_configure(config):
+    config.addinivalue_line("markers", "long: runs only in the configuration `long`, see CMakeLists.txt")
 
 
 @pytest.fixture(scope="module")

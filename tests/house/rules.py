@@ -19,7 +19,7 @@ PURE = [
     r"\.(h|cc)",
     r"messaging/(consumer_group|stored_groups|producers|topic_settings)\.(h|cc)",
     r"messaging/kafka/fetch_sessions\.(h|cc)",
-    r"datastore/(type|value|ordered|literal\w*|number|duration|calendar|row|mutation|schema)\.(h|cc)",
+    r"datastore/(type|value|ordered|literal\w*|number|duration|calendar|varint|row|mutation|schema)\.(h|cc)",
     r"filesystem/(names(_records|_quota|_removed)?|piece_places)\.(h|cc)",
     r"computing/records/\w+\.(h|cc)",
     r"ledger/(evm/|bitcoin/(?!node|service|publisher)|"
@@ -358,6 +358,22 @@ def handmade_nodes(tree):
     owned = re.compile(rf"<(?:raft::)?{part}>|^ *(?:raft::)?{part} \w+[;({{]", re.M)
     return [f"{name}: makes a part of a member: use Member or TestMember" for name in tree.files
             if name.endswith((".h", ".cc")) and not name.startswith("src/cluster/member.") and owned.search(tree.text(name))]
+
+
+def changed_numbers(tree: Tree, pinned: str) -> list[str]:
+    """`pinned` has the form of stored_numbers.txt."""
+    wrong = []
+    for name, enum, listed in re.findall(r"^(src/\S+) (\w+)\n((?:  .*\n)+)", pinned, re.M):
+        text = re.sub(r"//.*", "", tree.text(name)) if name in tree.files else ""
+        body = re.search(rf"\benum (?:class )?{enum} : \w+ {{(.*?)}}", text, re.S)
+        if body is None:
+            wrong.append(f"{name}: has no enum {enum}")
+            continue
+        found = set(re.sub(r"\s", "", body[1]).split(",")) - {""}
+        wrong += [f"{name}: {enum} has lost {each}" for each in sorted(set(listed.split()) - found)]
+        wrong += [f"{name}: {enum}::{each} needs its number, here and in stored_numbers.txt"
+                  for each in sorted(found - set(listed.split()))]
+    return wrong
 
 
 # In pieces, so that this file passes its own test.

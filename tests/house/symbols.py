@@ -84,8 +84,9 @@ ALLOWED = {
 
 
 def undefined_symbols(archive):
-    """Symbols that the archive's objects need and none of them defines."""
-    listed = subprocess.run(["nm", "-C", str(archive)], capture_output=True, text=True, check=True).stdout
+    """Symbols that the objects of a folder's archives need and none of them defines."""
+    archives = [archive, *archive.parent.glob(f"{archive.stem}_cold.a")]
+    listed = subprocess.run(["nm", "-C", *archives], capture_output=True, text=True, check=True).stdout
     needed, defined = {}, set()
     member = ""
     for line in listed.splitlines():

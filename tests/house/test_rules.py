@@ -50,6 +50,10 @@ def test_services_are_named_in_few_places(tree):
     nothing(rules.named_services(tree, frozen("named_services.txt")))
 
 
+def test_stored_numbers_stay(tree):
+    nothing(rules.changed_numbers(tree, tree.text("tests/house/stored_numbers.txt")))
+
+
 def test_sources_are_formatted(tree):
     run = subprocess.run(["clang-format-19", "--dry-run", "-Werror", *tree.sources()], cwd=tree.root,
                          capture_output=True, text=True)

@@ -44,6 +44,16 @@ def test_a_node_that_is_put_together_by_hand(plant):
     assert [line.split(":")[0] for line in rules.handmade_nodes(tree)] == ["src/raft/a_test.cc", "src/raft/b.h"]
 
 
+@pytest.mark.parametrize("enumerators, wrong", [
+    ("a = 0,  // one, {two}\n  b = 1,\n", []),
+    ("a = 1, b = 0", ["lost a=0", "lost b=1", "a=1 needs", "b=0 needs"]),
+    ("a = 0, b = 1, c", ["c needs"])])
+def test_a_stored_number_that_changes(plant, enumerators, wrong):
+    tree = plant({"src/raft/a.h": f"enum class Kind : uint8_t {{ {enumerators} }};\n"})
+    found = rules.changed_numbers(tree, "src/raft/a.h Kind\n  a=0\n  b=1\n")
+    assert len(found) == len(wrong) and all(part in line for part, line in zip(wrong, found)), found
+
+
 def test_services_that_know_one_another(plant):
     tree = plant({"src/messaging/a.cc": '#include "datastore/b.h"\n', "src/datastore/b.h": ""})
     assert "services do not know one another" in rules.wrong_includes(tree)[0]
