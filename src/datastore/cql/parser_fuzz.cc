@@ -1,5 +1,6 @@
 #include <cstdlib>
 
+#include "base/utf8.h"
 #include "datastore/cql/parser.h"
 
 using namespace asterism;
@@ -17,6 +18,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (bounded && !statement) std::abort();
   (void)cql::parse_term(text);
   auto name = cql::parse("USE " + cql::quote_identifier(text));
-  if (size > 0 && (!name || std::get<cql::Use>(name->body).keyspace != text)) std::abort();
+  if (size > 0 && name.has_value() != is_utf8(text)) std::abort();
+  if (name && std::get<cql::Use>(name->body).keyspace != text) std::abort();
   return 0;
 }
