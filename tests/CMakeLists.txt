@@ -1,73 +1,86 @@
-# python_test(NAME TIMEOUT_S LABEL LOCK… -- PYTEST-ARGUMENT…): pytest over files of tests/.
-# Tests that start clusters share the machine's processors and ports, so they hold the lock "cluster" and run alone.
-function(python_test name timeout_s label lock)
+# python_test(NAME TIMEOUT_S LABEL PYTEST-ARGUMENT…): pytest over files of tests/.
+# Three suites run side by side, each on ports of its own (lib/cluster.py), the longest first. TIMEOUT_S is the limit for a
+# suite that runs alone.
+function(python_test name timeout_s label)
   add_test(NAME ${name} COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider ${ARGN}
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${timeout_s} LABELS ${label} RESOURCE_LOCK "${lock}"
+  math(EXPR shared_timeout_s "3 * ${timeout_s}")
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${shared_timeout_s} COST ${timeout_s} LABELS ${label}
     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 
-python_test(house 120 house "" tests/house)
+python_test(house 120 house tests/house)
 add_test(NAME lint COMMAND ${CMAKE_SOURCE_DIR}/cmake/lint --build ${CMAKE_BINARY_DIR})
-set_tests_properties(lint PROPERTIES TIMEOUT 600 LABELS house SKIP_RETURN_CODE 77)
+set_tests_properties(lint PROPERTIES TIMEOUT 1200 LABELS house SKIP_RETURN_CODE 77)
 add_custom_target(lint COMMAND ${CMAKE_SOURCE_DIR}/cmake/lint --all --build ${CMAKE_BINARY_DIR} USES_TERMINAL)
-python_test(sim 1500 sim cluster tests/sim)
+python_test(sim 1500 sim tests/sim)
 add_executable(example example/main.cc)
 target_link_libraries(example PRIVATE asterism_cli)
 target_compile_options(example PRIVATE ${unoptimised})
 link_optimised_first(example)
-python_test(example 120 house cluster tests/example)
+python_test(example 120 house tests/example)
 set_property(TEST example APPEND PROPERTY ENVIRONMENT "ASTERISM=$<TARGET_FILE:example>")
-python_test(conformance 240 conformance cluster tests/conformance)
-python_test(console 240 console cluster tests/console)
-python_test(log.clients 120 log cluster tests/log/test_clients.py)
-python_test(log.faults 120 log cluster tests/log/test_faults.py)
-python_test(log.members 180 log cluster tests/log/test_members.py tests/log/test_login.py tests/log/test_damage.py)
-python_test(log.old_segments 240 log cluster tests/log/test_old_segments.py)
-python_test(log.resources 90 log cluster tests/log/test_resources.py -m "not long")
-python_test(ledger.clients 420 ledger cluster tests/ledger/test_ethereum.py)
-python_test(ledger.mined 150 ledger cluster tests/ledger/test_mined_chain.py)
-python_test(ledger.faults 120 ledger cluster tests/ledger/test_chain_faults.py tests/ledger/test_proof.py
+python_test(cli.up 480 cli tests/cli)
+python_test(conformance 240 conformance tests/conformance)
+python_test(console 240 console tests/console)
+python_test(log.clients 120 log tests/log/test_clients.py)
+python_test(log.faults 120 log tests/log/test_faults.py)
+python_test(log.members 180 log tests/log/test_members.py tests/log/test_login.py tests/log/test_damage.py)
+python_test(log.old_segments 240 log tests/log/test_old_segments.py)
+python_test(log.resources 90 log tests/log/test_resources.py -m "not long")
+python_test(ledger.clients 420 ledger tests/ledger/test_ethereum.py)
+python_test(ledger.mined 150 ledger tests/ledger/test_mined_chain.py)
+python_test(ledger.faults 120 ledger tests/ledger/test_chain_faults.py tests/ledger/test_proof.py
             tests/ledger/test_fork.py tests/ledger/test_chain_options.py)
-python_test(files.clients 120 files cluster tests/filesystem/test_files.py)
-python_test(files.faults 150 files cluster tests/filesystem/test_file_faults.py)
-python_test(files.webhdfs 120 files cluster tests/filesystem/test_webhdfs.py)
-python_test(files.members 120 files cluster tests/filesystem/test_file_members.py)
-python_test(jobs.clients 300 jobs cluster tests/jobs/test_jobs.py)
-python_test(jobs.faults 300 jobs cluster tests/jobs/test_job_faults.py)
+python_test(files.clients 120 files tests/filesystem/test_files.py)
+python_test(files.faults 150 files tests/filesystem/test_file_faults.py)
+python_test(files.webhdfs 120 files tests/filesystem/test_webhdfs.py)
+python_test(files.members 120 files tests/filesystem/test_file_members.py)
+python_test(files.mount 120 files tests/filesystem/test_mount.py -k "not pjdfstest")
+# Runs where ASTERISM_PJDFSTEST names pjdfstest's folder, with its program built there.
+add_test(NAME extra.pjdfstest CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/filesystem/test_mount.py -k pjdfstest
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(extra.pjdfstest PROPERTIES TIMEOUT 3600 LABELS extra RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism" SKIP_REGULAR_EXPRESSION "[0-9] skipped")
+python_test(jobs.clients 300 jobs tests/jobs/test_jobs.py)
+python_test(jobs.faults 300 jobs tests/jobs/test_job_faults.py)
 # Runs where ASTERISM_HADOOP_STREAMING is a command that runs Hadoop Streaming on local files.
 add_test(NAME extra.beside_hadoop CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/jobs/test_beside_hadoop.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.beside_hadoop PROPERTIES TIMEOUT 900 LABELS extra SKIP_REGULAR_EXPRESSION "[0-9] skipped")
-python_test(swarms.torrents 180 swarms cluster tests/swarms/test_torrents.py)
-python_test(swarms.members 400 swarms cluster tests/swarms/test_torrent_members.py)
-python_test(swarms.clients 400 swarms cluster tests/swarms/test_torrent_clients.py)
-python_test(ledger.bitcoin 90 ledger cluster tests/ledger/test_bitcoin.py
+python_test(swarms.torrents 180 swarms tests/swarms/test_torrents.py)
+python_test(swarms.members 400 swarms tests/swarms/test_torrent_members.py)
+python_test(swarms.clients 400 swarms tests/swarms/test_torrent_clients.py)
+python_test(ledger.bitcoin 90 ledger tests/ledger/test_bitcoin.py
             tests/ledger/test_bitcoin_zmq.py tests/ledger/test_mining.py)
-python_test(applications 300 applications cluster tests/applications)
+python_test(applications 300 applications tests/applications)
 # Runs where ASTERISM_ERL names the `erl` of another release of OTP.
 add_test(NAME extra.otp CONFIGURATIONS extra
          COMMAND sh -c "test -n \"$ASTERISM_ERL\" || exit 77; exec /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/applications/test_erlang.py"
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.otp PROPERTIES TIMEOUT 300 LABELS extra RESOURCE_LOCK cluster SKIP_RETURN_CODE 77
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
-python_test(fault.faults 240 fault cluster tests/fault/test_faults.py)
-python_test(fault.crashes 90 fault cluster tests/fault/test_crashes.py)
-python_test(fault.restarts 120 fault cluster tests/fault/test_restarts.py)
-python_test(fault.damage 240 fault cluster tests/fault/test_damage.py)
-python_test(fault.losses 240 fault cluster tests/fault/test_losses.py)
-python_test(fault.lost_logs 400 fault cluster tests/fault/test_lost_logs.py -m "not long")
-python_test(fault.wrong_disks 240 fault cluster tests/fault/test_wrong_disks.py)
-python_test(fault.broken_changes 300 fault cluster tests/fault/test_broken_changes.py -m "not long")
-python_test(fault.full_disk 180 fault cluster tests/fault/test_full_disk.py -m "not long")
-python_test(fault.long_reads 240 fault cluster tests/fault/test_long_reads.py)
-python_test(fault.overload 90 fault cluster tests/fault/test_overload.py)
-python_test(fault.rolling 120 fault cluster tests/fault/test_rolling.py)
-python_test(fault.members 240 fault cluster tests/fault/test_members.py)
-python_test(fault.emergencies 600 fault cluster tests/fault/test_emergencies.py)
-python_test(fault.balance 360 fault cluster tests/fault/test_balance.py)
+python_test(fault.faults 240 fault tests/fault/test_faults.py)
+python_test(fault.crashes 90 fault tests/fault/test_crashes.py)
+python_test(fault.restarts 120 fault tests/fault/test_restarts.py)
+python_test(fault.damage 240 fault tests/fault/test_damage.py)
+python_test(fault.losses 240 fault tests/fault/test_losses.py)
+python_test(fault.lost_logs 400 fault tests/fault/test_lost_logs.py -m "not long")
+python_test(fault.wrong_disks 240 fault tests/fault/test_wrong_disks.py)
+python_test(fault.broken_changes 300 fault tests/fault/test_broken_changes.py -m "not long")
+python_test(fault.full_disk 180 fault tests/fault/test_full_disk.py -m "not long")
+python_test(fault.long_reads 240 fault tests/fault/test_long_reads.py)
+python_test(fault.overload 90 fault tests/fault/test_overload.py)
+python_test(fault.rolling 120 fault tests/fault/test_rolling.py)
+python_test(fault.members 240 fault tests/fault/test_members.py)
+python_test(fault.emergencies 600 fault tests/fault/test_emergencies.py)
+python_test(fault.balance 360 fault tests/fault/test_balance.py)
+# Both give their bridge the same addresses (lib/namespaces.py).
+set_tests_properties(fault.faults swarms.clients PROPERTIES RESOURCE_LOCK bridge)
 
+# The tests that follow measure, or need the whole machine: they hold the lock "cluster" and run one at a time.
 # ./asterism test -C long -L long: ten minutes of faults, 50 crashes, a minute of overload, what idle nodes cost, what
 # requests cost with many tables and shards, a minute of hostile bytes at every door (ASTERISM_EDGES_SECONDS), a million
 # files (ASTERISM_FILES), the slow emergencies, 3,000 more seeds of the simulator and another search for each planted bug.

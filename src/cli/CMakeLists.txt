@@ -21,19 +21,3 @@ if(NOT ASTERISM_FUZZERS)
     set_target_properties(${load} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
   endforeach()
 endif()
-
-add_test(NAME cli.up COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/cli
-         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-set_tests_properties(cli.up PROPERTIES TIMEOUT 480 LABELS cli
-  # Ports of their own, because these run beside tests that hold the lock "cluster".
-  ENVIRONMENT "ASTERISM=$<TARGET_FILE:asterism>;ASTERISM_TEST_PORT_OFFSET=12000")
-
-# pjdfstest runs where ASTERISM_PJDFSTEST names its folder, with its program built there.
-set(mount_test /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/filesystem/test_mount.py)
-add_test(NAME files.mount COMMAND ${mount_test} -k "not pjdfstest" WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-add_test(NAME extra.pjdfstest CONFIGURATIONS extra COMMAND ${mount_test} -s -k pjdfstest
-         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-set_tests_properties(files.mount PROPERTIES TIMEOUT 120 LABELS files)
-set_tests_properties(extra.pjdfstest PROPERTIES TIMEOUT 3600 LABELS extra SKIP_REGULAR_EXPRESSION "[0-9] skipped")
-set_tests_properties(files.mount extra.pjdfstest PROPERTIES RESOURCE_LOCK cluster
-                     ENVIRONMENT "ASTERISM=$<TARGET_FILE:asterism>;PYTHONDONTWRITEBYTECODE=1")

@@ -14,8 +14,24 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 ASTERISM = os.environ.get("ASTERISM", str(ROOT / "build" / "release" / "asterism"))
-# Ports of their own, so that a cluster of the developer's is not in the way.
-PORT_OFFSET = int(os.environ.get("ASTERISM_TEST_PORT_OFFSET", 10000))
+# A developer's own cluster has no offset. With these distances no port of one suite is a port of another.
+PORT_OFFSETS = (10000, 11005, 12010, 13015)
+_claim = socket.socket(socket.AF_UNIX)
+
+
+def claim_port_offset():
+    """An offset that no other suite has. The claim is an abstract socket, which ends with this process."""
+    if "ASTERISM_TEST_PORT_OFFSET" in os.environ:
+        return int(os.environ["ASTERISM_TEST_PORT_OFFSET"])
+    for offset in PORT_OFFSETS:
+        with contextlib.suppress(OSError):
+            _claim.bind(f"\0asterism-test-ports-{offset}")
+            os.environ["ASTERISM_TEST_PORT_OFFSET"] = str(offset)  # for the programs that the suite starts
+            return offset
+    raise RuntimeError(f"at most {len(PORT_OFFSETS)} suites can run side by side")
+
+
+PORT_OFFSET = claim_port_offset()
 # For a second cluster beside the first.
 OTHER_PORT_OFFSET = PORT_OFFSET + 500
 # Linux gives ports from here on to outgoing connections, so a test cannot rely on finding one of them free.

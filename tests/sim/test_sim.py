@@ -21,7 +21,9 @@ RECORDS = os.environ.get("SIM_RECORD") == "1"
 
 def sim(*arguments):
     """The exit code, and the results by seed."""
-    done = subprocess.run([ASTERISM, "sim", "--json", *map(str, arguments)], stdout=subprocess.PIPE, text=True)
+    # Simulated time does not suffer from waiting, so the real clusters of other suites get the processors first.
+    done = subprocess.run(["nice", "-n", "19", ASTERISM, "sim", "--json", *map(str, arguments)], stdout=subprocess.PIPE,
+                          text=True)
     return done.returncode, [json.loads(line) for line in done.stdout.splitlines()]
 
 

@@ -4,9 +4,10 @@ import json
 import random
 import subprocess
 
-from cluster import ASTERISM, Cluster, command, wait_until
+from cluster import ASTERISM, PORT_OFFSET, Cluster, command, wait_until
 from torrents import content_of, listed, put, torrent
 
+SEED = f"127.0.0.1:{6891 + PORT_OFFSET}"
 RANDOM = random.Random(2)
 
 
@@ -40,10 +41,10 @@ def test_fetches_go_on_while_members_change(tmp_path):
             cluster.kill(1)
             cluster.nodes.append(change(cluster, "replace", "n2"))
 
-        with start("seed", tmp_path / "wanted", "--piece-size", "32K", "--no-tracker", "--listen", "127.0.0.1:16891") as seed:
+        with start("seed", tmp_path / "wanted", "--piece-size", "32K", "--no-tracker", "--listen", SEED) as seed:
             try:
                 source = json.loads(seed.stdout.readline())["magnet"]
-                torrent(cluster, "get", source, "--into", "/fetched", "--peer", "127.0.0.1:16891", "--download-limit", "40K",
+                torrent(cluster, "get", source, "--into", "/fetched", "--peer", SEED, "--download-limit", "40K",
                         "--detach")
                 for step in restart_in_turn, add_and_decommission, replace:
                     folder = tmp_path / step.__name__

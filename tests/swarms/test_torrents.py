@@ -14,9 +14,10 @@ import libtorrent
 import pytest
 import requests
 
-from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, command, wait_until
+from cluster import ASTERISM, OTHER_PORT_OFFSET, PORT_OFFSET, Cluster, command, wait_until
 from torrents import console, content_of, listed, put, refusal, torrent
 
+SEED, OTHER_SEED = (f"127.0.0.1:{port + PORT_OFFSET}" for port in (6891, 6890))
 RANDOM = random.Random(1)
 FILES = {"a.bin": RANDOM.randbytes(300_001), "empty": b"", "sub/b ü.txt": b"small", "sub/c": RANDOM.randbytes(70_000)}
 
@@ -131,8 +132,8 @@ def test_a_web_seed_alone_is_enough(cluster, tmp_path):
 
 def fetch_from_a_seed_that_leaves(cluster, path, into, *options):
     """Returns the link."""
-    with local_seed(cluster, path, "--piece-size", "32K", "--listen", "127.0.0.1:16891") as made:
-        torrent(cluster, "get", made["magnet"], "--into", into, "--peer", "127.0.0.1:16891", *options)
+    with local_seed(cluster, path, "--piece-size", "32K", "--listen", SEED) as made:
+        torrent(cluster, "get", made["magnet"], "--into", into, "--peer", SEED, *options)
     return made["magnet"]
 
 
@@ -212,7 +213,7 @@ def test_bad_requests_are_refused_with_their_cause(cluster, tmp_path):
 @pytest.mark.parametrize("options, refused", [({"erlang_cookie": "private"}, True), ({"torrent_hosts": "names"}, False)])
 def test_only_its_own_setting_lets_a_torrent_use_https(tmp_path, options, refused):
     with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET, **options) as own:
-        link = f"magnet:?xt=urn:btih:{'12' * 20}&dn=absent&tr=https://127.0.0.1:16899/announce"
+        link = f"magnet:?xt=urn:btih:{'12' * 20}&dn=absent&tr=https://127.0.0.1:{6899 + PORT_OFFSET}/announce"
         torrent(own, "get", link, "--into", "/absent", "--detach")
         problem = wait_until(lambda: listed(own, "absent")["problem"], 20, "the tracker's problem")
         assert ("https needs a cluster with --torrent-hosts names" in problem) == refused, problem
@@ -221,8 +222,8 @@ def test_only_its_own_setting_lets_a_torrent_use_https(tmp_path, options, refuse
 def test_a_fetch_into_the_cluster_goes_on_after_all_nodes_were_killed(cluster, tmp_path):
     content = RANDOM.randbytes(1_000_000)
     (tmp_path / "large").write_bytes(content)
-    with local_seed(cluster, tmp_path / "large", "--piece-size", "32K", "--listen", "127.0.0.1:16890") as made:
-        torrent(cluster, "get", made["magnet"], "--into", "/fetched", "--peer", "127.0.0.1:16890", "--download-limit", "200K",
+    with local_seed(cluster, tmp_path / "large", "--piece-size", "32K", "--listen", OTHER_SEED) as made:
+        torrent(cluster, "get", made["magnet"], "--into", "/fetched", "--peer", OTHER_SEED, "--download-limit", "200K",
                 "--detach")
         wait_until(lambda: listed(cluster, "large")["done"] > 400_000, 60, "a part of the file", every=0.1)
         assert content_of(cluster, "/fetched/large") is None
