@@ -15,6 +15,8 @@ namespace asterism {
 
 constexpr size_t read_bytes = 256 << 10;
 constexpr size_t write_batch_bytes = 1 << 20;
+/// After so many writes without them, bulk frames go before requests: a flood of records must not stop files and jobs.
+constexpr size_t batches_without_bulk_max = 2;
 constexpr size_t max_error_bytes = 4096;
 
 static size_t payload_size(const Bytes& payload) { return payload.size(); }
@@ -31,6 +33,7 @@ struct Rpc::Connection {
 
   std::array<std::deque<Chunk>, 3> queues;  // by priority
   size_t queued_bytes = 0;
+  size_t batches_without_bulk = 0;  // in a row, although bulk frames waited
   size_t serving = 0;
   bool closed = false;
   Bytes spare;  // an empty buffer to use again
@@ -57,8 +60,9 @@ struct Rpc::Connection {
       for (const Buffer& piece : payload) chunk.bytes += piece.view();
     writer.wake_one();
   }
+  std::deque<Chunk>& queue_of(RpcPriority priority) { return queues[static_cast<size_t>(priority)]; }
   Chunk& open_chunk(RpcPriority priority) {
-    auto& queue = queues[static_cast<size_t>(priority)];
+    auto& queue = queue_of(priority);
     if (queue.empty() || !queue.back().payload.empty() || queue.back().bytes.size() >= full_chunk_bytes)
       queue.push_back({.bytes = std::exchange(spare, {})});
     return queue.back();
@@ -66,12 +70,20 @@ struct Rpc::Connection {
   std::vector<Chunk> take_batch() {
     std::vector<Chunk> batch;
     size_t bytes = 0;
-    for (auto& queue : queues) {
+    const auto take_from = [&](RpcPriority priority) {
+      auto& queue = queue_of(priority);
+      const size_t before = batch.size();
       for (; !queue.empty() && bytes < write_batch_bytes; queue.pop_front()) {
         bytes += queue.front().bytes.size() + size_of(queue.front().payload);
         batch.push_back(std::move(queue.front()));
       }
-    }
+      return batch.size() > before;
+    };
+    take_from(RpcPriority::control);
+    if (batches_without_bulk < batches_without_bulk_max) take_from(RpcPriority::request);
+    const bool bulk_has_gone = take_from(RpcPriority::bulk);
+    take_from(RpcPriority::request);
+    batches_without_bulk = bulk_has_gone || queue_of(RpcPriority::bulk).empty() ? 0 : batches_without_bulk + 1;
     queued_bytes -= bytes;
     if (!batch.empty()) reader.wake_one();
     return batch;

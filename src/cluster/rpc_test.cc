@@ -313,6 +313,18 @@ TEST(Rpc, HigherClassesOvertake) {
   EXPECT_EQ(order.back(), "bulk----");
 }
 
+TEST(Rpc, BulkFramesDoNotWaitForAllRequests) {
+  Cluster cluster;
+  ASSERT_TRUE(cluster.call(0, 2, echo, "x")->ok());
+  auto& rpc = cluster.node(0).rpc;
+  for (int i = 0; i < 40; ++i) rpc.send(NodeId{2}, count, "request-" + Bytes(512 << 10, 'x'), RpcPriority::request);
+  rpc.send(NodeId{2}, count, "bulk----", RpcPriority::bulk);
+  cluster.simulation.run_for(5s);
+  const auto& order = cluster.node(1).order;
+  ASSERT_EQ(order.size(), 41u);
+  EXPECT_EQ(std::ranges::find(order, "bulk----") - order.begin(), 4);
+}
+
 TEST(Rpc, OneWayToOneselfAndToOthersArrives) {
   Cluster cluster;
   cluster.node(0).rpc.send(NodeId{1}, count, "a");
