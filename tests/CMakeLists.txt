@@ -123,6 +123,11 @@ add_test(NAME long.memory CONFIGURATIONS long
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.memory PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
+add_test(NAME long.all_services CONFIGURATIONS long
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_all_services.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(long.all_services PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.large_sort CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_large_sort.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

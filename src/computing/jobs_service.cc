@@ -40,6 +40,7 @@ ServiceDescriptor describe_jobs() {
   return {.name = "jobs",
           .settings = {&job_slots},
           .data_folder = "jobs",
+          .memory_share = 32,
           .defects = defect::of_jobs,
           .make = make_service<JobsService>,
           .make_workload = make_job_workload};

@@ -7,8 +7,7 @@
 namespace asterism::computing {
 
 static constexpr Duration tidy_every = 5s;
-/// Tasks share a quarter of the node's memory, of which the context names a sixteenth.
-static constexpr uint64_t task_memory_factor = 4, task_memory_max = 64 << 20;
+static constexpr uint64_t task_memory_max = 64 << 20;
 
 Runner::Runner(ServiceContext& context, JobGroup& group)
     : context_(context),
@@ -48,7 +47,7 @@ Result<Bytes> Runner::exchange(const RpcRequest& request) {
   if (!orders.ParseFromString(request.payload)) return fail(ErrorCode::invalid_argument, "malformed orders");
   coordinator_ = request.from;
   for (const uint64_t id : orders.drop()) attempts_.erase(id);
-  const size_t memory = std::min(task_memory_max, context_.memory_bytes * task_memory_factor / slots_);
+  const size_t memory = std::min(task_memory_max, context_.memory_bytes / slots_);
   for (proto::Assignment& assignment : *orders.mutable_start()) {
     const uint64_t id = assignment.attempt().id();
     if (attempts_.size() >= slots_ || attempts_.contains(id)) continue;

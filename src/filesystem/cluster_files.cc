@@ -47,6 +47,7 @@ ClusterFiles::ClusterFiles(ServiceContext& context)
                .rpc = context.member.rpc,
                .liveness = context.member.liveness,
                .disk = context.disk,
+               .writers_bytes_max = context.memory_bytes,
                .log = context.log},
               [this](uint64_t piece) { tasks_.spawn(forget_copy(piece)); }),
       tasks_(context.executor) {

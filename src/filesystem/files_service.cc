@@ -94,6 +94,7 @@ ServiceDescriptor describe_files() {
                 {.name = "webhdfs", .standard = 9870, .clients = "WebHDFS clients"}},
       .settings = {&trash_minutes},
       .data_folder = files_folder,
+      .memory_share = 8,
       .defects = defect::of_files,
       .make = make_service<FilesService>,
       .make_workload = simulation::make_workload<simulation::FileLoad>};

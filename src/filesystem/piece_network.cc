@@ -245,10 +245,11 @@ Status PieceWriter::check() const {
 
 Task<Status> PieceWriter::write(Buffer bytes) {
   bytes_ += bytes.size();
-  under_way_bytes_ += bytes.size();
+  under_way_.set(under_way_.bytes() + bytes.size());
   chunks_.push_back(std::move(bytes));
   work_.wake_all();
-  while (under_way_bytes_ > under_way_max && following() >= needed_) co_await progress_.wait();
+  const auto window = [this] { return under_way_.share_is_used_up() ? under_way_min : under_way_max; };
+  while (under_way_.bytes() > window() && following() >= needed_) co_await progress_.wait();
   co_return check();
 }
 
@@ -328,7 +329,7 @@ void PieceWriter::forget_sent() {
   for (const Copy& copy : copies_)
     if (!copy.failed) needed_from = std::min(needed_from, copy.next);
   for (; first_chunk_ < needed_from; ++first_chunk_) {
-    under_way_bytes_ -= chunks_.front().size();
+    under_way_.set(under_way_.bytes() - chunks_.front().size());
     chunks_.pop_front();
   }
 }

@@ -7,6 +7,7 @@
 
 #include "cluster/liveness.h"
 #include "filesystem/piece_store.h"
+#include "gateway/memory_share.h"
 #include "runtime/channel.h"
 
 namespace asterism {
@@ -35,6 +36,7 @@ class PieceNetwork {
     Rpc& rpc;
     Liveness& liveness;
     Disk& disk;
+    uint64_t writers_bytes_max = 0;  // that all writers together keep until the copies have them
     Log log;
   };
   /// Called when a copy on this node is missing, or was set aside because it is damaged.
@@ -75,6 +77,7 @@ class PieceNetwork {
 
  private:
   friend class PieceClaim;
+  friend class PieceWriter;
   Task<Result<Bytes>> fetch(uint64_t piece, const std::vector<NodeId>& from);
   void handle();
   Task<Status> write_own(uint64_t piece, uint64_t offset, Buffers bytes);
@@ -84,6 +87,7 @@ class PieceNetwork {
   Parts parts_;
   OnDamage on_damage_;
   PieceStore store_;
+  MemoryShare writers_memory_{parts_.writers_bytes_max};
   uint64_t used_bytes_ = 0;
   bool counted_ = false;
   uint64_t room_bytes_ = 0;  // may be written before the disk is asked again
@@ -112,8 +116,9 @@ class PieceClaim {
 /// the writer lives. Used by one core.
 class PieceWriter {
  public:
-  /// write() waits while the slowest node lacks more than this.
-  static constexpr size_t under_way_max = 8 << 20;
+  /// write() waits while the slowest node lacks more than the first; or than the second, if the memory of all writers
+  /// is used up.
+  static constexpr size_t under_way_max = 8 << 20, under_way_min = 256 << 10;
 
   PieceWriter(PieceNetwork& network, uint64_t piece, std::vector<NodeId> nodes, size_t needed);
 
@@ -153,9 +158,9 @@ class PieceWriter {
   const PieceClaim claim_{network_, piece_};
   const size_t needed_;
   std::vector<Copy> copies_;
-  std::deque<Buffer> chunks_;  // that some node lacks
-  uint64_t first_chunk_ = 0;   // the number of the first of them
-  size_t under_way_bytes_ = 0;
+  std::deque<Buffer> chunks_;                               // that some node lacks
+  uint64_t first_chunk_ = 0;                                // the number of the first of them
+  MemoryShare::Hold under_way_{&network_.writers_memory_};  // the chunks' bytes
   uint64_t bytes_ = 0;
   bool ending_ = false;
   WaitQueue work_, progress_;

@@ -12,6 +12,7 @@ Pipeline::Pipeline(Executor& executor, std::unique_ptr<Stream> stream, Options o
 Pipeline::Ticket Pipeline::admit(size_t request_bytes) {
   ++pending_;
   running_bytes_ += request_bytes;
+  held_.set(held_.bytes() + request_bytes);
   return {*this, options_.in_order ? &answers_.emplace_back() : nullptr, request_bytes};
 }
 
@@ -19,6 +20,7 @@ void Pipeline::Ticket::answer(Buffers bytes) {
   ASSERT(pipeline_ != nullptr && (answer_ != nullptr || bytes.empty()));
   Pipeline& pipeline = *std::exchange(pipeline_, nullptr);
   pipeline.running_bytes_ -= bytes_;
+  pipeline.held_.set(pipeline.held_.bytes() - bytes_ + size_of(bytes));
   if (answer_ != nullptr)
     *answer_ = {.ready = true, .bytes = std::move(bytes)};
   else
@@ -44,14 +46,17 @@ Buffers Pipeline::take_ready() {
 
 Task<void> Pipeline::write_answers() {
   while (!closed_) {
+    const size_t unordered_bytes = output_.size();
     Buffers pieces = take_ready();
-    if (options_.bytes_sent != nullptr) *options_.bytes_sent += size_of(pieces);
+    const size_t bytes = size_of(pieces);
+    if (options_.bytes_sent != nullptr) *options_.bytes_sent += bytes;
     writing_ = !pieces.empty();
     progress_.wake_all();
     if (!writing_)
       co_await ready_.wait();
     else if (!co_await write(*stream_, std::move(pieces)))
       close();
+    held_.set(held_.bytes() - (bytes - unordered_bytes));
   }
 }
 

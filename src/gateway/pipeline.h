@@ -3,6 +3,7 @@
 
 #include <deque>
 
+#include "gateway/memory_share.h"
 #include "ports/network.h"
 #include "runtime/channel.h"
 #include "runtime/task_group.h"
@@ -33,6 +34,9 @@ class Pipeline {
     /// Of the requests that run; and, separately, of output(). The last one that is admitted may pass it.
     size_t bytes_max = 32 << 20;
     uint64_t* bytes_sent = nullptr;  // a counter to add to
+    /// Of all connections: requests that run, and ordered answers until they are written. While it is used up, a
+    /// connection has one request at a time. It must outlive the pipeline.
+    MemoryShare* memory = nullptr;
   };
 
   /// A request's place in the pipeline. Destroying it without an answer closes the connection, since the client would
@@ -67,6 +71,7 @@ class Pipeline {
   /// Never once it is closed.
   bool full() const {
     if (closed_) return false;
+    if (held_.bytes() > 0 && held_.share_is_used_up()) return true;
     return pending_ >= options_.requests_max || std::max(running_bytes_, output_.size()) >= options_.bytes_max;
   }
   /// `co_await` it, and then ask full(), pending() or closed() again.
@@ -91,6 +96,7 @@ class Pipeline {
   const Options options_;
   std::deque<Answer> answers_;  // with `in_order`: one for each pending request
   Bytes output_;
+  MemoryShare::Hold held_{options_.memory};
   size_t pending_ = 0, running_bytes_ = 0;
   size_t answered_in_output_ = 0;  // of the pending requests
   bool writing_ = false, closed_ = false;

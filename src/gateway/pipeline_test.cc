@@ -111,6 +111,32 @@ TEST_F(PipelineTest, TheBytesOfRunningRequestsAreBounded) {
   EXPECT_EQ(done, 5u);
 }
 
+TEST_F(PipelineTest, WhileOthersUseUpTheMemoryRequestsRunOneAtATime) {
+  MemoryShare memory(100);
+  MemoryShare::Hold of_others(&memory);
+  of_others.set(100);
+  options.memory = &memory;
+  run({"2a", "2b", "2c", "2d"}, 3s);
+  EXPECT_EQ(admitted, 2U);
+  EXPECT_EQ(memory.used(), 102U);
+  of_others.set(0);
+  simulation.run_for(2s);
+  EXPECT_EQ(admitted, 4U);
+  simulation.run_for(1min);
+  EXPECT_TRUE(finished);
+  EXPECT_EQ(memory.used(), 0U);
+}
+
+TEST_F(PipelineTest, AnAnswerCountsUntilItIsWritten) {
+  MemoryShare memory(100);
+  options.memory = &memory;
+  wire.stalled = true;
+  run({"1abc"});
+  EXPECT_EQ(memory.used(), 4U);
+  read_again();
+  EXPECT_EQ(memory.used(), 0U);
+}
+
 TEST_F(PipelineTest, AClientThatDoesNotReadIsNotRead) {
   for (const bool in_order : {true, false}) {
     options = {.in_order = in_order, .requests_max = 3};

@@ -30,7 +30,8 @@ struct ServiceContext {
   const AccessState& access;
   Authenticator* logins = nullptr;  // null: no login is required
   HttpGuard& http_guard;
-  uint64_t memory_bytes = 0;  // for what it keeps in memory
+  /// For all its caches, buffers and requests under way. Only users' programs and one large request may exceed it.
+  uint64_t memory_bytes = 0;
   /// For servers beyond the cluster, whose addresses may be names; with TLS, for those that this machine trusts. Null
   /// where there is no way to them.
   Network* outside = nullptr;

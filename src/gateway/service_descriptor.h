@@ -59,6 +59,8 @@ struct ServiceDescriptor {
   std::vector<std::string_view> resources{};
   /// The service holds data if any node has this folder on its disk. A taken port is then an error of `up`.
   std::string_view data_folder;
+  /// The service's part of a node's `memory_mib`, in 256ths. It becomes ServiceContext::memory_bytes.
+  uint32_t memory_share = 0;
   std::span<const Defect> defects{};
   std::unique_ptr<Service> (*make)(ServiceContext context) = nullptr;
   /// A simulated run has the workload of at most one service, chosen by these weights. `plan` decides how busy it is.

@@ -25,10 +25,16 @@ Address coinbase_of(NodeId node) {
   return from_bytes<Address>(bytes);
 }
 
+/// Each mined chain gets the context's memory: Bitcoin, and Ethereum where nodes mine it.
+ServiceContext with_memory_of_one_chain(ServiceContext context) {
+  if (context.settings.text(ethereum_mining) == "work") context.memory_bytes /= 2;
+  return context;
+}
+
 class LedgerService final : public Service {
  public:
   explicit LedgerService(ServiceContext context)
-      : context_(std::move(context)),
+      : context_(with_memory_of_one_chain(std::move(context))),
         chain_(context_),
         miner_(context_.settings.text(ethereum_mining) == "work" ? make_miner() : nullptr),
         ethereum_(context_, served()),
@@ -83,7 +89,8 @@ class LedgerService final : public Service {
                           .log = context_.log.child("miner"),
                           .neighbours = [this] { return neighbours(context_, miner_protocol); },
                           .coinbase = coinbase_of(context_.self),
-                          .defects = context_.defects});
+                          .defects = context_.defects,
+                          .memory_bytes = context_.memory_bytes / 2});
   }
   ServedChain& served() { return miner_ ? static_cast<ServedChain&>(*miner_) : chain_; }
 
@@ -117,6 +124,7 @@ ServiceDescriptor describe_ledgers() {
                    &ethereum_mnemonic},
       .resources = {chain_resources},
       .data_folder = ledgers_folder,
+      .memory_share = 8,
       .defects = defect::of_ledgers,
       .make = make_service<LedgerService>,
       .make_workload = simulation::make_workload<simulation::PaymentLoad>};

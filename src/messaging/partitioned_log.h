@@ -20,6 +20,15 @@ inline constexpr ServiceSetting num_partitions{.name = "num_partitions",
                                                .option = "--num-partitions",
                                                .help = "Partitions of a topic that is created without a number (1)"};
 
+/// How the log divides its share of the node's memory, in bytes.
+struct LogMemory {
+  explicit LogMemory(const ServiceContext& context)
+      : recent_batches(context.memory_bytes / 8 * 3),
+        requests(context.memory_bytes / 8 * 3),
+        consumer_groups(context.memory_bytes / 4) {}
+  const uint64_t recent_batches, requests, consumer_groups;
+};
+
 /// A topic is visible to a user with any permission on it. No user: logins are off.
 bool may_see(const std::optional<Principal>& user, std::string_view topic);
 

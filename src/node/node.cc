@@ -84,7 +84,7 @@ void Node::Parts::make_services() {
                                    .access = access,
                                    .logins = config.authentication ? authenticator.get() : nullptr,
                                    .http_guard = *http_guard,
-                                   .memory_bytes = tuning.pending_bytes,
+                                   .memory_bytes = tuning.memory_bytes / 256 * service.memory_share,
                                    .outside = ports.outside,
                                    .outside_tls = ports.outside_tls,
                                    .datagrams = ports.datagrams,
@@ -196,6 +196,7 @@ NodeState Node::Parts::state() const {
 
 NodeTuning NodeTuning::within(uint64_t memory_bytes) {
   NodeTuning tuning;
+  tuning.memory_bytes = memory_bytes;
   tuning.memtable_bytes = memory_bytes / 14;
   tuning.block_cache_bytes = memory_bytes / 8;
   tuning.row_cache_bytes = memory_bytes * 5 / 64;

@@ -59,6 +59,8 @@ struct NodePorts {
 
 /// How a node uses its machine; not part of what the cluster is.
 struct NodeTuning {
+  /// The node's budget, of which each service gets the share that its descriptor names.
+  uint64_t memory_bytes = 256 << 20;
   /// Up to three and a half times as much while flushes lag behind writes and the caches leave their memory to it.
   uint64_t memtable_bytes = 16 << 20;
   uint64_t block_cache_bytes = 32 << 20;
@@ -113,7 +115,7 @@ struct NodeTuning {
 
   /// Shares that many bytes out: at most 9/32 for memtables, an eighth for blocks, a bit less for rows, a sixteenth for
   /// slices, an eighth for writes that wait, a sixteenth for the state of services; another eighth is for requests of
-  /// clients. What is left is for the program, its connections and what the allocator wastes.
+  /// clients. What is left is for the other services, the program and what the allocator wastes.
   static NodeTuning within(uint64_t memory_bytes);
 };
 

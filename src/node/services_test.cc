@@ -9,9 +9,9 @@ namespace asterism::services_test {
 
 using Rows = std::vector<std::string>;
 
-/// The rows of the table below a heading of docs/cluster.md, without backquotes and without the last column.
-Rows documented(std::string_view heading) {
-  std::ifstream page("docs/cluster.md");
+/// The rows of the table below a heading of a page, without backquotes and without the last column.
+Rows documented(std::string_view heading, const char* path = "docs/cluster.md") {
+  std::ifstream page(path);
   std::string line;
   while (std::getline(page, line) && line != heading) continue;
   while (std::getline(page, line) && !line.starts_with("|---")) continue;
@@ -32,6 +32,17 @@ TEST(Services, TheDocsListExactlyTheirPorts) {
     rows.push_back(fmt::format("{} | {}_port | {} | {}", service.name, port.name, port.option(), standard));
   }
   EXPECT_EQ(documented("### Ports of services"), rows);
+}
+
+TEST(Services, TheDocsListTheirSharesOfMemoryWhichLeaveEnoughToTables) {
+  Rows rows;
+  uint32_t sum = 0;
+  for (const ServiceDescriptor& service : all_services()) {
+    if (service.memory_share > 0) rows.push_back(fmt::format("{} | {}", service.name, service.memory_share));
+    sum += service.memory_share;
+  }
+  EXPECT_EQ(documented("### Shares of the other services", "docs/limits.md"), rows);
+  EXPECT_LE(sum, 96U);
 }
 
 TEST(Services, TheDocsListExactlyTheirSettings) {

@@ -24,7 +24,7 @@ NodeTorrents::NodeTorrents(ServiceContext& context, Catalog& catalog, Tracker& t
   const bool by_names = context.outside != nullptr && context.settings.is_set(torrent_hosts);
   session_.emplace(PeerPorts{context.executor, context.random, by_names ? *context.outside : context.plain_clients,
                              context.datagrams, context.compute, by_names ? context.outside_tls : nullptr, context.log,
-                             context.defects});
+                             context.defects, context.memory_bytes});
   context.member.rpc.handle(method::catch_up, [this](RpcRequest) -> Task<Result<Bytes>> {
     const Instant deadline = context_.executor.now() + catalog_limit;
     // The sender may have created the group a moment ago.

@@ -216,7 +216,7 @@ TEST_F(Swarm, APeerThatSendsNoDataIsDroppedAndItsMemoryFreed) {
   EXPECT_GE(kept, Peer::answer_limit);
   EXPECT_LT(kept, Peer::answer_limit + 3s);
   simulation_.run_for(1s);
-  EXPECT_EQ(leech.session.context().arriving.available(), PeerContext::memory_bytes);
+  EXPECT_EQ(leech.session.context().arriving.available(), leech.session.context().arriving_max);
   leech.torrent->add_peers({seed.address()}, false);
   EXPECT_TRUE(completion(leech));
 }

@@ -66,6 +66,11 @@ def resident_mb(pid):
     return 0.0
 
 
+def peak_resident_mb(pid):
+    """The most that the process ever had."""
+    return int(pathlib.Path(f"/proc/{pid}/status").read_text().split("VmHWM:")[1].split()[0]) / 1024
+
+
 def answers(address, port):
     with contextlib.suppress(OSError):
         socket.create_connection((address, port), 1).close()

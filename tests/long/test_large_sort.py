@@ -7,7 +7,7 @@ import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "jobs"))
 
-from cluster import Cluster
+from cluster import Cluster, peak_resident_mb
 from jobs import Jobs
 
 MEGABYTES = int(os.environ.get("ASTERISM_SORT_MB", 2000))
@@ -25,8 +25,7 @@ def test_memory_does_not_grow_with_the_input(tmp_path):
             yield b"\n".join(lines) + b"\n"
 
     def peaks():
-        return [int(pathlib.Path(f"/proc/{node['pid']}/status").read_text().split("VmHWM:")[1].split()[0]) // 1024
-                for node in cluster.nodes]
+        return [int(peak_resident_mb(node["pid"])) for node in cluster.nodes]
 
     with Cluster(tmp_path / "data", nodes=int(os.environ.get("ASTERISM_SORT_NODES", 3)), memory=MEMORY_MIB) as cluster:
         jobs = Jobs(cluster, tmp_path)

@@ -2,23 +2,14 @@
 
 import base64
 import os
-import pathlib
 import subprocess
 
-from cluster import ASTERISM, Cluster
+from cluster import ASTERISM, Cluster, peak_resident_mb
 from cql import connect, keyspace
 from flood import Flood
 
 MEMORY_MB = 256
 ROWS, VALUE = 5_200_000, 1000
-
-
-def most_mb(pid):
-    """The most memory that the process ever had."""
-    for line in pathlib.Path(f"/proc/{pid}/status").read_text().splitlines():
-        if line.startswith("VmHWM"):
-            return int(line.split()[1]) / 1024
-    raise AssertionError("no VmHWM")
 
 
 def test_twenty_times_the_memory(tmp_path):
@@ -34,8 +25,8 @@ def test_twenty_times_the_memory(tmp_path):
         pid, server = cluster.nodes[0]["pid"], (cluster.addresses()[0], cluster.port)
 
         def told(what):
-            print(f"  {what}: {most_mb(pid):.0f} MB at most")
-            assert most_mb(pid) <= MEMORY_MB
+            print(f"  {what}: {peak_resident_mb(pid):.0f} MB at most")
+            assert peak_resident_mb(pid) <= MEMORY_MB
 
         told("empty")
         subprocess.run([ASTERISM, "import", "large.t", str(path), "--columns", "p,k,v", "--data", str(cluster.data)], check=True)

@@ -8,20 +8,12 @@ import subprocess
 
 import pytest
 
-from cluster import ROOT, Cluster
+from cluster import ROOT, Cluster, peak_resident_mb
 
 BUILD = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release"))
 FILES = int(os.environ.get("ASTERISM_FILES", 1_000_000))
 CLIENTS = 96
 MEMORY_MB, PAGE_MS = 300, 500
-
-
-def most_mb(pid: int) -> float:
-    """The most memory that the process ever had."""
-    for line in pathlib.Path(f"/proc/{pid}/status").read_text().splitlines():
-        if line.startswith("VmHWM"):
-            return int(line.split()[1]) / 1024
-    raise AssertionError("no VmHWM")
 
 
 def load(*arguments: object) -> dict[str, float]:
@@ -43,7 +35,7 @@ def test_a_million_files(tmp_path: pathlib.Path, directories: int) -> None:
             found = load("list", servers[directory % len(servers)], f"/files/{directory}")
             listed += found["entries"]
             slowest = max(slowest, found["p99_ms"])
-        memory = [most_mb(node["pid"]) for node in cluster.nodes]
+        memory = [peak_resident_mb(node["pid"]) for node in cluster.nodes]
         print(f"  slowest page {slowest:.0f} ms; at most {', '.join(f'{mb:.0f}' for mb in memory)} MB")
         assert listed == FILES
         assert slowest < PAGE_MS

@@ -13,7 +13,7 @@ import requests
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "jobs"))
 
 from applications import call, deploy
-from cluster import PORT_OFFSET, Cluster, command
+from cluster import PORT_OFFSET, Cluster, command, peak_resident_mb
 from jobs import Jobs
 from torrents import torrent
 
@@ -119,8 +119,7 @@ def measure(work, folder, count):
         next(steps)
         before = processor_seconds(pid)
         next(steps, None)
-        peak = int(pathlib.Path(f"/proc/{pid}/status").read_text().split("VmHWM:")[1].split()[0]) // 1024
-        return processor_seconds(pid) - before, peak
+        return processor_seconds(pid) - before, int(peak_resident_mb(pid))
 
 
 @pytest.mark.parametrize("work, count", [

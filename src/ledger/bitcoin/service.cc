@@ -20,7 +20,8 @@ class BitcoinService final : public Service {
                .network = context_.plain_clients,
                .log = context_.log,
                .neighbours = [this] { return ledger::neighbours(context_, peer_protocol); },
-               .defects = context_.defects}),
+               .defects = context_.defects,
+               .memory_bytes = context_.memory_bytes / 2}),
         publisher_(node_, context_.executor, context_.plain_clients, context_.log),
         rpc_(node_, publisher_, context_.executor, context_.clients, context_.disk, context_.random, context_.log) {
     context_.member.liveness.on_change([this](NodeId, bool up) {

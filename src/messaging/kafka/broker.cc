@@ -29,6 +29,8 @@ Buffers frame(const RequestHeader& header, FetchResponse& response) {
 
 }  // namespace
 
+Broker::Broker(messaging::PartitionedLog& log) : log_(log), memory_(messaging::LogMemory(log.context()).requests) {}
+
 ServiceContext& Broker::context() const { return log_.context(); }
 
 bool Client::knows(std::string_view topic) const { return messaging::may_see(principal, topic); }

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "gateway/access.h"
+#include "gateway/memory_share.h"
 #include "messaging/kafka/fetch_sessions.h"
 #include "messaging/kafka/login.h"
 #include "messaging/kafka/messages.h"
@@ -46,7 +47,10 @@ struct Client {
 /// Used by one core. The log must outlive it, and it its tasks.
 class Broker {
  public:
-  explicit Broker(messaging::PartitionedLog& log) : log_(log) {}
+  explicit Broker(messaging::PartitionedLog& log);
+
+  /// For the requests and answers of all connections.
+  MemoryShare& memory() { return memory_; }
 
   /// The whole answer with its length; nothing where the client wants none. Errors end the connection: corrupt,
   /// unsupported.
@@ -66,7 +70,7 @@ class Broker {
   Task<std::optional<ProduceResponse>> produce(Client& client, ProduceRequest request, const Buffer& message);
   Task<FetchResponse> serve(Client& client, FetchRequest request);
   Task<bool> collect(const Client& client, const FetchRequest& request, FetchResponse& response,
-                     messaging::Partition::Fetched& fetched);
+                     messaging::Partition::Fetched& fetched, MemoryShare::Hold& held);
   Task<ListOffsetsResponse> serve(Client& client, ListOffsetsRequest request);
   Task<OffsetForLeaderEpochResponse> serve(Client& client, OffsetForLeaderEpochRequest request);
   Task<InitProducerIdResponse> serve(Client& client, InitProducerIdRequest request);
@@ -109,6 +113,7 @@ class Broker {
   Task<Result<Buffers>> answer(Client& client, const RequestHeader& header, BytesView body);
 
   messaging::PartitionedLog& log_;
+  MemoryShare memory_;
   FetchSessions sessions_;
 };
 

@@ -17,7 +17,8 @@ namespace {
 
 constexpr Duration least_timeout = 1s, most_timeout = std::chrono::minutes(5);
 constexpr Duration catch_up_limit = 5s;
-constexpr uint64_t fetch_bytes_most = 50 << 20;
+/// Between these, an answer takes half of the memory that the other connections leave.
+constexpr uint64_t fetch_bytes_least = 1 << 20, fetch_bytes_most = 50 << 20;
 constexpr int32_t no_epoch = -1;
 
 Instant deadline_in(Executor& executor, int32_t ms) {
@@ -160,12 +161,12 @@ Task<std::optional<ProduceResponse>> Broker::produce(Client& client, ProduceRequ
 
 /// True where something must be said at once.
 Task<bool> Broker::collect(const Client& client, const FetchRequest& request, FetchResponse& response,
-                           Partition::Fetched& fetched) {
+                           Partition::Fetched& fetched, MemoryShare::Hold& held) {
   response.topics.clear();
   fetched = {};
+  held.set(0);
   bool urgent = false;
-  const uint64_t bytes_most =
-      std::min<uint64_t>(static_cast<uint64_t>(std::max(request.max_bytes, 0)), fetch_bytes_most);
+  const auto bytes_asked = static_cast<uint64_t>(std::max(request.max_bytes, 0));
   for (const auto& asked : request.topics) {
     auto& answered = response.topics.emplace_back();
     answered.name = asked.name;
@@ -181,6 +182,8 @@ Task<bool> Broker::collect(const Client& client, const FetchRequest& request, Fe
       if (topic == nullptr && asked.name.empty()) result.error = Error::unknown_topic_id;
       if (result.error == Error::none) {
         const size_t before = fetched.batches.size();
+        const uint64_t room = std::clamp((memory_.available() + held.bytes()) / 2, fetch_bytes_least, fetch_bytes_most);
+        const uint64_t bytes_most = std::min(bytes_asked, room);
         const uint64_t left = bytes_most - std::min(bytes_most, fetched.bytes);
         // The first batch of all comes whole, however small the bounds are.
         if (left > 0 || fetched.bytes == 0) {
@@ -188,7 +191,10 @@ Task<bool> Broker::collect(const Client& client, const FetchRequest& request, Fe
               static_cast<uint64_t>(each.fetch_offset),
               std::min<uint64_t>(left, static_cast<uint64_t>(std::max(each.max_bytes, 0))), fetched);
           if (!got) result.error = code_of(got.error());
+          held.set(fetched.bytes);
         }
+        // More would not fit, so waiting for the client's `min_bytes` is of no use.
+        urgent |= fetched.bytes >= room / 2;
         result.records.shared.assign(fetched.batches.begin() + static_cast<ptrdiff_t>(before), fetched.batches.end());
         result.high_watermark = result.last_stable_offset = static_cast<int64_t>(partition->end());
         result.log_start_offset = static_cast<int64_t>(partition->start());
@@ -207,6 +213,7 @@ Task<FetchResponse> Broker::serve(Client& client, FetchRequest request) {
   if (response.error != Error::none) co_return response;
   const Instant deadline =
       context().executor.now() + std::clamp<Duration>(std::chrono::milliseconds(request.max_wait_ms), 0s, most_timeout);
+  MemoryShare::Hold held(&memory_);
   Poll poll;
   for (const auto& asked : request.topics) {
     const Topic* topic = asked.name.empty() ? log_.topics().find(asked.id) : log_.topics().find(asked.name);
@@ -214,7 +221,7 @@ Task<FetchResponse> Broker::serve(Client& client, FetchRequest request) {
       if (auto partition = topic ? log_.partition(*topic, each.partition) : nullptr) poll.watch(partition);
   }
   while (true) {
-    const bool urgent = co_await collect(client, request, response, fetched);
+    const bool urgent = co_await collect(client, request, response, fetched, held);
     if (urgent || fetched.bytes >= static_cast<uint64_t>(std::max(request.min_bytes, 0))) break;
     if (!co_await with_deadline(deadline, poll.wait())) break;
   }

@@ -55,6 +55,22 @@ TEST_F(KafkaPartition, OnlyBatchesAreFetchedAfterRecordsWereDeleted) {
   EXPECT_EQ(fetched.value().topics.at(0).partitions.at(0).records.size(), 2 * batch.size());
 }
 
+TEST_F(KafkaPartition, WithoutMemoryAFetchIsShortAndDoesNotWaitForMore) {
+  create();
+  const Bytes value(300'000, 'v');
+  const Bytes batch = write_batch(std::vector<Record>{{0, 1, "key", value, {}}});
+  for (int i = 0; i < 10; ++i) produce(batch);
+  FetchRequest request;
+  request.max_wait_ms = 60'000;
+  request.min_bytes = request.max_bytes = 2 << 20;
+  request.topics.push_back({"t", {}, {{.fetch_offset = 0, .max_bytes = 2 << 20}}});
+  const auto client = broker.connect();
+  const int64_t asked_ms = now_ms();
+  const auto fetched = broker.run(client->ask<FetchResponse>(request, broker.deadline(), 12));
+  EXPECT_EQ(fetched.value().topics.at(0).partitions.at(0).records.size(), 3 * batch.size());
+  EXPECT_LT(now_ms() - asked_ms, 1000);
+}
+
 TEST_F(KafkaPartition, TheLatestTimeIsFoundAmongTheRecordsThatAreLeft) {
   create();
   EXPECT_EQ(offset_at(max_timestamp).offset, -1);

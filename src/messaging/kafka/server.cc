@@ -24,7 +24,8 @@ class Server::Connection {
         pipeline_(server.log_.context().executor, std::move(stream),
                   {.requests_max = requests_most,
                    .bytes_max = bytes_under_way_most,
-                   .bytes_sent = &server.counters_.bytes_sent}) {
+                   .bytes_sent = &server.counters_.bytes_sent,
+                   .memory = &server.broker_.memory()}) {
     ServiceContext& context = server.log_.context();
     if (context.logins != nullptr)
       client_.login = std::make_unique<Login>(*context.logins, context.random, client_.address);

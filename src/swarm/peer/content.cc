@@ -133,7 +133,7 @@ Task<Result<Store::Read>> Content::read_span(Span span) {
 
 Task<Result<Bytes>> Content::read_verified(uint32_t piece) {
   const uint32_t size = metainfo_->size_of(piece);
-  const auto memory = co_await context_.reading.acquire(size);
+  const auto memory = co_await context_.room_to_read(size);
   Bytes bytes;
   std::string doubted;
   for (const Span& span : metainfo_->spans(piece)) {
@@ -168,14 +168,17 @@ std::shared_ptr<LoadedPiece> Content::begin_load(uint32_t piece) {
   cache.push_back(loaded);
   uint64_t bytes = 0;
   for (const auto& each : cache) bytes += each->size;
-  for (; bytes > PeerContext::memory_bytes || cache.size() > cached_pieces_max; cache.pop_front())
+  // The piece that a peer reads and its next one stay, however large they are.
+  while (cache.size() > cached_pieces_max || (cache.size() > 2 && bytes > context_.cache_bytes_max())) {
     bytes -= cache.front()->size;
+    cache.pop_front();
+  }
   return loaded;
 }
 
 Task<void> Content::load(std::shared_ptr<LoadedPiece> loading) {
   // Peers that ask and leave must not pile up work: a piece that has left the cache and has no reader is skipped.
-  (void)co_await context_.reading.acquire(loading->size);
+  (void)co_await context_.room_to_read(loading->size);
   if (loading.use_count() == 1) co_return;
   loading->bytes = co_await read_verified(loading->piece);
   if (loading->bytes) loading->bytes->resize(loading->size);

@@ -9,6 +9,7 @@
 #include "ports/datagrams.h"
 #include "ports/random.h"
 #include "runtime/channel.h"
+#include "swarm/wire/metainfo.h"
 
 namespace asterism::swarm {
 
@@ -25,6 +26,7 @@ struct PeerPorts {
   Network* tls = nullptr;  // for https; null: there is none
   Log log{};
   Defects defects{};
+  uint64_t memory_bytes = 72 << 20;  // for pieces
 };
 
 /// A piece that is being read for peers, or was.
@@ -40,20 +42,26 @@ struct PeerCounters {
 };
 
 struct PeerContext {
-  /// Each for pieces that arrive, for pieces that are being read, and for the cache of those that were read.
-  static constexpr uint64_t memory_bytes = 48 << 20;
   static constexpr size_t connections_max = 400, dials_max = 64;
 
   PeerPorts ports;
+  /// Of pieces that arrive, and of those that are being read. The largest piece always fits.
+  const uint64_t arriving_max = std::max<uint64_t>(ports.memory_bytes / 3 * 2, Metainfo::piece_bytes_max);
+  const uint64_t reading_max = ports.memory_bytes / 3;
   Bytes peer_id{};
   Address listens_at{};
   Dht* dht = nullptr;
   UtpSocket* utp = nullptr;
-  Semaphore arriving{memory_bytes}, reading{memory_bytes}, dialing{dials_max};
+  Semaphore arriving{arriving_max}, reading{reading_max}, dialing{dials_max};
   std::deque<std::shared_ptr<LoadedPiece>> cache{};  // latest use last
   size_t connections = 0;
   PeerCounters counters{};
 
+  /// The cache has the memory that arriving pieces leave.
+  uint64_t cache_bytes_max() const {
+    return ports.memory_bytes - std::min(ports.memory_bytes, arriving_max - arriving.available());
+  }
+  Task<Semaphore::Permit> room_to_read(uint64_t bytes) { return reading.acquire(std::min(bytes, reading_max)); }
   Instant now() const { return ports.executor.now(); }
 };
 

@@ -71,7 +71,7 @@ void Download::release(uint32_t piece) {
 void Download::give_back(std::unique_ptr<Partial> partial) {
   // Abandoned pieces leave half of the memory to other torrents.
   if (partial->sources.empty() || copies_[partial->piece] > 1 || !missing_[partial->piece] ||
-      abandoned_.size() == abandoned_max || context_.arriving.available() < PeerContext::memory_bytes / 2)
+      abandoned_.size() == abandoned_max || context_.arriving.available() < context_.arriving_max / 2)
     return release(partial->piece);
   partial->next = 0;
   abandoned_.push_back(std::move(partial));

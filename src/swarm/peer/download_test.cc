@@ -69,7 +69,7 @@ class Fetch final : public sim::Process {
     EXPECT_TRUE(co_await content_.open());
     Semaphore::Permit of_other_torrents;
     if (random_.chance(0.2))
-      of_other_torrents = context_.arriving.try_acquire(PeerContext::memory_bytes - 3 * piece_bytes).value();
+      of_other_torrents = context_.arriving.try_acquire(context_.arriving_max - 3 * piece_bytes).value();
     for (int step = 0; step < steps_max && download_.remaining() > 0 && !testing::Test::HasFailure(); ++step) {
       if (step == seed_joins_at) join({.has = std::vector<bool>(pieces_.size(), true), .stays = true});
       take_step();
@@ -88,7 +88,7 @@ class Fetch final : public sim::Process {
  private:
   Task<void> check_end() {
     EXPECT_EQ(download_.remaining(), 0U);
-    EXPECT_EQ(context_.arriving.available(), PeerContext::memory_bytes);
+    EXPECT_EQ(context_.arriving.available(), context_.arriving_max);
     EXPECT_TRUE(co_await content_.publish());
     EXPECT_TRUE(store_.files["file"] == file_) << "the stored file differs";
   }
@@ -138,7 +138,7 @@ class Fetch final : public sim::Process {
   void give_back(std::unique_ptr<Partial> partial) {
     PieceState& state = pieces_[partial->piece];
     --state.fetching;
-    const bool has_memory = context_.arriving.available() >= PeerContext::memory_bytes / 2;
+    const bool has_memory = context_.arriving.available() >= context_.arriving_max / 2;
     if (state.waits() && has_memory && partial->missing < partial->received.size()) state.abandoned = partial->received;
     download_.give_back(std::move(partial));
   }
