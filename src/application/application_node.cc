@@ -62,14 +62,15 @@ Task<Result<Term>> ApplicationNode::look_up(std::string name) {
   CO_TRY_STATUS(check_application_name(application));
   const Instant deadline = processes_.now() + look_up_limit;
   for (; processes_.now() < deadline; co_await sleep_for(look_up_again_after)) {
-    const auto stored = co_await registry_.ask({Request::Kind::record, application}, processes_.now() + lease_time);
-    if (!stored && stored.error().code == ErrorCode::not_found) co_return stored;
-    if (!stored) continue;
-    const Record record = Record::from(*stored);
-    if (record.wish != Record::Wish::run) co_return fail(ErrorCode::not_found, "{} does not run", application);
-    if (!record.holder || record.must_leave()) continue;
+    const auto record = co_await registry_.ask(query::Find{application}, processes_.now() + lease_time);
+    if (!record && record.error().code == ErrorCode::not_found) co_return fail(record.error());
+    // The registry may be electing a leader.
+    if (!record) continue;
+    if (record->wish != Record::Wish::run) co_return fail(ErrorCode::not_found, "{} does not run", application);
+    // The application is between two holders.
+    if (!record->holder || record->must_leave()) continue;
     const auto pid =
-        co_await context_.member.rpc.call(record.holder, method::where_is, name, processes_.now() + where_is_limit);
+        co_await context_.member.rpc.call(record->holder, method::where_is, name, processes_.now() + where_is_limit);
     if (pid && pid->empty()) co_return fail(ErrorCode::not_found, "no process has the name {}", name);
     if (pid) co_return decode_term(*pid);
   }
@@ -87,21 +88,21 @@ Result<Bytes> ApplicationNode::where_is(std::string_view name) const {
   return Bytes();
 }
 
-Term ApplicationNode::inspect(const std::string& name) const {
-  std::vector<Term> lines;
+Inspection ApplicationNode::inspect(const std::string& name) const {
+  Inspection inspection;
   for (const auto& [time, error, text] : journal_.lines(name))
-    lines.push_back(named({{"time_us", Term::integer(time.us)},
-                           {"node", Term::binary(context_.member.cluster.name_of(context_.self))},
-                           {"error", Term::boolean(error)},
-                           {"text", Term::binary(text)}}));
-  const Instance* instance = holder_.instance(name);
-  return Term::tuple({Term::list(std::move(lines)), instance != nullptr ? instance->inspect() : Term::nil()});
+    inspection.lines.push_back(named({{"time_us", Term::integer(time.us)},
+                                      {"node", Term::binary(context_.member.cluster.name_of(context_.self))},
+                                      {"error", Term::boolean(error)},
+                                      {"text", Term::binary(text)}}));
+  if (const Instance* instance = holder_.instance(name)) inspection.instance = instance->inspect();
+  return inspection;
 }
 
 Result<Bytes> ApplicationNode::serve(RpcMethod method, const RpcRequest& request) {
   if (method == method::signals) return links_.receive(request);
   if (method == method::where_is) return where_is(request.payload);
-  if (method == method::inspect) return encode_term(inspect(request.payload));
+  if (method == method::inspect) return encode_term(inspect(request.payload).to_term());
   if (method == method::front) {
     ByteReader in(request.payload);
     const uint16_t port = in.u16_be();

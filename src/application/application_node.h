@@ -25,7 +25,7 @@ class ApplicationNode {
   Distribution::Options distribution_options(bool erlang, uint16_t mapper_port);
   Task<Result<Term>> look_up(std::string name);
   Result<Bytes> where_is(std::string_view name) const;
-  Term inspect(const std::string& name) const;
+  Inspection inspect(const std::string& name) const;
 
   const ServiceContext& context_;
   RegistryGroup& registry_;

@@ -10,34 +10,36 @@ class Holder {
  public:
   explicit Holder(const InstanceParts& parts) : parts_(parts), tasks_(parts.context.executor) {}
 
-  /// Renews the lease now, and goes on doing so while the node holds an application.
+  /// Renews the lease now, and keeps renewing it while the node holds an application.
   void wake();
-  /// Null unless it runs here.
+  /// Null unless the application runs on this node.
   Instance* instance(std::string_view name) const;
   size_t size() const { return tenancies_.size(); }
   uint64_t failures() const { return failures_; }
 
  private:
+  /// One application that this node holds.
   struct Tenancy {
-    // As of the latest renewal.
+    // What the registry said in the latest renewal or claim.
     bool held = true, must_leave = false;
     uint64_t epoch = 0, version = 0;
 
-    uint64_t told_ready = 0;
-    std::deque<Instant> crashes{};
-    /// Why a version has failed for good, until the registry knows.
+    uint64_t told_ready = 0;        // the version that the registry knows to have started
+    std::deque<Instant> crashes{};  // within the restart window
+    /// Why `failed_version` has failed for good. Cleared once the registry knows.
     std::string failure{};
     uint64_t failed_version = 0;
-    WaitQueue news{};
+    WaitQueue news{};  // woken by renewals and by the instance
     std::unique_ptr<Instance> instance{};
   };
 
   Task<void> keep_renewing();
   Task<void> renew();
-  void take_renewal(const Term& held, uint64_t index, Instant sent);
+  void take_renewal(const Renewal& renewal, Instant sent);
   Task<void> hold(std::string name, Tenancy& tenancy);
   Task<Status> step(const std::string& name, Tenancy& tenancy);
   Task<Status> begin(const std::string& name, Tenancy& tenancy);
+  Task<Status> give_up(const std::string& name, Tenancy& tenancy);
   Task<Status> upgrade(const std::string& name, Tenancy& tenancy);
   Task<Status> drop_rejected(const std::string& name, Tenancy& tenancy);
   Task<Result<Release>> fetch(const Record& record);
@@ -47,8 +49,9 @@ class Holder {
   const InstanceParts& parts_;
   std::map<std::string, Tenancy, std::less<>> tenancies_;
   bool renewing_ = false;
-  Instant last_sent_;
-  uint64_t latest_index_ = 0, failures_ = 0;
+  Instant last_sent_;          // of a renewal
+  uint64_t latest_index_ = 0;  // the log index of the latest renewal
+  uint64_t failures_ = 0;
   TaskGroup tasks_;
 };
 

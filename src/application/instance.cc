@@ -10,23 +10,30 @@ namespace {
 
 constexpr size_t effects_at_once_max = 32, listed_processes_max = 200;
 constexpr size_t state_key_bytes_max = 1 << 10, state_write_bytes_max = 512 << 10;
+/// What a deletion counts against the limit of a write, beside its key: the letters of `nil`.
+constexpr size_t deletion_bytes = 3;
 constexpr Duration state_limit = 10s;
 
-/// The changes of state.write as Request::Kind::write takes them.
-Result<Term> encoded_changes(const Term& changes) {
-  if (!changes.is(Term::Kind::map) && changes != Term())
+/// The changes in the table that an application has passed to state.write.
+Result<std::vector<command::Write::Change>> encoded_changes(const Term& table) {
+  // An empty table of Lua arrives as the empty list.
+  if (!table.is(Term::Kind::map) && table != Term())
     return fail(ErrorCode::invalid_argument, "state.write takes a table of values by their keys");
-  std::vector<Term> encoded;
+  std::vector<command::Write::Change> changes;
   size_t bytes = 0;
-  for (size_t i = 0; i < changes.items().size(); i += 2) {
-    const Term &key = changes[i], &value = changes[i + 1];
+  for (size_t i = 0; i < table.items().size(); i += 2) {
+    const Term& key = table[i];
+    const Term& value = table[i + 1];
     if (!key.is(Term::Kind::binary) || key.text().size() > state_key_bytes_max)
       return fail(ErrorCode::invalid_argument, "a key of the state is a string of at most 1 KiB");
-    encoded.push_back(Term::tuple({key, value.is_atom("nil") ? value : Term::binary(encode_term(value))}));
-    bytes += key.text().size() + encoded.back()[1].text().size();
+    command::Write::Change change{.key = Bytes(key.text())};
+    if (!value.is_atom("nil")) change.value = encode_term(value);
+    bytes += change.key.size();
+    bytes += change.value ? change.value->size() : deletion_bytes;
+    changes.push_back(std::move(change));
   }
   if (bytes > state_write_bytes_max) return fail(ErrorCode::too_large, "one change of the state has at most 512 KiB");
-  return Term::list(std::move(encoded));
+  return changes;
 }
 
 }  // namespace
@@ -179,29 +186,39 @@ Task<Result<Term>> Instance::execute(Term request) {
   co_return found;
 }
 
+/// `request`: {Name, Arguments…}, as lua/application.lua makes it.
 Task<Result<Term>> Instance::use_state(Term request) {
-  using enum Request::Kind;
-  if (request[0].text() == "state.write") {
-    CO_TRY(Term changes, encoded_changes(request[1]));
-    co_return co_await ask_registry({write, name_, {}, epoch_, "", std::move(changes)});
+  const BytesView operation = request[0].text();
+  const Term& argument = request[1];
+  const Instant deadline = parts_.processes.now() + state_limit;
+  if (operation == "state.write") {
+    command::Write write{.name = name_, .epoch = epoch_};
+    CO_TRY(write.changes, encoded_changes(argument));
+    const Status written = co_await parts_.registry.propose(std::move(write), deadline);
+    if (!written) co_return fail_state_request(written.error());
+    co_return Term();
   }
-  const std::string key(request[1].text());
-  if (request[0].text() == "state.keys") co_return co_await ask_registry({keys, name_, {}, epoch_, key, request[2]});
-  CO_TRY(const Term stored, co_await ask_registry({read, name_, {}, epoch_, key}));
-  co_return stored.is(Term::Kind::binary) ? decode_term(stored.text()) : stored;
+  if (operation == "state.keys") {
+    const query::Keys keys{.name = name_, .epoch = epoch_, .prefix = Bytes(argument.text()), .after = request[2]};
+    const auto listed = co_await parts_.registry.ask(keys, deadline);
+    if (!listed) co_return fail_state_request(listed.error());
+    co_return listed->to_term();
+  }
+  const query::Read read{.name = name_, .epoch = epoch_, .key = Bytes(argument.text())};
+  const auto value = co_await parts_.registry.ask(read, deadline);
+  if (!value) co_return fail_state_request(value.error());
+  if (!value->encoded) co_return Term::nil();
+  co_return decode_term(*value->encoded);
 }
 
-/// A write without an outcome ends the instance: only a new epoch keeps it from taking effect after later writes.
-Task<Result<Term>> Instance::ask_registry(Request request) {
-  const Instant deadline = parts_.processes.now() + state_limit;
-  const bool writes = request.kind == Request::Kind::write;
-  auto outcome = co_await (writes ? parts_.registry.propose(std::move(request), deadline)
-                                  : parts_.registry.ask(std::move(request), deadline));
-  if (!outcome && outcome.error().code != ErrorCode::too_large) {
-    ended("its state cannot be reached: " + outcome.error().message, false);
+/// Returns the error, and ends the instance unless the request was only too large. A write without an outcome may still
+/// be applied: only a new epoch keeps it from taking effect after later writes.
+Result<Term> Instance::fail_state_request(Error error) {
+  if (error.code != ErrorCode::too_large) {
+    ended("its state cannot be reached: " + error.message, false);
     end_->own_fault = false;
   }
-  co_return outcome;
+  return fail(std::move(error));
 }
 
 Task<void> Instance::announce_port() {

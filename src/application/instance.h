@@ -59,7 +59,7 @@ class Instance final : lua::ProgramHost {
   /// The latest version that has started; 0 if none has.
   uint64_t ready_version() const { return ready_; }
   const std::optional<End>& end() const { return end_; }
-  /// The latest one, unless a version has started since.
+  /// The latest rejection, unless a version has started since.
   const std::optional<Rejection>& rejection() const { return rejection_; }
   /// A map with its counts, its oldest processes and its rejection.
   Term inspect() const;
@@ -81,7 +81,7 @@ class Instance final : lua::ProgramHost {
   Task<void> work(std::deque<Job>& jobs, size_t& workers);
   Task<Result<Term>> execute(Term request);
   Task<Result<Term>> use_state(Term request);
-  Task<Result<Term>> ask_registry(Request request);
+  Result<Term> fail_state_request(Error error);
 
   const InstanceParts& parts_;
   const std::string name_, user_;
@@ -96,7 +96,7 @@ class Instance final : lua::ProgramHost {
   /// Requests about the state are served one at a time, in order.
   std::deque<Job> state_jobs_, other_jobs_;
   size_t state_workers_ = 0, other_workers_ = 0;
-  WaitQueue extended_;  // the lease
+  WaitQueue extended_;  // woken when the lease is extended
   TaskGroup tasks_;
 };
 

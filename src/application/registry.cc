@@ -1,130 +1,75 @@
 #include "application/registry.h"
 
 #include "application/defects.h"
-#include "application/erlang/external.h"
+#include "base/assert.h"
 
 namespace asterism::application {
 
 namespace {
 
-// Keys: 'a' name: a Record. 'n' node: its renewals. 'r' name 0 version: a release. 's' name 0 key: a value of the
-// state. Commands, and all values but the state's, are the byte `registry_format` and a term in Erlang's external
-// format.
-constexpr char registry_format = 1;
-
-Bytes with_format(const Term& term) {
-  Bytes bytes(1, registry_format);
-  encode_term(term, bytes);
-  return bytes;
-}
-
-Result<Term> without_format(BytesView bytes) {
-  if (!bytes.starts_with(registry_format))
-    return fail(ErrorCode::unsupported, "applications are stored in the format of a newer version");
-  return decode_term(bytes.substr(1));
-}
-
-Term unsigned_term(uint64_t number) { return Term::integer(static_cast<int64_t>(number)); }
-NodeId node_in(const Term& term) { return {static_cast<uint32_t>(term.number())}; }
-
-Bytes key_below(char kind, const std::string& name, BytesView rest) { return kind + name + '\0' + Bytes(rest); }
-Bytes end_below(char kind, const std::string& name) { return kind + name + '\1'; }
-Bytes release_key(const std::string& name, uint64_t version) { return key_below('r', name, std::to_string(version)); }
-Bytes renewals_key(NodeId node) { return "n" + std::to_string(node.value); }
-
-Status check_epoch(const Record& record, uint64_t epoch) {
-  if (record.holder && record.epoch == epoch) return {};
-  return fail(ErrorCode::wrong_epoch, "the lease of this instance of {} has ended", record.name);
+/// A new wish also clears the error of an earlier failure.
+void set_wish(Record& record, Record::Wish wish) {
+  record.wish = wish;
+  record.error.clear();
 }
 
 }  // namespace
 
-Term Record::to_term() const {
-  std::vector<Term> kept;
-  for (const uint64_t each : versions) kept.push_back(unsigned_term(each));
-  return Term::tuple({Term::binary(name), Term::binary(user), unsigned_term(static_cast<uint8_t>(wish)),
-                      Term::binary(error), Term::list(std::move(kept)), unsigned_term(newest),
-                      unsigned_term(holder.value), unsigned_term(target.value), unsigned_term(home.value),
-                      unsigned_term(epoch), unsigned_term(ready), unsigned_term(state_bytes), unsigned_term(state_keys),
-                      Term::integer(port)});
+Result<Term> Registry::apply(uint64_t index, const Command& command) {
+  return std::visit([&](const auto& each) { return take(index, each); }, command);
 }
 
-Record Record::from(const Term& term) {
-  Record record{Bytes(term[0].text()), Bytes(term[1].text()), static_cast<Wish>(term[2].number()),
-                Bytes(term[3].text())};
-  for (const Term& each : term[4].items()) record.versions.push_back(each.number());
-  record.newest = term[5].number();
-  record.holder = node_in(term[6]);
-  record.target = node_in(term[7]);
-  record.home = node_in(term[8]);
-  record.epoch = term[9].number();
-  record.ready = term[10].number();
-  record.state_bytes = term[11].number();
-  record.state_keys = term[12].number();
-  record.port = term[13].number();
-  return record;
-}
-
-Bytes Request::encode() const {
-  return with_format(Term::tuple({unsigned_term(static_cast<uint8_t>(kind)), Term::binary(name),
-                                  unsigned_term(node.value), unsigned_term(number), Term::binary(text), value}));
-}
-
-Result<Request> Request::decode(BytesView bytes) {
-  TRY(const Term term, without_format(bytes));
-  return Request{static_cast<Kind>(term[0].number()),     Bytes(term[1].text()), node_in(term[2]),
-                 static_cast<uint64_t>(term[3].number()), Bytes(term[4].text()), term[5]};
-}
-
-Result<std::optional<Term>> Registry::get(BytesView key) const {
-  TRY(const auto stored, map_.get(key));
-  if (!stored) return std::nullopt;
-  return without_format(*stored);
-}
-
-Result<Record> Registry::find(const std::string& name) const {
-  TRY(const auto stored, get("a" + name));
-  if (!stored) return fail(ErrorCode::not_found, "there is no application {}", name);
-  return Record::from(*stored);
+Result<Term> Registry::answer(const Query& query) const {
+  return std::visit([&](const auto& each) { return look_up(each); }, query);
 }
 
 Result<std::vector<Record>> Registry::records() const {
-  Result<std::vector<Record>> all;
-  TRY_STATUS(map_.scan("a", "b", [&](BytesView, BytesView value) {
-    const auto term = without_format(value);
-    term ? all->push_back(Record::from(*term)) : void(all = fail(term.error()));
-    return term.has_value();
+  std::vector<Record> all;
+  Status decoded;
+  const registry_key::Range range = registry_key::records();
+  TRY_STATUS(map_.scan(range.from, range.to, [&](BytesView, BytesView stored) {
+    Result<Record> record = Record::decode(stored);
+    if (!record) {
+      decoded = fail(record.error());
+      return false;
+    }
+    all.push_back(std::move(*record));
+    return true;
   }));
+  TRY_STATUS(decoded);
   return all;
 }
 
 Result<uint64_t> Registry::renewals(NodeId node) const {
-  TRY(const auto stored, get(renewals_key(node)));
-  return stored ? stored->number() : 0;
+  TRY(const auto stored, map_.get(registry_key::renewals(node)));
+  if (!stored) return 0;
+  TRY(const RenewalCount renewed, RenewalCount::decode(*stored));
+  return renewed.count;
 }
 
-Status Registry::count_renewal(NodeId node, Changes& changes) const {
-  TRY(const uint64_t before, renewals(node));
-  changes.push_back({renewals_key(node), with_format(unsigned_term(before + 1))});
-  return {};
+Result<Record> Registry::find(const std::string& name) const {
+  TRY(const auto stored, map_.get(registry_key::record(name)));
+  if (!stored) return fail(ErrorCode::not_found, "there is no application {}", name);
+  return Record::decode(*stored);
 }
 
-Result<Term> Registry::renew(uint64_t index, NodeId node) {
-  TRY(const auto all, records());
-  std::vector<Term> held;
-  for (const Record& record : all)
-    if (record.holder == node)
-      held.push_back(Term::tuple({Term::binary(record.name), unsigned_term(record.epoch),
-                                  unsigned_term(record.version()), Term::boolean(record.must_leave())}));
-  Changes changes;
-  TRY_STATUS(count_renewal(node, changes));
-  TRY_STATUS(map_.apply(changes));
-  return Term::tuple({unsigned_term(index), Term::list(std::move(held))});
+/// Rejects the requests of all instances but the present one.
+Result<Record> Registry::find_in_epoch(const std::string& name, uint64_t epoch) const {
+  TRY(Record record, find(name));
+  if (!record.holder || record.epoch != epoch)
+    return fail(ErrorCode::wrong_epoch, "the lease of this instance of {} has ended", record.name);
+  return record;
 }
 
-Status Registry::take_port(const Term& release, Record& record) const {
-  const Term* port = release.find("port");
-  record.port = port != nullptr ? port->number() : 0;
+Result<std::optional<StoredRelease>> Registry::find_release(const std::string& name, uint64_t version) const {
+  TRY(const auto stored, map_.get(registry_key::release(name, version)));
+  if (!stored) return std::nullopt;
+  return StoredRelease::decode(*stored);
+}
+
+/// Gives the record the release's port, unless another application has that port.
+Status Registry::take_port(const StoredRelease& release, Record& record) const {
+  record.port = release.port();
   TRY(const auto all, records());
   for (const Record& other : all)
     if (record.port != 0 && other.port == record.port && other.name != record.name)
@@ -132,176 +77,232 @@ Status Registry::take_port(const Term& release, Record& record) const {
   return {};
 }
 
-Status Registry::deploy(const Request& command, Record& record, Changes& changes) const {
-  if (record.versions.empty()) {
-    TRY(const auto all, records());
-    if (all.size() >= applications_max)
-      return fail(ErrorCode::too_large, "the cluster has {} applications: remove one", applications_max);
-  }
-  record.versions.push_back(++record.newest);
-  changes.push_back({release_key(record.name, record.newest), with_format(command.value)});
-  if (record.versions.size() > versions_max) {
-    changes.push_back({release_key(record.name, record.versions.front()), std::nullopt});
-    record.versions.erase(record.versions.begin());
-  }
-  const Term* move_back = command.value.find("move_back");
-  record.home = move_back != nullptr && move_back->is_atom("true") ? command.node : NodeId();
-  if (command.node) record.target = command.node;
-  return take_port(command.value, record);
-}
-
-Status Registry::change_wish(const Request& command, Record& record, Changes& changes) const {
-  using Kind = Request::Kind;
-  if (command.kind == Kind::move) {
-    record.target = command.node;
-    // Otherwise it would move back at once. The registry's own moves home say so with their number.
-    if (record.home && command.number == 0) record.home = command.node;
-    return {};
-  }
-  if (command.kind == Kind::deploy) TRY_STATUS(deploy(command, record, changes));
-  if (command.kind == Kind::roll_back) {
-    if (record.versions.size() < 2)
-      return fail(ErrorCode::invalid_argument, "{} has no earlier version to go back to", record.name);
-    changes.push_back({release_key(record.name, record.version()), std::nullopt});
-    record.versions.pop_back();
-    TRY(const auto earlier, get(release_key(record.name, record.version())));
-    TRY_STATUS(take_port(earlier.value_or(Term()), record));
-  }
-  if (command.kind == Kind::deploy || command.kind == Kind::roll_back) record.user = command.text;
-  record.wish = command.kind == Kind::stop ? Record::Wish::stop : Record::Wish::run;
-  record.error.clear();
+Status Registry::count_renewal(NodeId node, Changes& changes) const {
+  TRY(const uint64_t before, renewals(node));
+  changes.push_back({registry_key::renewals(node), RenewalCount{before + 1}.encode()});
   return {};
 }
 
-Status Registry::change_holder(uint64_t index, const Request& command, Record& record, Changes& changes) const {
-  using Kind = Request::Kind;
-  if (command.kind == Kind::assign) {
-    TRY(const uint64_t count, renewals(record.holder));
-    if (record.epoch != command.number || (record.holder && unsigned_term(count) != command.value))
-      return fail(ErrorCode::wrong_epoch, "the lease of {} was renewed", record.name);
-    record.holder = record.wish == Record::Wish::run ? command.node : NodeId();
-    if (record.holder) record.target = {};
-  } else if (command.kind == Kind::claim) {
-    if (record.holder != command.node || record.must_leave())
-      return fail(ErrorCode::wrong_epoch, "{} is not to run on this node", record.name);
-    record.target = {};
-  } else {
-    TRY_STATUS(check_epoch(record, command.number));
-    record.holder = {};
-    // The failure of an earlier version does not stop a later one.
-    if (!command.text.empty() && record.wish == Record::Wish::run && unsigned_term(record.version()) == command.value) {
-      record.wish = Record::Wish::failed;
-      record.error = command.text;
-    }
-  }
+Status Registry::delete_range(const registry_key::Range& range, Changes& changes) const {
+  return map_.scan(range.from, range.to, [&](BytesView key, BytesView) {
+    changes.push_back({Bytes(key), std::nullopt});
+    return true;
+  });
+}
+
+/// Stores the record in a new epoch, which counts as a renewal of its holder's lease.
+Result<Term> Registry::begin_epoch(uint64_t index, Record record) {
   record.epoch = index;
   record.ready = 0;
-  return record.holder ? count_renewal(record.holder, changes) : Status();
+  Changes changes;
+  if (record.holder) TRY_STATUS(count_renewal(record.holder, changes));
+  return store(record, std::move(changes));
 }
 
-Status Registry::write(const Request& command, Record& record, Changes& changes) const {
-  TRY_STATUS(check_epoch(record, command.number));
-  for (const Term& change : command.value.items()) {
-    const BytesView key = change[0].text();
-    changes.push_back({key_below('s', record.name, key), std::nullopt});
-    TRY(const auto before, map_.get(changes.back().key));
-    if (before) {
-      record.state_bytes -= std::min(record.state_bytes, key.size() + before->size());
-      record.state_keys -= std::min<uint64_t>(record.state_keys, 1);
-    }
-    if (!change[1].is(Term::Kind::binary)) continue;
-    changes.back().value = change[1].text();
-    record.state_bytes += key.size() + change[1].text().size();
-    ++record.state_keys;
-  }
-  if (record.state_bytes <= state_bytes_max && record.state_keys <= state_keys_max) return {};
-  return fail(ErrorCode::too_large, "an application's state has at most {} keys and {} MiB", state_keys_max,
-              state_bytes_max >> 20);
-}
-
-Result<Term> Registry::remove(const Record& record) {
-  if (record.wish == Record::Wish::run || record.holder)
-    return fail(ErrorCode::invalid_argument, "{0} runs: stop it first, with asterism app stop {0}", record.name);
-  Changes changes{{"a" + record.name, std::nullopt}};
-  for (const char kind : BytesView(defects_.has(defect::keep_removed_state) ? "r" : "rs"))
-    TRY_STATUS(map_.scan(key_below(kind, record.name, ""), end_below(kind, record.name), [&](BytesView key, BytesView) {
-      changes.push_back({Bytes(key), std::nullopt});
-      return true;
-    }));
+/// Stores the record and the other changes atomically, and returns the record as an outcome.
+Result<Term> Registry::store(const Record& record, Changes changes) {
+  changes.push_back({registry_key::record(record.name), record.encode()});
   TRY_STATUS(map_.apply(changes));
   return record.to_term();
 }
 
-Result<Term> Registry::apply(uint64_t index, const Request& command) {
-  using Kind = Request::Kind;
-  if (command.kind == Kind::renew) return renew(index, command.node);
-  auto found = find(command.name);
-  if (!found && found.error().code == ErrorCode::not_found && command.kind == Kind::deploy)
-    found = Record{.name = command.name, .epoch = index};
+Result<Term> Registry::take(uint64_t index, const command::Deploy& deploy) {
+  Result<Record> found = find(deploy.name);
+  if (!found && found.error().code == ErrorCode::not_found) found = Record{.name = deploy.name, .epoch = index};
   TRY(Record record, std::move(found));
-  Changes changes;
-  switch (command.kind) {
-    case Kind::deploy:
-    case Kind::roll_back:
-    case Kind::start:
-    case Kind::stop:
-    case Kind::move:
-      TRY_STATUS(change_wish(command, record, changes));
-      break;
-    case Kind::assign:
-    case Kind::claim:
-    case Kind::release:
-      TRY_STATUS(change_holder(index, command, record, changes));
-      break;
-    case Kind::ready:
-      TRY_STATUS(check_epoch(record, command.number));
-      record.ready = command.value.number();
-      break;
-    case Kind::write:
-      TRY_STATUS(write(command, record, changes));
-      break;
-    case Kind::remove:
-      return remove(record);
-    default:
-      return fail(ErrorCode::unsupported, "an unknown command about applications");
+  const bool is_new = record.versions.empty();
+  if (is_new) {
+    TRY(const auto all, records());
+    if (all.size() >= applications_max)
+      return fail(ErrorCode::too_large, "the cluster has {} applications: remove one", applications_max);
   }
-  const Term changed = record.to_term();
-  changes.push_back({"a" + record.name, with_format(changed)});
-  TRY_STATUS(map_.apply(changes));
-  return command.kind == Kind::write ? Term() : changed;
+  ++record.newest;
+  record.versions.push_back(record.newest);
+  Changes changes;
+  changes.push_back({registry_key::release(record.name, record.newest), deploy.release.encode()});
+  if (record.versions.size() > versions_max) {
+    changes.push_back({registry_key::release(record.name, record.versions.front()), std::nullopt});
+    record.versions.erase(record.versions.begin());
+  }
+  ASSERT(record.version() == record.newest);
+  record.home = deploy.release.moves_back() ? deploy.node : NodeId();
+  if (deploy.node) record.target = deploy.node;
+  TRY_STATUS(take_port(deploy.release, record));
+  record.user = deploy.user;
+  set_wish(record, Record::Wish::run);
+  return store(record, std::move(changes));
 }
 
-Result<Term> Registry::answer(const Request& question) const {
-  using enum Request::Kind;
-  std::vector<Term> items;
-  if (question.kind == list) {
-    TRY(const auto all, records());
-    for (const Record& each : all) items.push_back(each.to_term());
-    return Term::list(std::move(items));
+Result<Term> Registry::take(uint64_t, const command::RollBack& roll_back) {
+  TRY(Record record, find(roll_back.name));
+  if (record.versions.size() < 2)
+    return fail(ErrorCode::invalid_argument, "{} has no earlier version to go back to", record.name);
+  Changes changes{{registry_key::release(record.name, record.version()), std::nullopt}};
+  record.versions.pop_back();
+  TRY(const auto earlier, find_release(record.name, record.version()));
+  TRY_STATUS(take_port(earlier.value_or(StoredRelease()), record));
+  record.user = roll_back.user;
+  set_wish(record, Record::Wish::run);
+  return store(record, std::move(changes));
+}
+
+Result<Term> Registry::take(uint64_t, const command::Start& start) {
+  TRY(Record record, find(start.name));
+  set_wish(record, Record::Wish::run);
+  return store(record);
+}
+
+Result<Term> Registry::take(uint64_t, const command::Stop& stop) {
+  TRY(Record record, find(stop.name));
+  set_wish(record, Record::Wish::stop);
+  return store(record);
+}
+
+Result<Term> Registry::take(uint64_t, const command::Remove& remove) {
+  TRY(const Record record, find(remove.name));
+  if (record.wish == Record::Wish::run || record.holder)
+    return fail(ErrorCode::invalid_argument, "{0} runs: stop it first, with asterism app stop {0}", record.name);
+  Changes changes{{registry_key::record(record.name), std::nullopt}};
+  TRY_STATUS(delete_range(registry_key::releases(record.name), changes));
+  if (!defects_.has(defect::keep_removed_state)) TRY_STATUS(delete_range(registry_key::states(record.name), changes));
+  TRY_STATUS(map_.apply(changes));
+  return record.to_term();
+}
+
+Result<Term> Registry::take(uint64_t, const command::Move& move) {
+  TRY(Record record, find(move.name));
+  record.target = move.target;
+  // With its old home, the application would move back at once.
+  if (record.home && !move.keeps_home) record.home = move.target;
+  return store(record);
+}
+
+Result<Term> Registry::take(uint64_t index, const command::Assign& assign) {
+  TRY(Record record, find(assign.name));
+  TRY(const uint64_t count, renewals(record.holder));
+  const bool was_renewed = record.holder && assign.renewals != count;
+  if (record.epoch != assign.epoch || was_renewed)
+    return fail(ErrorCode::wrong_epoch, "the lease of {} was renewed", record.name);
+  // An application that should not run only loses its expired holder.
+  record.holder = record.wish == Record::Wish::run ? assign.node : NodeId();
+  if (record.holder) record.target = {};
+  return begin_epoch(index, std::move(record));
+}
+
+Result<Term> Registry::take(uint64_t index, const command::Renew& renew) {
+  TRY(const auto all, records());
+  Renewal renewal{.index = index};
+  for (const Record& record : all)
+    if (record.holder == renew.node)
+      renewal.leases.push_back(
+          {.name = record.name, .epoch = record.epoch, .version = record.version(), .must_leave = record.must_leave()});
+  Changes changes;
+  TRY_STATUS(count_renewal(renew.node, changes));
+  TRY_STATUS(map_.apply(changes));
+  return renewal.to_term();
+}
+
+Result<Term> Registry::take(uint64_t index, const command::Claim& claim) {
+  TRY(Record record, find(claim.name));
+  if (record.holder != claim.node || record.must_leave())
+    return fail(ErrorCode::wrong_epoch, "{} is not to run on this node", record.name);
+  record.target = {};
+  return begin_epoch(index, std::move(record));
+}
+
+Result<Term> Registry::take(uint64_t, const command::Ready& ready) {
+  TRY(Record record, find_in_epoch(ready.name, ready.epoch));
+  record.ready = ready.version;
+  return store(record);
+}
+
+Result<Term> Registry::take(uint64_t index, const command::Release& release) {
+  TRY(Record record, find_in_epoch(release.name, release.epoch));
+  record.holder = {};
+  // The failure of an earlier version does not stop a later one.
+  const bool has_failed = !release.failure.empty() && release.failed_version == record.version();
+  if (has_failed && record.wish == Record::Wish::run) {
+    record.wish = Record::Wish::failed;
+    record.error = release.failure;
   }
-  TRY(const Record found, find(question.name));
-  if (question.kind == record) return found.to_term();
-  if (question.kind == code) {
-    TRY(const auto stored, get(release_key(question.name, question.number)));
-    if (!stored) return fail(ErrorCode::not_found, "{} has no version {}", question.name, question.number);
-    return *stored;
+  return begin_epoch(index, std::move(record));
+}
+
+Result<Term> Registry::take(uint64_t, const command::Write& write) {
+  TRY(Record record, find_in_epoch(write.name, write.epoch));
+  Changes changes;
+  for (const auto& [key, value] : write.changes) {
+    Bytes stored_key = registry_key::state(record.name, key);
+    TRY(const auto before, map_.get(stored_key));
+    if (before) {
+      record.state_bytes -= std::min(record.state_bytes, key.size() + before->size());
+      record.state_keys -= std::min<uint64_t>(record.state_keys, 1);
+    }
+    if (value) {
+      record.state_bytes += key.size() + value->size();
+      ++record.state_keys;
+    }
+    changes.push_back({std::move(stored_key), value});
   }
-  TRY_STATUS(check_epoch(found, question.number));
-  const Bytes prefix = key_below('s', question.name, question.text);
-  if (question.kind == read) {
-    TRY(auto stored, map_.get(prefix));
-    return stored ? Term::binary(std::move(*stored)) : Term::nil();
+  if (record.state_bytes > state_bytes_max || record.state_keys > state_keys_max)
+    return fail(ErrorCode::too_large, "an application's state has at most {} keys and {} MiB", state_keys_max,
+                state_bytes_max >> 20);
+  TRY_STATUS(store(record, std::move(changes)));
+  return Term();
+}
+
+Result<Term> Registry::take(uint64_t, const command::Unknown& unknown) {
+  // Replicas store errors too, so not_found must come first, as it does in earlier versions.
+  TRY_STATUS(find(unknown.name));
+  return fail(ErrorCode::unsupported, "an unknown command about applications");
+}
+
+Result<Term> Registry::look_up(const query::List&) const {
+  TRY(auto all, records());
+  return RecordList{std::move(all)}.to_term();
+}
+
+Result<Term> Registry::look_up(const query::Find& wanted) const {
+  TRY(const Record record, find(wanted.name));
+  return record.to_term();
+}
+
+Result<Term> Registry::look_up(const query::Code& code) const {
+  TRY_STATUS(find(code.name));
+  TRY(const auto release, find_release(code.name, code.version));
+  if (!release) return fail(ErrorCode::not_found, "{} has no version {}", code.name, code.version);
+  return release->map;
+}
+
+Result<Term> Registry::look_up(const query::Read& read) const {
+  TRY_STATUS(find_in_epoch(read.name, read.epoch));
+  TRY(auto stored, map_.get(registry_key::state(read.name, read.key)));
+  return StateValue{std::move(stored)}.to_term();
+}
+
+Result<Term> Registry::look_up(const query::Keys& keys) const {
+  TRY_STATUS(find_in_epoch(keys.name, keys.epoch));
+  Bytes first = keys.prefix;
+  if (keys.after.is(Term::Kind::binary)) {
+    const Bytes successor = Bytes(keys.after.text()) + '\0';
+    first = std::max(first, successor);
   }
-  if (question.kind != keys) return fail(ErrorCode::unsupported, "an unknown question about applications");
-  Bytes from = prefix;
-  if (question.value.is(Term::Kind::binary))
-    from = std::max(from, key_below('s', question.name, question.value.text()) + '\0');
-  TRY_STATUS(map_.scan(from, end_below('s', question.name), [&](BytesView key, BytesView) {
-    if (!key.starts_with(prefix)) return false;
-    items.push_back(Term::binary(Bytes(key.substr(prefix.size() - question.text.size()))));
-    return items.size() < listed_keys_max;
+  const registry_key::Range range = registry_key::states(keys.name);
+  StateKeys listed;
+  TRY_STATUS(map_.scan(registry_key::state(keys.name, first), range.to, [&](BytesView stored_key, BytesView) {
+    ASSERT(stored_key.starts_with(range.from));
+    const BytesView key = stored_key.substr(range.from.size());
+    // Keys are sorted, so no later key has the prefix.
+    if (!key.starts_with(keys.prefix)) return false;
+    listed.keys.emplace_back(key);
+    return listed.keys.size() < listed_keys_max;
   }));
-  return Term::list(std::move(items));
+  return listed.to_term();
+}
+
+Result<Term> Registry::look_up(const query::Unknown& unknown) const {
+  TRY_STATUS(find_in_epoch(unknown.name, unknown.epoch));
+  return fail(ErrorCode::unsupported, "an unknown question about applications");
 }
 
 }  // namespace asterism::application

@@ -3,6 +3,7 @@
 #include "application/defects.h"
 #include "application/erlang/external.h"
 #include "application/settings.h"
+#include "base/assert.h"
 
 namespace asterism::application {
 
@@ -19,7 +20,7 @@ class RegistryGroup::Machine final : public raft::StoredMachine {
 
  private:
   Result<Bytes> take(const raft::Entry& entry, BytesView bytes) override {
-    TRY(const Request command, Request::decode(bytes));
+    TRY(const Command command, decode_command(bytes));
     TRY(const Term outcome, registry.apply(entry.index.value, command));
     return encode_term(outcome);
   }
@@ -35,8 +36,8 @@ RegistryGroup::RegistryGroup(Member& member)
            .level = applications_feature_level},
           [this](StateStore& store, ShardId id) { return open(store, id); },
           [this](Bytes bytes) -> Task<Result<Bytes>> {
-            CO_TRY(const Request question, Request::decode(bytes));
-            CO_TRY(const Term answer, group_.machine<Machine>()->registry.answer(question));
+            CO_TRY(const Query query, decode_query(bytes));
+            CO_TRY(const Term answer, group_.machine<Machine>()->registry.answer(query));
             co_return encode_term(answer);
           }),
       tasks_(member.ports.executor) {}
@@ -52,27 +53,70 @@ void RegistryGroup::stop() {
 }
 
 Task<Result<bool>> RegistryGroup::exists(Instant deadline) {
+  // Another node may have created the group a moment ago.
   if (!group_.id()) CO_TRY_STATUS(co_await member_.metadata.barrier(deadline));
   co_return static_cast<bool>(group_.id());
 }
 
-Task<Result<Term>> RegistryGroup::propose(Request command, Instant deadline, std::optional<raft::CommandId> id) {
-  if (command.kind != Request::Kind::deploy) {
+Task<Result<Term>> RegistryGroup::send_command(Command command, Instant deadline, std::optional<raft::CommandId> id) {
+  if (!std::holds_alternative<command::Deploy>(command)) {
     CO_TRY(const bool there, co_await exists(deadline));
-    if (!there) co_return fail(ErrorCode::not_found, "there is no application {}", command.name);
+    if (!there) co_return fail(ErrorCode::not_found, "there is no application {}", name_in(command));
   }
-  CO_TRY(const Bytes outcome, co_await group_.propose(command.encode(), deadline, id));
+  CO_TRY(const Bytes outcome, co_await group_.propose(encode_command(command), deadline, id));
   co_return decode_term(outcome);
 }
 
-Task<Result<Term>> RegistryGroup::ask(Request question, Instant deadline) {
+Task<Result<Term>> RegistryGroup::send_query(Query query, Instant deadline) {
   CO_TRY(const bool there, co_await exists(deadline));
   if (!there) {
+    // ServiceGroup::query would create the group.
     InMemoryMap empty;
-    co_return Registry(empty).answer(question);
+    co_return Registry(empty).answer(query);
   }
-  CO_TRY(const Bytes answer, co_await group_.query(question.encode(), deadline));
+  CO_TRY(const Bytes answer, co_await group_.query(encode_query(query), deadline));
   co_return decode_term(answer);
+}
+
+Task<Result<Record>> RegistryGroup::propose(Command command, Instant deadline, std::optional<raft::CommandId> id) {
+  ASSERT(!std::holds_alternative<command::Renew>(command) && !std::holds_alternative<command::Write>(command));
+  CO_TRY(const Term outcome, co_await send_command(std::move(command), deadline, id));
+  co_return Record::from(outcome);
+}
+
+Task<Result<Renewal>> RegistryGroup::propose(command::Renew renew, Instant deadline) {
+  CO_TRY(const Term outcome, co_await send_command(renew, deadline));
+  co_return Renewal::from(outcome);
+}
+
+Task<Status> RegistryGroup::propose(command::Write write, Instant deadline) {
+  CO_TRY_STATUS(co_await send_command(std::move(write), deadline));
+  co_return Status();
+}
+
+Task<Result<RecordList>> RegistryGroup::ask(query::List list, Instant deadline) {
+  CO_TRY(const Term outcome, co_await send_query(list, deadline));
+  co_return RecordList::from(outcome);
+}
+
+Task<Result<Record>> RegistryGroup::ask(query::Find find, Instant deadline) {
+  CO_TRY(const Term outcome, co_await send_query(std::move(find), deadline));
+  co_return Record::from(outcome);
+}
+
+Task<Result<StoredRelease>> RegistryGroup::ask(query::Code code, Instant deadline) {
+  CO_TRY(const Term outcome, co_await send_query(std::move(code), deadline));
+  co_return StoredRelease{outcome};
+}
+
+Task<Result<StateValue>> RegistryGroup::ask(query::Read read, Instant deadline) {
+  CO_TRY(const Term outcome, co_await send_query(std::move(read), deadline));
+  co_return StateValue::from(outcome);
+}
+
+Task<Result<StateKeys>> RegistryGroup::ask(query::Keys keys, Instant deadline) {
+  CO_TRY(const Term outcome, co_await send_query(std::move(keys), deadline));
+  co_return StateKeys::from(outcome);
 }
 
 /// Followers watch too, so that a new leader knows how long a node has been silent.
@@ -90,6 +134,7 @@ void RegistryGroup::look(const Registry& registry, const std::vector<Record>& re
   for (const Record& record : records) {
     if (!record.holder || seen.contains(record.holder)) continue;
     const auto renewals = registry.renewals(record.holder);
+    // Without the count, a live holder could be taken for expired.
     if (!renewals) return;
     const auto before = seen_.find(record.holder);
     const bool same = before != seen_.end() && before->second.renewals == *renewals;
@@ -98,32 +143,44 @@ void RegistryGroup::look(const Registry& registry, const std::vector<Record>& re
   seen_ = std::move(seen);
   std::erase_if(up_since_, [&](const auto& each) { return !member_.liveness.up(each.first); });
   if (!group_.is_leader()) return;
+  // A holder that has restarted does not renew until it is reminded.
   for (const auto& [holder, last] : seen_)
     if (member_.ports.executor.now() - last.since > 2 * renew_every) member_.rpc.send(holder, method::offer, {});
   for (const Record& record : records)
     if (!deciding_.contains(record.name)) judge(record, records);
 }
 
+/// How long a holder may fail to renew before it loses its applications.
+Duration RegistryGroup::patience_with(NodeId holder) const {
+  if (member_.options.defects.has(defect::take_over_early)) return renew_every;
+  return member_.liveness.up(holder) ? live_holder_patience : lease_time;
+}
+
+/// Starts an assignment or a move home, if one is due.
 void RegistryGroup::judge(const Record& record, const std::vector<Record>& records) {
   const Instant now = member_.ports.executor.now();
   const bool wanted = record.wish == Record::Wish::run;
   const Seen last = record.holder ? seen_.at(record.holder) : Seen();
-  const Duration patience = member_.options.defects.has(defect::take_over_early) ? renew_every
-                            : member_.liveness.up(record.holder)                 ? live_holder_patience
-                                                                                 : lease_time;
-  if (record.holder ? now - last.since >= patience : wanted) {
+  const bool has_expired = record.holder && now - last.since >= patience_with(record.holder);
+  const bool lacks_holder = wanted && !record.holder;
+  if (has_expired || lacks_holder) {
     deciding_.insert(record.name);
     tasks_.spawn(assign(record, last.renewals, candidates(record, records)));
-  } else if (wanted && record.home && record.home != record.holder && !record.target &&
-             member_.liveness.up(record.home) &&
-             now - up_since_.try_emplace(record.home, now).first->second >= home_settling_time) {
-    up_since_.erase(record.home);
-    deciding_.insert(record.name);
-    tasks_.spawn(move_home(record));
+    return;
   }
+  const bool is_away = wanted && record.home && record.home != record.holder;
+  // A pending move ends first, and the home must be up.
+  if (!is_away || record.target || !member_.liveness.up(record.home)) return;
+  const Instant up_since = up_since_.try_emplace(record.home, now).first->second;
+  // A home that has only just returned may fail again.
+  if (now - up_since < home_settling_time) return;
+  up_since_.erase(record.home);
+  deciding_.insert(record.name);
+  tasks_.spawn(move_home(record));
 }
 
-/// The target, the home, then nodes by their count of applications; last the holder that has failed to renew.
+/// The nodes that are up, best first: the target, the home, then the nodes with the fewest applications. The holder
+/// that has failed to renew comes last.
 std::vector<NodeId> RegistryGroup::candidates(const Record& record, const std::vector<Record>& records) const {
   std::vector<NodeId> nodes;
   for (const auto& [id, info] : member_.cluster.nodes())
@@ -135,16 +192,18 @@ std::vector<NodeId> RegistryGroup::candidates(const Record& record, const std::v
   return nodes;
 }
 
+/// Assigns the application to the first candidate that answers. After a failure, the next look decides again.
 Task<void> RegistryGroup::assign(Record record, uint64_t renewals, std::vector<NodeId> candidates) {
+  ASSERT(deciding_.contains(record.name));
   Executor& executor = member_.ports.executor;
   for (const NodeId node : candidates) {
     if (!co_await member_.rpc.call(node, method::offer, {}, executor.now() + offer_limit)) continue;
-    const Term count = Term::integer(static_cast<int64_t>(renewals));
-    if (!co_await propose({Request::Kind::assign, record.name, node, record.epoch, "", count},
-                          executor.now() + decision_limit))
-      break;
+    const command::Assign command{.name = record.name, .node = node, .epoch = record.epoch, .renewals = renewals};
+    if (!co_await propose(command, executor.now() + decision_limit)) break;
+    // The node learns of the assignment from its next renewal.
     member_.rpc.send(node, method::offer, {});
-    if (!record.holder || record.wish != Record::Wish::run) break;
+    const bool is_takeover = record.holder && record.wish == Record::Wish::run;
+    if (!is_takeover) break;
     ++takeovers_;
     member_.options.log.info("{} takes over the application {}: the lease of {} has expired",
                              member_.cluster.name_of(node), record.name, member_.cluster.name_of(record.holder));
@@ -154,9 +213,11 @@ Task<void> RegistryGroup::assign(Record record, uint64_t renewals, std::vector<N
 }
 
 Task<void> RegistryGroup::move_home(Record record) {
+  ASSERT(deciding_.contains(record.name));
   Executor& executor = member_.ports.executor;
+  const command::Move command{.name = record.name, .target = record.home, .keeps_home = true};
   if (co_await member_.rpc.call(record.home, method::offer, {}, executor.now() + offer_limit))
-    (void)co_await propose({Request::Kind::move, record.name, record.home, 1}, executor.now() + decision_limit);
+    (void)co_await propose(command, executor.now() + decision_limit);
   deciding_.erase(record.name);
 }
 

@@ -12,17 +12,27 @@ class RegistryGroup {
  public:
   explicit RegistryGroup(Member& member);
 
-  /// Errors: those of Registry::apply and ServiceGroup::propose. Only `deploy` creates the group. Commands with
-  /// the same id are applied once.
-  Task<Result<Term>> propose(Request command, Instant deadline, std::optional<raft::CommandId> id = {});
-  /// Linearizable. Errors: likewise.
-  Task<Result<Term>> ask(Request question, Instant deadline);
+  /// Only a deployment creates the group. Commands with the same id are applied once. Errors: those of Registry::apply
+  /// and ServiceGroup::propose.
+  Task<Result<Record>> propose(Command command, Instant deadline, std::optional<raft::CommandId> id = {});
+  /// The two commands whose outcome is no Record must be passed as their own types.
+  Task<Result<Renewal>> propose(command::Renew renew, Instant deadline);
+  Task<Status> propose(command::Write write, Instant deadline);
+
+  /// Queries are linearizable. Errors: those of Registry::answer and ServiceGroup::query.
+  Task<Result<RecordList>> ask(query::List list, Instant deadline);
+  Task<Result<Record>> ask(query::Find find, Instant deadline);
+  Task<Result<StoredRelease>> ask(query::Code code, Instant deadline);
+  Task<Result<StateValue>> ask(query::Read read, Instant deadline);
+  Task<Result<StateKeys>> ask(query::Keys keys, Instant deadline);
+
   Task<std::vector<std::string>> verify(Instant deadline) { return group_.verify(deadline); }
   void stop();
   uint64_t takeovers() const { return takeovers_; }
 
  private:
   class Machine;
+  /// A holder's count of renewals, and when this replica first saw that count.
   struct Seen {
     uint64_t renewals = 0;
     Instant since;
@@ -30,8 +40,11 @@ class RegistryGroup {
 
   std::shared_ptr<raft::StoredMachine> open(StateStore& store, ShardId id);
   Task<Result<bool>> exists(Instant deadline);
+  Task<Result<Term>> send_command(Command command, Instant deadline, std::optional<raft::CommandId> id = {});
+  Task<Result<Term>> send_query(Query query, Instant deadline);
   Task<void> watch();
   void look(const Registry& registry, const std::vector<Record>& records);
+  Duration patience_with(NodeId holder) const;
   void judge(const Record& record, const std::vector<Record>& records);
   Task<void> assign(Record record, uint64_t renewals, std::vector<NodeId> candidates);
   Task<void> move_home(Record record);
@@ -41,8 +54,8 @@ class RegistryGroup {
   ServiceGroup group_;
   bool watching_ = false;
   std::map<NodeId, Seen> seen_;
-  std::map<NodeId, Instant> up_since_;
-  std::set<std::string> deciding_;
+  std::map<NodeId, Instant> up_since_;  // of homes that applications wait to return to
+  std::set<std::string> deciding_;      // applications whose assignment or move home is in flight
   uint64_t takeovers_ = 0;
   TaskGroup tasks_;
 };

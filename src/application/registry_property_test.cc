@@ -9,7 +9,7 @@
 
 namespace asterism::application::registry_property_test {
 
-using Kind = Request::Kind;
+enum class Kind { deploy, roll_back, start, stop, remove, move, assign, renew, claim, ready, release, write };
 using Contents = std::map<Bytes, Bytes>;
 using Records = std::map<std::string, Record>;
 
@@ -28,7 +28,11 @@ Contents contents_of(const OrderedMap& map) {
 
 /// One applied command.
 struct Step {
-  Request command;
+  Kind kind;
+  std::string name;    // of the application
+  NodeId node;         // that an assignment, a claim or a renewal names
+  uint64_t epoch = 0;  // that the sender had seen
+  Command command{};
   uint64_t prepared_at = 0;  // the last index that its sender had seen
   uint64_t index = 0;
   Record before{};  // of its application; without a name if there was none
@@ -48,7 +52,7 @@ class History {
       delayed_.pop_back();
     }
     step.index = ++index_;
-    step.before = record_of(step.command.name);
+    step.before = record_of(step.name);
     step.outcome = registry.apply(step.index, step.command);
     records.clear();
     for (const Record& record : registry.records().value()) records[record.name] = record;
@@ -63,42 +67,65 @@ class History {
 
  private:
   Step prepare() {
-    using enum Request::Kind;
+    using enum Kind;
     constexpr Kind kinds[] = {deploy, deploy, roll_back, start, stop,  stop,    remove,  remove, move,  assign,
                               assign, assign, renew,     renew, claim, release, release, ready,  write, write};
-    Request command{kinds[random_.below(std::size(kinds))], std::string(names[random_.below(std::size(names))]),
-                    NodeId{static_cast<uint32_t>(random_.between(1, 3))}};
-    const Record seen = record_of(command.name);
-    if (command.kind == claim || command.kind == renew) {
-      if (seen.holder && random_.chance(0.7)) command.node = seen.holder;
-    } else if (command.kind == deploy) {
-      if (random_.chance(0.7)) command.node = {};
-      command.value = Term::map({{Term::binary("port"), number_term(random_.below(4))},
-                                 {Term::binary("move_back"), Term::boolean(random_.chance(0.5))},
-                                 {Term::binary("main"), number_term(random_.next())}});
-    } else if (command.kind == assign) {
-      command.number = seen.epoch;
-      command.value = number_term(registry.renewals(seen.holder).value());
-    } else if (command.kind == release || command.kind == ready) {
-      command.number = seen.epoch;
-      command.value = number_term(seen.version());
-      if (random_.chance(0.2)) command.text = "it has failed";
-    } else if (command.kind == write) {
-      command.number = seen.epoch;
-      command.value = changes();
+    Step step{.kind = kinds[random_.below(std::size(kinds))],
+              .name = std::string(names[random_.below(std::size(names))]),
+              .node = {static_cast<uint32_t>(random_.between(1, 3))},
+              .prepared_at = index_};
+    const Record seen = record_of(step.name);
+    step.epoch = seen.epoch;
+    if ((step.kind == claim || step.kind == renew) && seen.holder && random_.chance(0.7)) step.node = seen.holder;
+    if (step.kind == deploy && random_.chance(0.7)) step.node = {};
+    step.command = command_for(step, seen);
+    return step;
+  }
+
+  Command command_for(const Step& step, const Record& seen) {
+    switch (step.kind) {
+      case Kind::deploy:
+        return command::Deploy{.name = step.name, .release = some_release(), .node = step.node};
+      case Kind::roll_back:
+        return command::RollBack{step.name};
+      case Kind::start:
+        return command::Start{step.name};
+      case Kind::stop:
+        return command::Stop{step.name};
+      case Kind::remove:
+        return command::Remove{step.name};
+      case Kind::move:
+        return command::Move{.name = step.name, .target = step.node};
+      case Kind::assign:
+        return command::Assign{step.name, step.node, step.epoch, registry.renewals(seen.holder).value()};
+      case Kind::renew:
+        return command::Renew{step.node};
+      case Kind::claim:
+        return command::Claim{step.name, step.node};
+      case Kind::ready:
+        return command::Ready{step.name, step.epoch, seen.version()};
+      case Kind::release:
+        return command::Release{step.name, step.epoch, random_.chance(0.2) ? "it has failed" : "", seen.version()};
+      case Kind::write:
+        return command::Write{step.name, step.epoch, changes()};
     }
-    return {.command = command, .prepared_at = index_};
+  }
+
+  StoredRelease some_release() {
+    return {Term::map({{Term::binary("port"), number_term(random_.below(4))},
+                       {Term::binary("move_back"), Term::boolean(random_.chance(0.5))},
+                       {Term::binary("main"), number_term(random_.next())}})};
   }
 
   /// An instance names each key once in a write.
-  Term changes() {
-    std::vector<Term> made;
+  std::vector<command::Write::Change> changes() {
+    std::vector<command::Write::Change> made;
     for (const std::string_view key : state_keys) {
       if (random_.chance(0.5)) continue;
-      const Term value = random_.chance(0.3) ? Term::nil() : Term::binary(std::to_string(random_.below(2000)));
-      made.push_back(Term::tuple({Term::binary(Bytes(key)), value}));
+      made.push_back({.key = Bytes(key)});
+      if (!random_.chance(0.3)) made.back().value = std::to_string(random_.below(2000));
     }
-    return Term::list(std::move(made));
+    return made;
   }
 
   uint64_t seed_;
@@ -114,12 +141,12 @@ TEST(RegistryProperties, EpochsOnlyRiseAndEachHasOneHolder) {
     Records latest;  // kept after a removal: an application of the same name must not repeat an epoch
     for (uint64_t i = 0; i < commands_per_seed; ++i) {
       const Step step = history.next();
-      const Kind kind = step.command.kind;
+      const Kind kind = step.kind;
       const bool begins_epoch = step.outcome && (kind == Kind::assign || kind == Kind::claim || kind == Kind::release ||
                                                  (kind == Kind::deploy && step.before.name.empty()));
       for (const auto& [name, record] : history.records) {
         const Record before = std::exchange(latest[name], record);
-        if (begins_epoch && name == step.command.name) {
+        if (begins_epoch && name == step.name) {
           ASSERT_EQ(record.epoch, step.index) << history.place();
           ASSERT_EQ(record.ready, 0U) << history.place();
           takeovers += before.holder && record.holder && before.holder != record.holder;
@@ -139,18 +166,17 @@ TEST(RegistryProperties, OnlyTheHolderOfThePresentEpochIsServed) {
     History history(seed);
     for (uint64_t i = 0; i < commands_per_seed; ++i) {
       const Step step = history.next();
-      const Request& command = step.command;
-      if (command.kind == Kind::claim) {
-        const bool may_run = step.before.holder == command.node && !step.before.must_leave();
+      if (step.kind == Kind::claim) {
+        const bool may_run = step.before.holder == step.node && !step.before.must_leave();
         ASSERT_EQ(step.outcome.has_value(), may_run) << history.place();
       }
-      if (command.kind != Kind::write && command.kind != Kind::ready && command.kind != Kind::release) continue;
-      ASSERT_EQ(step.outcome.has_value(), step.before.holder && step.before.epoch == command.number) << history.place();
-      stale += step.before.holder && step.before.epoch != command.number;
-      const Record after = history.record_of(command.name);
-      for (const Kind question : {Kind::read, Kind::keys})
-        ASSERT_EQ(history.registry.answer({question, command.name, {}, command.number}).has_value(),
-                  after.holder && after.epoch == command.number)
+      if (step.kind != Kind::write && step.kind != Kind::ready && step.kind != Kind::release) continue;
+      ASSERT_EQ(step.outcome.has_value(), step.before.holder && step.before.epoch == step.epoch) << history.place();
+      stale += step.before.holder && step.before.epoch != step.epoch;
+      const Record after = history.record_of(step.name);
+      const Query queries[] = {query::Read{step.name, step.epoch}, query::Keys{step.name, step.epoch}};
+      for (const Query& query : queries)
+        ASSERT_EQ(history.registry.answer(query).has_value(), after.holder && after.epoch == step.epoch)
             << history.place();
     }
   }
@@ -164,21 +190,20 @@ TEST(RegistryProperties, ATakeoverFailsIfTheLeaseWasExtendedMeanwhile) {
     std::map<NodeId, uint64_t> extended_at;  // the index of the node's last renewal, claim or assignment
     for (uint64_t i = 0; i < commands_per_seed; ++i) {
       const Step step = history.next();
-      const Request& command = step.command;
-      if (command.kind == Kind::assign && !step.before.name.empty()) {
+      if (step.kind == Kind::assign && !step.before.name.empty()) {
         const bool same_epoch = step.before.epoch <= step.prepared_at;
         const bool extended = step.before.holder && extended_at[step.before.holder] > step.prepared_at;
         ASSERT_EQ(step.outcome.has_value(), same_epoch && !extended) << history.place();
         defeated += same_epoch && extended;
       }
-      if (step.outcome && (command.kind == Kind::assign || command.kind == Kind::claim))
-        extended_at[history.record_of(command.name).holder] = step.index;
-      if (command.kind != Kind::renew) continue;
-      extended_at[command.node] = step.index;
+      if (step.outcome && (step.kind == Kind::assign || step.kind == Kind::claim))
+        extended_at[history.record_of(step.name).holder] = step.index;
+      if (step.kind != Kind::renew) continue;
+      extended_at[step.node] = step.index;
       std::map<std::string, uint64_t> held, renewed;  // epochs by name
       for (const auto& [name, record] : history.records)
-        if (record.holder == command.node) held[name] = record.epoch;
-      for (const Term& lease : step.outcome.value()[1].items()) renewed[Bytes(lease[0].text())] = lease[1].number();
+        if (record.holder == step.node) held[name] = record.epoch;
+      for (const Renewal::Lease& lease : Renewal::from(step.outcome.value()).leases) renewed[lease.name] = lease.epoch;
       ASSERT_EQ(renewed, held) << history.place();
     }
   }
@@ -190,21 +215,21 @@ struct Stored {
   std::vector<Term> releases;  // oldest first
   Contents state;
 
-  void take(const Request& command) {
-    if (command.kind == Kind::deploy) releases.push_back(command.value);
+  void take(const Step& step) {
+    if (step.kind == Kind::deploy) releases.push_back(std::get<command::Deploy>(step.command).release.map);
     if (releases.size() > Registry::versions_max) releases.erase(releases.begin());
-    if (command.kind == Kind::roll_back) releases.pop_back();
-    if (command.kind != Kind::write) return;
-    for (const Term& change : command.value.items()) {
-      state.erase(Bytes(change[0].text()));
-      if (change[1].is(Term::Kind::binary)) state.emplace(change[0].text(), change[1].text());
+    if (step.kind == Kind::roll_back) releases.pop_back();
+    if (step.kind != Kind::write) return;
+    for (const auto& [key, value] : std::get<command::Write>(step.command).changes) {
+      state.erase(key);
+      if (value) state.emplace(key, *value);
     }
   }
 
   void compare(const Registry& registry, const Record& record) const {
     ASSERT_EQ(record.versions.size(), releases.size());
     for (size_t i = 0; i < releases.size(); ++i)
-      ASSERT_TRUE(registry.answer({Kind::code, record.name, {}, record.versions[i]}).value_or(Term()) == releases[i]);
+      ASSERT_TRUE(registry.answer(query::Code{record.name, record.versions[i]}).value_or(Term()) == releases[i]);
     ASSERT_EQ(record.port, releases.back().find("port")->number());
     size_t bytes = 0;
     for (const auto& [key, value] : state) bytes += key.size() + value.size();
@@ -212,10 +237,9 @@ struct Stored {
     ASSERT_EQ(record.state_keys, state.size());
     if (!record.holder) return;
     Contents found;
-    const Term keys = registry.answer({Kind::keys, record.name, {}, record.epoch}).value();
-    for (const Term& key : keys.items())
-      found.emplace(key.text(),
-                    registry.answer({Kind::read, record.name, {}, record.epoch, Bytes(key.text())})->text());
+    const StateKeys listed = StateKeys::from(registry.answer(query::Keys{record.name, record.epoch}).value());
+    for (const Bytes& key : listed.keys)
+      found.emplace(key, registry.answer(query::Read{record.name, record.epoch, key})->text());
     ASSERT_EQ(found, state);
   }
 };
@@ -227,14 +251,14 @@ TEST(RegistryProperties, TheMapHoldsWhatWasAcceptedAndNothingOfRemovedApplicatio
     std::map<std::string, Stored> model;
     for (uint64_t i = 0; i < commands_per_seed; ++i) {
       const Step step = history.next();
-      const std::string& name = step.command.name;
+      const std::string& name = step.name;
       SCOPED_TRACE(history.place());
-      if (step.outcome && step.command.kind == Kind::remove) {
+      if (step.outcome && step.kind == Kind::remove) {
         ASSERT_FALSE(step.before.holder);
         removed_with_state += !model.at(name).state.empty();
         model.erase(name);
-      } else if (step.outcome && step.command.kind != Kind::renew) {
-        model[name].take(step.command);
+      } else if (step.outcome && step.kind != Kind::renew) {
+        model[name].take(step);
       }
       ASSERT_EQ(history.records.size(), model.size());
       size_t entries = 0;
@@ -259,7 +283,7 @@ TEST(RegistryProperties, AReplicaThatRestartsAndSkipsRejectedCommandsHasTheSameB
     for (uint64_t i = 0; i < commands_per_seed; ++i) {
       const Step step = history.next();
       if (step.outcome) {
-        const auto outcome = Registry(replica).apply(step.index, Request::decode(step.command.encode()).value());
+        const auto outcome = Registry(replica).apply(step.index, decode_command(encode_command(step.command)).value());
         ASSERT_TRUE(outcome && *outcome == *step.outcome) << history.place();
       }
       ASSERT_EQ(contents_of(replica), contents_of(history.map)) << history.place();

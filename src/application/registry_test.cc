@@ -7,21 +7,19 @@
 namespace asterism::application {
 namespace {
 
-using enum Request::Kind;
+using command::Assign, command::Claim, command::Deploy, command::Remove;
 constexpr NodeId one{1}, two{2};
 
 class RegistryTest : public testing::Test {
  protected:
-  Result<Term> apply(const Request& command) { return registry_.apply(++index_, command); }
-  Record changed(const Request& command) { return Record::from(apply(command).value()); }
+  Result<Term> apply(const Command& command) { return registry_.apply(++index_, command); }
+  Record changed(const Command& command) { return Record::from(apply(command).value()); }
   Record begin_on(NodeId node) {
-    const Record before = Record::from(*registry_.answer({record, "a"}));
-    changed({assign, "a", node, before.epoch, "", Term::integer(*registry_.renewals(before.holder))});
-    return changed({claim, "a", node});
+    const Record before = Record::from(*registry_.answer(query::Find{"a"}));
+    changed(Assign{"a", node, before.epoch, *registry_.renewals(before.holder)});
+    return changed(Claim{"a", node});
   }
-  Result<Term> put(uint64_t epoch, Bytes key, Bytes value) {
-    return apply({write, "a", {}, epoch, "", Term::list({Term::tuple({Term::binary(key), Term::binary(value)})})});
-  }
+  Result<Term> put(uint64_t epoch, Bytes key, Bytes value) { return apply(command::Write{"a", epoch, {{key, value}}}); }
 
   InMemoryMap map_;
   Registry registry_{map_};
@@ -29,37 +27,37 @@ class RegistryTest : public testing::Test {
 };
 
 TEST_F(RegistryTest, RejectsTheStateRequestsOfEarlierInstances) {
-  changed({deploy, "a"});
+  changed(Deploy{"a"});
   const uint64_t first = begin_on(one).epoch;
   EXPECT_TRUE(put(first, "k", "1"));
-  const uint64_t restarted = changed({claim, "a", one}).epoch;
+  const uint64_t restarted = changed(Claim{"a", one}).epoch;
   EXPECT_EQ(put(first, "k", "2").error().code, ErrorCode::wrong_epoch);
   const uint64_t taken = begin_on(two).epoch;
   EXPECT_EQ(put(restarted, "k", "3").error().code, ErrorCode::wrong_epoch);
-  EXPECT_EQ(registry_.answer({read, "a", {}, restarted, "k"}).error().code, ErrorCode::wrong_epoch);
-  EXPECT_EQ(apply({claim, "a", one}).error().code, ErrorCode::wrong_epoch);
-  EXPECT_EQ(registry_.answer({read, "a", {}, taken, "k"})->text(), "1");
+  EXPECT_EQ(registry_.answer(query::Read{"a", restarted, "k"}).error().code, ErrorCode::wrong_epoch);
+  EXPECT_EQ(apply(Claim{"a", one}).error().code, ErrorCode::wrong_epoch);
+  EXPECT_EQ(registry_.answer(query::Read{"a", taken, "k"})->text(), "1");
 }
 
 TEST_F(RegistryTest, ARenewalDefeatsATakeoverThatHasNotSeenIt) {
-  changed({deploy, "a"});
+  changed(Deploy{"a"});
   const Record held = begin_on(one);
-  const Term seen = Term::integer(*registry_.renewals(one));
-  EXPECT_EQ((*apply({renew, "", one}))[1][0][1].number(), held.epoch);
-  EXPECT_EQ(apply({assign, "a", two, held.epoch, "", seen}).error().code, ErrorCode::wrong_epoch);
+  const uint64_t seen = *registry_.renewals(one);
+  EXPECT_EQ(Renewal::from(*apply(command::Renew{one})).leases.at(0).epoch, held.epoch);
+  EXPECT_EQ(apply(Assign{"a", two, held.epoch, seen}).error().code, ErrorCode::wrong_epoch);
 }
 
 TEST_F(RegistryTest, KeepsEightVersionsAndRemovesEverything) {
-  for (int i = 0; i < 10; ++i) changed({deploy, "a"});
-  EXPECT_EQ(changed({roll_back, "a"}).versions, (std::vector<uint64_t>{3, 4, 5, 6, 7, 8, 9}));
-  EXPECT_EQ(changed({deploy, "a"}).version(), 11);
+  for (int i = 0; i < 10; ++i) changed(Deploy{"a"});
+  EXPECT_EQ(changed(command::RollBack{"a"}).versions, (std::vector<uint64_t>{3, 4, 5, 6, 7, 8, 9}));
+  EXPECT_EQ(changed(Deploy{"a"}).version(), 11);
   const uint64_t epoch = begin_on(one).epoch;
   EXPECT_TRUE(put(epoch, "k", "1"));
   EXPECT_EQ(put(epoch, "large", Bytes(Registry::state_bytes_max, 'x')).error().code, ErrorCode::too_large);
-  changed({stop, "a"});
-  EXPECT_FALSE(apply({remove, "a"}));
-  changed({release, "a", {}, epoch});
-  EXPECT_TRUE(apply({remove, "a"}));
+  changed(command::Stop{"a"});
+  EXPECT_FALSE(apply(Remove{"a"}));
+  changed(command::Release{"a", epoch});
+  EXPECT_TRUE(apply(Remove{"a"}));
   EXPECT_EQ(map_.size(), 1);  // the node's count of renewals
 }
 

@@ -8,7 +8,7 @@ namespace asterism::application {
 
 namespace {
 
-constexpr Duration route_limit = 15s, call_limit = 30s, inspect_limit = 1s;
+constexpr Duration route_limit = 15s, call_limit = 30s, inspect_limit = 1s, target_limit = 3s;
 constexpr Duration listen_limit = 1s, listen_again_after = 100ms;
 
 int application_status_of(const Error& error) {
@@ -44,18 +44,18 @@ const char* state_word(const Record& record) {
 Instant Routes::deadline() const { return context_.executor.now() + route_limit; }
 
 std::vector<ServiceRoute> Routes::all() {
-  using Kind = Request::Kind;
-  const auto command = [this](Kind kind) {
-    return [this, kind](Asked asked) { return change(kind, std::move(asked)); };
-  };
+  const auto roll_back = [this](Asked asked) { return change(command::RollBack{asked.name, asked.user}); };
+  const auto start = [this](Asked asked) { return change(command::Start{asked.name, asked.user}); };
+  const auto stop = [this](Asked asked) { return change(command::Stop{asked.name, asked.user}); };
+  const auto remove = [this](Asked asked) { return change(command::Remove{asked.name, asked.user}); };
   const Action actions[] = {
       {"deploy", Permission::create, true, {{"release"}}, [this](Asked asked) { return deploy(std::move(asked)); }},
-      {"rollback", Permission::create, true, {}, command(Kind::roll_back)},
-      {"start", Permission::alter, true, {}, command(Kind::start)},
+      {"rollback", Permission::create, true, {}, roll_back},
+      {"start", Permission::alter, true, {}, start},
       {"listen", Permission::alter, true, {}, [this](Asked asked) { return listen(std::move(asked)); }},
-      {"stop", Permission::alter, false, {}, command(Kind::stop)},
-      {"move", Permission::alter, false, {{"node"}}, command(Kind::move)},
-      {"remove", Permission::drop, true, {}, command(Kind::remove)},
+      {"stop", Permission::alter, false, {}, stop},
+      {"move", Permission::alter, false, {{"node"}}, [this](Asked asked) { return move(std::move(asked)); }},
+      {"remove", Permission::drop, true, {}, remove},
       {"inspect", Permission::read, false, {}, [this](Asked asked) { return inspect(std::move(asked)); }},
       {"call",
        Permission::write,
@@ -106,12 +106,11 @@ Term Routes::describe(const Record& record) const {
 }
 
 Task<Result<Bytes>> Routes::list(const JsonCall& call) {
-  CO_TRY(const Term records, co_await registry_.ask({Request::Kind::list}, deadline()));
+  CO_TRY(const RecordList listed, co_await registry_.ask(query::List{}, deadline()));
+  const std::string user = call.sender ? call.sender->role() : "";
   std::vector<Term> applications, peers;
-  for (const Term& each : records.items())
-    if (const Record record = Record::from(each);
-        is_permitted(context_, call.sender ? call.sender->role() : "", Permission::read, record.name))
-      applications.push_back(describe(record));
+  for (const Record& record : listed.records)
+    if (is_permitted(context_, user, Permission::read, record.name)) applications.push_back(describe(record));
   if (node_)
     for (std::string& peer : node_->erlang_nodes()) peers.push_back(Term::binary(std::move(peer)));
   co_return term_to_json(
@@ -125,27 +124,27 @@ Result<NodeId> Routes::find_node(const Term& name) const {
 }
 
 Task<Result<Term>> Routes::deploy(Asked asked) {
-  Request command{Request::Kind::deploy, asked.name, {}, 0, asked.user, member_of(asked.body, "release")};
-  CO_TRY(const Release release, Release::from(command.value));
+  command::Deploy command{.name = asked.name, .user = asked.user, .release = {member_of(asked.body, "release")}};
+  CO_TRY(const Release release, Release::from(command.release.map));
   for (size_t i = 0; i < release.files.items().size(); i += 2)
     CO_TRY_STATUS(lua::check_syntax(Bytes(release.files[i].text()), release.files[i + 1].text()));
   if (!release.node.empty()) {
     CO_TRY(command.node, find_node(Term::binary(release.node)));
   }
-  CO_TRY(const Term record, co_await registry_.propose(std::move(command), deadline()));
-  co_return describe(Record::from(record));
+  co_return co_await change(std::move(command));
 }
 
-Task<Result<Term>> Routes::change(Request::Kind kind, Asked asked) {
-  Request command{kind, asked.name, {}, 0, asked.user};
-  if (kind == Request::Kind::move) {
-    CO_TRY(command.node, find_node(member_of(asked.body, "node")));
-    if (!co_await context_.member.rpc.call(command.node, method::offer, {}, context_.executor.now() + 3s))
-      co_return fail(ErrorCode::invalid_argument, "{} is down or runs no applications",
-                     context_.member.cluster.name_of(command.node));
-  }
-  CO_TRY(const Term record, co_await registry_.propose(std::move(command), deadline()));
-  co_return describe(Record::from(record));
+Task<Result<Term>> Routes::move(Asked asked) {
+  CO_TRY(const NodeId target, find_node(member_of(asked.body, "node")));
+  if (!co_await context_.member.rpc.call(target, method::offer, {}, context_.executor.now() + target_limit))
+    co_return fail(ErrorCode::invalid_argument, "{} is down or runs no applications",
+                   context_.member.cluster.name_of(target));
+  co_return co_await change(command::Move{.name = asked.name, .user = asked.user, .target = target});
+}
+
+Task<Result<Term>> Routes::change(Command command) {
+  CO_TRY(const Record record, co_await registry_.propose(std::move(command), deadline()));
+  co_return describe(record);
 }
 
 Task<Result<Term>> Routes::call(Asked asked) {
@@ -160,8 +159,7 @@ Task<Result<Term>> Routes::call(Asked asked) {
 /// Answers when every node that is up serves the application's port.
 Task<Result<Term>> Routes::listen(Asked asked) {
   const Instant until = deadline();
-  CO_TRY(const Term stored, co_await registry_.ask({Request::Kind::record, asked.name}, until));
-  const Record record = Record::from(stored);
+  CO_TRY(const Record record, co_await registry_.ask(query::Find{asked.name}, until));
   if (record.port == 0 || record.wish != Record::Wish::run)
     co_return fail(ErrorCode::invalid_argument, "{} has no port, or does not run", record.name);
   std::vector<NodeId> nodes;
@@ -192,8 +190,7 @@ Task<Status> Routes::listen_on(NodeId node, Bytes announcement, Instant until) {
 }
 
 Task<Result<Term>> Routes::inspect(Asked asked) {
-  CO_TRY(const Term stored, co_await registry_.ask({Request::Kind::record, asked.name}, deadline()));
-  const Record record = Record::from(stored);
+  CO_TRY(const Record record, co_await registry_.ask(query::Find{asked.name}, deadline()));
   Member& member = context_.member;
   std::vector<NodeId> nodes;
   for (const auto& [id, node] : member.cluster.nodes())
@@ -204,9 +201,11 @@ Task<Result<Term>> Routes::inspect(Asked asked) {
     const auto answer =
         co_await member.rpc.call(id, method::inspect, asked.name, context_.executor.now() + inspect_limit);
     const auto told = decode_term(answer.value_or(""));
+    // The lines of a node that does not answer are left out.
     if (!told) continue;
-    for (const Term& line : (*told)[0].items()) by_time.emplace(member_of(line, "time_us").number(), line);
-    if (id == record.holder) instance = (*told)[1];
+    const Inspection inspection = Inspection::from(*told);
+    for (const Term& line : inspection.lines) by_time.emplace(member_of(line, "time_us").number(), line);
+    if (id == record.holder) instance = inspection.instance;
   }
   std::vector<Term> lines;
   for (const auto& [time, line] : by_time) lines.push_back(line);

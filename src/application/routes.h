@@ -30,7 +30,8 @@ class Routes {
   Task<Result<Bytes>> serve(const Action& action, JsonCall& call);
   Task<Result<Bytes>> list(const JsonCall& call);
   Task<Result<Term>> deploy(Asked asked);
-  Task<Result<Term>> change(Request::Kind kind, Asked asked);
+  Task<Result<Term>> move(Asked asked);
+  Task<Result<Term>> change(Command command);
   Task<Result<Term>> call(Asked asked);
   Task<Result<Term>> inspect(Asked asked);
   Task<Result<Term>> listen(Asked asked);
