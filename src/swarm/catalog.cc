@@ -19,11 +19,15 @@ Catalog::Catalog(ServiceContext& context)
           [this](Bytes question) { return finished(group_.machine<CatalogMachine>()->answer(question)); }) {}
 
 Task<Status> Catalog::refresh(Instant deadline) {
+  // A query would create the group.
   if (!group_.id()) co_return Status();
-  const auto known = known_ ? std::optional(view_.revision) : std::nullopt;
-  CO_TRY(const Bytes answer, co_await group_.query(CatalogMachine::ask_view(known), deadline));
+  query::View query;
+  if (known_) query.known_revision = view_.revision;
+  CO_TRY(const Bytes answer, co_await group_.query(encode_query(query), deadline));
+  // The catalog still has the known revision.
   if (answer.empty()) co_return Status();
-  CO_TRY(CatalogView latest, CatalogMachine::read_view(answer));
+  CO_TRY(CatalogView latest, CatalogView::decode(answer));
+  // A concurrent refresh has brought this view or a later one.
   if (known_ && latest.revision <= view_.revision) co_return Status();
   view_ = std::move(latest);
   known_ = true;
@@ -37,13 +41,13 @@ Task<Status> Catalog::refresh(Instant deadline) {
 
 Task<Result<CatalogView>> Catalog::read(Instant deadline) {
   if (!group_.id()) co_return CatalogView();
-  CO_TRY(const Bytes answer, co_await group_.query(CatalogMachine::ask_view({}), deadline));
-  co_return CatalogMachine::read_view(answer);
+  CO_TRY(const Bytes answer, co_await group_.query(encode_query(query::View{}), deadline));
+  co_return CatalogView::decode(answer);
 }
 
 Task<Result<StoredTorrent>> Catalog::read_torrent(Bytes id, Instant deadline) {
-  CO_TRY(const Bytes answer, co_await group_.query(CatalogMachine::ask_torrent(id), deadline));
-  co_return CatalogMachine::read_torrent(answer);
+  CO_TRY(const Bytes answer, co_await group_.query(encode_query(query::Torrent{std::move(id)}), deadline));
+  co_return StoredTorrent::decode(answer);
 }
 
 const CatalogEntry* Catalog::torrent_of(BytesView swarm) const {

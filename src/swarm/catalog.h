@@ -25,14 +25,14 @@ class Catalog {
   ServiceGroup& group() { return group_; }
   /// Brings the view up to date. It creates no group. Errors: those of ServiceGroup::query.
   Task<Status> refresh(Instant deadline);
-  /// With the members' present transfers. Errors: likewise.
+  /// A fresh view, which also has the members' present totals. Errors: those of ServiceGroup::query.
   Task<Result<CatalogView>> read(Instant deadline);
   Task<Result<StoredTorrent>> read_torrent(Bytes id, Instant deadline);
 
   const CatalogView& view() const { return view_; }
   /// False from the node's start until the first refresh.
   bool is_known() const { return known_ || !group_.id(); }
-  /// By either name of a hybrid torrent; null if it is not the cluster's.
+  /// Finds a hybrid torrent by either hash. Null if the torrent is not the cluster's.
   const CatalogEntry* torrent_of(BytesView swarm) const;
   const std::string* member_with(std::string_view key) const;
 

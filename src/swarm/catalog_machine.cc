@@ -1,265 +1,178 @@
 #include "swarm/catalog_machine.h"
 
+#include "base/assert.h"
+
 namespace asterism::swarm {
 
-// Keys: r the revision; t ID an entry; m ID its metainfo and stamps; u NAME a member; a SWARM an allowed torrent;
-// s NAME / ID the latest totals of a member's clients.
-
-constexpr size_t view_values_max = 4'000'000, clients_of_a_member_max = 8, client_record_bytes = 20 + 8 + 8;
-
-static Bencoder begin_record(std::string_view action = "") {
-  Bencoder out;
-  out.dictionary();
-  if (!action.empty()) out.text("do", action);
-  out.number("format", CatalogMachine::format);
-  return out;
-}
-
-static Result<Bencoded> read_record(BytesView bytes) {
-  TRY(Bencoded record, bdecode(bytes, view_values_max));
-  if (record["format"].up_to(CatalogMachine::format) != CatalogMachine::format)
-    return fail(ErrorCode::unsupported, "the catalog of torrents has the format of a later version");
-  return record;
-}
-
-static uint64_t amount_of(const Bencoded& value) { return value.up_to(INT64_MAX).value_or(0); }
-static uint64_t capped(uint64_t amount) { return std::min<uint64_t>(amount, INT64_MAX); }
-
-static Bytes encode_member(const TrackerMember& member) {
-  Bencoder out = begin_record();
-  out.text("key", member.key).text("name", member.name);
-  return out.number("received", member.downloaded).number("sent", member.uploaded).end().take();
-}
-
-static TrackerMember decode_member(const Bencoded& value) {
-  return {Bytes(value["name"].text), Bytes(value["key"].text), amount_of(value["sent"]), amount_of(value["received"])};
-}
-
-static Bytes encode_stamps(const std::vector<uint64_t>& stamps) {
-  Bytes bytes;
-  for (const uint64_t stamp : stamps) ByteWriter(bytes).u64_be(stamp);
-  return bytes;
-}
-
-static std::vector<uint64_t> decode_stamps(BytesView bytes) {
-  std::vector<uint64_t> stamps;
-  for (ByteReader in(bytes); !in.at_end();) stamps.push_back(in.u64_be());
-  return stamps;
-}
-
-static Bytes encode_stored(const StoredTorrent& stored) {
-  Bencoder out = begin_record();
-  out.text("metainfo", stored.metainfo).text("stamps", encode_stamps(stored.stamps));
-  if (!stored.fetched_stamps.empty()) out.text("stamps_fetched", encode_stamps(stored.fetched_stamps));
-  return out.end().take();
-}
-
-Bytes CatalogEntry::encode() const {
-  Bencoder out = begin_record();
-  out.number("has_all", complete).text("id", id).number("in_rate", capped(download_rate)).text("link", link);
-  out.number("metainfo_bytes", metainfo_bytes).texts("only", only).number("out_rate", capped(upload_rate));
-  return out.text("owner", owner).text("place", folder).number("revision", revision).end().take();
-}
-
-CatalogEntry CatalogEntry::decode(const Bencoded& value) {
-  return {.id = Bytes(value["id"].text),
-          .owner = Bytes(value["owner"].text),
-          .folder = Bytes(value["place"].text),
-          .link = Bytes(value["link"].text),
-          .only = value["only"].texts(),
-          .upload_rate = amount_of(value["out_rate"]),
-          .download_rate = amount_of(value["in_rate"]),
-          .complete = value["has_all"].number != 0,
-          .revision = amount_of(value["revision"]),
-          .metainfo_bytes = amount_of(value["metainfo_bytes"])};
-}
-
-Bytes CatalogMachine::add(const CatalogEntry& entry, const StoredTorrent& stored) {
-  Bencoder out = begin_record("add");
-  out.text("id", entry.id).text("stored", stored.metainfo.empty() ? Bytes() : encode_stored(stored));
-  return out.text("torrent").raw(entry.encode()).end().take();
-}
-
-Bytes CatalogMachine::complete(const CatalogEntry& entry, const StoredTorrent& stored) {
-  Bencoder out = begin_record("complete");
-  out.text("id", entry.id).number("revision", entry.revision);
-  return out.text("stored", encode_stored(stored)).end().take();
-}
-
-Bytes CatalogMachine::remove(BytesView id) { return begin_record("remove").text("id", id).end().take(); }
-
-Bytes CatalogMachine::add_member(BytesView name, BytesView key) {
-  return begin_record("add_member").text("key", key).text("name", name).end().take();
-}
-
-Bytes CatalogMachine::remove_member(BytesView name) {
-  return begin_record("remove_member").text("name", name).end().take();
-}
-
-Bytes CatalogMachine::allow(BytesView swarm, bool allowed) {
-  return begin_record(allowed ? "allow" : "disallow").text("swarm", swarm).end().take();
-}
-
-Bytes CatalogMachine::account(BytesView name, BytesView torrent, BytesView peer_id, uint64_t uploaded,
-                              uint64_t downloaded) {
-  Bencoder out = begin_record("account");
-  out.text("name", name).text("peer", peer_id).number("received", capped(downloaded));
-  return out.number("sent", capped(uploaded)).text("swarm", torrent).end().take();
-}
-
-Status CatalogMachine::scan(std::string_view prefix, const std::function<void(BytesView, BytesView)>& visit) const {
+/// Visits the keys that have the prefix, and passes each key without the prefix.
+Status CatalogMachine::scan(BytesView prefix, const std::function<void(BytesView, BytesView)>& visit) const {
+  ASSERT(!prefix.empty() && !prefix.ends_with('\xff'));
   Bytes end(prefix);
   ++end.back();
   return map_.scan(prefix, end, [&](BytesView key, BytesView value) {
-    visit(key, value);
+    visit(key.substr(prefix.size()), value);
     return true;
   });
 }
 
 Result<uint64_t> CatalogMachine::revision() const {
-  TRY(const auto stored, map_.get("r"));
-  return parse_decimal(stored.value_or("")).value_or(0);
+  TRY(const auto stored, map_.get(catalog_key::revision()));
+  return stored ? CatalogRevision::decode(*stored).number : 0;
 }
 
+Result<std::optional<CatalogEntry>> CatalogMachine::find_entry(BytesView id) const {
+  TRY(const auto stored, map_.get(catalog_key::entry(id)));
+  if (!stored) return std::nullopt;
+  return CatalogEntry::decode(*stored);
+}
+
+/// `stored`: an encoded StoredTorrent. If it is empty, the torrent loses the one that it has.
 Result<CatalogMachine::Changes> CatalogMachine::put_torrent(CatalogEntry entry, BytesView stored) const {
   entry.metainfo_bytes = stored.size();
-  uint64_t torrents = 1, bytes = stored.size();
-  TRY_STATUS(scan("t", [&](BytesView key, BytesView value) {
-    const auto other = bdecode(value, view_values_max);
-    if (!other || key.substr(1) == entry.id) return;
+  uint64_t torrents = 1;
+  uint64_t bytes = stored.size();
+  TRY_STATUS(scan(catalog_key::entry(""), [&](BytesView id, BytesView other) {
+    // The entry that is replaced does not count, nor does an unreadable one.
+    const std::optional<uint64_t> other_bytes = CatalogEntry::metainfo_bytes_in(other);
+    if (id == entry.id || !other_bytes) return;
     ++torrents;
-    bytes += amount_of((*other)["metainfo_bytes"]);
+    bytes += *other_bytes;
   }));
   if (torrents > torrents_max || bytes > metainfo_bytes_max)
     return fail(ErrorCode::too_large, "a cluster holds 1,000 torrents with 64 MiB of metainfo: stop one first");
   Bytes encoded = entry.encode();
   if (encoded.size() > entry_bytes_max)
     return fail(ErrorCode::too_large, "the link and the chosen paths of a torrent have at most 32 KiB together");
-  return Changes{{"t" + entry.id, std::move(encoded)},
-                 {"m" + entry.id, stored.empty() ? std::nullopt : std::optional<Bytes>(stored)}};
+  return Changes{{catalog_key::entry(entry.id), std::move(encoded)},
+                 {catalog_key::torrent(entry.id), stored.empty() ? std::nullopt : std::optional<Bytes>(stored)}};
 }
 
-Result<CatalogMachine::Changes> CatalogMachine::change_torrent(const Bencoded& command, uint64_t next_revision) const {
-  const BytesView action = command["do"].text;
-  const Bytes id(command["id"].text);
-  TRY(const auto before, map_.get("t" + id));
-  CatalogEntry old;
-  if (before) {
-    TRY(const Bencoded record, read_record(*before));
-    old = CatalogEntry::decode(record);
-  }
-  if (action == "add") {
-    CatalogEntry entry = CatalogEntry::decode(command["torrent"]);
-    if (before && (old.owner != entry.owner || old.folder != entry.folder))
-      return fail(ErrorCode::already_exists, "the cluster has this torrent for another user or folder: stop it first");
-    entry.revision = next_revision;
-    return put_torrent(std::move(entry), command["stored"].text);
-  }
-  if (!before || (action == "complete" && old.revision != amount_of(command["revision"])))
-    return fail(ErrorCode::not_found, "the cluster has no such torrent");
-  if (action == "remove") return Changes{{"t" + id, std::nullopt}, {"m" + id, std::nullopt}};
-  old.complete = true;
-  return put_torrent(std::move(old), command["stored"].text);
+/// Fails if there is no room for another key with the prefix.
+Status CatalogMachine::check_tracker_limit(BytesView prefix, size_t keys_max) const {
+  size_t keys = 0;
+  TRY_STATUS(scan(prefix, [&](BytesView, BytesView) { ++keys; }));
+  if (keys >= keys_max)
+    return fail(ErrorCode::too_large, "the tracker has at most 10,000 members and 10,000 allowed torrents");
+  return {};
 }
 
-Result<CatalogMachine::Changes> CatalogMachine::change_access(const Bencoded& command) const {
-  const BytesView action = command["do"].text;
-  const Bytes name(command["name"].text), key = command["name"] ? "u" + name : "a" + Bytes(command["swarm"].text);
+Status CatalogMachine::remove_clients(BytesView member, Changes& changes) const {
+  return scan(catalog_key::clients(member, ""), [&](BytesView torrent, BytesView) {
+    changes.push_back({catalog_key::clients(member, torrent), std::nullopt});
+  });
+}
+
+Result<CatalogMachine::Changes> CatalogMachine::changes_for(const command::AddTorrent& add) const {
+  TRY(const auto before, find_entry(add.id));
+  if (before && (before->owner != add.entry.owner || before->folder != add.entry.folder))
+    return fail(ErrorCode::already_exists, "the cluster has this torrent for another user or folder: stop it first");
+  TRY(const uint64_t present, revision());
+  CatalogEntry entry = add.entry;
+  entry.revision = present + 1;
+  return put_torrent(std::move(entry), add.stored);
+}
+
+Result<CatalogMachine::Changes> CatalogMachine::changes_for(const command::CompleteTorrent& complete) const {
+  TRY(auto entry, find_entry(complete.id));
+  const bool was_added_again = entry && complete.revision && *complete.revision != entry->revision;
+  if (!entry || was_added_again) return fail(ErrorCode::not_found, "the cluster has no such torrent");
+  entry->complete = true;
+  return put_torrent(std::move(*entry), complete.stored);
+}
+
+Result<CatalogMachine::Changes> CatalogMachine::changes_for(const command::RemoveTorrent& remove) const {
+  TRY(const auto entry, find_entry(remove.id));
+  if (!entry) return fail(ErrorCode::not_found, "the cluster has no such torrent");
+  return Changes{{catalog_key::entry(remove.id), std::nullopt}, {catalog_key::torrent(remove.id), std::nullopt}};
+}
+
+Result<CatalogMachine::Changes> CatalogMachine::changes_for(const command::AddMember& add) const {
+  const Bytes key = catalog_key::member(add.name);
   TRY(const auto before, map_.get(key));
-  if (action == "add_member" || action == "allow") {
-    if (before && command["name"]) return fail(ErrorCode::already_exists, "the tracker has this member already");
-    size_t count = 0;
-    TRY_STATUS(scan(key.substr(0, 1), [&](BytesView, BytesView) { ++count; }));
-    if (!before && count >= (command["name"] ? members_max : allowed_max))
-      return fail(ErrorCode::too_large, "the tracker has at most 10,000 members and 10,000 allowed torrents");
-    return Changes{{key, command["name"] ? encode_member({name, Bytes(command["key"].text)}) : Bytes()}};
-  }
-  if (action != "remove_member" && action != "disallow")
-    return fail(ErrorCode::unsupported, "unknown command to the catalog of torrents");
-  if (!before) return fail(ErrorCode::not_found, "the tracker has no such {}", name.empty() ? "torrent" : "member");
+  if (before) return fail(ErrorCode::already_exists, "the tracker has this member already");
+  TRY_STATUS(check_tracker_limit(catalog_key::member(""), members_max));
+  const TrackerMember member{.name = add.name, .key = add.key};
+  return Changes{{key, member.encode()}};
+}
+
+Result<CatalogMachine::Changes> CatalogMachine::changes_for(const command::RemoveMember& remove) const {
+  const Bytes key = catalog_key::member(remove.name);
+  TRY(const auto before, map_.get(key));
+  // Replicas store errors too, so the empty name keeps the message that it has in earlier versions.
+  if (!before)
+    return fail(ErrorCode::not_found, "the tracker has no such {}", remove.name.empty() ? "torrent" : "member");
   Changes changes{{key, std::nullopt}};
-  if (action == "remove_member")
-    TRY_STATUS(scan("s" + name + "/", [&](BytesView each, BytesView) { changes.push_back({Bytes(each), {}}); }));
+  if (remove.removes_clients) TRY_STATUS(remove_clients(remove.name, changes));
   return changes;
 }
 
-Result<CatalogMachine::Changes> CatalogMachine::count_transfer(const Bencoded& command) const {
-  const Bytes name(command["name"].text), key = "s" + name + "/" + Bytes(command["swarm"].text);
-  TRY(const auto stored, map_.get("u" + name));
-  if (!stored) return fail(ErrorCode::not_found, "the tracker has no such member");
-  TRY(const Bencoded record, read_record(*stored));
-  TRY(const auto clients, map_.get(key));
-  const uint64_t sent = amount_of(command["sent"]), received = amount_of(command["received"]);
-  Bytes latest(command["peer"].text);
-  ByteWriter(latest).u64_be(sent);
-  ByteWriter(latest).u64_be(received);
-  uint64_t sent_before = 0, received_before = 0;
-  for (ByteReader all(clients ? BytesView(*clients) : BytesView()); !all.at_end();) {
-    ByteReader client(all.raw(client_record_bytes));
-    if (!client.rest().starts_with(command["peer"].text)) {
-      if (latest.size() < clients_of_a_member_max * client_record_bytes) latest += client.rest();
-      continue;
-    }
-    client.raw(command["peer"].text.size());
-    sent_before = client.u64_be();
-    received_before = client.u64_be();
-  }
-  // Totals that have fallen are those of a client that has started again.
-  if (sent < sent_before || received < received_before) sent_before = received_before = 0;
-  TrackerMember member = decode_member(record);
-  member.uploaded = capped(member.uploaded + (sent - sent_before));
-  member.downloaded = capped(member.downloaded + (received - received_before));
-  return Changes{{"u" + name, encode_member(member)}, {key, std::move(latest)}};
+Result<CatalogMachine::Changes> CatalogMachine::changes_for(const command::Allow& allow) const {
+  const Bytes key = catalog_key::allowed(allow.swarm);
+  TRY(const auto before, map_.get(key));
+  if (!before) TRY_STATUS(check_tracker_limit(catalog_key::allowed(""), allowed_max));
+  return Changes{{key, Bytes()}};
+}
+
+Result<CatalogMachine::Changes> CatalogMachine::changes_for(const command::Disallow& disallow) const {
+  const Bytes key = catalog_key::allowed(disallow.swarm);
+  TRY(const auto before, map_.get(key));
+  if (!before) return fail(ErrorCode::not_found, "the tracker has no such torrent");
+  Changes changes{{key, std::nullopt}};
+  if (disallow.removes_clients) TRY_STATUS(remove_clients("", changes));
+  return changes;
+}
+
+Result<CatalogMachine::Changes> CatalogMachine::changes_for(const command::Account& account) const {
+  const Bytes member_key = catalog_key::member(account.member);
+  TRY(const auto stored_member, map_.get(member_key));
+  if (!stored_member) return fail(ErrorCode::not_found, "the tracker has no such member");
+  TRY(TrackerMember member, TrackerMember::decode(*stored_member));
+  const Bytes clients_key = catalog_key::clients(account.member, account.torrent);
+  TRY(const auto stored_clients, map_.get(clients_key));
+  RecentClients clients{stored_clients.value_or("")};
+
+  const ClientTotals& latest = account.totals;
+  // The decoder bounds all amounts, so the sums below cannot overflow.
+  ASSERT(latest.uploaded <= catalog_amount_max && latest.downloaded <= catalog_amount_max);
+  ClientTotals before = clients.find(latest.peer_id);
+  const bool has_restarted = latest.uploaded < before.uploaded || latest.downloaded < before.downloaded;
+  if (has_restarted) before = {};
+  member.uploaded += latest.uploaded - before.uploaded;
+  member.downloaded += latest.downloaded - before.downloaded;
+  clients.put(latest);
+  return Changes{{member_key, member.encode()}, {clients_key, std::move(clients.stored)}};
+}
+
+Result<CatalogMachine::Changes> CatalogMachine::changes_for(const command::Unknown&) const {
+  return fail(ErrorCode::unsupported, "unknown command to the catalog of torrents");
 }
 
 Result<Bytes> CatalogMachine::take(const raft::Entry&, BytesView bytes) {
-  TRY(const Bencoded command, read_record(bytes));
+  TRY(const CatalogCommand command, decode_command(bytes));
   TRY(const uint64_t before, revision());
-  const bool counts = command["do"].text == "account";
-  TRY(Changes changes, counts          ? count_transfer(command)
-                       : command["id"] ? change_torrent(command, before + 1)
-                                       : change_access(command));
-  if (!counts) changes.push_back({"r", std::to_string(before + 1)});
+  TRY(Changes changes, std::visit([this](const auto& each) { return changes_for(each); }, command));
+  // Announces are frequent, and a new revision makes every node read the whole view again.
+  if (!std::holds_alternative<command::Account>(command))
+    changes.push_back({catalog_key::revision(), CatalogRevision{before + 1}.encode()});
   TRY_STATUS(map_.apply(changes));
   return Bytes();
 }
 
-Bytes CatalogMachine::ask_view(std::optional<uint64_t> known) { return "v" + (known ? std::to_string(*known) : ""); }
-Bytes CatalogMachine::ask_torrent(BytesView id) { return "m" + Bytes(id); }
-
-Result<Bytes> CatalogMachine::answer(BytesView question) const {
-  if (question.starts_with('m')) {
-    TRY(auto stored, map_.get(question));
+Result<Bytes> CatalogMachine::answer(BytesView bytes) const {
+  const CatalogQuery query = decode_query(bytes);
+  if (const auto* torrent = std::get_if<query::Torrent>(&query)) {
+    TRY(auto stored, map_.get(catalog_key::torrent(torrent->id)));
     if (!stored) return fail(ErrorCode::not_found, "the cluster does not have the metainfo of this torrent");
     return std::move(*stored);
   }
-  TRY(const uint64_t present, revision());
-  if (question == ask_view(present)) return Bytes();
-  Bencoder out = begin_record();
-  out.text("listed").list();
-  TRY_STATUS(scan("a", [&](BytesView key, BytesView) { out.text(key.substr(1)); }));
-  out.end().text("members").list();
-  TRY_STATUS(scan("u", [&](BytesView, BytesView value) { out.raw(value); }));
-  out.end().number("revision", present).text("torrents").list();
-  TRY_STATUS(scan("t", [&](BytesView, BytesView value) { out.raw(value); }));
-  return out.end().end().take();
-}
-
-Result<CatalogView> CatalogMachine::read_view(BytesView answer) {
-  TRY(const Bencoded all, read_record(answer));
-  CatalogView view;
-  view.revision = amount_of(all["revision"]);
-  for (const Bencoded& each : all["torrents"].items) view.torrents[Bytes(each["id"].text)] = CatalogEntry::decode(each);
-  for (const Bencoded& each : all["members"].items) view.members.push_back(decode_member(each));
-  for (const Bencoded& each : all["listed"].items) view.allowed.emplace(each.text);
-  return view;
-}
-
-Result<StoredTorrent> CatalogMachine::read_torrent(BytesView answer) {
-  TRY(const Bencoded record, read_record(answer));
-  return StoredTorrent{.metainfo = Bytes(record["metainfo"].text),
-                       .stamps = decode_stamps(record["stamps"].text),
-                       .fetched_stamps = decode_stamps(record["stamps_fetched"].text)};
+  StoredView view;
+  TRY(view.revision, revision());
+  // The sender's view is up to date.
+  if (std::get<query::View>(query).known_revision == view.revision) return Bytes();
+  TRY_STATUS(scan(catalog_key::allowed(""), [&](BytesView swarm, BytesView) { view.allowed.emplace_back(swarm); }));
+  TRY_STATUS(scan(catalog_key::member(""), [&](BytesView, BytesView member) { view.members.emplace_back(member); }));
+  TRY_STATUS(scan(catalog_key::entry(""), [&](BytesView, BytesView entry) { view.torrents.emplace_back(entry); }));
+  return view.encode();
 }
 
 }  // namespace asterism::swarm

@@ -155,7 +155,8 @@ Task<void> NodeTorrents::watch_fetch(CatalogEntry entry, Torrent& torrent, Runni
     StoredTorrent stored{.metainfo = metainfo->encode()};
     // Without the stamps a repeated request hashes the files again.
     if (auto stamps = co_await store.stamps(*metainfo, entry.only)) stored.fetched_stamps = std::move(*stamps);
-    const Bytes command = CatalogMachine::complete(entry, stored);
+    const Bytes command =
+        encode_command(command::CompleteTorrent{.id = entry.id, .revision = entry.revision, .stored = stored.encode()});
     while (true) {
       const auto noted = co_await catalog_.group().propose(command, context_.executor.now() + catalog_limit);
       if (noted || noted.error().code == ErrorCode::not_found) break;

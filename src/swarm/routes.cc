@@ -120,8 +120,8 @@ std::vector<ServiceRoute> SwarmRoutes::routes() {
           route({.path = "/swarms/members", .members = of_members, .superuser = true}, &SwarmRoutes::members)};
 }
 
-Task<Status> SwarmRoutes::change(Bytes command) {
-  CO_TRY_STATUS(co_await catalog_.group().propose(std::move(command), deadline()));
+Task<Status> SwarmRoutes::change(CatalogCommand command) {
+  CO_TRY_STATUS(co_await catalog_.group().propose(encode_command(command), deadline()));
   std::vector<const NodeInfo*> others;
   for (const auto& [id, node] : context_.member.cluster.nodes())
     if (id != context_.self && context_.member.liveness.up(id)) others.push_back(&node);
@@ -229,7 +229,8 @@ SwarmRoutes::Answer SwarmRoutes::make_and_seed(Order order, MakeOptions options,
                              .upload_rate = order.number("upload_rate"),
                              .complete = true};
     CO_TRY_STATUS(parse_magnet(entry.link));
-    CO_TRY_STATUS(co_await change(CatalogMachine::add(entry, {made.metainfo.encode(), std::move(made.stamps)})));
+    const StoredTorrent stored{.metainfo = made.metainfo.encode(), .stamps = std::move(made.stamps)};
+    CO_TRY_STATUS(co_await change(command::AddTorrent::of(entry, stored)));
   }
   co_return describe(made.metainfo);
 }
@@ -258,7 +259,7 @@ Task<Status> SwarmRoutes::keep_known(CatalogEntry& entry, StoredTorrent& stored)
   const auto found = catalog_.view().torrents.find(entry.id);
   if (found == catalog_.view().torrents.end() || found->second.metainfo_bytes == 0) co_return Status();
   const CatalogEntry known = found->second;
-  // The catalog refuses the request then.
+  // The catalog will reject the request.
   if (known.owner != entry.owner || known.folder != entry.folder) co_return Status();
   CO_TRY(StoredTorrent kept, co_await catalog_.read_torrent(entry.id, deadline()));
   auto parse = [file = kept.metainfo] { return parse_metainfo(file); };
@@ -300,20 +301,20 @@ SwarmRoutes::Answer SwarmRoutes::get(Order order) {
   CO_TRY_STATUS(check_peer_port(catalog_));
   CO_TRY_STATUS(co_await context_.neighbours.files->make_directory(entry.owner, entry.folder));
   if (!context_.defects.has(defect::forget_fetched)) CO_TRY_STATUS(co_await keep_known(entry, stored));
-  CO_TRY_STATUS(co_await change(CatalogMachine::add(entry, stored)));
+  CO_TRY_STATUS(co_await change(command::AddTorrent::of(entry, stored)));
   co_return json::object{{"hash", to_hex(entry.id)}};
 }
 
 SwarmRoutes::Answer SwarmRoutes::remove(Order order) {
   CO_TRY(const CatalogEntry entry, co_await find(order, Permission::drop));
-  CO_TRY_STATUS(co_await change(CatalogMachine::remove(entry.id)));
+  CO_TRY_STATUS(co_await change(command::RemoveTorrent{entry.id}));
   co_return json::object{{"hash", to_hex(entry.id)}};
 }
 
-static Result<Bytes> allow_command(const std::string& named, bool allowed) {
+static Result<Bytes> hash_named(const std::string& named) {
   const auto link = parse_magnet(named.starts_with("magnet:") ? named : "magnet:?xt=urn:btih:" + percent_encode(named));
   if (!link) return fail(ErrorCode::invalid_argument, "name the torrent by its hash of 40 digits, or by a magnet link");
-  return CatalogMachine::allow(link->id(), allowed);
+  return link->id();
 }
 
 SwarmRoutes::Answer SwarmRoutes::members(Order order) {
@@ -322,14 +323,16 @@ SwarmRoutes::Answer SwarmRoutes::members(Order order) {
     CO_TRY_STATUS(check_role_name(order.text("add")));
     if (key.size() < key_letters_min || key.size() > key_letters_max || percent_encode(key) != key)
       co_return fail(ErrorCode::invalid_argument, "a key has 16 to 64 letters or digits");
-    CO_TRY_STATUS(co_await change(CatalogMachine::add_member(order.text("add"), key)));
+    CO_TRY_STATUS(co_await change(command::AddMember{.name = order.text("add"), .key = key}));
   }
-  if (order.body.contains("remove"))
-    CO_TRY_STATUS(co_await change(CatalogMachine::remove_member(order.text("remove"))));
-  for (const std::string_view name : {"allow", "disallow"}) {
-    if (!order.body.contains(name)) continue;
-    CO_TRY(Bytes command, allow_command(order.text(name), name == "allow"));
-    CO_TRY_STATUS(co_await change(std::move(command)));
+  if (order.body.contains("remove")) CO_TRY_STATUS(co_await change(command::RemoveMember{order.text("remove")}));
+  if (order.body.contains("allow")) {
+    CO_TRY(const Bytes swarm, hash_named(order.text("allow")));
+    CO_TRY_STATUS(co_await change(command::Allow{swarm}));
+  }
+  if (order.body.contains("disallow")) {
+    CO_TRY(const Bytes swarm, hash_named(order.text("disallow")));
+    CO_TRY_STATUS(co_await change(command::Disallow{swarm}));
   }
   CO_TRY(const CatalogView view, co_await catalog_.read(deadline()));
   json::array all, allowed;

@@ -40,7 +40,7 @@ class SwarmRoutes {
   Task<Status> keep_known(CatalogEntry& entry, StoredTorrent& stored);
   Task<Result<CatalogEntry>> find(const Order& order, Permission permission);
   /// Ends when the nodes that answer have followed the change.
-  Task<Status> change(Bytes command);
+  Task<Status> change(CatalogCommand command);
   Instant deadline() const;
 
   ServiceContext& context_;

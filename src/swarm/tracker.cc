@@ -4,6 +4,7 @@
 #include "runtime/datagrams.h"
 #include "swarm/peer/context.h"
 #include "swarm/settings.h"
+#include "swarm/wire/bencode.h"
 
 namespace asterism::swarm {
 
@@ -172,9 +173,11 @@ Task<Result<Announced>> Tracker::admit_and_announce(std::string key, Announce re
   CO_TRY(const std::string member, admit(key, request.swarm));
   if (!member.empty() && (request.uploaded != 0 || request.downloaded != 0)) {
     const CatalogEntry* own = catalog_.torrent_of(request.swarm);
-    Bytes command = CatalogMachine::account(member, own != nullptr ? own->id : request.swarm, request.peer_id,
-                                            request.uploaded, request.downloaded);
-    CO_TRY_STATUS(co_await catalog_.group().propose(std::move(command), context_.executor.now() + count_limit));
+    const command::Account account{
+        .member = member,
+        .torrent = own != nullptr ? own->id : request.swarm,
+        .totals = {.peer_id = request.peer_id, .uploaded = request.uploaded, .downloaded = request.downloaded}};
+    CO_TRY_STATUS(co_await catalog_.group().propose(encode_command(account), context_.executor.now() + count_limit));
   }
   co_return announce(request, host);
 }
