@@ -195,7 +195,8 @@ void Host::carry_out(Group& group) {
 }
 
 void Host::send_chunk(Group& group, const ChunkRequest& request) {
-  if (StoredMap* map = group.machine.stored_map()) return send_copy(group, *map, request);
+  StoredMap* map = group.machine.stored_map();
+  if (map != nullptr && !group.has_blob()) return send_copy(group, *map, request);
   const std::optional<SnapshotMeta> meta = group.log->snapshot();
   const Payload data =
       group.machine.kept_log() ? make_payload(group.machine.start_snapshot()) : group.log->snapshot_data();
@@ -242,10 +243,7 @@ void Host::write(Group& group, Write write) {
     data = std::exchange(group.received[write.snapshot->index], nullptr);
     group.received.clear();
     ASSERT(data != nullptr);
-    StoredMap* map = group.machine.stored_map();
-    if (map != nullptr && !map->begin(*data, write.snapshot->index))
-      return stop({ErrorCode::corrupt, "a copy of a group's map is not whole"});
-    if (Status restored = group.machine.restore(map ? BytesView() : *data); !restored) return stop(restored.error());
+    if (Status restored = group.restore(*data, write.snapshot->index); !restored) return stop(restored.error());
   }
   Append next{groups_.at(group.id), std::nullopt, write.id};
   if (write.snapshot) next.base = write.snapshot->index;
@@ -376,6 +374,8 @@ void Host::apply(Group& group, std::vector<Entry> entries) {
     }
   }
   if (map != nullptr) map->commit(entries.back().index);
+  if (group.migrating != nullptr)
+    if (const auto failure = group.migrating->failure()) return stop(*failure);
   group.raft->applied(entries.back().index);
 }
 
@@ -403,7 +403,9 @@ void Host::receive_copy(Group& group, StoredMap& map, ReceivedChunk chunk) {
 }
 
 void Host::receive_chunk(Group& group, ReceivedChunk chunk) {
-  if (StoredMap* map = group.machine.stored_map()) return receive_copy(group, *map, std::move(chunk));
+  if (chunk.offset == 0) group.receiving_blob = group.begins_blob(chunk.data ? *chunk.data : BytesView());
+  StoredMap* map = group.machine.stored_map();
+  if (map != nullptr && !group.receiving_blob) return receive_copy(group, *map, std::move(chunk));
   constexpr size_t max_snapshot_bytes = 1 << 30;
   if (chunk.offset == 0) group.receiving.clear();
   bool intact = chunk.offset == group.receiving.size() && chunk.data != nullptr &&
@@ -424,13 +426,14 @@ void Host::maybe_snapshot(Group& group) {
     if (copying.asked + copying_limit < executor_.now()) copying.copy.reset();
     if (copying.copy) most = std::max(most, copying_bytes_most);
   }
-  if (log.entry_bytes() >= most) take_snapshot(group);
+  if (log.entry_bytes() >= most || group.has_obsolete_blob()) take_snapshot(group);
 }
 
 /// A group at rest takes no part in the sharing of entry_bytes_most, so it keeps only what all groups could.
 void Host::rest(Group& group) {
   group.awake = false;
   awake_.erase(group.id);
+  if (group.has_obsolete_blob()) take_snapshot(group);
   KeptLog* kept = group.machine.kept_log();
   if (kept == nullptr || options_.defects.has(defect::rest_without_snapshot)) return;
   kept->rest();
@@ -442,11 +445,15 @@ void Host::take_snapshot(Group& group) {
   SnapshotMeta meta = group.raft->describe_snapshot();
   if (group.snapshot_pending || meta.index <= group.log->snapshot_meta().index || meta.index > group.log->last_index())
     return;
+  if (stopped()) return;  // the machine may have failed within an entry
+  StoredMap* map = group.machine.stored_map();
+  if (map != nullptr && map->applied() < meta.index) return;  // a copy has arrived, and is about to replace the map
   ++counters_.snapshots;
   KeptLog* kept = group.machine.kept_log();
-  StoredMap* map = group.machine.stored_map();
-  const Payload data = make_payload(map ? map->name() : group.machine.snapshot());
-  if (kept == nullptr && map == nullptr) {
+  Result<Bytes> made = group.make_snapshot();
+  if (!made) return stop(made.error());
+  const Payload data = make_payload(std::move(*made));
+  if (kept == nullptr && group.is_blob(*data)) {
     group.log->compact(std::move(meta), data);
     return write_base(group);
   }

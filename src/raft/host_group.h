@@ -1,9 +1,10 @@
-// What a Host has of each group. Internal to host.cc and host_start.cc.
+// What a Host has of each group. Internal to the host's sources.
 #pragma once
 
 #include <list>
 
 #include "raft/host.h"
+#include "raft/stored_map_migration.h"
 
 namespace asterism::raft {
 
@@ -22,6 +23,7 @@ struct Host::Append {
 struct Host::Group {
   ShardId id;
   StateMachine& machine;
+  MigratingMachine* const migrating;  // the same machine, or null if it is of another kind
   std::unique_ptr<GroupLog> log;
   std::optional<Raft> raft;
   bool touched = false;
@@ -49,8 +51,26 @@ struct Host::Group {
   };
   std::map<NodeId, Copying> copying;  // the stored map, to members that need it whole
   bool receiving_copy = false;        // so far all of its pieces were whole
+  bool receiving_blob = false;        // the chunks that arrive are no copy
 
-  Group(ShardId shard, StateMachine& state) : id(shard), machine(state) {}
+  Group(ShardId shard, StateMachine& state)
+      : id(shard), machine(state), migrating(dynamic_cast<MigratingMachine*>(&state)) {}
+
+  // A snapshot is a blob that holds the state, or the name of a stored map (host_migration.cc).
+
+  bool is_blob(BytesView snapshot) const;
+  bool begins_blob(BytesView first_chunk) const;
+  /// Whether the latest snapshot is a blob.
+  bool has_blob() const;
+  /// Whether a start would rebuild the stored map from the group's log.
+  bool rebuilds_map() const;
+  /// Whether the name of the map should replace the blob, which takes memory.
+  bool has_obsolete_blob() const;
+  /// Errors: corrupt, io.
+  Result<Bytes> make_snapshot() const;
+  /// Replaces the machine's state. Errors: corrupt, io.
+  Status restore(BytesView snapshot, LogIndex index);
+  Status import_blob(BytesView blob, LogIndex index);
 };
 
 }  // namespace asterism::raft

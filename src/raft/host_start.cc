@@ -33,13 +33,15 @@ Status Host::add_group(ShardId id, Configuration first, StateMachine& machine, P
   GroupLog& log = *group->log;
   bool lost = false;
   if (StoredMap* map = machine.stored_map()) {
-    lost = !replayed.empty() &&
-           !map->begin(log.snapshot_data() ? *log.snapshot_data() : Bytes(), log.snapshot_meta().index);
+    const bool begins_empty = replayed.empty() || group->rebuilds_map();
+    lost =
+        !begins_empty && !map->begin(log.snapshot_data() ? *log.snapshot_data() : Bytes(), log.snapshot_meta().index);
     if (lost) {
       log_.error("the state of group {} is lost here; it comes from other replicas, if there are any", id);
       log = GroupLog(log.configurations().latest().configuration);
     }
-    if (replayed.empty() || lost) map->begin();
+    if (begins_empty || lost) map->begin();
+    if (group->has_blob()) TRY_STATUS(group->import_blob(*log.snapshot_data(), log.snapshot_meta().index));
     map->forget_previous();
     TRY_STATUS(machine.restore({}));
   } else if (log.snapshot_data()) {
