@@ -495,4 +495,32 @@ size_t ConsumerGroup::bytes() const {
   return bytes;
 }
 
+const ConsumerGroup::Member* ConsumerGroup::member_of(const JoinGroupRequest& request) const {
+  const auto instance = request.group_instance_id ? instances_.find(*request.group_instance_id) : instances_.end();
+  const auto member = members_.find(instance == instances_.end() ? request.member_id : instance->second);
+  return member == members_.end() ? nullptr : &member->second;
+}
+
+size_t ConsumerGroup::bytes_after(const Joining& by, const JoinGroupRequest& request) const {
+  Generation::Member joined;
+  joined.id = request.member_id.empty() ? by.new_id : request.member_id;
+  joined.instance_id = request.group_instance_id;
+  joined.client_id = by.client_id;
+  joined.client_host = by.client_host;
+  const size_t protocol_bytes =
+      request.protocols.size() * sizeof(JoinGroupRequest::Protocol) + metadata_bytes_of(request.protocols);
+  const size_t with_joined = bytes() + joined.bytes() + protocol_bytes;
+  const Member* replaced = member_of(request);
+  if (replaced == nullptr) return with_joined;
+  return with_joined - replaced->said.bytes() + replaced->said.assignment.bytes.size();
+}
+
+size_t ConsumerGroup::bytes_after(const kafka::SyncGroupRequest& request) const {
+  size_t after = bytes();
+  const bool assigns = state_ == State::syncing && request.member_id == leader_;
+  if (!assigns) return after;
+  for (const auto& each : request.assignments) after += each.assignment.bytes.size();
+  return after;
+}
+
 }  // namespace asterism::messaging

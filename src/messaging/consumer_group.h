@@ -86,6 +86,12 @@ class ConsumerGroup {
   bool subscribed(std::string_view topic) const;
   /// Approximate size in memory.
   size_t bytes() const;
+  bool is_rebalancing() const { return state_ == State::joining || state_ == State::syncing; }
+  /// Whether the request is of one of the members, or of a static member that takes the place of one.
+  bool is_of_member(const kafka::JoinGroupRequest& request) const { return member_of(request) != nullptr; }
+  /// What bytes() would be if the request succeeded, about.
+  size_t bytes_after(const Joining& by, const kafka::JoinGroupRequest& request) const;
+  size_t bytes_after(const kafka::SyncGroupRequest& request) const;
 
  private:
   enum class State : uint8_t { empty, joining, syncing, stable };
@@ -100,6 +106,7 @@ class ConsumerGroup {
   static LogError check_names(const Joining& by, const kafka::JoinGroupRequest& request);
   LogError check_join(const kafka::JoinGroupRequest& request) const;
   size_t metadata_bytes() const;
+  const Member* member_of(const kafka::JoinGroupRequest& request) const;
   LogError find(const std::string& id, const std::optional<std::string>& instance, Member*& found);
   LogError find_current(Instant now, int32_t generation, const std::string& id,
                         const std::optional<std::string>& instance, Member*& found);

@@ -334,12 +334,10 @@ TEST(ConsumerGroup, ANewCoordinatorGoesOnWithoutARebalance) {
   before.pass(1s);
   before.settle({a, b});
 
-  StoredGroups stored;
+  InMemoryMap map;
+  StoredGroups stored(map);
   ASSERT_TRUE(stored.apply(GroupChange{"g", 7, false, {*before.stored}, {}}.encode()));
-  StoredGroups restored;
-  ASSERT_TRUE(restored.restore(stored.snapshot()));
-  EXPECT_EQ(restored.bytes(), stored.bytes());
-  Table after(restored.find("g")->generation);
+  Table after(stored.generation("g").value());
   for (uint64_t ticket : {a, b}) {
     EXPECT_EQ(after.beat(before.joined.at(ticket)), Error::none);
     EXPECT_EQ(after.synced.at(after.sync(before.joined.at(ticket))).assignment.bytes,

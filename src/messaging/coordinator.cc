@@ -1,6 +1,7 @@
 #include "messaging/coordinator.h"
 
 #include <iterator>
+#include <set>
 
 #include "messaging/kafka/error_codes.h"
 #include "runtime/timeout.h"
@@ -11,7 +12,9 @@ namespace {
 
 constexpr Duration offsets_catch_up_limit = 5s, coordinator_poll = 500ms, commit_retry_pause = 2ms;
 constexpr Duration election_limit = 2s, election_poll = 10ms;
-constexpr Duration expiry_pause = std::chrono::minutes(10);
+constexpr Duration expiry_pause = std::chrono::minutes(10), tidy_step_pause = 10ms;
+/// Long scans let other work run after so many records.
+constexpr size_t records_per_step = 500;
 
 template <class Response>
 Response refused(LogError error) {
@@ -26,6 +29,8 @@ void add(ConsumerGroup::Output& to, ConsumerGroup::Output from) {
   if (from.store) to.store = std::move(from.store);
 }
 
+size_t left_of(size_t limit, size_t used) { return limit - std::min(limit, used); }
+
 /// Counts in a sum while it lives.
 struct Counted {
   size_t& sum;
@@ -37,15 +42,42 @@ struct Counted {
 
 }  // namespace
 
-Coordinator::Coordinator(ShardId group, ServiceContext& context, const Topics& topics)
-    : group_(group), context_(context), topics_(topics), leader_check_(context.executor), tasks_(context.executor) {}
+Coordinator::Coordinator(ShardId group, ServiceContext& context, const Topics& topics, GroupMemory& memory)
+    : group_(group),
+      context_(context),
+      topics_(topics),
+      memory_(memory),
+      map_(context.member.state(), group),
+      leader_check_(context.executor),
+      tasks_(context.executor) {}
 
 Result<Bytes> Coordinator::apply(const raft::Entry& entry) {
-  TRY_STATUS(stored_.apply(entry.bytes()));
+  const Status applied = stored_.apply(entry.bytes());
+  // All replicas skip a malformed entry alike, and the store itself reports damage.
+  if (!applied && applied.error().code != ErrorCode::corrupt) failed_read_ = applied.error();
+  TRY_STATUS(applied);
   return Bytes{};
 }
 
+std::optional<Error> Coordinator::failure() const {
+  return failed_read_ ? failed_read_ : context_.member.state().failure();
+}
+
+void Coordinator::end() {
+  step_down();
+  map_.erase();
+}
+
 // Leading.
+
+/// Requests may still hold a coordinator that has ended while another one runs the same consensus group.
+bool Coordinator::leads() const {
+  return context_.member.host.is_leader(group_) && context_.member.host.stored_map(group_) == &map_;
+}
+
+bool Coordinator::leads_in(raft::Term term) const {
+  return leads() && context_.member.host.raft(group_).term() == term;
+}
 
 /// A new leader first applies what earlier ones left, and goes on with their members.
 Task<LogError> Coordinator::become_ready(std::string_view id) {
@@ -57,85 +89,136 @@ Task<LogError> Coordinator::become_ready(std::string_view id) {
   const raft::Term term = context_.member.host.raft(group_).term();
   if (ready_in_ != term) {
     const Status applied = co_await with_timeout(offsets_catch_up_limit, context_.member.host.read_barrier(group_));
-    if (!leads() || context_.member.host.raft(group_).term() != term) co_return LogError::not_coordinator;
+    if (!leads_in(term)) co_return LogError::not_coordinator;
     if (!applied) co_return LogError::coordinator_loading;
   }
-  if (ready_in_ != term) {
+  const bool is_new_leader = ready_in_ != term;
+  if (is_new_leader) {
     step_down();
     ready_in_ = term;
-    for (const auto& [name, group] : stored_.all())
-      if (!group.generation.members.empty()) carry_out(live(name));
+    if (!load_members()) {
+      step_down();
+      co_return LogError::coordinator_loading;
+    }
   }
   if (now() >= tidy_at_) {
-    tidy_at_ = now() + expiry_pause;
-    tasks_.spawn(tidy());
+    tidy_at_ = Instant::never();
+    tasks_.spawn(tidy(term, !is_new_leader));
   }
   co_return LogError::none;
+}
+
+Status Coordinator::load_members() {
+  TRY(const auto ids, stored_.ids_with_members());
+  for (const std::string& id : ids) {
+    TRY(Live* const group, live(id));
+    carry_out(*group);
+  }
+  return {};
 }
 
 /// Fails waiting requests, so that their clients ask the next leader.
 void Coordinator::step_down() {
   ready_in_ = {};
+  for (const auto& [id, group] : live_) charge(*group, 0);
   live_.clear();
-  live_bytes_ = 0;
   joins_.clear();
   syncs_.clear();
 }
 
-void Coordinator::wait_for_answers() {
-  if (leader_check_.armed() || (joins_.empty() && syncs_.empty())) return;
+/// After an election, waiting requests must fail, and the node's other coordinators need the members' memory.
+void Coordinator::watch_leadership() {
+  if (leader_check_.armed() || live_.empty()) return;
   leader_check_.arm(now() + coordinator_poll, [this] {
-    if (!leads() || context_.member.host.raft(group_).term() != ready_in_) return step_down();
-    wait_for_answers();
+    if (!leads_in(ready_in_)) return step_down();
+    watch_leadership();
   });
 }
 
 Task<LogError> Coordinator::propose(GroupChange change) {
   const Counted counted(proposed_bytes_, change.bytes());
   const Bytes bytes = change.encode();
-  while (leads()) {
+  for (; leads(); co_await sleep_for(commit_retry_pause)) {
+    if (map_.behind()) continue;  // unflushed changes take memory
     const auto done = co_await context_.member.host.propose(group_, bytes);
     if (done) co_return LogError::none;
     if (done.error().code != ErrorCode::overloaded && done.error().code != ErrorCode::unavailable) break;
-    co_await sleep_for(commit_retry_pause);
   }
   co_return LogError::not_coordinator;
 }
 
+// Limits.
+
+/// How many more bytes may be stored: of offsets, or of ids and generations.
+Result<size_t> Coordinator::room(bool for_groups) const {
+  TRY(const StoredGroups::Sizes sizes, stored_.sizes());
+  const size_t bytes_max = needs_blobs() ? blob_bytes_max : stored_bytes_max;
+  const size_t group_bytes = static_cast<size_t>(sizes.group_bytes) + proposed_bytes_;
+  const size_t in_all = left_of(bytes_max, group_bytes + static_cast<size_t>(sizes.offset_bytes));
+  return for_groups ? std::min(in_all, left_of(groups_bytes_max, group_bytes)) : in_all;
+}
+
+Result<size_t> Coordinator::room_for_offsets(std::string_view id) const {
+  TRY(const auto group, stored_.find(id));
+  TRY(const size_t in_all, room(!group));
+  const size_t own_bytes = group ? static_cast<size_t>(group->sizes.offset_bytes) : 0;
+  return std::min(in_all, left_of(offsets_bytes_max, own_bytes + proposed_bytes_));
+}
+
+/// Whether ConsumerGroup::bytes() may become `group_bytes`.
+LogError Coordinator::admit(const Live& live, size_t group_bytes, size_t memory_bytes_max) const {
+  const size_t growth = left_of(group_bytes + live.overhead_bytes(), live.bytes);
+  if (growth == 0) return LogError::none;  // members may rebalance whatever the node holds
+  const bool is_alone = memory_.used_bytes == live.bytes;
+  if (!is_alone && memory_.used_bytes + growth > memory_bytes_max) return LogError::group_full;
+  const Result<size_t> stored_room = room(true);
+  if (!stored_room) return LogError::coordinator_loading;
+  return growth <= *stored_room ? LogError::none : LogError::group_full;
+}
+
+void Coordinator::charge(Live& live, size_t bytes) {
+  ASSERT(memory_.used_bytes >= live.bytes);
+  memory_.used_bytes -= live.bytes;
+  memory_.used_bytes += bytes;
+  live.bytes = bytes;
+}
+
 // Groups.
 
-bool Coordinator::expired(std::string_view id, const StoredGroups::Group& group) const {
-  return group.generation.members.empty() && !live_.contains(id) && wall_ms() - group.changed_ms >= kept_for / 1ms;
+bool Coordinator::expired(const StoredGroups::Group& group) const {
+  return !group.has_members && !live_.contains(group.id) && wall_ms() - group.changed_ms >= kept_for / 1ms;
 }
 
-const StoredGroups::Group* Coordinator::find_stored(std::string_view id) const {
-  const StoredGroups::Group* group = stored_.find(id);
-  return group == nullptr || expired(id, *group) ? nullptr : group;
+Result<std::optional<StoredGroups::Group>> Coordinator::find_stored(std::string_view id) const {
+  TRY(auto group, stored_.find(id));
+  if (group && expired(*group)) group.reset();
+  return group;
 }
 
-Coordinator::Live& Coordinator::live(const std::string& id) {
-  auto& live = live_[id];
-  if (live == nullptr) {
-    const StoredGroups::Group* group = stored_.find(id);
-    live = std::make_unique<Live>(id, group ? group->generation : Generation(), context_.executor);
-  }
-  return *live;
+/// carry_out() must follow.
+Result<Coordinator::Live*> Coordinator::live(const std::string& id) {
+  if (const auto found = live_.find(id); found != live_.end()) return found->second.get();
+  TRY(Generation generation, stored_.generation(id));
+  auto& made = live_[id];
+  made = std::make_unique<Live>(id, std::move(generation), context_.executor);
+  return made.get();
 }
 
 /// What a step of a group brought. The group may be gone afterwards.
 void Coordinator::carry_out(Live& live) {
-  live_bytes_ -= live.bytes;
-  live.bytes = live.group.bytes();
-  live_bytes_ += live.bytes;
+  const size_t bytes = live.group.bytes() + live.overhead_bytes();
+  // A rebalance drops the assignments, and keeps their room for the next ones.
+  charge(live, live.group.is_rebalancing() ? std::max(bytes, live.bytes) : bytes);
   add(live.held, live.group.take());
   if (live.held.store && !std::exchange(live.storing, true)) tasks_.spawn(store(live.id, ready_in_));
   if (!live.storing) give(std::exchange(live.held, {}));
   const Instant next = live.group.next_deadline();
   if (next == Instant::never() && !live.storing) {
-    live_bytes_ -= live.bytes;
+    charge(live, 0);
     live_.erase(std::string(live.id));
     return;
   }
+  watch_leadership();
   if (next >= live.armed_for) return;
   live.armed_for = next;
   live.timer.arm(next, [this, &live] {
@@ -168,19 +251,63 @@ Task<void> Coordinator::store(std::string id, raft::Term term) {
   }
 }
 
-/// Forgets groups that expired, and offsets of topics that are gone.
-Task<void> Coordinator::tidy() {
+// Expiry.
+
+/// Deletes groups that expired, and the offsets of topics that are gone. A new leader leaves offsets to the next round.
+Task<void> Coordinator::tidy(raft::Term term, bool with_offsets) {
+  // After an error the next round does the rest.
+  (void)co_await tidy_groups(term, with_offsets);
+  tidy_at_ = now() + expiry_pause;
+}
+
+Task<Status> Coordinator::tidy_groups(raft::Term term, bool with_offsets) {
   // A topic of which this node has not heard yet is not gone.
-  if (!co_await context_.member.metadata.barrier(now() + offsets_catch_up_limit)) co_return;
-  std::vector<GroupChange> changes;
-  for (const auto& [id, group] : stored_.all()) {
-    GroupChange change{id, group.changed_ms, expired(id, group), {}, {}};
-    for (const auto& [place, offset] : group.offsets)
-      if (topics_.find(offset.topic) == nullptr) change.offsets.push_back({offset.topic, offset.partition, -1, -1, {}});
-    if (change.ends || !change.offsets.empty()) changes.push_back(std::move(change));
+  CO_TRY_STATUS(co_await context_.member.metadata.barrier(now() + offsets_catch_up_limit));
+  size_t reads = 0;
+  for (std::string from;;) {
+    CO_TRY_STATUS(co_await pace_tidying(term, reads));
+    CO_TRY(const auto groups, stored_.groups(from, records_per_step));
+    if (groups.empty()) co_return Status();
+    for (const StoredGroups::Group& group : groups) {
+      CO_TRY_STATUS(co_await pace_tidying(term, reads));
+      // The group may have been used since it was read: then its end has no effect.
+      if (expired(group))
+        (void)co_await propose({group.id, group.changed_ms, true, {}, {}});
+      else if (with_offsets)
+        CO_TRY_STATUS(co_await tidy_offsets(term, group, reads));
+    }
+    from = groups.back().id + '\0';
   }
-  for (GroupChange& change : changes)
-    if (co_await propose(std::move(change)) != LogError::none) co_return;
+}
+
+/// Reads one offset of each topic that exists.
+Task<Status> Coordinator::tidy_offsets(raft::Term term, StoredGroups::Group group, size_t& reads) {
+  for (StoredGroups::Place from;;) {
+    CO_TRY_STATUS(co_await pace_tidying(term, reads));
+    CO_TRY(const auto next, stored_.offsets(group.id, from, 1));
+    if (next.empty()) co_return Status();
+    if (topics_.find(next.front().topic) != nullptr) {
+      from = {next.front().topic, INT32_MAX};
+      continue;
+    }
+    CO_TRY(const auto offsets, stored_.offsets(group.id, from, records_per_step));
+    GroupChange change{group.id, group.changed_ms, false, {}, {}};
+    for (const GroupOffset& offset : offsets)
+      if (topics_.find(offset.topic) == nullptr) change.offsets.push_back({offset.topic, offset.partition, -1, -1, {}});
+    (void)co_await propose(std::move(change));
+    reads += offsets.size();
+    from = {offsets.back().topic, offsets.back().partition + 1};
+  }
+}
+
+/// Counts one read, and pauses after many. Errors: not_leader; another leader may know topics that this node does not.
+Task<Status> Coordinator::pace_tidying(raft::Term term, size_t& reads) {
+  if (++reads >= records_per_step) {
+    reads = 0;
+    co_await sleep_for(tidy_step_pause);
+  }
+  if (!leads_in(term)) co_return fail(ErrorCode::not_leader, "the coordinator has another leader");
+  co_return Status();
 }
 
 // Requests of members.
@@ -189,17 +316,19 @@ Task<kafka::JoinGroupResponse> Coordinator::join(kafka::JoinGroupRequest request
   using Response = kafka::JoinGroupResponse;
   if (const LogError error = co_await become_ready(request.group_id); error != LogError::none)
     co_return refused<Response>(error);
-  size_t size = 0;
-  for (const auto& protocol : request.protocols)
-    size += sizeof protocol + protocol.name.size() + protocol.metadata.bytes.size();
-  if (!has_room(size)) co_return refused<Response>(LogError::group_full);
+  const Result<Live*> found = live(request.group_id);
+  if (!found) co_return refused<Response>(LogError::coordinator_loading);
+  Live& group = **found;
+  const size_t limit = group.group.is_of_member(request) ? memory_.bytes_max : memory_.bytes_max_for_new_members();
+  if (const LogError error = admit(group, group.group.bytes_after(by, request), limit); error != LogError::none) {
+    carry_out(group);
+    co_return refused<Response>(error);
+  }
   OneShot<Response> answer;
   by.ticket = next_ticket_++;
   joins_[by.ticket] = answer.sender();
-  Live& group = live(request.group_id);
   group.group.join(now(), by, std::move(request));
   carry_out(group);
-  wait_for_answers();
   const auto answered = co_await answer.receive();
   co_return answered ? *answered : refused<Response>(LogError::not_coordinator);
 }
@@ -210,15 +339,14 @@ Task<kafka::SyncGroupResponse> Coordinator::sync(kafka::SyncGroupRequest request
     co_return refused<Response>(error);
   const auto found = live_.find(request.group_id);
   if (found == live_.end()) co_return refused<Response>(LogError::unknown_member);
-  size_t size = 0;
-  for (const auto& each : request.assignments) size += each.assignment.bytes.size();
-  if (!has_room(size)) co_return refused<Response>(LogError::group_full);
+  Live& group = *found->second;
+  if (const LogError error = admit(group, group.group.bytes_after(request), memory_.bytes_max); error != LogError::none)
+    co_return refused<Response>(error);
   OneShot<Response> answer;
   const uint64_t ticket = next_ticket_++;
   syncs_[ticket] = answer.sender();
-  found->second->group.sync(now(), ticket, std::move(request));
-  carry_out(*found->second);
-  wait_for_answers();
+  group.group.sync(now(), ticket, std::move(request));
+  carry_out(group);
   const auto answered = co_await answer.receive();
   co_return answered ? *answered : refused<Response>(LogError::not_coordinator);
 }
@@ -232,7 +360,9 @@ Task<LogError> Coordinator::heartbeat(kafka::HeartbeatRequest request) {
 Task<kafka::LeaveGroupResponse> Coordinator::leave(kafka::LeaveGroupRequest request) {
   if (const LogError error = co_await become_ready(request.group_id); error != LogError::none)
     co_return refused<kafka::LeaveGroupResponse>(error);
-  Live& group = live(request.group_id);
+  const Result<Live*> found = live(request.group_id);
+  if (!found) co_return refused<kafka::LeaveGroupResponse>(LogError::coordinator_loading);
+  Live& group = **found;
   auto response = group.group.leave(now(), request);
   carry_out(group);
   co_return response;
@@ -247,20 +377,36 @@ Task<kafka::DescribeGroupsResponse::Group> Coordinator::describe(std::string id)
   described.error = kafka::code_of(error);
   if (error != LogError::none) co_return described;
   if (auto found = live_.find(id); found != live_.end()) co_return found->second->group.describe();
-  const StoredGroups::Group* group = find_stored(id);
+  const auto stored = find_stored(id);
+  if (!stored) {
+    described.error = kafka::code_of(LogError::coordinator_loading);
+    co_return described;
+  }
+  const std::optional<StoredGroups::Group>& group = *stored;
   described.state = group ? "Empty" : "Dead";
   if (group) described.protocol_type = group->generation.protocol_type;
   co_return described;
 }
 
-Task<LogError> Coordinator::list(std::vector<kafka::ListGroupsResponse::Group>& found) {
+Task<LogError> Coordinator::list(std::vector<kafka::ListGroupsResponse::Group>& found, size_t enough) {
   if (const LogError error = co_await become_ready("any"); error != LogError::none) co_return error;
-  const auto add = [&](const std::string& id, const std::string& protocol_type, const char* state) {
-    found.push_back({id, protocol_type, state, "classic"});
-  };
-  for (const auto& [id, live] : live_) add(id, live->group.protocol_type(), live->group.state_name());
-  for (const auto& [id, group] : stored_.all())
-    if (!live_.contains(id) && !expired(id, group)) add(id, group.generation.protocol_type, "Empty");
+  const raft::Term term = ready_in_;
+  std::set<std::string> listed;  // members come and go between the steps
+  for (const auto& [id, live] : live_) {
+    found.push_back({id, live->group.protocol_type(), live->group.state_name(), "classic"});
+    listed.insert(id);
+  }
+  for (std::string from; found.size() < enough;) {
+    const auto groups = stored_.groups(from, records_per_step);
+    if (!groups) co_return LogError::coordinator_loading;
+    for (const StoredGroups::Group& group : *groups)
+      if (!listed.contains(group.id) && !expired(group))
+        found.push_back({group.id, group.generation.protocol_type, "Empty", "classic"});
+    if (groups->size() < records_per_step) break;
+    from = groups->back().id + '\0';
+    co_await yield_now();
+    if (!leads_in(term)) co_return LogError::coordinator_loading;
+  }
   co_return LogError::none;
 }
 
@@ -268,8 +414,10 @@ Task<LogError> Coordinator::erase(std::string id) {
   if (const LogError error = co_await become_ready(id); error != LogError::none) co_return error;
   if (auto found = live_.find(id); found != live_.end() && found->second->group.has_members())
     co_return LogError::group_not_empty;
-  const StoredGroups::Group* group = find_stored(id);
-  if (group == nullptr) co_return LogError::unknown_group;
+  const auto stored = find_stored(id);
+  if (!stored) co_return LogError::coordinator_loading;
+  const std::optional<StoredGroups::Group>& group = *stored;
+  if (!group) co_return LogError::unknown_group;
   co_return co_await propose({id, std::max(wall_ms(), group->changed_ms), true, {}, {}});
 }
 

@@ -7,24 +7,42 @@
 #include "gateway/service.h"
 #include "messaging/stored_groups.h"
 #include "messaging/topics.h"
+#include "raft/stored_map_migration.h"
 #include "runtime/one_shot.h"
 
 namespace asterism::messaging {
 
-/// Used by one core. Quiet where none of its groups has members.
-class Coordinator final : public raft::StateMachine {
+/// The memory of the groups with members, which all coordinators of a node share. A new leader takes over the members
+/// that its predecessor admitted, so `used_bytes` may exceed the limit; so may one group that is alone.
+struct GroupMemory {
+  const size_t bytes_max;
+  size_t used_bytes = 0;
+
+  /// Of a service with that much memory.
+  static GroupMemory part_of(uint64_t memory_bytes) { return {.bytes_max = memory_bytes / 4}; }
+  /// The rest is left for the assignments and new subscriptions of members that were admitted.
+  size_t bytes_max_for_new_members() const { return bytes_max - bytes_max / 8; }
+};
+
+/// Used by one core. Quiet where none of its groups has members. Offsets and generations are in the node's state store.
+class Coordinator final : public raft::MigratingMachine {
  public:
   /// How many there are. Each consumer group belongs to one, by the hash of its id.
   static constexpr uint32_t count = 8;
-  /// Of all its groups together, in memory; a snapshot takes less. Beyond it, members and offsets are refused.
-  static constexpr size_t bytes_max = 32 << 20;
+  /// Limits of what it stores, as StoredGroups::Sizes counts. Beyond them, members and offsets are refused.
+  static constexpr size_t stored_bytes_max = 1 << 30;
+  static constexpr size_t blob_bytes_max = 32 << 20;    // the same below groups_on_disk_level
+  static constexpr size_t groups_bytes_max = 32 << 20;  // of all ids and generations: one answer lists all groups
+  static constexpr size_t offsets_bytes_max = 32
+                                              << 20;  // of one group: one answer has them all, one entry deletes them
   static constexpr size_t id_bytes_max = 255;
   static constexpr size_t metadata_bytes_max = 4096;  // beside an offset
   /// A group without members is forgotten so long after its last member left or its last offset came.
   static constexpr Duration kept_for = std::chrono::days(7);
 
-  /// Both must outlive it.
-  Coordinator(ShardId group, ServiceContext& context, const Topics& topics);
+  /// All must outlive it.
+  Coordinator(ShardId group, ServiceContext& context, const Topics& topics, GroupMemory& memory);
+  ~Coordinator() override { step_down(); }
 
   // Errors of all that follow: not_coordinator, coordinator_loading, invalid_group_id, and those of the group
   // (consumer_group.h).
@@ -42,18 +60,27 @@ class Coordinator final : public raft::StateMachine {
   Task<kafka::OffsetCommitResponse> commit(kafka::OffsetCommitRequest request);
   Task<kafka::OffsetFetchResponse::Group> offsets(kafka::OffsetFetchRequest::Group asked);
   Task<kafka::OffsetDeleteResponse> forget(kafka::OffsetDeleteRequest request);
+  /// As GroupOffset::bytes() counts: for callers that gather the offsets of many groups.
+  static size_t bytes_of(const kafka::OffsetFetchResponse::Group& answer);
 
   Task<kafka::DescribeGroupsResponse::Group> describe(std::string id);
-  Task<LogError> list(std::vector<kafka::ListGroupsResponse::Group>& found);
+  /// Adds its groups. May leave some out once `found` has `enough`.
+  Task<LogError> list(std::vector<kafka::ListGroupsResponse::Group>& found, size_t enough = SIZE_MAX);
   /// Also: unknown_group, group_not_empty.
   Task<LogError> erase(std::string id);
 
-  bool leads() const { return context_.member.host.is_leader(group_); }
+  bool leads() const;
+  /// The consensus group has ended on this node: deletes what is stored.
+  void end();
 
-  // raft::StateMachine
+  // raft::MigratingMachine
   Result<Bytes> apply(const raft::Entry& entry) override;
-  Bytes snapshot() const override { return stored_.snapshot(); }
-  Status restore(BytesView snapshot) override { return stored_.restore(snapshot); }
+  Status restore(BytesView) override { return {}; }
+  raft::StoredMap* stored_map() override { return &map_; }
+  bool needs_blobs() const override { return context_.member.cluster.level() < groups_on_disk_level; }
+  Result<Bytes> export_blob() const override { return stored_.export_blob(); }
+  Status import_blob(BytesView blob) override { return stored_.import_blob(blob); }
+  std::optional<Error> failure() const override;
 
  private:
   /// A group that has members, or whose latest step is not stored yet.
@@ -62,44 +89,60 @@ class Coordinator final : public raft::StateMachine {
         : id(group_id), group(std::move(group_id), std::move(stored), executor.now()), timer(executor) {}
     const std::string id;
     ConsumerGroup group;
-    size_t bytes = 0;
+    size_t bytes = 0;  // that it is charged in GroupMemory
     Timer timer;
     Instant armed_for = Instant::never();
     ConsumerGroup::Output held;  // answers that leave when all is stored
     bool storing = false;
+
+    /// Beside ConsumerGroup::bytes(). The id is here and in the key of `live_`.
+    size_t overhead_bytes() const { return sizeof *this - sizeof group + 2 * id.size(); }
   };
 
   Task<LogError> become_ready(std::string_view id);
+  bool leads_in(raft::Term term) const;
+  Status load_members();
   void step_down();
-  void wait_for_answers();
-  Live& live(const std::string& id);
-  /// Null also where it expired.
-  const StoredGroups::Group* find_stored(std::string_view id) const;
-  bool expired(std::string_view id, const StoredGroups::Group& group) const;
+  void watch_leadership();
+  /// Errors of this and the following that return a Result or Status: those of StoredGroups.
+  Result<Live*> live(const std::string& id);
+  /// None also where it expired.
+  Result<std::optional<StoredGroups::Group>> find_stored(std::string_view id) const;
+  bool expired(const StoredGroups::Group& group) const;
+  LogError admit(const Live& live, size_t group_bytes, size_t memory_bytes_max) const;
+  void charge(Live& live, size_t bytes);
   void carry_out(Live& live);
   void give(ConsumerGroup::Output answers);
   Task<void> store(std::string id, raft::Term term);
   Task<LogError> propose(GroupChange change);
-  bool has_room(size_t bytes) const { return stored_.bytes() + live_bytes_ + proposed_bytes_ + bytes <= bytes_max; }
-  Task<void> tidy();
+  Result<size_t> room(bool for_groups) const;
+  Result<size_t> room_for_offsets(std::string_view id) const;
+  Status read_all_offsets(kafka::OffsetFetchResponse::Group& response) const;
+  Status read_named_offsets(kafka::OffsetFetchResponse::Group& response) const;
+  Task<void> tidy(raft::Term term, bool with_offsets);
+  Task<Status> tidy_groups(raft::Term term, bool with_offsets);
+  Task<Status> tidy_offsets(raft::Term term, StoredGroups::Group group, size_t& reads);
+  Task<Status> pace_tidying(raft::Term term, size_t& reads);
   int64_t wall_ms() const { return context_.clock.wall_now().us / 1000; }
   Instant now() const { return context_.executor.now(); }
 
   const ShardId group_;
   ServiceContext& context_;
   const Topics& topics_;
-  StoredGroups stored_;
+  GroupMemory& memory_;
+  raft::StoredMap map_;
+  StoredGroups stored_{map_};
+  std::optional<Error> failed_read_;  // within an entry
 
   // While it leads.
   raft::Term ready_in_;  // everything of earlier terms is applied
   std::map<std::string, std::unique_ptr<Live>, std::less<>> live_;
-  size_t live_bytes_ = 0;
   uint64_t next_ticket_ = 0;
   std::map<uint64_t, OneShot<kafka::JoinGroupResponse>::Sender> joins_;
   std::map<uint64_t, OneShot<kafka::SyncGroupResponse>::Sender> syncs_;
   size_t proposed_bytes_ = 0;  // of changes that are under way
-  Timer leader_check_;         // while requests wait
-  Instant tidy_at_;
+  Timer leader_check_;         // while groups have members
+  Instant tidy_at_;            // never while it tidies
   TaskGroup tasks_;
 };
 

@@ -9,6 +9,13 @@ namespace {
 
 constexpr Duration read_limit = 5s;
 
+kafka::OffsetFetchResponse::Partition answer_with(GroupOffset offset) {
+  return {.index = offset.partition,
+          .offset = offset.offset,
+          .leader_epoch = offset.leader_epoch,
+          .metadata = std::move(offset.metadata)};
+}
+
 }  // namespace
 
 Task<kafka::OffsetCommitResponse> Coordinator::commit(kafka::OffsetCommitRequest request) {
@@ -18,6 +25,12 @@ Task<kafka::OffsetCommitResponse> Coordinator::commit(kafka::OffsetCommitRequest
       error = found->second->group.check_commit(now(), request);
     else if (request.generation_id >= 0)
       error = LogError::wrong_generation;
+  }
+  size_t room_bytes = 0;
+  if (error == LogError::none) {
+    const Result<size_t> left = room_for_offsets(request.group_id);
+    room_bytes = left.value_or(0);
+    if (!left) error = LogError::coordinator_loading;
   }
   const auto accepted = kafka::code_of(LogError::none);
   kafka::OffsetCommitResponse response;
@@ -38,7 +51,7 @@ Task<kafka::OffsetCommitResponse> Coordinator::commit(kafka::OffsetCommitRequest
         result.error = kafka::code_of(LogError::unknown_partition);
       else if (offset.metadata.size() > metadata_bytes_max)
         result.error = kafka::code_of(LogError::offset_metadata_too_large);
-      else if ((offset.negative && context_.member.cluster.level() < negative_offsets_level) || !has_room(size))
+      else if ((offset.negative && context_.member.cluster.level() < negative_offsets_level) || size > room_bytes)
         result.error = kafka::code_of(LogError::offset_rejected);
       if (result.error != accepted) continue;
       offset.topic = topic->id;
@@ -60,37 +73,57 @@ Task<kafka::OffsetFetchResponse::Group> Coordinator::offsets(kafka::OffsetFetchR
   // One that was the leader must not answer with what was committed before its successor.
   if (error == LogError::none && !co_await with_timeout(read_limit, context_.member.host.read_barrier(group_)))
     error = LogError::not_coordinator;
+  if (asked.topics)
+    for (const auto& wanted : *asked.topics) {
+      auto& answered = response.topics.emplace_back();
+      answered.name = wanted.name;
+      for (int32_t index : wanted.partitions) answered.partitions.emplace_back().index = index;
+    }
+  if (error == LogError::none) {
+    const Status read = asked.topics ? read_named_offsets(response) : read_all_offsets(response);
+    if (!read) error = LogError::coordinator_loading;
+  }
   response.error = kafka::code_of(error);
-  const StoredGroups::Group* group = error == LogError::none ? find_stored(asked.id) : nullptr;
-  if (!asked.topics) {
-    if (group == nullptr) co_return response;
-    for (const auto& [place, offset] : group->offsets) {
-      const Topic* topic = topics_.find(offset.topic);
-      if (topic == nullptr) continue;
-      if (response.topics.empty() || response.topics.back().name != topic->name)
-        response.topics.push_back({topic->name, {}});
-      response.topics.back().partitions.push_back(
-          {offset.partition, offset.offset, offset.leader_epoch, offset.metadata, response.error});
-    }
-    co_return response;
-  }
-  for (const auto& wanted : *asked.topics) {
-    auto& answered = response.topics.emplace_back();
-    answered.name = wanted.name;
-    const Topic* topic = topics_.find(wanted.name);
-    for (int32_t index : wanted.partitions) {
-      auto& result = answered.partitions.emplace_back();
-      result.index = index;
-      result.error = response.error;
-      if (group == nullptr || topic == nullptr) continue;
-      const auto found = group->offsets.find({topic->id, index});
-      if (found == group->offsets.end()) continue;
-      result.offset = found->second.offset;
-      result.leader_epoch = found->second.leader_epoch;
-      result.metadata = found->second.metadata;
-    }
-  }
+  for (auto& topic : response.topics)
+    for (auto& each : topic.partitions) each.error = response.error;
   co_return response;
+}
+
+size_t Coordinator::bytes_of(const kafka::OffsetFetchResponse::Group& answer) {
+  const size_t overhead_bytes = GroupOffset().bytes();
+  size_t bytes = 0;
+  for (const auto& topic : answer.topics)
+    for (const auto& each : topic.partitions) bytes += overhead_bytes + (each.metadata ? each.metadata->size() : 0);
+  return bytes;
+}
+
+Status Coordinator::read_all_offsets(kafka::OffsetFetchResponse::Group& response) const {
+  TRY(const auto group, find_stored(response.id));
+  if (!group) return {};
+  TRY(auto offsets, stored_.offsets(response.id));
+  for (GroupOffset& offset : offsets) {
+    const Topic* topic = topics_.find(offset.topic);
+    if (topic == nullptr) continue;
+    if (response.topics.empty() || response.topics.back().name != topic->name)
+      response.topics.push_back({topic->name, {}});
+    response.topics.back().partitions.push_back(answer_with(std::move(offset)));
+  }
+  return {};
+}
+
+/// Fills in the partitions that the response names.
+Status Coordinator::read_named_offsets(kafka::OffsetFetchResponse::Group& response) const {
+  TRY(const auto group, find_stored(response.id));
+  if (!group) return {};
+  for (auto& answered : response.topics) {
+    const Topic* topic = topics_.find(answered.name);
+    if (topic == nullptr) continue;
+    for (auto& each : answered.partitions) {
+      TRY(auto offset, stored_.offset(response.id, {topic->id, each.index}));
+      if (offset) each = answer_with(std::move(*offset));
+    }
+  }
+  return {};
 }
 
 Task<kafka::OffsetDeleteResponse> Coordinator::forget(kafka::OffsetDeleteRequest request) {
@@ -99,8 +132,11 @@ Task<kafka::OffsetDeleteResponse> Coordinator::forget(kafka::OffsetDeleteRequest
   const auto found = live_.find(request.group_id);
   const ConsumerGroup* members =
       found == live_.end() || !found->second->group.has_members() ? nullptr : &found->second->group;
-  const StoredGroups::Group* group = find_stored(request.group_id);
-  if (group_error == LogError::none && group == nullptr && members == nullptr) group_error = LogError::unknown_group;
+  if (group_error == LogError::none && members == nullptr) {
+    const auto stored = find_stored(request.group_id);
+    if (!stored) group_error = LogError::coordinator_loading;
+    if (stored && !stored->has_value()) group_error = LogError::unknown_group;
+  }
   response.error = kafka::code_of(group_error);
   if (group_error != LogError::none) co_return response;
   GroupChange change{request.group_id, wall_ms(), false, {}, {}};

@@ -41,7 +41,7 @@ enum class LogError : uint8_t {
   // Committed offsets.
   unknown_partition,
   offset_metadata_too_large,
-  offset_rejected,  // the coordinator is full, or older nodes could not store it
+  offset_rejected,  // the group or its coordinator is full, or older nodes could not store it
   topic_subscribed,
 };
 

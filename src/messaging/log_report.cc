@@ -69,13 +69,15 @@ Task<json::object> LogReport::own() {
                             {"bytes", static_cast<int64_t>(partition->stored_bytes())}});
     }
   }
+  size_t offset_bytes = 0;
   for (const auto& coordinator : log_.coordinators()) {
     std::vector<kafka::ListGroupsResponse::Group> found;
-    if (!coordinator->leads() || co_await coordinator->list(found) != LogError::none) continue;
+    if (!coordinator->leads() || co_await coordinator->list(found, groups_most) != LogError::none) continue;
     for (const auto& group : found) {
-      if (groups.size() >= groups_most) break;
+      if (groups.size() >= groups_most || offset_bytes >= offset_bytes_most) break;
       const auto described = co_await coordinator->describe(group.id);
       const auto committed = co_await coordinator->offsets({group.id, std::nullopt});
+      offset_bytes += Coordinator::bytes_of(committed);
       json::array offsets;
       for (const auto& topic : committed.topics)
         for (const auto& partition : topic.partitions)

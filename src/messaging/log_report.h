@@ -11,6 +11,8 @@ namespace asterism::messaging {
 class LogReport {
  public:
   static constexpr size_t topics_most = 1000, groups_most = 1000;
+  /// A node reports no further group once it has read so much, as GroupOffset::bytes() counts.
+  static constexpr size_t offset_bytes_most = 64 << 20;
 
   /// Registers its RPC handler.
   explicit LogReport(PartitionedLog& log);

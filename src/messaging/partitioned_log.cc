@@ -47,10 +47,11 @@ PartitionedLog::PartitionedLog(ServiceContext& context)
       partition_groups, {[this](const GroupInfo& group) -> raft::StateMachine& { return open(group); },
                          [this](ShardId group) { close(group); }, [this] { tasks_.spawn(remove_ended()); }});
   const auto coordinate = [this](const GroupInfo& group) -> raft::StateMachine& {
-    return *(coordinators_[group.id] = std::make_shared<Coordinator>(group.id, context_, topics_));
+    return *(coordinators_[group.id] = std::make_shared<Coordinator>(group.id, context_, topics_, group_memory_));
   };
-  context_.member.keeper.add_machines(coordinator_groups,
-                                      {coordinate, [this](ShardId group) { coordinators_.erase(group); }});
+  context_.member.keeper.add_machines(
+      coordinator_groups,
+      {coordinate, [this](ShardId group) { close_coordinator(group); }, [this] { remove_ended_coordinators(); }});
   tasks_.spawn(tidy());
 }
 
@@ -116,6 +117,19 @@ Task<void> PartitionedLog::remove_ended() {
     const bool ended = known == nullptr || !known->holds(context_.self);
     if (!ended || !files || files->empty() || removed_.contains(*group)) continue;
     co_await erase(make_partition(*group), removed_[*group] = std::make_shared<Event>());
+  }
+}
+
+void PartitionedLog::close_coordinator(ShardId group) {
+  if (const auto gone = coordinators_.extract(group)) gone.mapped()->end();
+}
+
+/// Deletes the maps of coordinators that moved away while this node was down.
+void PartitionedLog::remove_ended_coordinators() {
+  for (ShardId group : topics_.coordinators()) {
+    const GroupInfo* known = context_.member.cluster.groups().find(group);
+    const bool lies_here = coordinators_.contains(group) || (known != nullptr && known->holds(context_.self));
+    if (!lies_here) raft::StoredMap(context_.member.state(), group).erase();
   }
 }
 

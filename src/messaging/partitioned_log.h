@@ -73,6 +73,7 @@ class PartitionedLog {
   std::shared_ptr<Coordinator> coordinator(std::string_view consumer_group);
   /// Those of which this node has replicas.
   std::vector<std::shared_ptr<Coordinator>> coordinators() const;
+  const GroupMemory& group_memory() const { return group_memory_; }
   /// The node that coordinates a consumer group; 0: none does by the deadline. Makes coordinators at first use.
   Task<NodeId> find_coordinator(std::string consumer_group, Instant deadline);
   /// Waits until every coordinator has a leader that is up; false at the deadline.
@@ -87,6 +88,8 @@ class PartitionedLog {
   void close(ShardId group);
   Task<void> erase(std::shared_ptr<Partition> partition, std::shared_ptr<Event> removed);
   Task<void> remove_ended();
+  void close_coordinator(ShardId group);
+  void remove_ended_coordinators();
   Task<void> tidy();
   Task<void> wait_for_leaders(std::string topic);
 
@@ -95,6 +98,7 @@ class PartitionedLog {
   RecentBatches recent_;
   std::unordered_map<ShardId, std::shared_ptr<Partition>> partitions_;
   std::map<ShardId, std::shared_ptr<Event>> removed_;  // whose files are still there
+  GroupMemory group_memory_ = GroupMemory::part_of(context_.memory_bytes);
   std::map<ShardId, std::shared_ptr<Coordinator>> coordinators_;
   uint64_t next_producer_ = 0, producers_end_ = 0;
   TaskGroup tasks_;

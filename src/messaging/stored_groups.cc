@@ -1,5 +1,12 @@
+// Keys of the map; values are in Kafka's flexible encoding:
+//
+//   'g', id                                         a Group
+//   'm', id                                         the members of its generation, if it has any
+//   'o', varint length of id, id, topic, partition  a GroupOffset; the topic is 16 bytes, the partition u32, big-endian
+//   's'                                             the Sizes of all groups, if there are any
 #include "messaging/stored_groups.h"
 
+#include "base/assert.h"
 #include "base/bytes.h"
 
 namespace asterism::messaging {
@@ -7,18 +14,78 @@ namespace asterism::messaging {
 namespace {
 
 constexpr uint8_t format_version = 1;
-/// Of the node of a map, beside what it holds.
-constexpr size_t entry_overhead_bytes = 100;
+/// Stored sizes are sums of these, so they must not change.
+constexpr size_t group_overhead_bytes = 280, offset_overhead_bytes = 180;
 
-/// Without generation and offsets.
-size_t bytes_of_group(const std::string& id) { return sizeof(StoredGroups::Group) + entry_overhead_bytes + id.size(); }
+constexpr BytesView groups_begin = "g", groups_end = "h";
+constexpr BytesView members_begin = "m", members_end = "n";
+constexpr BytesView offsets_begin = "o";
+constexpr BytesView sizes_key = "s";
+
+Bytes group_key(std::string_view id) { return Bytes(groups_begin).append(id); }
+
+Bytes members_key(std::string_view id) { return Bytes(members_begin).append(id); }
+
+Bytes offset_key(std::string_view id, StoredGroups::Place place) {
+  Bytes key(offsets_begin);
+  ByteWriter out(key);
+  out.sized(id);
+  out.u64_be(place.first.high);
+  out.u64_be(place.first.low);
+  out.u32_be(static_cast<uint32_t>(place.second));
+  return key;
+}
+
+/// The first key after all offsets of a group.
+Bytes offsets_end(std::string_view id) { return offset_key(id, {{UINT64_MAX, UINT64_MAX}, -1}) + '\0'; }
+
+Bytes encode_stored(auto& record) {
+  Bytes bytes;
+  kafka::Encoder(bytes, 0, true, kafka::any_length)(record);
+  return bytes;
+}
+
+template <class Record>
+Result<Record> decode_stored(BytesView bytes) {
+  kafka::Decoder in(bytes, 0, true, kafka::any_length);
+  Record record;
+  in(record);
+  if (!in.complete()) return fail(ErrorCode::corrupt, "a malformed record of a consumer group");
+  return record;
+}
+
+template <class Record>
+Result<std::optional<Record>> read_stored(const OrderedMap& map, BytesView key) {
+  TRY(const auto value, map.get(key));
+  if (!value) return std::nullopt;
+  TRY(Record record, decode_stored<Record>(*value));
+  return record;
+}
+
+template <class Record>
+Result<std::vector<Record>> scan_stored(const OrderedMap& map, BytesView from, BytesView to, size_t most) {
+  ASSERT(most > 0);
+  std::vector<Record> records;
+  Status decoded;
+  TRY_STATUS(map.scan(from, to, [&](BytesView, BytesView value) {
+    auto record = decode_stored<Record>(value);
+    if (!record) {
+      decoded = fail(record.error());
+      return false;
+    }
+    records.push_back(std::move(*record));
+    return records.size() < most;
+  }));
+  TRY_STATUS(decoded);
+  return records;
+}
 
 }  // namespace
 
-size_t GroupOffset::bytes() const { return sizeof *this + entry_overhead_bytes + metadata.size(); }
+size_t GroupOffset::bytes() const { return offset_overhead_bytes + metadata.size(); }
 
 size_t GroupChange::bytes() const {
-  size_t bytes = bytes_of_group(group);
+  size_t bytes = group_overhead_bytes + group.size();
   for (const Generation& each : generation) bytes += each.bytes();
   for (const GroupOffset& offset : offsets) bytes += offset.bytes();
   return bytes;
@@ -30,66 +97,145 @@ Bytes GroupChange::encode() {
   return bytes;
 }
 
+// Changes.
+
 Status StoredGroups::apply(BytesView bytes) {
   if (!bytes.starts_with(static_cast<char>(format_version)))
     return fail(ErrorCode::corrupt, "a change of a consumer group is of another version");
-  kafka::Decoder in(bytes.substr(1), 0, true, kafka::any_length);
-  GroupChange change;
-  in(change);
-  if (!in.complete()) return fail(ErrorCode::corrupt, "a malformed change of a consumer group");
-  apply(std::move(change));
-  return {};
+  TRY(GroupChange change, decode_stored<GroupChange>(bytes.substr(1)));
+  return apply(std::move(change));
 }
 
-void StoredGroups::apply(GroupChange change) {
-  const auto [entry, made] = groups_.try_emplace(change.group);
-  Group& group = entry->second;
-  if (made) bytes_ += bytes_of_group(change.group) + group.generation.bytes();
-  // What was to end it did not know of this.
-  if (change.ends && group.changed_ms > change.at_ms) return;
+Status StoredGroups::apply(GroupChange change) {
+  TRY(const auto found, find(change.group));
+  Group group = found.value_or(Group());
+  const Sizes before = group.sizes;
+  if (!found) {
+    group.id = change.group;
+    group.sizes.group_bytes = static_cast<int64_t>(group_overhead_bytes + group.id.size());
+  }
+  // The group was used after its end had been decided.
+  if (change.ends && group.changed_ms > change.at_ms) return {};
   group.changed_ms = std::max(group.changed_ms, change.at_ms);
-  for (Generation& generation : change.generation) {
-    bytes_ += generation.bytes();
-    bytes_ -= std::exchange(group.generation, std::move(generation)).bytes();
+  for (Generation& generation : change.generation) TRY_STATUS(set_generation(group, std::move(generation)));
+  for (GroupOffset& offset : change.offsets) TRY_STATUS(set_offset(group, std::move(offset)));
+  const bool is_empty = !group.has_members && group.sizes.offset_bytes == 0;
+  if (change.ends || is_empty) {
+    TRY_STATUS(remove(group));
+    return resize(before, {});
   }
-  for (GroupOffset& offset : change.offsets) {
-    const Place place{offset.topic, offset.partition};
-    if (auto old = group.offsets.find(place); old != group.offsets.end()) {
-      bytes_ -= old->second.bytes();
-      group.offsets.erase(old);
-    }
-    if (offset.offset < 0 && !offset.negative) continue;
-    bytes_ += offset.bytes();
-    group.offsets.emplace(place, std::move(offset));
-  }
-  if (!change.ends && !(group.offsets.empty() && group.generation.members.empty())) return;
-  bytes_ -= bytes_of_group(change.group) + group.generation.bytes();
-  for (const auto& [place, offset] : group.offsets) bytes_ -= offset.bytes();
-  groups_.erase(entry);
+  TRY_STATUS(write(group_key(group.id), encode_stored(group)));
+  return resize(before, group.sizes);
 }
 
-const StoredGroups::Group* StoredGroups::find(std::string_view id) const {
-  auto it = groups_.find(id);
-  return it == groups_.end() ? nullptr : &it->second;
+Status StoredGroups::set_generation(Group& group, Generation generation) {
+  group.sizes.group_bytes = static_cast<int64_t>(group_overhead_bytes + group.id.size() + generation.bytes());
+  std::vector<Generation::Member> members = std::exchange(generation.members, {});
+  group.generation = std::move(generation);
+  group.has_members = !members.empty();
+  if (members.empty()) return write(members_key(group.id), std::nullopt);
+  return write(members_key(group.id), encode_stored(members));
 }
 
-/// A version, and of each group the one change that makes it.
-Bytes StoredGroups::snapshot() const {
-  Bytes bytes;
-  ByteWriter out(bytes);
+Status StoredGroups::set_offset(Group& group, GroupOffset offset) {
+  Bytes key = offset_key(group.id, {offset.topic, offset.partition});
+  TRY(const auto old, read_stored<GroupOffset>(map_, key));
+  if (old) group.sizes.offset_bytes -= static_cast<int64_t>(old->bytes());
+  const bool deletes = offset.offset < 0 && !offset.negative;
+  if (deletes && !old) return {};  // a tombstone would only slow down scans
+  if (deletes) return write(std::move(key), std::nullopt);
+  group.sizes.offset_bytes += static_cast<int64_t>(offset.bytes());
+  return write(std::move(key), encode_stored(offset));
+}
+
+Status StoredGroups::remove(const Group& group) {
+  std::vector<OrderedMap::Change> removals{{group_key(group.id), std::nullopt}};
+  if (group.has_members) removals.push_back({members_key(group.id), std::nullopt});
+  const auto remove_key = [&](BytesView key, BytesView) {
+    removals.push_back({Bytes(key), std::nullopt});
+    return true;
+  };
+  if (group.sizes.offset_bytes > 0) TRY_STATUS(map_.scan(offset_key(group.id, {}), offsets_end(group.id), remove_key));
+  return map_.apply(removals);
+}
+
+/// Adds to the sizes of all groups what one of them has gained.
+Status StoredGroups::resize(Sizes before, Sizes after) {
+  // Most commits replace offsets by others of the same size.
+  if (before.group_bytes == after.group_bytes && before.offset_bytes == after.offset_bytes) return {};
+  TRY(Sizes all, sizes());
+  all.group_bytes += after.group_bytes - before.group_bytes;
+  all.offset_bytes += after.offset_bytes - before.offset_bytes;
+  if (all.group_bytes == 0) return write(Bytes(sizes_key), std::nullopt);
+  return write(Bytes(sizes_key), encode_stored(all));
+}
+
+Status StoredGroups::write(Bytes key, std::optional<Bytes> value) {
+  const OrderedMap::Change change{std::move(key), std::move(value)};
+  return map_.apply(std::span(&change, 1));
+}
+
+// Reads.
+
+Result<std::optional<StoredGroups::Group>> StoredGroups::find(std::string_view id) const {
+  return read_stored<Group>(map_, group_key(id));
+}
+
+Result<std::vector<StoredGroups::Group>> StoredGroups::groups(std::string_view from, size_t most) const {
+  return scan_stored<Group>(map_, group_key(from), groups_end, most);
+}
+
+Result<std::vector<std::string>> StoredGroups::ids_with_members() const {
+  std::vector<std::string> ids;
+  TRY_STATUS(map_.scan(members_begin, members_end, [&](BytesView key, BytesView) {
+    ids.emplace_back(key.substr(members_begin.size()));
+    return true;
+  }));
+  return ids;
+}
+
+Result<Generation> StoredGroups::generation(std::string_view id) const {
+  TRY(auto group, find(id));
+  if (!group) return Generation();
+  Generation generation = std::move(group->generation);
+  if (!group->has_members) return generation;
+  TRY(auto members, read_stored<std::vector<Generation::Member>>(map_, members_key(id)));
+  if (!members) return fail(ErrorCode::corrupt, "the members of a consumer group are missing");
+  generation.members = std::move(*members);
+  return generation;
+}
+
+Result<std::optional<GroupOffset>> StoredGroups::offset(std::string_view id, Place place) const {
+  return read_stored<GroupOffset>(map_, offset_key(id, place));
+}
+
+Result<std::vector<GroupOffset>> StoredGroups::offsets(std::string_view id, Place from, size_t most) const {
+  return scan_stored<GroupOffset>(map_, offset_key(id, from), offsets_end(id), most);
+}
+
+Result<StoredGroups::Sizes> StoredGroups::sizes() const {
+  TRY(const auto all, read_stored<Sizes>(map_, sizes_key));
+  return all.value_or(Sizes());
+}
+
+// A blob is a version and, for each group, the one change that creates it, with its length in front.
+
+Result<Bytes> StoredGroups::export_blob() const {
+  Bytes blob;
+  ByteWriter out(blob);
   out.u8(format_version);
-  for (const auto& [id, group] : groups_) {
-    GroupChange change{id, group.changed_ms, false, {group.generation}, {}};
-    for (const auto& [place, offset] : group.offsets) change.offsets.push_back(offset);
+  TRY(const auto all, groups({}, SIZE_MAX));
+  for (const Group& group : all) {
+    GroupChange change{group.id, group.changed_ms, false, {}, {}};
+    TRY(change.generation.emplace_back(), generation(group.id));
+    TRY(change.offsets, offsets(group.id));
     out.sized(change.encode());
   }
-  return bytes;
+  return blob;
 }
 
-Status StoredGroups::restore(BytesView snapshot) {
-  groups_.clear();
-  bytes_ = 0;
-  ByteReader in(snapshot);
+Status StoredGroups::import_blob(BytesView blob) {
+  ByteReader in(blob);
   if (in.u8() != format_version) return fail(ErrorCode::corrupt, "a snapshot of consumer groups is of another version");
   while (!in.at_end()) {
     const BytesView change = in.sized();

@@ -1,16 +1,19 @@
 // What is stored of the consumer groups of one coordinator: offsets, and the generations that they agreed on. Pure.
 #pragma once
 
-#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "cluster/feature_level.h"
 #include "messaging/consumer_group.h"
+#include "storage/ordered_map.h"
 
 namespace asterism::messaging {
 
 inline constexpr FeatureLevel negative_offsets_level = 8;
+/// Snapshots of coordinators name their maps on disk. Below it they are blobs, which nodes hold in memory.
+inline constexpr FeatureLevel groups_on_disk_level = 9;
 
 struct GroupOffset {
   kafka::Uuid topic;
@@ -25,7 +28,7 @@ struct GroupOffset {
       if (negative || std::is_same_v<decltype(io), kafka::Decoder&>) field(0, negative);
     });
   }
-  /// Approximate size in memory; the encoding is smaller.
+  /// What it counts against limits: about its size in memory. The encoding is smaller.
   size_t bytes() const;
 };
 
@@ -42,32 +45,60 @@ struct GroupChange {
   Bytes encode();
 };
 
+/// Keeps nothing in memory. Errors of all calls: corrupt, and those of the map.
 class StoredGroups {
  public:
   using Place = std::pair<kafka::Uuid, int32_t>;  // topic and partition
+  /// What groups count against limits: about their size in memory once they are read.
+  struct Sizes {
+    int64_t group_bytes = 0;  // ids and generations
+    int64_t offset_bytes = 0;
+    void fields(auto& io) { io(group_bytes, offset_bytes); }
+  };
+  /// A group without its members and offsets. It exists while it has either.
   struct Group {
-    Generation generation;
-    std::map<Place, GroupOffset> offsets;
+    std::string id;
     int64_t changed_ms = 0;
+    Generation generation;  // its list of members is empty
+    bool has_members = false;
+    Sizes sizes;
+    void fields(auto& io) { io(id, changed_ms, generation, has_members, sizes); }
   };
 
-  /// Errors: corrupt.
-  Status apply(BytesView change);
-  const std::map<std::string, Group, std::less<>>& all() const { return groups_; }
-  /// Null where there is none.
-  const Group* find(std::string_view id) const;
-  /// Approximate size in memory; a snapshot is smaller.
-  size_t bytes() const { return bytes_; }
+  /// The map must outlive it.
+  explicit StoredGroups(OrderedMap& map) : map_(map) {}
 
-  Bytes snapshot() const;
-  /// Errors: corrupt.
-  Status restore(BytesView snapshot);
+  /// Takes time by the offsets that it changes or deletes. A malformed change has no effect; after an error of the map
+  /// a part of the change may have.
+  Status apply(BytesView change);
+
+  Result<std::optional<Group>> find(std::string_view id) const;
+  /// In the order of their ids, beginning at `from`.
+  Result<std::vector<Group>> groups(std::string_view from, size_t most) const;
+  /// Reads no other group, and no offset.
+  Result<std::vector<std::string>> ids_with_members() const;
+  /// With its members. An empty one where there is no such group.
+  Result<Generation> generation(std::string_view id) const;
+  Result<std::optional<GroupOffset>> offset(std::string_view id, Place place) const;
+  /// In the order of their places, beginning at `from`.
+  Result<std::vector<GroupOffset>> offsets(std::string_view id, Place from = {}, size_t most = SIZE_MAX) const;
+  /// Of all groups together.
+  Result<Sizes> sizes() const;
+
+  /// A snapshot in the format of the releases below groups_on_disk_level. It is smaller than sizes().
+  Result<Bytes> export_blob() const;
+  /// The map must be empty.
+  Status import_blob(BytesView blob);
 
  private:
-  void apply(GroupChange change);
+  Status apply(GroupChange change);
+  Status set_generation(Group& group, Generation generation);
+  Status set_offset(Group& group, GroupOffset offset);
+  Status remove(const Group& group);
+  Status resize(Sizes before, Sizes after);
+  Status write(Bytes key, std::optional<Bytes> value);
 
-  std::map<std::string, Group, std::less<>> groups_;
-  size_t bytes_ = 0;
+  OrderedMap& map_;
 };
 
 }  // namespace asterism::messaging

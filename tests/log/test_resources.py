@@ -1,16 +1,17 @@
-"""What topics hold is given back: a partition's turn to append, memory and disk space."""
+"""What topics hold is given back: a partition's turn to append, memory and disk space. Offsets are not in memory."""
 
 import concurrent.futures
 import struct
 import threading
 
+import kafka
 import pytest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from applications import app, deploy
-from cluster import Cluster, resident_mb, wait_until
+from cluster import Cluster, own_status, resident_mb, wait_until
 from emergency import Topic, brokers, must, segments, send, size_of
-from kafka_clients import ask, text
+from kafka_clients import ask, bootstrap, text
 
 APPENDER = """
 local function append()
@@ -19,6 +20,9 @@ end
 return {init = function() for _ = 1, 4 do process.spawn(append) end end}
 """
 BUDGET_MIB = 256
+# The hashes of these names put them all on one coordinator.
+CROWDED_GROUPS = [f"many{i}" for i in (9, 19, 23, 32, 42, 46, 47, 72, 73, 83, 87, 92, 98, 99, 106, 119, 133, 144, 153, 154,
+                                       156, 178, 183, 186, 187, 249, 250, 251, 257, 259, 263, 265)]
 
 
 def test_an_application_is_stopped_while_it_waits_to_append(tmp_path):
@@ -55,6 +59,38 @@ def test_an_application_is_stopped_while_it_waits_to_append(tmp_path):
             stop.set()
         for producer in producers:
             producer.result()
+
+
+def test_offsets_beyond_what_a_coordinator_could_hold_in_memory_survive_a_kill(tmp_path):
+    """64 MiB: twice the limit below feature level 9."""
+    partitions = 512
+
+    def offsets_of(group):
+        return {kafka.TopicPartition("wide", i): kafka.OffsetAndMetadata(i + 1, f"{group} {i}".ljust(4096, "."))
+                for i in range(partitions)}
+
+    def commit(group):
+        consumer = kafka.KafkaConsumer(bootstrap_servers=bootstrap(cluster).split(","), group_id=group,
+                                       enable_auto_commit=False, api_version=(2, 0, 0))
+        consumer.commit(offsets_of(group))
+        consumer.close()
+
+    def is_whole(group):
+        try:
+            return admin.list_consumer_group_offsets(group) == offsets_of(group)
+        except (kafka.errors.NotCoordinatorForGroupError, kafka.errors.GroupLoadInProgressError):
+            return False
+
+    with Cluster(tmp_path / "data") as cluster:
+        must(cluster, "topic", "create", "wide", "--partitions", partitions, "--replicas", 1)
+        wait_until(lambda: all(own_status(node)["feature_level"]["active"] >= 9 for node in cluster.nodes), 20, "level 9")
+        for group in CROWDED_GROUPS:
+            commit(group)
+        cluster.kill_all()
+        cluster.begin()
+        admin = kafka.KafkaAdminClient(bootstrap_servers=bootstrap(cluster).split(","))
+        for group in CROWDED_GROUPS:
+            wait_until(lambda: is_whole(group), 20, f"the offsets of {group}")
 
 
 @pytest.mark.long

@@ -14,6 +14,8 @@ namespace {
 
 constexpr Duration find_timeout = 5s;
 constexpr int16_t many_leave_version = 3, many_keys_version = 4;
+/// Once an OffsetFetch has read so much, its further groups get an error after which clients ask for them again.
+constexpr size_t fetched_offset_bytes_max = 256 << 20;
 
 template <class Response>
 Response refused(Error error) {
@@ -133,6 +135,7 @@ Task<OffsetCommitResponse> Broker::serve(Client& client, OffsetCommitRequest req
 Task<OffsetFetchResponse> Broker::serve(Client&, OffsetFetchRequest request) {
   OffsetFetchResponse response;
   drop_repeats(request.groups, &OffsetFetchRequest::Group::id);
+  size_t fetched_bytes = 0;
   for (auto& asked : request.groups) {
     if (asked.topics) {
       std::map<std::string_view, std::set<int32_t>> seen;
@@ -140,19 +143,21 @@ Task<OffsetFetchResponse> Broker::serve(Client&, OffsetFetchRequest request) {
         std::erase_if(topic.partitions,
                       [&known = seen[topic.name]](int32_t index) { return !known.insert(index).second; });
     }
-    if (const auto coordinator = log_.coordinator(asked.id)) {
+    const auto coordinator = log_.coordinator(asked.id);
+    if (coordinator && fetched_bytes < fetched_offset_bytes_max) {
       response.groups.push_back(co_await coordinator->offsets(std::move(asked)));
+      fetched_bytes += Coordinator::bytes_of(response.groups.back());
       continue;
     }
     auto& answered = response.groups.emplace_back();
     answered.id = asked.id;
-    answered.error = Error::not_coordinator;
+    answered.error = coordinator ? Error::coordinator_load_in_progress : Error::not_coordinator;
     if (!asked.topics) continue;
     // The first versions have no error but those of partitions.
     for (const auto& topic : *asked.topics) {
       auto& named = answered.topics.emplace_back();
       named.name = topic.name;
-      for (int32_t index : topic.partitions) named.partitions.push_back({index, -1, -1, "", Error::not_coordinator});
+      for (int32_t index : topic.partitions) named.partitions.push_back({index, -1, -1, "", answered.error});
     }
   }
   co_return response;
