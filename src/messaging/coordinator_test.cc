@@ -7,7 +7,9 @@
 #include "messaging/kafka/error_codes.h"
 #include "messaging/partitioned_log.h"
 #include "messaging/test_released_groups.h"
+#include "raft/stored_map_key.h"
 #include "runtime/sim/seeded_random.h"
+#include "runtime/sim/sim_disk.h"
 #include "runtime/timeout.h"
 
 namespace asterism::messaging {
@@ -15,8 +17,16 @@ namespace coordinator_test {
 
 using kafka::Error;
 
-/// `pinned` is the newest program with `most_feature_level` of the released one.
-enum class Version : uint8_t { released, pinned, newest };
+enum class Version : uint8_t {
+  released,
+  pinned,  // the newest program, with `most_feature_level` of the released one
+  newest,
+  slow,  // supports the newest level, and has not replaced its blob yet
+};
+
+FeatureLevel level_of(Version version) {
+  return version == Version::released || version == Version::pinned ? groups_on_disk_level - 1 : groups_on_disk_level;
+}
 
 struct ReleasedCoordinator final : raft::StateMachine {
   ReleasedGroups stored;
@@ -48,7 +58,7 @@ struct Node final : TestServiceMember {
 
   static MemberOptions options_of(Version version, const Shape& shape) {
     MemberOptions chosen;
-    if (version != Version::newest) chosen.supported_level = groups_on_disk_level - 1;
+    chosen.supported_level = level_of(version);
     if (!shape.small) return chosen;
     chosen.raft.snapshot_after_bytes = 2000;
     chosen.raft.snapshot_chunk_bytes = 300;
@@ -63,7 +73,7 @@ struct Node final : TestServiceMember {
 
   Task<Status> run(Version version) {
     CO_TRY_STATUS(co_await open());
-    if (version == Version::released) {
+    if (version == Version::released || version == Version::slow) {
       metadata.state().add_section(Topics::section_name, released_topics.emplace(cluster));
       const auto coordinate = [this](const GroupInfo&) -> raft::StateMachine& { return released; };
       keeper.add_machines(coordinator_groups, {coordinate, [](ShardId) {}});
@@ -90,8 +100,7 @@ struct Cluster {
       simulation.add_machine({}).set_process(
           [this, i](sim::Machine& on) { return std::make_unique<Node>(on, versions[i], shape); });
     for (size_t i = 0; i < versions.size(); ++i) machine(i).start();
-    const bool all_newest = std::ranges::count(versions, Version::newest) == std::ssize(versions);
-    wait_for_level(all_newest ? groups_on_disk_level : groups_on_disk_level - 1);
+    wait_for_level(level_of(std::ranges::min(versions, {}, level_of)));
     const Bytes create = Topics::create_coordinators(shape.coordinators);
     EXPECT_TRUE(run(0, node(0).metadata.propose(Topics::section_name, create, soon(0))));
     group = (node(0).log ? node(0).log->topics() : *node(0).released_topics).coordinators().at(0);
@@ -246,6 +255,26 @@ TEST(Coordinator, SendsCopiesOfItsMapAtTheNewLevel) {
   EXPECT_TRUE(cluster.is_marked(send_snapshot(cluster, Version::newest)));
 }
 
+TEST(Coordinator, KeepsItsMapUntilABlobThatReplacesItIsDurable) {
+  Cluster cluster(std::vector(3, Version::slow));
+  const size_t follower = send_snapshot(cluster, Version::newest);
+  cluster.simulation.run_for(10s);
+  cluster.mark(follower);
+  cluster.machine(follower).crash(sim::Crash::power);
+  cluster.change_at_random(100);
+  cluster.restart(follower, Version::newest);
+  cluster.wait([&] { return cluster.runs(follower) && cluster.node(follower).host.has_group(cluster.group); });
+  ASSERT_TRUE(cluster.is_marked(follower));
+  const Bytes named = raft::stored_key(cluster.group, load_big_endian<uint32_t>(cluster.map(follower).name().data()),
+                                       raft::entry_kind, marker_key);
+  const auto has_named_map = [&] { return cluster.node(follower).state().map().get(named)->has_value(); };
+  cluster.wait([&] { return !cluster.is_marked(follower); });
+  EXPECT_TRUE(has_named_map());
+  cluster.wait([&] { return !has_named_map(); });
+  cluster.restart(follower, Version::newest);
+  cluster.check();
+}
+
 /// One node whose write-ahead log has a blob with the released bytes in it, and entries after the blob.
 void fill_released(Cluster& cluster) {
   cluster.node(0).released.stored.restore(released_snapshot());
@@ -323,6 +352,22 @@ TEST(Coordinator, StoresMoreThanABlobHoldsOnlyAtTheNewLevel) {
   cluster.wait_for_level(groups_on_disk_level);
   EXPECT_EQ(commit(cluster, "other"), Error::none);
   EXPECT_EQ(commit(cluster, "full"), Error::invalid_commit_offset_size);
+}
+
+TEST(Coordinator, AnswersNoOffsetsFromAStoreThatDropsChanges) {
+  Cluster cluster({Version::newest}, {.small = false});
+  create_topic(cluster, "t", 1);
+  ASSERT_EQ(commit(cluster, "before"), Error::none);
+  auto& files = cluster.machine(0).disk().store();
+  files.set_capacity(files.used_bytes());
+  cluster.node(0).state().sync([](Status) {});
+  cluster.wait([&] { return cluster.node(0).state().failure().has_value(); });
+  files.set_capacity(UINT64_MAX);
+  ASSERT_EQ(commit(cluster, "after"), Error::none);
+  const auto fetch = [&] { return cluster.ask(cluster.coordinator("after").offsets({"after", std::nullopt})); };
+  EXPECT_EQ(fetch().error, Error::not_coordinator);
+  cluster.restart(0, Version::newest);
+  EXPECT_EQ(fetch().topics.size(), 1u);
 }
 
 TEST(Coordinator, DeletesExpiredGroupsAndOffsetsOfDeletedTopics) {
