@@ -31,10 +31,12 @@ class Coordinator final : public raft::MigratingMachine {
   static constexpr uint32_t count = 8;
   /// Limits of what it stores, as StoredGroups::Sizes counts. Beyond them, members and offsets are refused.
   static constexpr size_t stored_bytes_max = 1 << 30;
-  static constexpr size_t blob_bytes_max = 32 << 20;    // the same below groups_on_disk_level
-  static constexpr size_t groups_bytes_max = 32 << 20;  // of all ids and generations: one answer lists all groups
-  static constexpr size_t offsets_bytes_max = 32
-                                              << 20;  // of one group: one answer has them all, one entry deletes them
+  /// The same below groups_on_disk_level.
+  static constexpr size_t blob_bytes_max = 32 << 20;
+  /// Of all ids and generations: one answer lists all groups.
+  static constexpr size_t groups_bytes_max = 32 << 20;
+  /// Of one group: one answer has all its offsets, and one entry deletes them.
+  static constexpr size_t offsets_bytes_max = 32 << 20;
   static constexpr size_t id_bytes_max = 255;
   static constexpr size_t metadata_bytes_max = 4096;  // beside an offset
   /// A group without members is forgotten so long after its last member left or its last offset came.
@@ -104,7 +106,6 @@ class Coordinator final : public raft::MigratingMachine {
   Status load_members();
   void step_down();
   void watch_leadership();
-  /// Errors of this and the following that return a Result or Status: those of StoredGroups.
   Result<Live*> live(const std::string& id);
   /// None also where it expired.
   Result<std::optional<StoredGroups::Group>> find_stored(std::string_view id) const;

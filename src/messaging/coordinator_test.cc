@@ -125,6 +125,7 @@ struct Cluster {
         if (runs(found) && node(found).host.is_leader(group)) return true;
       return false;
     });
+    ASSERT(found < versions.size());
     return found;
   }
   void restart(size_t i, Version version, sim::Crash crash = sim::Crash::power) {
