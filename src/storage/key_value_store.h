@@ -38,6 +38,8 @@ class KeyValueStore {
     uint64_t block_cache_bytes = 8u << 20;
     uint32_t max_open_files = 256;
     uint32_t bloom_bits_per_key = 10;
+    /// For many small records and a small cache: a point read loads one block of a file's filter, not all of it.
+    bool partitioned_filters = false;
     /// RocksDB compacts in a thread of its own. Off where runs must repeat exactly: then compact() is the only way.
     bool background_compaction = true;
     /// Off where the owner bounds its writes: then apply() never answers `overloaded`.

@@ -228,9 +228,7 @@ rocksdb::Options make_options(rocksdb::Env* env, const KeyValueStore::Options& o
   table.whole_key_filtering = true;
   table.format_version = 5;
   table.block_size = 8u << 10;
-  // Stores of state have small records and small caches. A point read would load a file's whole filter, of up to 2 MiB,
-  // whenever the cache lacks it.
-  if (const bool holds_state = !options.refuses; holds_state) {
+  if (options.partitioned_filters) {
     table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
     table.partition_filters = true;
     table.pin_top_level_index_and_filter = true;

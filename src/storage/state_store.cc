@@ -5,6 +5,7 @@ namespace asterism {
 Task<Result<std::unique_ptr<StateStore>>> StateStore::open(Disk& disk, Executor& executor,
                                                            KeyValueStore::Options options) {
   options.refuses = false;
+  options.partitioned_filters = true;
   CO_TRY(auto store, co_await KeyValueStore::open(disk, std::move(options)));
   co_return std::unique_ptr<StateStore>(new StateStore(executor, std::move(store)));
 }
