@@ -18,8 +18,6 @@ struct GroupMemory {
   const size_t bytes_max;
   size_t used_bytes = 0;
 
-  /// Of a service with that much memory.
-  static GroupMemory part_of(uint64_t memory_bytes) { return {.bytes_max = memory_bytes / 4}; }
   /// The rest is left for the assignments and new subscriptions of members that were admitted.
   size_t bytes_max_for_new_members() const { return bytes_max - bytes_max / 8; }
 };

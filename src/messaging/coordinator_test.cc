@@ -47,7 +47,7 @@ struct ReleasedCoordinator final : raft::StateMachine {
 struct Shape {
   uint64_t seed = 1;
   uint32_t coordinators = 1;
-  uint64_t memory_bytes = 16 << 20;
+  uint64_t memory_bytes = 12 << 20;
   bool small = true;  // snapshots and flushes come every few entries
 };
 
@@ -471,7 +471,7 @@ TEST(Coordinator, AllOfANodeShareOneLimitForMembers) {
 }
 
 TEST(Coordinator, AdmitsTwoThousandOrdinaryGroupsInEightMebibytes) {
-  Cluster cluster({Version::newest}, {.coordinators = Coordinator::count, .memory_bytes = 32 << 20, .small = false});
+  Cluster cluster({Version::newest}, {.coordinators = Coordinator::count, .memory_bytes = 24 << 20, .small = false});
   ASSERT_EQ(cluster.node(0).log->group_memory().bytes_max, 8u << 20);
   EXPECT_EQ(add_groups(cluster, 2000), 2000u);
   RecordProperty("used_bytes", static_cast<int>(cluster.node(0).log->group_memory().used_bytes));
@@ -486,7 +486,7 @@ TEST(Coordinator, AdmitsTheLargestGroupIfItIsAlone) {
 }
 
 TEST(Coordinator, ANewLeaderKeepsMembersBeyondItsLimit) {
-  Cluster cluster(std::vector(3, Version::newest), {.memory_bytes = 4000});
+  Cluster cluster(std::vector(3, Version::newest), {.memory_bytes = 3000});
   Consumers consumers{cluster, "kept"};
   ASSERT_EQ(consumers.rebalance(), Error::none);
   Generation other{1, "consumer", "range", "m", {{}}};

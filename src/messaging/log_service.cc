@@ -60,7 +60,7 @@ ServiceDescriptor describe_log() {
           .settings = {&num_partitions},
           .resources = {topic_resources},
           .data_folder = partitions_folder,
-          .memory_share = 20,
+          .memory_share = 24,
           .defects = defect::of_log,
           .make = make_service<LogService>,
           .make_workload = simulation::make_workload<simulation::TopicLoad>,

@@ -38,10 +38,7 @@ bool may_see(const std::optional<Principal>& user, std::string_view topic) {
 }
 
 PartitionedLog::PartitionedLog(ServiceContext& context)
-    : context_(context),
-      topics_(context.member.cluster),
-      recent_(LogMemory(context).recent_batches),
-      tasks_(context.executor) {
+    : context_(context), topics_(context.member.cluster), recent_(third_of_memory(context)), tasks_(context.executor) {
   context_.member.metadata.state().add_section(Topics::section_name, topics_);
   context_.member.keeper.add_machines(
       partition_groups, {[this](const GroupInfo& group) -> raft::StateMachine& { return open(group); },

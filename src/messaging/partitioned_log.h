@@ -20,14 +20,8 @@ inline constexpr ServiceSetting num_partitions{.name = "num_partitions",
                                                .option = "--num-partitions",
                                                .help = "Partitions of a topic that is created without a number (1)"};
 
-/// How the log divides its share of the node's memory, in bytes.
-struct LogMemory {
-  explicit LogMemory(const ServiceContext& context)
-      : recent_batches(context.memory_bytes / 8 * 3),
-        requests(context.memory_bytes / 8 * 3),
-        consumer_groups(context.memory_bytes / 4) {}
-  const uint64_t recent_batches, requests, consumer_groups;
-};
+/// The log's memory is divided evenly among recent batches, requests in flight and the members of consumer groups.
+inline uint64_t third_of_memory(const ServiceContext& context) { return context.memory_bytes / 3; }
 
 /// A topic is visible to a user with any permission on it. No user: logins are off.
 bool may_see(const std::optional<Principal>& user, std::string_view topic);
@@ -98,7 +92,7 @@ class PartitionedLog {
   RecentBatches recent_;
   std::unordered_map<ShardId, std::shared_ptr<Partition>> partitions_;
   std::map<ShardId, std::shared_ptr<Event>> removed_;  // whose files are still there
-  GroupMemory group_memory_ = GroupMemory::part_of(context_.memory_bytes);
+  GroupMemory group_memory_{.bytes_max = third_of_memory(context_)};
   std::map<ShardId, std::shared_ptr<Coordinator>> coordinators_;
   uint64_t next_producer_ = 0, producers_end_ = 0;
   TaskGroup tasks_;

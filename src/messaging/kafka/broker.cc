@@ -29,7 +29,7 @@ Buffers frame(const RequestHeader& header, FetchResponse& response) {
 
 }  // namespace
 
-Broker::Broker(messaging::PartitionedLog& log) : log_(log), memory_(messaging::LogMemory(log.context()).requests) {}
+Broker::Broker(messaging::PartitionedLog& log) : log_(log), memory_(messaging::third_of_memory(log.context())) {}
 
 ServiceContext& Broker::context() const { return log_.context(); }
 
