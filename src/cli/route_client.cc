@@ -85,8 +85,7 @@ Task<RouteClient::Attempt> RouteClient::ask(const OpenedNode& node, const RouteC
   }
   const auto response = co_await http_call(network, std::move(request));
   if (response) co_return read_response(*response);
-  // A connection that breaks after the call was sent can also end with `unavailable`.
-  const bool is_down = call.repeatable && response.error().code == ErrorCode::unavailable;
+  const bool is_down = response.error().code == ErrorCode::unavailable;
   co_return Attempt{is_down ? unreached : lost, fail(response.error())};
 }
 

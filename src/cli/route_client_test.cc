@@ -15,7 +15,24 @@ const HttpResponse no_route = HttpResponse::text(404, "no such path\n");
 const HttpResponse not_done = HttpResponse::json(503, R"({"error":"no leader","code":"unavailable"})");
 const HttpResponse perhaps_done = HttpResponse::json(503, R"({"error":"late","code":"timeout"})");
 
-/// The connection with the number `broken` ends as one does whose host has become unreachable.
+/// Takes what is written, and then ends as a connection does whose host has become unreachable.
+struct BrokenStream final : Stream {
+  explicit BrokenStream(sim::Machine& of) : machine(of) {}
+  void read(size_t, Callback<Bytes> then) override {
+    machine.complete([then = std::move(then)]() mutable { then(fail(ErrorCode::unavailable, "no route")); });
+  }
+  void write(Buffers, Callback<void> then) override {
+    machine.complete([then = std::move(then)]() mutable { then({}); });
+  }
+  Result<size_t> try_write(BytesView) override { return 0; }
+  void close() override {}
+  Address local_address() const override { return {}; }
+  Address remote_address() const override { return {}; }
+
+  sim::Machine& machine;
+};
+
+/// The connection with the number `broken` is a BrokenStream.
 struct BreakingNetwork final : Network {
   explicit BreakingNetwork(sim::Machine& of) : machine(of) {}
   Result<std::unique_ptr<Listener>> listen(const Address& address) override {
@@ -23,7 +40,7 @@ struct BreakingNetwork final : Network {
   }
   void connect(const Address& address, Callback<std::unique_ptr<Stream>> then) override {
     if (++connections != broken) return machine.network().connect(address, std::move(then));
-    machine.complete([then = std::move(then)]() mutable { then(fail(ErrorCode::unavailable, "no route")); });
+    machine.complete([this, then = std::move(then)]() mutable { then(std::make_unique<BrokenStream>(machine)); });
   }
 
   sim::Machine& machine;
@@ -121,9 +138,9 @@ TEST_F(RouteClientTest, OnlyARepeatableCallGoesOnWhenTheOutcomeIsOpen) {
   EXPECT_EQ(calls, "00012");
 }
 
-TEST_F(RouteClientTest, AfterTheProbeEveryFailureLeavesTheOutcomeOpen) {
+TEST_F(RouteClientTest, ACallWhoseNodeBecomesUnreachableIsNotSentToAnother) {
   network.broken = 2;
-  EXPECT_EQ(call(false), "unavailable: no route");
+  EXPECT_EQ(call(false), "closed: no route");
   EXPECT_EQ(calls, "");
 }
 

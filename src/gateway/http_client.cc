@@ -18,12 +18,16 @@ Task<Result<HttpResponse>> exchange(Network& network, const HttpCall& call) {
   HttpResponseDecoder decoder({.body_bytes_max = call.response_bytes_max}, call.method == HttpMethod::head);
   Bytes in;
   while (!decoder.done()) {
-    CO_TRY(Bytes bytes, co_await read(*stream, response_read_size));
-    if (bytes.empty()) {
+    const Result<Bytes> bytes = co_await read(*stream, response_read_size);
+    // Callers take `unavailable` to mean that the request was not sent, and send it elsewhere.
+    if (!bytes && bytes.error().code == ErrorCode::unavailable)
+      co_return fail(ErrorCode::closed, "{}", bytes.error().message);
+    if (!bytes) co_return fail(bytes.error());
+    if (bytes->empty()) {
       CO_TRY_STATUS(decoder.end());
       break;
     }
-    in += bytes;
+    in += *bytes;
     CO_TRY_STATUS(decoder.feed(in));
   }
   co_return decoder.take();
