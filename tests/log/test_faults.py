@@ -102,9 +102,14 @@ def test_a_batch_behind_one_that_came_before_the_election_is_not_out_of_order(cl
 def test_a_dead_node_is_not_named_and_all_groups_are_listed(cluster):
     client, groups = Confluent(bootstrap(cluster, 0)), [f"listed{i}" for i in range(12)]
     client.create("listed", 1)
-    for group in groups:
-        assert command("group", "reset", group, "listed", "--to", "0", "--data", cluster.data).returncode == 0
+
+    def reset_all():
+        for group in groups:
+            done = command("group", "reset", group, "listed", "--to", "0", "--data", cluster.data)
+            assert done.returncode == 0, done.stderr
+    reset_all()
     cluster.kill(2)
+    reset_all()  # while the groups of the dead node get other coordinators
     # Clients ask any broker, whichever they began with.
     wait_until(lambda: nodes_agree(cluster), 20, "both brokers to find the third down")
     wait_until(lambda: sorted(client.admin.list_topics(timeout=20).brokers) == [1, 2], 20, "two brokers")

@@ -6,6 +6,8 @@
 namespace asterism {
 namespace {
 
+constexpr Duration coordinator_patience = 30s, coordinator_pause = 100ms;
+
 struct GroupOptions : LogAccessOptions {
   std::string group, topic, to;
   bool json = false;
@@ -33,6 +35,38 @@ Task<Result<Address>> find_coordinator(LogAccess& log, std::string group) {
   co_return Address{found.host, static_cast<uint16_t>(found.port)};
 }
 
+kafka::Error first_error(const kafka::OffsetCommitResponse& response) {
+  for (const auto& topic : response.topics)
+    for (const auto& partition : topic.partitions)
+      if (partition.error != kafka::Error::none) return partition.error;
+  return kafka::Error::none;
+}
+
+kafka::Error first_error(const auto& response) {
+  return response.groups.empty() ? kafka::Error::none : response.groups[0].error;
+}
+
+/// Asks again while the group gets another coordinator, so the request must be one that may be repeated.
+template <class Response, class Request>
+Task<Result<Response>> ask_coordinator(LogAccess& log, std::string group, Request request) {
+  const Executor& executor = co_await current_executor();
+  const Instant give_up = executor.now() + coordinator_patience;
+  while (true) {
+    CO_TRY(const Address coordinator, co_await find_coordinator(log, group));
+    auto response = co_await log.ask<Response>(coordinator, request);
+    const kafka::Error error = response ? first_error(*response) : kafka::Error::none;
+    const bool has_moved =
+        error == kafka::Error::not_coordinator || error == kafka::Error::coordinator_load_in_progress;
+    const bool has_died =
+        !response && (response.error().code == ErrorCode::unavailable || response.error().code == ErrorCode::closed);
+    if ((!has_moved && !has_died) || executor.now() >= give_up) {
+      CO_TRY_STATUS(check(error));
+      co_return response;
+    }
+    co_await sleep_for(coordinator_pause);
+  }
+}
+
 Task<Status> list_groups(LogAccess& log, const GroupOptions& options) {
   CO_TRY(std::ignore, co_await log.all_topics());  // makes all brokers known
   if (!options.json) print_line(dim(fmt::format("  {:40}{}", "group", "state")));
@@ -49,13 +83,13 @@ Task<Status> list_groups(LogAccess& log, const GroupOptions& options) {
 /// The member that reads each partition of each topic.
 using Readers = std::map<std::pair<std::string, int32_t>, std::string>;
 
-Task<Result<Readers>> find_readers(LogAccess& log, const Address& coordinator, const GroupOptions& options) {
+Task<Result<Readers>> find_readers(LogAccess& log, const GroupOptions& options) {
   kafka::DescribeGroupsRequest request;
   request.groups.push_back(options.group);
-  CO_TRY(const auto response, co_await log.ask<kafka::DescribeGroupsResponse>(coordinator, std::move(request)));
+  CO_TRY(const auto response,
+         co_await ask_coordinator<kafka::DescribeGroupsResponse>(log, options.group, std::move(request)));
   if (response.groups.size() != 1 || response.groups[0].state == "Dead")
     co_return fail(ErrorCode::not_found, "there is no group {}", printable(options.group));
-  CO_TRY_STATUS(check(response.groups[0].error));
   Readers readers;
   for (const auto& member : response.groups[0].members) {
     kafka::Decoder in(member.assignment.bytes, 0, false);
@@ -69,18 +103,16 @@ Task<Result<Readers>> find_readers(LogAccess& log, const Address& coordinator, c
 }
 
 Task<Status> show_group(LogAccess& log, const GroupOptions& options) {
-  CO_TRY(const Address coordinator, co_await find_coordinator(log, options.group));
-  CO_TRY(Readers readers, co_await find_readers(log, coordinator, options));
+  CO_TRY(Readers readers, co_await find_readers(log, options));
   kafka::OffsetFetchRequest request;
   request.groups.push_back({options.group, {}});
-  CO_TRY(const auto response, co_await log.ask<kafka::OffsetFetchResponse>(coordinator, std::move(request)));
+  CO_TRY(const auto response,
+         co_await ask_coordinator<kafka::OffsetFetchResponse>(log, options.group, std::move(request)));
   std::map<std::pair<std::string, int32_t>, int64_t> committed;
   for (const auto& [place, reader] : readers) committed[place] = -1;
-  for (const auto& group : response.groups) {
-    CO_TRY_STATUS(check(group.error));
+  for (const auto& group : response.groups)
     for (const auto& topic : group.topics)
       for (const auto& partition : topic.partitions) committed[{topic.name, partition.index}] = partition.offset;
-  }
   if (!options.json)
     print_line(dim(fmt::format("  {:32}{:>9}{:>14}{:>14}{:>12}  {}", "topic", "partition", "next to read",
                                "next offset", "behind", "read by")));
@@ -120,21 +152,16 @@ Task<Status> reset(LogAccess& log, const GroupOptions& options) {
     CO_TRY(const int64_t offset, co_await log.find_offset(topic, i, place));
     committed.partitions.push_back({static_cast<int32_t>(i), offset, -1, ""});
   }
-  CO_TRY(const Address coordinator, co_await find_coordinator(log, options.group));
-  CO_TRY(const auto response, co_await log.ask<kafka::OffsetCommitResponse>(coordinator, std::move(request)));
-  for (const auto& answered : response.topics)
-    for (const auto& each : answered.partitions) CO_TRY_STATUS(check(each.error));
+  CO_TRY_STATUS(co_await ask_coordinator<kafka::OffsetCommitResponse>(log, options.group, std::move(request)));
   print_line(options.json ? JsonLine().text("event", "group_reset").text("group", options.group).str()
                           : fmt::format("group {} goes on from there", printable(options.group)));
   co_return Status();
 }
 
 Task<Status> remove_group(LogAccess& log, const GroupOptions& options) {
-  CO_TRY(const Address coordinator, co_await find_coordinator(log, options.group));
   kafka::DeleteGroupsRequest request;
   request.groups.push_back(options.group);
-  CO_TRY(const auto response, co_await log.ask<kafka::DeleteGroupsResponse>(coordinator, std::move(request)));
-  for (const auto& group : response.groups) CO_TRY_STATUS(check(group.error));
+  CO_TRY_STATUS(co_await ask_coordinator<kafka::DeleteGroupsResponse>(log, options.group, std::move(request)));
   print_line(options.json ? JsonLine().text("event", "group_deleted").text("group", options.group).str()
                           : fmt::format("group {} is deleted", printable(options.group)));
   co_return Status();
