@@ -152,6 +152,8 @@ def test_up_builds_and_serves(root):
 def test_tests_pass(root):
     # Installs what the tests need and builds them, but runs none.
     root.run("./asterism", "test", "-N", timeout=3600)
+    # npm fetches the clients of the ledgers at their first run.
+    root.run("./asterism", "test", "-R", "ledger.clients", timeout=900)
     # In a network of their own nothing on this machine disturbs them.
     said = root.run("./asterism", "test", timeout=3600, network=False)
     print(said)
