@@ -78,7 +78,10 @@ Task<void> Liveness::ping_loop(NodeId node, Watched& watched) {
   // A second task judges: a ping under way must not delay the verdict on a silent node.
   watched.tasks.spawn([](Liveness& self, NodeId id, Watched& of) -> Task<void> {
     while (true) {
-      co_await sleep_for(ping_every / 2);
+      const Instant due = self.executor_.now() + ping_every / 2;
+      co_await sleep_until(due);
+      // A node that has stood still itself could hear nobody, so it gives the others time for one more ping.
+      if (self.executor_.now() - due > ping_every / 2) co_await sleep_for(ping_every * 3 / 2);
       self.judge(id, of);
     }
   }(*this, node, watched));
@@ -100,7 +103,8 @@ Task<void> Liveness::ping_loop(NodeId node, Watched& watched) {
       rpc_.reset(node);
     }
     watched.pinged = true;
-    judge(node, watched);
+    const bool was_silent = !pong && pong.error().code == ErrorCode::timeout;
+    if (!was_silent) judge(node, watched);
     co_await sleep_for(watched.up ? ping_every : ping_down_every);
   }
 }
