@@ -10,8 +10,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   auto statement = cql::parse(text);
   if (!statement && statement.error().message.empty()) std::abort();
   if (statement) {
-    cql::Statement copy = *statement;
-    if (copy.markers.size() != statement->markers.size()) std::abort();
+    const std::vector<cql::Statement> copies{*statement};
+    if (copies[0].markers.size() != statement->markers.size()) std::abort();
   }
   cql::ParseLimits small{.max_size_bytes = size, .max_depth = 4, .max_terms = 16, .max_markers = 2};
   auto bounded = cql::parse(text, small);
