@@ -56,9 +56,9 @@ MOUNT = [
     "fuse_add_direntry", "fuse_opt_add_arg", "fuse_opt_free_args", "fuse_reply_attr", "fuse_reply_buf",
     "fuse_reply_create", "fuse_reply_entry", "fuse_reply_err", "fuse_reply_open", "fuse_reply_readlink",
     "fuse_reply_statfs", "fuse_reply_write", "fuse_reply_xattr", "fuse_req_ctx", "fuse_req_userdata",
-    "fuse_session_destroy", "fuse_session_exit", "fuse_session_exited", "fuse_session_mount", "fuse_session_new",
-    "fuse_session_process_buf", "fuse_session_receive_buf", "fuse_session_unmount", "geteuid", "getgrgid",
-    "getgrnam", "getpwnam", "getpwuid",
+    "fuse_session_destroy", "fuse_session_exit", "fuse_session_exited", "fuse_session_fd", "fuse_session_mount",
+    "fuse_session_new", "fuse_session_process_buf", "fuse_session_receive_buf", "fuse_session_unmount", "geteuid",
+    "getgrgid", "getgrnam", "getpwnam", "getpwuid",
 ]
 
 # folder: {symbol: why}

@@ -1,13 +1,14 @@
 #include "cli/mount/session.h"
 
 #define FUSE_USE_VERSION 314
-#include <fcntl.h>
 #include <fuse3/fuse_lowlevel.h>
 #include <unistd.h>
 
 #include <cstring>
 #include <mutex>
 #include <thread>
+
+#include "runtime/real/system_file.h"
 
 namespace asterism {
 
@@ -117,7 +118,7 @@ class Session final : public MountSession {
  public:
   explicit Session(fuse_session* session) : session_(session) {}
   ~Session() override {
-    ::close(last_descriptor_);
+    device_ = Descriptor();
     fuse_session_exit(session_);
     fuse_session_unmount(session_);
     // Its thread may wait for the kernel until this process ends, where a program has a file open.
@@ -157,8 +158,7 @@ class Session final : public MountSession {
   };
   fuse_session* session_;
   /// When this process is killed, fusermount3 sees its socket close, and unmounts only if the device is closed by then.
-  /// Linux releases the files of a dying process from the highest descriptor down.
-  const int last_descriptor_ = ::fcntl(fuse_session_fd(session_), F_DUPFD_CLOEXEC, 100);
+  Descriptor device_ = duplicate_high(fuse_session_fd(session_));
   std::shared_ptr<Reader> reader_ = std::make_shared<Reader>();
 };
 

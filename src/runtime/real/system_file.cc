@@ -37,6 +37,8 @@ Descriptor::~Descriptor() {
   if (number_ >= 0) ::close(number_);
 }
 
+Descriptor duplicate_high(int descriptor) { return Descriptor(::fcntl(descriptor, F_DUPFD_CLOEXEC, 100)); }
+
 Result<Descriptor> open_file(const std::string& path, OpenMode mode) {
   int flags = O_CLOEXEC;
   if (mode == OpenMode::read) flags |= O_RDONLY;

@@ -30,6 +30,10 @@ class Descriptor {
   int number_;
 };
 
+/// A duplicate with a number of 100 or more. Linux releases the files of a dying process from the highest descriptor
+/// down, so this file goes before those with small numbers. It holds -1 if the process may open no more.
+Descriptor duplicate_high(int descriptor);
+
 /// `path` in these is only for messages, where a descriptor is given too.
 Result<Descriptor> open_file(const std::string& path, OpenMode mode);
 Result<uint64_t> size_of_file(int descriptor, const std::string& path);
