@@ -39,37 +39,41 @@ Authenticator::Authenticator(const AccessState& state, Disk& disk, Random& rando
   proof_key_ = hmac_sha256(nobody_.stored_key + nobody_.salt, "proofs");
 }
 
-Task<Status> Authenticator::run(std::move_only_function<Status()> work) {
+Task<Status> Authenticator::run(std::move_only_function<Status()> work, std::function<bool()> client_gone) {
   if (waiting_ >= options_.waiting_max) {
     ++counters_.overloaded;
     co_return fail(ErrorCode::overloaded, "too many logins are under way on this node: try again later");
   }
   const Counted counted(waiting_);
   const auto turn = co_await turn_.acquire();
+  if (client_gone && client_gone())
+    co_return fail(ErrorCode::closed, "the client left before its password was checked");
   co_return co_await run_blocking(disk_, std::move(work));
 }
 
-Task<Status> Authenticator::check(const std::string& name, std::string password) {
+Task<Status> Authenticator::check(const std::string& name, std::string password, std::function<bool()> client_gone) {
   const Role* role = state_.role(name);
   const bool known = role != nullptr && role->password.has_value();
   const bool login = role != nullptr && role->login;
   auto fits = std::make_shared<bool>(false);
-  CO_TRY_STATUS(co_await run([verifier = known ? *role->password : nobody_, password = std::move(password), fits] {
+  auto compare = [verifier = known ? *role->password : nobody_, password = std::move(password), fits] {
     *fits = password_fits(verifier, password);
     return Status();
-  }));
+  };
+  CO_TRY_STATUS(co_await run(std::move(compare), std::move(client_gone)));
   if (!known || !*fits)
     co_return fail(ErrorCode::unauthorized, "Provided username {} and/or password are incorrect", name);
   if (!login) co_return not_permitted(name);
   co_return Status();
 }
 
-Task<Status> Authenticator::log_in(std::string name, std::string password, Address from) {
+Task<Status> Authenticator::log_in(std::string name, std::string password, Address from,
+                                   std::function<bool()> client_gone) {
   Status outcome;
   if (password.size() > password_bytes_max || !check_role_name(name)) {
     outcome = fail(ErrorCode::unauthorized, "Provided username and/or password are incorrect");
   } else {
-    outcome = co_await check(name, std::move(password));
+    outcome = co_await check(name, std::move(password), std::move(client_gone));
   }
   co_return record(name, from, std::move(outcome));
 }

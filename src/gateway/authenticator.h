@@ -2,6 +2,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <set>
 #include <string>
 
@@ -15,7 +16,8 @@ namespace asterism {
 
 struct AuthenticatorOptions {
   uint32_t iterations = password_iterations;
-  /// Checks that wait for the one under way: more are refused. At 13 ms each, the last one waits four seconds.
+  /// Checks that wait for the one under way: more are refused. One takes 13 ms on a processor with SHA instructions,
+  /// and some 100 ms on others.
   size_t waiting_max = 300;
   size_t proofs_max = 10'000;  // that log_in_for_request() remembers
 };
@@ -31,8 +33,9 @@ class Authenticator {
   Authenticator(const AccessState& state, Disk& disk, Random& random, Audit audit, AuthenticatorOptions options = {});
 
   /// Whether the user exists, may log in, and has that password; both are what a client said. Errors: unauthorized,
-  /// which does not tell the first from the last, and overloaded.
-  Task<Status> log_in(std::string name, std::string password, Address from);
+  /// which does not tell the first from the last, overloaded, and closed: `client_gone` was true when the check had its
+  /// turn, so it was not made.
+  Task<Status> log_in(std::string name, std::string password, Address from, std::function<bool()> client_gone = {});
   /// For protocols that send the password with each request: checked, counted and recorded once for each machine, and
   /// again when the password has changed.
   Task<Status> log_in_for_request(std::string name, std::string password, Address from);
@@ -50,8 +53,8 @@ class Authenticator {
   const AuthenticatorCounters& counters() const { return counters_; }
 
  private:
-  Task<Status> run(std::move_only_function<Status()> work);
-  Task<Status> check(const std::string& name, std::string password);
+  Task<Status> run(std::move_only_function<Status()> work, std::function<bool()> client_gone = {});
+  Task<Status> check(const std::string& name, std::string password, std::function<bool()> client_gone);
   Status record(const std::string& name, const Address& from, Status outcome);
   void remember(Bytes proof);
 

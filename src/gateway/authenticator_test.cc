@@ -58,6 +58,17 @@ struct AuthenticatorTest : testing::Test {
   }
 };
 
+TEST_F(AuthenticatorTest, ThePasswordOfAClientThatHasLeftIsNotChecked) {
+  std::vector<std::string> outcomes;
+  const auto gone = [&] { return !outcomes.empty(); };
+  for (int i = 0; i < 3; ++i)
+    machine.spawn(keep(authenticator->log_in("ada", "secret", {"10.0.0.9", 4000}, gone), outcomes));
+  ASSERT_TRUE(simulation.run_until([&] { return outcomes.size() == 3; }, 60s));
+  EXPECT_EQ(outcomes[0], "in");
+  EXPECT_TRUE(outcomes[2].contains("left before")) << outcomes[2];
+  EXPECT_EQ(log_in({{"ada", "secret"}})[0], "in");
+}
+
 TEST_F(AuthenticatorTest, OnlyTheRightPasswordOfAUserLogsIn) {
   EXPECT_EQ(log_in({{"ada", "secret"}})[0], "in");
   const std::string wrong = log_in({{"ada", "Secret"}})[0];

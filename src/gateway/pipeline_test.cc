@@ -13,6 +13,7 @@ namespace pipeline_test {
 struct Wire {
   std::vector<Bytes> writes;
   bool stalled = false, closed = false;
+  size_t taken_at_once = 0;  // by try_write()
   std::move_only_function<void()> take_stalled;
 };
 
@@ -35,7 +36,11 @@ class WiredStream final : public Stream {
     else
       machine_.complete(std::move(take));
   }
-  Result<size_t> try_write(BytesView) override { return 0; }
+  Result<size_t> try_write(BytesView bytes) override {
+    const BytesView taken = bytes.substr(0, wire_.taken_at_once);
+    if (!taken.empty()) wire_.writes.emplace_back(taken);
+    return taken.size();
+  }
   void close() override { wire_.closed = true; }
   Address local_address() const override { return {}; }
   Address remote_address() const override { return {}; }
@@ -56,7 +61,7 @@ struct PipelineTest : testing::Test {
     ++done;
     if (options.in_order) co_return ticket.answer(pieces_of(request));
     pipeline.output() += request;
-    ticket.answer();
+    ticket.answered();
   }
   Task<void> serve(std::vector<Bytes> requests) {
     Pipeline pipeline(co_await current_executor(), std::make_unique<WiredStream>(machine, wire), options);
@@ -151,7 +156,7 @@ TEST_F(PipelineTest, AClientThatDoesNotReadIsNotRead) {
 }
 
 TEST_F(PipelineTest, OutputWithoutRequestsIsBoundedAndSent) {
-  Pipeline pipeline(machine.executor(), std::make_unique<WiredStream>(machine, wire), {.bytes_max = 4});
+  Pipeline pipeline(machine.executor(), std::make_unique<WiredStream>(machine, wire), {.backlog_bytes_max = 4});
   simulation.run_for(1s);
   pipeline.output() = "hello";
   EXPECT_TRUE(pipeline.full());
@@ -159,6 +164,43 @@ TEST_F(PipelineTest, OutputWithoutRequestsIsBoundedAndSent) {
   simulation.run_for(1s);
   EXPECT_EQ(received(), "hello");
   EXPECT_FALSE(pipeline.full());
+}
+
+TEST_F(PipelineTest, OutputIsFramedOnceForAllAnswersOfAMomentAndWrittenWhole) {
+  options = {.in_order = false, .frame = [](Bytes bytes) { return "[" + bytes + "]"; }};
+  wire.taken_at_once = 4;
+  run({"1a", "1b", "2c"});
+  EXPECT_EQ(received(), "[1a1|b]|[2c]");
+}
+
+TEST_F(PipelineTest, AClientThatLeavesAFullBacklogUnreadIsDropped) {
+  wire.stalled = true;
+  Pipeline pipeline(machine.executor(), std::make_unique<WiredStream>(machine, wire),
+                    {.backlog_bytes_max = 4, .backlog_time_max = 5s});
+  pipeline.output() = "abc";
+  pipeline.flush();
+  simulation.run_for(1min);
+  EXPECT_FALSE(pipeline.closed()) << "the backlog is not full";
+  pipeline.output() = "d";
+  pipeline.flush();
+  simulation.run_for(4s);
+  read_again();
+  EXPECT_EQ(received(), "abc|d");
+  EXPECT_FALSE(pipeline.closed());
+
+  wire.stalled = true;
+  pipeline.output() = "efgh";
+  pipeline.flush();
+  simulation.run_for(6s);
+  EXPECT_TRUE(pipeline.dropped() && wire.closed);
+}
+
+TEST_F(PipelineTest, ABacklogAboveTheHardLimitDropsTheClientAtOnce) {
+  Pipeline pipeline(machine.executor(), std::make_unique<WiredStream>(machine, wire),
+                    {.backlog_bytes_max = 2, .backlog_bytes_hard_max = 4});
+  pipeline.output() = "hello";
+  pipeline.flush();
+  EXPECT_TRUE(pipeline.dropped() && wire.closed);
 }
 
 TEST_F(PipelineTest, FinishWaitsForTheLastWrite) {

@@ -15,8 +15,7 @@ using wire::CqlErrorCode;
 namespace {
 
 constexpr size_t read_bytes_least = 4 << 10, read_bytes_most = 256 << 10;
-constexpr size_t write_bytes_max = 1 << 20;  // one write: so often a slow client's progress shows
-constexpr uint32_t requests_in_turn = 64;    // of one connection, before the others get theirs
+constexpr uint32_t requests_in_turn = 64;  // of one connection, before the others get theirs
 // So many reads go through the stages of a request together (next_stage): enough for the code to pay, few enough that
 // the client has answers to work on while the next go through. Writes gain more by sharing a sync, all that came.
 constexpr uint32_t requests_in_stage = 16, stages = 3;
@@ -66,27 +65,24 @@ bool equals_ignoring_case(BytesView a, BytesView b) {
 
 Connection::Connection(CqlServer& server, std::unique_ptr<Stream> stream)
     : server_(server),
-      stream_(std::move(stream)),
       decoder_({wire::Direction::request, wire::max_version, server.options_.body_size_max}),
-      backlog_timer_(server.executor_),
-      login_timer_(server.executor_) {
+      close_timer_(server.executor_),
+      pipeline_(server.executor_, std::move(stream),
+                {.in_order = false,
+                 .requests_max = server.options_.pipeline_max,
+                 .bytes_max = server.options_.request_bytes_max,
+                 .backlog_bytes_max = server.options_.backlog_bytes_max,
+                 .backlog_time_max = server.options_.backlog_time_max,
+                 .backlog_bytes_hard_max = server.options_.backlog_bytes_hard_max,
+                 .frame = [this](Bytes envelopes) { return frame(std::move(envelopes)); },
+                 .bytes_sent = &server.counters_.bytes_sent}) {
   if (!server.access_.required) return;
   decoder_.set_body_size_max(stranger_body_size_max);
-  login_timer_.arm(server.executor_.now() + server.options_.login_time_max, [this] { close(); });
-}
-
-void Connection::close() {
-  if (std::exchange(closed_, true)) return;
-  stream_->close();
-  backlog_timer_.cancel();
-  login_timer_.cancel();
-  framed_ = unframed_ = Bytes();
-  room_.wake_all();
-  sent_.wake_all();
+  close_timer_.arm(server.executor_.now() + server.options_.login_time_max, [this] { pipeline_.close(); });
 }
 
 ClientInfo Connection::info() const {
-  return {.address = stream_->remote_address(),
+  return {.address = pipeline_.stream().remote_address(),
           .stage = state_ == State::starting ? "established"
                    : state_ == State::ready  ? "ready"
                                              : "authenticating",
@@ -98,19 +94,28 @@ ClientInfo Connection::info() const {
           .requests = requests_taken_};
 }
 
-bool Connection::full() const { return !closed_ && backlog() >= server_.options_.backlog_bytes_max; }
+bool Connection::full() const {
+  return !pipeline_.closed() && pipeline_.backlog() >= server_.options_.backlog_bytes_max;
+}
 
 bool Connection::has_room() const {
-  const auto& options = server_.options_;
-  if (requests_ == 0) return backlog() < options.backlog_bytes_max;
-  return requests_ < options.pipeline_max && request_bytes_ < options.request_bytes_max &&
-         backlog() + (requests_ + 1) * answer_bytes_ < options.backlog_bytes_max;
+  if (pipeline_.full()) return false;
+  const size_t running = pipeline_.running();
+  return running == 0 || pipeline_.backlog() + (running + 1) * answer_bytes_ < server_.options_.backlog_bytes_max;
 }
 
 Task<void> Connection::run() {
+  co_await read_requests();
+  pipeline_.close();
+  if (!pipeline_.dropped()) co_return;
+  ++server_.counters_.connections_dropped;
+  server_.log_.warning("closed {}: it does not read its answers", pipeline_.stream().remote_address().to_string());
+}
+
+Task<void> Connection::read_requests() {
   size_t read_bytes = read_bytes_least;
-  while (!closed_) {
-    auto bytes = co_await read(*stream_, read_bytes);
+  while (!pipeline_.closed()) {
+    auto bytes = co_await read(pipeline_.stream(), read_bytes);
     if (!bytes || bytes->empty()) co_return;
     server_.counters_.bytes_received += bytes->size();
     // Most connections are idle, and a read under way may hold its buffer.
@@ -119,11 +124,11 @@ Task<void> Connection::run() {
     decoder_.feed(*bytes);
     *bytes = Bytes();
     look_ahead();
-    for (uint32_t taken = 1; !closed_ && !parting_; ++taken) {
+    for (uint32_t taken = 1; !pipeline_.closed() && !parting_; ++taken) {
       if (taken % requests_in_turn == 0) co_await pause();
       if (latest_reads_ && taken % requests_in_stage == 0)
         for (uint32_t stage = 0; stage < stages; ++stage) co_await next_stage();
-      while (!has_room() && !closed_) co_await room_.wait();
+      while (!has_room() && !pipeline_.closed()) co_await pipeline_.progress();
       auto envelope = decoder_.next();
       if (envelope && !*envelope) break;
       look_ahead();
@@ -155,12 +160,11 @@ Task<void> Connection::pause() {
 }
 
 Task<void> Connection::part() {
-  parting_ = true;
-  backlog_timer_.arm(server_.executor_.now() + part_time, [this] { close(); });
-  while (backlog() > 0 && !closed_) co_await sent_.wait();
+  dismiss();
+  while (pipeline_.backlog() > 0 && !pipeline_.closed()) co_await pipeline_.progress();
   // Closing while the client still sends would make its system drop what it has not read yet.
-  for (size_t left = part_bytes_max; !closed_;) {
-    auto bytes = co_await read(*stream_, read_bytes_least);
+  for (size_t left = part_bytes_max; !pipeline_.closed();) {
+    auto bytes = co_await read(pipeline_.stream(), read_bytes_least);
     if (!bytes || bytes->empty() || bytes->size() > left) co_return;
     left -= bytes->size();
   }
@@ -253,8 +257,7 @@ void Connection::start_up(const wire::Startup& startup, int16_t stream) {
     send(wire::Ready{}, stream);
   }
   // What was answered so far travels bare.
-  encoder_.encode(unframed_, framed_);
-  unframed_.clear();
+  pipeline_.frame_output();
   if (*version_ == wire::Version::v5) {
     decoder_.enable_segments(compression);
     encoder_.enable_segments(compression);
@@ -271,21 +274,20 @@ void Connection::authenticate(const wire::AuthResponse& response, int16_t stream
     return dismiss();
   }
   state_ = State::logging_in;
-  server_.tasks_.spawn(
-      log_in(shared_from_this(), std::move(credentials->name), std::move(credentials->password), stream));
+  pipeline_.spawn(log_in(std::move(credentials->name), std::move(credentials->password), stream));
 }
 
-Task<void> Connection::log_in([[maybe_unused]] std::shared_ptr<Connection> self, std::string name, std::string password,
-                              int16_t stream) {
-  Status outcome = co_await server_.access_.authenticator.log_in(name, std::move(password), stream_->remote_address());
-  if (closed_) co_return;
+Task<void> Connection::log_in(std::string name, std::string password, int16_t stream) {
+  Status outcome = co_await server_.access_.authenticator.log_in(
+      name, std::move(password), pipeline_.stream().remote_address(), [this] { return pipeline_.closed(); });
+  if (pipeline_.closed()) co_return;
   if (!outcome) {
     const bool wrong = outcome.error().code == ErrorCode::unauthorized;
     send_error(wrong ? CqlErrorCode::bad_credentials : CqlErrorCode::overloaded, outcome.error().message, stream);
     co_return dismiss();
   }
   state_ = State::ready;
-  login_timer_.cancel();
+  if (!parting_) close_timer_.cancel();
   decoder_.set_body_size_max(server_.options_.body_size_max);
   principal_.emplace(server_.access_.state, std::move(name));
   send(wire::AuthSuccess{}, stream);
@@ -293,7 +295,7 @@ Task<void> Connection::log_in([[maybe_unused]] std::shared_ptr<Connection> self,
 
 void Connection::dismiss() {
   parting_ = true;
-  backlog_timer_.arm(server_.executor_.now() + part_time, [this] { close(); });
+  close_timer_.arm(server_.executor_.now() + part_time, [this] { pipeline_.close(); });
 }
 
 void Connection::start(std::unique_ptr<Work> work) {
@@ -307,24 +309,22 @@ void Connection::start(std::unique_ptr<Work> work) {
   uint64_t& bytes_open = server_.counters_.request_bytes_open;
   const size_t bytes = work->envelope.body.size();
   const bool too_much = bytes_open > 0 && bytes_open + bytes > server_.options_.node_request_bytes_max;
-  if (too_much || !server_.admission_.admit(requests_)) {
+  if (too_much || !server_.admission_.admit(static_cast<uint32_t>(pipeline_.running()))) {
     ++refused_;
     return send_error(CqlErrorCode::overloaded, "Too many requests are under way on this node", stream);
   }
   bytes_open += bytes;
-  ++requests_;
-  request_bytes_ += bytes;
-  server_.tasks_.spawn(run_request(shared_from_this(), std::move(work)));
+  pipeline_.spawn(run_request(std::move(work), pipeline_.admit(bytes)));
 }
 
-Task<void> Connection::run_request([[maybe_unused]] std::shared_ptr<Connection> self, std::unique_ptr<Work> work) {
+Task<void> Connection::run_request(std::unique_ptr<Work> work, Pipeline::Ticket ticket) {
   const int16_t stream = work->envelope.header.stream;
   auto& message = work->request->message;
   // has_room() guessed what the requests before this one would answer.
-  while (full()) co_await room_.wait();
+  while (full()) co_await pipeline_.progress();
   Ran ran{.begun = server_.executor_.now()};
   bool statement = true;
-  if (closed_) {
+  if (pipeline_.closed()) {
     statement = false;  // The client is gone, and the statement has not begun.
   } else if (auto* query = std::get_if<wire::Query>(&message)) {
     co_await run_query(*query, stream, ran);
@@ -338,10 +338,6 @@ Task<void> Connection::run_request([[maybe_unused]] std::shared_ptr<Connection> 
   }
   auto& counters = server_.counters_;
   const Instant ended = server_.executor_.now();
-  if (!answer_waits_since_)
-    answer_waits_since_ = ended;
-  else if (ended - *answer_waits_since_ >= answers_wait_most)
-    flush();
   if (statement) {
     StatementCounters& of_kind = counters.statements[static_cast<size_t>(ran.kind)];
     of_kind.time.record(ended - ran.begun);
@@ -350,13 +346,11 @@ Task<void> Connection::run_request([[maybe_unused]] std::shared_ptr<Connection> 
   latest_reads_ = ran.kind == StatementKind::read;
   server_.admission_.done();
   counters.request_bytes_open -= work->envelope.body.size();
-  --requests_;
-  request_bytes_ -= work->envelope.body.size();
-  room_.wake_all();
+  ticket.answered();
 }
 
 void Connection::send_event(const wire::Event& event) {
-  if (closed_ || (events_ & event_bit(type_of(event))) == 0) return;
+  if (pipeline_.closed() || (events_ & event_bit(type_of(event))) == 0) return;
   ++server_.counters_.events_sent;
   send(event, -1);
 }
@@ -366,110 +360,36 @@ void Connection::send_error(CqlErrorCode code, std::string text, int16_t stream)
 }
 
 void Connection::send(wire::ResponseMessage message, int16_t stream, std::vector<std::string> warnings) {
-  if (closed_) return;
+  if (pipeline_.closed()) return;
   if (auto* error = std::get_if<wire::ErrorResponse>(&message)) ++server_.counters_.errors[error->code];
   wire::Response response{std::move(message), {}};
   response.extras.warnings = std::move(warnings);
-  auto status = wire::encode_response(response, version(), stream, answers());
+  auto status = wire::encode_response(response, version(), stream, pipeline_.output());
   if (!status) return send_error(CqlErrorCode::server_error, status.error().to_string(), stream);
-  schedule_flush();
+  pipeline_.flush();
 }
 
 void Connection::send_done(int16_t stream) {
-  if (closed_) return;
-  wire::encode_void_result(version(), stream, answers());
-  schedule_flush();
+  if (pipeline_.closed()) return;
+  wire::encode_void_result(version(), stream, pipeline_.output());
+  pipeline_.flush();
 }
 
 void Connection::send_envelope(Bytes envelope) {
-  if (closed_) return;
+  if (pipeline_.closed()) return;
   answer_bytes_ = std::max(envelope.size(), (7 * answer_bytes_ + envelope.size()) / 8);
-  if (Bytes& out = answers(); out.empty() && out.capacity() < envelope.size())
+  if (Bytes& out = pipeline_.output(); out.empty() && out.capacity() < envelope.size())
     out = std::move(envelope);
   else
     out.append(envelope);
-  schedule_flush();
+  pipeline_.flush();
 }
 
-Bytes& Connection::answers() {
-  if (unframed_.empty()) server_.borrow(unframed_);
-  return unframed_;
-}
-
-void Connection::schedule_flush() {
-  watch_backlog(false);
-  if (closed_ || sending_bytes_ > 0 || flush_.queued()) return;
-  server_.executor_.post_last(flush_);
-}
-
-Bytes Connection::take_framed() {
-  Bytes out = std::exchange(framed_, {});
-  if (out.empty() && encoder_.passthrough()) {
-    out.swap(unframed_);
-  } else {
-    encoder_.encode(unframed_, out);
-    server_.give_back(std::exchange(unframed_, {}));
-  }
-  return out;
-}
-
-void Connection::flush() {
-  answer_waits_since_.reset();
-  if (closed_ || sending_bytes_ > 0) return;
-  Bytes out = take_framed();
-  if (out.empty()) return;
-  auto sent = stream_->try_write(BytesView(out).substr(0, write_bytes_max));
-  if (!sent) return close();
-  server_.counters_.bytes_sent += *sent;
-  if (*sent == out.size()) {
-    server_.give_back(std::move(out));
-    watch_backlog(true);
-    room_.wake_all();
-    sent_.wake_all();
-    return;
-  }
-  out.erase(0, *sent);
-  sending_bytes_ = out.size();
-  server_.tasks_.spawn(drain(shared_from_this(), std::move(out)));
-}
-
-Task<void> Connection::drain([[maybe_unused]] std::shared_ptr<Connection> self, Bytes out) {
-  while (!closed_ && sending_bytes_ > 0) {
-    const size_t total = out.size();
-    for (size_t sent = 0; sent < total && !closed_;) {
-      const size_t size = std::min(total - sent, write_bytes_max);
-      auto status = co_await write(*stream_, size == total ? std::exchange(out, {}) : out.substr(sent, size));
-      if (!status) close();
-      server_.counters_.bytes_sent += size;
-      sent += size;
-      sending_bytes_ -= size;
-      watch_backlog(true);
-      room_.wake_all();
-    }
-    if (closed_) break;
-    out = take_framed();
-    sending_bytes_ = out.size();
-  }
-  sent_.wake_all();
-}
-
-void Connection::watch_backlog(bool progress) {
-  const auto& options = server_.options_;
-  if (closed_ || parting_) return;
-  if (backlog() > options.backlog_bytes_hard_max) {
-    ++server_.counters_.connections_dropped;
-    server_.log_.warning("closed {}: {} bytes of answers were not taken", stream_->remote_address().to_string(),
-                         backlog());
-    return close();
-  }
-  if (backlog() < options.backlog_bytes_max) {
-    backlog_timer_.cancel();
-  } else if (progress || !backlog_timer_.armed()) {
-    backlog_timer_.arm(server_.executor_.now() + options.backlog_time_max, [this] {
-      ++server_.counters_.connections_dropped;
-      close();
-    });
-  }
+Bytes Connection::frame(Bytes envelopes) {
+  if (encoder_.passthrough()) return envelopes;
+  Bytes framed;
+  encoder_.encode(envelopes, framed);
+  return framed;
 }
 
 }  // namespace asterism::cql

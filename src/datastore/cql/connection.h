@@ -3,11 +3,9 @@
 
 #include "datastore/cql/message.h"
 #include "datastore/cql/server.h"
-#include "runtime/channel.h"
+#include "gateway/pipeline.h"
 
 namespace asterism::cql {
-
-inline constexpr Duration answers_wait_most = 50us;
 
 /// A request under way, with the bytes that it points into.
 struct Work {
@@ -25,31 +23,29 @@ struct Ran {
   bool failed = true;
 };
 
-/// Reads requests and starts them. Their answers are collected until the loop has looked for new work once more and
-/// all that is ready has run, but for no longer than answers_wait_most while later requests keep the core busy. A
-/// request that has been started runs to its end even where the client goes away, as its effects may be half done; it
-/// then holds only itself.
-class Connection final : public std::enable_shared_from_this<Connection>, private Recipient {
+/// Reads requests and starts them in a pipeline. A request that has been started runs to its end even where the client
+/// goes away, as its effects may be half done.
+class Connection final : private Recipient {
  public:
   Connection(CqlServer& server, std::unique_ptr<Stream> stream);
 
-  /// Reads until the stream ends or is of no more use.
+  /// Reads until the stream ends or is of no more use, and closes it.
   Task<void> run();
+  /// After run(): waits for the requests under way.
+  Task<void> finish() { return pipeline_.finish(); }
   /// Sends to a client that registered for it; nothing happens with others.
   void send_event(const wire::Event& event);
-  /// Ends the connection now. May be called again.
-  void close();
   ClientInfo info() const;
 
  private:
-  bool gone() const override { return closed_; }
+  bool gone() const override { return pipeline_.closed(); }
   bool full() const override;
-  WaitQueue& taken() override { return room_; }
+  WaitQueue::Waiter taken() override { return pipeline_.progress(); }
   bool has_room() const;
-  size_t backlog() const { return framed_.size() + unframed_.size() + sending_bytes_; }
   wire::Version version() const { return version_.value_or(wire::max_version); }
 
   // Requests (connection.cc).
+  Task<void> read_requests();
   Task<void> pause();
   void look_ahead();
   /// Both: false where the stream is of no more use.
@@ -58,11 +54,11 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   bool check_state(const Work& work);
   void start_up(const wire::Startup& startup, int16_t stream);
   void authenticate(const wire::AuthResponse& response, int16_t stream);
-  Task<void> log_in(std::shared_ptr<Connection> self, std::string name, std::string password, int16_t stream);
+  Task<void> log_in(std::string name, std::string password, int16_t stream);
   /// Answers nothing more, and closes once the client had time to read why.
   void dismiss();
   void start(std::unique_ptr<Work> work);
-  Task<void> run_request(std::shared_ptr<Connection> self, std::unique_ptr<Work> work);
+  Task<void> run_request(std::unique_ptr<Work> work, Pipeline::Ticket ticket);
   /// Lets the client read why it is closed before it is.
   Task<void> part();
 
@@ -85,24 +81,15 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   /// That a statement without rows is done.
   void send_done(int16_t stream);
   void send_envelope(Bytes envelope);
-  /// Where the next answer goes.
-  Bytes& answers();
-  void schedule_flush();
-  /// Gives the transport what it takes now; drain() waits for the rest.
-  void flush();
-  Bytes take_framed();
-  Task<void> drain(std::shared_ptr<Connection> self, Bytes out);
-  void watch_backlog(bool progress);
+  Bytes frame(Bytes envelopes);
 
   CqlServer& server_;
-  std::unique_ptr<Stream> stream_;
   wire::FrameDecoder decoder_;
   wire::FrameEncoder encoder_;
   std::optional<wire::Version> version_;
   enum class State : uint8_t { starting, authenticating, logging_in, ready };
   State state_ = State::starting;
-  bool closed_ = false;
-  bool parting_ = false;  // nothing more is taken; backlog_timer_ closes
+  bool parting_ = false;  // nothing more is taken; close_timer_ closes
   uint8_t events_ = 0;    // bits by EventType
   std::string keyspace_, driver_name_, driver_version_;
   uint64_t requests_taken_ = 0;
@@ -110,25 +97,11 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
 
   Bytes next_statement_;  // the id that was looked ahead for last
 
-  uint32_t requests_ = 0;
-  uint32_t refused_ = 0;  // of what was read last, since the last pause
-  size_t request_bytes_ = 0;
+  uint32_t refused_ = 0;            // of what was read last, since the last pause
   bool latest_reads_ = false;       // the request that ended last was a SELECT
   size_t answer_bytes_ = 16 << 10;  // what a request is expected to answer, from the latest answers
-  WaitQueue room_;
-
-  Bytes framed_;              // ready for the wire
-  Bytes unframed_;            // envelopes behind it
-  size_t sending_bytes_ = 0;  // by drain()
-  struct Flush final : Ready {
-    explicit Flush(Connection& of) : connection(of) {}
-    void run() override { connection.flush(); }
-    Connection& connection;
-  } flush_{*this};
-  std::optional<Instant> answer_waits_since_;
-  WaitQueue sent_;
-  Timer backlog_timer_;
-  Timer login_timer_;
+  Timer close_timer_;               // of a client that has not logged in, or is dismissed
+  Pipeline pipeline_;
 };
 
 }  // namespace asterism::cql

@@ -91,7 +91,8 @@ Task<void> Connection::run_query(wire::Query& query, int16_t stream, Ran& ran) {
 }
 
 void Connection::audit_change(const Plan& plan, const Outcome& outcome) const {
-  audit_schema_change(server_.access_.authenticator.audit(), principal(), stream_->remote_address(), plan, outcome);
+  audit_schema_change(server_.access_.authenticator.audit(), principal(), pipeline_.stream().remote_address(), plan,
+                      outcome);
 }
 
 Task<void> Connection::run_role_statement(const RoleStatement& statement, std::string_view keyspace, int16_t stream,
@@ -99,7 +100,7 @@ Task<void> Connection::run_role_statement(const RoleStatement& statement, std::s
   ran.kind = StatementKind::schema;
   RoleRequest request;
   request.principal = principal();
-  request.from = stream_->remote_address();
+  request.from = pipeline_.stream().remote_address();
   request.keyspace = keyspace;
   request.deadline = server_.executor_.now() + server_.options_.schema_timeout;
   request.version = version();

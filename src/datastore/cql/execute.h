@@ -27,9 +27,9 @@ class Recipient {
  public:
   /// The client no longer waits for the answer.
   virtual bool gone() const = 0;
-  /// Earlier answers have to be taken first; `taken` is woken whenever some were.
+  /// Earlier answers have to be taken first; `co_await taken()` resumes whenever some were.
   virtual bool full() const = 0;
-  virtual WaitQueue& taken() = 0;
+  virtual WaitQueue::Waiter taken() = 0;
 
  protected:
   ~Recipient() = default;

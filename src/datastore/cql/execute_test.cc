@@ -714,7 +714,7 @@ TEST_F(Execute, RowsOfDroppedColumnsAlone) {
 struct TestRecipient final : Recipient {
   bool gone() const override { return is_gone; }
   bool full() const override { return is_full; }
-  WaitQueue& taken() override { return queue; }
+  WaitQueue::Waiter taken() override { return queue.wait(); }
   bool is_gone = false, is_full = false;
   WaitQueue queue;
 };

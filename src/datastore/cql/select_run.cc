@@ -242,7 +242,7 @@ Task<Answer<void>> SelectRun::read_all() {
         co_await next_stage();
         while (options_.recipient != nullptr && options_.recipient->full()) {
           waited_ = true;
-          co_await options_.recipient->taken().wait();
+          co_await options_.recipient->taken();
         }
       }
       auto page = co_await read(command);

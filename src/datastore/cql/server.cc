@@ -5,8 +5,6 @@
 
 namespace asterism::cql {
 
-constexpr size_t spare_buffers_most = 16, spare_buffer_bytes_max = 256 << 10;
-
 const char* to_string(StatementKind kind) {
   switch (kind) {
     case StatementKind::read:
@@ -137,34 +135,23 @@ Task<void> CqlServer::accept_loop(Listener& listener) {
       continue;
     }
     ++counters_.connections_accepted;
-    tasks_.spawn(serve(std::make_shared<Connection>(*this, std::move(*stream))));
+    tasks_.spawn(serve(std::move(*stream)));
     ++counters_.connections_open;
   }
 }
 
-Task<void> CqlServer::serve(std::shared_ptr<Connection> connection) {
+Task<void> CqlServer::serve(std::unique_ptr<Stream> stream) {
+  Connection connection(*this, std::move(stream));
   const uint64_t id = next_connection_++;
-  connections_[id] = connection;
-  co_await connection->run();
-  connection->close();
+  connections_[id] = &connection;
+  co_await connection.run();
   connections_.erase(id);
   --counters_.connections_open;
+  co_await connection.finish();
 }
 
 void CqlServer::send_event(const wire::Event& event) {
   for (const auto& [id, connection] : connections_) connection->send_event(event);
-}
-
-void CqlServer::borrow(Bytes& empty) {
-  if (spare_buffers_.empty()) return;
-  empty = std::move(spare_buffers_.back());
-  spare_buffers_.pop_back();
-}
-
-void CqlServer::give_back(Bytes sent) {
-  if (spare_buffers_.size() >= spare_buffers_most || sent.capacity() > spare_buffer_bytes_max) return;
-  sent.clear();
-  spare_buffers_.push_back(std::move(sent));
 }
 
 }  // namespace asterism::cql

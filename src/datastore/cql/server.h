@@ -119,11 +119,8 @@ class CqlServer {
   friend class Connection;
 
   Task<void> accept_loop(Listener& listener);
-  Task<void> serve(std::shared_ptr<Connection> connection);
+  Task<void> serve(std::unique_ptr<Stream> stream);
   void send_event(const wire::Event& event);
-  /// Memory for answers goes from connection to connection: few have answers at a time.
-  void borrow(Bytes& empty);
-  void give_back(Bytes sent);
 
   CqlServerOptions options_;
   Executor& executor_;
@@ -139,11 +136,10 @@ class CqlServer {
   Admission admission_;
   Instant next_refused_turn_{0};  // of connections that ask for far more than is taken on
   std::vector<std::unique_ptr<Listener>> listeners_;
-  std::map<uint64_t, std::shared_ptr<Connection>> connections_;
+  std::map<uint64_t, Connection*> connections_;  // the open ones, which tasks_ own
   uint64_t next_connection_ = 1;
   std::shared_ptr<EventSource> events_;
   bool refusing_ = false;
-  std::vector<Bytes> spare_buffers_;
   TaskGroup tasks_, accepting_;
 };
 

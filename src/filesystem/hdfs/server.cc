@@ -74,7 +74,7 @@ class Server::CallConnection {
   Task<void> answer(RpcCall call, Pipeline::Ticket ticket) {
     const Instant begun = server_.context_.executor.now();
     const bool known = co_await answer_now(call);
-    ticket.answer();
+    ticket.answered();
     if (known) server_.call_times_[call.method].record(server_.context_.executor.now() - begun);
   }
 
