@@ -1,0 +1,15 @@
+// asterism produce: lines as records of a topic.
+#pragma once
+
+#include "cli/log/log_access.h"
+
+namespace asterism {
+
+struct ProduceOptions : LogAccessOptions {
+  std::string topic, file, format, key_separator;
+  bool json = false;
+};
+
+Status run_produce(const ProduceOptions& options);
+
+}  // namespace asterism
