@@ -11,10 +11,3 @@ add_custom_command(
   DEPENDS ${lua_sources} lua/embed.cmake
   VERBATIM)
 target_sources(asterism_application PRIVATE ${chunks})
-
-# Built only when named: processes in C++, for bench/applications.
-if(NOT ASTERISM_FUZZERS)
-  add_executable(processes_load EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/bench/processes_load.cc)
-  target_link_libraries(processes_load PRIVATE asterism_application ${MIMALLOC_LIBRARY})
-  set_target_properties(processes_load PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
-endif()
