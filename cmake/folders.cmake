@@ -15,16 +15,17 @@ endfunction()
 
 # The compiler's options for code whose speed does not matter.
 set(unoptimised $<$<CONFIG:Release>:-O0 -fno-profile-use>)
+set(no_unwinding $<$<CONFIG:Release>:-fignore-exceptions>)
 
-# take_cold_sources(SOURCES COLD HOT…): moves the sources that are not among the files and directories HOT, which are
-# relative to the folder, from the list SOURCES to the list COLD.
+# take_cold_sources(SOURCES COLD HOT…): moves the sources that are not among the directories and files HOT, which are
+# relative to the folder and lack the ending, from the list SOURCES to the list COLD.
 function(take_cold_sources sources_name cold_name)
   list(JOIN ARGN "|" hot)
   set(hot_sources)
   set(cold_sources)
   foreach(source IN LISTS ${sources_name})
     file(RELATIVE_PATH relative ${CMAKE_CURRENT_SOURCE_DIR} ${source})
-    if(relative MATCHES "^(${hot})(/|$)")
+    if(relative MATCHES "^(${hot})(/|\\.cc$)")
       list(APPEND hot_sources ${source})
     else()
       list(APPEND cold_sources ${source})
@@ -47,7 +48,7 @@ endfunction()
 # x_test.cc joins the test binary NAME_test; x_fuzz.cc becomes the fuzzer NAME_x_fuzz.
 # .proto files are compiled; their headers are included as "NAME/x.pb.h".
 # With OPTIMISE_ONLY, the other sources are a second library, asterism_NAME_cold, which is not optimised.
-# Without UNWINDS, the release build has no code that catches exceptions or cleans up after them.
+# Without UNWINDS, what the release build optimises has no code that catches exceptions or cleans up after them.
 function(asterism_folder name)
   cmake_parse_arguments(arg "UNWINDS" "" "DEPENDS;LIBRARIES;OPTIMISE_ONLY" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
@@ -79,8 +80,9 @@ function(asterism_folder name)
     join_sources(asterism_${name} ${sources})
     set_property(GLOBAL APPEND PROPERTY optimised_archives $<TARGET_FILE:asterism_${name}>)
     if(NOT arg_UNWINDS)
-      target_compile_options(asterism_${name} PRIVATE $<$<CONFIG:Release>:-fignore-exceptions>)
+      target_compile_options(asterism_${name} PRIVATE ${no_unwinding})
     endif()
+    use_precompiled_headers(asterism_${name} services)
   else()
     add_library(asterism_${name} INTERFACE)
     set(scope INTERFACE)
@@ -104,6 +106,7 @@ function(asterism_folder name)
     join_sources(${name}_test ${tests})
     # Optimising the tests would take longer than they run.
     target_compile_options(${name}_test PRIVATE ${unoptimised})
+    use_precompiled_headers(${name}_test tests)
     add_test(NAME unit.${name} COMMAND ${name}_test --gtest_brief=1 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
     set_tests_properties(unit.${name} PROPERTIES TIMEOUT 600 LABELS unit FAIL_REGULAR_EXPRESSION " SKIPPED ")
   endif()

@@ -1,1 +1,1 @@
-asterism_folder(base LIBRARIES fmt::fmt ZLIB::ZLIB PkgConfig::xxhash PkgConfig::isal Threads::Threads UNWINDS)
+asterism_folder(base LIBRARIES fmt::fmt ZLIB::ZLIB PkgConfig::xxhash PkgConfig::isal Threads::Threads)

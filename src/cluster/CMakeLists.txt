@@ -1,1 +1,1 @@
-asterism_folder(cluster DEPENDS raft LIBRARIES protobuf::libprotobuf UNWINDS)
+asterism_folder(cluster DEPENDS raft LIBRARIES protobuf::libprotobuf-lite)

@@ -1,4 +1,4 @@
-asterism_folder(filesystem DEPENDS gateway LIBRARIES protobuf::libprotobuf OpenSSL::Crypto)
+asterism_folder(filesystem DEPENDS gateway LIBRARIES protobuf::libprotobuf-lite OpenSSL::Crypto)
 
 # Built only when named: files in memory, to try HDFS's protocols with real clients.
 if(NOT ASTERISM_FUZZERS)

@@ -1,1 +1,1 @@
-asterism_folder(ports DEPENDS base UNWINDS)
+asterism_folder(ports DEPENDS base)

@@ -1,1 +1,1 @@
-asterism_folder(raft DEPENDS storage UNWINDS)
+asterism_folder(raft DEPENDS storage)

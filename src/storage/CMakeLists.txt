@@ -1,1 +1,1 @@
-asterism_folder(storage DEPENDS runtime LIBRARIES ${ROCKSDB_LIBRARY} UNWINDS)
+asterism_folder(storage DEPENDS runtime LIBRARIES ${ROCKSDB_LIBRARY})

@@ -1,0 +1,40 @@
+"""cmake/precompiled.cmake, on a project of one source with a system header of its own."""
+import os
+import pathlib
+import subprocess
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+PROJECT = """
+cmake_minimum_required(VERSION 3.25)
+project(small CXX)
+include(cmake/precompiled.cmake)
+include_directories(SYSTEM system)
+precompile_headers(small HEADERS <library.h>)
+add_executable(program main.cc)
+use_precompiled_headers(program small)
+"""
+
+
+def test_a_system_header_that_changes_its_size_but_not_its_date(tmp_path):
+    def run(*command):
+        return subprocess.run(command, cwd=tmp_path, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+    def install(text):
+        header.write_text(text)
+        os.utime(header, (1e9, 1e9))
+
+    header = tmp_path / "system/library.h"
+    header.parent.mkdir()
+    install("#pragma once\n#define VERSION 1\n")
+    (tmp_path / "cmake").symlink_to(ROOT / "cmake")
+    (tmp_path / "CMakeLists.txt").write_text(PROJECT)
+    (tmp_path / "main.cc").write_text('#include <cstdio>\n#include <library.h>\nint main() { std::printf("%d", VERSION); }\n')
+    run("cmake", "-G", "Ninja", "-B", "build", "-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_CXX_COMPILER=clang++-19")
+    assert "cmake_pch.hxx.pch" in run("ninja", "-C", "build")
+    assert run("build/program") == "1"
+    assert "Building" not in run("ninja", "-C", "build")
+
+    install("#pragma once\n#define VERSION 1000\n")
+    run("ninja", "-C", "build")
+    assert run("build/program") == "1000"
+    assert "Building" not in run("ninja", "-C", "build")
