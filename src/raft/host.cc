@@ -703,7 +703,8 @@ void Host::arm_tick() {
 void Host::stop(const Error& error) {
   if (stopped()) return;
   failure_ = error;
-  log_.error("Raft stops on this node: {}", error.to_string());
+  const bool node_stops = error.code == ErrorCode::closed && wal_ != nullptr && wal_->closing();
+  if (!node_stops) log_.error("Raft stops on this node: {}", error.to_string());
   tick_timer_.cancel();
   tidy_timer_.cancel();
   retry_timer_.cancel();

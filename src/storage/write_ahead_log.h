@@ -118,6 +118,7 @@ class WriteAheadLog {
 
   /// Makes everything durable, marks the log as cleanly closed and refuses further appends. Once, by the last user.
   Task<Status> close();
+  bool closing() const { return closing_; }
 
   struct Counters {
     uint64_t records = 0, batches = 0, syncs = 0, bytes = 0;  // marks and headers count as bytes only
