@@ -6,7 +6,7 @@ namespace asterism {
 namespace {
 
 constexpr size_t output_write_bytes_max = 1 << 20;  // so often a slow client's progress shows
-constexpr size_t output_reserve_bytes_max = 256 << 10;
+constexpr size_t spare_buffers_max = 16, spare_buffer_bytes_max = 256 << 10;
 
 }  // namespace
 
@@ -52,9 +52,21 @@ void Pipeline::flush() {
   if (!writing_ && !send_.queued()) tasks_.executor().post_last(send_);
 }
 
+void Pipeline::borrow_buffer() {
+  if (options_.spare_buffers == nullptr || options_.spare_buffers->empty()) return;
+  output_ = std::move(options_.spare_buffers->back());
+  options_.spare_buffers->pop_back();
+}
+
+void Pipeline::return_buffer(Bytes buffer) {
+  if (options_.spare_buffers == nullptr || options_.spare_buffers->size() >= spare_buffers_max) return;
+  if (buffer.capacity() > spare_buffer_bytes_max) return;
+  buffer.clear();
+  options_.spare_buffers->push_back(std::move(buffer));
+}
+
 void Pipeline::frame_output() {
   if (output_.empty()) return;
-  expected_output_bytes_ = std::min(output_.size(), output_reserve_bytes_max);
   Bytes bytes = std::exchange(output_, {});
   if (options_.frame) bytes = options_.frame(std::move(bytes));
   if (framed_.empty())
@@ -77,7 +89,7 @@ void Pipeline::send_output() {
       framed_.erase(0, *sent);
       start_writing();
     } else {
-      Bytes().swap(framed_);
+      return_buffer(std::exchange(framed_, {}));
     }
     watch_backlog(*sent > 0);
   }

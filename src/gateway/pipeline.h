@@ -49,6 +49,8 @@ class Pipeline {
     /// Of all connections: requests that run, and ordered answers until they are written. While it is used up, a
     /// connection has one request at a time. It must outlive the pipeline.
     MemoryShare* memory = nullptr;
+    /// Of all connections: buffers for output(), which an idle connection does not keep. It must outlive the pipeline.
+    std::vector<Bytes>* spare_buffers = nullptr;
   };
 
   /// A request's place in the pipeline. Destroying it without an answer closes the connection, since the client would
@@ -109,7 +111,7 @@ class Pipeline {
   void spawn(Task<void> request) { tasks_.spawn(std::move(request)); }
   /// For whole messages that need no order. They are sent after the next Ticket::answered() or flush().
   Bytes& output() {
-    if (output_.empty()) output_.reserve(expected_output_bytes_);
+    if (output_.empty()) borrow_buffer();
     return output_;
   }
   void flush();
@@ -122,6 +124,8 @@ class Pipeline {
   void close();
 
  private:
+  void borrow_buffer();
+  void return_buffer(Bytes buffer);
   void send_output();
   void start_writing();
   Task<void> write_until_idle();
@@ -136,9 +140,8 @@ class Pipeline {
   const Options options_;
   std::list<Answer> answers_;  // with `in_order`: one for each pending request
   Bytes output_;
-  Bytes framed_;                      // for the wire, before output_
-  size_t writing_output_bytes_ = 0;   // before framed_
-  size_t expected_output_bytes_ = 0;  // from the last write, so that an idle connection needs no buffer
+  Bytes framed_;                     // for the wire, before output_
+  size_t writing_output_bytes_ = 0;  // before framed_
   MemoryShare::Hold held_{options_.memory};
   size_t pending_ = 0, running_ = 0, running_bytes_ = 0;
   size_t answered_in_output_ = 0;  // of the pending requests

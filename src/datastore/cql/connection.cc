@@ -75,7 +75,8 @@ Connection::Connection(CqlServer& server, std::unique_ptr<Stream> stream)
                  .backlog_time_max = server.options_.backlog_time_max,
                  .backlog_bytes_hard_max = server.options_.backlog_bytes_hard_max,
                  .frame = [this](Bytes envelopes) { return frame(std::move(envelopes)); },
-                 .bytes_sent = &server.counters_.bytes_sent}) {
+                 .bytes_sent = &server.counters_.bytes_sent,
+                 .spare_buffers = &server.spare_buffers_}) {
   if (!server.access_.required) return;
   decoder_.set_body_size_max(stranger_body_size_max);
   close_timer_.arm(server.executor_.now() + server.options_.login_time_max, [this] { pipeline_.close(); });

@@ -140,6 +140,7 @@ class CqlServer {
   uint64_t next_connection_ = 1;
   std::shared_ptr<EventSource> events_;
   bool refusing_ = false;
+  std::vector<Bytes> spare_buffers_;
   TaskGroup tasks_, accepting_;
 };
 
