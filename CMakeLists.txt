@@ -30,7 +30,6 @@ pkg_check_modules(zstd REQUIRED IMPORTED_TARGET libzstd)
 find_library(ROCKSDB_ARCHIVE librocksdb.a REQUIRED)
 # With what it compresses by; the package brings all of it.
 set(ROCKSDB_LIBRARY ${ROCKSDB_ARCHIVE} snappy bz2 zstd PkgConfig::lz4 ZLIB::ZLIB)
-find_library(MIMALLOC_LIBRARY mimalloc REQUIRED)
 
 enable_testing()
 add_subdirectory(src)

@@ -3,8 +3,9 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERS
   message(FATAL_ERROR "Asterism builds with clang 19 (docs/design/building.md): run ./asterism, or cmake --preset release")
 endif()
 
-# The compiler is faster with its heap in huge pages.
-set(CMAKE_CXX_COMPILER_LAUNCHER env GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
+# The compiler is faster with mimalloc, and with its heap in huge pages.
+find_library(MIMALLOC_LIBRARY mimalloc REQUIRED)
+set(CMAKE_CXX_COMPILER_LAUNCHER env LD_PRELOAD=${MIMALLOC_LIBRARY} MIMALLOC_LARGE_OS_PAGES=1)
 find_program(CCACHE ccache)
 if(CCACHE)
   list(APPEND CMAKE_CXX_COMPILER_LAUNCHER CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE})

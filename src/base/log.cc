@@ -2,6 +2,10 @@
 
 namespace asterism {
 
+void Log::put(LogLevel level, fmt::string_view format, fmt::format_args args) const {
+  sink_->write(level, component_, fmt::vformat(format, args));
+}
+
 const char* to_string(LogLevel level) {
   switch (level) {
     case LogLevel::debug:

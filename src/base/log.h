@@ -35,23 +35,23 @@ class Log {
 
   template <class... Args>
   void debug(fmt::format_string<Args...> format, Args&&... args) const {
-    if (enabled(LogLevel::debug)) put(LogLevel::debug, fmt::format(format, std::forward<Args>(args)...));
+    if (enabled(LogLevel::debug)) put(LogLevel::debug, format, fmt::make_format_args(args...));
   }
   template <class... Args>
   void info(fmt::format_string<Args...> format, Args&&... args) const {
-    if (enabled(LogLevel::info)) put(LogLevel::info, fmt::format(format, std::forward<Args>(args)...));
+    if (enabled(LogLevel::info)) put(LogLevel::info, format, fmt::make_format_args(args...));
   }
   template <class... Args>
   void warning(fmt::format_string<Args...> format, Args&&... args) const {
-    if (enabled(LogLevel::warning)) put(LogLevel::warning, fmt::format(format, std::forward<Args>(args)...));
+    if (enabled(LogLevel::warning)) put(LogLevel::warning, format, fmt::make_format_args(args...));
   }
   template <class... Args>
   void error(fmt::format_string<Args...> format, Args&&... args) const {
-    if (enabled(LogLevel::error)) put(LogLevel::error, fmt::format(format, std::forward<Args>(args)...));
+    if (enabled(LogLevel::error)) put(LogLevel::error, format, fmt::make_format_args(args...));
   }
 
  private:
-  void put(LogLevel level, std::string_view message) const { sink_->write(level, component_, message); }
+  void put(LogLevel level, fmt::string_view format, fmt::format_args args) const;
 
   LogSink* sink_ = nullptr;
   std::string component_;

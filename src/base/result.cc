@@ -2,6 +2,17 @@
 
 namespace asterism {
 
+Error::Error(ErrorCode error_code, std::string text) : code(error_code), message(std::move(text)) {}
+Error::Error(const Error& other) = default;
+Error::Error(Error&& other) noexcept = default;
+Error& Error::operator=(const Error& other) = default;
+Error& Error::operator=(Error&& other) noexcept = default;
+Error::~Error() = default;
+
+std::unexpected<Error> fail_with(ErrorCode code, fmt::string_view format, fmt::format_args args) {
+  return std::unexpected(Error(code, fmt::vformat(format, args)));
+}
+
 const char* to_string(ErrorCode code) {
   switch (code) {
     case ErrorCode::invalid_argument:

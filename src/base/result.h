@@ -33,7 +33,16 @@ enum class ErrorCode : uint8_t {
 /// The code's name as it appears in messages and logs, such as "not_found".
 const char* to_string(ErrorCode code);
 
+/// Its special members are not inline: every TRY would have a copy of them, which costs time in the build.
 struct Error {
+  Error() = default;
+  Error(ErrorCode error_code, std::string text);
+  Error(const Error& other);
+  Error(Error&& other) noexcept;
+  Error& operator=(const Error& other);
+  Error& operator=(Error&& other) noexcept;
+  ~Error();
+
   ErrorCode code = ErrorCode::internal;
   std::string message;  // for a person; says what to do next where that is known
 
@@ -44,9 +53,12 @@ template <class T>
 using Result = std::expected<T, Error>;
 using Status = Result<void>;
 
+/// The part of fail() that is the same for all arguments.
+std::unexpected<Error> fail_with(ErrorCode code, fmt::string_view format, fmt::format_args args);
+
 template <class... Args>
 std::unexpected<Error> fail(ErrorCode code, fmt::format_string<Args...> format, Args&&... args) {
-  return std::unexpected(Error{code, fmt::format(format, std::forward<Args>(args)...)});
+  return fail_with(code, format, fmt::make_format_args(args...));
 }
 
 inline std::unexpected<Error> fail(Error error) { return std::unexpected(std::move(error)); }
