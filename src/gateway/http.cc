@@ -14,6 +14,13 @@ constexpr size_t head_read_size = 16 << 10;
 // connection before the client has seen why.
 constexpr Duration drain_limit = 1s;
 constexpr size_t drain_bytes_max = 256 << 10;
+// A new connection is not evicted sooner: its request is on the way, or has arrived and is not read yet.
+constexpr Duration first_request_time = 100ms;
+
+Task<Status> woken(WaitQueue& queue) {
+  co_await queue.wait();
+  co_return Status();
+}
 
 Task<Status> drain(Stream& stream) {
   for (size_t total = 0; total < drain_bytes_max;) {
@@ -96,6 +103,7 @@ struct HttpServer::Connection {
   bool idle = true;  // between requests
   bool upgraded = false;
   Instant idle_since;
+  Instant evictable_at;
 };
 
 /// Counted however its request ends.
@@ -145,10 +153,14 @@ Task<void> HttpServer::accept_all() {
     ++counters_.connections_total;
     while (connections_.size() >= options_.connections_max) {
       evict();
-      co_await room_.wait();
+      (void)co_await with_timeout(first_request_time, woken(room_));
     }
-    connections_.push_back(
-        {.stream = std::move(*stream), .in = {}, .idle = true, .upgraded = false, .idle_since = executor_.now()});
+    connections_.push_back({.stream = std::move(*stream),
+                            .in = {},
+                            .idle = true,
+                            .upgraded = false,
+                            .idle_since = executor_.now(),
+                            .evictable_at = executor_.now() + first_request_time});
     tasks_.spawn(serve(std::prev(connections_.end())));
   }
 }
@@ -156,7 +168,9 @@ Task<void> HttpServer::accept_all() {
 void HttpServer::evict() {
   Connection* oldest = nullptr;
   for (Connection& connection : connections_)
-    if (connection.idle && (!oldest || connection.idle_since < oldest->idle_since)) oldest = &connection;
+    if (connection.idle && connection.evictable_at <= executor_.now() &&
+        (!oldest || connection.idle_since < oldest->idle_since))
+      oldest = &connection;
   if (!oldest) return;
   oldest->idle = false;
   oldest->stream->close();
@@ -178,8 +192,9 @@ Task<bool> HttpServer::serve_one(Connection& connection) {
     connection.idle_since = executor_.now();
     room_.wake_one();
     auto bytes = co_await with_timeout(options_.idle_limit, read_some(*connection.stream, head_read_size));
-    connection.idle = false;
-    if (!bytes || bytes->empty()) co_return false;
+    // A request that arrived just before the eviction could not be answered, so it must have no effect.
+    const bool evicted = !std::exchange(connection.idle, false);
+    if (evicted || !bytes || bytes->empty()) co_return false;
     counters_.bytes_received += bytes->size();
     connection.in = std::move(*bytes);
   }

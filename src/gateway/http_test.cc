@@ -452,6 +452,18 @@ TEST_F(HttpTest, ANewConnectionWaitsWhereAllAreBusy) {
   for (Wire& wire : busy) EXPECT_THAT(wire.received, HasSubstr("200 OK"));
 }
 
+TEST_F(HttpTest, NewConnectionsDoNotEvictOneAnotherBeforeTheirRequestsAreRead) {
+  options.connections_max = 2;
+  start();
+  Wire busy, burst[10];
+  client.spawn(send_pieces({"GET /slow?ms=9000 HTTP/1.1\r\n" + host + "\r\n"}, 0ns, busy));
+  simulation.run_for(1s);
+  for (Wire& wire : burst) client.spawn(send_pieces({"GET /echo HTTP/1.1\r\n" + host + "\r\n"}, 0ns, wire));
+  simulation.run_for(3s);
+  for (Wire& wire : burst) EXPECT_THAT(wire.received, HasSubstr("200 OK"));
+  simulation.run_for(120s);
+}
+
 TEST_F(HttpTest, StopLetsRequestsUnderWayEnd) {
   start();
   Wire quick, slow_one, idle;
