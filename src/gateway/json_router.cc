@@ -101,6 +101,8 @@ Task<HttpResponse> JsonRouter::serve(const JsonRoute& route, const Handler& hand
   if (has_body && !dialect_.checks_origin_only && !is_from_own_page(request)) co_return refusal(dialect_.foreign);
   auto sender = co_await (route.proven ? guard_->proven_sender(request) : guard_->sender(request));
   if (!sender) co_return std::move(sender).error();
+  if (route.superuser)
+    if (auto refused = co_await guard_->refusal(request, true)) co_return std::move(*refused);
   auto body = has_body ? read_body(route, request.body) : json::object();
   if (!body) co_return refusal(body.error());
   JsonCall call{.request = std::move(request), .sender = std::move(*sender), .body = std::move(*body)};

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "gateway/base64.h"
 #include "runtime/sim/machine.h"
 
 namespace asterism {
@@ -55,6 +56,25 @@ TEST_F(JsonRouterTest, MembersOfTheRightTypeReachTheHandler) {
   const std::string body = R"({"t":"x","n":0,"f":false,"l":["a"],"a":null})";
   EXPECT_EQ(ask(post(body)), "200 " + body);
   EXPECT_EQ(ask(post("{}", {{"Origin", "http://127.0.0.1:80"}}, "application/json; charset=utf-8")), "200 {}");
+}
+
+TEST_F(JsonRouterTest, ARouteForSuperusersRefusesOtherUsers) {
+  AccessState access;
+  Authenticator logins(access, machine.disk(), machine.random(), Audit(Log()), {.iterations = 4096});
+  uint64_t index = 0;
+  for (const char* name : {"root", "ada"}) {
+    Role role;
+    role.name = name;
+    role.login = true;
+    role.superuser = role.name == "root";
+    role.password = make_verifier("secret", "0123456789abcdef", 4096);
+    ASSERT_TRUE(access.apply(++index, AccessState::create(role)));
+  }
+  guard = HttpGuard(logins, access, "");
+  route.superuser = true;
+  EXPECT_TRUE(ask(post("{}", {{"Authorization", "Basic " + to_base64("ada:secret")}})).starts_with("403"));
+  EXPECT_EQ(handled, 0);
+  EXPECT_EQ(ask(post("{}", {{"Authorization", "Basic " + to_base64("root:secret")}})), "200 {}");
 }
 
 TEST_F(JsonRouterTest, BadBodiesDoNot) {
