@@ -72,7 +72,8 @@ Answer<QueryOptions> Connection::options_for(const Plan& plan, wire::QueryParame
   return made;
 }
 
-Task<void> Connection::run_query(wire::Query& query, int16_t stream, Ran& ran) {
+// Inlined, the frames of run_query() and run_batch() would make that of every request too large for FrameMemory.
+[[gnu::noinline]] Task<void> Connection::run_query(wire::Query& query, int16_t stream, Ran& ran) {
   const std::string keyspace(query.parameters.keyspace.value_or(keyspace_));
   auto statement = parse_text(query.text);
   if (!statement) co_return send(std::move(statement.error()), stream);
@@ -155,7 +156,7 @@ Task<void> Connection::run_execute(wire::Execute& request, int16_t stream, Ran& 
   deliver(std::move(outcome), stream, ran);
 }
 
-Task<void> Connection::run_batch(wire::Batch& batch, int16_t stream, Ran& ran) {
+[[gnu::noinline]] Task<void> Connection::run_batch(wire::Batch& batch, int16_t stream, Ran& ran) {
   ran.kind = StatementKind::batch;
   const std::string keyspace(batch.keyspace.value_or(keyspace_));
   std::vector<BatchEntry> entries;
