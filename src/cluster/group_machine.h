@@ -44,9 +44,9 @@ class GroupMachine : public raft::StateMachine {
   raft::StoredMap* stored_map() final { return &map_; }
 
  protected:
-  /// Does what the command says, the same on every replica. After an error nothing may have changed, so call
-  /// hand_over() and set_timer() before the map is written. The outcomes of each session's latest batch are stored: to
-  /// avoid writing a large value twice, return its key.
+  /// Does what the command says, the same on every replica. Nothing is rolled back, so it must not fail after
+  /// a change: call hand_over() and set_timer() before the map is written. The outcomes of each session's latest batch
+  /// are stored: to avoid writing a large value twice, return its key.
   virtual Result<Bytes> take(BytesView command) = 0;
   /// Called on the leader. None: there is no answer yet, and a query that waits asks again after notify().
   virtual Result<std::optional<Bytes>> answer(BytesView question) const = 0;
@@ -67,7 +67,8 @@ class GroupMachine : public raft::StateMachine {
   /// command that was itself handed over, since two groups could then wait for each other.
   Status hand_over(uint32_t target, BytesView command);
 
-  /// Keys that begin with ff are this class's own.
+  /// Keys that begin with ff are this class's own, and writing one damages the group: put a byte in front of a user's
+  /// key.
   raft::StoredMap map_;
 
  private:

@@ -9,6 +9,8 @@ namespace asterism {
 
 namespace {
 
+constexpr Duration first_query_time = 1s;
+
 Task<Result<Bytes>> receive_outcome(std::unique_ptr<OneShot<Bytes>> outcome) { co_return co_await outcome->receive(); }
 
 Task<Result<Bytes>> await_outcome(std::unique_ptr<OneShot<Bytes>> outcome, Instant deadline) {
@@ -91,7 +93,8 @@ Task<Result<std::optional<Bytes>>> GroupSet::wait(uint32_t group, Bytes question
   if (!room) co_return fail(ErrorCode::overloaded, "too many queries wait on this node");
 
   group_set::Watch::Subscription subscription(parts_->watch(group), subjects);
-  Result<std::optional<Bytes>> answer = co_await query(group, question, deadline);
+  const Instant first_deadline = std::max(deadline, parts_->member.ports.executor.now() + first_query_time);
+  Result<std::optional<Bytes>> answer = co_await query(group, question, first_deadline);
   while (answer && !*answer) {
     if (!co_await with_deadline(deadline, subscription.changed())) break;
     answer = co_await query(group, question, deadline);

@@ -26,7 +26,7 @@ class GroupSet {
     std::string folder;
     /// Up to group_set::groups_max. The set refuses all calls if another number is stored.
     uint32_t groups = 0;
-    /// One of the service's own range.
+    /// One of the service's own range: see "Adding a service" in docs/ARCHITECTURE.md.
     RpcMethod rpc_method = 0;
     /// No group is created below this level. A new service adds one, since older versions lack its section.
     FeatureLevel level = group_set_feature_level;
@@ -57,15 +57,15 @@ class GroupSet {
   /// Applies a command once, and returns its outcome. The command is queued by this call, before the task is awaited:
   /// this node's commands to one group take effect in the order of the calls. Errors: the command's own;
   /// invalid_argument (no such group), too_large, overloaded, unsupported (the feature level, or the number of groups):
-  /// nothing was done; timeout, also for an expired session: the command takes effect before all later ones, or never.
-  /// The same holds if the task is destroyed.
+  /// nothing was done, unless it is the outcome that is too large; timeout, also for an expired session: the command
+  /// takes effect before all later ones, or never. The same holds if the task is destroyed.
   Task<Result<Bytes>> propose(uint32_t group, Bytes command, Instant deadline);
   /// A linearizable read: it sees every command whose outcome was returned before. None where the machine has no answer
   /// yet. Errors: the answer's own; invalid_argument, too_large, unsupported, timeout.
   Task<Result<std::optional<Bytes>>> query(uint32_t group, Bytes question, Instant deadline);
   /// As query(), but while the machine has no answer, asks again whenever it notifies one of the subjects, of which
   /// there are 1 to subjects_max. None at the deadline. Errors also: overloaded; timeout only if no leader ever
-  /// replied.
+  /// replied. The first query has a second at least, so a deadline of now means to ask once.
   Task<Result<std::optional<Bytes>>> wait(uint32_t group, Bytes question, std::vector<Bytes> subjects,
                                           Instant deadline);
   /// The differences between the replicas of each group, in words.

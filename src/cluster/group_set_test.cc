@@ -340,6 +340,14 @@ TEST(GroupSet, ALeaderThatFallsSilentCostsOneAttempt) {
   EXPECT_LT(cluster.simulation.now() - began, 4s);
 }
 
+TEST(GroupSet, AQueryThatMayNotWaitAsksOnce) {
+  Cluster cluster;
+  const size_t asker = (cluster.prepare(0) + 1) % 3;
+  EXPECT_EQ(cluster.finish(cluster.start_waiting(asker, 0, "word", 0s)).value(), std::nullopt);
+  EXPECT_TRUE(cluster.tell(asker, 0, "say word"));
+  EXPECT_EQ(cluster.finish(cluster.start_waiting(asker, 0, "word", 0s)).value(), "word");
+}
+
 TEST(GroupSet, QueriesWaitWithoutPollingWhileTheGroupRests) {
   Cluster cluster;
   const size_t leader = cluster.prepare(0);
