@@ -79,6 +79,8 @@ python_test(fault.emergencies 600 fault tests/fault/test_emergencies.py)
 python_test(fault.balance 360 fault tests/fault/test_balance.py)
 # Both give their bridge the same addresses (lib/namespaces.py).
 set_tests_properties(fault.faults swarms.clients PROPERTIES RESOURCE_LOCK bridge)
+# It compares latencies of some milliseconds.
+set_tests_properties(fault.overload PROPERTIES RUN_SERIAL ON)
 
 # The tests that follow measure, or need the whole machine: they hold the lock "cluster" and run one at a time.
 # ./asterism test -C long -L long: ten minutes of faults, 50 crashes, a minute of overload, what idle nodes cost, what
