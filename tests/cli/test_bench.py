@@ -34,6 +34,14 @@ def keyspaces(cluster):
     return [json.loads(line)["keyspace_name"] for line in done.stdout.splitlines()]
 
 
+def shows(cluster, statement, words):
+    return words in run(cluster, "cql", "--json", "-e", statement).stdout
+
+
+def wait_for_writes(cluster):
+    wait_until(lambda: shows(cluster, "SELECT key FROM asterism_bench.rows LIMIT 1", "key"), 20, "the first write")
+
+
 def check_order(figures):
     assert figures["operations"] > 0
     assert 0 < figures["p50_ms"] <= figures["p95_ms"] <= figures["p99_ms"] <= figures["p999_ms"] <= figures["max_ms"]
@@ -101,16 +109,17 @@ def test_a_rate_is_held_and_a_stall_is_charged_for_all_it_delays(tmp_path):
     # One node: nobody else can suspect it while it stands still, so that what waits is served late instead of failing.
     with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET) as cluster:
         out = bench(cluster, "write", "--seconds", 2, "--rate", 500, "--rows", 1000)
-        assert abs(out["operations"] + out["not_begun"] - 1000) < 20 and out["operations"] > 500, out
+        assert abs(out["operations"] + out["not_begun"] - 1000) < 20, out
         going = subprocess.Popen([ASTERISM, "bench", "write", "--seconds", "5", "--rate", "500", "--rows", "1000",
                                   "--json", "--data", str(cluster.data)], stdout=subprocess.PIPE,
                                  stderr=subprocess.PIPE, text=True)
-        wait_until(lambda: "asterism_bench" in keyspaces(cluster), 10, "the load to begin")
+        wait_for_writes(cluster)
         time.sleep(1)
         cluster.freeze(0)
         time.sleep(1)
         cluster.thaw(0)
         out = json.loads(going.communicate(timeout=60)[0])
+    assert out["operations"] > 1250, out
     # Half of a second's operations had to wait half a second at least, although few were under way.
     assert out["errors"] == 0 and out["max_ms"] > 500 and out["p95_ms"] > 250, out
 
@@ -119,7 +128,8 @@ def test_errors_are_counted_when_a_node_is_killed(cluster):
     going = subprocess.Popen([ASTERISM, "bench", "mixed", "--seconds", "4", "--rows", "1000", "--consistency", "ALL",
                               "--json", "--data", str(cluster.data)], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                              text=True)
-    wait_until(lambda: "asterism_bench" in keyspaces(cluster), 10, "the load to begin")
+    comments = "SELECT comment FROM system_schema.tables WHERE keyspace_name = 'asterism_bench'"
+    wait_until(lambda: shows(cluster, comments, "1000 rows"), 20, "the rows to be loaded")
     time.sleep(1)
     cluster.kill(1)
     out, errors = going.communicate(timeout=60)
@@ -134,7 +144,7 @@ def test_errors_are_counted_when_a_node_is_killed(cluster):
 def test_ctrl_c_ends_it_with_what_was_measured(cluster):
     going = subprocess.Popen([ASTERISM, "bench", "write", "--seconds", "60", "--rows", "1000", "--json", "--data",
                               str(cluster.data)], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-    wait_until(lambda: "asterism_bench" in keyspaces(cluster), 10, "the load to begin")
+    wait_for_writes(cluster)
     time.sleep(1)
     going.send_signal(signal.SIGINT)
     out, errors = going.communicate(timeout=10)

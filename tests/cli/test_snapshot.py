@@ -97,12 +97,12 @@ def fill(data):
 
 def contents(data):
     """All rows, with times of writing and expiry as points in time."""
-    now = time.time()
     found = {}
     for table in "shop.all", '"Other"."T"', '"Other".truncated':
         found[table] = sorted(map(json.dumps, cql(data, f"SELECT * FROM {table}")))
     times = ", ".join(f"writetime({name}) AS w_{name}" for name in [*TYPES, "st"])
     found["times"] = sorted(map(json.dumps, cql(data, f"SELECT k, c, {times} FROM shop.all")))
+    now = time.time()
     expiry = [(row["k"], row["c"], now + row["te"] if row["te"] else None, now + row["st"] if row["st"] else None)
               for row in cql(data, "SELECT k, c, ttl(te) AS te, ttl(st) AS st FROM shop.all")]
     return found, expiry

@@ -35,7 +35,8 @@ def test_without_a_terminal_one_frame_is_printed(cluster):
     data, _ = cluster(loaded("n1", cpu=lambda asked: asked * 0.5, reads_s=1234.5, writes_s=99.4), None)
     begun = time.monotonic()
     done = command("top", "--data", data)
-    assert done.returncode == 0 and time.monotonic() - begun < 5, done.stderr
+    seconds = time.monotonic() - begun
+    assert done.returncode == 0 and seconds < 5, done.stderr
     assert "\x1b" not in done.stdout
     lines = done.stdout.splitlines()
     assert lines[0] == "asterism  1 of 2 nodes up   shards 48   metadata leader n1"
@@ -44,7 +45,7 @@ def test_without_a_terminal_one_frame_is_printed(cluster):
     assert header == ["node", "state", "up", "cpu%", "mem", "reads", "writes", "fail", "p50", "p99", "conn", "hints",
                       "lag", "disk"]
     assert n1[:2] == ["n1", "up"] and n1[4:] == ["21M", "1.2k", "99", "0", "0.25", "12", "3", "0", "0.06", "5.0M"]
-    assert 20 < float(n1[3]) < 60  # half a second a second, or a little less often
+    assert 50 / seconds - 1 < float(n1[3]) < 60  # half a second between two looks, which are a second or more apart
     assert n2 == ["n2", "down"] + ["-"] * 12
     assert all(len(line) <= 80 for line in lines)
 
@@ -75,13 +76,17 @@ class Terminal:
     def __init__(self, columns, rows, *arguments):
         self.columns, self.rows = columns, rows
         self.raw = b""
+        held, release = os.pipe()
         child, self.master = pty.fork()
         if child == 0:
-            time.sleep(0.05)  # until the size is set
+            os.close(release)
+            os.read(held, 1)  # until the size is set and the mode is noted
             os.execv(ASTERISM, [ASTERISM, *map(str, arguments)])
         self.pid = child
         self.resize(columns, rows)
         self.before = termios.tcgetattr(self.master)
+        os.close(held)
+        os.close(release)
         self.reader = threading.Thread(target=self.read, daemon=True)
         self.reader.start()
 

@@ -123,6 +123,7 @@ def test_what_a_topic_does_not_keep_goes(cluster):
     wait_until(lambda: kept("short") == (4, 4), 50, "old records to go")
     start, end = wait_until(lambda: kept("small") if kept("small")[0] > 0 else None, 20, "the oldest files to go")
     assert end == 4 and start <= 2
+    run(cluster, "topic", "set", "short", "retention.ms=3600000")
     run(cluster, "produce", "short", text="new\n")
     assert run(cluster, "consume", "short") == "new\n"
 

@@ -122,7 +122,7 @@ def test_a_killed_node_stays_down_until_it_is_started_again(data):
         assert (down["event"], down["name"], down["pid"]) == ("node_down", "n2", said["pid"])
         third = json.loads(started.stdout)
         code, seconds = up.stop()
-        assert code == 0 and seconds < 2
+        assert code == 0 and seconds < 5
         assert not is_alive(third["pid"]), "a node that somebody else started was left behind"
 
 

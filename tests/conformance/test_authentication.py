@@ -201,13 +201,15 @@ def test_a_user_makes_so_many_requests_a_second(guarded, admin):
     time.sleep(1)
     answered = refused_requests = 0
     begun = time.monotonic()
-    while time.monotonic() - begun < 2:
+    while answered < 120 and time.monotonic() - begun < 8:
         try:
             session.execute("SELECT key FROM system.local")
             answered += 1
         except OverloadedErrorMessage:
             refused_requests += 1
-    assert 60 <= answered <= 130 and refused_requests > 0, (answered, refused_requests)
+    seconds = time.monotonic() - begun
+    # 40 at once, and 40 more each second.
+    assert answered == 120 <= 50 + 40 * seconds and refused_requests > 0, (answered, refused_requests, seconds)
     page = urllib.request.urlopen(f"http://{guarded.addresses()[0]}:{guarded.nodes[0]['http']}/metrics").read().decode()
     counted = next(line for line in page.splitlines() if line.startswith("asterism_requests_limited_total "))
     assert float(counted.split()[1]) >= refused_requests

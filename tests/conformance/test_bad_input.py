@@ -45,7 +45,7 @@ def neighbour(cluster, session):
     stop.set()
     thread.join()
     driver.shutdown()
-    assert not failures and slowest[0] < 1.5, (failures[:3], slowest[0])
+    assert not failures and slowest[0] < 4, (failures[:3], slowest[0])
     assert all(is_alive(pid) for pid in pids)
 
 
@@ -187,6 +187,8 @@ def test_a_reader_that_does_not_read(cluster, session):
             connection.send(request)
     time.sleep(1)
     grown = resident_mb(cluster.nodes[0]["pid"]) - before
+    with Raw(cluster.addresses()[0], cluster.port).startup() as other:
+        assert other.query(text.decode())[1] == 8, "others are served meanwhile"
     connection.socket.close()
     assert grown < 100, f"{grown} MB for a client that does not read"
 

@@ -128,8 +128,8 @@ def test_a_machine_joins_and_serves_rows(tmp_path, elsewhere, secured):
         secret = token["token"].split("-")[2]
         assert f"JOIN far AT {OTHER} WITH TOKEN {token['id']}" in audit
         for path in [*cluster.data.glob("**/*"), *elsewhere.data.glob("**/*")]:
-            if path.is_file():
-                assert secret.encode() not in path.read_bytes(), path
+            with contextlib.suppress(FileNotFoundError):  # running nodes remove files
+                assert not path.is_file() or secret.encode() not in path.read_bytes(), path
         for name in ("node.key", "node.secret") if secured else ("node.secret",):
             assert (elsewhere.data / "far" / name).stat().st_mode & 0o777 == 0o600
         # It is a node like any other: it comes back by itself.
@@ -146,7 +146,8 @@ def test_tokens_that_do_not_count(tmp_path, elsewhere):
     with beside(tmp_path / "foreign", tls=True) as foreign:
         of_others = make_token(foreign)["token"]
     with beside(tmp_path, tls=True) as cluster:
-        good, short, revoked = make_token(cluster), make_token(cluster, "--expires", "1s"), make_token(cluster)
+        # The short one comes last: making a token drops those that have expired.
+        good, revoked, short = make_token(cluster), make_token(cluster), make_token(cluster, "--expires", "1s")
         made_at = time.monotonic()
         parts = good["token"].split("-")
         wrong = "-".join([parts[0], parts[1], ("0" if parts[2][0] != "0" else "1") + parts[2][1:], parts[3]])
@@ -180,7 +181,8 @@ def test_guessing_is_slowed_down(tmp_path, elsewhere):
         token = make_token(cluster)["token"]
         wrong = "-".join([token.split("-")[0], "0" * 16, "0" * 64, "plain"])
         said = [elsewhere.join(cluster, wrong).stderr for _ in range(15)]
-        assert "this join token is not valid" in said[0] and "too many attempts" in said[-1], said
+        # One more attempt is let through each second, and that may be the last one.
+        assert "this join token is not valid" in said[0] and any("too many attempts" in each for each in said), said
 
 
 def test_only_who_reads_the_folder_makes_tokens(tmp_path):

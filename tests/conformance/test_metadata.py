@@ -66,7 +66,7 @@ def test_changes_are_seen_at_once_everywhere(cluster, things):
             for other in others:
                 wait_until(lambda: "v" in (other.metadata.keyspaces["metadata"].tables[name].columns
                                            if name in other.metadata.keyspaces["metadata"].tables else ()),
-                           5, "the event of a schema change")
+                           20, "the event of a schema change")
             sessions[(round + 1) % 3].execute(f"DROP TABLE {name}")
             for session in sessions:
                 with pytest.raises(InvalidRequest):

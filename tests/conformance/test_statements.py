@@ -174,14 +174,17 @@ def test_timestamps_and_time_to_live(session):
     assert session.execute("SELECT v FROM times WHERE k = 1").one().v == "new"
     session.execute("DELETE FROM times USING TIMESTAMP 2000 WHERE k = 1")
     assert session.execute("SELECT v FROM times WHERE k = 1").one() is None
-    session.execute("INSERT INTO times (k, v) VALUES (2, 'short') USING TTL 1")
     session.execute("INSERT INTO times (k, v) VALUES (3, 'long') USING TTL 1000")
-    assert session.execute("SELECT v FROM times WHERE k = 2").one().v == "short"
+    # A time to live counts whole seconds: this row may be gone as soon as the next one begins.
+    next_second = int(time.time()) + 1
+    session.execute("INSERT INTO times (k, v) VALUES (2, 'short') USING TTL 1")
+    assert session.execute("SELECT v FROM times WHERE k = 2").one() == ("short",) or time.time() >= next_second
     assert 990 <= session.execute("SELECT ttl(v) FROM times WHERE k = 3").one()[0] <= 1000
     end = time.monotonic() + 4
     while session.execute("SELECT v FROM times WHERE k = 2").one() is not None:
         assert time.monotonic() < end, "a row outlives its time"
         time.sleep(0.1)
+    assert session.execute("SELECT v FROM times WHERE k = 3").one().v == "long"
 
 
 def test_deletions(session):

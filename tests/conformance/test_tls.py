@@ -180,9 +180,10 @@ def test_nodes_let_in_nodes_only(secured, tmp_path):
         except ConnectionError:
             pass
 
-    def is_let_in(context):
+    def is_let_in(context, seconds=5):
+        """Who is let in meets silence for so long."""
         with socket.create_connection((address, port), 5) as plain:
-            plain.settimeout(1)
+            plain.settimeout(seconds)
             try:
                 with context.wrap_socket(plain) as tls:
                     tls.sendall(b"x")
@@ -199,7 +200,7 @@ def test_nodes_let_in_nodes_only(secured, tmp_path):
     assert not is_let_in(stranger), "with one of another cluster"
     node = trusting(secured)
     node.load_cert_chain(secured.data / "n2" / "node.pem", secured.data / "n2" / "node.key")
-    assert is_let_in(node)
+    assert is_let_in(node, seconds=1)
 
 
 def test_a_node_comes_back(secured):

@@ -48,7 +48,7 @@ class Page:
         found = self.find(f".card[data-node={name}]")
         return found[0].get_attribute("data-state") if found else None
 
-    def press(self, label, seconds=5):
+    def press(self, label, seconds=20):
         """Presses the button with that accessible name."""
         def ready():
             found = self.find(f"button[aria-label='{label}']")

@@ -113,7 +113,7 @@ def test_a_drained_node_is_shown_as_drained(page, shop):
 def test_what_a_node_lags_behind_and_what_is_compared_is_shown(page, shop):
     open_console(page, shop, "n1", "n2", "n3", "n4")
     wait_until(lambda: "compared" in page.text(".card[data-node=n1] .copies"), 15, "the comparison")
-    assert "no lag" in page.text(".card[data-node=n2] .copies")
+    wait_until(lambda: "no lag" in page.text(".card[data-node=n2] .copies"), 15, "n2 to lack nothing")
     page.press("Freeze n2")
     wait_until(lambda: page.state("n2") == "down", 20, "n2 to be down")
     for i in range(40):

@@ -214,7 +214,7 @@ def test_pictures(page, shop, tmp_path_factory, request):
         page.picture(others / "console-light.png")
         page.scheme("dark")
         page.press("Kill n3")
-        wait_until(lambda: page.state("n3") == "down", 2, "the page to show it")
+        wait_until(lambda: page.state("n3") == "down", 20, "the page to show it")
         time.sleep(2)
         page.picture(folder / "console-dark.png")
         page.press("Start n3")

@@ -292,12 +292,16 @@ def test_a_mapper_sees_neither_the_nodes_nor_other_processes(jobs, isolated):
     assert int(user) == 65534 != os.getuid() and int(processes) <= 4 and rest == ["0", "work"]
 
 
+def has_cgroups(pid):
+    """Not by Path.glob, which fails where a cgroup goes while it looks."""
+    return any(f"/asterism-program-{pid}-" in path for path, _, _ in os.walk("/sys/fs/cgroup"))
+
+
 def test_nothing_is_left_behind(jobs):
     wait_until(lambda: not list(jobs.cluster.data.glob("n*/data/jobs/work/*")), 30, "the nodes to remove map output")
     assert [name for name in jobs.names("/out") + jobs.names("/") if name.startswith("_")] == []
     for node in jobs.cluster.nodes:
         for worker in pathlib.Path(f"/proc/{node['pid']}/task").glob("*/children"):
             for pid in worker.read_text().split():
-                wait_until(lambda: not list(pathlib.Path("/sys/fs/cgroup").glob(f"**/asterism-program-{pid}-*")), 30,
-                           "the cgroups to go")
+                wait_until(lambda: not has_cgroups(pid), 30, "the cgroups to go")
     assert command("verify", "--data", jobs.cluster.data).returncode == 0
