@@ -9,15 +9,13 @@ import time
 import pytest
 from cassandra import DriverException
 
+from answered import status
 from cluster import ASTERISM, Cluster, command, nodes_agree, wait_until
 from cql import Writers, connect, execute_concurrent_with_args, keyspace
+from emergency import begun
 
 LONG = os.environ.get("ASTERISM_LONG") == "1"
 BLOB = 100_000
-
-
-def status(cluster):
-    return json.loads(command("status", "--data", cluster.data, "--json").stdout)
 
 
 def setting(cluster, *arguments):
@@ -217,11 +215,11 @@ def test_a_step_of_the_balancer_can_be_turned_back(tmp_path, by):
         assert change["what"] == "rebalance"
         assert {node["state"] for node in status(cluster)["nodes"]} == {"up"}, "nobody comes or goes"
         assert "gets other tokens" in command("status", "--data", cluster.data).stdout
-        if by == "add":
+        with begun(cluster, by, *([change["node"]] if by == "cancel" else [])) as back:
+            assert moving.wait(60) == 1 and "was cancelled" in moving.stderr.read()
+            # Only now: at this rate the step could end before it is turned back.
             assert setting(cluster, "move_mib_per_second", "64").returncode == 0
-        back = command("node", by, *([change["node"]] if by == "cancel" else []), "--data", cluster.data, timeout=120)
-        assert back.returncode == 0, back.stderr
-        assert moving.wait(60) == 1 and "was cancelled" in moving.stderr.read()
+            assert back.wait(120) == 0, back.stderr.read()
         now = tokens_after_change(cluster, driver)
         assert "change" not in status(cluster) and len(now) == (3 if by == "cancel" else 4)
         assert {address: now[address] for address in old} == old

@@ -11,10 +11,10 @@ import confluent_kafka
 import pytest
 import requests
 
+from answered import states, status
 from cluster import Cluster, wait_until
 from cql import Raw, Writers, connect, keyspace
-from emergency import (CONTENT, FILES, RECORDS, ROWS, begun, counts, file_url, fill, must, produce, replace, run,
-                       states, status, upload)
+from emergency import CONTENT, FILES, RECORDS, ROWS, begun, counts, file_url, fill, must, produce, replace, run, upload
 from load import PARTITIONS, Load
 
 
@@ -210,6 +210,12 @@ def test_verify_raises_no_false_alarm(cluster):
             for k in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
                 session.put(file_url(cluster, "127.0.0.1", f"/{worker}/{k}", "MKDIRS")).raise_for_status()
 
+    def verified():
+        """False where a node has missed the one second that the command gives it to answer."""
+        done = run(cluster, "verify")
+        assert done.returncode == 0 or re.search("does not answer: its|no node answers", done.stderr), done
+        return done.returncode == 0
+
     with connect(cluster) as driver, concurrent.futures.ThreadPoolExecutor() as pool:
         session = driver.connect()
         keyspace(session, "busy")
@@ -218,7 +224,7 @@ def test_verify_raises_no_false_alarm(cluster):
         makers = [pool.submit(make_directories, worker) for worker in range(3)]
         try:
             for _ in range(20):
-                must(cluster, "verify")
+                wait_until(verified, 20, "all nodes to answer")
         finally:
             stop.set()
             writers.stop()

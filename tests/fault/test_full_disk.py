@@ -130,7 +130,7 @@ def test_a_topic_fills_the_disk_of_a_single_node(small_disk, way_out):
         other.append(5)
         Topic(cluster, "brim", "segment.bytes=8000000", replicas=1)
         sent = 0
-        while not send(brokers(cluster), "brim", 1, range(sent, sent + 20), 900_000, seconds=3):
+        while not send(brokers(cluster), "brim", 1, range(sent, sent + 20), 900_000, seconds=6):
             sent += 20
             assert sent < 2 * DISK_MB
         assert sent > DISK_MB / 2

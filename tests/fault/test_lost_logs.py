@@ -164,7 +164,7 @@ def test_with_two_logs_of_three_damaged_only_the_operator_lets_groups_go_on(tmp_
             assert "asterism recover --lose-data" in errors(cluster) and run(cluster, "status").returncode == 1
             listed = run(cluster, "recover")
             assert listed.returncode == 1 and "metadata" in listed.stdout and "nothing was done" in listed.stderr
-            assert states(cluster)["n2"] == states(cluster)["n3"] == "starting"
+            wait_until(lambda: states(cluster)["n2"] == states(cluster)["n3"] == "starting", 10, "n2 and n3 to show")
             assert "topic orders" in must(cluster, "recover", "--lose-data")
             if command == "up":
                 cluster.wait_until_ready()

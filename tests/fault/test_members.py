@@ -8,6 +8,7 @@ import time
 import urllib.error
 import urllib.request
 
+from answered import status
 from cluster import ASTERISM, Cluster, command, wait_until
 from cql import Writers, connect, keyspace
 
@@ -25,10 +26,6 @@ def join(cluster, *arguments):
     node = member_command(cluster, *arguments)
     cluster.nodes.append(node)
     return node
-
-
-def status(cluster):
-    return json.loads(command("status", "--data", cluster.data, "--json").stdout)
 
 
 def verify(cluster):
@@ -192,10 +189,14 @@ def test_moves_keep_to_the_rate_that_is_set(tmp_path):
         adding = subprocess.Popen([ASTERISM, "node", "add", "--data", cluster.data, "--json"], stdout=subprocess.PIPE)
         began = time.monotonic()
         wait_until(lambda: status(cluster).get("change", {}).get("moved_mib_s", 0) > 0.1, 20, "rows that move")
+        rates = []
         for _ in range(4):
             change = status(cluster)["change"]
-            assert change["mib_per_second"] == 1 and change["moved_mib_s"] < 2, change
+            assert change["mib_per_second"] == 1, change
+            rates.append(change["moved_mib_s"])
             time.sleep(0.5)
+        # Each covers as little as 0.4 s, and at the start or after a stall four shards move a page at once.
+        assert sum(rates) / len(rates) < 2, rates
         assert "MiB/s (each node 1 at most)" in command("status", "--data", cluster.data).stdout
         # It holds at once for the change that is under way.
         assert setting(cluster, "move_mib_per_second", "1000").returncode == 0

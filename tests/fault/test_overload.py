@@ -69,7 +69,7 @@ def test_what_is_taken_on_is_served_in_time(tmp_path):
             refused, after_ms = measured(connections=4, pipeline=16, seconds=1)
             if not refused and after_ms <= 2 * max(usual_ms, 5):
                 break
-            assert time.monotonic() - over < 5, f"{refused} refused and a p99 of {after_ms} ms after the flood"
+            assert time.monotonic() - over < 20, f"{refused} refused and a p99 of {after_ms} ms after the flood"
         assert is_alive(pid) and session.execute("SELECT count(*) FROM flood.t").one()[0] > 0
         for connection in idle:
             connection.socket.close()

@@ -6,6 +6,7 @@ import logging
 import socket
 import time
 
+from answered import states, status
 from cassandra import ConsistencyLevel
 from cassandra.cluster import Cluster as DriverCluster
 from cluster import Cluster, answers, command, wait_until
@@ -16,11 +17,6 @@ def node(cluster, verb, name, *more):
     done = command("node", verb, name, "--data", cluster.data, "--json", *more, timeout=100)
     assert done.returncode == 0, done.stdout + done.stderr + cluster.log_tails()
     return json.loads(done.stdout)
-
-
-def states(cluster):
-    status = json.loads(command("status", "--data", cluster.data, "--json").stdout)
-    return {each["name"]: each["state"] for each in status["nodes"]}
 
 
 def adopt(cluster, started):
@@ -75,7 +71,7 @@ def test_a_drained_node_serves_nobody_and_comes_back(tmp_path):
         # It is a replica as before, and leads nothing.
         for k in range(10):
             session.execute(insert, (k,))
-        leader = json.loads(command("status", "--data", cluster.data, "--json").stdout)["leaders"]["metadata"]
+        leader = status(cluster)["leaders"]["metadata"]
         assert leader in ("n2", "n3")
         session.execute("CREATE TABLE drained.u (k int PRIMARY KEY)")
         adopt(cluster, node(cluster, "start", "n1"))

@@ -32,6 +32,8 @@ class Subscriber:
         self.socket = context.socket(zmq.SUB)
         self.socket.setsockopt(zmq.RCVTIMEO, SHORT_S * 1000)
         self.socket.setsockopt(zmq.HEARTBEAT_IVL, 200)
+        # Otherwise a heartbeat that is answered 200 ms late ends the connection, and notifications are lost.
+        self.socket.setsockopt(zmq.HEARTBEAT_TIMEOUT, 5000)
         self.socket.connect(f"tcp://{node['address']}:{node['bitcoin_zmq']}")
         for topic in topics:
             self.socket.subscribe(topic)

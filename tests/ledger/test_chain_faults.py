@@ -15,22 +15,26 @@ def latest(cluster, node):
 
 def test_nodes_are_killed(cluster):
     accounts = ask(cluster, 0, "eth_accounts")[:4]
-    end = time.monotonic() + SECONDS
+    end, over = time.monotonic() + SECONDS, threading.Event()
     senders = [Sender(cluster, account) for account in accounts]
-    threads = [threading.Thread(target=sender.send_while, args=(lambda: time.monotonic() < end,)) for sender in senders]
+    threads = [threading.Thread(target=sender.send_while, args=(lambda: not over.is_set(),)) for sender in senders]
     for thread in threads:
         thread.start()
     victim = 0
-    while time.monotonic() < end - 2 * DOWN_S:
-        time.sleep(DOWN_S)
-        cluster.kill(victim % 3)
-        time.sleep(DOWN_S)
-        cluster.start(victim % 3)
-        victim += 1
+    try:
+        while victim < 3 or time.monotonic() < end - 2 * DOWN_S:
+            time.sleep(DOWN_S)
+            cluster.kill(victim % 3)
+            time.sleep(DOWN_S)
+            cluster.start(victim % 3)
+            victim += 1
+        time.sleep(max(0, end - time.monotonic()))
+    finally:
+        over.set()
     for thread in threads:
         thread.join(30)
     counts = [len(sender.acknowledged) for sender in senders]
-    assert victim >= 3 and min(counts) > 20, counts
+    assert min(counts) > 20, counts
     check(cluster, senders)
 
     # All at once, as a power cut does.

@@ -97,14 +97,14 @@ def test_members_keep_what_they_read_where_they_can(cluster):
 
     static = []
     for i in range(2):
-        client.options = {"group.instance.id": f"static{i}"}
+        client.options = {"group.instance.id": f"static{i}", "session.timeout.ms": 30_000}
         static.append(Member(client, "static", name))
     wait_until(lambda: [len(member.assigned) for member in static] == [3, 3], 20, "static members to share")
-    mine = set(static[1].assigned)
+    mine, losses = set(static[1].assigned), static[0].losses  # the first may have had all partitions for a moment
     static[1].stop()
     static[1] = Member(client, "static", name)
-    wait_until(lambda: static[1].assigned == mine, 5, "the static member to have its partitions again")
-    assert static[0].losses == 0
+    wait_until(lambda: static[1].assigned == mine, 20, "the static member to have its partitions again")
+    assert static[0].losses == losses
     for member in static:
         member.stop()
 

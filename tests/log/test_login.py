@@ -50,8 +50,11 @@ def test_mechanisms(cluster, mechanism):
     refused = []
     producer = confluent_kafka.Producer({
         **settings(cluster, mechanism, "admin", "wrong"), "error_cb": lambda error: refused.append(error.name())})
-    producer.poll(2)
-    assert "_AUTHENTICATION" in refused
+
+    def is_refused():
+        producer.poll(0.1)
+        return "_AUTHENTICATION" in refused
+    wait_until(is_refused, 20, "the wrong password to be refused")
 
 
 @pytest.mark.parametrize("mechanism", ["PLAIN", "SCRAM-SHA-256"])
