@@ -1,5 +1,6 @@
 import pathlib
 import re
+import shutil
 import sys
 
 import pytest
@@ -18,6 +19,7 @@ ALLOWED_SKIPS = [
     r"ASTERISM_[A-Z_]+ (names no|is not set)|spark-submit is not on the PATH|there is no (systemd-analyze|lintian)",
     r"Elixir runs on Debian's Erlang",
 ]
+HAS_FAILED = pytest.StashKey[bool]()
 
 
 def forbid_skip(report):
@@ -29,9 +31,18 @@ def forbid_skip(report):
         report.longrepr = f"{reason}\nThis is not among the ALLOWED_SKIPS of tests/conftest.py."
 
 
+def remove_folder_of_passed(item, report):
+    """At once, so that its data is neither written back nor deleted in one burst while other tests wait for the disk."""
+    item.stash[HAS_FAILED] = item.stash.get(HAS_FAILED, False) or report.failed
+    if report.when == "teardown" and not item.stash[HAS_FAILED] and "tmp_path" in item.funcargs:
+        shutil.rmtree(item.funcargs["tmp_path"], ignore_errors=True)
+
+
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport():
-    forbid_skip((yield).get_result())
+def pytest_runtest_makereport(item):
+    report = (yield).get_result()
+    forbid_skip(report)
+    remove_folder_of_passed(item, report)
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -33,6 +33,7 @@ def slow_down_changes(cluster):
         insert = session.prepare("INSERT INTO ballast.t (k, v) VALUES (?, ?)")
         execute_concurrent_with_args(session, insert, [(k, os.urandom(50_000)) for k in range(400)], concurrency=8)
     must(cluster, "settings", "move_mib_per_second", 1)
+    os.sync()  # or the change's first sync may wait behind hundreds of MB
 
 
 def speed_up_changes(cluster):
@@ -45,7 +46,7 @@ def test_a_new_node_takes_its_share_of_each_topic(cluster):
         topic.append(3)
     with Load(cluster):
         cluster.nodes.append(json.loads(must(cluster, "node", "add", "--json")))
-        wait_until(lambda: nodes_agree(cluster), 20, "all nodes to know the new one")
+        wait_until(lambda: nodes_agree(cluster), 60, "all nodes to know the new one")
         for topic in topics:
             shares = collections.Counter(topic.leaders())
             assert len(shares) == 4 and max(shares.values()) <= 3, (topic.name, shares)
@@ -62,7 +63,7 @@ def test_topics_go_on_when_the_joining_node_dies(cluster, copied):
     with Load(cluster, replicas=2) as load:
         with begun(cluster, "add"):
             note_process(cluster, 3)
-            wait_until(lambda: any(size_of([path]) >= copied * BATCH_BYTES for path in segments(cluster, 3)), 20,
+            wait_until(lambda: any(size_of([path]) >= copied * BATCH_BYTES for path in segments(cluster, 3)), 60,
                        "batches to arrive", every=0.002)
             cluster.kill(3)
         assert status(cluster)["change"]["node"] == "n4"
@@ -90,7 +91,7 @@ def test_the_only_replica_dies_while_it_is_copied(cluster):
     with Load(cluster):
         with begun(cluster, "add"):
             note_process(cluster, 3)
-            dead = wait_until(source, 20, "a copy to begin", every=0.002)[0]
+            dead = wait_until(source, 60, "a copy to begin", every=0.002)[0]
             cluster.kill(dead)
         name = cluster.nodes[dead]["name"]
         must(cluster, "node", "remove", name, "--lose-data")
@@ -119,12 +120,12 @@ def test_a_joining_node_is_killed_while_it_gets_snapshots(cluster, way_out):
         for _ in range(3):
             with begun(cluster, "add"):
                 note_process(cluster, 3)
-                wait_until(lambda: begun_files() - seen, 20, "a snapshot to arrive", every=0.001)
+                wait_until(lambda: begun_files() - seen, 60, "a snapshot to arrive", every=0.001)
                 cluster.kill(3)
             seen = begun_files()
         with begun(cluster, "add") as adding:
             note_process(cluster, 3)
-            wait_until(lambda: own_status(cluster.nodes[3]), 20, "n4 to run")
+            wait_until(lambda: own_status(cluster.nodes[3]), 60, "n4 to run")
             if way_out == "cancel":
                 must(cluster, "node", "cancel", "n4")
             speed_up_changes(cluster)
@@ -168,7 +169,7 @@ def test_a_node_that_dies_while_it_leaves_is_replaced(tmp_path):
         slow_down_changes(cluster)
         with Load(cluster):
             with begun(cluster, "decommission", "n4"):
-                wait_until(lambda: "change" in status(cluster), 20, "n4 to begin to leave")
+                wait_until(lambda: "change" in status(cluster), 60, "n4 to begin to leave")
                 cluster.kill(3)
             speed_up_changes(cluster)
             must(cluster, "node", "replace", "n4")
@@ -183,7 +184,7 @@ def test_the_replacement_dies_too(cluster):
         cluster.kill(1)
         with begun(cluster, "replace", "n2"):
             note_process(cluster, 3)
-            wait_until(lambda: size_of(segments(cluster, 3)), 20, "records to arrive", every=0.002)
+            wait_until(lambda: size_of(segments(cluster, 3)), 60, "records to arrive", every=0.002)
             cluster.kill(3)
         assert status(cluster)["change"]["node"] == "n4"
         speed_up_changes(cluster)
@@ -199,7 +200,7 @@ def test_a_command_goes_on_where_its_change_has_begun_already(cluster):
     slow_down_changes(cluster)
     arguments = [ASTERISM, "node", "decommission", "n4", "--data", cluster.data]
     commands = [subprocess.Popen(arguments, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) for _ in range(4)]
-    wait_until(lambda: status(cluster).get("change"), 20, "the change to begin")
+    wait_until(lambda: status(cluster).get("change"), 60, "the change to begin")
     speed_up_changes(cluster)
     for each in commands:
         said = each.communicate(timeout=90)[0]
@@ -218,7 +219,7 @@ def test_a_node_leaves_after_its_command_was_killed(cluster, way_out):
     assert listens(kafka)
     slow_down_changes(cluster)
     with begun(cluster, "decommission", "n4"):
-        wait_until(lambda: status(cluster).get("change"), 20, "the change to begin")
+        wait_until(lambda: status(cluster).get("change"), 60, "the change to begin")
     speed_up_changes(cluster)
     wait_until(lambda: not listens(kafka), 60, "n4 to leave and stop its services")
     assert own_status(cluster.nodes[3])["state"] == "left"

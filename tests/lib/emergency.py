@@ -55,10 +55,15 @@ def replace(cluster, name, *options):
 
 @contextlib.contextmanager
 def begun_command(cluster, *arguments):
-    """It runs meanwhile, and is ended at the end of the `with`."""
+    """It runs meanwhile, and is ended at the end of the `with`. Where the test fails, its errors are shown."""
     with subprocess.Popen([ASTERISM, *arguments, "--data", cluster.data], stderr=subprocess.PIPE, text=True) as process:
         try:
             yield process
+        except AssertionError:
+            code = process.poll()
+            process.kill()
+            print(*arguments, "was running:" if code is None else f"had ended with {code}:", process.stderr.read())
+            raise
         finally:
             process.kill()
 
@@ -74,7 +79,7 @@ def note_process(cluster, i):
             pid = int((cluster.data / f"n{i + 1}/node.pid").read_text().split()[0])
             return is_alive(pid) and pid
 
-    pid = wait_until(running, 20, f"the process of n{i + 1}", every=0.002)
+    pid = wait_until(running, 60, f"the process of n{i + 1}", every=0.002)
     if i == len(cluster.nodes):
         cluster.nodes.append({**cluster.nodes[0], "name": f"n{i + 1}", "address": f"127.0.0.{i + 1}"})
     cluster.nodes[i]["pid"] = pid
