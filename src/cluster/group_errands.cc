@@ -10,11 +10,6 @@ constexpr Duration errand_limit = 2 * call_attempt_limit;
 /// A step of the wall clock delays a timer by this at most.
 constexpr Duration timer_sleep_max = 10s;
 
-Task<Status> woken(WaitQueue& queue) {
-  co_await queue.wait();
-  co_return Status{};
-}
-
 Task<Result<Bytes>> commit_entry(Member& member, ShardId group, Bytes entry, Instant deadline) {
   while (member.state().behind()) {
     if (member.ports.executor.now() >= deadline) co_return fail(ErrorCode::overloaded, "the state store lags behind");

@@ -33,7 +33,4 @@ class Errands {
   TaskGroup tasks_;
 };
 
-/// Completes when the queue is woken. Never fails; for with_timeout().
-Task<Status> woken(WaitQueue& queue);
-
 }  // namespace asterism::group_set

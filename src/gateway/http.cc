@@ -17,11 +17,6 @@ constexpr size_t drain_bytes_max = 256 << 10;
 // A new connection is not evicted sooner: its request is on the way, or has arrived and is not read yet.
 constexpr Duration first_request_time = 100ms;
 
-Task<Status> woken(WaitQueue& queue) {
-  co_await queue.wait();
-  co_return Status();
-}
-
 Task<Status> drain(Stream& stream) {
   for (size_t total = 0; total < drain_bytes_max;) {
     CO_TRY(Bytes bytes, co_await read(stream, head_read_size));

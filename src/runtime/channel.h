@@ -64,6 +64,9 @@ class WaitQueue {
   Waiter* last_ = nullptr;
 };
 
+/// Waits as a task, for with_timeout(). Never fails.
+Task<Status> woken(WaitQueue& queue);
+
 /// A bounded queue between tasks of one core.
 template <class T>
 class Channel {

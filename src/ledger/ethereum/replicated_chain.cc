@@ -16,11 +16,6 @@ constexpr Duration rising_level_patience = 3s, poll_pause = 10ms;
 constexpr Duration pay_again_after = 200ms;  // where that defect is planted
 constexpr const char* news_method = "asterism_news";
 
-Task<Status> woken(WaitQueue& queue) {
-  co_await queue.wait();
-  co_return Status();
-}
-
 Error no_source() {
   return {ErrorCode::invalid_argument,
           "this chain begins from no other one: restart with asterism up --fork-url URL for that"};

@@ -72,12 +72,6 @@ inline Bytes random_bytes(Random& random, size_t size) {
   return bytes;
 }
 
-/// For with_timeout().
-inline Task<Status> woken(WaitQueue& queue) {
-  co_await queue.wait();
-  co_return Status();
-}
-
 /// For the simulator: a nanosecond for each byte.
 inline Duration hashing_cost(size_t bytes) { return Duration(bytes); }
 

@@ -11,11 +11,6 @@ constexpr Duration candidate_lasts = 2s;  // then it lacks what came meanwhile, 
 constexpr Duration clock_pause = 10s;     // while the chain is too far ahead of the clock
 constexpr size_t attempts_at_once = 2'000;
 
-Task<Status> woken(WaitQueue& queue) {
-  co_await queue.wait();
-  co_return Status();
-}
-
 std::unexpected<Error> not_when_mined(std::string_view what) {
   return fail(ErrorCode::invalid_argument, "{}: that is for clusters started with --mining instant", what);
 }
