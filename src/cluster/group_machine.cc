@@ -1,18 +1,21 @@
 #include "cluster/group_machine.h"
 
+#include <bit>
+
 #include "cluster/defects.h"
 #include "cluster/group_set_format.h"
 
 namespace asterism {
 
-GroupMachine::GroupMachine(const Context& context) : map_(context.store, context.id), context_(context) {
+GroupMachine::GroupMachine(const Context& context)
+    : context_(context), stored_(context.store, context.id), service_map_(stored_, Bytes(group_set::service_prefix)) {
   ASSERT(context.number < context.groups);
 }
 
 Status GroupMachine::restore(BytesView) {
   if (!context_.defects.has(defect::forget_timers)) timers_.load();
   TRY_STATUS(outbox_.load());
-  changes_.reset(map_.applied().value);
+  changes_.reset(stored_.applied().value);
   changed_.wake_all();
   earlier_timer_.wake_all();
   new_target_.wake_all();
@@ -73,7 +76,10 @@ Bytes GroupMachine::take_all(const group_set::Batch& batch) {
 }
 
 Result<Bytes> GroupMachine::apply_delivery(const group_set::Delivery& delivery) {
-  TRY(const uint64_t received, outbox_.receive(delivery, [this](BytesView command) { (void)take(command); }));
+  const auto take_delivered = [this](BytesView command) {
+    if (const Result<Bytes> outcome = take(command); !outcome) log_dropped("a handed-over command", outcome.error());
+  };
+  TRY(const uint64_t received, outbox_.receive(delivery, take_delivered));
   group_set::Reply reply;
   reply.set_received(received);
   return reply.SerializeAsString();
@@ -86,12 +92,22 @@ Status GroupMachine::run_due_timers() {
     TRY(const auto command, timers_.take(name, now()));
     if (!command) continue;  // an earlier timer's command has cancelled or postponed it
     const Result<Bytes> outcome = take(*command);
-    if (!outcome && outcome.error().code == ErrorCode::overloaded)
+    if (!outcome && outcome.error().code == ErrorCode::overloaded) {
       TRY_STATUS(set_timer(name, {now().us + timer_retry / 1us}, *command));
+    } else if (!outcome) {
+      log_dropped("a timer's command", outcome.error());
+    }
     bytes += command->size();
     if (bytes >= group_set::entry_bytes_wanted) break;
   }
   return {};
+}
+
+/// Logs the 1st, 2nd, 4th, 8th … error, so that a command that always fails does not fill the disk.
+void GroupMachine::log_dropped(std::string_view command, const Error& error) {
+  if (std::has_single_bit(++dropped_errors_))
+    context_.log.warning("{} failed in group {} ({} so far): {}", command, number(), dropped_errors_,
+                         error.to_string());
 }
 
 WallTime GroupMachine::now() const {

@@ -8,6 +8,7 @@
 #include "cluster/stored_timers.h"
 #include "raft/host.h"
 #include "runtime/channel.h"
+#include "storage/prefixed_map.h"
 
 namespace asterism {
 
@@ -18,14 +19,15 @@ class Errands;
 class Server;
 }  // namespace group_set
 
-/// Commands reach take() from clients, from timers and from other groups. Only a client gets the outcome, so the other
-/// two kinds should not fail. Limits: group_set_limits.h.
+/// Commands reach take() from clients, from timers and from other groups. Only a client gets the outcome; errors of the
+/// other two kinds are logged. Limits: group_set_limits.h.
 class GroupMachine : public raft::StateMachine {
  public:
   /// The references must outlive the machine.
   struct Context {
     StateStore& store;
     const Defects& defects;
+    Log log;
     ShardId id;
     uint32_t number = 0;  // within the set
     uint32_t groups = 0;  // of the set
@@ -41,7 +43,7 @@ class GroupMachine : public raft::StateMachine {
   Result<Bytes> apply(const raft::Entry& entry) final;
   Bytes snapshot() const final { return {}; }
   Status restore(BytesView) final;
-  raft::StoredMap* stored_map() final { return &map_; }
+  raft::StoredMap* stored_map() final { return &stored_; }
 
  protected:
   /// Does what the command says, the same on every replica. Nothing is rolled back, so it must not fail after
@@ -67,9 +69,9 @@ class GroupMachine : public raft::StateMachine {
   /// command that was itself handed over, since two groups could then wait for each other.
   Status hand_over(uint32_t target, BytesView command);
 
-  /// Keys that begin with ff are this class's own, and writing one damages the group: put a byte in front of a user's
-  /// key.
-  raft::StoredMap map_;
+  /// The service's state, with any keys. Only take() may change it.
+  OrderedMap& map() { return service_map_; }
+  const OrderedMap& map() const { return service_map_; }
 
  private:
   friend class group_set::Errands;
@@ -87,13 +89,17 @@ class GroupMachine : public raft::StateMachine {
   Bytes take_all(const group_set::Batch& batch);
   Result<Bytes> apply_delivery(const group_set::Delivery& delivery);
   Status run_due_timers();
+  void log_dropped(std::string_view command, const Error& error);
 
   const Context context_;
-  group_set::StoredSessions sessions_{map_, context_.defects};
-  group_set::StoredTimers timers_{map_};
-  group_set::StoredOutbox outbox_{map_, context_.defects};
+  raft::StoredMap stored_;
+  PrefixedMap service_map_;
+  group_set::StoredSessions sessions_{stored_, context_.defects};
+  group_set::StoredTimers timers_{stored_};
+  group_set::StoredOutbox outbox_{stored_, context_.defects};
   group_set::RecentChanges changes_;
   std::optional<Applying> applying_;
+  uint64_t dropped_errors_ = 0;
   WaitQueue changed_, earlier_timer_, new_target_;
 };
 

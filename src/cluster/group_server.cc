@@ -26,6 +26,7 @@ raft::StateMachine& Server::open(const GroupInfo& group) {
   replica.errands.reset();  // of a replica that failed to start
   replica.machine = make_({.store = member_.state(),
                            .defects = member_.options.defects,
+                           .log = member_.options.log.child(options_.name),
                            .id = group.id,
                            .number = group.number,
                            .groups = directory_.stored_groups()});
@@ -38,7 +39,7 @@ void Server::close(ShardId id) {
   const auto found = std::ranges::find_if(replicas_, has_id);
   ASSERT(found != replicas_.end());
   GroupMachine& machine = *found->second.machine;
-  machine.map_.erase();
+  machine.stored_.erase();
   machine.changed_.wake_all();
   replicas_.erase(found);
 }
@@ -82,7 +83,7 @@ Task<Result<Bytes>> Server::serve_entry(uint32_t number, Bytes entry, Instant de
   CO_TRY(const auto leader, led(number));
   CO_TRY(Bytes reply, co_await commit_entry(member_, leader->context_.id, std::move(entry), deadline));
   Reply position;
-  position.set_index(leader->map_.applied().value);
+  position.set_index(leader->stored_.applied().value);
   position.AppendToString(&reply);
   co_return reply;
 }
@@ -92,7 +93,7 @@ Task<Result<Bytes>> Server::serve_read(const Request& request) {
   CO_TRY_STATUS(co_await member_.host.read_barrier(leader->context_.id));
   if (machine(request.group()) != leader) co_return fail(ErrorCode::not_leader, "its replica has ended");
   Reply reply;
-  reply.set_index(leader->map_.applied().value);
+  reply.set_index(leader->stored_.applied().value);
   if (request.kind_case() == Request::kPosition) co_return reply.SerializeAsString();
   Result<std::optional<Bytes>> answer = leader->answer(request.question());
   if (answer && *answer)
@@ -116,7 +117,7 @@ Task<Result<Bytes>> Server::serve_changes(uint32_t number, uint64_t after) {
 
 Reply Server::changes_of(const GroupMachine& machine, uint64_t after) const {
   Reply reply;
-  reply.set_index(machine.map_.applied().value);
+  reply.set_index(machine.stored_.applied().value);
   const std::optional<std::vector<uint64_t>> subjects = machine.changes_.after(after);
   // The sender is ahead of a new leader that has not applied everything yet, or of a group that has lost data.
   if (subjects && after <= reply.index())

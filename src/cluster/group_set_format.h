@@ -7,7 +7,10 @@
 
 namespace asterism::group_set {
 
-/// A key is the byte ff, the kind, and the parts that are named here. Numbers in keys are u64, big-endian.
+/// What stands before each key of the service.
+inline constexpr BytesView service_prefix = "s";
+
+/// Every other key is the byte ff, the kind, and the parts that are named here. Numbers in keys are u64, big-endian.
 enum class KeyKind : uint8_t {
   session = 1,   // session: its Session
   outcomes = 2,  // session: the Reply to its latest batch

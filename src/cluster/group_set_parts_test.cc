@@ -17,6 +17,7 @@ TEST(GroupSetFormat, HashAndKeysAreAsReleased) {
   EXPECT_EQ(group_of("abc", 7), 0x78af5f94892f3950u % 7);
   EXPECT_EQ(to_hex(make_key(KeyKind::timer, {258}, "a")), "ff04000000000000010261");
   EXPECT_EQ(to_hex(end_key(KeyKind::received)), "ff09");
+  EXPECT_EQ(service_prefix, "s");
 }
 
 TEST(StoredSessions, ApplyEachBatchOnceAndNeverAfterALaterOne) {

@@ -26,6 +26,7 @@ constexpr uint32_t groups = 6;
 ///   pass GROUP COMMAND       hands the command over
 ///   after MS NAME COMMAND    sets a timer
 ///   cancel NAME              cancels it
+///   put HEX                  stores something under that key, and answers the number of keys from there on
 struct Journal final : GroupMachine {
   Words words;
   mutable size_t questions = 0;
@@ -34,10 +35,18 @@ struct Journal final : GroupMachine {
   static Bytes key(uint64_t number) { return fmt::format("w{:09}", number); }
   bool has(BytesView word) const { return std::ranges::find(words, word) != words.end(); }
   Result<Bytes> say(const std::string& word) {
-    TRY_STATUS(map_.apply(std::vector<OrderedMap::Change>{{key(words.size()), word}}));
+    TRY_STATUS(map().apply(std::vector<OrderedMap::Change>{{key(words.size()), word}}));
     words.push_back(word);
     notify(word);
     return std::to_string(words.size());
+  }
+  Result<Bytes> put(const std::string& hex) {
+    Bytes key;
+    EXPECT_TRUE(from_hex(hex, key));
+    TRY_STATUS(map().apply(std::vector<OrderedMap::Change>{{key, "no record"}}));
+    size_t keys = 0;
+    TRY_STATUS(map().scan(key, "\xff\xff", [&](BytesView, BytesView) { return ++keys > 0; }));
+    return std::to_string(keys);
   }
   Result<Bytes> take(BytesView command) override {
     std::istringstream in{Bytes(command)};
@@ -49,6 +58,7 @@ struct Journal final : GroupMachine {
     std::getline(in, rest);
     const auto done = [](const Status& status) { return status ? Result<Bytes>() : fail(status.error()); };
     if (verb == "say") return say(word);
+    if (verb == "put") return put(word);
     if (verb == "big") return say(word) ? Bytes(number, 'x') : Bytes();
     if (verb == "needs") return has(word) ? take(rest) : fail(ErrorCode::overloaded, "not yet");
     if (verb == "pass") return done(hand_over(static_cast<uint32_t>(number), rest));
@@ -67,7 +77,7 @@ struct Journal final : GroupMachine {
   }
   Status load() override {
     words.clear();
-    return map_.scan("w", "x", [&](BytesView, BytesView word) {
+    return map().scan("w", "x", [&](BytesView, BytesView word) {
       words.emplace_back(word);
       return true;
     });
@@ -230,6 +240,26 @@ TEST(GroupSet, IsRefusedBelowItsFeatureLevelAndWithAnotherNumberOfGroups) {
   cluster.simulation.run_for(3s);
   EXPECT_EQ(cluster.tell(0, 0, "say third").error().code, ErrorCode::unsupported);
   EXPECT_EQ(cluster.ask(0, groups, "third").error().code, ErrorCode::unsupported);
+}
+
+TEST(GroupSet, AServiceCanUseEveryKeyAndSeesOnlyItsOwn) {
+  Cluster cluster;
+  ASSERT_TRUE(cluster.tell(0, 0, "after 5000 timer say late"));
+  for (int kind = 8; kind >= 1; --kind)
+    EXPECT_EQ(cluster.tell(0, 0, fmt::format("put ff{:02x}", kind)).value(), std::to_string(9 - kind));
+  cluster.restart_all();
+  EXPECT_EQ(cluster.finish(cluster.start_waiting(1, 0, "late")).value(), "late");
+}
+
+TEST(GroupSet, LogsTheErrorsOfTimersAndHandOversEverMoreRarely) {
+  Cluster cluster;
+  ASSERT_TRUE(cluster.tell(0, 0, "after 1 timer nonsense"));
+  for (int i = 0; i < 4; ++i) ASSERT_TRUE(cluster.tell(0, 0, "pass 1 nonsense"));
+  cluster.simulation.run_for(5s);
+  const std::string story = cluster.simulation.story();
+  EXPECT_TRUE(story.contains("a timer's command failed in group 0 (1 so far): invalid_argument: no such verb"));
+  EXPECT_TRUE(story.contains("a handed-over command failed in group 1 (4 so far)"));
+  EXPECT_FALSE(story.contains("(3 so far)"));
 }
 
 TEST(GroupSet, ReturnsErrorsAndKeepsItsLimits) {

@@ -96,17 +96,17 @@ class Counters final : public GroupMachine {
     TRY(const uint64_t unreported, read("unreported/" + name));
     const Message credit{.kind = Message::Kind::credit, .number = unreported};
     TRY_STATUS(hand_over(group_of(total_key), credit.encode()));
-    TRY_STATUS(map_.apply(std::vector<OrderedMap::Change>{{"unreported/" + name, std::nullopt}}));
+    TRY_STATUS(map().apply(std::vector<OrderedMap::Change>{{"unreported/" + name, std::nullopt}}));
     return Bytes();
   }
   Result<uint64_t> read(BytesView key) const {
-    TRY(const auto stored, map_.get(key));
+    TRY(const auto stored, map().get(key));
     return parse_number(stored.value_or("0")).value_or(0);
   }
   Result<Bytes> increase(const Bytes& key, uint64_t amount) {
     TRY(const uint64_t before, read(key));
     Bytes after = std::to_string(before + amount);
-    TRY_STATUS(map_.apply(std::vector<OrderedMap::Change>{{key, after}}));
+    TRY_STATUS(map().apply(std::vector<OrderedMap::Change>{{key, after}}));
     return after;
   }
 };
