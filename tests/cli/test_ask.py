@@ -2,6 +2,7 @@
 
 import json
 import socket
+import threading
 
 import pytest
 
@@ -34,6 +35,19 @@ def test_status_tells_nodes_shards_and_leaders(cluster):
     for word in ("n1", "up", "down", "rebuilding", "shop 32", "metadata leader n3"):
         assert word in words.stdout
     assert "\x1b" not in words.stdout
+
+
+def test_status_says_when_problems_are_unknown(cluster):
+    over = threading.Event()
+
+    def late(*_):
+        over.wait(30)
+        return 200, {}
+
+    data, _ = cluster({**serving("n1"), ("GET", "/problems"): late})
+    done = command("status", "--data", data)
+    over.set()
+    assert "n1" in done.stdout and "warnings and errors are unknown" in done.stderr
 
 
 def test_status_of_a_cluster_where_nobody_answers(cluster):

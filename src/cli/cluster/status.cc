@@ -158,7 +158,10 @@ int run_status(const std::string& data, bool json) {
     print_error(answers.error().message);
     return 1;
   }
-  const boost::json::object problems = ask_problems(*answers).value_or(boost::json::object());
+  const Result<boost::json::object> asked = ask_problems(*answers);
+  if (!asked && asked.error().code == ErrorCode::timeout && freshest(*answers) != nullptr)
+    print_error("warnings and errors are unknown: the node that was asked for them did not answer in time");
+  const boost::json::object problems = asked.value_or(boost::json::object());
   add_other_members(*answers);
   if (json) {
     print_json(*answers, problems);
