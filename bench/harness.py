@@ -163,6 +163,13 @@ class Results:
         self.units[workload] = unit
         self.runs.setdefault(workload, {}).setdefault(system, []).append(run)
 
+    @staticmethod
+    def load(path: pathlib.Path) -> "Results":
+        stored = json.loads(path.read_text())
+        runs = {workload: {system: [Run(**run) for run in rounds] for system, rounds in systems.items()}
+                for workload, systems in stored["runs"].items()}
+        return Results(stored["units"], runs)
+
     def comparisons(self) -> Iterator[Comparison]:
         """A workload that only Asterism ran has one without `theirs`."""
         for workload, systems in self.runs.items():
