@@ -1,6 +1,7 @@
 #include "application/application_service.h"
 
 #include "application/defects.h"
+#include "application/registry_backup.h"
 #include "application/routes.h"
 #include "application/settings.h"
 #include "application/workload.h"
@@ -48,6 +49,7 @@ class ApplicationService final : public Service {
     if (node_) node_->report(page);
   }
   std::vector<ServiceRoute> routes() override { return routes_.all(); }
+  ServiceBackup* backup() override { return &backup_; }
   Task<std::vector<std::string>> verify(Instant deadline) override { return registry_.verify(deadline); }
   std::map<std::string, std::string> scope_names() const override {
     return {{"applications/", "the registry of applications"}};
@@ -56,6 +58,7 @@ class ApplicationService final : public Service {
  private:
   const ServiceContext context_;
   RegistryGroup registry_{context_.member};
+  RegistryBackup backup_{context_.member, registry_};
   PortMapper mapper_{context_.executor, context_.plain_clients, context_.random, context_.log};
   uint16_t erlang_port_ = 0;
   std::optional<ApplicationNode> node_;
@@ -79,6 +82,7 @@ ServiceDescriptor describe_applications() {
       .settings = {&erlang_cookie, &application_hosts},
       .resources = {resources},
       .data_folder = "applications",
+      .backup = {.item = "application"},
       .defects = defect::all,
       .make = make_service<ApplicationService>,
       .make_workload = make_application_workload,

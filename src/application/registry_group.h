@@ -27,6 +27,7 @@ class RegistryGroup {
   Task<Result<StateKeys>> ask(query::Keys keys, Instant deadline);
 
   Task<std::vector<std::string>> verify(Instant deadline) { return group_.verify(deadline); }
+  ServiceGroup& group() { return group_; }
   void stop();
   uint64_t takeovers() const { return takeovers_; }
 

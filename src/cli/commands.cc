@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 
 #include "cli/app/commands.h"
+#include "cli/backup/commands.h"
 #include "cli/cluster/commands.h"
 #include "cli/fs/commands.h"
 #include "cli/job/commands.h"
@@ -32,6 +33,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
   app.set_version_flag("--version", std::string("asterism ") + version());
   app.require_subcommand(1);
   add_cluster_commands(app, chosen);
+  add_backup(app, chosen);
   add_tables_commands(app, chosen);
   add_files_commands(app, chosen);
   add_job_commands(app, chosen);

@@ -1,8 +1,12 @@
 #include "cluster/service_group.h"
 
+#include "raft/frozen_map.h"
 #include "runtime/io.h"
+#include "runtime/timeout.h"
 
 namespace asterism {
+
+constexpr Duration backup_step_limit = 20s;
 
 ServiceGroup::ServiceGroup(Member& member, Options options, MakeMachine make, Answer answer)
     : member_(member),
@@ -23,6 +27,7 @@ ServiceGroup::ServiceGroup(Member& member, Options options, MakeMachine make, An
   member.group_client().answer(
       kind_, [this, answer = std::move(answer)](ShardId, Bytes question) -> Task<Result<Bytes>> {
         if (!machine_) co_return fail(ErrorCode::unavailable, "this node has no replica of {}", options_.scope);
+        CO_TRY_STATUS(machine_->check_whole());
         co_return co_await answer(std::move(question));
       });
 }
@@ -54,6 +59,42 @@ Task<Result<Bytes>> ServiceGroup::query(Bytes question, Instant deadline) {
 
 Task<std::vector<std::string>> ServiceGroup::verify(Instant deadline) {
   return member_.group_verifier().verify(kind_, deadline);
+}
+
+Task<Result<std::unique_ptr<FrozenMap>>> ServiceGroup::freeze() {
+  if (is_leader()) CO_TRY_STATUS(co_await with_timeout(backup_step_limit, member_.host.read_barrier(id_)));
+  if (!is_leader()) co_return fail(ErrorCode::not_leader, "group {} is led elsewhere", id_);
+  CO_TRY_STATUS(machine_->check_whole());
+  co_return std::make_unique<raft::FrozenMap>(member_.state(), id_, *machine_->stored_map());
+}
+
+Task<Result<Bytes>> ServiceGroup::propose_restore(raft::RestoreCommand command) {
+  const Instant deadline = member_.ports.executor.now() + backup_step_limit;
+  CO_TRY_STATUS(co_await member_.wait_for_level(restore_feature_level, deadline));
+  const raft::CommandId id{.high = member_.ports.random.next(), .low = raft::RestoreCommand::id_mark};
+  co_return co_await propose(command.encode(), deadline, id);
+}
+
+Task<Status> ServiceGroup::put(Pairs pairs) {
+  CO_TRY_STATUS(co_await propose_restore({.kind = raft::RestoreCommand::Kind::put, .pairs = std::move(pairs)}));
+  co_return Status();
+}
+
+Task<Status> ServiceGroup::replace_map(std::function<Task<Result<Pairs>>()> next) {
+  using Kind = raft::RestoreCommand::Kind;
+  const uint64_t token = member_.ports.random.next() | 1;
+  CO_TRY_STATUS(co_await propose_restore({.kind = Kind::begin, .token = token}));
+  while (true) {
+    CO_TRY(const Bytes more, co_await propose_restore({.kind = Kind::clear, .token = token}));
+    if (more.empty()) break;
+  }
+  while (true) {
+    CO_TRY(Pairs pairs, co_await next());
+    if (pairs.empty()) break;
+    CO_TRY_STATUS(co_await propose_restore({.kind = Kind::put, .token = token, .pairs = std::move(pairs)}));
+  }
+  CO_TRY_STATUS(co_await propose_restore({.kind = Kind::end, .token = token}));
+  co_return Status();
 }
 
 Result<Bytes> ServiceGroup::apply(uint64_t index, BytesView command) {

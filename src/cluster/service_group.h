@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cluster/member.h"
+#include "storage/frozen_map.h"
 
 namespace asterism {
 
@@ -50,12 +51,24 @@ class ServiceGroup final : public MetadataSection {
   /// The differences between the replicas, in words.
   Task<std::vector<std::string>> verify(Instant deadline);
 
+  // For backups.
+
+  using Pairs = std::vector<std::pair<Bytes, Bytes>>;
+  /// On the leader: the map with all that was acknowledged. Errors: not_leader, unavailable, timeout.
+  Task<Result<std::unique_ptr<FrozenMap>>> freeze();
+  /// Puts keys into the map of a machine that keeps nothing of it in memory. Errors: those of propose().
+  Task<Status> put(Pairs pairs);
+  /// Replaces the whole map by what `next` gives, until that is empty. Commands and queries fail meanwhile, and after
+  /// an error until another call succeeds. Errors: those of `next`, propose() and the machine's load().
+  Task<Status> replace_map(std::function<Task<Result<Pairs>>()> next);
+
   Result<Bytes> apply(uint64_t index, BytesView command) override;
   Bytes snapshot() const override;
   Status restore(BytesView snapshot) override;
 
  private:
   Task<void> make_folder();
+  Task<Result<Bytes>> propose_restore(raft::RestoreCommand command);
 
   Member& member_;
   const Options options_;

@@ -131,6 +131,46 @@ TEST(ServiceGroup, IsCreatedOnceAtItsFirstUse) {
   EXPECT_EQ(cluster.node(0).cluster.groups().all().size(), 1u);
 }
 
+/// Gives the map the texts "0", "1" and so on, 1,000 at a time. With `breaks`, an error follows them.
+Task<Result<Bytes>> replace_texts(Node& node, uint64_t count, bool breaks) {
+  uint64_t given = 0;
+  CO_TRY_STATUS(co_await node.group->replace_map([&]() -> Task<Result<ServiceGroup::Pairs>> {
+    if (given == count && breaks) co_return fail(ErrorCode::closed, "the command has gone");
+    ServiceGroup::Pairs pairs;
+    for (; given < count && pairs.size() < 1000; ++given) pairs.emplace_back(Texts::key(given), std::to_string(given));
+    co_return pairs;
+  }));
+  co_return Bytes();
+}
+
+TEST(ServiceGroup, AMapIsReplacedOnAllReplicas) {
+  Cluster cluster;
+  ASSERT_TRUE(cluster.tell(0, "first"));
+  // More keys than one command clears.
+  ASSERT_TRUE(cluster.run(1, replace_texts(cluster.node(1), 12'000, false)));
+  EXPECT_EQ(cluster.ask(2).value(), "12000");
+  ASSERT_TRUE(cluster.run(1, replace_texts(cluster.node(1), 2, false)));
+  EXPECT_EQ(cluster.tell(0, "next").value(), "3");
+  ASSERT_TRUE(cluster.settle());
+  for (size_t i = 0; i < machines; ++i)
+    EXPECT_EQ(cluster.node(i).texts()->all(), (std::vector<std::string>{"0", "1", "next"}));
+}
+
+TEST(ServiceGroup, AHalfReplacedMapIsNotServedUntilItIsReplacedAgain) {
+  Cluster cluster;
+  ASSERT_TRUE(cluster.tell(0, "first"));
+  ASSERT_FALSE(cluster.run(1, replace_texts(cluster.node(1), 5000, true)));
+  for (size_t i = 0; i < machines; ++i) cluster.machine(i).crash(sim::Crash::power);
+  for (size_t i = 0; i < machines; ++i) cluster.machine(i).start();
+  ASSERT_TRUE(cluster.settle());
+  for (const Result<Bytes>& refused : {cluster.ask(0), cluster.tell(2, "lost")}) {
+    ASSERT_FALSE(refused);
+    EXPECT_NE(refused.error().message.find("--replace"), std::string::npos);
+  }
+  ASSERT_TRUE(cluster.run(2, replace_texts(cluster.node(2), 1, false)));
+  EXPECT_EQ(cluster.tell(0, "next").value(), "2");
+}
+
 TEST(ServiceGroup, ACommandIsNotRetriedOnceItsOutcomeIsForgotten) {
   constexpr size_t writers = 200, each = raft::StoredMachine::outcomes_kept / writers + 1;
   Cluster cluster;

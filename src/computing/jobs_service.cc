@@ -40,6 +40,7 @@ ServiceDescriptor describe_jobs() {
   return {.name = "jobs",
           .settings = {&job_slots},
           .data_folder = "jobs",
+          .backup = {.left_out_because = "a job cannot go on in another cluster; its output is saved where it lies"},
           .memory_share = 32,
           .defects = defect::of_jobs,
           .make = make_service<JobsService>,

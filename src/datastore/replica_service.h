@@ -24,7 +24,8 @@ inline constexpr RpcMethod shard_sizes = 107;
 inline constexpr RpcMethod write_repair = 108;  // from a backup, a hint or another replica: no load
 inline constexpr RpcMethod oldest_waiting = 109;
 inline constexpr RpcMethod purge = 110;
-inline constexpr RpcMethod write_batch = 111;  // of a client, from batch_feature_level on
+inline constexpr RpcMethod write_batch = 111;   // of a client, from batch_feature_level on
+inline constexpr RpcMethod has_all_rows = 112;  // fails while the node is being rebuilt
 }  // namespace rpc_method
 
 /// What a request believes of the cluster. A replica waits until it knows as much, and refuses where the shards have

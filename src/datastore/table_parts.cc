@@ -17,7 +17,8 @@ TableParts::TableParts(Member& member, Replica& its_replica, Options options)
       coordinator(for_member(options.coordinator, member), member, schema, service, replica, hints),
       purger(for_member(options.purger, member), member, schema, service, replica, coordinator),
       anti_entropy(for_member(options.repair, member), member, schema, service, replica, purger),
-      mover(member, schema, anti_entropy, hints, coordinator, replica) {
+      mover(member, schema, anti_entropy, hints, coordinator, replica),
+      backup(member, schema, replica, service) {
   member.metadata.state().add_section(Schema::section_name, schema);
 }
 

@@ -6,6 +6,7 @@
 #include "datastore/anti_entropy.h"
 #include "datastore/coordinator.h"
 #include "datastore/mover.h"
+#include "datastore/table_backup.h"
 
 namespace asterism::datastore {
 
@@ -30,6 +31,7 @@ struct TableParts {
   Purger purger;
   AntiEntropy anti_entropy;
   Mover mover;
+  TableBackup backup;
 };
 
 }  // namespace asterism::datastore

@@ -3,6 +3,7 @@
 #include "filesystem/cluster_files.h"
 #include "filesystem/defects.h"
 #include "filesystem/file_browser.h"
+#include "filesystem/files_backup.h"
 #include "filesystem/hdfs/server.h"
 #include "filesystem/lost_files.h"
 #include "filesystem/neighbour_files.h"
@@ -25,6 +26,7 @@ class FilesService final : public Service {
     return port == "hdfs" ? hdfs_.listen_for_calls(address) : hdfs_.listen_for_blocks(address);
   }
   std::vector<ServiceRoute> routes() override { return browser_.routes(); }
+  ServiceBackup* backup() override { return &backup_; }
   void stop() override {
     hdfs_.stop();
     webhdfs_.stop();
@@ -70,6 +72,7 @@ class FilesService final : public Service {
   ServiceContext context_;
   ClusterFiles files_;
   NeighbourFiles neighbour_files_{context_, files_};
+  FilesBackup backup_{files_};
   Upkeep upkeep_{context_, files_.names(), files_.pieces()};
   PieceVerifier verifier_{context_, files_.names(), files_.pieces()};
   const hdfs::Tokens tokens_{context_.access, context_.clock};
@@ -94,6 +97,7 @@ ServiceDescriptor describe_files() {
                 {.name = "webhdfs", .standard = 9870, .clients = "WebHDFS clients"}},
       .settings = {&trash_minutes},
       .data_folder = files_folder,
+      .backup = {.item = "directory"},
       .memory_share = 8,
       .defects = defect::of_files,
       .make = make_service<FilesService>,

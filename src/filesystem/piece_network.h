@@ -101,6 +101,9 @@ class PieceNetwork {
 /// The code that makes copies holds it until the names have answered, a reader while it lives. Used by one core.
 class PieceClaim {
  public:
+  /// No piece has this id. Its claim keeps the pieces of all removed files.
+  static constexpr uint64_t every_piece = 0;
+
   /// The network must outlive it.
   PieceClaim(PieceNetwork& network, uint64_t piece)
       : claimed_(network.claimed_), place_(network.claimed_.insert(piece)) {}

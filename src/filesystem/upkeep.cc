@@ -78,8 +78,10 @@ Task<void> Upkeep::forget_released() {
   std::vector<Names::Piece> unread = std::exchange(released_, {});
   for (const auto& [node, info] : std::map(context_.member.cluster.nodes())) {
     if (node != context_.self && !context_.member.liveness.up(node)) continue;
-    if (const auto claimed = co_await pieces_.claims(node))
-      std::erase_if(unread, [&](const Names::Piece& piece) { return claimed->contains(piece.id); });
+    const auto claimed = co_await pieces_.claims(node);
+    if (!claimed) continue;
+    if (claimed->contains(PieceClaim::every_piece)) co_return;
+    std::erase_if(unread, [&](const Names::Piece& piece) { return claimed->contains(piece.id); });
   }
   machine = names_.led();
   if (machine == nullptr || unread.empty()) co_return;

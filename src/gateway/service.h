@@ -19,6 +19,7 @@ namespace asterism {
 class Compute;
 class Datagrams;
 class Programs;
+class ServiceBackup;
 struct Neighbours;
 
 /// One core's parts, which outlive the service.
@@ -75,6 +76,8 @@ class Service {
   virtual void stop() = 0;
   virtual void report(MetricsPage& page) const = 0;
   virtual std::vector<ServiceRoute> routes() { return {}; }
+  /// Saves and restores its data (service_backup.h). Null only if its descriptor says why backups leave it out.
+  virtual ServiceBackup* backup() { return nullptr; }
   /// Compares what the replicas of everything hold, wherever they are. Each difference in words.
   virtual Task<std::vector<std::string>> verify(Instant deadline) = 0;
   /// Data outside its groups that has no copy left, or too few. Reads none of the data. The node fills in the service's

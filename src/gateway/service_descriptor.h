@@ -48,6 +48,14 @@ struct ServicePort {
   }
 };
 
+/// A service has a ServiceBackup or says why it needs none. A node does not start with a service that does neither.
+struct BackupDeclaration {
+  /// With "topic", `restore --topic NAME` brings back the item NAME and the items NAME/… alone. Empty: no option.
+  std::string_view item{};
+  /// Why backups leave the service out.
+  std::string_view left_out_because{};
+};
+
 struct ServiceDescriptor {
   std::string_view name;  // in --services and in reports
   /// The node itself depends on the service, and makes it: its ports cannot be off, and it has no `make`.
@@ -59,6 +67,7 @@ struct ServiceDescriptor {
   std::vector<std::string_view> resources{};
   /// The service holds data if any node has this folder on its disk. A taken port is then an error of `up`.
   std::string_view data_folder;
+  BackupDeclaration backup{};
   /// The service's part of a node's `memory_mib`, in 256ths. It becomes ServiceContext::memory_bytes.
   uint32_t memory_share = 0;
   std::span<const Defect> defects{};

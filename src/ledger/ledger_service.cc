@@ -6,6 +6,7 @@
 #include "ledger/ethereum/mining/node.h"
 #include "ledger/ethereum/replicated_chain.h"
 #include "ledger/ethereum/server.h"
+#include "ledger/ledger_service_backup.h"
 #include "ledger/ledger_service_peers.h"
 #include "ledger/ledger_service_routes.h"
 #include "ledger/settings.h"
@@ -75,6 +76,7 @@ class LedgerService final : public Service {
     std::ranges::move(bitcoin_->routes(), std::back_inserter(all));
     return all;
   }
+  ServiceBackup* backup() override { return &backup_; }
   std::map<std::string, std::string> scope_names() const override { return {{chain_scope, "the developers' chain"}}; }
   Task<std::vector<std::string>> verify(Instant deadline) override { return chain_.verify(deadline); }
 
@@ -99,6 +101,7 @@ class LedgerService final : public Service {
   std::unique_ptr<mining::Node> miner_;
   EthereumServer ethereum_;
   std::unique_ptr<Service> bitcoin_;
+  LedgerBackup backup_{context_, chain_, miner_.get(), *bitcoin_->backup()};
 };
 
 }  // namespace

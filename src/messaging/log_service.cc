@@ -3,6 +3,7 @@
 #include "messaging/defects.h"
 #include "messaging/emergency_load.h"
 #include "messaging/kafka/server.h"
+#include "messaging/log_backup.h"
 #include "messaging/log_console.h"
 #include "messaging/log_report.h"
 #include "messaging/log_verify.h"
@@ -27,6 +28,7 @@ class LogService final : public Service {
   void stop() override { server_.stop(); }
   void report(MetricsPage& page) const override { server_.report(page); }
   std::vector<ServiceRoute> routes() override { return console_.routes(); }
+  ServiceBackup* backup() override { return &backup_; }
   Task<std::vector<std::string>> verify(Instant deadline) override { return verifier_.verify(deadline); }
   Task<Status> report_cluster(MetricsPage& page, Instant deadline) override {
     co_await report_.report(page, deadline);
@@ -42,6 +44,7 @@ class LogService final : public Service {
   ServiceContext context_;
   PartitionedLog log_;
   NeighbourTopics neighbour_topics_{log_};
+  LogBackup backup_{log_, neighbour_topics_};
   LogReport report_;
   LogConsole console_;
   LogVerifier verifier_;
@@ -60,6 +63,7 @@ ServiceDescriptor describe_log() {
           .settings = {&num_partitions},
           .resources = {topic_resources},
           .data_folder = partitions_folder,
+          .backup = {.item = "topic"},
           .memory_share = 24,
           .defects = defect::of_log,
           .make = make_service<LogService>,

@@ -12,6 +12,21 @@ constexpr RpcMethod partition_offsets = 203, partition_fetch = 204, partition_ap
 constexpr Duration neighbour_limit = 10s, leader_pause = 50ms;
 constexpr size_t neighbour_read_bytes = 1 << 20, neighbour_batch_bytes = 256 << 10, record_overhead_bytes = 32;
 
+size_t size_of(const std::optional<Bytes>& key, const std::optional<Bytes>& value) {
+  return record_overhead_bytes + (key ? key->size() : 0) + (value ? value->size() : 0);
+}
+
+/// Errors: too_large, corrupt.
+Result<std::vector<kafka::Record>> read_bounded(const kafka::RecordBatch& header, BytesView batch) {
+  kafka::RecordScan scan(header, batch, NeighbourTopics::unpacked_bytes_max);
+  for (bool more = true; more;) {
+    TRY(more, scan.step());
+  }
+  return kafka::read_records(batch);
+}
+
+}  // namespace
+
 std::unexpected<Error> neighbour_error(LogError error) {
   switch (error) {
     case LogError::not_leader:
@@ -28,21 +43,6 @@ std::unexpected<Error> neighbour_error(LogError error) {
       return fail(ErrorCode::unavailable, "the partition's disk is full, or its files are damaged");
   }
 }
-
-size_t size_of(const std::optional<Bytes>& key, const std::optional<Bytes>& value) {
-  return record_overhead_bytes + (key ? key->size() : 0) + (value ? value->size() : 0);
-}
-
-/// Errors: too_large, corrupt.
-Result<std::vector<kafka::Record>> read_bounded(const kafka::RecordBatch& header, BytesView batch) {
-  kafka::RecordScan scan(header, batch, NeighbourTopics::unpacked_bytes_max);
-  for (bool more = true; more;) {
-    TRY(more, scan.step());
-  }
-  return kafka::read_records(batch);
-}
-
-}  // namespace
 
 NeighbourTopics::NeighbourTopics(PartitionedLog& log) : log_(log), context_(log.context()) {
   context_.neighbours.topics = this;
@@ -96,10 +96,7 @@ Task<Result<TopicAccess::Records>> NeighbourTopics::read(std::string user, std::
   CO_TRY(const Topic found, co_await find(std::move(topic)));
   if (partition < 0 || static_cast<size_t>(partition) >= found.partitions.size())
     co_return fail(ErrorCode::not_found, "topic {} has partitions 0 to {}", found.name, found.partitions.size() - 1);
-  Bytes from;
-  ByteWriter(from).varint(offset);
-  CO_TRY(const Bytes batches,
-         co_await call_leader(found.partitions[static_cast<size_t>(partition)], partition_fetch, std::move(from)));
+  CO_TRY(const Bytes batches, co_await fetch_batches(found.partitions[static_cast<size_t>(partition)], offset));
   Records page{.records = {}, .next = offset};
   size_t bytes = 0;
   for (BytesView rest = batches; !rest.empty() && bytes < neighbour_read_bytes;) {
@@ -117,6 +114,12 @@ Task<Result<TopicAccess::Records>> NeighbourTopics::read(std::string user, std::
     rest.remove_prefix(header.bytes);
   }
   co_return page;
+}
+
+Task<Result<Bytes>> NeighbourTopics::fetch_batches(ShardId group, uint64_t offset) {
+  Bytes from;
+  ByteWriter(from).varint(offset);
+  return call_leader(group, partition_fetch, std::move(from));
 }
 
 Task<Status> NeighbourTopics::append(std::string user, std::string topic, std::vector<Record> records) {

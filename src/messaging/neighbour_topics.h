@@ -6,6 +6,8 @@
 
 namespace asterism::messaging {
 
+std::unexpected<Error> neighbour_error(LogError error);
+
 class NeighbourTopics final : public TopicAccess {
  public:
   /// A larger batch cannot be read: its records are held in memory at once.
@@ -18,13 +20,18 @@ class NeighbourTopics final : public TopicAccess {
   Task<Result<Records>> read(std::string user, std::string topic, int32_t partition, uint64_t offset) override;
   Task<Status> append(std::string user, std::string topic, std::vector<Record> records) override;
 
+  /// About a MiB of whole batches, from the one that holds the offset on.
+  Task<Result<Bytes>> fetch_batches(ShardId group, uint64_t offset);
+  /// Sends the group as a varint, and the argument. Tries again for some seconds while no leader answers.
+  Task<Result<Bytes>> call_leader(ShardId group, RpcMethod method, Bytes argument);
+  /// For the handlers of such calls. Errors: not_leader, timeout.
+  Task<Result<std::shared_ptr<Partition>>> led_partition(ShardId group, Instant deadline);
+
  private:
   Status check(const std::string& user, Permission permission, const std::string& topic) const;
   Task<Result<Topic>> find(std::string name);
   Task<Result<Topic>> find_or_create(std::string user, std::string name);
   Task<Status> append_to(ShardId group, std::vector<kafka::Record> records);
-  Task<Result<Bytes>> call_leader(ShardId group, RpcMethod method, Bytes argument);
-  Task<Result<std::shared_ptr<Partition>>> led_partition(ShardId group, Instant deadline);
   Task<Result<Bytes>> serve_offsets(RpcRequest request);
   Task<Result<Bytes>> serve_fetch(RpcRequest request);
   Task<Result<Bytes>> serve_append(RpcRequest request);

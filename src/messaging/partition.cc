@@ -99,6 +99,13 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append(Buffer rec
   co_return co_await append_in_turn(std::move(records), *header, settings.log_append_time, *latest_ms, deadline);
 }
 
+Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_saved(Buffer batch, RecordBatch header,
+                                                                            Instant deadline) {
+  const Turn turn(*this);
+  while (!turn.has_come()) co_await next_turn_.wait();
+  co_return co_await append_in_turn(std::move(batch), header, false, header.max_timestamp, deadline);
+}
+
 /// Consumers would never get past records that they cannot read. Returns the latest timestamp of the records, which
 /// some producers leave out of the header.
 Task<Answer<int64_t>> Partition::check_records(const RecordBatch& header, BytesView batch,

@@ -48,6 +48,8 @@ class Partition final : public raft::StateMachine {
   /// invalid_record, invalid_timestamp, batch_too_large, timed_out, storage_failed (the disk is full), and those of
   /// idempotent producers.
   Task<Answer<std::unique_ptr<Appending>>> append(Buffer records, TopicSettings settings, Instant deadline);
+  /// As append(), for a whole batch of a backup: it keeps its timestamps, and the topic's limits do not apply.
+  Task<Answer<std::unique_ptr<Appending>>> append_saved(Buffer batch, kafka::RecordBatch header, Instant deadline);
   /// Completes when the batch is on the disks of a majority.
   Task<Answer<void>> finish(Appending& appending, Instant deadline);
 

@@ -271,7 +271,11 @@ ShardId PartitionedLog::coordinating(std::string_view consumer_group) const {
 }
 
 std::shared_ptr<Coordinator> PartitionedLog::coordinator(std::string_view consumer_group) {
-  auto it = coordinators_.find(coordinating(consumer_group));
+  return coordinator(coordinating(consumer_group));
+}
+
+std::shared_ptr<Coordinator> PartitionedLog::coordinator(ShardId group) {
+  auto it = coordinators_.find(group);
   return it == coordinators_.end() ? nullptr : it->second;
 }
 

@@ -65,6 +65,7 @@ class PartitionedLog {
 
   /// Null where this node has no replica of the one that a consumer group belongs to.
   std::shared_ptr<Coordinator> coordinator(std::string_view consumer_group);
+  std::shared_ptr<Coordinator> coordinator(ShardId group);
   /// Those of which this node has replicas.
   std::vector<std::shared_ptr<Coordinator>> coordinators() const;
   const GroupMemory& group_memory() const { return group_memory_; }

@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "gateway/scram.h"
+#include "node/backups.h"
 #include "node/node_environment.h"
 #include "node/request_parts.h"
 #include "node/snapshots.h"
@@ -74,6 +75,7 @@ void BackupRequests::add_routes(HttpRouter& router) {
   add(router, "/snapshots/create", &BackupRequests::create_snapshot, Snapshots::take_limit + std::chrono::minutes(1));
   add(router, "/snapshots/list", &BackupRequests::list_snapshots);
   add(router, "/snapshots/delete", &BackupRequests::delete_snapshot, std::chrono::minutes(3));
+  add(router, "/backup", &BackupRequests::call_backups);
   add(router, "/restore/schema", &BackupRequests::tell_schema);
   add(router, "/restore/create", &BackupRequests::create);
   add(router, rows_target, &BackupRequests::write_rows);
@@ -107,6 +109,17 @@ BackupRequests::Answer BackupRequests::delete_snapshot(HttpRequest request) {
   audit(request, "DELETE SNAPSHOT " + name, removed);
   if (!removed) co_return fail(removed.error());
   co_return HttpResponse::json(200, R"({"ok":true})");
+}
+
+BackupRequests::Answer BackupRequests::call_backups(HttpRequest request) {
+  CO_TRY(BackupMessage message, BackupMessage::decode(std::move(request.body)));
+  const std::string action = text_or_empty(message.head, "do");
+  if (action == "save" || action == "restore") {
+    const std::string part = text_or_empty(message.head, "service") + "/" + text_or_empty(message.head, "part");
+    audit(request, (action == "save" ? "BACKUP " : "RESTORE ") + part, Status());
+  }
+  CO_TRY(Bytes answer, co_await node_.backups().call(std::move(message)));
+  co_return HttpResponse{200, {{"Content-Type", "application/octet-stream"}}, std::move(answer)};
 }
 
 BackupRequests::Answer BackupRequests::tell_schema(HttpRequest) {

@@ -1,6 +1,7 @@
-// Requests over HTTP of the commands that make, list, delete and restore snapshots:
+// Requests over HTTP of the commands that make, list, delete and restore snapshots and backups:
 //
 //   POST /snapshots/create, /snapshots/list, /snapshots/delete   {"name"}: see Snapshots
+//   POST /backup           a request of backups.h
 //   POST /restore/schema   {}: {"schema", "applied", "datacenters"}: what there is, as Schema::snapshot() has it, in
 //                          hexadecimal digits; how much of the metadata log that is; how many nodes each datacenter has
 //   POST /restore/create   a command of Schema that makes a keyspace or a table; its outcome is an error where there is
@@ -39,6 +40,7 @@ class BackupRequests {
   Answer create_snapshot(HttpRequest request);
   Answer list_snapshots(HttpRequest request);
   Answer delete_snapshot(HttpRequest request);
+  Answer call_backups(HttpRequest request);
   Answer tell_schema(HttpRequest request);
   Answer create(HttpRequest request);
   Answer write_rows(HttpRequest request);

@@ -33,6 +33,7 @@ Node::Parts::~Parts() {
   // Tasks of any part may wait in another: all of them go before the first part does.
   tasks.cancel();
   faces.reset();
+  if (backups) backups->stop();
   for (auto& [name, served] : services) served->stop();
   if (member) member->stop();
   for (const ServiceDescriptor& service : std::views::reverse(all_services()))
@@ -65,6 +66,7 @@ void Node::Parts::make_parts() {
   });
   handle_departures();
   make_services();
+  make_backups();
 }
 
 void Node::Parts::make_services() {
@@ -94,6 +96,15 @@ void Node::Parts::make_services() {
                                    .neighbours = neighbours,
                                    .settings = config.settings,
                                    .log = log.child(name)});
+  }
+}
+
+void Node::Parts::make_backups() {
+  backups = std::make_unique<Backups>(*member, access, config.cluster_name);
+  for (const ServiceDescriptor& service : all_services()) {
+    ServiceBackup* backup = service.required ? &tables->backup : services.find(service.name)->second->backup();
+    ASSERT((backup != nullptr) == service.backup.left_out_because.empty());
+    if (backup != nullptr) backups->add(std::string(service.name), *backup);
   }
 }
 
@@ -271,6 +282,7 @@ Task<void> Node::stop() {
   Parts& parts = *parts_;
   if (!parts.is_open() || parts.full || parts.failed.is_set()) co_return;
   parts.faces.reset();
+  if (parts.backups) parts.backups->stop();
   for (auto& [name, served] : parts.services) served->stop();
   parts.tasks.cancel();
   if (Status flushed = co_await parts.store->flush(); !flushed)
@@ -322,6 +334,7 @@ const datastore::Purger& Node::purger() const { return parts_->tables->purger; }
 datastore::Hints& Node::hints() { return parts_->tables->hints; }
 const datastore::Replica& Node::replica() const { return *parts_->replica; }
 Snapshots& Node::snapshots() { return *parts_->snapshots; }
+Backups& Node::backups() { return *parts_->backups; }
 
 Task<datastore::Served<void>> Node::write_versions(datastore::TablePtr table, std::vector<Bytes> mutations,
                                                    datastore::Consistency consistency, Instant deadline) {

@@ -27,6 +27,7 @@
 
 namespace asterism {
 
+class Backups;
 class Snapshots;
 
 /// A file on a node's disk which says that it has lost its rows. The node removes it when it has fetched them again.
@@ -164,6 +165,7 @@ class Node {
   datastore::Hints& hints();
   const datastore::Replica& replica() const;
   Snapshots& snapshots();
+  Backups& backups();
   Authenticator& authenticator();
   HttpGuard& http_guard();
   Neighbours& neighbours();

@@ -11,6 +11,7 @@
 #include "datastore/cql/neighbour_tables.h"
 #include "datastore/shard_sizes.h"
 #include "gateway/service.h"
+#include "node/backups.h"
 #include "node/client_faces.h"
 #include "node/load_window.h"
 #include "node/node.h"
@@ -64,6 +65,7 @@ struct Node::Parts {
   std::optional<cql::NeighbourTables> neighbour_tables;
   Neighbours neighbours;
   std::map<std::string, std::unique_ptr<Service>, std::less<>> services;
+  std::unique_ptr<Backups> backups;
   std::unique_ptr<ClientFaces> faces;
   bool balance_cancelled = false;  // a step was, since the balancer looked
   std::string cluster_metrics;
@@ -89,6 +91,7 @@ struct Node::Parts {
   Task<void> forget_recovery();
   void make_parts();
   void make_services();
+  void make_backups();
   void listen_for_services(NodeInfo& own);
   Task<bool> may_leave();
   boost::json::object load_object();

@@ -17,5 +17,7 @@ inline constexpr RpcMethod node_departure = 903;
 inline constexpr RpcMethod node_snapshot = 904;
 /// AntiEntropy::give_up_lost_rows.
 inline constexpr RpcMethod node_give_up_rows = 905;
+/// A request of `asterism backup` or `restore`, and its answer (backups.h).
+inline constexpr RpcMethod node_backup = 906;
 
 }  // namespace asterism::rpc_method

@@ -82,8 +82,9 @@ std::string describe_left_out(const LeftOut& kinds) {
 }
 
 std::string left_out_help() {
-  return fmt::format("Snapshots hold tables only. They leave out {},\npermissions and cluster settings.",
-                     fmt::join(all_left_out(), ", "));
+  return fmt::format(
+      "Snapshots hold tables only. They leave out {},\npermissions and cluster settings; asterism backup saves them.",
+      fmt::join(all_left_out(), ", "));
 }
 
 uint64_t SnapshotManifest::bytes() const {

@@ -1,5 +1,6 @@
 #include "swarm/swarm_service.h"
 
+#include "swarm/catalog_backup.h"
 #include "swarm/defects.h"
 #include "swarm/routes.h"
 #include "swarm/settings.h"
@@ -23,6 +24,7 @@ class SwarmService final : public Service {
     tracker_.stop();
   }
   std::vector<ServiceRoute> routes() override { return routes_.routes(); }
+  ServiceBackup* backup() override { return &backup_; }
   void report(MetricsPage& page) const override {
     tracker_.report(page);
     torrents_.report(page);
@@ -33,6 +35,7 @@ class SwarmService final : public Service {
  private:
   ServiceContext context_;
   Catalog catalog_{context_};
+  CatalogBackup backup_{context_, catalog_};
   Tracker tracker_{context_, catalog_};
   NodeTorrents torrents_{context_, catalog_, tracker_};
   SwarmRoutes routes_{context_, catalog_, torrents_};

@@ -246,6 +246,7 @@ inline ServiceDescriptor describe_counter() {
           .settings = {&step},
           .resources = {"counters"},
           .data_folder = "counter",
+          .backup = {.left_out_because = "the counts are examples"},
           .defects = bugs,
           .make = make_service<Counter>,
           .make_workload = simulation::make_workload<Additions>};

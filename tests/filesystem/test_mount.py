@@ -90,6 +90,37 @@ def test_what_is_written_here_is_seen_elsewhere_and_back(cluster: Cluster, mount
     assert "/d\n" not in fs(cluster, "ls", "/")
 
 
+def test_links_holes_and_special_files_come_back_from_a_backup(cluster: Cluster, mounted: pathlib.Path,
+                                                               tmp_path: pathlib.Path) -> None:
+    top = mounted / "saved"
+    (top / "shared").mkdir(parents=True)
+    (top / "shared").chmod(0o2775)
+    (top / "first").write_bytes(os.urandom(100_000))
+    (top / "first").chmod(0o4755)
+    os.link(top / "first", top / "shared" / "second")
+    os.symlink("../first", top / "shared" / "symbolic")
+    os.mkfifo(top / "pipe")
+    with open(top / "sparse", "wb") as file:
+        for at in (10, 500_000, 50 << 30):
+            file.seek(at)
+            file.write(b"island")
+        file.truncate(51 << 30)
+
+    def seen() -> object:
+        with open(top / "sparse", "rb") as file:
+            islands = [os.pread(file.fileno(), 10, at - 2) for at in (10, 500_000, 50 << 30)]
+        listed = run("find", top, "-printf", "%p %y %m %n %u %g %s %T@ %l\n")
+        return sorted(listed.splitlines()), islands, (top / "shared" / "second").read_bytes()
+
+    before = seen()
+    run(ASTERISM, "backup", tmp_path / "backups", "--data", cluster.data, timeout=180)
+    run("rm", "-r", top)
+    run(ASTERISM, "restore", tmp_path / "backups", "--directory", "/saved", "--data", cluster.data, timeout=180)
+    assert seen() == before
+    assert (top / "first").samefile(top / "shared" / "second")
+    run("rm", "-r", top)
+
+
 def test_an_edited_file_reads_the_same_everywhere(cluster: Cluster, mounted: pathlib.Path,
                                                   tmp_path: pathlib.Path) -> None:
     content = bytearray(os.urandom(2_000_000))

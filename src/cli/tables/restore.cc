@@ -1,10 +1,15 @@
 #include <CLI/CLI.hpp>
+#include <boost/json.hpp>
 #include <csignal>
 
+#include "cli/backup/backup_restore.h"
 #include "cli/output.h"
+#include "cli/tables/backup_part.h"
 #include "cli/tables/commands.h"
 #include "cli/tables/cql_access.h"
 #include "cli/tables/restore_run.h"
+#include "datastore/descriptor.h"
+#include "node/services.h"
 
 namespace asterism {
 namespace {
@@ -12,7 +17,35 @@ namespace {
 struct RestoreArguments {
   RestoreOptions options;
   std::string consistency = "QUORUM";
+  BackupChoice choice;
+  std::map<std::string, std::string> items;  // of options such as --topic, by their service
+
+  bool names_backup() const { return options.folders.size() == 1 && BackupFolder::is_at(options.folders.front()); }
 };
+
+/// Turns --table, --topic and the like into the choice's service and item. Errors: invalid_argument.
+Status choose_item(RestoreArguments& given) {
+  const RestoreOptions& options = given.options;
+  BackupChoice& choice = given.choice;
+  std::map<std::string, std::string> items = given.items;
+  std::erase_if(items, [](const auto& each) { return each.second.empty(); });
+  if (!given.names_backup()) {
+    if (items.empty() && choice.service.empty() && choice.number == 0 && !choice.replace) return {};
+    return fail(ErrorCode::invalid_argument, "{} is no folder of asterism backup, which the options given are for",
+                options.folders.front());
+  }
+  const std::string tables(datastore::describe_tables().name);
+  if (!options.keyspace.empty()) items[tables] = options.keyspace + (options.table.empty() ? "" : "/" + options.table);
+  if (options.schema_only && choice.replace)
+    return fail(ErrorCode::invalid_argument, "--schema-only with --replace would leave the tables empty");
+  if (options.schema_only) items.try_emplace(tables);
+  if (!choice.service.empty()) items.try_emplace(choice.service);
+  if (items.size() > 1) return fail(ErrorCode::invalid_argument, "the options choose data of several services");
+  if (items.empty()) return {};
+  std::tie(choice.service, choice.item) = *items.begin();
+  while (choice.item.ends_with('/')) choice.item.pop_back();
+  return {};
+}
 
 /// Errors: invalid_argument.
 Status check_restore(RestoreArguments& given) {
@@ -25,6 +58,47 @@ Status check_restore(RestoreArguments& given) {
   }
   if (!options.table.empty() && options.keyspace.empty())
     return fail(ErrorCode::invalid_argument, "--table needs its keyspace: --table KEYSPACE.TABLE");
+  return choose_item(given);
+}
+
+void print_restored(const BackupRestore& restore, const RestoreRun& tables, bool json, Duration took) {
+  std::vector<std::string> notes = tables.notes();
+  std::ranges::copy(restore.notes(), std::back_inserter(notes));
+  const std::vector<std::string>& services = restore.restored_services();
+  if (json)
+    return print_line(boost::json::serialize(boost::json::object{{"event", "restored"},
+                                                                 {"backup", restore.manifest().number},
+                                                                 {"services", boost::json::value_from(services)},
+                                                                 {"rows", tables.rows()},
+                                                                 {"notes", boost::json::value_from(notes)}}));
+  for (const std::string& note : notes) print_error(printable(note));
+  const std::string restored = services.empty() ? "it holds no data" : fmt::to_string(fmt::join(services, ", "));
+  print_line(fmt::format("Backup {} is restored in {:.1f} s: {}", restore.manifest().number,
+                         static_cast<double>(took / 1ms) / 1000, printable(restored)));
+}
+
+Status restore_backup(const RestoreArguments& given) {
+  RealCore core;
+  TRY(const BackupFolder folder, BackupFolder::open_to_read(given.options.folders.front()));
+  TRY(BackupClient client, BackupClient::open(core, given.options.data));
+  BackupRestore restore(core, client, folder, given.choice, !given.options.json);
+  RestoreRun tables(core, given.options);
+  const auto restore_rows = [&](std::vector<const BackupManifest::Part*> parts) -> Task<Status> {
+    std::vector<std::unique_ptr<SavedNode>> nodes;
+    for (const BackupManifest::Part* part : parts) {
+      CO_TRY(nodes.emplace_back(), open_backup_part(folder, *part));
+    }
+    co_return co_await tables.run(std::move(nodes));
+  };
+  bool interrupted = false;
+  core.on_signals({SIGINT, SIGTERM}, [&](int) { interrupted = true; });
+  const Instant begun = core.executor().now();
+  const std::optional<Status> done = run_task(core, restore.run(restore_rows), &interrupted);
+  if (!done || !*done)
+    return fail(ErrorCode::unavailable, "{}; {}", done ? done->error().message : "interrupted",
+                restore.has_begun() ? "a part is restored, and the same command with --replace restores it all"
+                                    : "nothing was restored");
+  print_restored(restore, tables, given.options.json, core.executor().now() - begun);
   return {};
 }
 
@@ -32,6 +106,11 @@ int run_restore(RestoreArguments& given) {
   if (Status right = check_restore(given); !right) {
     print_error(right.error().message);
     return 2;
+  }
+  if (given.names_backup()) {
+    const Status restored = restore_backup(given);
+    if (!restored) print_error(restored.error().message);
+    return restored ? 0 : 1;
   }
   RealCore core;
   RestoreRun run(core, given.options);
@@ -53,9 +132,18 @@ int run_restore(RestoreArguments& given) {
 void add_restore(CLI::App& app, Chosen& chosen) {
   auto given = std::make_shared<RestoreArguments>();
   RestoreOptions& options = given->options;
-  CLI::App* restore = app.add_subcommand("restore", "Restore a snapshot's tables into a running cluster of any size");
-  restore->add_option("folder", options.folders, "data/snapshots/NAME of each node, or copies of them")->required();
+  CLI::App* restore =
+      app.add_subcommand("restore", "Restore a backup, or a snapshot's tables, into a running cluster of any size");
+  restore->add_option("folder", options.folders, "The folder of asterism backup; or data/snapshots/NAME of each node")
+      ->required();
   add_data_option(*restore, options.data, "The folder of the cluster to restore into");
+  restore->add_option("--backup", given->choice.number, "The number of the backup, if not the newest")
+      ->check(CLI::PositiveNumber);
+  restore->add_flag("--replace", given->choice.replace, "Overwrite what the cluster has under the backup's names");
+  restore->add_option("--service", given->choice.service, "Only this service of the backup, or users, or settings");
+  for (const ServiceDescriptor& service : all_services())
+    if (const std::string item(service.backup.item); !item.empty())
+      restore->add_option("--" + item, given->items[std::string(service.name)], "Only this " + item + " of the backup");
   restore->add_option("--keyspace", options.keyspace, "Only this keyspace");
   restore->add_option("--table", options.table, "KEYSPACE.TABLE: only this table");
   restore->add_option("--consistency", given->consistency, "How many replicas acknowledge each row")
@@ -70,8 +158,9 @@ void add_restore(CLI::App& app, Chosen& chosen) {
       ->capture_default_str();
   restore->add_flag("--json", options.json, "Print the outcome as one line of JSON, and no progress");
   restore->footer(
-      "Folders are only read, and checked before anything is written. Every cell keeps its timestamp, so that newer\n"
-      "data stays and restoring again changes nothing. Rows that are not in the snapshot stay as well.\n" +
+      "Folders are only read, and checked before anything is written. A backup overwrites nothing without --replace.\n"
+      "A snapshot is merged into the tables: every cell keeps its timestamp, so that newer data stays and restoring\n"
+      "again changes nothing. Rows that are not in the snapshot stay as well.\n" +
       left_out_help() + " Exit status: 0, 1 after an error, 2 for wrong usage.");
   restore->callback([given, &chosen] { chosen = [given] { return run_restore(*given); }; });
 }

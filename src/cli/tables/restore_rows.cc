@@ -20,7 +20,6 @@ using datastore::RangeDeletion;
 using datastore::Row;
 using datastore::split_key;
 using datastore::Table;
-using datastore::token_key;
 
 namespace {
 
@@ -178,31 +177,21 @@ namespace {
 
 constexpr size_t table_bytes = 4;  // with which keys begin; they differ between folders
 
-Bytes table_begin(uint32_t table) { return token_key(table, INT64_MIN).substr(0, table_bytes); }
-
 Error named(const RestoreSource& source, const Error& error) {
   return {error.code, fmt::format("{}: {}", source.folder, error.message)};
 }
 
 }  // namespace
 
-VersionReader::VersionReader(std::vector<RestoreSource> sources, uint32_t to) : to_(to) {
-  for (RestoreSource& source : sources) {
-    auto at = source.store->iterate({table_begin(source.table), table_begin(source.table + 1), false});
-    at.seek_first();
-    cursors_.push_back({std::move(source), std::move(at)});
-  }
-}
-
-Result<Bytes> VersionReader::merged(const std::vector<Cursor*>& holders) const {
-  const BytesView key = holders.front()->at.key();
+Result<Bytes> VersionReader::merged(const std::vector<RestoreSource*>& holders) const {
+  const BytesView key = holders.front()->at->key();
   TRY(const KeyParts parts, split_key(key));
   std::vector<Bytes> values;
-  for (const Cursor* holder : holders) {
+  for (const RestoreSource* holder : holders) {
     // Replicas that agree, as most do, hold the same bytes.
-    if (values.size() == 1 && holder->source.columns.same() && holder->at.value() == values.front()) continue;
-    auto mapped = holder->source.columns.map(parts.place, holder->at.value());
-    if (!mapped) return fail(named(holder->source, mapped.error()));
+    if (values.size() == 1 && holder->columns.same() && holder->at->value() == values.front()) continue;
+    auto mapped = holder->columns.map(parts.place, holder->at->value());
+    if (!mapped) return fail(named(*holder, mapped.error()));
     if (!mapped->empty()) values.push_back(std::move(*mapped));
   }
   if (values.empty()) return Bytes();
@@ -214,26 +203,26 @@ Result<Bytes> VersionReader::merged(const std::vector<Cursor*>& holders) const {
 }
 
 Result<bool> VersionReader::fill(MutationBundle& bundle, size_t bytes) {
-  std::vector<Cursor*> holders;
+  std::vector<RestoreSource*> holders;
   while (bundle.bytes() < bytes) {
     holders.clear();
-    for (Cursor& cursor : cursors_) {
-      if (!cursor.at.valid()) {
-        if (Status status = cursor.at.status(); !status) return fail(named(cursor.source, status.error()));
+    for (RestoreSource& source : sources_) {
+      if (!source.at->valid()) {
+        if (Status status = source.at->status(); !status) return fail(named(source, status.error()));
         continue;
       }
-      const BytesView key = cursor.at.key().substr(table_bytes);
+      const BytesView key = source.at->key().substr(table_bytes);
       const auto order =
-          holders.empty() ? std::strong_ordering::less : key <=> holders.front()->at.key().substr(table_bytes);
+          holders.empty() ? std::strong_ordering::less : key <=> holders.front()->at->key().substr(table_bytes);
       if (order < 0) holders.clear();
-      if (order <= 0) holders.push_back(&cursor);
+      if (order <= 0) holders.push_back(&source);
     }
     if (holders.empty()) {
       progress_ = 1;
       return false;
     }
-    auto parts = split_key(holders.front()->at.key());
-    if (!parts) return fail(named(holders.front()->source, parts.error()));
+    auto parts = split_key(holders.front()->at->key());
+    if (!parts) return fail(named(*holders.front(), parts.error()));
     TRY(const Bytes value, merged(holders));
     if (!value.empty()) {
       bundle.begin(to_, parts->token, parts->partition_key);
@@ -241,7 +230,7 @@ Result<bool> VersionReader::fill(MutationBundle& bundle, size_t bytes) {
       rows_ += parts->place == Place::row;
     }
     progress_ = static_cast<double>(parts->token) / 0x1p64 + 0.5;
-    for (Cursor* holder : holders) holder->at.next();
+    for (RestoreSource* holder : holders) holder->at->next();
   }
   return true;
 }

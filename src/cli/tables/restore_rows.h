@@ -5,9 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "cli/tables/saved_node.h"
 #include "datastore/mutation.h"
-#include "datastore/schema.h"
-#include "storage/key_value_store.h"
 
 namespace asterism {
 
@@ -30,8 +29,7 @@ class ColumnMap {
 /// A table as one folder has it.
 struct RestoreSource {
   std::string folder;
-  const KeyValueStore* store = nullptr;
-  uint32_t table = 0;
+  std::unique_ptr<SavedRows> at;
   ColumnMap columns;
 };
 
@@ -66,7 +64,7 @@ class MutationBundle {
 /// Walks a table through all folders at once, in the order of its keys.
 class VersionReader {
  public:
-  VersionReader(std::vector<RestoreSource> sources, uint32_t to);
+  VersionReader(std::vector<RestoreSource> sources, uint32_t to) : to_(to), sources_(std::move(sources)) {}
 
   /// Adds to the bundle until it has so many bytes. False: there is no more. Errors: corrupt and io, naming the folder.
   Result<bool> fill(MutationBundle& bundle, size_t bytes);
@@ -75,14 +73,10 @@ class VersionReader {
   double progress() const { return progress_; }
 
  private:
-  struct Cursor {
-    RestoreSource source;
-    KeyValueStore::Iterator at;
-  };
-  Result<Bytes> merged(const std::vector<Cursor*>& holders) const;
+  Result<Bytes> merged(const std::vector<RestoreSource*>& holders) const;
 
   uint32_t to_;
-  std::vector<Cursor> cursors_;
+  std::vector<RestoreSource> sources_;
   uint64_t rows_ = 0;
   double progress_ = 0;
 };

@@ -203,9 +203,10 @@ TEST(VersionReader, MergesTheVersionsOfAllFolders) {
              20);
   stores.add({{"a", row(4, "new", 2)}, {"bb", row(4, "same", 1)}, {"ccc", row(4, "c", 1)}, {"dddd", row(3, "two", 2)}},
              33);
-  VersionReader reader({{"f1", stores.stores[0].get(), 20, must(ColumnMap::make(saved_table(), other_table()))},
-                        {"f2", stores.stores[1].get(), 33, must(ColumnMap::make(other_table(), other_table()))}},
-                       40);
+  std::vector<RestoreSource> sources;
+  sources.push_back({"f1", rows_in_store(*stores.stores[0], 20), must(ColumnMap::make(saved_table(), other_table()))});
+  sources.push_back({"f2", rows_in_store(*stores.stores[1], 33), must(ColumnMap::make(other_table(), other_table()))});
+  VersionReader reader(std::move(sources), 40);
   MutationBundle bundle;
   Bytes all;
   while (must(reader.fill(bundle, 1))) all += bundle.take();

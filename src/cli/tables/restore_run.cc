@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <charconv>
 
 #include "cli/output.h"
 #include "cli/progress_bar.h"
@@ -15,7 +16,6 @@ using datastore::Keyspace;
 using datastore::MutationView;
 using datastore::Schema;
 using datastore::TablePtr;
-using datastore::token_key;
 
 namespace {
 
@@ -46,11 +46,22 @@ void RestoreRun::note(const std::string& words) {
   (void)write_descriptor(2, words + "\n");
 }
 
+Task<Status> RestoreRun::run(std::vector<std::unique_ptr<SavedNode>> parts) {
+  folders_ = std::move(parts);
+  is_backup_ = true;
+  const Status restored = co_await run();
+  tasks_.cancel();
+  bar_.clear();
+  co_return restored;
+}
+
 Task<Status> RestoreRun::run() {
   CO_TRY(nodes_, BackupNodes::open(core_, options_.data));
   tasks_.spawn(show_regularly());
-  CO_TRY_STATUS(co_await open_folders());
-  CO_TRY_STATUS(check_folders());
+  if (!is_backup_) {
+    CO_TRY_STATUS(co_await open_folders());
+    CO_TRY_STATUS(check_folders());
+  }
   CO_TRY_STATUS(choose_tables());
   doing_ = "looking at the cluster";
   CO_TRY_STATUS(co_await read_target());
@@ -115,7 +126,7 @@ Status RestoreRun::choose_tables() {
   std::ranges::sort(tables_);
   std::ranges::sort(known);
   known.erase(std::ranges::unique(known).begin(), known.end());
-  if (!tables_.empty()) return {};
+  if (!tables_.empty() || is_backup_) return {};
   return fail(ErrorCode::not_found, "the snapshot has no such table: it has {}",
               known.empty() ? "none" : fmt::format("{}", fmt::join(known, ", ")));
 }
@@ -158,7 +169,7 @@ Task<Status> RestoreRun::read_target() {
 }
 
 Result<Keyspace> RestoreRun::keyspace_to_make(const std::string& name) const {
-  const SnapshotFolder* best = nullptr;
+  const SavedNode* best = nullptr;
   for (const auto& folder : folders_)
     if (folder->schema().keyspace(name) && (!best || folder->manifest().applied > best->manifest().applied))
       best = folder.get();
@@ -192,17 +203,44 @@ Task<Status> RestoreRun::create(Bytes command, const std::string& what) {
   co_return Status{};
 }
 
+/// A cluster with fewer nodes or datacenters could never acknowledge a row otherwise.
+void RestoreRun::fit_replication(Keyspace& keyspace) {
+  int64_t all_nodes = 0;
+  for (const auto& [datacenter, nodes] : datacenters_) all_nodes += nodes;
+  for (const auto& [key, value] : datastore::Replication(keyspace.replication)) {
+    if (key == "class") continue;
+    const bool is_datacenter = key != "replication_factor";
+    const int64_t nodes = !is_datacenter ? all_nodes : datacenters_.contains(key) ? datacenters_.at(key) : 0;
+    int64_t wanted = 0;
+    std::from_chars(value.data(), value.data() + value.size(), wanted);
+    if (wanted <= nodes) continue;
+    notes_.push_back(fmt::format("keyspace {} gets a replication factor of {} instead of {}{}", keyspace.name, nodes,
+                                 wanted, is_datacenter ? " in " + key : ""));
+    if (nodes == 0)
+      keyspace.replication.erase(key);
+    else
+      keyspace.replication[key] = std::to_string(nodes);
+  }
+}
+
+Task<Status> RestoreRun::make_keyspace(std::string name) {
+  if (target_schema_->keyspace(name)) co_return Status{};
+  CO_TRY(Keyspace keyspace, keyspace_to_make(name));
+  if (is_backup_ && options_.replicas == 0) fit_replication(keyspace);
+  CO_TRY_STATUS(co_await create(Schema::create_keyspace(keyspace), "keyspace " + name));
+  ++keyspaces_made_;
+  co_return co_await read_target();
+}
+
 Task<Status> RestoreRun::make_missing() {
+  if (is_backup_ && options_.keyspace.empty())
+    for (const auto& folder : folders_)
+      for (const auto& [name, keyspace] : folder->schema().keyspaces()) CO_TRY_STATUS(co_await make_keyspace(name));
   bool made = false;
   for (const TableName& name : tables_) {
     if (target_schema_->table(name.first, name.second)) continue;
     made = true;
-    if (!target_schema_->keyspace(name.first)) {
-      CO_TRY(const Keyspace keyspace, keyspace_to_make(name.first));
-      CO_TRY_STATUS(co_await create(Schema::create_keyspace(keyspace), "keyspace " + name.first));
-      ++keyspaces_made_;
-      CO_TRY_STATUS(co_await read_target());
-    }
+    CO_TRY_STATUS(co_await make_keyspace(name.first));
     CO_TRY_STATUS(co_await create(Schema::create_table(*saved_table(name)), "table " + name.first + "." + name.second));
     ++tables_made_;
   }
@@ -235,7 +273,7 @@ Task<Status> RestoreRun::write_tables() {
     for (const auto& folder : folders_)
       if (const TablePtr saved = folder->schema().table(name.first, name.second))
         sources.push_back(
-            {folder->path(), &folder->store(), saved->number, maps_.at({folder.get(), saved->number}).second});
+            {folder->path(), folder->rows(saved->number), maps_.at({folder.get(), saved->number}).second});
     reader_.emplace(std::move(sources), to->number);
     MutationBundle bundle;
     for (bool more = true; more && !failure_;) {
@@ -253,22 +291,21 @@ Task<Status> RestoreRun::write_tables() {
 Task<Status> RestoreRun::write_hints() {
   doing_ = "hints";
   for (const auto& folder : folders_) {
-    const auto begin = [](uint32_t table) { return token_key(table, INT64_MIN).substr(0, 4); };
-    auto it = folder->store().iterate({begin(hints_table), begin(hints_table + 1), false});
+    const std::unique_ptr<SavedRows> hints = folder->rows(hints_table);
     MutationBundle bundle;
-    for (it.seek_first(); it.valid() && !failure_; it.next()) {
-      if (Status added = add_hint(*folder, it.value(), bundle); !added)
+    for (; hints->valid() && !failure_; hints->next()) {
+      if (Status added = add_hint(*folder, hints->value(), bundle); !added)
         co_return fail(added.error().code, "{}: {}", folder->path(), added.error().message);
       if (bundle.bytes() >= bundle_bytes) CO_TRY_STATUS(co_await send(bundle.take()));
     }
-    if (Status status = it.status(); !status)
+    if (Status status = hints->status(); !status)
       co_return fail(status.error().code, "{}: {}", folder->path(), status.error().message);
     if (bundle.bytes() > 0) CO_TRY_STATUS(co_await send(bundle.take()));
   }
   co_return Status{};
 }
 
-Status RestoreRun::add_hint(const SnapshotFolder& folder, BytesView value, MutationBundle& bundle) {
+Status RestoreRun::add_hint(const SavedNode& folder, BytesView value, MutationBundle& bundle) {
   ByteReader in(value);
   (void)in.u64_le();  // when it was made
   TRY(const MutationView mutation, MutationView::decode(in.rest()));

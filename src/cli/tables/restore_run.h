@@ -6,8 +6,8 @@
 #include <memory>
 #include <optional>
 
+#include "cli/backup/backup_nodes.h"
 #include "cli/progress_bar.h"
-#include "cli/tables/backup_nodes.h"
 #include "cli/tables/restore_rows.h"
 #include "cli/tables/snapshot_folder.h"
 #include "datastore/routing.h"
@@ -35,6 +35,12 @@ class RestoreRun {
 
   /// To the end or to the first error. Written rows stay then, and running it again is safe.
   Task<Status> run();
+  /// The same with the parts of a backup in the place of the folders. It also creates keyspaces without tables, and
+  /// gives no keyspace more replicas than the cluster has nodes.
+  Task<Status> run(std::vector<std::unique_ptr<SavedNode>> parts);
+  uint64_t rows() const { return rows_; }
+  /// Where the restored keyspaces depart from the saved.
+  const std::vector<std::string>& notes() const { return notes_; }
   bool begun() const { return begun_.ns != 0; }
   /// The summary, as words or as JSON.
   std::string summary() const;
@@ -50,13 +56,15 @@ class RestoreRun {
   Status choose_tables();
   Task<Status> read_target();
   Task<Status> make_missing();
+  Task<Status> make_keyspace(std::string name);
+  void fit_replication(datastore::Keyspace& keyspace);
   Task<Status> create(Bytes command, const std::string& what);
   Result<datastore::Keyspace> keyspace_to_make(const std::string& name) const;
   datastore::TablePtr saved_table(const TableName& name) const;
   Status map_tables();
   Task<Status> write_tables();
   Task<Status> write_hints();
-  Status add_hint(const SnapshotFolder& folder, BytesView value, MutationBundle& bundle);
+  Status add_hint(const SavedNode& folder, BytesView value, MutationBundle& bundle);
   Task<Status> send(Bytes bundle);
   Task<void> deliver(Bytes bundle, Semaphore::Permit permit, size_t first);
   Task<void> show_regularly();
@@ -65,13 +73,15 @@ class RestoreRun {
   RealCore& core_;
   const RestoreOptions& options_;
   std::unique_ptr<BackupNodes> nodes_;
-  std::vector<std::unique_ptr<SnapshotFolder>> folders_;
+  std::vector<std::unique_ptr<SavedNode>> folders_;
+  bool is_backup_ = false;
+  std::vector<std::string> notes_;
   std::vector<TableName> tables_;
   std::unique_ptr<ClusterState> target_cluster_;  // empty; the schema wants one
   std::unique_ptr<datastore::Schema> target_schema_;
   uint64_t target_applied_ = 0;
   std::map<std::string, int64_t> datacenters_;  // how many nodes each has
-  std::map<std::pair<const SnapshotFolder*, uint32_t>, std::pair<uint32_t, ColumnMap>> maps_;
+  std::map<std::pair<const SavedNode*, uint32_t>, std::pair<uint32_t, ColumnMap>> maps_;
 
   std::optional<VersionReader> reader_;
   size_t tables_done_ = 0, keyspaces_made_ = 0, tables_made_ = 0;

@@ -3,9 +3,9 @@
 #include <boost/json.hpp>
 
 #include "cli/ask_nodes.h"
+#include "cli/backup/backup_nodes.h"
 #include "cli/output.h"
 #include "cli/progress_bar.h"
-#include "cli/tables/backup_nodes.h"
 #include "cli/tables/commands.h"
 #include "cli/tables/cql_access.h"
 #include "datastore/calendar.h"

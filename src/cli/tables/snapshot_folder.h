@@ -4,23 +4,22 @@
 #include <memory>
 #include <string>
 
-#include "datastore/schema.h"
-#include "node/snapshot_manifest.h"
+#include "cli/tables/saved_node.h"
 #include "runtime/real/core.h"
 
 namespace asterism {
 
 /// Used by one core, which must outlive it.
-class SnapshotFolder {
+class SnapshotFolder final : public SavedNode {
  public:
   /// Reads every file whole and compares it with its checksum. Errors: not_found where the folder holds no snapshot;
   /// corrupt, naming the file; unsupported; io.
   static Task<Result<std::unique_ptr<SnapshotFolder>>> open(RealCore& core, std::string path);
 
-  const std::string& path() const { return path_; }
-  const SnapshotManifest& manifest() const { return manifest_; }
-  const datastore::Schema& schema() const { return schema_; }
-  const KeyValueStore& store() const { return *store_; }
+  const std::string& path() const override { return path_; }
+  const SnapshotManifest& manifest() const override { return manifest_; }
+  const datastore::Schema& schema() const override { return schema_; }
+  std::unique_ptr<SavedRows> rows(uint32_t table) override { return rows_in_store(*store_, table); }
 
  private:
   explicit SnapshotFolder(std::string path) : path_(std::move(path)) {}

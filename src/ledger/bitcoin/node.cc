@@ -1,5 +1,7 @@
 #include "ledger/bitcoin/node.h"
 
+#include "runtime/io.h"
+
 namespace asterism::bitcoin {
 
 BitcoinNode::BitcoinNode(NodeParts parts)
@@ -21,6 +23,14 @@ Result<ledger::PeerConversation*> BitcoinNode::open_chain(DurableMap& map) {
   peers_ = std::make_unique<Peers>(*chain_, parts_.clock, parts_.random.next(),
                                    [this](Peers::Id id) { connections().wake(id); });
   return peers_.get();
+}
+
+Task<Result<bool>> BitcoinNode::was_used() {
+  const auto entries = co_await list(parts_.disk, parts_.folder);
+  if (!entries && entries.error().code == ErrorCode::not_found) co_return false;
+  if (!entries) co_return fail(entries.error());
+  // The cookie of the JSON-RPC server lies there too.
+  co_return std::ranges::any_of(*entries, &DirectoryEntry::directory);
 }
 
 Status BitcoinNode::disconnect(const Address& address) {

@@ -35,6 +35,8 @@ class BitcoinNode {
   void stop() { node_.stop(); }
   void report(MetricsPage& page) const;
 
+  /// Whether the node has ever been awake. Errors: io.
+  Task<Result<bool>> was_used();
   /// Wakes the node. Before it has completed, nothing below may be used. Errors: corrupt, io, no_space; it may be tried
   /// again.
   Task<Status> open() { return node_.open(); }
@@ -42,6 +44,7 @@ class BitcoinNode {
   Blockchain& chain() { return *chain_; }
   const Peers& peers() const { return *peers_; }
   OrderedMap& map() { return node_.map(); }
+  std::unique_ptr<FrozenMap> freeze() { return node_.map().freeze(); }
   Instant now() const { return parts_.clock.now(); }
   /// Completes when all that was done before survives a loss of power.
   Task<Status> durable() { return node_.map().durable(); }

@@ -1,6 +1,7 @@
 #include "ledger/bitcoin/service.h"
 
 #include "ledger/bitcoin/rpc/server.h"
+#include "ledger/bitcoin/service_backup.h"
 #include "ledger/ledger_service_peers.h"
 #include "ledger/ledger_service_routes.h"
 
@@ -49,6 +50,7 @@ class BitcoinService final : public Service {
                                 return rpc_.answer(std::move(request), std::move(caller));
                               });
   }
+  ServiceBackup* backup() override { return &backup_; }
   /// Untrusted peers have no replicas to compare.
   Task<std::vector<std::string>> verify(Instant) override { co_return std::vector<std::string>(); }
 
@@ -57,6 +59,7 @@ class BitcoinService final : public Service {
   BitcoinNode node_;
   Publisher publisher_;
   rpc::Server rpc_;
+  BitcoinBackup backup_{context_, node_, rpc_};
 };
 
 }  // namespace

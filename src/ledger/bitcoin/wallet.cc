@@ -43,7 +43,7 @@ Wallet::Wallet(std::string name, OrderedMap& map, const Blockchain& chain)
 }
 
 Bytes Wallet::key(char kind, uint32_t number) const {
-  Bytes key = wallet_kind + name_ + '\0' + kind;
+  Bytes key = Wallets::prefix(name_) + kind;
   ByteWriter(key).u32_be(number);
   return key;
 }
@@ -374,12 +374,44 @@ std::vector<std::string> Wallets::stored() const {
   }
 }
 
-Result<Wallet*> Wallets::create(const std::string& name, Random& random, Wallet::Keys keys) {
+static Status check_wallet_name(const std::string& name) {
   const auto is_control = [](char c) { return static_cast<unsigned char>(c) < ' '; };
-  if (name.size() > name_bytes_max || std::ranges::any_of(name, is_control)) {
+  if (name.size() > Wallets::name_bytes_max || std::ranges::any_of(name, is_control)) {
     return fail(ErrorCode::invalid_argument, "a wallet's name has at most {} bytes and no control characters",
-                name_bytes_max);
+                Wallets::name_bytes_max);
   }
+  return {};
+}
+
+Bytes Wallets::prefix(const std::string& name) { return wallet_kind + name + '\0'; }
+
+Result<std::optional<Bytes>> Wallets::stored_seed(const OrderedMap& map, const std::string& name) {
+  Bytes key = prefix(name) + seed_kind;
+  ByteWriter(key).u32_be(0);
+  TRY(std::optional<Bytes> stored, map.get(key));
+  if (stored) stored->resize(sizeof(Hash));
+  return stored;
+}
+
+Status Wallets::put(const std::string& name, const std::vector<std::pair<Bytes, Bytes>>& records) {
+  TRY_STATUS(check_wallet_name(name));
+  const Bytes begin = prefix(name);
+  std::vector<OrderedMap::Change> changes;
+  TRY_STATUS(map_.scan(begin, begin + '\xff', [&](BytesView key, BytesView) {
+    changes.push_back({Bytes(key), std::nullopt});
+    return true;
+  }));
+  const bool is_new = changes.empty();
+  if (is_new && stored().size() >= count_max)
+    return fail(ErrorCode::overloaded, "there are {} wallets already", count_max);
+  for (const auto& [key, value] : records) changes.push_back({begin + key, value});
+  TRY_STATUS(map_.apply(changes));
+  loaded_[name] = std::make_unique<Wallet>(name, map_, chain_);
+  return {};
+}
+
+Result<Wallet*> Wallets::create(const std::string& name, Random& random, Wallet::Keys keys) {
+  TRY_STATUS(check_wallet_name(name));
   const auto names = stored();
   if (names.size() >= count_max) return fail(ErrorCode::overloaded, "there are {} wallets already", count_max);
   if (std::ranges::find(names, name) != names.end()) {

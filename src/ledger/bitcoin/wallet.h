@@ -191,6 +191,15 @@ class Wallets {
   const std::map<std::string, std::unique_ptr<Wallet>>& loaded() const { return loaded_; }
   std::vector<std::string> stored() const;
 
+  // For backups.
+
+  /// Of the wallet's keys in the map.
+  static Bytes prefix(const std::string& name);
+  /// None if the map has no such wallet.
+  static Result<std::optional<Bytes>> stored_seed(const OrderedMap& map, const std::string& name);
+  /// Stores and loads a wallet in the place of any of that name. The keys lack prefix(). Errors: those of create().
+  Status put(const std::string& name, const std::vector<std::pair<Bytes, Bytes>>& records);
+
  private:
   OrderedMap& map_;
   const Blockchain& chain_;

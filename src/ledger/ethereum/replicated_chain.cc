@@ -15,6 +15,7 @@ constexpr Duration interval_least = 10ms;
 constexpr Duration rising_level_patience = 3s, poll_pause = 10ms;
 constexpr Duration pay_again_after = 200ms;  // where that defect is planted
 constexpr const char* news_method = "asterism_news";
+constexpr const char* untouched_method = "asterism_untouched";
 
 Error no_source() {
   return {ErrorCode::invalid_argument,
@@ -214,6 +215,15 @@ Task<Result<Bytes>> ReplicatedChain::ask(std::string method, Bytes parameters) {
   }
 }
 
+Task<Result<bool>> ReplicatedChain::is_untouched() {
+  if (!group_.id()) co_return true;
+  const Bytes question = encode_record(Question{.method = untouched_method});
+  CO_TRY(const Bytes answer, co_await group_.query(question, context_.executor.now() + answer_limit));
+  co_return answer == "yes";
+}
+
+bool ReplicatedChain::replica_is_untouched() const { return group_.machine<Replica>()->chain().untouched(); }
+
 Task<Result<ReplicatedChain::News>> ReplicatedChain::news_since(News known) {
   CO_TRY(const Bytes answered, co_await ask(news_method, encode_record(known)));
   co_return decode_record<News>(answered);
@@ -267,6 +277,7 @@ Task<Result<std::optional<command::Fork>>> ReplicatedChain::fork_for(RpcCall& re
 Task<Result<Bytes>> ReplicatedChain::answer_as_leader(Bytes bytes) {
   CO_TRY(Question question, decode_record<Question>(bytes));
   const std::shared_ptr<Replica> replica = group_.machine<Replica>();
+  if (question.method == untouched_method) co_return Bytes(replica_is_untouched() ? "yes" : "no");
   if (source_ && replica->chain().untouched()) co_return encode_attempt(Unknown{});
   const ChainReader& reader = replica->chain().reader();
   if (reader.empty() || (genesis_ && genesis_ != reader.settings().genesis && replica->chain().untouched())) {

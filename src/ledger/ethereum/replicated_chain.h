@@ -27,6 +27,12 @@ class ReplicatedChain final : public ServedChain {
   /// The settings choose a chain id, a base fee or a mnemonic.
   bool has_genesis() const { return genesis_.has_value(); }
 
+  ServiceGroup& group() { return group_; }
+  /// Whether no command has changed the chain since it began. Errors: those of ServiceGroup::query.
+  Task<Result<bool>> is_untouched();
+  /// The same of this node's replica, which must exist.
+  bool replica_is_untouched() const;
+
  private:
   class Replica;
   struct Question;

@@ -10,8 +10,8 @@ namespace asterism::kafka {
 namespace {
 
 // Where the fields lie. What is before `attributes` has no part in the checksum.
-constexpr size_t at_length = 8, at_epoch = 12, at_magic = 16, at_crc = 17, at_attributes = 21, at_max_timestamp = 35,
-                 at_producer_id = 43, at_producer_epoch = 51, at_sequence = 53;
+constexpr size_t at_length = 8, at_epoch = 12, at_magic = 16, at_crc = 17, at_attributes = 21, at_last_delta = 23,
+                 at_max_timestamp = 35, at_producer_id = 43, at_producer_epoch = 51, at_sequence = 53;
 constexpr uint16_t compression_bits = 7, append_time_bit = 8, transactional_bit = 16, control_bit = 32;
 
 /// Numbers of records are varints in zigzag order.
@@ -138,6 +138,11 @@ void number_batch(Bytes& batch, int64_t producer_id, int16_t producer_epoch, int
   store_big_endian(batch.data() + at_producer_id, producer_id);
   store_big_endian(batch.data() + at_producer_epoch, producer_epoch);
   store_big_endian(batch.data() + at_sequence, base_sequence);
+  seal(batch);
+}
+
+void stretch_batch(Bytes& batch, int32_t count) {
+  store_big_endian(batch.data() + at_last_delta, count - 1);
   seal(batch);
 }
 

@@ -56,6 +56,8 @@ void stamp_batch(std::span<char> batch, int64_t timestamp_ms);
 void set_max_timestamp(std::span<char> batch, int64_t timestamp_ms);
 /// Makes it a batch of an idempotent producer, and renews the checksum.
 void number_batch(Bytes& batch, int64_t producer_id, int16_t producer_epoch, int32_t base_sequence);
+/// Has the batch take `count` offsets, as after a compaction, and renews the checksum.
+void stretch_batch(Bytes& batch, int32_t count);
 
 struct Header {
   std::string key;

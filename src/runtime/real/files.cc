@@ -1,5 +1,6 @@
 #include "runtime/real/files.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <sys/file.h>
 #include <sys/inotify.h>
@@ -33,6 +34,18 @@ Status write_file(const std::string& path, BytesView content) {
   TRY_STATUS(rename_file(temporary, path));
   const size_t slash = path.rfind('/');
   return sync_folder(slash == std::string::npos ? "." : path.substr(0, slash + 1));
+}
+
+Status write_file_unsynced(const std::string& path, Bytes content) {
+  if (Status removed = unlink_file(path); !removed && removed.error().code != ErrorCode::not_found) return removed;
+  TRY(Descriptor file, open_file(path, OpenMode::create));
+  return write_all(file.get(), {std::move(content)}, path);
+}
+
+Status sync_file_system(const std::string& folder) {
+  const Descriptor opened(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (opened.get() < 0 || ::syncfs(opened.get()) != 0) return fail(error_from_errno(errno, "sync " + folder));
+  return {};
 }
 
 Status remove_file(const std::string& path) { return unlink_file(path); }

@@ -17,6 +17,10 @@ class RealCore;
 Result<Bytes> read_file(const std::string& path, uint64_t max_bytes = 1 << 20);
 /// Atomic and durable: a temporary file beside it, synced, then renamed over it, then the folder synced.
 Status write_file(const std::string& path, BytesView content);
+/// Replaces the file. After a loss of power it may have any content, unless sync_file_system() has followed.
+Status write_file_unsynced(const std::string& path, Bytes content);
+/// Makes all files durable that lie on the same file system as the folder.
+Status sync_file_system(const std::string& folder);
 Status remove_file(const std::string& path);
 Status make_folders(const std::string& path);
 /// Clears and sets permission bits of a file or folder, unless it has that mode already. Errors: not_found, io.

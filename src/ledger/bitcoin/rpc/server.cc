@@ -68,6 +68,11 @@ Status Server::listen(const Address& address, const ServiceContext* context) {
   return {};
 }
 
+Wallets& Server::wallets() {
+  if (!wallets_) wallets_ = std::make_unique<Wallets>(node_.map(), node_.chain());
+  return *wallets_;
+}
+
 void Server::stop() {
   tasks_.cancel();
   servers_.clear();
@@ -138,10 +143,9 @@ Task<Json> Server::answer_one(const Json& request, const std::optional<std::stri
     } else if (const auto& failure = node_.chain().failure()) {
       outcome = fail(*failure);
     } else {
-      if (!wallets_) wallets_ = std::make_unique<Wallets>(node_.map(), node_.chain());
       Call call{.node = node_,
                 .publisher = publisher_,
-                .wallets = *wallets_,
+                .wallets = wallets(),
                 .random = random_,
                 .wallet_name = wallet_name,
                 .params = Params({})};

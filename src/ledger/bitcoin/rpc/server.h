@@ -47,6 +47,8 @@ class Server {
   void stop();
   /// Also without listen(), for other servers of the node. Asks for no login.
   Task<HttpResponse> answer(HttpRequest request, ledger::Caller caller);
+  /// The node must be open.
+  Wallets& wallets();
 
  private:
   Task<Json> answer_one(const Json& request, const std::optional<std::string>& wallet_name,

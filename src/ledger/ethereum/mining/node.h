@@ -47,6 +47,10 @@ class Node final : public ServedChain {
   bool is_open() const { return node_.is_open(); }
   Blockchain& chain() { return *chain_; }
   const Peers& peers() const { return *peers_; }
+  /// Completes when all that was done before survives a loss of power.
+  Task<Status> durable() { return node_.map().durable(); }
+  /// To be awaited before each block that is added.
+  Task<Status> room() { return node_.map().room(); }
   PeerConnections& connections() { return node_.connections(); }
 
   Task<Result<News>> news_since(News known) override;

@@ -1,4 +1,4 @@
-#include "cli/tables/backup_nodes.h"
+#include "cli/backup/backup_nodes.h"
 
 #include "base/utf8.h"
 #include "cli/output.h"
@@ -25,7 +25,7 @@ Error refusal(const HttpResponse& response) {
     case 503:
       return {ErrorCode::unavailable, std::move(words)};
     case 404:
-      return {ErrorCode::corrupt, "it is of a version that knows no snapshots"};
+      return {ErrorCode::corrupt, "it is of an earlier release: upgrade it first"};
     default:
       return {ErrorCode::corrupt, fmt::format("it answered {}: {}", response.status, words)};
   }

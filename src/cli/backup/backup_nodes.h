@@ -1,5 +1,5 @@
-// The nodes whose folders are on this machine, as commands that work on snapshots ask them: with the secrets
-// from those folders.
+// The nodes whose folders are on this machine, as commands that work on snapshots and backups ask them: with the
+// secrets from those folders.
 #pragma once
 
 #include <memory>

@@ -1,0 +1,105 @@
+#include "application/registry_backup.h"
+
+namespace asterism::application {
+
+namespace {
+
+constexpr Duration restore_step_limit = 30s, stopped_poll = 50ms;
+
+bool is_in(const registry_key::Range& range, BytesView key) { return range.from <= key && key < range.to; }
+
+/// As of an application that no node has run yet.
+Record without_nodes(Record record) {
+  record.holder = record.target = record.home = {};
+  record.epoch = record.ready = 0;
+  return record;
+}
+
+}  // namespace
+
+Instant RegistryBackup::deadline() const { return member_.ports.executor.now() + restore_step_limit; }
+
+Task<BackupPlan> RegistryBackup::plan(Instant deadline) {
+  BackupPlan plan;
+  co_await plan_at_leader(member_, registry_.group().id(), "applications", "all applications", deadline, plan);
+  co_return plan;
+}
+
+Task<Status> RegistryBackup::save(std::string, BackupWriter& out) {
+  CO_TRY(const std::unique_ptr<FrozenMap> map, co_await registry_.group().freeze());
+  CO_TRY(const std::vector<Record> records, Registry(*map).records());
+  CO_TRY_STATUS(map->status());
+  for (const Record& record : records) {
+    CO_TRY_STATUS(co_await out.add(record.name, without_nodes(record).encode()));
+    for (const auto& range : {registry_key::releases(record.name), registry_key::states(record.name)})
+      CO_TRY_STATUS(co_await save_pairs(*map, range.from, range.to, out));
+  }
+  co_return Status();
+}
+
+Task<Status> RegistryBackup::check(RestoreOrder, BackupReader& heads) {
+  while (true) {
+    CO_TRY(const std::optional<BackupRecord> head, co_await heads.next_head());
+    if (!head) co_return Status();
+    CO_TRY(Record saved, Record::decode(head->value));
+    CO_TRY_STATUS(co_await make_room(std::move(saved), false));
+  }
+}
+
+Task<Status> RegistryBackup::restore(RestoreOrder order, BackupReader& in) {
+  while (true) {
+    CO_TRY(const std::optional<BackupRecord> head, co_await in.next_head());
+    if (!head) co_return Status();
+    CO_TRY(const Record saved, Record::decode(head->value));
+    CO_TRY_STATUS(co_await make_room(saved, order.replace));
+    CO_TRY_STATUS(co_await put(without_nodes(saved), in));
+  }
+}
+
+/// Checks what a deployment would. Without `replace` it changes nothing.
+Task<Status> RegistryBackup::make_room(Record saved, bool replace) {
+  CO_TRY(const RecordList all, co_await registry_.ask(query::List(), deadline()));
+  for (const Record& other : all.records)
+    if (saved.port != 0 && other.port == saved.port && other.name != saved.name)
+      co_return fail(ErrorCode::invalid_argument, "application {} needs port {}, which {} has", saved.name, saved.port,
+                     other.name);
+  const bool exists = std::ranges::count(all.records, saved.name, &Record::name) > 0;
+  if (exists && !replace) co_return exists_already("application " + saved.name);
+  if (exists) co_return co_await stop_and_remove(saved.name);
+  if (all.records.size() >= Registry::applications_max)
+    co_return fail(ErrorCode::too_large, "the cluster has {} applications: remove one", Registry::applications_max);
+  co_return Status();
+}
+
+Task<Status> RegistryBackup::stop_and_remove(std::string name) {
+  const Instant until = deadline();
+  CO_TRY(Record record, co_await registry_.propose(command::Stop{.name = name}, until));
+  while (record.holder) {
+    if (member_.ports.executor.now() >= until) co_return fail(ErrorCode::timeout, "application {} does not stop", name);
+    co_await sleep_for(stopped_poll);
+    CO_TRY(record, co_await registry_.ask(query::Find{.name = name}, deadline()));
+  }
+  CO_TRY_STATUS(co_await registry_.propose(command::Remove{.name = name}, deadline()));
+  co_return Status();
+}
+
+Task<Status> RegistryBackup::put(Record saved, BackupReader& in) {
+  // An interrupted restore leaves an application that says so, and that can be removed with its keys.
+  Record unfinished = saved;
+  unfinished.wish = Record::Wish::failed;
+  unfinished.error = "its restore has not ended: if that was interrupted, run asterism restore again with --replace";
+  const Bytes record_key = registry_key::record(saved.name);
+  CO_TRY_STATUS(co_await registry_.group().put({std::pair(record_key, unfinished.encode())}));
+  const registry_key::Range releases = registry_key::releases(saved.name), states = registry_key::states(saved.name);
+  while (true) {
+    CO_TRY(ServiceGroup::Pairs pairs, co_await read_pairs(in));
+    if (pairs.empty()) break;
+    for (const auto& [key, value] : pairs)
+      if (!is_in(releases, key) && !is_in(states, key))
+        co_return fail(ErrorCode::corrupt, "application {} in the backup has a key of another", saved.name);
+    CO_TRY_STATUS(co_await registry_.group().put(std::move(pairs)));
+  }
+  co_return co_await registry_.group().put({std::pair(record_key, saved.encode())});
+}
+
+}  // namespace asterism::application

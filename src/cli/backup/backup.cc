@@ -1,0 +1,161 @@
+#include <CLI/CLI.hpp>
+#include <boost/json.hpp>
+#include <csignal>
+
+#include "cli/backup/backup_run.h"
+#include "cli/backup/commands.h"
+#include "cli/output.h"
+#include "cli/run_task.h"
+#include "node/services.h"
+
+namespace asterism {
+
+namespace {
+
+struct BackupOptions {
+  std::string data = default_data_folder;
+  std::string folder;
+  size_t keep = 0;  // 0: all
+  bool list = false, verify = false;
+  bool json = false;
+};
+
+/// "2026-11-23T05:10:51Z"
+std::string backup_time(int64_t us) {
+  const std::chrono::sys_seconds time{std::chrono::seconds(us / 1'000'000)};
+  const auto day = std::chrono::floor<std::chrono::days>(time);
+  const std::chrono::year_month_day date(day);
+  const std::chrono::hh_mm_ss clock(time - day);
+  return fmt::format("{}-{:02}-{:02}T{:02}:{:02}:{:02}Z", static_cast<int>(date.year()),
+                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), clock.hours().count(),
+                     clock.minutes().count(), clock.seconds().count());
+}
+
+boost::json::object describe_backup(const BackupManifest& manifest) {
+  return {{"backup", manifest.number},
+          {"cluster", manifest.cluster},
+          {"taken_us", manifest.taken_us},
+          {"bytes", manifest.bytes()},
+          {"complete", manifest.lacking.empty()},
+          {"lacking", boost::json::value_from(manifest.lacking)}};
+}
+
+void print_backup(const BackupOptions& options, const BackupRun& run, Duration took) {
+  const BackupManifest& manifest = run.manifest();
+  std::map<std::string, uint64_t> saved, copied = run.copied();
+  for (const BackupManifest::Part& part : manifest.parts) saved[part.service] += part.bytes;
+  if (options.json) {
+    boost::json::object line = describe_backup(manifest);
+    uint64_t copied_bytes = 0;
+    for (const auto& [service, bytes] : copied) copied_bytes += bytes;
+    line["copied_bytes"] = copied_bytes;
+    line["services"] = boost::json::value_from(saved);
+    line["notes"] = boost::json::value_from(run.notes());
+    return print_line(boost::json::serialize(line));
+  }
+  print_line(fmt::format("Backup {} in {}, {}, took {:.1f} s", manifest.number, printable(options.folder),
+                         backup_time(manifest.taken_us), static_cast<double>(took / 1ms) / 1000));
+  print_line(dim(fmt::format("  {:<14}{:>10}{:>10}", "service", "saved", "copied")));
+  for (const auto& [service, bytes] : saved)
+    print_line(fmt::format("  {:<14}{:>10}{:>10}", printable(service), size_text(bytes), size_text(copied[service])));
+  for (const std::string& note : run.notes()) print_error(printable(note));
+}
+
+Status take_backup(const BackupOptions& options) {
+  RealCore core;
+  TRY(BackupClient client, BackupClient::open(core, options.data));
+  TRY(BackupFolder folder, BackupFolder::open_to_write(options.folder));
+  BackupRun run(core, client, folder, !options.json);
+  bool interrupted = false;
+  core.on_signals({SIGINT, SIGTERM}, [&](int) { interrupted = true; });
+  const Instant begun = core.executor().now();
+  const std::optional<Status> done = run_task(core, run.run(), &interrupted);
+  if (!done) return fail(ErrorCode::closed, "interrupted: the same command again copies only what is still missing");
+  TRY_STATUS(*done);
+  print_backup(options, run, core.executor().now() - begun);
+  for (const std::string& what : run.manifest().lacking) print_error("not saved: " + printable(what));
+  if (!run.manifest().lacking.empty())
+    return fail(ErrorCode::unavailable, "backup {} is incomplete: asterism status says what helps",
+                run.manifest().number);
+  return options.keep > 0 ? folder.keep_newest(options.keep) : Status();
+}
+
+/// Returns the first error of a chunk. `checked` has the chunks that are whole.
+Status verify_chunks(const BackupFolder& folder, const BackupManifest& manifest, std::set<std::string>& checked,
+                     ProgressBar& bar) {
+  uint64_t bytes = 0;
+  for (const BackupManifest::Part& part : manifest.parts)
+    for (const std::string& hash : part.chunks) {
+      if (checked.contains(hash)) continue;
+      TRY(const Bytes chunk, folder.read_chunk(hash));
+      checked.insert(hash);
+      bytes += chunk.size();
+      bar.show(-1, fmt::format("backup {}  {} verified", manifest.number, byte_words(bytes)));
+    }
+  return {};
+}
+
+void print_listed(const BackupOptions& options, uint32_t number, const Result<BackupManifest>& manifest) {
+  if (options.json) {
+    const boost::json::object line = manifest
+                                         ? describe_backup(*manifest)
+                                         : boost::json::object{{"backup", number}, {"error", manifest.error().message}};
+    return print_line(boost::json::serialize(line));
+  }
+  if (!manifest) return print_line(fmt::format("  {:>6}  {}", number, printable(manifest.error().message)));
+  print_line(fmt::format("  {:>6}  {}{:>10}  {}{}", number, backup_time(manifest->taken_us),
+                         size_text(manifest->bytes()), manifest->lacking.empty() ? "complete" : "incomplete",
+                         options.verify ? ", verified" : ""));
+}
+
+Status list_backups(const BackupOptions& options) {
+  TRY(const BackupFolder folder, BackupFolder::open_to_read(options.folder));
+  TRY(const std::vector<uint32_t> numbers, folder.numbers());
+  if (numbers.empty()) return fail(ErrorCode::not_found, "no backup into {} has ended", options.folder);
+  if (!options.json) print_line(dim(fmt::format("  {:>6}  {:<20}{:>10}  {}", "backup", "taken", "saved", "state")));
+  std::set<std::string> checked;
+  ProgressBar bar(!options.json);
+  bool is_damaged = false;
+  for (const uint32_t number : numbers) {
+    Result<BackupManifest> manifest = folder.read_manifest(number);
+    if (manifest && options.verify)
+      if (const Status whole = verify_chunks(folder, *manifest, checked, bar); !whole) manifest = fail(whole.error());
+    bar.clear();
+    print_listed(options, number, manifest);
+    is_damaged |= !manifest;
+  }
+  if (is_damaged) return fail(ErrorCode::corrupt, "a backup is damaged: the next one copies again what it needs of it");
+  return {};
+}
+
+std::string backup_help() {
+  std::string help =
+      "Saves all services, users and settings of a running cluster, also while a minority of its nodes is down. Only\n"
+      "what the folder lacks is copied. asterism restore FOLDER brings it back into a cluster of any size.\n";
+  for (const ServiceDescriptor& service : all_services())
+    if (!service.backup.left_out_because.empty())
+      help += fmt::format("Left out are {}: {}.\n", service.name, service.backup.left_out_because);
+  return help +
+         "Exit status: 0, 1 if the backup is incomplete or has failed.\n\nExample: asterism backup /mnt/backups --keep "
+         "7";
+}
+
+}  // namespace
+
+void add_backup(CLI::App& app, Chosen& chosen) {
+  auto options = std::make_shared<BackupOptions>();
+  CLI::App* backup = app.add_subcommand("backup", "Save everything that the cluster holds into a folder");
+  backup->add_option("folder", options->folder, "A new or empty folder, or one with earlier backups")->required();
+  add_data_option(*backup, options->data);
+  CLI::Option* keep =
+      backup->add_option("--keep", options->keep, "After a complete backup, delete all but the newest N");
+  keep->check(CLI::Range(1, 1'000'000));
+  backup->add_flag("--list", options->list, "Take no backup: list those in the folder")->excludes(keep);
+  backup->add_flag("--verify", options->verify, "Take no backup: read and check those in the folder")->excludes(keep);
+  backup->add_flag("--json", options->json, "Print a line of JSON for each backup, and no progress");
+  backup->footer(backup_help());
+  when_chosen(*backup, chosen,
+              [options] { return options->list || options->verify ? list_backups(*options) : take_backup(*options); });
+}
+
+}  // namespace asterism

@@ -1,0 +1,30 @@
+// Sends the requests of node/backups.h to one node of the cluster.
+#pragma once
+
+#include "cli/backup/backup_nodes.h"
+#include "node/backups.h"
+
+namespace asterism {
+
+class BackupClient {
+ public:
+  /// Errors: those of BackupNodes::open.
+  static Result<BackupClient> open(RealCore& core, const std::string& data);
+
+  /// Chooses the first node that answers the request `services`, and returns its answer. Errors: those of call().
+  Task<Result<boost::json::object>> connect();
+  /// Errors: those of BackupNodes::post.
+  Task<Result<BackupMessage>> call(boost::json::object head, Bytes payload = {});
+
+ private:
+  explicit BackupClient(std::unique_ptr<BackupNodes> nodes) : nodes_(std::move(nodes)) {}
+  Task<Result<BackupMessage>> post(BackupMessage request, Duration limit);
+
+  std::unique_ptr<BackupNodes> nodes_;
+  size_t chosen_ = 0;
+};
+
+/// The strings in the object's array of that name.
+std::vector<std::string> texts_in(const boost::json::object& object, std::string_view name);
+
+}  // namespace asterism

@@ -1,0 +1,98 @@
+// The folder of `asterism backup`, format 1:
+//
+//   backups/N.json       the manifest of backup N: a line of JSON, and a line "sha256 <hexadecimal digits>"
+//   chunks/XX/HASH       bytes, named by their SHA-256, of which XX is the beginning
+//   lock                 held by the command that writes
+//
+// A manifest is written when all its chunks are durable. Any other chunk may be damaged, so each is checked before use.
+#pragma once
+
+#include <set>
+
+#include "base/time.h"
+#include "gateway/backup_stream.h"
+#include "runtime/real/files.h"
+
+namespace asterism {
+
+struct BackupManifest {
+  static constexpr int64_t format = 1;
+  static constexpr uint64_t bytes_max = 1 << 30;
+
+  /// Its chunks, joined, are records (gateway/backup_stream.h).
+  struct Part {
+    std::string service{}, name{};
+    std::string home{};  // see BackupPlan::Part
+    uint64_t bytes = 0;
+    std::vector<std::string> chunks{};  // hashes in hexadecimal digits
+
+    bool operator==(const Part&) const = default;
+  };
+
+  uint32_t number = 0;  // from 1 on
+  std::string cluster{};
+  int64_t taken_us = 0;                // when it began
+  std::vector<std::string> lacking{};  // empty: it is complete
+  std::vector<Part> parts{};           // in the order of saving
+
+  uint64_t bytes() const;
+  std::string to_text() const;
+  /// Errors: corrupt; unsupported for a later format.
+  static Result<BackupManifest> parse(BytesView text);
+  bool operator==(const BackupManifest&) const = default;
+};
+
+/// The name of a chunk.
+std::string chunk_hash(BytesView bytes);
+
+class BackupFolder {
+ public:
+  static bool is_at(const std::string& path);
+  /// Changes nothing. Errors: not_found.
+  static Result<BackupFolder> open_to_read(std::string path);
+  /// Creates it if need be, closes it to other accounts, and locks it. Errors: invalid_argument if it holds other
+  /// files; already_exists if another command writes to it; io.
+  static Result<BackupFolder> open_to_write(std::string path);
+
+  const std::string& path() const { return path_; }
+  /// Ascending.
+  Result<std::vector<uint32_t>> numbers() const;
+  /// Errors: not_found, corrupt, unsupported, io.
+  Result<BackupManifest> read_manifest(uint32_t number) const;
+  /// Errors: corrupt, naming the file, also if it is missing.
+  Result<Bytes> read_chunk(const std::string& hash) const;
+
+  /// Errors of all that follow: no_space, io.
+  Status write_chunk(const std::string& hash, Bytes bytes);
+  /// Makes the chunks durable, and then the manifest.
+  Status write_manifest(const BackupManifest& manifest);
+  /// Deletes all but the newest backups, and the chunks that these do not need. Errors: also those of read_manifest().
+  Status keep_newest(size_t count);
+
+ private:
+  explicit BackupFolder(std::string path) : path_(std::move(path)) {}
+  std::string manifest_path(uint32_t number) const;
+  std::string chunk_path(const std::string& hash) const;
+
+  std::string path_;
+  std::optional<FileLock> lock_;
+};
+
+/// The records of a part, each chunk checked. The folder and the part must outlive it.
+class PartReader {
+ public:
+  PartReader(const BackupFolder& folder, const BackupManifest::Part& part) : folder_(folder), part_(part) {}
+
+  /// None at the end. Errors: corrupt.
+  Result<std::optional<BackupRecord>> next();
+  uint64_t bytes_read() const { return bytes_read_; }
+
+ private:
+  const BackupFolder& folder_;
+  const BackupManifest::Part& part_;
+  BackupDecoder decoder_;
+  size_t chunks_read_ = 0;
+  uint64_t bytes_read_ = 0;
+};
+
+}  // namespace asterism

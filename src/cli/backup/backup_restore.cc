@@ -1,0 +1,154 @@
+#include "cli/backup/backup_restore.h"
+
+#include <ranges>
+
+#include "cli/output.h"
+#include "node/services.h"
+
+namespace asterism {
+
+namespace {
+
+/// A session that gets no bytes for so long gets an empty request: it must not expire, and the bar must move.
+constexpr Duration restore_keep_alive = 500ms;
+
+/// The rows of the node's own service are merged by the command.
+bool is_restored_by_command(const std::string& service) {
+  return std::ranges::any_of(all_services(),
+                             [&](const ServiceDescriptor& each) { return each.required && each.name == service; });
+}
+
+}  // namespace
+
+Status BackupRestore::read_manifest() {
+  TRY(const std::vector<uint32_t> numbers, folder_.numbers());
+  if (numbers.empty()) return fail(ErrorCode::not_found, "no backup into {} has ended", folder_.path());
+  TRY(manifest_, folder_.read_manifest(choice_.number != 0 ? choice_.number : numbers.back()));
+  if (choice_.number == 0 && !manifest_.lacking.empty())
+    return fail(ErrorCode::invalid_argument,
+                "the newest backup is incomplete ({}): --backup {} restores it as it is, and asterism backup {} --list "
+                "shows the others",
+                manifest_.lacking.front(), manifest_.number, folder_.path());
+  for (const std::string& what : manifest_.lacking) notes_.push_back("not in the backup: " + what);
+  return {};
+}
+
+/// In the order of restoring.
+Result<std::vector<const BackupManifest::Part*>> BackupRestore::choose_parts(
+    const std::vector<std::string>& services) const {
+  const auto is_known = [&](const std::string& service) { return std::ranges::count(services, service) > 0; };
+  if (!choice_.service.empty() && !is_known(choice_.service))
+    return fail(ErrorCode::invalid_argument, "backups hold no service {}: choose among {}", choice_.service,
+                fmt::join(services, ", "));
+  std::vector<const Part*> chosen;
+  for (const Part& part : std::views::reverse(manifest_.parts)) {
+    if (!choice_.service.empty() && part.service != choice_.service) continue;
+    if (!is_known(part.service))
+      return fail(ErrorCode::unsupported, "the cluster lacks the service {}: upgrade it, or choose with --service",
+                  part.service);
+    chosen.push_back(&part);
+  }
+  return chosen;
+}
+
+bool BackupRestore::is_chosen(std::string_view item) const {
+  const std::string& wanted = choice_.item;
+  if (!item.starts_with(wanted)) return false;
+  return wanted.empty() || item.size() == wanted.size() || item[wanted.size()] == '/';
+}
+
+Task<Status> BackupRestore::run(RestoreRows restore_rows) {
+  CO_TRY_STATUS(read_manifest());
+  CO_TRY(const boost::json::object cluster, co_await client_.connect());
+  CO_TRY(const std::vector<const Part*> parts, choose_parts(texts_in(cluster, "services")));
+  for (const Part* part : parts) chosen_bytes_ += part->bytes;
+  for (const Part* part : parts) CO_TRY_STATUS(co_await send_part({.part = *part, .checks = true}));
+  if (!has_chosen_item_ && !choice_.service.empty())
+    co_return fail(ErrorCode::not_found, "backup {} holds nothing of {}", manifest_.number,
+                   choice_.item.empty() ? "the service " + choice_.service : choice_.item);
+
+  has_begun_ = true;
+  passed_bytes_ = 0;
+  for (auto first = parts.begin(); first != parts.end();) {
+    const std::string& service = (*first)->service;
+    const auto end = std::find_if(first, parts.end(), [&](const Part* part) { return part->service != service; });
+    CO_TRY_STATUS(co_await restore_service({first, end}, restore_rows));
+    restored_.push_back(service);
+    first = end;
+  }
+  bar_.clear();
+  co_return Status();
+}
+
+Task<Status> BackupRestore::restore_service(std::vector<const Part*> parts, const RestoreRows& restore_rows) {
+  if (!is_restored_by_command(parts.front()->service)) {
+    for (const Part* part : parts) CO_TRY_STATUS(co_await send_part({.part = *part, .has_content = true}));
+    co_return Status();
+  }
+  for (const Part* part : parts) {
+    if (choice_.replace)
+      CO_TRY_STATUS(co_await send_part({.part = *part}));
+    else
+      passed_bytes_ += part->bytes;
+  }
+  bar_.clear();
+  co_return co_await restore_rows(std::move(parts));
+}
+
+/// Reads the whole part, which verifies it, also where the service needs none of it.
+Task<Status> BackupRestore::send_part(Transfer transfer) {
+  const Part& part = transfer.part;
+  transfer.has_ended = transfer.checks && choice_.replace;
+  if (!transfer.has_ended) {
+    CO_TRY(BackupMessage opened, co_await client_.call({{"do", transfer.checks ? "check" : "restore"},
+                                                        {"service", part.service},
+                                                        {"part", part.name},
+                                                        {"home", part.home},
+                                                        {"replace", choice_.replace}}));
+    transfer.request = std::move(opened.head);
+    transfer.request["do"] = "write";
+  }
+  transfer.sent_at = core_.executor().now();
+  PartReader reader(folder_, part);
+  bool is_in_chosen_item = false;
+  while (true) {
+    CO_TRY(const std::optional<BackupRecord> record, reader.next());
+    if (!record) break;
+    if (record->is_head()) is_in_chosen_item = is_chosen(record->item);
+    has_chosen_item_ |= is_in_chosen_item;
+    if (is_in_chosen_item && (record->is_head() || transfer.has_content))
+      append_backup_record(transfer.unsent, record->item, record->value);
+    const bool is_due = core_.executor().now() >= transfer.sent_at + restore_keep_alive;
+    if (transfer.unsent.size() < Backups::write_bytes_max && !is_due) continue;
+    CO_TRY_STATUS(co_await send(transfer, false));
+    const uint64_t bytes = passed_bytes_ + reader.bytes_read();
+    bar_.show(static_cast<double>(bytes) / static_cast<double>(std::max<uint64_t>(chosen_bytes_, 1)),
+              fmt::format("{} {}  {}", transfer.checks ? "checking" : "restoring", printable(part.service),
+                          byte_words(bytes)));
+  }
+  passed_bytes_ += part.bytes;
+  co_return co_await send(transfer, true);
+}
+
+/// Sends the unsent bytes. With `last` it waits until the service is done.
+Task<Status> BackupRestore::send(Transfer& transfer, bool last) {
+  const Bytes unsent = std::exchange(transfer.unsent, {});
+  BytesView rest = unsent;
+  // A signal is seen while the command waits.
+  co_await long_turn();
+  while (!transfer.has_ended) {
+    const BytesView piece = rest.substr(0, Backups::write_bytes_max);
+    transfer.request["last"] = last && piece.size() == rest.size();
+    CO_TRY(BackupMessage answer, co_await client_.call(transfer.request, Bytes(piece)));
+    std::ranges::move(texts_in(answer.head, "notes"), std::back_inserter(notes_));
+    transfer.has_ended = answer.head["ended"] == true;
+    if (answer.head["taken"] != true) continue;
+    rest.remove_prefix(piece.size());
+    if (!last && rest.size() < Backups::write_bytes_max) break;
+  }
+  if (!transfer.has_ended) transfer.unsent = rest;
+  transfer.sent_at = core_.executor().now();
+  co_return Status();
+}
+
+}  // namespace asterism

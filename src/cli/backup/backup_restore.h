@@ -1,0 +1,66 @@
+// One restore of a backup: checks all chosen parts, and only then sends them to their services.
+#pragma once
+
+#include "cli/backup/backup_client.h"
+#include "cli/backup/backup_folder.h"
+#include "cli/progress_bar.h"
+
+namespace asterism {
+
+struct BackupChoice {
+  uint32_t number = 0;   // 0: the newest backup, which must be complete
+  std::string service;   // empty: all
+  std::string item;      // of that service, with the items below it; empty: all
+  bool replace = false;  // otherwise data that the cluster has is an error
+};
+
+class BackupRestore {
+ public:
+  /// Writes the rows of these parts, whose tables the cluster lacks.
+  using RestoreRows = std::function<Task<Status>(std::vector<const BackupManifest::Part*>)>;
+
+  /// The references must outlive it.
+  BackupRestore(RealCore& core, BackupClient& client, const BackupFolder& folder, BackupChoice choice,
+                bool shows_progress)
+      : core_(core), client_(client), folder_(folder), choice_(std::move(choice)), bar_(shows_progress) {}
+
+  /// To the end or to the first error.
+  Task<Status> run(RestoreRows restore_rows);
+  /// Whether the cluster may have changed.
+  bool has_begun() const { return has_begun_; }
+  const BackupManifest& manifest() const { return manifest_; }
+  const std::vector<std::string>& restored_services() const { return restored_; }
+  const std::vector<std::string>& notes() const { return notes_; }
+
+ private:
+  using Part = BackupManifest::Part;
+  /// One part on its way to a session.
+  struct Transfer {
+    const Part& part;
+    bool checks = false;
+    bool has_content = false;  // otherwise only heads are sent
+    boost::json::object request{};
+    Bytes unsent{};
+    Instant sent_at{0};
+    bool has_ended = false;
+  };
+
+  Status read_manifest();
+  Result<std::vector<const Part*>> choose_parts(const std::vector<std::string>& services) const;
+  bool is_chosen(std::string_view item) const;
+  Task<Status> restore_service(std::vector<const Part*> parts, const RestoreRows& restore_rows);
+  Task<Status> send_part(Transfer transfer);
+  Task<Status> send(Transfer& transfer, bool last);
+
+  RealCore& core_;
+  BackupClient& client_;
+  const BackupFolder& folder_;
+  const BackupChoice choice_;
+  BackupManifest manifest_;
+  uint64_t chosen_bytes_ = 0, passed_bytes_ = 0;  // of the chosen parts; of those that this pass is done with
+  bool has_chosen_item_ = false, has_begun_ = false;
+  std::vector<std::string> restored_, notes_;
+  ProgressBar bar_;
+};
+
+}  // namespace asterism

@@ -1,0 +1,167 @@
+#include "cli/backup/backup_run.h"
+
+#include <ranges>
+
+#include "cli/ask_nodes.h"
+#include "node/request_parts.h"
+
+namespace asterism {
+
+namespace {
+
+constexpr Duration backup_attempt_pause = 1s;
+
+/// Whether an epoch that both plans have differs.
+bool has_moved(boost::json::object before, boost::json::object after) {
+  const boost::json::object* then = before["epochs"].if_object();
+  const boost::json::object* now = after["epochs"].if_object();
+  if (then == nullptr || now == nullptr) return false;
+  return std::ranges::any_of(*then, [&](const auto& epoch) {
+    const boost::json::value* later = now->if_contains(epoch.key());
+    return later != nullptr && *later != epoch.value();
+  });
+}
+
+}  // namespace
+
+Task<Status> BackupRun::run() {
+  CO_TRY(const std::vector<uint32_t> numbers, folder_.numbers());
+  CO_TRY(const boost::json::object cluster, co_await client_.connect());
+  manifest_.number = numbers.empty() ? 1 : numbers.back() + 1;
+  manifest_.cluster = text_or_empty(cluster, "cluster");
+  manifest_.taken_us = core_.clock().wall_now().us;
+  if (!numbers.empty()) before_ = folder_.read_manifest(numbers.back()).value_or(BackupManifest());
+  if (before_.cluster != manifest_.cluster) before_ = {};
+  // A service is saved before those that it refers to: a torrent before its files.
+  const std::vector<std::string> services = texts_in(cluster, "services");
+  for (const std::string& service : std::views::reverse(services)) CO_TRY_STATUS(co_await save_patiently(service));
+  bar_.show(1, "syncing " + folder_.path());
+  const Status written = folder_.write_manifest(manifest_);
+  bar_.clear();
+  co_return written;
+}
+
+Task<Status> BackupRun::save_patiently(std::string service) {
+  Result<Saved> saved = co_await save_service(service);
+  const Instant until = core_.executor().now() + patience;
+  for (int attempt = 1; !saved && !folder_failure_; ++attempt) {
+    if (attempt >= attempts_min && core_.executor().now() >= until) break;
+    bar_.show(-1, fmt::format("{}: trying again", service));
+    co_await sleep_for(backup_attempt_pause);
+    // The node that was asked may be the one that has failed.
+    if (co_await client_.connect()) saved = co_await save_service(service);
+  }
+  if (folder_failure_) co_return fail(*folder_failure_);
+  if (!saved) saved = Saved{.parts = {}, .lacking = {service + ": " + saved.error().message}, .notes = {}};
+  std::ranges::move(saved->parts, std::back_inserter(manifest_.parts));
+  std::ranges::move(saved->lacking, std::back_inserter(manifest_.lacking));
+  std::ranges::move(saved->notes, std::back_inserter(notes_));
+  co_return Status();
+}
+
+Task<Result<boost::json::object>> BackupRun::plan(std::string service) {
+  CO_TRY(BackupMessage answer, co_await client_.call({{"do", "plan"}, {"service", service}}));
+  co_return std::move(answer.head);
+}
+
+Task<Result<BackupRun::Saved>> BackupRun::save_service(std::string service) {
+  CO_TRY(const boost::json::object planned, co_await plan(service));
+  Saved saved{.parts = {}, .lacking = texts_in(planned, "lacking"), .notes = {}};
+  for (const boost::json::value& each : array_member(planned, "parts")) {
+    if (!each.is_object()) co_return fail(ErrorCode::corrupt, "the node's plan is malformed");
+    BackupManifest::Part part{.service = service,
+                              .name = text_or_empty(each.get_object(), "name"),
+                              .home = text_or_empty(each.get_object(), "home")};
+    if (const int64_t node = number_or_zero(each.get_object(), "node"))
+      CO_TRY_STATUS(co_await save_part(part, node, saved));
+    else
+      keep_earlier(part, saved);
+    if (!part.chunks.empty()) saved.parts.push_back(std::move(part));
+  }
+  const boost::json::value* epochs = planned.if_contains("epochs");
+  if (epochs == nullptr || !epochs->is_object() || epochs->get_object().empty()) co_return saved;
+  CO_TRY(const boost::json::object after, co_await plan(service));
+  if (has_moved(planned, after))
+    co_return fail(ErrorCode::unavailable,
+                   "shards moved during the backup: try again when asterism status shows no change");
+  co_return saved;
+}
+
+/// For a part whose only node is down.
+void BackupRun::keep_earlier(BackupManifest::Part& part, Saved& saved) {
+  const auto earlier = std::ranges::find_if(before_.parts, [&](const BackupManifest::Part& each) {
+    return each.service == part.service && each.name == part.name;
+  });
+  const auto is_there = [this](const std::string& hash) { return has_chunk(hash); };
+  if (earlier == before_.parts.end() || !std::ranges::all_of(earlier->chunks, is_there)) {
+    saved.notes.push_back(
+        fmt::format("{} is down: the part {}, which has no replica, is left out", part.home, part.name));
+    return;
+  }
+  part = *earlier;
+  saved.notes.push_back(fmt::format("{} is down: the part {}, which has no replica, is that of backup {}", part.home,
+                                    part.name, before_.number));
+}
+
+Task<Status> BackupRun::save_part(BackupManifest::Part& part, int64_t node, Saved& saved) {
+  CO_TRY(BackupMessage opened,
+         co_await client_.call({{"do", "save"}, {"node", node}, {"service", part.service}, {"part", part.name}}));
+  boost::json::object request = std::move(opened.head);
+  request["do"] = "read";
+  std::vector<std::pair<std::string, size_t>> wanted;  // hashes and sizes
+  while (true) {
+    CO_TRY(BackupMessage answer, co_await client_.call(request));
+    ByteReader payload(answer.payload);
+    for (const auto& [hash, size] : std::exchange(wanted, {}))
+      CO_TRY_STATUS(store(part.service, hash, payload.raw(size)));
+    std::ranges::move(texts_in(answer.head, "lacking"), std::back_inserter(saved.lacking));
+    if (answer.head["ended"] == true) co_return Status();
+
+    boost::json::array& indexes = request["wanted"].emplace_array();
+    const boost::json::array& offered = array_member(answer.head, "chunks");
+    for (size_t index = 0; index < offered.size(); ++index) {
+      const boost::json::object* chunk = offered[index].if_object();
+      Bytes digest;
+      if (chunk == nullptr || !from_hex(text_or_empty(*chunk, "sha256"), digest) || digest.empty())
+        co_return fail(ErrorCode::corrupt, "the node's list of chunks is malformed");
+      const auto size = static_cast<size_t>(number_or_zero(*chunk, "bytes"));
+      const std::pair named(to_hex(digest), size);
+      part.chunks.push_back(named.first);
+      part.bytes += size;
+      seen_bytes_ += size;
+      if (has_chunk(named.first) || std::ranges::count(wanted, named) > 0) continue;
+      indexes.emplace_back(index);
+      wanted.push_back(named);
+    }
+    show_progress(part);
+  }
+}
+
+/// Reads and checks a chunk the first time. So each backup mends what has been damaged in the folder.
+bool BackupRun::has_chunk(const std::string& hash) {
+  if (!checked_.contains(hash) && folder_.read_chunk(hash)) checked_.insert(hash);
+  return checked_.contains(hash);
+}
+
+Status BackupRun::store(const std::string& service, const std::string& hash, BytesView bytes) {
+  if (chunk_hash(bytes) != hash) return fail(ErrorCode::corrupt, "a chunk was damaged on its way from the node");
+  if (const Status written = folder_.write_chunk(hash, Bytes(bytes)); !written) {
+    folder_failure_ = written.error();
+    return written;
+  }
+  checked_.insert(hash);
+  copied_[service] += bytes.size();
+  return {};
+}
+
+void BackupRun::show_progress(const BackupManifest::Part& part) {
+  uint64_t copied = 0;
+  for (const auto& [service, bytes] : copied_) copied += bytes;
+  // The backup before is the only estimate of this one's size.
+  const uint64_t expected = before_.bytes();
+  const double fraction =
+      seen_bytes_ < expected ? static_cast<double>(seen_bytes_) / static_cast<double>(expected) : -1;
+  bar_.show(fraction, fmt::format("{}  {} read, {} copied", part.service, byte_words(seen_bytes_), byte_words(copied)));
+}
+
+}  // namespace asterism

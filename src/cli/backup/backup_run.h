@@ -1,0 +1,55 @@
+// One backup: asks the cluster for the parts of each service, and copies the chunks that the folder lacks.
+#pragma once
+
+#include "cli/backup/backup_client.h"
+#include "cli/backup/backup_folder.h"
+#include "cli/progress_bar.h"
+
+namespace asterism {
+
+class BackupRun {
+ public:
+  /// A service is saved again after an error, so often and for so long at least.
+  static constexpr int attempts_min = 3;
+  static constexpr Duration patience = 15s;
+
+  /// The arguments must outlive it.
+  BackupRun(RealCore& core, BackupClient& client, BackupFolder& folder, bool shows_progress)
+      : core_(core), client_(client), folder_(folder), bar_(shows_progress) {}
+
+  /// Writes the manifest, also of an incomplete backup. Errors: those of the folder, and of BackupClient::connect.
+  Task<Status> run();
+  const BackupManifest& manifest() const { return manifest_; }
+  /// The bytes that the folder lacked, by service.
+  const std::map<std::string, uint64_t>& copied() const { return copied_; }
+  const std::vector<std::string>& notes() const { return notes_; }
+
+ private:
+  /// What one attempt has saved of a service.
+  struct Saved {
+    std::vector<BackupManifest::Part> parts;
+    std::vector<std::string> lacking, notes;
+  };
+
+  Task<Status> save_patiently(std::string service);
+  Task<Result<Saved>> save_service(std::string service);
+  Task<Result<boost::json::object>> plan(std::string service);
+  Task<Status> save_part(BackupManifest::Part& part, int64_t node, Saved& saved);
+  void keep_earlier(BackupManifest::Part& part, Saved& saved);
+  bool has_chunk(const std::string& hash);
+  Status store(const std::string& service, const std::string& hash, BytesView bytes);
+  void show_progress(const BackupManifest::Part& part);
+
+  RealCore& core_;
+  BackupClient& client_;
+  BackupFolder& folder_;
+  BackupManifest manifest_, before_;  // `before_` is empty if the folder has no readable backup of this cluster
+  std::set<std::string> checked_;     // chunks that the folder has whole
+  std::map<std::string, uint64_t> copied_;
+  uint64_t seen_bytes_ = 0;
+  std::vector<std::string> notes_;
+  std::optional<Error> folder_failure_;  // no other attempt helps
+  ProgressBar bar_;
+};
+
+}  // namespace asterism

@@ -1,0 +1,113 @@
+#include "node/backup_session.h"
+
+#include "gateway/scram.h"
+#include "runtime/timeout.h"
+
+namespace asterism {
+
+/// How long a session works before clients have the core.
+constexpr Duration backup_turn = 1ms;
+
+Task<void> BackupSession::run(Task<Status> call) {
+  Status outcome = co_await std::move(call);
+  chunker_.cut();
+  if (outcome) co_await queue_chunks();
+  outcome_ = std::move(outcome);
+  changed_.wake_all();
+}
+
+bool BackupSession::is_turn_over() const { return executor_.now() >= turn_began_ + backup_turn; }
+
+Task<void> BackupSession::next_turn() {
+  co_await long_turn();
+  turn_began_ = executor_.now();
+}
+
+Task<void> BackupSession::wait_until(std::function<bool()> done) {
+  const Instant deadline = executor_.now() + wait_limit;
+  while (!done() && executor_.now() < deadline) (void)co_await with_deadline(deadline, woken(changed_));
+}
+
+// Saving.
+
+Task<Status> BackupSession::add(std::string_view item, BytesView value) {
+  if (item.size() + value.size() > backup_record_bytes_max)
+    co_return fail(ErrorCode::too_large, "a value has more than {} MiB", backup_record_bytes_max >> 20);
+  chunker_.add(item, value);
+  co_await queue_chunks();
+  if (is_turn_over()) co_await next_turn();
+  co_return Status();
+}
+
+Task<void> BackupSession::queue_chunks() {
+  while (std::optional<Bytes> bytes = chunker_.take()) {
+    while (queued_bytes_ >= window_bytes) co_await changed_.wait();
+    if (is_turn_over()) co_await next_turn();
+    Bytes hash = sha256(*bytes);
+    queued_bytes_ += bytes->size();
+    queued_.push_back({.bytes = std::move(*bytes), .sha256 = std::move(hash)});
+    changed_.wake_all();
+  }
+}
+
+Task<bool> BackupSession::offer() {
+  offered_.clear();
+  co_await wait_until([this] { return queued_bytes_ >= window_bytes || outcome_.has_value(); });
+  offered_.assign(std::make_move_iterator(queued_.begin()), std::make_move_iterator(queued_.end()));
+  queued_.clear();
+  queued_bytes_ = 0;
+  changed_.wake_all();
+  const bool has_failed = outcome_ && !*outcome_;
+  co_return !outcome_ || (!has_failed && !offered_.empty());
+}
+
+// Restoring.
+
+Task<bool> BackupSession::feed(Bytes bytes) {
+  co_await wait_until([this] { return queued_bytes_ < window_bytes || outcome_.has_value(); });
+  // A call that has ended needs no more bytes.
+  if (outcome_ || bytes.empty()) co_return true;
+  if (queued_bytes_ >= window_bytes) co_return false;
+  queued_bytes_ += bytes.size();
+  queued_.push_back({.bytes = std::move(bytes), .sha256 = {}});
+  changed_.wake_all();
+  co_return true;
+}
+
+Task<void> BackupSession::finish() {
+  is_fed_ = true;
+  changed_.wake_all();
+  co_await wait_until([this] { return outcome_.has_value(); });
+}
+
+/// Puts the next record into `peeked_`, which stays empty at the end.
+Task<Status> BackupSession::peek() {
+  if (is_turn_over()) co_await next_turn();
+  while (!peeked_) {
+    CO_TRY(peeked_, decoder_.next());
+    if (peeked_) break;
+    while (queued_.empty() && !is_fed_) co_await changed_.wait();
+    if (queued_.empty()) co_return decoder_.finish();
+    decoder_.feed(queued_.front().bytes);
+    queued_bytes_ -= queued_.front().bytes.size();
+    queued_.pop_front();
+    changed_.wake_all();
+  }
+  co_return Status();
+}
+
+Task<Result<std::optional<BackupRecord>>> BackupSession::next_head() {
+  while (true) {
+    CO_TRY_STATUS(co_await peek());
+    std::optional<BackupRecord> record = std::exchange(peeked_, std::nullopt);
+    if (!record || record->is_head()) co_return record;
+  }
+}
+
+Task<Result<std::optional<Bytes>>> BackupSession::next_content() {
+  CO_TRY_STATUS(co_await peek());
+  if (!peeked_ || peeked_->is_head()) co_return std::nullopt;
+  co_return std::exchange(peeked_, std::nullopt)->value;
+}
+
+}  // namespace asterism

@@ -1,0 +1,73 @@
+// One part of a backup on its way between a service and the command, in either direction.
+#pragma once
+
+#include <deque>
+#include <functional>
+
+#include "gateway/service_backup.h"
+#include "runtime/channel.h"
+#include "runtime/task_group.h"
+
+namespace asterism {
+
+/// Runs the service's call beside the command's requests. Holds about three windows of chunks, and one record.
+class BackupSession final : public BackupWriter, public BackupReader {
+ public:
+  static constexpr size_t window_bytes = 2 << 20;
+  /// A request is answered by then, whether the service has come further or not.
+  static constexpr Duration wait_limit = 2s;
+
+  struct Chunk {
+    Bytes bytes;
+    Bytes sha256;
+  };
+
+  explicit BackupSession(Executor& executor) : executor_(executor), tasks_(executor) {}
+
+  /// Once. `call` writes to this session or reads from it.
+  void start(Task<Status> call) { tasks_.spawn(run(std::move(call))); }
+  void cancel() { tasks_.cancel(); }
+  /// None while the call runs.
+  const std::optional<Status>& outcome() const { return outcome_; }
+  std::vector<std::string> take_lacking() { return std::exchange(lacking_, {}); }
+  std::vector<std::string> take_notes() { return std::exchange(notes_, {}); }
+
+  /// The chunks of the latest offer().
+  const std::vector<Chunk>& offered() const { return offered_; }
+  /// Forgets those, and offers the next. False if the call has ended, and no chunk is left.
+  Task<bool> offer();
+  /// False if the service lags behind: the bytes must come again.
+  Task<bool> feed(Bytes bytes);
+  /// After the last bytes: waits for the outcome, for wait_limit at most.
+  Task<void> finish();
+
+  Task<Status> add(std::string_view item, BytesView value) override;
+  void lacks(std::string what) override { lacking_.push_back(std::move(what)); }
+  Task<Result<std::optional<BackupRecord>>> next_head() override;
+  Task<Result<std::optional<Bytes>>> next_content() override;
+  void note(std::string words) override { notes_.push_back(std::move(words)); }
+
+ private:
+  Task<void> run(Task<Status> call);
+  Task<void> queue_chunks();
+  Task<Status> peek();
+  Task<void> wait_until(std::function<bool()> done);
+  bool is_turn_over() const;
+  Task<void> next_turn();
+
+  Executor& executor_;
+  BackupChunker chunker_;
+  BackupDecoder decoder_;
+  std::deque<Chunk> queued_;  // for the command, or from it
+  size_t queued_bytes_ = 0;
+  std::vector<Chunk> offered_;
+  std::optional<BackupRecord> peeked_;
+  bool is_fed_ = false;  // the command has sent all bytes
+  std::optional<Status> outcome_;
+  std::vector<std::string> lacking_, notes_;
+  Instant turn_began_ = executor_.now();
+  WaitQueue changed_;
+  TaskGroup tasks_;
+};
+
+}  // namespace asterism

@@ -1,0 +1,186 @@
+#include "node/backups.h"
+
+#include "node/node_rpc.h"
+#include "node/request_parts.h"
+
+namespace asterism {
+
+namespace {
+
+constexpr Duration backup_request_limit = 30s, backup_barrier_limit = 5s, backup_plan_limit = 5s;
+
+bool flag_in(const boost::json::object& object, const char* name) {
+  const boost::json::value* value = object.if_contains(name);
+  return value != nullptr && value->is_bool() && value->get_bool();
+}
+
+}  // namespace
+
+Bytes BackupMessage::encode() const { return boost::json::serialize(head) + "\n" + payload; }
+
+Result<BackupMessage> BackupMessage::decode(Bytes bytes) {
+  const size_t end = bytes.find('\n');
+  boost::json::error_code bad;
+  boost::json::value head = boost::json::parse(BytesView(bytes).substr(0, end), bad);
+  if (end == Bytes::npos || bad || !head.is_object())
+    return fail(ErrorCode::corrupt, "a message about a backup is malformed");
+  bytes.erase(0, end + 1);
+  return BackupMessage{.head = std::move(head.get_object()), .payload = std::move(bytes)};
+}
+
+Backups::Backups(Member& member, const AccessState& access, std::string cluster_name)
+    : member_(member), cluster_name_(std::move(cluster_name)), users_(member, access), tasks_(member.ports.executor) {
+  // Users come first: applications and torrents run with their permissions.
+  add("users", users_);
+  add("settings", settings_);
+  member.rpc.handle(rpc_method::node_backup, [this](RpcRequest request) { return serve(std::move(request)); });
+}
+
+void Backups::add(std::string service, ServiceBackup& backup) { services_.emplace_back(std::move(service), &backup); }
+
+void Backups::stop() {
+  stopped_ = true;
+  tasks_.cancel();
+  for (auto& [id, open] : sessions_) open.session->cancel();
+  sessions_.clear();
+}
+
+NodeId Backups::node_for(const boost::json::object& request) const {
+  if (const int64_t node = number_or_zero(request, "node")) return NodeId{static_cast<uint32_t>(node)};
+  const std::string home = text_or_empty(request, "home");
+  for (const auto& [id, node] : member_.cluster.nodes())
+    if (node.name == home && member_.liveness.up(id)) return id;
+  return member_.options.self;
+}
+
+Task<Result<Bytes>> Backups::call(BackupMessage request) {
+  const NodeId node = node_for(request.head);
+  const Instant deadline = member_.ports.executor.now() + backup_request_limit;
+  auto answer = co_await member_.rpc.call(node, rpc_method::node_backup, request.encode(), deadline, RpcPriority::bulk);
+  if (answer || node == member_.options.self) co_return answer;
+  const std::string name = member_.cluster.name_of(node);
+  if (answer.error().code == ErrorCode::unsupported)
+    co_return fail(ErrorCode::unsupported, "{}: {}; all nodes must run this release", name, answer.error().message);
+  co_return fail(answer.error().code, "{}: {}", name, answer.error().message);
+}
+
+Task<Result<Bytes>> Backups::serve(RpcRequest request) {
+  CO_TRY(BackupMessage message, BackupMessage::decode(std::move(request.payload)));
+  CO_TRY(const BackupMessage answer, co_await carry_out(std::move(message)));
+  co_return answer.encode();
+}
+
+Task<Result<BackupMessage>> Backups::carry_out(BackupMessage request) {
+  const std::string action = text_or_empty(request.head, "do");
+  if (action == "read") co_return co_await read(std::move(request.head));
+  if (action == "write") co_return co_await write(std::move(request));
+  if (!co_await member_.metadata.barrier(member_.ports.executor.now() + backup_barrier_limit))
+    co_return fail(ErrorCode::unavailable, "the metadata has no quorum");
+  if (stopped_) co_return fail(ErrorCode::unavailable, "the node is stopping");
+  if (action == "services") co_return list_services();
+  CO_TRY(ServiceBackup* const service, find_service(request.head));
+  if (action == "plan") co_return co_await plan(*service);
+  co_return open(*service, request.head);
+}
+
+Result<ServiceBackup*> Backups::find_service(const boost::json::object& request) const {
+  const std::string name = text_or_empty(request, "service");
+  for (const auto& [each, backup] : services_)
+    if (each == name) return backup;
+  return fail(ErrorCode::not_found, "this release has no service {}", name);
+}
+
+BackupMessage Backups::list_services() const {
+  boost::json::array names;
+  for (const auto& [name, backup] : services_) names.emplace_back(name);
+  return {.head = {{"services", std::move(names)}, {"cluster", cluster_name_}}};
+}
+
+Task<Result<BackupMessage>> Backups::plan(ServiceBackup& service) {
+  const BackupPlan plan = co_await service.plan(member_.ports.executor.now() + backup_plan_limit);
+  boost::json::array parts;
+  for (const BackupPlan::Part& part : plan.parts)
+    parts.push_back({{"name", part.name}, {"node", part.node.value}, {"home", part.home}});
+  boost::json::object epochs;
+  for (const auto& [id, epoch] : plan.epochs) epochs[std::to_string(id)] = epoch;
+  co_return BackupMessage{.head = {{"parts", std::move(parts)},
+                                   {"lacking", boost::json::value_from(plan.lacking)},
+                                   {"epochs", std::move(epochs)}}};
+}
+
+Result<BackupMessage> Backups::open(ServiceBackup& service, const boost::json::object& request) {
+  if (sessions_.size() >= sessions_max)
+    return fail(ErrorCode::overloaded,
+                "the node takes part in {} backups and restores; an interrupted one ends in {} s", sessions_max,
+                session_patience / 1s);
+  const std::string action = text_or_empty(request, "do");
+  const RestoreOrder order{.home = text_or_empty(request, "home"),
+                           .part = text_or_empty(request, "part"),
+                           .replace = flag_in(request, "replace")};
+  auto session = std::make_shared<BackupSession>(member_.ports.executor);
+  if (action == "save")
+    session->start(service.save(order.part, *session));
+  else if (action == "check")
+    session->start(service.check(order, *session));
+  else if (action == "restore")
+    session->start(service.restore(order, *session));
+  else
+    return fail(ErrorCode::corrupt, "a request about a backup has an unknown action");
+  const auto id = static_cast<int64_t>(member_.ports.random.next() >> 1);
+  sessions_[id] = {.session = std::move(session), .asked_at = member_.ports.executor.now()};
+  if (tasks_.size() == 0) tasks_.spawn(expire_sessions());
+  return BackupMessage{.head = {{"node", member_.options.self.value}, {"session", id}}};
+}
+
+Result<std::shared_ptr<BackupSession>> Backups::find_session(const boost::json::object& request) {
+  const auto found = sessions_.find(number_or_zero(request, "session"));
+  if (found == sessions_.end())
+    return fail(ErrorCode::unavailable, "the node has restarted, or the command was silent for {} s",
+                session_patience / 1s);
+  found->second.asked_at = member_.ports.executor.now();
+  return found->second.session;
+}
+
+Task<Result<BackupMessage>> Backups::read(boost::json::object request) {
+  CO_TRY(const std::shared_ptr<BackupSession> session, find_session(request));
+  BackupMessage answer;
+  if (const boost::json::array* wanted = request["wanted"].if_array()) {
+    if (wanted->size() > session->offered().size()) co_return fail(ErrorCode::corrupt, "too many chunks are wanted");
+    for (const boost::json::value& index : *wanted) {
+      if (!index.is_int64() || static_cast<uint64_t>(index.get_int64()) >= session->offered().size())
+        co_return fail(ErrorCode::corrupt, "a chunk is wanted that was not offered");
+      answer.payload += session->offered()[static_cast<size_t>(index.get_int64())].bytes;
+    }
+  }
+  const bool ended = !co_await session->offer();
+  if (ended) sessions_.erase(number_or_zero(request, "session"));
+  if (ended) CO_TRY_STATUS(*session->outcome());
+  boost::json::array chunks;
+  for (const BackupSession::Chunk& chunk : session->offered())
+    chunks.push_back({{"sha256", to_hex(chunk.sha256)}, {"bytes", chunk.bytes.size()}});
+  answer.head = {
+      {"chunks", std::move(chunks)}, {"ended", ended}, {"lacking", boost::json::value_from(session->take_lacking())}};
+  co_return answer;
+}
+
+Task<Result<BackupMessage>> Backups::write(BackupMessage request) {
+  CO_TRY(const std::shared_ptr<BackupSession> session, find_session(request.head));
+  const bool taken = co_await session->feed(std::move(request.payload));
+  if (taken && flag_in(request.head, "last")) co_await session->finish();
+  const std::optional<Status>& outcome = session->outcome();
+  if (outcome) sessions_.erase(number_or_zero(request.head, "session"));
+  if (outcome) CO_TRY_STATUS(*outcome);
+  co_return BackupMessage{.head = {{"taken", taken},
+                                   {"ended", outcome.has_value()},
+                                   {"notes", boost::json::value_from(session->take_notes())}}};
+}
+
+Task<void> Backups::expire_sessions() {
+  while (!sessions_.empty()) {
+    co_await sleep_for(1s);
+    const Instant now = member_.ports.executor.now();
+    std::erase_if(sessions_, [&](const auto& each) { return now >= each.second.asked_at + session_patience; });
+  }
+}
+
+}  // namespace asterism

@@ -1,0 +1,81 @@
+// A node's side of `asterism backup` and `asterism restore` (docs/design/backups.md).
+//
+// Requests and answers are BackupMessages. Any node takes a request, and passes it on to the node that it names. A
+// command uses them with nodes of its own release only.
+//
+//   "do"      further members                            answer
+//   services                                             services (in the order of restoring), cluster
+//   plan      service                                    parts [{name, node, home}], lacking, epochs
+//   save      node, service, part                        node, session
+//   read      node, session, wanted (indexes into the    chunks [{sha256, bytes}], ended, lacking; the payload is the
+//             chunks of the answer before)               wanted chunks
+//   check     service, part, home                        node, session
+//   restore   service, part, home, replace               node, session
+//   write     node, session, last; a payload             taken (otherwise it must come again), ended, notes
+#pragma once
+
+#include <boost/json/object.hpp>
+
+#include "node/backup_session.h"
+#include "node/cluster_backup.h"
+
+namespace asterism {
+
+/// A line of JSON, and any bytes behind it.
+struct BackupMessage {
+  boost::json::object head{};
+  Bytes payload{};
+
+  Bytes encode() const;
+  /// Errors: corrupt.
+  static Result<BackupMessage> decode(Bytes bytes);
+};
+
+/// Used by one core.
+class Backups {
+ public:
+  static constexpr size_t sessions_max = 4;
+  /// A session without a request for so long is destroyed.
+  static constexpr Duration session_patience = 30s;
+  /// Of the payload of `write`: with its head it fits an ordinary HTTP request.
+  static constexpr size_t write_bytes_max = 1000 << 10;
+
+  /// Registers its RPC handler. The arguments must outlive it.
+  Backups(Member& member, const AccessState& access, std::string cluster_name);
+
+  /// In the order in which services are restored. The backup must live until stop().
+  void add(std::string service, ServiceBackup& backup);
+  /// Errors: those of the services and of Rpc::call; corrupt; overloaded beyond sessions_max.
+  Task<Result<Bytes>> call(BackupMessage request);
+  /// Ends all sessions for good.
+  void stop();
+
+ private:
+  struct Open {
+    std::shared_ptr<BackupSession> session;
+    Instant asked_at;
+  };
+
+  NodeId node_for(const boost::json::object& request) const;
+  Task<Result<Bytes>> serve(RpcRequest request);
+  Task<Result<BackupMessage>> carry_out(BackupMessage request);
+  Result<ServiceBackup*> find_service(const boost::json::object& request) const;
+  Result<std::shared_ptr<BackupSession>> find_session(const boost::json::object& request);
+  BackupMessage list_services() const;
+  Task<Result<BackupMessage>> plan(ServiceBackup& service);
+  Result<BackupMessage> open(ServiceBackup& service, const boost::json::object& request);
+  Task<Result<BackupMessage>> read(boost::json::object request);
+  Task<Result<BackupMessage>> write(BackupMessage request);
+  Task<void> expire_sessions();
+
+  Member& member_;
+  const std::string cluster_name_;
+  UsersBackup users_;
+  SettingsBackup settings_{member_};
+  std::vector<std::pair<std::string, ServiceBackup*>> services_;
+  std::map<int64_t, Open> sessions_;
+  bool stopped_ = false;
+  TaskGroup tasks_;
+};
+
+}  // namespace asterism

@@ -1,0 +1,181 @@
+"""`asterism backup` and `restore` beside a cluster that goes on: the folder, choices, conflicts and damage."""
+
+import shutil
+import stat
+
+import pytest
+
+import applications
+import ethereum
+import shop
+from cluster import OTHER_PORT_OFFSET, Cluster, command, nodes_agree, wait_until
+
+
+@pytest.fixture(scope="module")
+def folder(cluster, tmp_path_factory):
+    """Backup 1 is of the filled cluster, which each test leaves as it found it."""
+    shop.fill(cluster)
+    wait_until(lambda: {shop.bitcoin(cluster, k, "getblockcount") for k in range(3)} == {102}, 90, "the blocks to spread")
+    made = tmp_path_factory.mktemp("backups")
+    made.chmod(0o755)
+    shop.run(cluster, "backup", made)
+    return made
+
+
+@pytest.fixture
+def copy(folder, tmp_path):
+    return shutil.copytree(folder, tmp_path / "copy")
+
+
+@pytest.fixture
+def empty(tmp_path):
+    with Cluster(tmp_path / "empty", nodes=1, port_offset=OTHER_PORT_OFFSET) as running:
+        yield running
+
+
+def chunks(folder):
+    return sorted(folder.glob("chunks/*/*"), key=lambda path: path.stat().st_size)
+
+
+def size_of_chunks(folder):
+    return sum(path.stat().st_size for path in chunks(folder))
+
+
+def flip_a_byte(path):
+    content = bytearray(path.read_bytes())
+    content[len(content) // 2] ^= 1
+    path.write_bytes(content)
+
+
+def holds_nothing(cluster):
+    return shop.run_json(cluster, "backup", cluster.data.parent / "of-empty")[0]["bytes"] == 0
+
+
+def test_only_the_owner_can_read_the_folder(folder):
+    assert stat.S_IMODE(folder.stat().st_mode) == 0o700
+
+
+def test_a_folder_with_other_files_is_left_alone(cluster, tmp_path):
+    (tmp_path / "letter").write_text("mine")
+    assert "holds other files" in shop.refused(cluster, "backup", tmp_path)
+    assert [path.name for path in tmp_path.iterdir()] == ["letter"]
+
+
+def test_a_second_backup_copies_only_what_has_changed(cluster, copy):
+    idle = shop.run_json(cluster, "backup", copy)[0]
+    assert idle["bytes"] > len(shop.LARGE) and idle["copied_bytes"] < idle["bytes"] / 100
+    before = size_of_chunks(copy)
+    shop.write(cluster, "/tmp/new", shop.LARGE[::-1][:1_000_000])
+    assert 1_000_000 < shop.run_json(cluster, "backup", copy)[0]["copied_bytes"] < 2_500_000
+    shop.webhdfs(cluster, "DELETE", "/tmp/new", "DELETE")
+    shop.run(cluster, "backup", copy, "--keep", 1)
+    assert [each["backup"] for each in shop.run_json(cluster, "backup", copy, "--verify")] == [4]
+    assert size_of_chunks(copy) < before + 100_000
+
+
+def test_a_flipped_byte_is_found_before_anything_is_restored(cluster, copy, empty):
+    # The largest chunk is of the files, which come late; the smallest is of any service.
+    for damaged in (chunks(copy)[-1], chunks(copy)[0], copy / "backups/1.json"):
+        flip_a_byte(damaged)
+        said = shop.refused(empty, "restore", copy)
+        assert str(damaged) in said and "nothing was restored" in said
+        assert command("backup", copy, "--verify").returncode == 1
+        flip_a_byte(damaged)
+    assert holds_nothing(empty)
+    flip_a_byte(chunks(copy)[-1])
+    shop.run(cluster, "backup", copy)
+    assert command("backup", copy, "--verify").returncode == 0, "the next backup copies the chunk again"
+
+
+@pytest.mark.parametrize("service, what", [
+    ("tables", "table shop.items"), ("log", "topic empty"), ("files", "file /shop/large"), ("ledgers", "chain of Ethereum"),
+    ("swarms", "torrent "), ("applications", "application counter")])
+def test_nothing_is_overwritten_without_replace(cluster, folder, service, what):
+    said = shop.refused(cluster, "restore", folder, "--service", service)
+    assert what in said and "--replace" in said and "nothing was restored" in said
+
+
+def test_replace_undoes_later_changes(cluster, folder):
+    before = shop.seen(cluster)
+    shop.cql(cluster, "DELETE FROM shop.items WHERE id = 1; INSERT INTO shop.stock (id, amount) VALUES (2, 2)")
+    shop.produce(cluster, "orders", [b"later"], 1)
+    shop.webhdfs(cluster, "DELETE", "/shop/reports-old", "DELETE", recursive="true")
+    shop.write(cluster, "/shop/reports-old", b"a file now")
+    shop.write(cluster, "/shop/reports/q1", b"overwritten")
+    ethereum.ask(cluster, 0, "evm_mine", timeout=90)
+    applications.call(cluster, "counter", "add", "100")
+    shop.run(cluster, "settings", "move_mib_per_second", 7)
+    shop.run(cluster, "restore", folder, "--replace")
+    assert shop.seen(cluster) == before
+
+
+def test_one_topic_directory_table_or_application_comes_back_alone(cluster, folder, empty):
+    assert "holds nothing of order" in shop.refused(empty, "restore", folder, "--topic", "order")
+    assert command("restore", folder, "--topic", "orders", "--directory", "/shop", "--data", empty.data).returncode == 2
+    shop.run(empty, "restore", folder, "--topic", "orders")
+    shop.run(empty, "restore", folder, "--directory", "/shop/reports/")
+    shop.run(empty, "restore", folder, "--table", "shop.stock")
+    shop.run(empty, "restore", folder, "--application", "counter")
+    assert "empty" not in shop.run(empty, "topic", "list")
+    assert shop.records(empty, "orders", 3, group="billing") == shop.records(cluster, "orders", 3, group="billing")
+    assert shop.tree(empty, "/shop") == {"reports": shop.tree(cluster, "/shop")["reports"]}
+    assert shop.cql(empty, "SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'shop'") == [
+        {"table_name": "stock"}]
+    assert shop.cql(empty, "SELECT amount FROM shop.stock") == [{"amount": 5}]
+    assert applications.call(empty, "counter", "add", "0") == 5
+    assert ethereum.ask(empty, 0, "eth_blockNumber", timeout=90) == "0x0"
+
+
+def test_data_without_a_quorum_is_named(tmp_path):
+    with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET) as cluster:
+        shop.cql(cluster, "CREATE KEYSPACE lone WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+        shop.run(cluster, "topic", "create", "lone", "--partitions", 6, "--replicas", 1)
+        shop.write(cluster, "/kept", b"small")
+        shop.run(cluster, "backup", tmp_path / "backups")
+        cluster.kill(1)
+        wait_until(lambda: nodes_agree(cluster), 90, "the others to find n2 down")
+        said = shop.refused(cluster, "backup", tmp_path / "backups", "--keep", 1)
+        assert "keyspace lone: these shards have no quorum" in said and "topic lone: these partitions have no quorum" in said
+        assert [each["complete"] for each in shop.run_json(cluster, "backup", tmp_path / "backups", "--list")] == [True, False]
+        shop.webhdfs(cluster, "DELETE", "/kept", "DELETE")
+        assert "--backup 2" in shop.refused(cluster, "restore", tmp_path / "backups", "--service", "files")
+        shop.run(cluster, "restore", tmp_path / "backups", "--service", "files", "--backup", 2)
+        assert shop.read(cluster, "/kept") == b"small"
+
+
+def test_users_come_back_and_the_operator_keeps_the_login(tmp_path):
+    for name in ("old", "new", "ada"):
+        (tmp_path / name).write_text(f"password of {name}\n")
+
+    def guarded(name):
+        return Cluster(tmp_path / f"data-{name}", nodes=1, port_offset=OTHER_PORT_OFFSET, authentication=True,
+                       admin_password_file=tmp_path / name)
+
+    def as_ada(cluster, *arguments):
+        return command("topic", *arguments, "--data", cluster.data, "--user", "ada", "--password-file", tmp_path / "ada")
+
+    with guarded("old") as cluster:
+        for arguments in (["add", "ada", "--password-file", tmp_path / "ada"], ["add", "clerks", "--no-login"],
+                          ["grant", "clerks", "create", "--on", "all topics"], ["grant", "ada", "--role", "clerks"]):
+            shop.run(cluster, "user", *arguments, "--login-file", tmp_path / "old")
+        shop.run(cluster, "backup", tmp_path / "backups")
+    with guarded("new") as cluster:
+        for options in ([], ["--replace"]):
+            notes = shop.run_json(cluster, "restore", tmp_path / "backups", *options)[0]["notes"]
+            assert notes == ["role admin exists, and keeps its password and permissions"]
+        assert "ada" in shop.run(cluster, "user", "list", "--login-file", tmp_path / "new")
+        shop.run(cluster, "topic", "create", "not-hers", "--user", "admin", "--password-file", tmp_path / "new")
+        assert as_ada(cluster, "create", "orders").returncode == 0
+        assert as_ada(cluster, "delete", "not-hers").returncode == 1
+
+
+def test_a_mined_chain_comes_back(cluster, tmp_path):
+    with Cluster(tmp_path / "mined", nodes=1, port_offset=OTHER_PORT_OFFSET, mining="work") as miner:
+        sender, receiver = ethereum.ask(miner, 0, "eth_accounts", timeout=90)[:2]
+        paid = ethereum.ask(miner, 0, "eth_sendTransaction", {"from": sender, "to": receiver, "value": "0x1"}, timeout=90)
+        receipt = wait_until(lambda: ethereum.ask(miner, 0, "eth_getTransactionReceipt", paid), 120, "a block")
+        shop.run(miner, "backup", tmp_path / "backups")
+    assert "--mining work" in shop.refused(cluster, "restore", tmp_path / "backups")
+    with Cluster(tmp_path / "again", nodes=1, port_offset=OTHER_PORT_OFFSET, mining="work") as miner:
+        shop.run(miner, "restore", tmp_path / "backups")
+        assert ethereum.ask(miner, 0, "eth_getTransactionReceipt", paid) == receipt
