@@ -87,7 +87,7 @@ set_tests_properties(fault.overload PROPERTIES RUN_SERIAL ON)
 # ./asterism test -C long -L long: ten minutes of faults, 50 crashes, a minute of overload, what idle nodes cost, what
 # requests cost with many tables and shards, a minute of hostile bytes at every door (ASTERISM_EDGES_SECONDS), a million
 # files (ASTERISM_FILES), the slow emergencies, 3,000 more seeds of the simulator and another search for each planted bug.
-# ./asterism test -C extra -L extra: cqlsh from PyPI, HDFS's clients, the tour of the README on a new clone, the Debian
+# ./asterism test -C extra -L extra: cqlsh from PyPI, HDFS's clients, a newcomer's first hour on a new clone, the Debian
 # package, everything on a new Debian 12; random statements beside Cassandra where ASTERISM_CASSANDRA names one that runs;
 # blocks to and from btcd where ASTERISM_BTCD names its program; Hadoop's client and Spark where spark-submit is on the
 # PATH (pip install pyspark).

@@ -3,13 +3,21 @@
 export type Child = Node | string | null | undefined | false;
 type Attributes = Record<string, string | number | boolean | ((event: any) => void) | undefined>;
 
+/** Writes control characters and changes of direction as escapes, as the command line does. Tabs and line ends stay. */
+function printable(text: string): string {
+  return text.replace(/[\0-\x08\v\f\x0e-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]/g, (character) => {
+    const code = character.charCodeAt(0);
+    return code < 0x80 ? `\\x${code.toString(16).padStart(2, "0")}` : `\\u${code.toString(16).padStart(4, "0")}`;
+  });
+}
+
 function fill(element: Element, attributes: Attributes, children: Child[]): void {
   for (const [name, value] of Object.entries(attributes)) {
     if (value === undefined || value === false) continue;
     if (typeof value === "function") element.addEventListener(name.slice(2), value);
     else element.setAttribute(name, value === true ? "" : String(value));
   }
-  for (const child of children) if (child) element.append(child);
+  for (const child of children) if (child) element.append(typeof child === "string" ? printable(child) : child);
 }
 
 export function h<K extends keyof HTMLElementTagNameMap>(tag: K, attributes: Attributes = {}, ...children: Child[]):
@@ -28,7 +36,8 @@ export function svg<K extends keyof SVGElementTagNameMap>(tag: K, attributes: At
 
 /** Changes the text only where it differs, so that nothing is read out twice. */
 export function say(element: Element, text: string): void {
-  if (element.textContent !== text) element.textContent = text;
+  const safe = printable(text);
+  if (element.textContent !== safe) element.textContent = safe;
 }
 
 export function put(element: Element, name: string, value: string): void {

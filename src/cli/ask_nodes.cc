@@ -24,7 +24,7 @@ Result<boost::json::object> object_of(Result<HttpResponse> response) {
   if (response->status == 409) return fail(ErrorCode::already_exists, "{}", printable(said.substr(0, 4000)));
   if (response->status != 200)
     return fail(ErrorCode::internal, "it answered {} {}: {}", response->status, http_reason(response->status),
-                printable(std::string_view(response->body).substr(0, 200)));
+                printable(said.substr(0, 200)));
   boost::json::error_code error;
   boost::json::value value = boost::json::parse(response->body, error);
   if (error || !value.is_object()) return fail(ErrorCode::corrupt, "its answer is no JSON object");
@@ -224,11 +224,14 @@ const boost::json::object* freshest(const std::vector<NodeAnswer>& answers) {
   return best;
 }
 
-std::string text_member(const boost::json::object& object, std::string_view name) {
+std::string exact_text_member(const boost::json::object& object, std::string_view name) {
   const boost::json::value* value = object.if_contains({name.data(), name.size()});
   if (!value || !value->is_string()) return {};
-  const boost::json::string& text = value->get_string();
-  return printable({text.data(), text.size()});
+  return std::string(value->get_string());
+}
+
+std::string text_member(const boost::json::object& object, std::string_view name) {
+  return printable(exact_text_member(object, name));
 }
 
 int64_t integer_member(const boost::json::object& object, std::string_view name) {

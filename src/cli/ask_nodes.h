@@ -75,7 +75,9 @@ std::optional<boost::json::object> change_under_way(const std::vector<NodeAnswer
 /// The status of the node that has applied most of the metadata log; null where none answers.
 const boost::json::object* freshest(const std::vector<NodeAnswer>& answers);
 
-/// The member where it is there and a string, else "". Control characters are left out, because it is printed.
+/// The member where it is there and a string, else "".
+std::string exact_text_member(const boost::json::object& object, std::string_view name);
+/// The same, made printable().
 std::string text_member(const boost::json::object& object, std::string_view name);
 /// The member where it is there and an integer, else 0.
 int64_t integer_member(const boost::json::object& object, std::string_view name);

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <set>
 
+#include "cli/output.h"
 #include "runtime/real/files.h"
 
 namespace asterism {
@@ -110,8 +111,7 @@ Status check_places(const std::vector<MemberConfig>& known, size_t members, cons
   if (!options.racks && !options.datacenters) return {};
   const int wanted = options.racks.value_or(1) * options.datacenters.value_or(1);
   if (static_cast<size_t>(wanted) > members)
-    return fail(ErrorCode::invalid_argument, "{} nodes are too few for {} racks: choose more with --nodes", members,
-                wanted);
+    return fail(ErrorCode::invalid_argument, "{} {} too few for {} racks: choose more with --nodes", plural(members, "node"), members == 1 ? "is" : "are", wanted);
   for (size_t k = 1; k <= known.size(); ++k)
     if (known[k - 1].place != place_of(k, first_datacenter, options))
       return fail(ErrorCode::invalid_argument,
@@ -230,8 +230,8 @@ Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& opti
   const auto members = known ? nodes.front().seeds.size() : static_cast<size_t>(options.nodes.value_or(3));
   if (known && options.nodes && static_cast<size_t>(*options.nodes) != members)
     return fail(ErrorCode::invalid_argument,
-                "{} holds a cluster of {} nodes, not {}: leave out --nodes, or use another folder with --data",
-                options.data, members, *options.nodes);
+                "{} holds a cluster of {}, not {}: leave out --nodes, or use another folder with --data",
+                options.data, plural(members, "node"), *options.nodes);
   const std::string datacenter = known                        ? nodes.front().place.datacenter
                                  : options.datacenter.empty() ? default_place.datacenter
                                                               : options.datacenter;
@@ -307,8 +307,8 @@ std::vector<Error> set_file_modes(const NodeConfig& config) {
   return errors;
 }
 
-std::optional<ProcessName> running_process(const NodeConfig& config) {
-  auto text = read_file(pid_path(config), 100);
+std::optional<ProcessName> process_in_file(const std::string& path) {
+  auto text = read_file(path, 100);
   if (!text) return std::nullopt;
   ProcessName process;
   const char* end = text->data() + text->size();
@@ -319,11 +319,13 @@ std::optional<ProcessName> running_process(const NodeConfig& config) {
   return process;
 }
 
-Status write_pid_file(const NodeConfig& config) {
+Status write_process_file(const std::string& path) {
   const ProcessName self = current_process();
-  return write_file(pid_path(config), fmt::format("{} {}\n", self.pid, self.start_ticks));
+  return write_file(path, fmt::format("{} {}\n", self.pid, self.start_ticks));
 }
 
+std::optional<ProcessName> running_process(const NodeConfig& config) { return process_in_file(pid_path(config)); }
+Status write_pid_file(const NodeConfig& config) { return write_process_file(pid_path(config)); }
 void remove_pid_file(const NodeConfig& config) { (void)remove_file(pid_path(config)); }
 std::string log_path(const NodeConfig& config) { return config.data_folder + "/node.log"; }
 std::string audit_path(const NodeConfig& config) { return config.data_folder + "/audit.log"; }

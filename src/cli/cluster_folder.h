@@ -64,6 +64,10 @@ Status change_settings(std::vector<NodeConfig>& nodes, const ClusterOptions& opt
 /// also runs in a folder that it does not own.
 std::vector<Error> set_file_modes(const NodeConfig& config);
 
+/// The process that a file such as node.pid names, where it is alive.
+std::optional<ProcessName> process_in_file(const std::string& path);
+/// Names this process in the file.
+Status write_process_file(const std::string& path);
 /// The node's process, where it is alive.
 std::optional<ProcessName> running_process(const NodeConfig& config);
 Status write_pid_file(const NodeConfig& config);

@@ -32,6 +32,7 @@ void add_data_option(CLI::App& command, std::string& data, const char* help) {
 void add_commands(CLI::App& app, Chosen& chosen) {
   app.set_version_flag("--version", std::string("asterism ") + version());
   app.require_subcommand(1);
+  set_help_format(app);
   add_cluster_commands(app, chosen);
   add_backup(app, chosen);
   add_tables_commands(app, chosen);
@@ -43,6 +44,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
   add_torrent_commands(app, chosen);
   add_test(app, chosen);
   add_sim(app, chosen);
+  add_help(app, chosen);
   add_version(app, chosen);
   add_completion(app, chosen);
   add_man(app, chosen);

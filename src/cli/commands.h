@@ -9,7 +9,8 @@
 
 namespace CLI {
 class App;
-}
+class Option;
+}  // namespace CLI
 
 namespace asterism {
 
@@ -26,12 +27,24 @@ void add_version(CLI::App& app, Chosen& chosen);
 void add_completion(CLI::App& app, Chosen& chosen);
 void add_worker(CLI::App& app, Chosen& chosen);
 void add_man(CLI::App& app, Chosen& chosen);
+void add_help(CLI::App& app, Chosen& chosen);
 
 /// All commands of the program.
 void add_commands(CLI::App& app, Chosen& chosen);
 
 /// After parsing failed: names the first word that is no command or option, and the nearest one that is.
 std::optional<std::string> explain_unknown_word(const CLI::App& app);
+/// Says that `word` is no subcommand of `parent`, and what may be meant.
+std::string explain_unknown_command(const CLI::App& parent, const std::string& word);
+/// After parsing failed: the help of the last command that was typed, if that needs a subcommand.
+std::optional<std::string> help_for_missing_command(const CLI::App& app);
+
+/// Call it before any subcommand is added, since they inherit the format.
+void set_help_format(CLI::App& app);
+/// What an option takes, for help: "TEXT", "1..32", "{csv,jsonl}".
+std::string values_of(const CLI::Option& option);
+/// "asterism fs ls"
+std::string command_path(const CLI::App& command);
 
 const char* version();
 

@@ -27,7 +27,7 @@ std::string escaped(std::string_view text) {
 std::string type_of(const CLI::Option& option) {
   if (option.get_expected_max() == 0) return "";
   const std::string standard = option.get_default_str();
-  return " " + option.get_type_name() + (standard.empty() ? "" : "=" + standard);
+  return " " + values_of(option) + (standard.empty() ? "" : "=" + standard);
 }
 
 /// "-n, --lines INT", or for a positional its name alone.

@@ -56,7 +56,7 @@ std::string as_typed(std::string text) {
     const std::string_view rest = std::string_view(text).substr(at + name.size());
     const bool begins = at == 0 || text[at - 1] == ' ' || text[at - 1] == '\n';
     const bool is_command =
-        std::ranges::any_of(std::array<std::string_view, 5>{"up", "node", "cql", "import", "export"},
+        std::ranges::any_of(std::array<std::string_view, 6>{"up", "down", "node", "cql", "import", "export"},
                             [&](std::string_view word) { return rest.starts_with(word); });
     if (!begins || !is_command) continue;
     text.replace(at, name.size() - 1, *called);
@@ -65,7 +65,7 @@ std::string as_typed(std::string text) {
   return text;
 }
 
-void print_error(std::string_view message) { print(2, "asterism: " + as_typed(std::string(message))); }
+void print_error(std::string_view message) { print(2, "asterism: " + as_typed(printable_paragraph(message))); }
 
 bool use_colours() { return is_terminal(1) && !environment("NO_COLOR"); }
 static std::string styled(std::string_view text, int style) {
@@ -82,13 +82,6 @@ std::string size_text(uint64_t bytes) {
   for (; value >= 1023.5 && unit + 1 < std::size(units); ++unit) value /= 1024;
   return unit > 0 && value < 9.95 ? fmt::format("{:.1f} {}", value, units[unit])
                                   : fmt::format("{:.0f} {}", value, units[unit]);
-}
-
-std::string printable(std::string_view text) {
-  std::string out;
-  for (char c : text)
-    if (static_cast<unsigned char>(c) >= 0x20 && c != 0x7f) out += c;
-  return out;
 }
 
 }  // namespace asterism

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "cli/printable.h"
 #include "node/node_config.h"
 
 namespace asterism {
@@ -32,7 +33,7 @@ std::string as_typed(std::string text);
 
 /// Writes the line and its newline to standard output at once.
 void print_line(std::string_view line);
-/// "asterism: <message>" on standard error, as_typed().
+/// "asterism: <message>" on standard error, as_typed() and as a printable_paragraph().
 void print_error(std::string_view message);
 
 /// Whether standard output takes colours: a terminal, and NO_COLOR is not set.
@@ -43,7 +44,11 @@ enum class Colour : uint8_t { red = 31, green = 32, yellow = 33 };
 std::string coloured(std::string_view text, Colour colour);
 /// "812 B", "1.5 KiB", "24 MiB".
 std::string size_text(uint64_t bytes);
-/// Without control characters, so that text from another process cannot steer the terminal.
-std::string printable(std::string_view text);
+/// "1 row", "2 rows". `count` is a number, or its text such as "1,000".
+template <class Count>
+std::string plural(const Count& count, std::string_view noun) {
+  const std::string number = fmt::to_string(count);
+  return fmt::format("{} {}{}", number, noun, number == "1" ? "" : "s");
+}
 
 }  // namespace asterism

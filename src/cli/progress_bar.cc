@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "cli/output.h"
 #include "runtime/real/process.h"
 #include "runtime/real/terminal.h"
 
@@ -36,7 +37,7 @@ std::string with_commas(uint64_t number) {
 }
 
 std::string byte_words(uint64_t bytes) {
-  if (bytes < 1024) return fmt::format("{} bytes", bytes);
+  if (bytes < 1024) return plural(bytes, "byte");
   double value = static_cast<double>(bytes) / 1024;
   for (const char* unit : {"KiB", "MiB", "GiB"}) {
     if (value < 1024) return fmt::format("{:.1f} {}", value, unit);

@@ -49,7 +49,7 @@ RouteClient::Attempt RouteClient::read_response(const HttpResponse& response) {
   const bool is_transient = response.status == 503;
   if (!answer.is_object()) {
     if (response.status == 404) return {absent, fail(ErrorCode::unsupported, "{}", service_.absent)};
-    std::string words = printable(response.body.substr(0, route_excerpt_bytes));
+    std::string words = printable(without_line_end(response.body).substr(0, route_excerpt_bytes));
     if (service_.tells_status) words = fmt::format("the node answered {}: {}", response.status, words);
     // A node that has just restarted may have a newer secret than the one that was read.
     return {is_transient || answered_ ? failed : decided, fail(ErrorCode::invalid_argument, "{}", words)};

@@ -18,9 +18,13 @@ inline int run_command(int count, char** arguments, void (*add_more)(CLI::App&, 
   try {
     app.parse(count, arguments);
   } catch (const CLI::ParseError& error) {
-    const auto explained = error.get_exit_code() != 0 ? explain_unknown_word(app) : std::nullopt;
-    if (!explained) return app.exit(error) == 0 ? 0 : 2;
-    print_error(*explained);
+    if (error.get_exit_code() == 0) return app.exit(error);
+    if (const auto explained = explain_unknown_word(app))
+      print_error(*explained);
+    else if (const auto help = help_for_missing_command(app))
+      std::cerr << *help;
+    else
+      app.exit(error);
     return 2;
   }
   return chosen();

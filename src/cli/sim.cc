@@ -249,7 +249,7 @@ void SimRunner::show(const Report& report) {
   if (!ok) print_line(fmt::format("          {}", std::string_view(result.at("failure").as_string())));
   const size_t skipped =
       options_.tells_all() || report.story.size() < story_lines_shown ? 0 : report.story.size() - story_lines_shown;
-  if (skipped > 0) print_line(dim(fmt::format("          … {} lines before (--story shows all)", skipped)));
+  if (skipped > 0) print_line(dim(fmt::format("          … {} before (--story shows all)", plural(skipped, "line"))));
   for (size_t i = skipped; i < report.story.size(); ++i) print_line(report.story[i]);
 }
 
@@ -257,15 +257,15 @@ void SimRunner::show_progress() {
   if (options_.json || !is_terminal(1) || shown_ == options_.seeds) return;
   constexpr uint64_t width = 40;
   const uint64_t filled = width * shown_ / options_.seeds;
-  (void)write_descriptor(1, fmt::format("\r\x1b[K[{:#<{}}{:.<{}}] {} of {} seeds", "", filled, "", width - filled,
-                                        shown_, options_.seeds));
+  (void)write_descriptor(1, fmt::format("\r\x1b[K[{:#<{}}{:.<{}}] {} of {}", "", filled, "", width - filled,
+                                        shown_, plural(options_.seeds, "seed")));
 }
 
 void SimRunner::summarise() {
   if (options_.json) return;
   const double real_s = seconds(core_.clock().now() - begun_);
-  print_line(fmt::format("{} of {} seeds passed; {} requests, {} faults; {:.0f} simulated s in {:.1f} s",
-                         shown_ - failed_, shown_, operations_, faults_, simulated_s_, real_s));
+  print_line(fmt::format("{} of {} passed; {}, {}; {:.0f} simulated s in {:.1f} s",
+                         shown_ - failed_, plural(shown_, "seed"), plural(operations_, "request"), plural(faults_, "fault"), simulated_s_, real_s));
 }
 
 int SimRunner::run() {

@@ -52,12 +52,15 @@ size_t edits_between(std::string_view a, std::string_view b) {
 std::string nearest_name(const std::string& typed, const std::vector<std::string>& names) {
   const std::string word = folded(typed);
   std::string nearest;
-  size_t least = word.size() < 6 ? 2 : 3;
+  const size_t edits_max = word.size() < 6 ? 1 : 2;
+  std::pair least{SIZE_MAX, SIZE_MAX};
   for (const std::string& name : names) {
-    size_t edits = edits_between(word, name);
-    if (word.size() > 2 && (name.starts_with(word) || word.starts_with(name))) edits = std::min<size_t>(edits, 1);
-    if (edits >= least) continue;
-    least = edits;
+    const size_t edits = edits_between(word, name);
+    const bool is_prefix = word.size() > 2 && (name.starts_with(word) || word.starts_with(name));
+    // A prefix counts as one edit. Among equals the real edits decide: "topics" is nearer to "topic" than to "top".
+    const std::pair distance{is_prefix ? std::min<size_t>(edits, 1) : edits, edits};
+    if (distance.first > edits_max || distance >= least) continue;
+    least = distance;
     nearest = name;
   }
   return nearest;
@@ -67,10 +70,6 @@ std::vector<const CLI::App*> listed_commands(const CLI::App& app) {
   return app.get_subcommands([](const CLI::App* each) { return !each->get_group().empty(); });
 }
 
-std::string path_of(const CLI::App& command) {
-  return (command.get_parent() != nullptr ? path_of(*command.get_parent()) + " " : "") + command.get_name();
-}
-
 std::string unknown_option(const CLI::App& command, const std::string& typed) {
   std::vector<std::string> names;
   for (const CLI::Option* option : command.get_options())
@@ -78,7 +77,7 @@ std::string unknown_option(const CLI::App& command, const std::string& typed) {
   const std::string option = typed.substr(0, typed.find('='));
   const std::string nearest =
       nearest_name(option.substr(std::min(option.find_first_not_of('-'), option.size())), names);
-  return fmt::format("{} is no option of {}. {}", option, path_of(command),
+  return fmt::format("{} is no option of {}. {}", option, command_path(command),
                      nearest.empty() ? "--help lists them" : "Did you mean --" + nearest + "?");
 }
 
@@ -89,23 +88,32 @@ std::string command_advice(const CLI::App& parent, const std::string& typed) {
   for (const CLI::App* command : listed_commands(parent)) {
     names.push_back(command->get_name());
     for (const CLI::App* below : listed_commands(*command))
-      if (below->get_name() == typed) deeper.push_back(path_of(*below));
+      if (below->get_name() == typed) deeper.push_back(command_path(*below));
   }
   if (!deeper.empty()) return fmt::format("Did you mean {}?", fmt::join(deeper, " or "));
   if (const std::string nearest = nearest_name(typed, names); !nearest.empty())
-    return fmt::format("Did you mean {} {}?", path_of(parent), nearest);
+    return fmt::format("Did you mean {} {}?", command_path(parent), nearest);
+  if (names.empty()) return "It has no commands";
   return fmt::format("Its commands are {}", fmt::join(names, ", "));
 }
 
 }  // namespace
 
+std::string command_path(const CLI::App& command) {
+  return (command.get_parent() != nullptr ? command_path(*command.get_parent()) + " " : "") + command.get_name();
+}
+
+std::string explain_unknown_command(const CLI::App& parent, const std::string& word) {
+  const std::string typed = printable(word.substr(0, typed_bytes_max));
+  return fmt::format("'{}' is no command of {}. {}", typed, command_path(parent), command_advice(parent, typed));
+}
+
 std::optional<std::string> explain_unknown_word(const CLI::App& app) {
   for (const std::string& left : app.remaining()) {
     if (left == "--") continue;
-    const std::string typed = printable(left.substr(0, typed_bytes_max));
-    if (typed.size() > 1 && typed.starts_with('-')) return unknown_option(app, typed);
+    if (left.size() > 1 && left.starts_with('-')) return unknown_option(app, left.substr(0, typed_bytes_max));
     if (listed_commands(app).empty() || !app.get_subcommands().empty()) break;
-    return fmt::format("'{}' is no command of {}. {}", typed, path_of(app), command_advice(app, typed));
+    return explain_unknown_command(app, left);
   }
   for (const CLI::App* chosen : app.get_subcommands())
     if (auto explained = explain_unknown_word(*chosen)) return explained;

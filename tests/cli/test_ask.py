@@ -113,7 +113,7 @@ def test_verify_prints_what_differs(cluster):
     assert verdict["ok"] is False and verdict["differences"] == [difference]
     words = command("verify", "--data", data)
     assert words.returncode == 1
-    for word in ("shop.orders", "n1, n2", "rows [31m differ"):
+    for word in ("shop.orders", "n1, n2", "rows \\x1b[31m differ"):
         assert word in words.stdout
 
 

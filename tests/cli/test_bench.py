@@ -77,7 +77,7 @@ def test_for_people(cluster):
     assert done.returncode == 0, done.stderr
     assert [line.split()[0] for line in done.stderr.splitlines() if "ops/s" in line][:1] == ["1"]
     lines = done.stdout.splitlines()
-    assert "4 at once over 1 connections to 3 nodes" in lines[0] and "LOCAL_QUORUM" in lines[0]
+    assert "4 at once over 1 connection to 3 nodes" in lines[0] and "LOCAL_QUORUM" in lines[0]
     assert lines[1].split() == ["operations", "ops/s", "p50", "p95", "p99", "p99.9", "max"]
     assert lines[2].split()[0] == "write" and "µs an operation" in done.stdout
 

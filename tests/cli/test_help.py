@@ -31,6 +31,24 @@ def known():
     return commands()
 
 
+@pytest.mark.parametrize("words", ["", "fs", "fs ls", "torrent tracker", "help"])
+def test_help_is_a_command(words):
+    assert command("help", *words.split()) == command(*words.split(), "--help")
+
+
+@pytest.mark.parametrize("words", ["", "fs", "torrent tracker"])
+def test_a_command_without_its_subcommand_prints_its_help(words):
+    done = subprocess.run([ASTERISM, *words.split()], capture_output=True, text=True, timeout=30)
+    assert (done.returncode, done.stdout, done.stderr) == (2, "", command(*words.split(), "--help"))
+
+
+def test_help_names_the_values_of_options_plainly(known):
+    assert "--nodes 1..32 " in known["up",] and "--format {csv,jsonl} " in known["import",]
+    assert "--bytes SIZE " in known["fs", "quota"]
+    for text in *known.values(), command("man"):
+        assert not re.search(r"(INT|TEXT|FLOAT):| in \[", text), text
+
+
 def test_the_manual_page_has_every_command_and_option(known):
     page = command("man").replace("\\-", "-")
     assert ("status",) in known and ("node", "start") in known
@@ -86,6 +104,8 @@ def test_fish_reads_its_completions(tmp_path):
 @pytest.mark.parametrize("typed, said", [
     ("stauts", "'stauts' is no command of asterism. Did you mean asterism status?"),
     ("topic lst", "'lst' is no command of asterism topic. Did you mean asterism topic list?"),
+    ("topics", "Did you mean asterism topic?"),
+    ("help fs lss", "'lss' is no command of asterism fs. Did you mean asterism fs ls?"),
     ("cqlsh", "Did you mean asterism cql?"),
     ("decommission n2", "Did you mean asterism node decommission?"),
     ("repair -pr", "asterism verify compares them"),

@@ -288,7 +288,7 @@ def test_an_import_that_was_killed_goes_on_without_loss(cluster, tmp_path):
     assert len(stored) == len(expected)
     digest = [hashlib.sha256("\n".join(lines).encode()).hexdigest() for lines in (stored, expected)]
     assert digest[0] == digest[1]
-    assert rows(cluster, "SELECT writetime(n) FROM shop.many WHERE k = 'key-7'") == [{"writetime(n)": stamp}]
+    assert rows(cluster, "SELECT writetime(n) FROM shop.many WHERE k = 'key-7'") == [{"writetime(n)": stamp + 7}]
 
 
 @pytest.mark.parametrize("source", ["pipe", "file"])

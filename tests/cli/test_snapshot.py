@@ -231,7 +231,7 @@ def test_a_restore_that_was_killed_is_given_again(cluster, many, tmp_path):
         going.wait()
         # Two of three folders are enough for what was written at QUORUM, and the third is named.
         done = run(other.data, "restore", *sources, "--keyspace", "many")
-        assert done.returncode == 0 and "200,000 rows of 1 tables" in done.stdout
+        assert done.returncode == 0 and "200,000 rows of 1 table " in done.stdout
         assert "n3" in done.stderr and "not restored" in done.stderr
         counted = cql(other.data, "SELECT count(*) FROM many.rows")
         assert int(counted[0]["count"]) == 200_000

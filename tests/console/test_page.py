@@ -126,6 +126,13 @@ def test_the_prompt_shows_rows_pages_and_where_an_error_is(page, shop):
     assert page.complaints() == []
 
 
+def test_text_that_could_hide_or_turn_other_text_is_shown_as_escapes(page, shop):
+    page.open(*at(shop), "/#tables")
+    hidden = "a\u202eb\u009bc\x1bü".encode().hex()
+    page.find("#statement")[0].send_keys(f"SELECT blobAsText(0x{hidden}) FROM system.local", Keys.CONTROL, Keys.ENTER)
+    assert wait_until(lambda: page.texts(".result td"), 20, "the row") == [r"a\u202eb\u009bc\x1bü"]
+
+
 def test_the_prompt_runs_statements_in_turn_up_to_an_error(page, shop):
     page.open(*at(shop), "/#tables")
     statement = page.find("#statement")[0]

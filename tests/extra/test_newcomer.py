@@ -1,6 +1,6 @@
 """What a newcomer does in the first hour, on a new clone: build, cqlsh, a node killed in the console and another added, a
 million rows imported by a command that is killed half-way, exported again and compared. Opt-in, because it builds
-everything (quickly where ccache knows it) and installs cqlsh."""
+everything (quickly where ccache knows it) and installs cqlsh. The tour of the README is in tests/cli/test_tour.py."""
 
 import json
 import os
@@ -117,10 +117,10 @@ def test_every_command_of_the_manual_is_one(clone):
         assert "Usage:" in run(clone, *command.split(), "--help"), command
 
 
-def test_cqlsh_makes_the_table_of_the_readme(clone):
-    text = re.sub(r'"\n +"', "", (clone / "README.md").read_text())
-    statements = re.findall(r'session\.execute\("((?:CREATE (?:KEYSPACE|TABLE) shop|INSERT INTO shop)[^"]*)"\)', text)
-    assert len(statements) == 3
+def test_cqlsh_makes_a_table(clone):
+    statements = ["CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}",
+                  "CREATE TABLE shop.orders (customer text, placed timeuuid, total decimal, PRIMARY KEY (customer, placed))",
+                  "INSERT INTO shop.orders (customer, placed, total) VALUES ('ada', now(), 12.50)"]
     (clone.parent / "shop.cql").write_text(";\n".join([*statements, "SELECT customer, total FROM shop.orders;\n"]))
     done = subprocess.run([installed(), "-f", "shop.cql", "127.0.0.1", str(9042 + PORT_OFFSET)], cwd=clone.parent,
                           capture_output=True, text=True, timeout=60, env={**os.environ, "HOME": str(clone.parent)})

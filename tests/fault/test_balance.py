@@ -81,7 +81,7 @@ def test_a_node_that_stores_too_much_gets_other_tokens(tmp_path):
         assert shares["n1"] > 1.5 and shares["n2"] < 1 and shares["n3"] < 1
         assert sum(node["tokens_moved"] for node in before["nodes"]) > 0
         table = command("rebalance", "--dry-run", "--data", cluster.data).stdout
-        assert "tokens moved" in table and "steps lead there" in table
+        assert "tokens moved" in table and "would lead there" in table
         old = tokens_by_node(driver)
         if LONG:
             wait_until(lambda: status(cluster).get("change", {}).get("what") == "rebalance", 120, "the balancer")
@@ -167,7 +167,7 @@ def test_a_node_that_has_too_much_to_do_gets_other_tokens(tmp_path):
             assert shares["n1"]["load_share"] > 2.5 and shares["n2"]["load_share"] < 0.3, shares
             assert before["steps"] and before["load_excess_after"] < 0.3 and before["unevenness_after"] < 0.1, before
             table = command("rebalance", "--dry-run", "--data", cluster.data).stdout
-            assert "small rows a second by node" in table and "steps lead there" in table, table
+            assert "small rows a second by node" in table and "would lead there" in table, table
             shown = {node["name"]: node for node in json.loads(
                 command("shards", "--summary", "--data", cluster.data, "--json").stdout)["nodes"]}
             assert shown["n1"]["work_s"] > 10 * shown["n2"]["work_s"], shown

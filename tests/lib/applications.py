@@ -9,7 +9,7 @@ import requests
 
 from cluster import ROOT, command
 
-TOURS = dict(re.findall(r"```lua\n-- (\w+)\.lua\n(.*?)```", (ROOT / "docs/applications.md").read_text(), re.S))
+TOURS = dict(re.findall(r"```lua\n-- (?:examples/)?(\w+)\.lua\n(.*?)```", (ROOT / "docs/applications.md").read_text(), re.S))
 
 
 def app(cluster, *arguments):

@@ -204,7 +204,8 @@ Status call_application(const AppOptions& options) {
   TRY(json::object answer,
       ask_applications(options, "call",
                        {{"name", options.name}, {"function", options.function}, {"arguments", arguments}}));
-  print_line(json::serialize(options.json ? json::value(answer) : answer["result"]));
+  const std::string text = json::serialize(options.json ? json::value(answer) : answer["result"]);
+  print_line(!options.json && is_terminal(1) ? printable(text) : text);
   return {};
 }
 

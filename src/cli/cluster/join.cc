@@ -107,7 +107,7 @@ Result<boost::json::object> ask_member(Joining& joining, Network& network, HttpM
   joining.core.run_until([&] { return tasks.size() == 0; }, limit + loop_margin);
   const std::string who = joining.member.to_string();
   if (!answer) return fail(answer.error().code, "{}: {}", who, answer.error().message);
-  std::string said = printable(std::string_view(answer->body).substr(0, 500));
+  std::string said = printable(without_line_end(answer->body).substr(0, 500));
   if (answer->status == 409) return fail(ErrorCode::already_exists, "{}: {}", who, said);
   if (answer->status == 403) return fail(ErrorCode::unauthorized, "{}: {}", who, said);
   if (answer->status == 404) return fail(ErrorCode::unsupported, "{} does not support joining with a token", who);

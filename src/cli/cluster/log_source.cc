@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/utf8.h"
-#include "cli/output.h"
 #include "datastore/calendar.h"
 
 namespace asterism {
@@ -17,9 +16,10 @@ std::optional<LogLevel> level_named(std::string_view name) {
   return std::nullopt;
 }
 
-/// Printable text: no control characters, and no bytes that are no UTF-8.
+/// Text for a line of JSON: without ASCII's control characters, and without bytes that are no UTF-8.
 std::string shown(std::string_view text) {
-  std::string out = printable(text);
+  std::string out(text);
+  std::erase_if(out, [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; });
   if (!is_utf8(out)) std::ranges::replace_if(out, [](char c) { return static_cast<unsigned char>(c) >= 0x80; }, '?');
   return out;
 }

@@ -54,7 +54,7 @@ std::string format_entry(const LogEntry& entry, bool json, size_t name_width) {
         .str();
   return fmt::format(
       "{} {} {} {:<9} {}", dim(fmt::format("{:<27}", entry.time)), bold(fmt::format("{:<{}}", entry.node, name_width)),
-      coloured(fmt::format("{:<7}", to_string(entry.level)), colour_of(entry.level)), component, entry.message);
+      coloured(fmt::format("{:<7}", to_string(entry.level)), colour_of(entry.level)), printable(component), printable(entry.message));
 }
 
 class Logs {

@@ -335,10 +335,9 @@ Status join_node(const MemberCommandOptions& options) {
   if (replaced) TRY_STATUS(put_away(*replaced));
   TRY_STATUS(wait_until_it_serves(config));
   TRY_STATUS(wait_for_replicas(options));
-  const std::string words = replacing ? fmt::format("{} has taken the place of {}: {} shards moved", config.name,
-                                                    options.name, watched.shards)
-                                      : fmt::format("{} is a member and serves CQL on {}: {} shards moved", config.name,
-                                                    config.cql().to_string(), watched.shards);
+  const std::string shards = plural(watched.shards, "shard");
+  const std::string words = replacing ? fmt::format("{} has taken the place of {}: {} moved", config.name, options.name, shards)
+                                      : fmt::format("{} is a member and serves CQL on {}: {} moved", config.name, config.cql().to_string(), shards);
   print_change_outcome(options, replacing ? "node_replaced" : "node_added", config, watched, words);
   return {};
 }
@@ -385,8 +384,8 @@ Status leave(const MemberCommandOptions& options, bool dead) {
   const bool has_losses = problems && !array_member(*problems, "errors").empty();
   const char* advice = has_losses ? "may hold data that asterism status reports as lost" : "can be deleted";
   print_change_outcome(options, "node_removed", config, watched,
-                       fmt::format("{} has left the cluster: {} shards moved. Its folder {} {}", config.name,
-                                   watched.shards, config.data_folder, advice));
+                       fmt::format("{} has left the cluster: {} moved. Its folder {} {}", config.name,
+                                   plural(watched.shards, "shard"), config.data_folder, advice));
   return {};
 }
 
@@ -453,7 +452,7 @@ std::string describe_change(const boost::json::object& change) {
   if (back) words = name + " goes back to what it was";
   const uint64_t moving = count_at(change, "moving");
   words += moving == 0 ? ": all shards are where they should be"
-                       : fmt::format(": {} of {} shards still move", moving, count_at(change, "shards"));
+                       : fmt::format(": {} of {} still move", moving, plural(count_at(change, "shards"), "shard"));
   if (const std::string waits = text_at(change, "waits_for"); !waits.empty()) return words + "; waiting: " + waits;
   if (moving == 0) return words;
   const boost::json::value* rate = change.if_contains("moved_mib_s");

@@ -92,7 +92,8 @@ Status run_steps(const RebalanceOptions& options, Done& done) {
     // Where nothing has moved yet, the way back takes no time to be seen.
     TRY(const boost::json::object then, look(options.data));
     if (end.cancelled || text_member(then, "ring") == text_member(seen, "ring"))
-      return fail(ErrorCode::closed, "the step of {} was cancelled: {} steps before it stay", node, done.steps);
+      return fail(ErrorCode::closed, "the step of {} was cancelled: what the {} before it moved stays", node,
+                  plural(done.steps, "step"));
     ++done.steps;
     done.shards += end.shards;
   }
@@ -120,10 +121,9 @@ void print_rebalance_outcome(const RebalanceOptions& options, const Done& done, 
   if (done.steps == 0)
     return print_line(fmt::format("nothing moved: no node stores more than {:.1f} % off the mean, or no step helps{}",
                                   is * 100, load_words(after)));
-  print_line(
-      fmt::format("no node stores more than {:.1f} % off the mean, where it was {:.1f} %: {} shards moved in {} "
-                  "steps{}",
-                  is * 100, was * 100, done.shards, done.steps, load_words(after)));
+  print_line(fmt::format("no node stores more than {:.1f} % off the mean, where it was {:.1f} %: {} moved in {}{}",
+                         is * 100, was * 100, plural(done.shards, "shard"), plural(done.steps, "step"),
+                         load_words(after)));
 }
 
 Status run_rebalance(const RebalanceOptions& options) {
@@ -135,7 +135,8 @@ Status run_rebalance(const RebalanceOptions& options) {
     }
     print_balance(before);
     const size_t steps = array_member(before, "steps").size();
-    print_line(steps == 0 ? "  no step would help enough" : fmt::format("  {} steps lead there", steps));
+    print_line(steps == 0 ? "  no step would help enough"
+                          : fmt::format("  {} would lead there", plural(steps, "step")));
     return {};
   }
   Done done;

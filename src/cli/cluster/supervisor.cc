@@ -25,6 +25,10 @@ static constexpr size_t words_max = 4096;
 
 static std::string error_line(std::string_view message) { return JsonLine().text("error", message).str(); }
 
+static std::string password_notice(std::string_view password) {
+  return fmt::format("{}   is the password of {}; it is stored nowhere and shown only now", password, admin_role);
+}
+
 int Supervisor::run() {
   core_.on_signals({SIGINT, SIGTERM, SIGHUP}, [this](int) {
     if (stopping_) return signal_all(SIGKILL);
@@ -33,19 +37,24 @@ int Supervisor::run() {
   if (Status prepared = prepare(); !prepared) fail_start(prepared.error());
   stop_if_ended();
   core_.run();
+  if (lock_) (void)remove_file(supervisor_pid_path(data_));
+  if (background_ && !announced_ && !failure_) failure_ = Error{ErrorCode::closed, "stopped before all nodes served"};
   if (failure_) print_error(explain_port_in_use(*failure_).message);
-  if (admin_password_ && !announced_) print_error(password_notice());
+  if (admin_password_ && !announced_) print_error(password_notice(*admin_password_));
   return failure_ ? 1 : 0;
 }
 
 Status Supervisor::prepare() {
   TRY(data_, absolute_path(options_.data));
   TRY_STATUS(make_folders(data_));
-  auto locked = FileLock::acquire(data_ + "/up.lock");
+  auto locked = FileLock::acquire(supervisor_lock_path(data_));
   if (!locked)
-    return fail(ErrorCode::invalid_argument, "asterism up already runs on {}: use another folder with --data",
-                options_.data);
+    return fail(ErrorCode::invalid_argument, 
+                "asterism up already runs on {}: stop it with {}, or use another folder with --data", options_.data,
+                down_command());
   lock_.emplace(std::move(*locked));
+  // A full disk must not keep the nodes from starting.
+  (void)write_process_file(supervisor_pid_path(data_));
   TRY(std::vector<NodeConfig> configs, read_or_found_cluster(options_));
   TRY_STATUS(change_settings(configs, options_));
   TRY_STATUS(turn_tls_on(options_, configs));
@@ -313,9 +322,19 @@ void Supervisor::tell_of_slow_start() const {
 
 void Supervisor::announce_ready() {
   if (announced_ || stopping_) return;
-  auto members = nodes_ | std::views::filter([](const Node& node) { return !node.left; });
-  if (!std::ranges::all_of(members, [](const Node& node) { return node.state == State::up; })) return;
+  if (!std::ranges::all_of(nodes_, [](const Node& node) { return node.left || node.state == State::up; })) return;
   announced_ = true;
+  print_banner();
+  if (!background_) return;
+  if (const Status entered = background_->enter(data_ + "/up.log"); !entered) fail_start(entered.error());
+}
+
+std::string Supervisor::down_command() const {
+  return options_.data == default_data_folder ? "asterism down" : "asterism down --data " + options_.data;
+}
+
+void Supervisor::print_banner() const {
+  auto members = nodes_ | std::views::filter([](const Node& node) { return !node.left; });
   const double seconds = std::chrono::duration<double>(core_.clock().now() - begun_).count();
   if (json_) {
     std::string list;
@@ -329,7 +348,8 @@ void Supervisor::announce_ready() {
     if (admin_password_) line.text("admin", admin_role).text("admin_password", *admin_password_);
     return print_line(line.str());
   }
-  print_line(bold(fmt::format("Asterism is up: {} nodes in {:.2f} s", std::ranges::distance(members), seconds)) +
+  const std::string count = plural(std::ranges::distance(members), "node");
+  print_line(bold(fmt::format("Asterism is up: {} in {:.2f} s", count, seconds)) +
              dim(fmt::format("   data in {}", options_.data)));
   constexpr const char* row = "  {:5} {:13} {:21} {:29} {}";
   print_line("");
@@ -355,19 +375,14 @@ void Supervisor::announce_ready() {
   }
   if (first.tls.enabled() && file_exists(authority_path(options_.data)))
     hint(authority_path(options_.data), "is what clients must trust");
-  hint("Ctrl-C", "stops all nodes; their data stays");
+  hint(background_ ? as_typed(down_command()) : "Ctrl-C", "stops all nodes; their data stays");
   size_t width = 0;
   for (const auto& [command, what] : hints) width = std::max(width, command.size());
   print_line("");
   for (const auto& [command, what] : hints)
     print_line(fmt::format("  {}{}   {}", bold(command), std::string(width - command.size(), ' '), dim(what)));
   for (const auto& [service, why] : services_off_) print_line("  " + why);
-  if (admin_password_) print_line("  " + password_notice());
-}
-
-std::string Supervisor::password_notice() const {
-  return fmt::format("{}   is the password of {}; it is stored nowhere and shown only now", bold(*admin_password_),
-                     admin_role);
+  if (admin_password_) print_line("  " + password_notice(bold(*admin_password_)));
 }
 
 void Supervisor::ended(Node& node, ExitStatus status) {

@@ -1,4 +1,4 @@
-// Runs the nodes of a cluster on this machine, from the foreground: the work of `asterism up`.
+// Runs the nodes of a cluster on this machine: the work of `asterism up`.
 #pragma once
 
 #include <deque>
@@ -6,12 +6,17 @@
 
 #include "cli/cluster/launch.h"
 #include "cli/cluster_folder.h"
+#include "runtime/real/background.h"
 #include "runtime/real/core.h"
 #include "runtime/real/files.h"
 #include "runtime/real/line_socket.h"
 #include "runtime/task_group.h"
 
 namespace asterism {
+
+/// In the cluster's folder: the lock that a supervisor holds while it runs, and the name of its process.
+inline std::string supervisor_lock_path(const std::string& data) { return data + "/up.lock"; }
+inline std::string supervisor_pid_path(const std::string& data) { return data + "/up.pid"; }
 
 /// Starts every node, announces when all serve, announces each node that ends or that is restarted, and
 /// stops all of them, wherever they came from, on SIGINT or SIGTERM. A node that ended is not started again by itself.
@@ -25,7 +30,9 @@ namespace asterism {
 /// are off because a port was taken: ["ledgers"].
 class Supervisor {
  public:
-  Supervisor(ClusterOptions options, bool json) : options_(std::move(options)), json_(json) {}
+  /// With `background`, it enters that when all nodes serve, and its later output goes to up.log.
+  Supervisor(ClusterOptions options, bool json, std::optional<Background> background)
+      : options_(std::move(options)), json_(json), background_(std::move(background)) {}
   /// The exit code of the process.
   int run();
 
@@ -64,8 +71,9 @@ class Supervisor {
   Status find_service_ports();
   Status watch_all();
   void announce_ready();
+  void print_banner() const;
+  std::string down_command() const;
   void tell_of_slow_start() const;
-  std::string password_notice() const;
   void fail_start(const Error& error);
   void begin_stop();
   void signal_all(int signal);
@@ -74,6 +82,7 @@ class Supervisor {
 
   ClusterOptions options_;
   bool json_;
+  std::optional<Background> background_;
   RealCore core_;
   Instant begun_ = core_.clock().now();
   std::optional<FileLock> lock_;

@@ -100,9 +100,9 @@ Status make_token(const TokenOptions& options) {
   if (is_terminal(1))
     (void)write_descriptor(
         2,
-        fmt::format("It is shown this once, holds for {} and {} machine{}. Put it into a file on the other machine:\n"
+        fmt::format("It is shown this once, holds for {} and {}. Put it into a file on the other machine:\n"
                     "  asterism node start --join ADDRESS --token FILE\n",
-                    options.expires, options.uses, options.uses == 1 ? "" : "s"));
+                    options.expires, plural(options.uses, "machine")));
   return {};
 }
 

@@ -208,7 +208,7 @@ void TopView::sort() {
 
 std::string TopView::cluster_line() const {
   const auto up = std::ranges::count(nodes_, "up", &NodeSample::state);
-  std::string line = fmt::format("{}  {} of {} nodes up", bold(printable(cluster_)), up, nodes_.size());
+  std::string line = fmt::format("{}  {} of {} up", bold(printable(cluster_)), up, plural(nodes_.size(), "node"));
   if (shards_) line += fmt::format("   {} {}", dim("shards"), *shards_);
   return line + fmt::format("   {} {}", dim("metadata leader"), leader_.empty() ? "none" : leader_);
 }
@@ -256,7 +256,8 @@ std::string TopView::frame(TerminalSize size, bool keys) const {
     }
     lines.push_back(std::move(row));
   }
-  if (rows < nodes_.size() && room > 0) lines.push_back(dim(fmt::format("and {} more nodes", nodes_.size() - rows)));
+  if (rows < nodes_.size() && room > 0)
+    lines.push_back(dim(fmt::format("and {}", plural(nodes_.size() - rows, "more node"))));
   if (keys) {
     while (lines.size() + 1 < size.rows) lines.emplace_back();
     lines.push_back(dim("q quit  sort by: n name c cpu m mem r reads w writes f fail l p99 d disk"));

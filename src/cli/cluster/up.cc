@@ -2,6 +2,7 @@
 
 #include "cli/cluster/commands.h"
 #include "cli/cluster/supervisor.h"
+#include "cli/output.h"
 
 namespace asterism {
 
@@ -33,13 +34,24 @@ static void add_service_options(CLI::App& up, ClusterOptions& cluster) {
     if (!setting->option.empty()) add_setting_option(up, *setting, cluster);
 }
 
+struct UpOptions {
+  ClusterOptions cluster;
+  bool json = false, detach = false;
+};
+
+static int run_up(const UpOptions& options) {
+  if (!options.detach) return Supervisor(options.cluster, options.json, std::nullopt).run();
+  auto background = Background::fork();
+  if (background) return Supervisor(options.cluster, options.json, std::move(*background)).run();
+  print_error(background.error().message);
+  return 1;
+}
+
 void add_up(CLI::App& app, Chosen& chosen) {
-  struct Options {
-    ClusterOptions cluster;
-    bool json = false;
-  };
-  auto options = std::make_shared<Options>();
-  CLI::App* up = app.add_subcommand("up", "Start a cluster on this machine and keep it running in the foreground");
+  auto options = std::make_shared<UpOptions>();
+  CLI::App* up = app.add_subcommand("up", "Start a cluster on this machine; it runs in the foreground unless --detach");
+  up->add_flag("-d,--detach", options->detach,
+               "Return when all nodes serve, and leave them running until asterism down");
   up->add_option("--nodes", options->cluster.nodes, "How many nodes a new cluster gets (3)")
       ->check(CLI::Range(1, max_local_nodes));
   up->add_option("--racks", options->cluster.racks, "Over how many racks a new cluster's nodes are spread (1)")
@@ -65,8 +77,7 @@ void add_up(CLI::App& app, Chosen& chosen) {
   up->add_option("--memory", options->cluster.memory_mib, "The memory budget of each node, in MiB (256)")
       ->check(CLI::Range(least_memory_mib, most_memory_mib));
   up->add_flag("--json", options->json, "Print lines of JSON: one when all nodes serve, then one per event");
-  up->callback(
-      [options, &chosen] { chosen = [options] { return Supervisor(options->cluster, options->json).run(); }; });
+  up->callback([options, &chosen] { chosen = [options] { return run_up(*options); }; });
 }
 
 }  // namespace asterism

@@ -73,7 +73,7 @@ class Session {
                   node_.name, as_);
     if (response.status != 200)
       return fail(ErrorCode::unavailable, "{} answered {}: {}", node_.name, response.status,
-                  printable(std::string_view(response.body).substr(0, 200)));
+                  printable(without_line_end(response.body).substr(0, 200)));
     boost::json::error_code error;
     boost::json::value value = boost::json::parse(response.body, error);
     if (error || !value.is_object()) return fail(ErrorCode::corrupt, "{} answered no JSON object", node_.name);
@@ -98,7 +98,7 @@ class Session {
           const boost::json::value& column = columns->get_array()[k];
           const boost::json::value& cell = row.get_array()[k];
           if (column.is_object() && cell.is_string())
-            made[text_member(column.get_object(), "name")] = printable(std::string_view(cell.get_string()));
+            made[text_member(column.get_object(), "name")] = std::string(cell.get_string());
         }
       }
       page = text_member(answer, "next");
@@ -155,7 +155,7 @@ Status list_permissions(const Session& session, const UserOptions& options) {
     if (options.json)
       permissions.push_back({{"role", row["role"]}, {"resource", row["resource"]}, {"permission", row["permission"]}});
     else
-      print_line(fmt::format("  {:<20}{:<34}{}", row["role"], row["resource"], row["permission"]));
+      print_line(fmt::format("  {:<20}{:<34}{}", printable(row["role"]), printable(row["resource"]), row["permission"]));
   }
   if (options.json)
     print_line(
@@ -175,7 +175,7 @@ Status list(const UserOptions& options) {
     if (options.json)
       users.push_back({{"name", row["role"]}, {"login", login}, {"superuser", superuser}});
     else
-      print_line(fmt::format("  {:<24}{:<9}{}", row["role"], login ? "yes" : "no", superuser ? "yes" : "no"));
+      print_line(fmt::format("  {:<24}{:<9}{}", printable(row["role"]), login ? "yes" : "no", superuser ? "yes" : "no"));
   }
   if (options.json) print_line(boost::json::serialize(boost::json::object{{"users", std::move(users)}}));
   return {};

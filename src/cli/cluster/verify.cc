@@ -119,12 +119,12 @@ void print_words(const Verdict& verdict) {
   for (const boost::json::value& name : verdict.unreachable)
     print_error(fmt::format("{} does not answer: its replicas were not compared", cell(&name)));
   if (verdict.ok())
-    print_line(fmt::format("  {}: the replicas of {} table{} in {} shards agree, and those of all services",
-                           coloured("ok", Colour::green), cell(&verdict.tables),
-                           cell(&verdict.tables) == "1" ? "" : "s", cell(&verdict.shards)));
+    print_line(fmt::format("  {}: the replicas of {} in {} agree, and those of all services",
+                           coloured("ok", Colour::green), plural(cell(&verdict.tables), "table"),
+                           plural(cell(&verdict.shards), "shard")));
   else if (!verdict.differences.empty())
-    print_line(fmt::format("  {}: {}", coloured("not ok", Colour::red),
-                           fmt::format("{} differences", verdict.differences.size())));
+    print_line(
+        fmt::format("  {}: {}", coloured("not ok", Colour::red), plural(verdict.differences.size(), "difference")));
 }
 
 struct VerifyOptions {

@@ -100,7 +100,7 @@ Task<Status> write_whole(RemoteFiles& files, std::string remote, RemoteFiles::So
 }
 
 Task<Status> copy_attributes(RemoteFiles& files, const RemoteFile& from, std::string to) {
-  const auto text = [&](const char* name) { return text_member(from.status, name); };
+  const auto text = [&](const char* name) { return exact_text_member(from.status, name); };
   const auto time = [&](const char* name) { return std::to_string(integer_member(from.status, name)); };
   CO_TRY(std::ignore, co_await files.call(HttpMethod::put, "SETTIMES", to,
                                           {{"modificationtimeus", time("modificationTimeUs")},

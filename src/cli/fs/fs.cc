@@ -5,6 +5,7 @@
 #include <boost/json.hpp>
 #include <filesystem>
 
+#include "base/ascii.h"
 #include "cli/ask_nodes.h"
 #include "cli/fs/commands.h"
 #include "cli/fs/copy.h"
@@ -14,6 +15,7 @@
 #include "cli/fs/token_file.h"
 #include "cli/fs/trash.h"
 #include "cli/output.h"
+#include "cli/progress_bar.h"
 #include "cli/run_task.h"
 #include "datastore/calendar.h"
 #include "filesystem/hdfs/tokens.h"
@@ -37,7 +39,8 @@ struct FsOptions {
   std::string time;
 };
 
-/// Which operands of a command are paths of the cluster that may have wildcards.
+/// Which operands of a command are paths of the cluster that may have wildcards. A command gets those as absolute
+/// paths.
 enum class Globs : uint8_t { none, all, all_but_first, all_but_last };
 
 using Run = Task<Status> (*)(RemoteFiles&, const FsOptions&);
@@ -57,24 +60,36 @@ uint16_t mode_of(const RemoteFile& file) {
   return static_cast<uint16_t>(std::strtoul(text_member(file.status, "permission").c_str(), nullptr, 8));
 }
 
-/// As `hdfs dfs -ls` has it.
-void print_file_line(const FsOptions& options, const RemoteFile& file) {
-  if (options.json) return print_json(file);
+/// "drwxr-xr-x"
+std::string rights_of(const RemoteFile& file) {
   const unsigned mode = mode_of(file);
   std::string rights = file.is_directory() ? "d" : "-";
   for (int bit = 8; bit >= 0; --bit) rights += (mode >> bit & 1) != 0 ? "xwr"[bit % 3] : '-';
   if ((mode & 01000) != 0) rights.back() = (mode & 1) != 0 ? 't' : 'T';
-  std::string time = datastore::print_timestamp(integer_member(file.status, "modificationTime")).substr(0, 16);
+  return rights;
+}
+
+/// "2026-12-24 18:30:00", in UTC.
+std::string file_time(int64_t ms) {
+  std::string time = datastore::print_timestamp(ms).substr(0, 19);
   std::ranges::replace(time, 'T', ' ');
+  return time;
+}
+
+/// As `hdfs dfs -ls` has it.
+void print_file_line(const FsOptions& options, const RemoteFile& file) {
+  if (options.json) return print_json(file);
+  const std::string time = file_time(integer_member(file.status, "modificationTime")).substr(0, 16);
   const int64_t copies = integer_member(file.status, "replication");
-  print_line(fmt::format("{} {:>3} {:<8} {:<8} {:>10} {} {}", rights, copies == 0 ? "-" : std::to_string(copies),
-                         text_member(file.status, "owner"), text_member(file.status, "group"),
-                         size_words(options, file.bytes()), time, printable(file.path)));
+  print_line(fmt::format("{} {:>3} {:<8} {:<8} {:>10} {} {}", rights_of(file),
+                         copies == 0 ? "-" : std::to_string(copies), text_member(file.status, "owner"),
+                         text_member(file.status, "group"), size_words(options, file.bytes()), time,
+                         printable(file.path)));
 }
 
 Task<Status> ls(RemoteFiles& files, const FsOptions& options) {
   for (const std::string& path : options.paths) {
-    CO_TRY(const RemoteFile top, co_await files.find(files.absolute(path)));
+    CO_TRY(const RemoteFile top, co_await files.find(path));
     if (options.itself || !top.is_directory()) {
       print_file_line(options, top);
     } else if (options.recursive) {
@@ -100,7 +115,7 @@ Task<Result<std::string>> destination(RemoteFiles& files, const FsOptions& optio
 
 Task<Status> put(RemoteFiles& files, const FsOptions& options) {
   const size_t sources = std::max<size_t>(options.paths.size() - 1, 1);
-  const std::string to = files.absolute(options.paths.size() > 1 ? options.paths.back() : ".");
+  CO_TRY(const std::string to, files.absolute(options.paths.size() > 1 ? options.paths.back() : "."));
   for (size_t i = 0; i < sources; ++i) {
     const std::string& from = options.paths[i];
     CO_TRY(const std::string whole, absolute_path(from));
@@ -118,7 +133,7 @@ Task<Status> get(RemoteFiles& files, const FsOptions& options) {
   const bool into = std::filesystem::is_directory(to, ignored);
   if (sources > 1 && !into) co_return fail(ErrorCode::invalid_argument, "{} is no directory", to);
   for (size_t i = 0; i < sources; ++i) {
-    const std::string from = files.absolute(options.paths[i]);
+    const std::string& from = options.paths[i];
     CO_TRY_STATUS(co_await get_file(files, from, into ? to + "/" + last_name(from) : to,
                                     {.replace = options.force, .json = options.json}));
   }
@@ -127,7 +142,7 @@ Task<Status> get(RemoteFiles& files, const FsOptions& options) {
 
 Task<Status> cp(RemoteFiles& files, const FsOptions& options) {
   if (options.paths.size() < 2) co_return fail(ErrorCode::invalid_argument, "cp needs a source and a destination");
-  const std::string to = files.absolute(options.paths.back());
+  CO_TRY(const std::string to, files.absolute(options.paths.back()));
   for (size_t i = 0; i + 1 < options.paths.size(); ++i) {
     CO_TRY(std::string target, co_await destination(files, options, options.paths[i], to));
     CO_TRY_STATUS(co_await copy_remote(files, options.paths[i], std::move(target),
@@ -138,7 +153,7 @@ Task<Status> cp(RemoteFiles& files, const FsOptions& options) {
 
 Task<Status> append_to_file(RemoteFiles& files, const FsOptions& options) {
   if (options.paths.size() < 2) co_return fail(ErrorCode::invalid_argument, "append needs a source and a destination");
-  const std::string to = files.absolute(options.paths.back());
+  CO_TRY(const std::string to, files.absolute(options.paths.back()));
   for (size_t i = 0; i + 1 < options.paths.size(); ++i)
     CO_TRY_STATUS(co_await append_local(files, options.paths[i], to, {.json = options.json}));
   co_return Status();
@@ -158,7 +173,7 @@ Task<Status> checksum(RemoteFiles& files, const FsOptions& options) {
 }
 
 Task<Status> cat(RemoteFiles& files, const FsOptions& options) {
-  for (const std::string& path : options.paths) CO_TRY_STATUS(co_await print_file(files, files.absolute(path)));
+  for (const std::string& path : options.paths) CO_TRY_STATUS(co_await print_file(files, path));
   co_return Status();
 }
 
@@ -170,9 +185,9 @@ Task<Status> tail(RemoteFiles& files, const FsOptions& options) {
 
 Task<Status> mv(RemoteFiles& files, const FsOptions& options) {
   if (options.paths.size() < 2) co_return fail(ErrorCode::invalid_argument, "mv needs a source and a destination");
-  const std::string to = files.absolute(options.paths.back());
+  CO_TRY(const std::string to, files.absolute(options.paths.back()));
   for (size_t i = 0; i + 1 < options.paths.size(); ++i) {
-    const std::string from = files.absolute(options.paths[i]);
+    const std::string& from = options.paths[i];
     CO_TRY(std::string target, co_await destination(files, options, from, to));
     CO_TRY(std::ignore, co_await files.call(HttpMethod::put, "RENAME", from,
                                             {{"destination", std::move(target)}, {"renameoptions", "NONE"}}));
@@ -185,8 +200,7 @@ Task<Status> rm(RemoteFiles& files, const FsOptions& options) {
   if (!options.skip_trash) {
     CO_TRY(trash, co_await Trash::find(files));
   }
-  for (const std::string& path : options.paths) {
-    const std::string whole = files.absolute(path);
+  for (const std::string& whole : options.paths) {
     if (whole == "/") co_return fail(ErrorCode::invalid_argument, "/ cannot be removed");
     if (!options.recursive) {
       const auto found = co_await files.find(whole);
@@ -210,7 +224,7 @@ Task<Status> rm(RemoteFiles& files, const FsOptions& options) {
 
 Task<Status> mkdir(RemoteFiles& files, const FsOptions& options) {
   for (const std::string& path : options.paths) {
-    const std::string whole = files.absolute(path);
+    CO_TRY(const std::string whole, files.absolute(path));
     if (!options.parents) {
       if (co_await files.find(whole)) co_return fail(ErrorCode::already_exists, "{} is there already", whole);
       const std::string above = whole.substr(0, std::max<size_t>(whole.rfind('/'), 1));
@@ -241,7 +255,7 @@ Task<Status> print_usage(RemoteFiles& files, const FsOptions& options, const Rem
 
 Task<Status> du(RemoteFiles& files, const FsOptions& options) {
   for (const std::string& path : options.paths) {
-    CO_TRY(const RemoteFile top, co_await files.find(files.absolute(path)));
+    CO_TRY(const RemoteFile top, co_await files.find(path));
     if (options.summary || !top.is_directory()) {
       CO_TRY_STATUS(co_await print_usage(files, options, top));
       continue;
@@ -252,22 +266,36 @@ Task<Status> du(RemoteFiles& files, const FsOptions& options) {
   co_return Status();
 }
 
+void print_file_facts(const RemoteFile& file) {
+  const auto number = [&](const char* name) { return integer_member(file.status, name); };
+  const auto fact = [](const char* name, const auto& value) { print_line(fmt::format("  {:<13}{}", name, value)); };
+  print_line(printable(file.path));
+  // Only links, pipes and devices have a kind.
+  fact("type", folded(text_member(file.status, file.status.contains("kind") ? "kind" : "type")));
+  if (file.is_directory()) {
+    fact("entries", number("childrenNum"));
+  } else {
+    fact("size", plural(with_commas(file.bytes()), "byte"));
+    fact("replication", number("replication"));
+    fact("block size", size_text(static_cast<uint64_t>(number("blockSize"))));
+    fact("links", number("links"));
+  }
+  fact("permissions", fmt::format("{} ({:o})", rights_of(file), mode_of(file)));
+  fact("owner", text_member(file.status, "owner"));
+  fact("group", text_member(file.status, "group"));
+  fact("modified", file_time(number("modificationTime")) + " UTC");
+  fact("accessed", file_time(number("accessTime")) + " UTC");
+  fact("changed", file_time(number("changeTimeUs") / 1000) + " UTC");
+  fact("id", number("fileId"));
+}
+
 Task<Status> stat(RemoteFiles& files, const FsOptions& options) {
   for (const std::string& path : options.paths) {
-    CO_TRY(const RemoteFile file, co_await files.find(files.absolute(path)));
-    if (options.json) {
+    CO_TRY(const RemoteFile file, co_await files.find(path));
+    if (options.json)
       print_json(file);
-      continue;
-    }
-    print_line(printable(file.path));
-    for (const auto& member : file.status) {
-      if (member.key() == "pathSuffix") continue;
-      const bool time = member.key().ends_with("Time") && member.value().is_int64();
-      const std::string value = time                         ? datastore::print_timestamp(member.value().get_int64())
-                                : member.value().is_string() ? std::string(member.value().get_string())
-                                                             : json::serialize(member.value());
-      print_line(fmt::format("  {:<18}{}", std::string_view(member.key()), printable(value)));
-    }
+    else
+      print_file_facts(file);
   }
   co_return Status();
 }
@@ -340,7 +368,7 @@ Task<Status> touch(RemoteFiles& files, const FsOptions& options) {
 
 Task<Status> find(RemoteFiles& files, const FsOptions& options) {
   for (const std::string& path : options.paths) {
-    CO_TRY(RemoteFile top, co_await files.find(files.absolute(path)));
+    CO_TRY(RemoteFile top, co_await files.find(path));
     CO_TRY_STATUS(co_await files.walk(std::move(top), [&](const RemoteFile& file) {
       if (::fnmatch(options.pattern.c_str(), file.name().c_str(), 0) != 0) return;
       if (!options.type.empty() && (options.type == "d") != file.is_directory()) return;
@@ -371,7 +399,10 @@ Task<Status> run_expanded(RemoteFiles& files, FsOptions options, Run run, Globs 
     CO_TRY(const auto expanded, co_await expand_globs(files, {begin, end}));
     paths.insert(paths.erase(begin, end), expanded.begin(), expanded.end());
   }
-  co_return co_await run(files, options);
+  Status done = co_await run(files, options);
+  // A name may hold a line feed, which print_error() would keep.
+  if (!done) done.error().message = printable(done.error().message);
+  co_return done;
 }
 
 /// Makes the subcommands, which share their options.
@@ -448,7 +479,8 @@ void add_fs(CLI::App& app, Chosen& chosen) {
   CLI::App* fs = app.add_subcommand("fs", "The files of the cluster");
   fs->require_subcommand(1);
   fs->footer(
-      "Paths without / in front lie in /user/NAME. In quotes, they may have *, ?, [a-c] and {a,b}.\n\n"
+      "Paths without / in front lie in /user/NAME. In quotes, they may have *, ?, [a-c] and {a,b}.\n"
+      "They may be URLs of a node, such as hdfs://127.0.0.1:8020/reports.\n\n"
       "  asterism fs mkdir -p /reports/2026\n"
       "  asterism fs put q3.csv /reports/2026\n"
       "  asterism fs ls -h /reports/2026");

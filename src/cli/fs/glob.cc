@@ -76,7 +76,7 @@ Result<std::vector<std::string>> expand_braces(const std::string& pattern) {
 Task<Result<std::vector<std::string>>> expand_globs(RemoteFiles& files, std::vector<std::string> patterns) {
   std::vector<std::string> paths;
   for (const std::string& given : patterns) {
-    const std::string pattern = files.absolute(given);
+    CO_TRY(const std::string pattern, files.absolute(given));
     std::set<std::string> matches;
     if (has_wildcard(given) && !co_await files.find(pattern)) {
       CO_TRY(const auto alternatives, expand_braces(pattern));

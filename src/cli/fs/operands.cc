@@ -64,4 +64,15 @@ Result<WallTime> parse_touch_time(std::string_view text) {
   return fail(ErrorCode::invalid_argument, "'{}' is no time in UTC, such as 20261224:183000", text);
 }
 
+std::optional<FileUrl> parse_file_url(std::string_view text) {
+  const size_t colon = text.find(":/");
+  if (colon == text.npos || text.find('/') < colon) return std::nullopt;
+  FileUrl url{.scheme = text.substr(0, colon), .authority = {}, .path = text.substr(colon + 1)};
+  if (!url.path.starts_with("//")) return url;
+  url.path.remove_prefix(2);
+  url.authority = url.path.substr(0, url.path.find('/'));
+  url.path.remove_prefix(url.authority.size());
+  return url;
+}
+
 }  // namespace asterism

@@ -88,9 +88,9 @@ Task<Status> quota(RemoteFiles& files, const QuotaOptions& options) {
       print_line(line.number("stored_bytes", bytes).number("bytes_max", bytes_max).str());
       continue;
     }
-    print_line(fmt::format("{}: {} of {} names, {} of {} bytes with all copies", printable(path), names,
-                           names_max < 0 ? "any number of" : std::to_string(names_max), words(options, bytes),
-                           bytes_max < 0 ? "any number of" : words(options, bytes_max)));
+    print_line(fmt::format("{}: {} of {}, {} of {} with all copies", printable(path), names,
+                           names_max < 0 ? "any number of names" : plural(names_max, "name"), words(options, bytes),
+                           bytes_max < 0 ? "any number of bytes" : plural(words(options, bytes_max), "byte")));
   }
   co_return Status();
 }

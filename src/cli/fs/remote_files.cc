@@ -2,7 +2,9 @@
 
 #include <boost/json.hpp>
 
+#include "base/ascii.h"
 #include "cli/ask_nodes.h"
+#include "cli/fs/operands.h"
 #include "cli/output.h"
 
 namespace asterism {
@@ -25,6 +27,31 @@ Task<Result<Bytes>> read_all(HttpClientExchange& exchange) {
   }
 }
 
+/// Whether "host" or "host:port" names the address.
+bool names_address(const std::string& authority, const Address& address) {
+  const std::string whole = folded(address.to_string());
+  return authority == whole || authority == whole.substr(0, whole.rfind(':'));
+}
+
+/// A URL of another cluster must not reach the files of this one.
+Status check_url(const FileUrl& url, const std::vector<FilesAccess::Node>& nodes) {
+  const std::string scheme = folded(url.scheme), authority = folded(url.authority);
+  if (scheme != "hdfs" && scheme != "webhdfs" && scheme != "swebhdfs")
+    return fail(ErrorCode::invalid_argument, "{}: is not in the cluster: give a path, or a URL of hdfs or webhdfs",
+                url.scheme);
+  if (authority.empty()) return {};
+  const auto address_of = [&](const FilesAccess::Node& node) { return scheme == "hdfs" ? node.hdfs : node.address; };
+  for (const FilesAccess::Node& node : nodes) {
+    const Address own = address_of(node);
+    Address advertised = node.config.faces.at(scheme == "hdfs" ? "hdfs" : "webhdfs").advertised;
+    if (advertised.port == 0) advertised.port = own.port;
+    if (names_address(authority, own) || names_address(authority, advertised)) return {};
+    if ((own.host == "127.0.0.1" || own.host == "::1") && names_address(authority, {"localhost", own.port})) return {};
+  }
+  return fail(ErrorCode::invalid_argument, "{0}://{1} is no node of this cluster: write {0}://{2}, or only the path",
+              url.scheme, url.authority, address_of(nodes.front()).to_string());
+}
+
 }  // namespace
 
 std::string last_name(std::string path) {
@@ -40,7 +67,11 @@ Result<std::unique_ptr<RemoteFiles>> RemoteFiles::open(RealCore& core, const std
   return std::unique_ptr<RemoteFiles>(new RemoteFiles(std::move(access)));
 }
 
-std::string RemoteFiles::absolute(const std::string& path) const {
+Result<std::string> RemoteFiles::absolute(std::string path) const {
+  if (const auto url = parse_file_url(path)) {
+    TRY_STATUS(check_url(*url, access_.nodes()));
+    path = std::string(url->path);
+  }
   std::string whole =
       path.starts_with('/') ? path : fmt::format("/user/{}/{}", access_.user(), path == "." ? "" : path);
   while (whole.size() > 1 && whole.ends_with('/')) whole.pop_back();

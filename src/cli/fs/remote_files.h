@@ -37,8 +37,9 @@ class RemoteFiles {
 
   const FilesAccess& access() const { return access_; }
 
-  /// Paths that do not begin with '/' lie in /user/NAME.
-  std::string absolute(const std::string& path) const;
+  /// Paths that do not begin with '/' lie in /user/NAME. A URL of hdfs, webhdfs or swebhdfs stands for its path.
+  /// Errors: invalid_argument for a URL of another scheme, or one that names no node of this cluster.
+  Result<std::string> absolute(std::string path) const;
 
   /// The operation's response; empty if it has none.
   Task<Result<boost::json::object>> call(HttpMethod method, std::string operation, std::string path,

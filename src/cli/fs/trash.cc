@@ -13,7 +13,7 @@ Task<Result<std::optional<Trash>>> Trash::find(RemoteFiles& files) {
   if (known == nullptr || !known->is_object() || integer_member(known->get_object(), "trashInterval") == 0)
     co_return std::nullopt;
   CO_TRY(const json::object root, co_await files.call(HttpMethod::get, "GETTRASHROOT", "/"));
-  co_return Trash(text_member(root, "Path"));
+  co_return Trash(exact_text_member(root, "Path"));
 }
 
 bool Trash::holds(const std::string& path) const { return path == root_ || path.starts_with(root_ + "/"); }

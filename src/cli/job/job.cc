@@ -97,7 +97,7 @@ class JobCommand {
     std::vector<std::pair<std::string, Bytes>> samples;
     for (const json::value& input : array_member(answer, "inputs")) {
       const std::string_view lines = input.at("lines").as_string();
-      from_base64(lines, samples.emplace_back(text_member(input.as_object(), "name"), "").second, lines.size());
+      from_base64(lines, samples.emplace_back(exact_text_member(input.as_object(), "name"), "").second, lines.size());
     }
     const auto programs = make_programs(core_);
     computing::Reporter reporter;

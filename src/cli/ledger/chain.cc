@@ -54,8 +54,8 @@ Task<Status> status(ChainAccess& chain, const ChainOptions& options) {
                    .number("waiting", waiting)
                    .str());
   } else {
-    print_line(fmt::format("chain {}, block {} with {} transactions, {} waiting\n  hash        {}\n  state root  {}",
-                           count_in(id), number, block.at("transactions").as_array().size(), waiting,
+    print_line(fmt::format("chain {}, block {} with {}, {} waiting\n  hash        {}\n  state root  {}", count_in(id),
+                           number, plural(block.at("transactions").as_array().size(), "transaction"), waiting,
                            text_of(block.at("hash")), text_of(block.at("stateRoot"))));
   }
   co_return Status();

@@ -81,7 +81,8 @@ class ConsumeRun {
 Task<Status> ConsumeRun::begin() {
   CO_TRY(topic_, co_await log_.find_topic(options_.topic));
   if (options_.partition && *options_.partition >= topic_.leaders.size())
-    co_return fail(ErrorCode::not_found, "{} has {} partitions, from 0 on", options_.topic, topic_.leaders.size());
+    co_return fail(ErrorCode::not_found, "{} has {}, from 0 on", options_.topic,
+                   plural(topic_.leaders.size(), "partition"));
   CO_TRY(const auto from, log_.parse_place(options_.from));
   for (size_t i = 0; i < topic_.leaders.size(); ++i) {
     if (options_.partition && *options_.partition != i) continue;

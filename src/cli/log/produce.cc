@@ -15,7 +15,8 @@ void add_produce(CLI::App& app, Chosen& chosen) {
                    "lines: each as it is; jsonl: key, value, time and headers as asterism consume --json prints them "
                    "(lines, unless it printed all of a .jsonl file)")
       ->check(CLI::IsMember({"lines", "jsonl"}));
-  produce->add_option("--key-separator", options->key_separator, "The part of a line before it is the record's key");
+  produce->add_option("--key-separator", options->key_separator,
+                      "The part of a line before it is the record's key; \\t is a tab, \\x1f that byte");
   add_access_options(*produce, *options);
   produce->add_flag("--json", options->json, "Print the result as a line of JSON");
   when_chosen(*produce, chosen, [options] { return run_produce(*options); });

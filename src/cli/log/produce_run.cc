@@ -101,15 +101,42 @@ bool is_consumed_json(const json::value* line) {
          object.contains("key") != object.contains("key_base64");
 }
 
-/// Divides what is read into lines, without their ends.
+/// Replaces \t, \n, \r and \xHH by their bytes, as kcat -K does. Any other backslash stays.
+Bytes unescape_separator(std::string_view text) {
+  Bytes separator;
+  while (!text.empty()) {
+    Bytes byte;
+    size_t taken = 2;
+    if (text.starts_with("\\t")) {
+      byte = "\t";
+    } else if (text.starts_with("\\n")) {
+      byte = "\n";
+    } else if (text.starts_with("\\r")) {
+      byte = "\r";
+    } else if (text.starts_with("\\x") && text.size() >= 4 && from_hex(text.substr(2, 2), byte)) {
+      taken = 4;
+    } else {
+      byte = text.substr(0, 1);
+      taken = 1;
+    }
+    separator += byte;
+    text.remove_prefix(taken);
+  }
+  return separator;
+}
+
+/// Divides what is read into lines, without their ends. Lines end with LF or CR LF; in input without any LF, with CR.
 class LineSplitter {
  public:
   /// Calls `take` for each line that is whole now. Nothing `more`: the input has ended.
   Status add(BytesView more, const std::function<Status(BytesView)>& take) {
     text_ += more;
-    if (more.empty() && !text_.empty()) text_ += '\n';
+    const bool has_ended = more.empty();
+    const bool expects_no_lf = lines_ == 0 && (has_ended || text_.size() > line_bytes_max) && !text_.contains('\n');
+    if (expects_no_lf) line_end_ = '\r';
+    if (has_ended && !text_.empty() && !text_.ends_with(line_end_)) text_ += line_end_;
     size_t begin = 0;
-    for (size_t end = text_.find('\n'); end != Bytes::npos; end = text_.find('\n', begin)) {
+    for (size_t end = text_.find(line_end_); end != Bytes::npos; end = text_.find(line_end_, begin)) {
       BytesView line = BytesView(text_).substr(begin, end - begin);
       if (line.ends_with('\r')) line.remove_suffix(1);
       ++lines_;
@@ -124,6 +151,7 @@ class LineSplitter {
 
  private:
   Bytes text_;
+  char line_end_ = '\n';
   uint64_t lines_ = 0;
 };
 
@@ -206,8 +234,7 @@ Task<Status> ProduceRun::find_topic() {
   CO_TRY(topic_, std::move(found));
   const size_t partitions = topic_.leaders.size();
   if (created_ && !options_.json)
-    print_line(fmt::format("created topic {} with {} partition{}", printable(options_.topic), partitions,
-                           partitions == 1 ? "" : "s"));
+    print_line(fmt::format("created topic {} with {}", printable(options_.topic), plural(partitions, "partition")));
   co_return Status();
 }
 
@@ -284,7 +311,10 @@ Task<Status> ProduceRun::send(size_t partition, std::vector<kafka::Record> recor
 
 }  // namespace
 
-Status run_produce(const ProduceOptions& options) {
+Status run_produce(ProduceOptions options) {
+  options.key_separator = unescape_separator(options.key_separator);
+  if (options.key_separator.contains('\n'))
+    return fail(ErrorCode::invalid_argument, "--key-separator cannot hold a line feed, since that ends the record");
   if (options.format == "jsonl" && !options.key_separator.empty())
     return fail(ErrorCode::invalid_argument, "--key-separator is for --format lines: JSON lines name their keys");
   RealCore core;
@@ -298,13 +328,15 @@ Status run_produce(const ProduceOptions& options) {
   ProduceRun run(core, *log, options, guessed || options.format == "jsonl");
   const Status done = run_task(core, run.run(file.get() >= 0 ? file.get() : 0)).value_or(Status());
   if (!done)
-    return fail(done.error().code, "{}; {} records are in {}", done.error().message, run.records(), options.topic);
-  print_line(options.json ? JsonLine()
-                                .text("topic", options.topic)
-                                .number("records", static_cast<int64_t>(run.records()))
-                                .boolean("created", run.created())
-                                .str()
-                          : fmt::format("{} records in {}", with_commas(run.records()), printable(options.topic)));
+    return fail(done.error().code, "{}; {} went into {}", done.error().message, plural(run.records(), "record"),
+                options.topic);
+  print_line(options.json
+                 ? JsonLine()
+                       .text("topic", options.topic)
+                       .number("records", static_cast<int64_t>(run.records()))
+                       .boolean("created", run.created())
+                       .str()
+                 : fmt::format("{} in {}", plural(with_commas(run.records()), "record"), printable(options.topic)));
   return {};
 }
 

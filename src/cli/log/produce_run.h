@@ -10,6 +10,6 @@ struct ProduceOptions : LogAccessOptions {
   bool json = false;
 };
 
-Status run_produce(const ProduceOptions& options);
+Status run_produce(ProduceOptions options);
 
 }  // namespace asterism

@@ -53,7 +53,8 @@ Task<void> OpenFiles::close(uint64_t id) {
   if (file->handles > 0) co_return;  // it was opened again
   if (!sent) {
     lost_bytes_ += file->dirty_bytes();
-    print_error(fmt::format("{} bytes of file {} are lost: {}", file->dirty_bytes(), id, sent.error().message));
+    print_error(fmt::format("{} of file {} could not be stored: {}", plural(file->dirty_bytes(), "byte"), id,
+                            sent.error().message));
   }
   files_.erase(id);
 }
@@ -184,7 +185,8 @@ Status OpenFiles::check_nothing_lost() const {
   uint64_t bytes = lost_bytes_;
   for (const auto& [id, file] : files_) bytes += file->removed ? 0 : file->dirty_bytes();
   if (bytes == 0) return {};
-  return fail(ErrorCode::io, "{} bytes that programs wrote into the folder were not stored", bytes);
+  return fail(ErrorCode::io, "{} that programs wrote into the folder {} not stored", plural(bytes, "byte"),
+              bytes == 1 ? "was" : "were");
 }
 
 Task<Status> OpenFiles::resize(uint64_t id, uint64_t bytes) {

@@ -16,7 +16,7 @@ constexpr Duration sender_connect_limit = 3s, sender_reconnect_every = 250ms, av
 constexpr Duration batch_backoff_least = 20ms, batch_backoff_most = 2s;
 constexpr Duration run_time = 1s, full_disk_patience = 2s;
 constexpr size_t type_offset = wire::envelope_header_size, count_offset = type_offset + 1;
-constexpr uint8_t prepared_kind = 1, with_timestamp = 0x20;
+constexpr uint8_t prepared_kind = 1, no_batch_flags = 0;
 
 }  // namespace
 
@@ -29,7 +29,9 @@ BatchSender::BatchSender(RealCore& core, CqlCluster& cluster, BatchSenderOptions
       batches_(options_.batches_under_way_max),
       bytes_(bytes_under_way_max),
       deliveries_(core.executor()),
-      tasks_(core.executor()) {}
+      tasks_(core.executor()) {
+  options_.statement += " USING TIMESTAMP ?";
+}
 
 Task<Status> BatchSender::open(std::vector<RingNode> ring) {
   for (RingNode& node : ring) {
@@ -95,7 +97,7 @@ void BatchSender::put(const Row& row, const Run& run, Batch& batch) const {
   ++part->rows;
 }
 
-std::optional<size_t> BatchSender::add(int64_t token, BytesView values, uint64_t stretch) {
+std::optional<size_t> BatchSender::add(int64_t token, BytesView values, int64_t timestamp_us, uint64_t stretch) {
   size_t at = 0;
   if (!ring_.empty()) {
     auto owner = std::ranges::lower_bound(ring_, token, {}, &std::pair<int64_t, uint32_t>::first);
@@ -103,8 +105,16 @@ std::optional<size_t> BatchSender::add(int64_t token, BytesView values, uint64_t
     at = owner->second;
   }
   Run& run = nodes_[at].run;
-  run.rows.push_back({token, static_cast<uint32_t>(run.values.size()), static_cast<uint32_t>(values.size()), stretch});
-  run.values += values;
+  const size_t offset = run.values.size();
+  // The timestamp is one more bound value, behind those of the row.
+  const uint16_t count = ByteReader(values).u16_be();
+  ByteWriter writer(run.values);
+  writer.u16_be(static_cast<uint16_t>(count + 1));
+  writer.raw(values.substr(sizeof count));
+  writer.u32_be(sizeof timestamp_us);
+  writer.u64_be(static_cast<uint64_t>(timestamp_us));
+  run.rows.push_back(
+      {token, static_cast<uint32_t>(offset), static_cast<uint32_t>(run.values.size() - offset), stretch});
   if (run.rows.size() < nodes_[at].run_rows && run.values.size() < run_bytes_max / nodes_.size()) return std::nullopt;
   return at;
 }
@@ -138,8 +148,7 @@ Task<void> BatchSender::start(size_t at, Batch batch) {
   if (failure_) co_return;
   ByteWriter writer(batch.envelope);
   writer.u16_be(static_cast<uint16_t>(options_.consistency));
-  writer.u8(with_timestamp);
-  writer.u64_be(static_cast<uint64_t>(options_.timestamp_us));
+  writer.u8(no_batch_flags);
   batch.envelope[count_offset] = static_cast<char>(batch.rows >> 8);
   batch.envelope[count_offset + 1] = static_cast<char>(batch.rows);
   wire::end_envelope(0, batch.envelope);

@@ -10,9 +10,8 @@
 namespace asterism {
 
 struct BatchSenderOptions {
-  std::string statement;  // the INSERT that is prepared everywhere
+  std::string statement;  // an INSERT without USING; it is prepared everywhere
   cql::wire::Consistency consistency = cql::wire::Consistency::local_quorum;
-  int64_t timestamp_us = 0;  // of every row, so that one that is sent again is the same write
   uint32_t batches_under_way_max = 64;
   uint32_t batch_rows_max = 100;
   Duration request_limit = 10s;
@@ -45,8 +44,8 @@ class BatchSender {
   Task<Status> open(std::vector<RingNode> ring);
 
   /// Puts a row into the run of the node that owns its token, and names that node where the run is full: it must be
-  /// sent before the next row comes.
-  std::optional<size_t> add(int64_t token, BytesView values, uint64_t stretch);
+  /// sent before the next row comes. Rows arrive in any order and perhaps twice, so each has its own timestamp.
+  std::optional<size_t> add(int64_t token, BytesView values, int64_t timestamp_us, uint64_t stretch);
   /// Waits for room, then sends without waiting for the answers.
   Task<void> send(size_t node);
   Task<void> send_all();

@@ -193,7 +193,7 @@ Task<Status> BenchRun::load() {
     while (self.loaded_ < self.options_.rows && !self.stopping_) {
       co_await sleep_for(200ms);
       self.bar_.show(static_cast<double>(self.loaded_) / static_cast<double>(self.options_.rows),
-                     fmt::format("loading {} rows", with_commas(self.options_.rows)));
+                     fmt::format("loading {}", plural(with_commas(self.options_.rows), "row")));
     }
   }(*this));
   co_await workers_.join();
@@ -293,10 +293,11 @@ std::string BenchRun::summary() const {
     out["cpu_nodes"] = used_ ? used_->nodes : 0;
     return boost::json::serialize(out);
   }
-  std::string text = fmt::format(
-      "{} for {:.1f} s: {} at once over {} connections to {} nodes, {}, {}, {} rows of {} bytes\n", options_.what,
-      seconds, options_.concurrency, connections_.size(), nodes_, wire::to_string(options_.consistency),
-      options_.relaxed ? "relaxed" : "synced", with_commas(options_.rows), options_.value_bytes);
+  std::string text =
+      fmt::format("{} for {:.1f} s: {} at once over {} to {}, {}, {}, {} of {}\n", options_.what, seconds,
+                  options_.concurrency, plural(connections_.size(), "connection"), plural(nodes_, "node"),
+                  wire::to_string(options_.consistency), options_.relaxed ? "relaxed" : "synced",
+                  plural(with_commas(options_.rows), "row"), plural(options_.value_bytes, "byte"));
   text += dim(fmt::format("  {:8}{:>13}{:>11}{:>11}{:>11}{:>11}{:>11}{:>11}", "", "operations", "ops/s", "p50", "p95",
                           "p99", "p99.9", "max")) +
           "\n";
@@ -309,10 +310,10 @@ std::string BenchRun::summary() const {
   if (options_.rate > 0)
     text += late_ == 0 ? fmt::format("  the rate of {} a second was held; times count from when each was due\n",
                                      with_commas(options_.rate))
-                       : fmt::format("  the rate of {} a second was not held: {} operations were due and not begun\n",
-                                     with_commas(options_.rate), with_commas(late_));
-  text += known ? fmt::format("  processors of {} of {} servers: {:.1f} µs an operation", used_->nodes, load_->size(),
-                              cpu_us)
+                       : fmt::format("  the rate of {} a second was not held: {} due and not begun\n",
+                                     with_commas(options_.rate), plural(with_commas(late_), "operation"));
+  text += known ? fmt::format("  processors of {} of {}: {:.1f} µs an operation", used_->nodes,
+                              plural(load_->size(), "server"), cpu_us)
                 : std::string("  processors of the servers: not known, because their HTTP is not reached");
   return text;
 }

@@ -6,6 +6,7 @@
 #include <array>
 #include <span>
 
+#include "cli/printable.h"
 #include "datastore/calendar.h"
 #include "datastore/literal.h"
 
@@ -16,24 +17,6 @@ using datastore::DataType;
 using datastore::TypeKind;
 
 constexpr int bold_style = 1, dim_style = 2;
-
-std::string escaped(std::string_view text) {
-  std::string out;
-  out.reserve(text.size());
-  for (char c : text) {
-    if (c == '\n')
-      out += "\\n";
-    else if (c == '\t')
-      out += "\\t";
-    else if (c == '\r')
-      out += "\\r";
-    else if (static_cast<uint8_t>(c) < 0x20 || c == 0x7f)
-      out += fmt::format("\\x{:02x}", static_cast<unsigned>(static_cast<uint8_t>(c)));
-    else
-      out += c;
-  }
-  return out;
-}
 
 enum class Style : uint8_t { shown, csv };
 
@@ -91,7 +74,7 @@ std::string print(const DataType& type, BytesView value, bool nested, Style styl
       break;
   }
   const std::string text = nested ? to_text(type, value) : to_display(type, value);
-  return style == Style::shown ? escaped(text) : text;
+  return style == Style::shown ? printable(text) : text;
 }
 
 struct Range {
@@ -158,7 +141,7 @@ size_t text_width(std::string_view utf8) {
 
 TableText::TableText(std::vector<Column> columns, bool colours) : columns_(std::move(columns)), colours_(colours) {
   for (Column& column : columns_) {
-    column.name = escaped(column.name);
+    column.name = printable(column.name);
     widths_.push_back(text_width(column.name));
   }
 }

@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 #include <cmath>
 
+#include "cli/output.h"
 #include "datastore/literal.h"
 
 namespace asterism {
@@ -110,8 +111,8 @@ Result<Bytes> from_array(const DataType& type, const boost::json::array& array, 
   Bytes bytes;
   if (type.kind() == TypeKind::tuple) {
     if (array.size() > type.arguments().size())
-      return fail(ErrorCode::invalid_argument, "{} has {} fields, and {} are given", type.to_string(),
-                  type.arguments().size(), array.size());
+      return fail(ErrorCode::invalid_argument, "{} has {}, and {} are given", type.to_string(),
+                  plural(type.arguments().size(), "field"), array.size());
     for (size_t i = 0; i < array.size(); ++i) {
       if (array[i].is_null()) {
         ByteWriter(bytes).u32_be(0xffffffffU);

@@ -238,7 +238,7 @@ void CqlShell::show_rows(const wire::Rows& rows, Page& page) {
     for (wire::RowCursor cursor(rows); cursor.next(cells);)
       if (cells.back()) text += fmt::format("{}\n\n", *cells.back());
     page.statements = true;
-    return write(text);
+    return write(is_terminal(1) ? printable_paragraph(text) : text);
   }
   show_table(types, rows, page);
 }
@@ -279,8 +279,8 @@ bool CqlShell::run_statement(const StatementSplitter::Statement& statement, cons
     if (more) options.paging_state = *rows->metadata.paging_state;
     if (!more || (person && !wants_more())) {
       if (!page.statements)
-        say(fmt::format("{}({} row{}{})  {}", page.expanded ? "" : "\n", page.rows, page.rows == 1 ? "" : "s",
-                        more ? " so far" : "", dim(milliseconds(took))));
+        say(fmt::format("{}({}{})  {}", page.expanded ? "" : "\n", plural(page.rows, "row"), more ? " so far" : "",
+                        dim(milliseconds(took))));
       return true;
     }
   }
@@ -330,7 +330,7 @@ bool CqlShell::set_paging(std::string_view word) {
     return refuse(fmt::format("PAGING takes OFF, or rows on a page: 1 to {}", page_size_max));
   else if (!word.empty())
     page_size_ = size;
-  say(page_size_ == 0 ? "Paging is off." : fmt::format("Pages of {} rows.", page_size_));
+  say(page_size_ == 0 ? "Paging is off." : fmt::format("Pages of {}.", plural(page_size_, "row")));
   return true;
 }
 
@@ -410,9 +410,8 @@ Result<std::string> CqlShell::greeting() {
   TRY(const CqlReply peers, ask("SELECT peer FROM system.peers_v2", {}));
   const auto rows = local.rows();
   if (rows.empty() || !rows[0][0] || !rows[0][1]) return fail(ErrorCode::unavailable, "the node knows no cluster");
-  return fmt::format("Connected to {} at {}: {} node{}. HELP lists commands, Ctrl-D leaves.", printable(*rows[0][0]),
-                     to_display(datastore::TypeKind::inet, *rows[0][1]), peers.rows().size() + 1,
-                     peers.rows().empty() ? "" : "s");
+  return fmt::format("Connected to {} at {}: {}. HELP lists commands, Ctrl-D leaves.", printable(*rows[0][0]),
+                     to_display(datastore::TypeKind::inet, *rows[0][1]), plural(peers.rows().size() + 1, "node"));
 }
 
 }  // namespace asterism

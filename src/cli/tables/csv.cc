@@ -38,6 +38,16 @@ uint64_t count_lines(const char* from, const char* to) {
   return lines;
 }
 
+/// Whether each line that is not empty has so many fields, if quotes are text.
+bool are_rows(BytesView lines, char delimiter, size_t fields) {
+  while (!lines.empty()) {
+    const BytesView line = lines.substr(0, lines.find_first_of("\r\n"));
+    if (!line.empty() && static_cast<size_t>(std::ranges::count(line, delimiter)) + 1 != fields) return false;
+    lines.remove_prefix(std::min(line.size() + 1, lines.size()));
+  }
+  return true;
+}
+
 int hex_digit(char c) {
   if (c >= '0' && c <= '9') return c - '0';
   const char folded = static_cast<char>(c | 0x20);
@@ -82,6 +92,7 @@ size_t unescape(char* text, size_t size, char escape) {
 CsvReader::CsvReader(CsvDialect dialect) : dialect_(dialect) {
   for (char c : {dialect.delimiter, '"', '\n', '\r'}) special_[static_cast<uint8_t>(c)] = true;
   if (!dialect.in_quotes_only) special_[static_cast<uint8_t>(dialect.escape)] = true;
+  special_['"'] = dialect.quotes;
 }
 
 CsvReader::Found CsvReader::take(char* data, size_t size, bool last) {
@@ -161,6 +172,8 @@ const char* CsvReader::take_quoted(const Window& in, const char* at, Raw& raw, F
     found = not_whole(in, open, "the quote that opens here is never closed");
     return nullptr;
   }
+  found = check_quoted_lines(in, open, at);
+  if (found != Found::record) return nullptr;
   raw.quoted = true;
   raw.begin = static_cast<size_t>(open + 1 - in.data);
   raw.size = static_cast<size_t>(at - open) - 2;
@@ -177,6 +190,17 @@ const char* CsvReader::take_quoted(const Window& in, const char* at, Raw& raw, F
           closed[-2] == '\\' && !escapes() ? escaped_quote
                                            : "a closing quote must be followed by a delimiter or the end of the line");
   return nullptr;
+}
+
+CsvReader::Found CsvReader::check_quoted_lines(const Window& in, const char* open, const char* closed) {
+  // With one field in a row, every line would look like a row.
+  if (row_fields_ < 2 || behind_line(open, closed, true) == nullptr) return Found::record;
+  const char* end = behind_line(closed, in.end, in.last);
+  if (end == nullptr && !in.last) return not_whole(in, open, "");
+  if (end == nullptr) end = in.end;
+  if (!are_rows({in.begin, end}, dialect_.delimiter, row_fields_)) return Found::record;
+  return bad(in, open,
+             "the quote that opens here encloses lines that look like rows: --escape '\"' reads them as one field");
 }
 
 /// Behind the closing quote; null where there is none.
@@ -244,7 +268,7 @@ void append_csv(BytesView text, CsvDialect dialect, bool quotes, std::string& ou
   const char special[] = {dialect.delimiter, '"', '\n', '\r', dialect.escape};
   quotes |= dialect.blank && text.starts_with(' ');
   const size_t first = quotes ? 0 : text.find_first_of(BytesView(special, sizeof special));
-  if (first == BytesView::npos) {
+  if (first == BytesView::npos || !dialect.quotes) {
     out += text;
     return;
   }

@@ -23,6 +23,8 @@ struct CsvDialect {
   bool twice = false;
   /// The escape character is text outside of quotes, as in the files of dsbulk.
   bool in_quotes_only = false;
+  /// Quotes enclose fields. Else they are text, as in plain TSV, and no field holds a delimiter or a line end.
+  bool quotes = true;
   bool operator==(const CsvDialect&) const = default;
 };
 
@@ -46,6 +48,10 @@ class CsvReader {
   static constexpr size_t fields_max = 10'000;
 
   explicit CsvReader(CsvDialect dialect = {});
+
+  /// For input whose quotes may be text: from now on a quoted field over several lines is `bad` if each of these lines
+  /// has as many fields as a row.
+  void doubt_quotes(size_t row_fields) { row_fields_ = row_fields; }
 
   enum class Found : uint8_t { record, bad, nothing };
   /// The record at the buffer's begin. `nothing`: it is not whole, which with `last` means that there is none. After
@@ -80,6 +86,8 @@ class CsvReader {
   const char* take_plain(const Window& in, const char* at, Raw& raw, Found& found);
   const char* take_quoted(const Window& in, const char* at, Raw& raw, Found& found);
   const char* skip_quoted(const char* at, const char* end, bool& escaped) const;
+  /// `closed` is behind the quote that closes a field. Gives `record` if the field is beyond doubt.
+  Found check_quoted_lines(const Window& in, const char* open, const char* closed);
   void keep_fields(char* data);
   bool is_blank_record() const;
   Found not_whole(const Window& in, const char* at, const char* reason);
@@ -91,6 +99,7 @@ class CsvReader {
   std::vector<Raw> raw_;
   std::vector<CsvField> fields_;
   CsvError error_;
+  size_t row_fields_ = 0;  // 0: quotes are not doubted
   size_t consumed_ = 0;
   uint64_t record_line_ = 1, next_line_ = 1;
 };

@@ -12,7 +12,7 @@ namespace {
 constexpr size_t records_read = 100, lines_above_header_max = 50;
 constexpr char delimiters[] = {',', ';', '\t', '|'};
 
-struct Record {
+struct SampleRecord {
   std::vector<std::pair<std::string, bool>> fields;  // and whether they are quoted
   uint64_t line = 0, next_line = 0;
   size_t end = 0;  // in the sample
@@ -27,7 +27,7 @@ struct Sample {
 /// The records as parsed with one delimiter.
 struct Reading {
   CsvDialect dialect;
-  std::vector<Record> records;
+  std::vector<SampleRecord> records;
   std::optional<CsvError> error;  // behind them
   std::optional<size_t> header;   // the record that names columns
   size_t values = 0;              // that fit their columns
@@ -71,7 +71,7 @@ size_t sep_line(BytesView sample, char& delimiter) {
 }
 
 /// All columns of the key, and more names of columns than others.
-bool names_columns(const Record& record, const TableInfo& table) {
+bool names_columns(const SampleRecord& record, const TableInfo& table) {
   std::set<const TableColumn*> named;
   size_t others = 0;
   for (const std::string& text : record.fields | std::views::keys) {
@@ -84,14 +84,14 @@ bool names_columns(const Record& record, const TableInfo& table) {
          });
 }
 
-std::vector<std::string> texts_of(const Record& record) {
+std::vector<std::string> texts_of(const SampleRecord& record) {
   std::vector<std::string> texts;
   for (const auto& field : record.fields) texts.push_back(field.first);
   return texts;
 }
 
 /// How many fields fit their columns, up to the first that does not.
-size_t values_in(RowEncoder& encoder, const Record& record) {
+size_t values_in(RowEncoder& encoder, const SampleRecord& record) {
   std::vector<CsvField> fields;
   for (const auto& [text, quoted] : record.fields) fields.push_back({text, quoted});
   if (encoder.encode_csv(fields)) return fields.size();
@@ -115,7 +115,7 @@ Reading read_with(CsvDialect dialect, const Sample& sample, const TableInfo& tab
     at += reader.consumed();
     if (found == CsvReader::Found::bad) reading.error = reader.error();
     if (found != CsvReader::Found::record) break;
-    Record& record = reading.records.emplace_back(Record{{}, reader.line(), reader.next_line(), at});
+    SampleRecord& record = reading.records.emplace_back(SampleRecord{{}, reader.line(), reader.next_line(), at});
     for (const CsvField& field : reader.fields()) record.fields.emplace_back(field.text, field.quoted);
   }
   const size_t looked_at = std::min(reading.records.size(), lines_above_header_max);
@@ -161,7 +161,7 @@ bool rows_above(const Reading& reading, const TableInfo& table, const CsvFormAsk
   auto encoder = encoder_for(table, asked.columns, asked.rows);
   return encoder &&
          std::any_of(reading.records.begin(), reading.records.begin() + static_cast<std::ptrdiff_t>(*reading.header),
-                     [&](const Record& record) { return values_in(*encoder, record) == record.fields.size(); });
+                     [&](const SampleRecord& record) { return values_in(*encoder, record) == record.fields.size(); });
 }
 
 /// The names of columns, and where the rows begin.
@@ -174,7 +174,7 @@ Status take_header(const Reading& reading, const TableInfo& table, const CsvForm
     if (!reading.records.empty()) header = 0;
   }
   if (!header) return {};
-  const Record& record = reading.records[*header];
+  const SampleRecord& record = reading.records[*header];
   if (!asked.header) {
     if (*header > 0 && rows_above(reading, table, asked)) {
       // A value that is the name of the only column is no rare one.
@@ -198,7 +198,7 @@ Status take_header(const Reading& reading, const TableInfo& table, const CsvForm
 /// Where all fields are quoted, nothing tells an empty text from none.
 void note_quotes(const Reading& reading, const CsvFormAsked& asked, CsvForm& form) {
   bool empty = false;
-  for (const Record& record : reading.records)
+  for (const SampleRecord& record : reading.records)
     for (const auto& [text, quoted] : record.fields) {
       if (!quoted) return;
       empty |= text.empty();

@@ -8,8 +8,9 @@ namespace csv_test {
 using Records = std::vector<std::vector<std::string>>;
 
 /// Fed in pieces; errors become records of "!line:column reason", quoted fields end in "'".
-Records read(const std::string& text, size_t piece = SIZE_MAX, CsvDialect dialect = {}) {
+Records read(const std::string& text, size_t piece = SIZE_MAX, CsvDialect dialect = {}, size_t row_fields = 0) {
   CsvReader reader(dialect);
+  reader.doubt_quotes(row_fields);
   Records records;
   std::string window;
   size_t at = 0;
@@ -86,6 +87,15 @@ TEST(Csv, EscapesOfTheDialect) {
   std::string out;
   append_csv("a \"b\" \\", {',', false, '\\'}, false, out);
   EXPECT_EQ(out, R"("a \"b\" \\")");
+}
+
+TEST(Csv, QuotesThatEncloseWholeRowsAreDoubted) {
+  const std::string text = "1\t\"a\r\n\r\n2\tb\"\r\n3\t\"c\nd\"\n";
+  for (size_t piece : {size_t{1}, size_t{2}, SIZE_MAX}) {
+    EXPECT_EQ(read(text, piece, {'\t'}, 2), (Records{{"!1:3"}, {"2", "b\""}, {"3", "c\nd'"}}));
+    EXPECT_EQ(read(text, piece, {.delimiter = '\t', .quotes = false}),
+              (Records{{"1", "\"a"}, {"2", "b\""}, {"3", "\"c"}, {"d\""}}));
+  }
 }
 
 TEST(Csv, ErrorsNameLineAndColumnAndReadingGoesOn) {

@@ -255,7 +255,7 @@ void ExportRun::show() {
   shown_ = now;
   const double seconds = std::max(1e-3, static_cast<double>((now - begun_).count()) * 1e-9);
   bar_.show(static_cast<double>(ranges_done_) / static_cast<double>(ranges_.size()),
-            fmt::format("{} rows  {} rows/s  {}", with_commas(rows_),
+            fmt::format("{}  {} rows/s  {}", plural(with_commas(rows_), "row"),
                         with_commas(static_cast<uint64_t>(static_cast<double>(rows_) / seconds)),
                         byte_words(bytes_ + out_.size())));
 }
@@ -293,7 +293,7 @@ std::string ExportRun::summary() const {
         .raw("seconds", fmt::format("{:.3f}", seconds))
         .number("rows_per_s", static_cast<int64_t>(per_s))
         .str();
-  return fmt::format("{} rows, {} in {:.1f} s ({} rows/s)", with_commas(rows_), byte_words(bytes_), seconds,
+  return fmt::format("{}, {} in {:.1f} s ({} rows/s)", plural(with_commas(rows_), "row"), byte_words(bytes_), seconds,
                      with_commas(per_s));
 }
 

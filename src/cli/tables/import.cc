@@ -37,10 +37,10 @@ Status check_import(ImportArguments& given) {
                   "--delimiter takes one character, such as ; or \\t, and a blank where one is behind each");
     if (blank) form.delimiter += ' ';
   }
-  if (!form.escape.empty() && form.escape != cqlsh_escape && form.escape != dsbulk_escape) {
+  if (!form.escape.empty() && form.escape != cqlsh_escape && form.escape != dsbulk_escape && form.escape != no_escape) {
     form.escape = one_character(form.escape);
     if (form.escape.empty() || form.escape == form.delimiter)
-      return fail(ErrorCode::invalid_argument, "--escape takes one character, such as '\\', or cqlsh or dsbulk");
+      return fail(ErrorCode::invalid_argument, "--escape takes one character, such as '\\', or cqlsh, dsbulk or none");
   }
   if (!cql::wire::parse(given.consistency, options.consistency))
     return fail(ErrorCode::invalid_argument, "{} is no consistency level: try ONE, QUORUM or LOCAL_QUORUM",
@@ -72,9 +72,9 @@ void add_form_options(CLI::App& import, ImportArguments& given) {
   ImportOptions& options = given.options;
   import.add_option("--delimiter", options.form.delimiter,
                     "Between the fields of CSV; \\t for tabs (found among , ; tab and |)");
-  import.add_option(
-      "--escape", options.form.escape,
-      "The character that escapes quotes in CSV, such as '\\'; cqlsh or dsbulk for their files (quotes are doubled)");
+  import.add_option("--escape", options.form.escape,
+                    "The character that escapes quotes in CSV, such as '\\'; cqlsh or dsbulk for their files; none if "
+                    "quotes are text (quotes are doubled)");
   import.add_option("--encoding", options.form.encoding,
                     "Of the text, such as windows-1252 (UTF-8, or what its byte order mark says)");
   import
@@ -138,9 +138,9 @@ void add_import(CLI::App& app, Chosen& chosen) {
       "Such as: asterism import shop.orders orders.csv --encoding windows-1252 --decimal , --dates dmy\n"
       "How the file is written is found in its first records, and said where it is no comma or no option asked for "
       "it.\n"
-      "How far it is stands in FILE.asterism-import until it ends. All rows get the same timestamp, also after "
-      "--resume,\n"
-      "so a row that is sent twice is written once; of a key that is in the file twice, the greater values stay.\n"
+      "How far it is stands in FILE.asterism-import until it ends. A row that is sent twice is written once, also "
+      "after --resume.\n"
+      "Of two lines with the same key, the later one wins.\n"
       "Exit status: 0, 1 after an error, 2 for wrong usage.");
   import->callback([given, &chosen] { chosen = [given] { return run_import(*given); }; });
 }

@@ -23,6 +23,7 @@ struct ImportPosition {
 /// quotes and values as CQL has them.
 inline constexpr const char* cqlsh_escape = "cqlsh";    // backslashes, twice
 inline constexpr const char* dsbulk_escape = "dsbulk";  // backslashes, within quotes
+inline constexpr const char* no_escape = "none";        // quotes are text
 struct InputForm {
   std::string encoding{}, delimiter{}, escape{}, decimal{}, dates{}, blobs{};
   std::string marks{};   // in front of formulas: "removed" or "kept"
@@ -40,7 +41,7 @@ struct ImportRecord {
   std::string settings;              // the table and how the input is read: another run must say the same
   std::vector<std::string> columns;  // names of the fields
   std::optional<InputForm> form;     // records of older versions have none
-  int64_t timestamp_us = 0;
+  int64_t timestamp_us = 0;          // of the input's first row; each further row has one more
   ImportPosition position;
   std::string begin;  // hash of the input's first bytes, as many as begin_bytes
   uint64_t begin_bytes = 0;

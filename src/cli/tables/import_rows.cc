@@ -201,9 +201,10 @@ Task<Status> ImportRun::send_rows() {
       continue;
     }
     if (step == Step::row) {
+      const int64_t timestamp_us = next_timestamp_us();
       ++rows_;
       tracker_->add_row();
-      if (const auto full = sender_->add(encoder_->token(), encoder_->values(), tracker_->stretch()))
+      if (const auto full = sender_->add(encoder_->token(), encoder_->values(), timestamp_us, tracker_->stretch()))
         co_await sender_->send(*full);
       co_await keep_rate();
     }
@@ -240,8 +241,12 @@ ImportRun::Step ImportRun::next_csv() {
   at_ += size;
   offset_ += size;
   if (found == CsvReader::Found::nothing) return Step::nothing;
-  if (found == CsvReader::Found::bad)
-    return reject(csv_.error().line, csv_.error().column, "", csv_.error().reason, {data, size});
+  if (found == CsvReader::Found::bad) {
+    const CsvError& error = csv_.error();
+    const bool has_quote = BytesView(data, size).contains('"');
+    const char* advice = doubts_quotes() && has_quote ? "; --escape none reads quotes as text" : "";
+    return reject(error.line, error.column, "", error.reason + advice, {data, size});
+  }
   const bool encoded = encoder_->encode_csv(csv_.fields());
   if (encoder_->saw_text_mark() && !marks_noted_) note_text_marks();
   if (encoded) return Step::row;
@@ -261,6 +266,7 @@ ImportRun::Step ImportRun::next_json() {
 
 ImportRun::Step ImportRun::reject(uint64_t line, uint64_t column, const std::string& name, const std::string& reason,
                                   std::string_view raw) {
+  raw = without_line_end(raw);
   if (++rejected_ > options_.errors_max) {
     std::string place = fmt::format("{}:{}", options_.from_stdin() ? "<stdin>" : options_.file, line);
     if (column > 0) place += fmt::format(":{}", column);
@@ -275,7 +281,6 @@ ImportRun::Step ImportRun::reject(uint64_t line, uint64_t column, const std::str
                           printable(as_text(reason)), printable(as_text(cut_utf8(raw, rejected_bytes_shown))), advice)};
     return Step::rejected;
   }
-  while (raw.ends_with('\n') || raw.ends_with('\r')) raw.remove_suffix(1);
   std::string text = fmt::format("{{\"line\":{}", line);
   if (column > 0) text += fmt::format(",\"column\":{}", column);
   if (!name.empty()) {

@@ -64,7 +64,8 @@ CsvDialect ImportRun::dialect() const {
   dialect.blank = form_.delimiter.size() > 1;
   dialect.twice = form_.escape == cqlsh_escape;
   dialect.in_quotes_only = form_.escape == dsbulk_escape;
-  if (!form_.escape.empty()) dialect.escape = form_.escape.size() > 1 ? '\\' : form_.escape[0];
+  dialect.quotes = form_.escape != no_escape;
+  if (dialect.quotes && !form_.escape.empty()) dialect.escape = form_.escape.size() > 1 ? '\\' : form_.escape[0];
   return dialect;
 }
 
@@ -202,11 +203,11 @@ Task<Status> ImportRun::run() {
   record_.position.line = line;
   tracker_.emplace(record_.position);
   CO_TRY(encoder_, make_encoder());
+  if (doubts_quotes()) csv_.doubt_quotes(record_.columns.size());
   record_.form = form_;
   BatchSenderOptions sending;
   sending.statement = encoder_->statement();
   sending.consistency = options_.consistency;
-  sending.timestamp_us = record_.timestamp_us;
   sending.batches_under_way_max = options_.concurrency;
   sender_ = std::make_unique<BatchSender>(core_, *cluster_, std::move(sending), [this](const BatchPart& part) {
     acknowledged_ += part.rows;
@@ -220,6 +221,7 @@ Task<Status> ImportRun::run() {
   tasks_.spawn(show_regularly());
   Status sent = co_await send_rows();
   co_await sender_->finish();
+  co_await await_last_timestamp();
   // Where nothing was stored, there is nothing to go on with.
   const bool nothing = bad_row_ && begun_rows_ + acknowledged_ == 0 && options_.errors_max == 0;
   Status saved = nothing ? Status{} : co_await save();
@@ -234,6 +236,14 @@ Task<Status> ImportRun::run() {
   if (save_error_) co_return fail(*save_error_);
   if (!options_.from_stdin()) (void)remove_file(options_.progress_path());
   co_return Status{};
+}
+
+/// Above a million rows a second the timestamps run ahead of the clock, and would hide a write that follows the import.
+Task<void> ImportRun::await_last_timestamp() {
+  const int64_t ahead_us = next_timestamp_us() - core_.clock().wall_now().us;
+  // The clock may have been set back, which is not waited for.
+  const int64_t wait_us = std::min(ahead_us, static_cast<int64_t>(rows_));
+  if (wait_us > 0) co_await sleep_for(std::chrono::microseconds(wait_us));
 }
 
 Task<void> ImportRun::save_regularly() {
@@ -288,7 +298,7 @@ Task<void> ImportRun::show_regularly() {
 void ImportRun::show() {
   const Duration took = core_.executor().now() - begun_;
   const double seconds = std::max(1e-3, static_cast<double>(took.count()) * 1e-9);
-  std::string words = fmt::format("{} rows  {} rows/s  {}", with_commas(acknowledged_),
+  std::string words = fmt::format("{}  {} rows/s  {}", plural(with_commas(acknowledged_), "row"),
                                   with_commas(static_cast<uint64_t>(static_cast<double>(acknowledged_) / seconds)),
                                   byte_words(offset_));
   double fraction = -1;
@@ -319,7 +329,7 @@ std::string ImportRun::summary() const {
         .boolean("resumed", resumed_)
         .str();
   std::string words =
-      fmt::format("{} rows in {:.1f} s ({} rows/s)", with_commas(acknowledged_), seconds, with_commas(per_s));
+      fmt::format("{} in {:.1f} s ({} rows/s)", plural(with_commas(acknowledged_), "row"), seconds, with_commas(per_s));
   if (resumed_) words += fmt::format(", after {} of an earlier run", with_commas(begun_rows_));
   if (options_.resume && !resumed_)
     words += ", from the beginning: " + (why_new_.empty() ? "no earlier run of this file left a record" : why_new_);

@@ -62,6 +62,8 @@ class ImportRun {
   Status open_decoder(BytesView begin);
   Result<RowEncoder> make_encoder();
   CsvDialect dialect() const;
+  /// Whether the input is TSV, and no option says whether its quotes enclose fields.
+  bool doubts_quotes() const { return form_.delimiter == "\t" && form_.escape.empty(); }
   RowEncoderOptions row_options() const;
 
   // Rows.
@@ -85,6 +87,9 @@ class ImportRun {
   uint64_t next_line() const { return jsonl_ ? json_reader_.next_line() : csv_.next_line(); }
   Task<Status> end_stretch();
   Task<void> keep_rate();
+  /// A later row gets a later timestamp, and a row that is sent again after --resume gets the same one.
+  int64_t next_timestamp_us() const { return record_.timestamp_us + static_cast<int64_t>(begun_rows_ + rows_); }
+  Task<void> await_last_timestamp();
 
   // Beside them.
   Task<void> save_regularly();

@@ -369,7 +369,7 @@ Task<void> RestoreRun::show_regularly() {
     const uint64_t rows = rows_ + (reader_ ? reader_->rows() : 0);
     const double seconds = std::max(1e-3, static_cast<double>((core_.executor().now() - begun_).count()) * 1e-9);
     bar_.show(done / static_cast<double>(std::max<size_t>(1, tables_.size())),
-              fmt::format("{}  {} rows  {} rows/s", doing_, with_commas(rows),
+              fmt::format("{}  {}  {} rows/s", doing_, plural(with_commas(rows), "row"),
                           with_commas(static_cast<uint64_t>(static_cast<double>(rows) / seconds))));
   }
 }
@@ -400,9 +400,10 @@ std::string RestoreRun::summary() const {
         .raw("left_out", boost::json::serialize(boost::json::value_from(left_out())))
         .str();
   if (options_.schema_only)
-    return fmt::format("{} keyspaces and {} tables made; no rows were written", keyspaces_made_, tables_made_);
-  return fmt::format("{} rows of {} tables in {:.1f} s ({} rows/s)", with_commas(rows_), tables_done_, seconds,
-                     with_commas(per_s));
+    return fmt::format("{} and {} made; no rows were written", plural(keyspaces_made_, "keyspace"),
+                       plural(tables_made_, "table"));
+  return fmt::format("{} of {} in {:.1f} s ({} rows/s)", plural(with_commas(rows_), "row"),
+                     plural(tables_done_, "table"), seconds, with_commas(per_s));
 }
 
 }  // namespace asterism

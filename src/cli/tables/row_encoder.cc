@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "base/utf8.h"
+#include "cli/output.h"
 #include "cli/tables/cql_json.h"
 #include "datastore/cql/parser.h"
 
@@ -203,9 +204,10 @@ bool RowEncoder::check_key() {
 bool RowEncoder::encode_csv(const std::vector<CsvField>& fields) {
   const size_t expected = columns_.size() + options_.skipped.size();
   if (fields.size() != expected) {
-    error_ = {"", 0,
-              fmt::format("{} fields, and there are {} columns{}", fields.size(), expected,
-                          fields.size() == 1 ? ": --delimiter says what separates them" : "")};
+    error_ = {
+        "", 0,
+        fmt::format("{}, and there {} {}{}", plural(fields.size(), "field"), expected == 1 ? "is" : "are",
+                    plural(expected, "column"), fields.size() == 1 ? ": --delimiter says what separates them" : "")};
     return false;
   }
   if (options_.skipped.empty()) return encode_fields(fields);

@@ -63,7 +63,7 @@ Status create(const SnapshotOptions& options) {
     print_line(boost::json::serialize(*made));
     return {};
   }
-  print_line(fmt::format("Snapshot {} of {} nodes, {}", options.name, array_member(*made, "nodes").size(),
+  print_line(fmt::format("Snapshot {} of {}, {}", options.name, plural(array_member(*made, "nodes").size(), "node"),
                          time_text(integer_member(*made, "taken_us"))));
   print_line(dim(fmt::format("  {:8}{:>7}{:>12}{:>10}   {}", "node", "files", "bytes", "time", "folder")));
   for (const boost::json::value& value : array_member(*made, "nodes")) {

@@ -54,8 +54,8 @@ Status announce_described(const TorrentArguments& arguments, const json::object&
 }
 
 std::string path_of_torrent(const json::object& torrent) {
-  const std::string folder = text_member(torrent, "folder");
-  return (folder == "/" ? "" : folder) + "/" + text_member(torrent, "name");
+  const std::string folder = exact_text_member(torrent, "folder");
+  return (folder == "/" ? "" : folder) + "/" + exact_text_member(torrent, "name");
 }
 
 void print_torrent_row(const json::object& torrent) {
@@ -64,14 +64,14 @@ void print_torrent_row(const json::object& torrent) {
       "{:8}  {:8}  {:>4}%  {:>10}  {:>5}  {:>12}  {:>12}  {}", text_member(torrent, "hash").substr(0, 8),
       text_member(torrent, "state"), bytes > 0 ? integer_member(torrent, "done") * 100 / bytes : 0, byte_words(bytes),
       integer_member(torrent, "connections"), byte_words(integer_member(torrent, "upload_rate")) + "/s",
-      byte_words(integer_member(torrent, "download_rate")) + "/s", path_of_torrent(torrent)));
+      byte_words(integer_member(torrent, "download_rate")) + "/s", printable(path_of_torrent(torrent))));
   if (const std::string problem = text_member(torrent, "problem"); !problem.empty())
     print_line("          " + coloured(problem, Colour::red));
   for (const json::value& each : array_member(torrent, "peers")) {
     const json::object& peer = each.as_object();
-    print_line(fmt::format("          {} - {} ({}, {}): {} pieces", text_member(peer, "node"),
+    print_line(fmt::format("          {} - {} ({}, {}): {}", text_member(peer, "node"),
                            text_member(peer, "address"), text_member(peer, "client"), text_member(peer, "transport"),
-                           integer_member(peer, "pieces")));
+                           plural(integer_member(peer, "pieces"), "piece")));
   }
 }
 

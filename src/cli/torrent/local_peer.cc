@@ -103,8 +103,8 @@ class LocalPeer {
       co_await sleep_for(show_every);
       const swarm::TorrentStatus now = torrent.status();
       if (torrent.is_complete())
-        bar_.show(1, fmt::format("seeding: {} sent, {}/s, {} peers; Ctrl-C ends it", byte_words(now.uploaded.bytes),
-                                 byte_words(now.uploaded.per_second), now.peers.size()));
+        bar_.show(1, fmt::format("seeding: {} sent, {}/s, {}; Ctrl-C ends it", byte_words(now.uploaded.bytes),
+                                 byte_words(now.uploaded.per_second), plural(now.peers.size(), "peer")));
       else
         show_fetch_progress(bar_, {{"state", now.state},
                                    {"bytes", static_cast<int64_t>(now.bytes)},

@@ -27,9 +27,9 @@ Status announce_torrent(const TorrentArguments& arguments, const swarm::Metainfo
 void show_fetch_progress(ProgressBar& bar, const boost::json::object& torrent) {
   const int64_t bytes = integer_member(torrent, "bytes"), done = integer_member(torrent, "done");
   bar.show(bytes > 0 ? static_cast<double>(done) / static_cast<double>(bytes) : -1,
-           fmt::format("{}: {} of {}, {}/s, {} peers {}", text_member(torrent, "state"), byte_words(done),
-                       byte_words(bytes), byte_words(integer_member(torrent, "download_rate")),
-                       integer_member(torrent, "connections"), text_member(torrent, "problem")));
+           fmt::format("{}: {} of {}, {}/s, {} {}", text_member(torrent, "state"), byte_words(done), byte_words(bytes),
+                       byte_words(integer_member(torrent, "download_rate")),
+                       plural(integer_member(torrent, "connections"), "peer"), text_member(torrent, "problem")));
 }
 
 void show_hashing(ProgressBar& bar, swarm::MakeProgress progress) {
