@@ -20,7 +20,8 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "Sanitize")
   target_compile_definitions(asterism PRIVATE ASTERISM_MIMALLOC)
 endif()
 set_target_properties(asterism PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
-target_compile_definitions(asterism_cli_cold PRIVATE ASTERISM_VERSION="${PROJECT_VERSION}")
+# A new version compiles this source alone.
+set_source_files_properties(version.cc PROPERTIES COMPILE_DEFINITIONS ASTERISM_VERSION="${PROJECT_VERSION}")
 
 # Built only when named: loads for bench/log and bench/ledgers.
 if(NOT ASTERISM_FUZZERS)

@@ -9,8 +9,7 @@
 namespace asterism {
 namespace {
 
-constexpr Duration status_limit = 1s;
-constexpr Duration decide_limit = 25s;
+constexpr Duration decide_limit = 25s, relay_limit = 3s;
 // Beyond every call's own limit, so that it is the call that says what went wrong.
 constexpr Duration loop_margin = 1s;
 constexpr double start_seconds = 10;  // after which the others know of a node if they can reach it
@@ -19,8 +18,9 @@ Result<boost::json::object> object_of(Result<HttpResponse> response) {
   if (!response) return fail(std::move(response).error());
   std::string_view said(response->body);
   if (said.ends_with('\n')) said.remove_suffix(1);
-  if (response->status == 401 || response->status == 403)
-    return fail(ErrorCode::unauthorized, "the request needs read access to the node's folder");
+  const bool is_refused = response->status == 401 || response->status == 403;
+  if (is_refused && is_server_chosen()) return fail(ErrorCode::unauthorized, "{}", printable(said.substr(0, 200)));
+  if (is_refused) return fail(ErrorCode::unauthorized, "the request needs read access to the node's folder");
   if (response->status == 409) return fail(ErrorCode::already_exists, "{}", printable(said.substr(0, 4000)));
   if (response->status != 200)
     return fail(ErrorCode::internal, "it answered {} {}: {}", response->status, http_reason(response->status),
@@ -40,7 +40,7 @@ Task<void> call_into(Network& network, HttpCall call, Result<HttpResponse>& out)
 }
 
 /// Unless the call has a login of its own.
-void show_secret(const NodeConfig& config, HttpCall& call) {
+void show_proof(const NodeConfig& config, HttpCall& call) {
   for (const auto& [name, value] : call.headers)
     if (name == "Authorization") return;
   std::ranges::move(headers_for(config), std::back_inserter(call.headers));
@@ -55,13 +55,30 @@ Result<Network*> asking_network(RealCore& core, const NodeConfig& config, std::v
 
 Result<boost::json::object> unanswered() { return fail(ErrorCode::timeout, "it did not answer in time"); }
 
+Result<boost::json::object> ask_freshest(const std::vector<NodeAnswer>& answers, const char* target, Duration limit) {
+  const boost::json::object* fresh = freshest(answers);
+  for (const NodeAnswer& answer : answers)
+    if (answer.status && &*answer.status == fresh) return ask_node(answer.config, {.target = target, .limit = limit});
+  return unanswered();
+}
+
+bool has_member_named(const boost::json::array& members, const std::string& name) {
+  return std::ranges::any_of(members, [&](const boost::json::value& member) {
+    return member.is_object() && text_member(member.get_object(), "name") == name;
+  });
+}
+
 }  // namespace
 
-HttpHeaders headers_for(const NodeConfig& config) {
+HttpHeaders proof_headers(const NodeConfig& config) {
   HttpHeaders headers;
-  if (!config.authentication) return headers;
+  if (is_remote(config) && server_login()) headers.push_back(login_header(*server_login()));
   if (const auto secret = read_secret(config)) headers.push_back(folder_secret_header(*secret));
   return headers;
+}
+
+HttpHeaders headers_for(const NodeConfig& config) {
+  return config.authentication ? proof_headers(config) : HttpHeaders();
 }
 
 StatusQuestion::StatusQuestion(RealCore& core, std::vector<NodeConfig> configs) : tasks_(core.executor()) {
@@ -72,8 +89,9 @@ StatusQuestion::StatusQuestion(RealCore& core, std::vector<NodeConfig> configs) 
       answer.status = fail(std::move(network).error());
       continue;
     }
-    HttpCall call{.to = answer.config.http(), .target = "/status", .limit = status_limit};
-    show_secret(answer.config, call);
+    HttpCall call{.to = answer.config.http(), .target = "/status"};
+    call.limit = is_remote(answer.config) ? remote_limit : local_limit;
+    show_proof(answer.config, call);
     tasks_.spawn(ask(**network, std::move(call), answer.status));
   }
 }
@@ -81,10 +99,10 @@ StatusQuestion::StatusQuestion(RealCore& core, std::vector<NodeConfig> configs) 
 StatusQuestion::~StatusQuestion() { tasks_.cancel(); }
 
 Result<std::vector<NodeAnswer>> ask_status(const std::string& data) {
-  TRY(std::vector<NodeConfig> configs, nodes_of_cluster(data));
+  TRY(std::vector<NodeConfig> configs, nodes_to_ask(data));
   RealCore core;
   StatusQuestion question(core, std::move(configs));
-  core.run_until([&] { return question.done(); }, status_limit + loop_margin);
+  core.run_until([&] { return question.done(); }, StatusQuestion::limit);
   return question.answers();
 }
 
@@ -94,7 +112,7 @@ Result<HttpResponse> call_node(const NodeConfig& config, HttpCall call) {
   std::vector<std::unique_ptr<Network>> networks;
   TRY(Network * network, asking_network(core, config, networks));
   call.to = config.http();
-  show_secret(config, call);
+  show_proof(config, call);
   const Duration limit = call.limit + loop_margin;
   TaskGroup tasks(core.executor());
   tasks.spawn(call_into(*network, std::move(call), answer));
@@ -176,10 +194,7 @@ const char* state_word(const NodeAnswer& answer, const std::vector<NodeAnswer>& 
 }
 
 Result<boost::json::object> ask_problems(const std::vector<NodeAnswer>& answers) {
-  const boost::json::object* fresh = freshest(answers);
-  for (const NodeAnswer& answer : answers)
-    if (answer.status && &*answer.status == fresh) return ask_node(answer.config, {.target = "/problems", .limit = 2s});
-  return unanswered();
+  return ask_freshest(answers, "/problems", is_server_chosen() ? StatusQuestion::remote_limit : 2s);
 }
 
 void add_other_members(std::vector<NodeAnswer>& answers) {
@@ -189,22 +204,33 @@ void add_other_members(std::vector<NodeAnswer>& answers) {
   for (const boost::json::value& value : members) {
     const boost::json::object* member = value.if_object();
     if (member == nullptr) continue;
-    NodeConfig config = answers.front().config;
-    config.name = text_member(*member, "name");
+    NodeConfig config = member_config(answers.front().config, *member);
     if (std::ranges::any_of(answers, [&](const NodeAnswer& known) { return known.config.name == config.name; }))
       continue;
-    config.id = NodeId{static_cast<uint32_t>(integer_member(*member, "id"))};
-    config.address = text_member(*member, "address");
-    config.place = {text_member(*member, "datacenter"), text_member(*member, "rack")};
-    config.data_folder.resize(config.data_folder.rfind('/') + 1);
-    config.data_folder += config.name;
-    if (const boost::json::value* ports = member->if_contains("ports"); ports != nullptr && ports->is_object()) {
-      config.http_port = static_cast<uint16_t>(integer_member(ports->get_object(), "http"));
-      for (auto& [name, face] : config.faces)
-        face.port = static_cast<uint16_t>(integer_member(ports->get_object(), name));
+    if (!is_remote(config)) {
+      config.data_folder.resize(config.data_folder.rfind('/') + 1);
+      config.data_folder += config.name;
     }
     answers.push_back({std::move(config), std::nullopt, fail(ErrorCode::not_found, "its folder is not on this machine"),
                        member->contains("up") && member->at("up") == true});
+  }
+  if (!is_server_chosen()) return;
+  std::erase_if(answers, [&](const NodeAnswer& answer) {
+    return !answer.status && !has_member_named(members, answer.config.name);
+  });
+  std::ranges::sort(answers, {}, [](const NodeAnswer& answer) { return answer.config.id; });
+}
+
+void add_relayed_status(std::vector<NodeAnswer>& answers) {
+  if (std::ranges::none_of(answers, &NodeAnswer::up_elsewhere)) return;
+  const boost::json::object loads = ask_freshest(answers, "/load", relay_limit).value_or(boost::json::object());
+  for (NodeAnswer& answer : answers) {
+    const boost::json::value* load = answer.up_elsewhere ? loads.if_contains(answer.config.name) : nullptr;
+    if (load == nullptr || !load->is_object()) continue;
+    boost::json::object status{{"load", *load}};
+    for (const char* name : {"state", "uptime_s"})
+      if (const boost::json::value* value = load->get_object().if_contains(name)) status[name] = *value;
+    answer.status = std::move(status);
   }
 }
 
@@ -212,8 +238,8 @@ const boost::json::object* freshest(const std::vector<NodeAnswer>& answers) {
   const boost::json::object* best = nullptr;
   int64_t best_applied = -1;
   for (const NodeAnswer& answer : answers) {
-    // A node that left knows no news.
-    if (!answer.status || text_member(*answer.status, "state") == "left") continue;
+    // A node that left knows no news, and a relayed status has none.
+    if (!answer.status || answer.up_elsewhere || text_member(*answer.status, "state") == "left") continue;
     const boost::json::value* applied = find_member(*answer.status, "metadata.applied");
     const int64_t value = applied && applied->is_int64() ? applied->get_int64() : 0;
     if (value > best_applied) {

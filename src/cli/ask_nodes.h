@@ -1,17 +1,20 @@
-// Asking the running nodes of a cluster on this machine over HTTP.
+// Asks the running nodes of a cluster over HTTP.
 #pragma once
 
 #include <boost/json/object.hpp>
 
 #include "base/time.h"
 #include "cli/cluster_folder.h"
+#include "cli/server.h"
 #include "gateway/http_client.h"
 #include "runtime/real/core.h"
 #include "runtime/task_group.h"
 
 namespace asterism {
 
-/// The headers for a node with authentication: they prove that this command can read the node's folder.
+/// The headers that prove who this command is: the secret of the node's folder, or the login at a remote node.
+HttpHeaders proof_headers(const NodeConfig& config);
+/// The same for a node with authentication, and none for others.
 HttpHeaders headers_for(const NodeConfig& config);
 
 struct NodeAnswer {
@@ -22,9 +25,14 @@ struct NodeAnswer {
   bool up_elsewhere = false;  // see add_other_members()
 };
 
-/// Asks all these nodes at once for their status, each for a second at most, while the core runs.
+/// Asks all these nodes at once for their status, while the core runs.
 class StatusQuestion {
  public:
+  /// For each node; a remote one is further away, and checks a password.
+  static constexpr Duration local_limit = 1s, remote_limit = 5s;
+  /// By then every node has answered or timed out.
+  static constexpr Duration limit = remote_limit + 1s;
+
   StatusQuestion(RealCore& core, std::vector<NodeConfig> configs);
   StatusQuestion(const StatusQuestion&) = delete;
   ~StatusQuestion();
@@ -38,13 +46,16 @@ class StatusQuestion {
   TaskGroup tasks_;
 };
 
-/// Asks all nodes in the folder at once, each for a second at most. Errors: not_found where the folder holds no
-/// cluster; those of read_cluster().
+/// Asks all of nodes_to_ask() at once. Errors: those of nodes_to_ask().
 Result<std::vector<NodeAnswer>> ask_status(const std::string& data);
 
 /// Appends the members that the cluster knows and the folder does not: those of other machines, and lost ones. They
-/// are not asked; settings that the cluster does not know are those of the first node.
+/// are not asked; settings that the cluster does not know are those of the first node. Drops remote nodes that have
+/// left, and orders the remaining remote nodes by id.
 void add_other_members(std::vector<NodeAnswer>& answers);
+/// Gives those other members that are up a status with `state`, `uptime_s` and `load`, which the freshest node fetches.
+/// A member keeps its error if that fails.
+void add_relayed_status(std::vector<NodeAnswer>& answers);
 /// The lists `errors` and `warnings` of the freshest node. Errors: those of ask_node(); internal from an older version.
 Result<boost::json::object> ask_problems(const std::vector<NodeAnswer>& answers);
 
@@ -64,7 +75,7 @@ Result<boost::json::object> ask_node(const NodeConfig& config, HttpCall call);
 Result<boost::json::object> post_to_node(const NodeConfig& config, const std::string& target, Duration limit,
                                          const std::string& body = "");
 
-/// As post_to_node(), to one serving node of the folder after the other until one decides: that it is done, or with
+/// As post_to_node(), to one serving node after the other until one decides: that it is done, or with
 /// already_exists that it is refused. Errors: that one; unavailable where none serves; the last node's error.
 Status post_to_cluster(const std::string& data, const std::string& target, const boost::json::object& body);
 

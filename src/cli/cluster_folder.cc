@@ -111,7 +111,8 @@ Status check_places(const std::vector<MemberConfig>& known, size_t members, cons
   if (!options.racks && !options.datacenters) return {};
   const int wanted = options.racks.value_or(1) * options.datacenters.value_or(1);
   if (static_cast<size_t>(wanted) > members)
-    return fail(ErrorCode::invalid_argument, "{} {} too few for {} racks: choose more with --nodes", plural(members, "node"), members == 1 ? "is" : "are", wanted);
+    return fail(ErrorCode::invalid_argument, "{} {} too few for {} racks: choose more with --nodes",
+                plural(members, "node"), members == 1 ? "is" : "are", wanted);
   for (size_t k = 1; k <= known.size(); ++k)
     if (known[k - 1].place != place_of(k, first_datacenter, options))
       return fail(ErrorCode::invalid_argument,
@@ -157,7 +158,10 @@ Result<std::vector<NodeConfig>> read_cluster(const std::string& data) {
 Result<std::vector<NodeConfig>> nodes_of_cluster(const std::string& data) {
   TRY(std::vector<NodeConfig> configs, read_cluster(data));
   if (configs.empty())
-    return fail(ErrorCode::not_found, "{} holds no cluster: start one with asterism up --data {}", data, data);
+    return fail(ErrorCode::not_found,
+                "{0} holds no cluster: start one with asterism up --data {0}. This command works only on a node's "
+                "machine, not with --server",
+                data);
   return configs;
 }
 
@@ -230,8 +234,8 @@ Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& opti
   const auto members = known ? nodes.front().seeds.size() : static_cast<size_t>(options.nodes.value_or(3));
   if (known && options.nodes && static_cast<size_t>(*options.nodes) != members)
     return fail(ErrorCode::invalid_argument,
-                "{} holds a cluster of {}, not {}: leave out --nodes, or use another folder with --data",
-                options.data, plural(members, "node"), *options.nodes);
+                "{} holds a cluster of {}, not {}: leave out --nodes, or use another folder with --data", options.data,
+                plural(members, "node"), *options.nodes);
   const std::string datacenter = known                        ? nodes.front().place.datacenter
                                  : options.datacenter.empty() ? default_place.datacenter
                                                               : options.datacenter;
@@ -324,7 +328,10 @@ Status write_process_file(const std::string& path) {
   return write_file(path, fmt::format("{} {}\n", self.pid, self.start_ticks));
 }
 
-std::optional<ProcessName> running_process(const NodeConfig& config) { return process_in_file(pid_path(config)); }
+std::optional<ProcessName> running_process(const NodeConfig& config) {
+  if (is_remote(config)) return std::nullopt;
+  return process_in_file(pid_path(config));
+}
 Status write_pid_file(const NodeConfig& config) { return write_process_file(pid_path(config)); }
 void remove_pid_file(const NodeConfig& config) { (void)remove_file(pid_path(config)); }
 std::string log_path(const NodeConfig& config) { return config.data_folder + "/node.log"; }
@@ -333,6 +340,7 @@ std::string secret_path(const NodeConfig& config) { return config.data_folder + 
 
 Result<std::string> read_secret(const NodeConfig& config) {
   constexpr uint64_t secret_bytes_max = 1024;
+  if (is_remote(config)) return fail(ErrorCode::not_found, "the folder of {} is not on this machine", config.name);
   return read_file(secret_path(config), secret_bytes_max);
 }
 

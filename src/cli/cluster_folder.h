@@ -32,6 +32,7 @@ struct ClusterOptions {
   bool authentication = false;     // turns it on; a cluster that has it keeps it
   std::string admin_password_file;
   bool tls = false;                    // likewise
+  std::vector<std::string> tls_names;  // are added to each node's certificate
   std::optional<uint32_t> memory_mib;  // of each node
 };
 inline constexpr int max_local_nodes = 32;
@@ -63,6 +64,9 @@ Status change_settings(std::vector<NodeConfig>& nodes, const ClusterOptions& opt
 /// Closes data/ and node.log to other accounts, and lets them read ca.pem. Returns what could not be changed: a node
 /// also runs in a folder that it does not own.
 std::vector<Error> set_file_modes(const NodeConfig& config);
+
+/// Whether the settings came from a server (server.h). Such a node has no folder and no process that a command can see.
+inline bool is_remote(const NodeConfig& config) { return config.data_folder.empty(); }
 
 /// The process that a file such as node.pid names, where it is alive.
 std::optional<ProcessName> process_in_file(const std::string& path);

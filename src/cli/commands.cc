@@ -25,10 +25,6 @@ void when_chosen(CLI::App& command, Chosen& chosen, std::function<Status()> run)
   });
 }
 
-void add_data_option(CLI::App& command, std::string& data, const char* help) {
-  command.add_option("--data", data, help)->capture_default_str();
-}
-
 void add_commands(CLI::App& app, Chosen& chosen) {
   app.set_version_flag("--version", std::string("asterism ") + version());
   app.require_subcommand(1);
@@ -42,6 +38,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
   add_log_commands(app, chosen);
   add_app_commands(app, chosen);
   add_torrent_commands(app, chosen);
+  add_context(app, chosen);
   add_test(app, chosen);
   add_sim(app, chosen);
   add_help(app, chosen);
@@ -49,6 +46,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
   add_completion(app, chosen);
   add_man(app, chosen);
   add_worker(app, chosen);
+  finish_server_options(app, chosen);
 }
 
 }  // namespace asterism

@@ -18,9 +18,16 @@ namespace asterism {
 using Chosen = std::function<int()>;
 /// Runs `run` if the user chose the command, and prints its error on standard error.
 void when_chosen(CLI::App& command, Chosen& chosen, std::function<Status()> run);
-/// Adds `--data`. The help shows the present value of `data` as the default.
+/// Adds `--data` and `--server`, for a command that finds its nodes with nodes_to_ask() (server.h). The help shows the
+/// present value of `data` as the default.
 void add_data_option(CLI::App& command, std::string& data, const char* help = "The cluster's folder");
+/// Adds `--data`, for a command that works only on a node's machine. It refuses `--server` and ignores contexts.
+void add_folder_option(CLI::App& command, std::string& data, const char* help = "The cluster's folder");
+/// Call it after all commands are added. Gives those with `--server` the options for TLS and the login, and chooses the
+/// cluster after parsing. It takes the callback of `app`.
+void finish_server_options(CLI::App& app, Chosen& chosen);
 
+void add_context(CLI::App& app, Chosen& chosen);
 void add_test(CLI::App& app, Chosen& chosen);
 void add_sim(CLI::App& app, Chosen& chosen);
 void add_version(CLI::App& app, Chosen& chosen);

@@ -1,5 +1,7 @@
 #include "cli/node_tls.h"
 
+#include "cli/cluster_folder.h"
+#include "cli/server.h"
 #include "runtime/real/tls.h"
 
 namespace asterism {
@@ -36,12 +38,18 @@ Result<std::unique_ptr<Network>> nodes_tls(RealCore& core, const NodeConfig& con
 }
 
 Result<std::unique_ptr<Network>> asking_tls(RealCore& core, const NodeConfig& config) {
+  if (is_remote(config)) return server_network(core);
   if (!config.tls.enabled()) return std::unique_ptr<Network>();
   TlsOptions options = options_of(config);
   options.authorities = options.certificate;
   options.clients = TlsOptions::Clients::off;
   options.check_address = false;
   return make_tls_network(core.network(), core.executor(), options);
+}
+
+std::string http_url(const NodeConfig& config) {
+  const bool has_tls = is_remote(config) ? server_has_tls() : config.tls.enabled();
+  return (has_tls ? "https://" : "http://") + Address{config.address, config.http_port}.to_string();
 }
 
 Result<std::unique_ptr<Network>> outside_tls(RealCore& core, Network& network) {

@@ -24,7 +24,7 @@ static Task<bool> all_are_stopped(RealCore& core, const std::vector<NodeConfig>&
 }
 
 Result<std::vector<OpenedNode>> open_cluster(RealCore& core, const std::string& data) {
-  TRY(std::vector<NodeConfig> configs, nodes_of_cluster(data));
+  TRY(std::vector<NodeConfig> configs, nodes_to_ask(data));
   std::vector<OpenedNode> nodes;
   for (NodeConfig& config : configs) {
     TRY(auto tls, asking_tls(core, config));
@@ -34,16 +34,17 @@ Result<std::vector<OpenedNode>> open_cluster(RealCore& core, const std::string& 
 }
 
 std::string no_node_runs(const std::string& data) {
+  if (is_server_chosen()) return fmt::format("no node of the cluster {} answers", cluster_place(data));
   return fmt::format("no node of the cluster runs: start it with asterism up --data {}", data);
 }
 
 Result<OpenedService> open_service(RealCore& core, const std::string& data, std::string_view port,
                                    std::string_view when_off) {
-  TRY(std::vector<NodeConfig> nodes, nodes_of_cluster(data));
+  TRY(std::vector<NodeConfig> nodes, nodes_to_ask(data));
   TRY(auto tls, asking_tls(core, nodes.front()));
   std::erase_if(nodes, [&](const NodeConfig& node) { return node.service_address(port).port == 0; });
-  if (nodes.empty()) return fail(ErrorCode::unavailable, "the nodes in {} {}", data, when_off);
-  if (run_task(core, all_are_stopped(core, nodes, port)).value_or(false))
+  if (nodes.empty()) return fail(ErrorCode::unavailable, "the nodes {} {}", cluster_place(data), when_off);
+  if (!is_server_chosen() && run_task(core, all_are_stopped(core, nodes, port)).value_or(false))
     return fail(ErrorCode::unavailable, "{}", no_node_runs(data));
   return OpenedService{std::move(nodes), std::move(tls)};
 }

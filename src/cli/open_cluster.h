@@ -1,4 +1,4 @@
-// Opens a cluster's folder for a client: the nodes, and the TLS to reach them with.
+// Opens a cluster for a client, by its folder or by the chosen server: the nodes, and the TLS to reach them with.
 #pragma once
 
 #include <memory>
@@ -7,16 +7,17 @@
 #include <vector>
 
 #include "cli/cluster_folder.h"
+#include "cli/server.h"
 #include "runtime/real/core.h"
 
 namespace asterism {
 
 struct OpenedNode {
   NodeConfig config;
-  std::unique_ptr<Network> tls;  // null without TLS
+  std::unique_ptr<Network> tls;  // null: the core's network
 };
 
-/// All nodes of the folder, at least one. Errors: those of nodes_of_cluster() and asking_tls().
+/// All of nodes_to_ask(), at least one. Errors: those of nodes_to_ask() and asking_tls().
 Result<std::vector<OpenedNode>> open_cluster(RealCore& core, const std::string& data);
 
 /// The message for a cluster whose nodes are all stopped.
@@ -24,7 +25,7 @@ std::string no_node_runs(const std::string& data);
 
 struct OpenedService {
   std::vector<NodeConfig> nodes;  // at least one
-  std::unique_ptr<Network> tls;   // of the folder's first node; null without TLS
+  std::unique_ptr<Network> tls;   // of the first node; null: the core's network
 };
 
 /// The nodes that serve the named port. Errors: likewise; unavailable if none does: "the nodes in DATA `when_off`",

@@ -55,9 +55,9 @@ std::string as_typed(std::string text) {
   for (size_t at = text.find(name); at != std::string::npos; at = text.find(name, at + 1)) {
     const std::string_view rest = std::string_view(text).substr(at + name.size());
     const bool begins = at == 0 || text[at - 1] == ' ' || text[at - 1] == '\n';
-    const bool is_command =
-        std::ranges::any_of(std::array<std::string_view, 6>{"up", "down", "node", "cql", "import", "export"},
-                            [&](std::string_view word) { return rest.starts_with(word); });
+    const bool is_command = std::ranges::any_of(
+        std::array<std::string_view, 8>{"up", "down", "node", "cql", "import", "export", "user", "context"},
+        [&](std::string_view word) { return rest.starts_with(word); });
     if (!begins || !is_command) continue;
     text.replace(at, name.size() - 1, *called);
     at += called->size();

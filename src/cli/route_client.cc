@@ -6,7 +6,6 @@
 #include "cli/ask_nodes.h"
 #include "cli/node_tls.h"
 #include "cli/output.h"
-#include "gateway/http_guard.h"
 
 namespace asterism {
 
@@ -27,7 +26,7 @@ struct RouteClient::Attempt {
 };
 
 Result<RouteClient> RouteClient::open(RealCore& core, const std::string& data, RouteService service) {
-  TRY(std::vector<NodeConfig> configs, nodes_of_cluster(data));
+  TRY(std::vector<NodeConfig> configs, nodes_to_ask(data));
   std::vector<OpenedNode> nodes;
   Error unreadable;
   for (NodeConfig& config : configs) {
@@ -78,7 +77,7 @@ Task<RouteClient::Attempt> RouteClient::ask(const OpenedNode& node, const RouteC
                    .target = call.path,
                    .limit = call.limit,
                    .response_bytes_max = route_answer_bytes_max};
-  if (const auto secret = read_secret(node.config)) request.headers.push_back(folder_secret_header(*secret));
+  request.headers = proof_headers(node.config);
   if (call.method != HttpMethod::get) {
     request.headers.emplace_back("Content-Type", "application/json");
     request.body = boost::json::serialize(call.body);

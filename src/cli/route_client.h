@@ -1,4 +1,4 @@
-// Calls a service's JSON routes (gateway/json_router.h) on any node of a cluster's folder.
+// Calls a service's JSON routes (gateway/json_router.h) on any node of a cluster.
 #pragma once
 
 #include <boost/json/object.hpp>

@@ -91,7 +91,7 @@ ServiceDescriptor describe_files() {
                  .standard = 8020,
                  .clients = "HDFS clients",
                  .plain = true,
-                 .example = "hdfs dfs -fs hdfs://{} -ls /",
+                 .example = "HADOOP_NAMENODE={} hdfs ls /",
                  .use = "lists files; any HDFS client works"},
                 {.name = "hdfs_data", .standard = 9866, .clients = "contents of files for HDFS clients", .plain = true},
                 {.name = "webhdfs", .standard = 9870, .clients = "WebHDFS clients"}},

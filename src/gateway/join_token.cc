@@ -11,7 +11,7 @@
 namespace asterism {
 namespace {
 
-constexpr std::string_view prefix = "asterism1";
+constexpr std::string_view token_prefix = "asterism1";
 constexpr std::string_view plain = "plain";
 constexpr size_t id_digits = 16, token_hash_bytes = 32;
 
@@ -47,7 +47,7 @@ JoinToken token_from_proto(const access::JoinToken& in) {
 }  // namespace
 
 std::string JoinTokenText::to_string() const {
-  return fmt::format("{}-{}-{}-{}", prefix, id, to_hex(secret), authority.empty() ? plain : authority);
+  return fmt::format("{}-{}-{}-{}", token_prefix, id, to_hex(secret), authority.empty() ? plain : authority);
 }
 
 Result<JoinTokenText> parse_join_token(std::string_view text) {
@@ -59,7 +59,8 @@ Result<JoinTokenText> parse_join_token(std::string_view text) {
     text.remove_prefix(std::min(end + 1, text.size()));
   }
   JoinTokenText token;
-  const bool good = parts[0] == prefix && is_hex(parts[1], id_digits) && is_hex(parts[2], 2 * join_secret_bytes) &&
+  const bool good = parts[0] == token_prefix && is_hex(parts[1], id_digits) &&
+                    is_hex(parts[2], 2 * join_secret_bytes) &&
                     (parts[3] == plain || is_hex(parts[3], 2 * token_hash_bytes)) && from_hex(parts[2], token.secret);
   if (!good) return fail(ErrorCode::invalid_argument, "this is no join token");
   token.id = parts[1];

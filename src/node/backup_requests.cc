@@ -60,8 +60,8 @@ void BackupRequests::add(HttpRouter& router, const char* path, Answer (BackupReq
   router.add(
       HttpMethod::post, path,
       [this, serve](HttpRequest request) -> Task<HttpResponse> {
-        if (!may(request)) {
-          const Error refused{ErrorCode::unauthorized, "this requires read access to the node's folder"};
+        if (!co_await may(request)) {
+          const Error refused = missing_proof(node_.http_guard());
           audit(request, "BACKUP " + request.path, fail(refused));
           co_return refusal(refused);
         }
@@ -81,13 +81,15 @@ void BackupRequests::add_routes(HttpRouter& router) {
   add(router, rows_target, &BackupRequests::write_rows);
 }
 
-bool BackupRequests::may(const HttpRequest& request) const {
+Task<bool> BackupRequests::may(const HttpRequest& request) const {
+  if (!is_same_origin(request)) co_return false;
   const std::string* secret = request.header(secret_header);
-  return is_same_origin(request) && secret != nullptr && equal_in_constant_time(*secret, environment_.folder_secret());
+  if (secret != nullptr && equal_in_constant_time(*secret, environment_.folder_secret())) co_return true;
+  co_return co_await has_superuser_login(node_.http_guard(), request);
 }
 
 void BackupRequests::audit(const HttpRequest& request, const std::string& what, const Status& outcome) const {
-  node_.audit().change("", request.from, what, outcome);
+  node_.audit().change(login_name(request), request.from, what, outcome);
 }
 
 BackupRequests::Answer BackupRequests::create_snapshot(HttpRequest request) {

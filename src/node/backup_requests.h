@@ -10,7 +10,7 @@
 //   (datastore/mutation.h), each behind its length (varint): written
 //                          as they are, with their timestamps. Any part of them may have been written where it fails
 //
-// All of them require read access to the node's folder: the header Asterism-Secret holds what is in node.secret.
+// All of them require what is in node.secret, in the header Asterism-Secret, or a superuser's login.
 // Statuses: 400 malformed, 403 not allowed, 409 it can never succeed, 429 and 503 another attempt may.
 #pragma once
 
@@ -36,7 +36,7 @@ class BackupRequests {
   using Answer = Task<Result<HttpResponse>>;
   void add(HttpRouter& router, const char* path, Answer (BackupRequests::*serve)(HttpRequest),
            std::optional<Duration> limit = {});
-  bool may(const HttpRequest& request) const;
+  Task<bool> may(const HttpRequest& request) const;
   Answer create_snapshot(HttpRequest request);
   Answer list_snapshots(HttpRequest request);
   Answer delete_snapshot(HttpRequest request);

@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "node/member_requests.h"
+#include "node/node_rpc.h"
 #include "node/shard_report.h"
 
 namespace asterism {
@@ -11,7 +12,9 @@ constexpr size_t max_prepared = 10'000, max_prepared_bytes = 32 << 20;
 constexpr Duration verify_limit = 55s, problems_limit = 1s;
 /// How long verify looks again at rows that differ, and waits for replicas that are being made.
 constexpr Duration rows_patience = 2s, replicas_patience = 7s;
-constexpr size_t join_connections_max = 32;
+/// A request's body arrives before its login is checked, so these bound the memory that strangers can take.
+constexpr size_t outside_connections_max = 64, outside_large_bodies_max = 4;
+constexpr Duration member_load_limit = 1s;
 
 static cql::CqlServerOptions cql_options(const NodeConfig& config) {
   cql::CqlServerOptions options;
@@ -55,33 +58,38 @@ ClientFaces::ClientFaces(Node& node, NodePorts ports, NodeEnvironment* environme
   backups_ = std::make_unique<BackupRequests>(node, ports_.executor, *environment);
 }
 
-Status ClientFaces::listen() {
-  TRY(auto http, ports_.clients().listen(node_.config().http()));
+static HttpServerOptions http_options() {
   HttpServerOptions options;
   options.limits.large_target = BackupRequests::rows_target;
   options.limits.large_body_bytes_max = BackupRequests::rows_bytes_max;
-  http_ = std::make_unique<HttpServer>(ports_.executor, std::move(http), routes(), log_.child("http"), options);
-  listen_for_joiners();
+  return options;
+}
+
+Status ClientFaces::listen() {
+  TRY(auto http, ports_.clients().listen(node_.config().http()));
+  http_ =
+      std::make_unique<HttpServer>(ports_.executor, std::move(http), routes(false), log_.child("http"), http_options());
+  listen_outside();
   return {};
 }
 
 void ClientFaces::close_http() {
-  join_http_.reset();
+  outside_http_.reset();
   http_.reset();
 }
 
-/// Where HTTP is for this machine alone, others get what they need to join, and nothing else.
-void ClientFaces::listen_for_joiners() {
+/// If `http_` listens on loopback instead of the node's address, other machines get a server of their own, so that they
+/// cannot take the connections of local commands. It exists only with logins and TLS.
+void ClientFaces::listen_outside() {
   const NodeConfig& config = node_.config();
   if (joins_ == nullptr || config.tls.nodes.empty() || config.http().host == config.address) return;
-  HttpRouter router;
-  joins_->add_routes(router);
-  HttpServerOptions options;
-  options.connections_max = join_connections_max;
+  HttpServerOptions options = http_options();
+  options.connections_max = outside_connections_max;
+  options.large_bodies_max = outside_large_bodies_max;
   auto listener = ports_.clients().listen({config.address, config.http_port});
-  if (!listener) return log_.warning("no machine can join by way of this node: {}", listener.error().message);
-  join_http_ = std::make_unique<HttpServer>(ports_.executor, std::move(*listener), std::move(router),
-                                            log_.child("join"), options);
+  if (!listener) return log_.warning("other machines cannot reach HTTP or join here: {}", listener.error().message);
+  outside_http_ =
+      std::make_unique<HttpServer>(ports_.executor, std::move(*listener), routes(true), log_.child("http"), options);
 }
 
 HttpHandler ClientFaces::guarded(HttpHandler handler, bool superuser) {
@@ -101,7 +109,28 @@ static HttpResponse health_page(Node& node) {
   return HttpResponse::text(503, fmt::format("no majority: {}\n", fmt::join(services, ", ")));
 }
 
-HttpRouter ClientFaces::routes() {
+static Task<void> fetch_member_load(Node& node, NodeId member, Instant deadline, boost::json::object& loads) {
+  const std::string name = node.cluster().name_of(member);
+  const auto answer = co_await node.rpc().call(member, rpc_method::node_load, {}, deadline);
+  if (!answer) co_return;
+  boost::json::error_code malformed;
+  boost::json::value load = boost::json::parse(*answer, malformed);
+  if (load.is_object()) loads[name] = std::move(load);
+}
+
+/// Node::load() of each member that answers in time, by name.
+static Task<HttpResponse> load_page(Node& node, Executor& executor) {
+  boost::json::object loads;
+  loads[node.config().name] = node.load();
+  TaskGroup asking(executor);
+  for (const auto& [id, member] : node.cluster().nodes())
+    if (id != node.config().id && node.liveness().up(id))
+      asking.spawn(fetch_member_load(node, id, executor.now() + member_load_limit, loads));
+  co_await asking.join();
+  co_return HttpResponse::json(200, boost::json::serialize(loads));
+}
+
+HttpRouter ClientFaces::routes(bool outside) {
   HttpRouter router;
   const auto status = [this](HttpRequest) -> Task<HttpResponse> {
     co_return HttpResponse::json(200, node_.status_json());
@@ -111,14 +140,17 @@ HttpRouter ClientFaces::routes() {
   router.add(HttpMethod::get, "/shards", guarded(shards, false));
   router.add(HttpMethod::get, "/problems", guarded([this](HttpRequest) { return problems(); }, false));
   router.add(HttpMethod::get, "/healthz", [this](HttpRequest) -> Task<HttpResponse> { co_return health_page(node_); });
-  router.add(HttpMethod::get, "/metrics", [this](HttpRequest) -> Task<HttpResponse> {
+  const auto load = [this](HttpRequest) { return load_page(node_, ports_.executor); };
+  router.add(HttpMethod::get, "/load", guarded(load, false));
+  const HttpHandler metrics = [this](HttpRequest) -> Task<HttpResponse> {
     const std::string of_cluster = co_await node_.cluster_metrics();
     MetricsPage page;
     report(page);
     HttpResponse response = HttpResponse::text(200, page.text() + of_cluster);
     response.headers = {{"Content-Type", MetricsPage::content_type}};
     co_return response;
-  });
+  };
+  router.add(HttpMethod::get, "/metrics", outside ? guarded(metrics, false) : metrics);
   router.add(HttpMethod::post, "/verify",
              guarded([this](HttpRequest request) { return verify(std::move(request)); }, true));
   const auto drain = [this](HttpRequest request) -> Task<HttpResponse> { co_return begin_drain(request); };

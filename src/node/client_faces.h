@@ -33,11 +33,12 @@ class ClientFaces {
   uint32_t cql_requests_open() const { return cql_.admission().open(); }
 
  private:
-  HttpRouter routes();
+  /// `outside`: for `outside_http_`, where metrics need a login too.
+  HttpRouter routes(bool outside);
   /// `superuser`: it changes something.
   HttpHandler guarded(HttpHandler handler, bool superuser);
   HttpResponse begin_drain(const HttpRequest& request);
-  void listen_for_joiners();
+  void listen_outside();
   Task<HttpResponse> problems();
   Task<HttpResponse> verify(HttpRequest request);
   void report(MetricsPage& page) const;
@@ -58,7 +59,7 @@ class ClientFaces {
   std::unique_ptr<JoinRequests> joins_;      // where there is a process around the node
   std::unique_ptr<BackupRequests> backups_;  // where there is a process around the node
   std::unique_ptr<HttpServer> http_;
-  std::unique_ptr<HttpServer> join_http_;  // where `http_` is not reached from other machines
+  std::unique_ptr<HttpServer> outside_http_;  // where `http_` is not reached from other machines
 };
 
 }  // namespace asterism

@@ -47,6 +47,69 @@ Result<boost::json::object> object_of(const HttpRequest& request) {
   return fail(ErrorCode::corrupt, "the body must be a JSON object of {} bytes at most", body_bytes_max);
 }
 
+Result<std::vector<std::string>> requested_host_names(const boost::json::object& body) {
+  std::vector<std::string> names;
+  const boost::json::value* list = body.if_contains("names");
+  if (list == nullptr) return names;
+  if (!list->is_array() || !std::ranges::all_of(list->get_array(), &boost::json::value::is_string))
+    return fail(ErrorCode::corrupt, "names must be a list of texts");
+  for (const boost::json::value& name : list->get_array()) names.emplace_back(name.get_string());
+  return names;
+}
+
+/// The member that the request names in "replaces"; null if it names none.
+Result<const NodeInfo*> replaced_member(const ClusterState& cluster, const boost::json::object& body) {
+  TRY(const std::string name, required_text(body, "replaces", false));
+  if (name.empty()) return nullptr;
+  for (const auto& [id, member] : cluster.nodes())
+    if (member.name == name) return &member;
+  return fail(ErrorCode::not_found, "the cluster has no node {}", name);
+}
+
+/// The members that the node `id` contacts first.
+boost::json::array contacts_for(const ClusterState& cluster, NodeId id) {
+  boost::json::array members;
+  for (const auto& [member_id, member] : cluster.nodes())
+    if (member_id != id)
+      members.push_back({{"id", member_id.value},
+                         {"name", member.name},
+                         {"address", member.host},
+                         {"rpc", member.rpc_port},
+                         {"datacenter", member.place.datacenter},
+                         {"rack", member.place.rack}});
+  return members;
+}
+
+/// How a machine enters the cluster.
+struct JoinPlan {
+  NodeId id;
+  NodePlace place;     // unless the machine chooses another
+  bool known = false;  // an earlier attempt has begun its change
+};
+
+/// `resumes`: the machine has claimed its token before. `place`: that of the member that is asked.
+Result<JoinPlan> plan_join(const ClusterState& cluster, const JoinToken::Claim& claim, bool resumes,
+                           const boost::json::object& body, const NodePlace& place) {
+  std::vector<const NodeInfo*> members;
+  for (const auto& [id, member] : cluster.nodes()) members.push_back(&member);
+  if (cluster.change() && cluster.change()->comes) members.push_back(&*cluster.change()->comes);
+  const auto replaced = replaced_member(cluster, body);
+  for (const NodeInfo* member : members)
+    if (resumes && member->name == claim.name && member->host == claim.address && member != replaced.value_or(nullptr))
+      return JoinPlan{.id = member->id, .place = member->place, .known = true};
+  if (!replaced) return fail(replaced.error());
+  for (const NodeInfo* member : members) {
+    if (member->name == claim.name)
+      return fail(ErrorCode::already_exists, "there is a node {} already: choose another --name", claim.name);
+    if (member != *replaced && is_same_ip_address(member->host, claim.address))
+      return fail(ErrorCode::already_exists, "{} is the address of {}: choose another --address", claim.address,
+                  member->name);
+  }
+  if (cluster.change())
+    return fail(ErrorCode::already_exists, "one change of members at a time: try again when this one is over");
+  return JoinPlan{.id = cluster.next_node(), .place = *replaced != nullptr ? (*replaced)->place : place};
+}
+
 HttpResponse response_or_refusal(Result<HttpResponse> done) { return done ? std::move(*done) : refusal(done.error()); }
 
 Status status_of(const Result<HttpResponse>& done) { return done ? Status() : Status(fail(done.error())); }
@@ -150,27 +213,10 @@ Task<Result<HttpResponse>> JoinRequests::give_settings(Joiner joiner) {
   const auto& tokens = node_.access().tokens().all();
   const auto token = tokens.find(joiner.token);
   const bool resumes = token != tokens.end() && token->second.claim_of(claim.claimant) != nullptr;
-  NodeId id = cluster.next_node();
-  bool known = false;
-  const auto look_at = [&](const NodeInfo& member) -> Status {
-    const bool same = member.name == claim.name && member.host == claim.address;
-    if (same && resumes) {
-      id = member.id;
-      known = true;
-    } else if (member.name == claim.name) {
-      return fail(ErrorCode::already_exists, "there is a node {} already: choose another --name", claim.name);
-    } else if (is_same_ip_address(member.host, claim.address)) {
-      return fail(ErrorCode::already_exists, "{} is the address of {}: choose another --address", claim.address,
-                  member.name);
-    }
-    return {};
-  };
-  for (const auto& [member_id, member] : cluster.nodes()) CO_TRY_STATUS(look_at(member));
-  if (cluster.change() && cluster.change()->comes) CO_TRY_STATUS(look_at(*cluster.change()->comes));
-  if (cluster.change() && !known)
-    co_return fail(ErrorCode::already_exists, "one change of members at a time: try again when this one is over");
+  CO_TRY(const JoinPlan plan, plan_join(cluster, claim, resumes, joiner.body, own.place));
+  CO_TRY(const std::vector<std::string> host_names, requested_host_names(joiner.body));
   NodeConfig check = own;
-  check.id = id;
+  check.id = plan.id;
   check.name = claim.name;
   check.address = claim.address;
   check.seeds = {{check.id, check.name, check.address, check.rpc_port, check.place}};
@@ -181,28 +227,20 @@ Task<Result<HttpResponse>> JoinRequests::give_settings(Joiner joiner) {
                                                   executor_.now() + decide_limit));
   std::string certificate;
   if (!authority.empty()) {
-    CO_TRY(certificate, environment_.sign(request, claim.name, claim.address));
+    CO_TRY(certificate, environment_.sign(request, claim.name, claim.address, host_names));
   }
-  boost::json::array members;
-  for (const auto& [member_id, member] : cluster.nodes())
-    if (member_id != id)
-      members.push_back({{"id", member_id.value},
-                         {"name", member.name},
-                         {"address", member.host},
-                         {"rpc", member.rpc_port},
-                         {"datacenter", member.place.datacenter},
-                         {"rack", member.place.rack}});
-  const boost::json::object answer{{"id", id.value},
-                                   {"known", known},
+  const boost::json::object answer{{"id", plan.id.value},
+                                   {"known", plan.known},
+                                   {"replaces", text_or_empty(joiner.body, "replaces")},
                                    {"cluster", own.cluster_name},
                                    {"authentication", own.authentication},
                                    {"cql", own.cql().port},
                                    {"http", own.http_port},
                                    {"rpc", own.rpc_port},
-                                   {"datacenter", own.place.datacenter},
-                                   {"rack", own.place.rack},
+                                   {"datacenter", plan.place.datacenter},
+                                   {"rack", plan.place.rack},
                                    {"certificate", certificate},
-                                   {"members", std::move(members)}};
+                                   {"members", contacts_for(cluster, plan.id)}};
   co_return HttpResponse::json(200, boost::json::serialize(answer));
 }
 
@@ -213,6 +251,8 @@ Task<HttpResponse> JoinRequests::begin(HttpRequest request) {
   if (joiner) {
     what =
         fmt::format("BEGIN TO JOIN {} AT {} WITH TOKEN {}", joiner->claim.name, joiner->claim.address, joiner->token);
+    if (const std::string replaces = text_or_empty(joiner->body, "replaces"); !replaces.empty())
+      what += " REPLACING " + replaces;
     done = co_await begin_joining(std::move(*joiner));
   } else {
     done = fail(joiner.error());
@@ -233,7 +273,10 @@ Task<Status> JoinRequests::begin_joining(Joiner joiner) {
     co_return fail(ErrorCode::corrupt, "node must be the settings of {} at {}", claim->name, claim->address);
   const NodeInfo* known = node_.cluster().node(info->id);
   if (known != nullptr && known->name == info->name && known->host == info->host) co_return Status{};
-  co_return co_await node_.add_member(*info, {}, executor_.now() + decide_limit);
+  CO_TRY(const NodeInfo* replaced, replaced_member(node_.cluster(), joiner.body));
+  const NodeId replaces = replaced != nullptr ? replaced->id : NodeId{};
+  const bool lose_data = joiner.body.contains("lose_data") && joiner.body.at("lose_data") == true;
+  co_return co_await node_.add_member(*info, replaces, executor_.now() + decide_limit, lose_data);
 }
 
 Task<HttpResponse> JoinRequests::change_tokens(HttpRequest request, const char* what) {
@@ -243,9 +286,11 @@ Task<HttpResponse> JoinRequests::change_tokens(HttpRequest request, const char* 
   const auto deadline = executor_.now() + decide_limit;
   const std::string_view verb = what;
   std::string said = verb == "add" ? "CREATE JOIN TOKEN" : verb == "drop" ? "DROP JOIN TOKEN" : "LIST JOIN TOKENS";
-  if (!is_same_origin(request) || !secret || !equal_in_constant_time(*secret, environment_.folder_secret())) {
-    Status refused = fail(ErrorCode::unauthorized, "this requires read access to the node's folder");
-    node_.audit().change("", request.from, said, refused);
+  bool is_proven = secret && equal_in_constant_time(*secret, environment_.folder_secret());
+  if (!is_proven) is_proven = co_await has_superuser_login(node_.http_guard(), request);
+  if (!is_same_origin(request) || !is_proven) {
+    Status refused = fail(missing_proof(node_.http_guard()));
+    node_.audit().change(login_name(request), request.from, said, refused);
     co_return refusal(refused.error());
   }
   if (verb == "list") {
@@ -267,7 +312,7 @@ Task<HttpResponse> JoinRequests::change_tokens(HttpRequest request, const char* 
   }
   auto done = co_await node_.metadata().propose(AccessState::section_name, std::move(command), deadline);
   const Status outcome = done ? Status() : Status(fail(done.error()));
-  node_.audit().change("", request.from, fmt::format("{} {}", said, *id), outcome);
+  node_.audit().change(login_name(request), request.from, fmt::format("{} {}", said, *id), outcome);
   co_return outcome ? HttpResponse::json(200, R"({"ok":true})") : refusal(outcome.error());
 }
 

@@ -1,9 +1,10 @@
 // Requests over HTTP of machines that join with a token, and of the command that makes tokens:
 //
-//   GET  /join/authority   {"cluster", "authority"}: the nodes' CA, in PEM; "" where nodes speak plainly. Nothing
-//   secret POST /join/settings    what a machine needs to be a node, and its certificate, against the token POST
-//   /join/begin       has that node join, as POST /members/add does POST /tokens/add, /tokens/list, /tokens/drop   of
-//   a caller that can read the node's own folder
+//   GET  /join/authority   {"cluster", "authority"}: the nodes' CA, in PEM; "" where nodes speak plainly. No secret.
+//   POST /join/settings    what a machine needs to be a node, and its certificate, against the token. Optional are
+//                          "names", host names for the certificate, and "replaces", the name of a dead member.
+//   POST /join/begin       has that node join, as POST /members/add does; optional are "replaces" and "lose_data".
+//   POST /tokens/add, /tokens/list, /tokens/drop   of a caller that can read the node's folder, or of a superuser.
 //
 // Bodies are JSON objects. A token is checked in the same time whether it exists or not, not too often for one address,
 // and every attempt is audited.
@@ -28,7 +29,7 @@ class JoinRequests {
 
   /// For machines that join. Each body is small.
   void add_routes(HttpRouter& router);
-  /// For commands on this machine.
+  /// For commands with the folder's secret or a superuser's login.
   void add_token_routes(HttpRouter& router);
 
  private:

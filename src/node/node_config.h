@@ -86,7 +86,8 @@ struct NodeConfig {
   bool insecure = false;
 
   Address cql() const { return {address, faces.at("cql").port}; }
-  /// On 127.0.0.1 where clients must log in and others could reach the address: HTTP knows no login.
+  /// For commands of this machine. On 127.0.0.1 where clients must log in and others could reach the address: the
+  /// node's address then has a second server, which asks for a login for metrics too.
   Address http() const;
   /// Of one of all_ports(); port 0 if it is off.
   Address service_address(std::string_view port) const;

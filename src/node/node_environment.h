@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 #include "base/time.h"
@@ -14,6 +15,8 @@ namespace asterism {
 class NodeEnvironment {
  public:
   virtual ~NodeEnvironment() = default;
+  /// The program's version, such as "0.2.0".
+  virtual std::string version() const = 0;
   /// Physical memory that the process uses.
   virtual std::optional<uint64_t> resident_bytes() const = 0;
   /// How long processors have worked for the process, all its threads together.
@@ -29,9 +32,10 @@ class NodeEnvironment {
   virtual Result<std::string> authority() const = 0;
   /// Whether the authority's key is on this machine, where this node finds it.
   virtual bool can_sign() const = 0;
-  /// A certificate, in PEM, of a node of that name and address for the key of a request (PKCS #10, PEM). Errors:
-  /// invalid_argument, not_found, io.
-  virtual Result<std::string> sign(const std::string& request, const std::string& name, const std::string& address) = 0;
+  /// A certificate, in PEM, of a node of that name and address for the key of a request (PKCS #10, PEM). It also
+  /// names `host_names`, which must not be IP addresses. Errors: invalid_argument, not_found, io.
+  virtual Result<std::string> sign(const std::string& request, const std::string& name, const std::string& address,
+                                   const std::vector<std::string>& host_names) = 0;
 };
 
 }  // namespace asterism

@@ -11,6 +11,7 @@ boost::json::object Node::Parts::load_object() {
   const auto ms = [](Duration time) { return std::chrono::duration<double, std::milli>(time).count(); };
   boost::json::object out{{"state", to_string(state())},
                           {"uptime_s", std::chrono::duration<double>(ports.executor.now() - started).count()}};
+  if (tuning.environment != nullptr) out["version"] = tuning.environment->version();
   if (rebuilding) out["lacks_rows"] = !tables->anti_entropy.gave_up_lost_rows();
   if (!faces) return out;
   const cql::CqlCounters& cql = faces->cql_counters();
@@ -77,6 +78,13 @@ void Node::report(MetricsPage& page) const {
              static_cast<double>(parts.store->approximate_memory()));
 }
 
+static boost::json::object advertised_object(const NodeInfo& node) {
+  boost::json::object advertised;
+  for (const auto& [port, address] : node.advertised)
+    advertised[port] = {{"host", address.host}, {"port", address.port}};
+  return advertised;
+}
+
 std::string Node::status_json() {
   Parts& parts = *parts_;
   const auto name_of = [&](NodeId id) {
@@ -97,6 +105,7 @@ std::string Node::status_json() {
                      {"id", id.value},
                      {"address", node.host},
                      {"ports", boost::json::value_from(node.endpoints)},
+                     {"advertised", advertised_object(node)},
                      {"datacenter", node.place.datacenter},
                      {"rack", node.place.rack},
                      {"up", parts.member->liveness.up(id)}});

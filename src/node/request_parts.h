@@ -3,6 +3,7 @@
 
 #include <boost/json.hpp>
 
+#include "gateway/http_guard.h"
 #include "gateway/http_message.h"
 
 namespace asterism {
@@ -34,6 +35,24 @@ inline HttpResponse refusal(const Error& error) {
       break;
   }
   return HttpResponse::text(status, error.message + "\n");
+}
+
+/// Whether the request has a superuser's login, which stands for the folder's secret. Never without logins.
+inline Task<bool> has_superuser_login(HttpGuard& guard, const HttpRequest& request) {
+  if (!guard.on() || !credentials_of(request)) co_return false;
+  co_return !co_await guard.refusal(request, true);
+}
+
+/// The error for a request that has neither the folder's secret nor a superuser's login.
+inline Error missing_proof(const HttpGuard& guard) {
+  return {ErrorCode::unauthorized,
+          fmt::format("this requires read access to the node's folder{}",
+                      guard.on() ? ", or a superuser's login" : ": run the command on its machine, or turn logins on")};
+}
+
+/// For the audit log: the name in the request's login, if it has one.
+inline std::string login_name(const HttpRequest& request) {
+  return credentials_of(request).value_or(HttpCredentials()).name;
 }
 
 /// A member of the object; empty or 0 where there is none of that type.

@@ -73,12 +73,17 @@ std::vector<const NodeInfo*> Catalog::nodes_of(const CatalogEntry& entry) const 
   return {std::ranges::max(all, {}, [&](const NodeInfo* node) { return xxh3(entry.id, node->id.value); })};
 }
 
+/// Compact lists of peers cannot hold a host name, so a node that advertises one is listed with its own address.
+static Bytes peer_endpoint(const NodeInfo& node) {
+  Bytes advertised = compact(node.client_address("torrent"));
+  return advertised.empty() ? compact({node.host, node.port("torrent")}) : advertised;
+}
+
 std::vector<Bytes> Catalog::endpoints_of(BytesView swarm) const {
   std::vector<Bytes> all;
   if (const CatalogEntry* entry = torrent_of(swarm))
     for (const NodeInfo* node : nodes_of(*entry))
-      if (Bytes endpoint = compact(node->client_address("torrent")); !endpoint.empty())
-        all.push_back(std::move(endpoint));
+      if (Bytes endpoint = peer_endpoint(*node); !endpoint.empty()) all.push_back(std::move(endpoint));
   return all;
 }
 

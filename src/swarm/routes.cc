@@ -5,10 +5,12 @@
 
 #include "base/ascii.h"
 #include "gateway/base64.h"
+#include "ports/loopback.h"
 #include "runtime/compute.h"
 #include "swarm/cluster_store.h"
 #include "swarm/defects.h"
 #include "swarm/peer/tracker_client.h"
+#include "swarm/wire/endpoint.h"
 
 namespace asterism::swarm {
 
@@ -44,6 +46,24 @@ static Status check_peer_port(const Catalog& catalog) {
   if (!catalog.nodes_with("torrent", false).empty()) return {};
   return fail(ErrorCode::unsupported,
               "no node serves BitTorrent peers: it needs torrent_port, and torrent_address beyond loopback");
+}
+
+/// Checks that a client with the link of a new seed can find the nodes. `own_tracker`: the link names the cluster's.
+static Status check_link_is_usable(const Catalog& catalog, bool own_tracker) {
+  TRY_STATUS(check_peer_port(catalog));
+  if (own_tracker && catalog.nodes_with("tracker", false).empty())
+    return fail(ErrorCode::unsupported,
+                "no node serves the tracker, so no client would find the seeds: it needs tracker_port, and "
+                "tracker_address beyond loopback. Or give --tracker URL, or --no-tracker for the DHT");
+  for (const NodeInfo* node : catalog.nodes_with("torrent", false)) {
+    const Address advertised = node->client_address("torrent");
+    if (compact(advertised).empty() && is_loopback(node->host) && advertised.host != "localhost")
+      return fail(
+          ErrorCode::unsupported,
+          "{} listens on loopback, and trackers cannot pass on the name {}: set torrent_address to an IP address",
+          node->name, advertised.host);
+  }
+  return {};
 }
 
 static json::object describe(const Metainfo& metainfo) {
@@ -194,7 +214,7 @@ SwarmRoutes::Answer SwarmRoutes::show(Order order) {
 SwarmRoutes::Answer SwarmRoutes::make(Order order) {
   CO_TRY_STATUS(order.may_add());
   CO_TRY(const std::string path, cluster_path(order.text("path")));
-  if (order.flag("seed")) CO_TRY_STATUS(check_peer_port(catalog_));
+  if (order.flag("seed")) CO_TRY_STATUS(check_link_is_usable(catalog_, !order.body.contains("trackers")));
   const size_t slash = path.rfind('/');
   MakeOptions options{.name = path.substr(slash + 1),
                       .piece_bytes = order.number("piece_bytes"),

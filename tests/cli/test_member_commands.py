@@ -19,7 +19,7 @@ def test_no_node_is_started_on_loopback_among_several_machines(cluster, words):
     refused = command("node", *words, "--data", data)
     assert refused.returncode == 1 and "the cluster has other machines" in refused.stderr, refused.stderr
     assert "node token" in refused.stderr and f"node start --join 127.0.0.1:{node.port} --token" in refused.stderr
-    assert ("node remove n2" in refused.stderr) == ("replace" in words)
+    assert ("--token join.token --replace n2" in refused.stderr) == ("replace" in words)
     assert set(node.asked) == {STATUS} and [path.name for path in data.iterdir()] == ["n1"]
 
 

@@ -39,7 +39,7 @@ def test_without_a_terminal_one_frame_is_printed(cluster):
     assert done.returncode == 0 and seconds < 5, done.stderr
     assert "\x1b" not in done.stdout
     lines = done.stdout.splitlines()
-    assert lines[0] == "asterism  1 of 2 nodes up   shards 48   metadata leader n1"
+    assert lines[0] == "asterism  2 of 3 nodes up   shards 48   metadata leader n1"
     assert "requests/s" in lines[1] and lines[1].endswith("██ 1.3k now")
     header, n1, n2 = (line.split() for line in lines[2:5])
     assert header == ["node", "state", "up", "cpu%", "mem", "reads", "writes", "fail", "p50", "p99", "conn", "hints",
@@ -47,6 +47,7 @@ def test_without_a_terminal_one_frame_is_printed(cluster):
     assert n1[:2] == ["n1", "up"] and n1[4:] == ["21M", "1.2k", "99", "0", "0.25", "12", "3", "0", "0.06", "5.0M"]
     assert 50 / seconds - 1 < float(n1[3]) < 60  # half a second between two looks, which are a second or more apart
     assert n2 == ["n2", "down"] + ["-"] * 12
+    assert lines[5].split() == ["n3", "up"] + ["-"] * 12  # of another machine, and n1 does not relay its load
     assert all(len(line) <= 80 for line in lines)
 
 

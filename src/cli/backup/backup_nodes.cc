@@ -1,6 +1,7 @@
 #include "cli/backup/backup_nodes.h"
 
 #include "base/utf8.h"
+#include "cli/ask_nodes.h"
 #include "cli/output.h"
 #include "gateway/http_client.h"
 #include "node/backup_requests.h"
@@ -42,13 +43,13 @@ Result<std::unique_ptr<BackupNodes>> BackupNodes::open(RealCore& core, const std
 Task<Result<Bytes>> BackupNodes::post(size_t node, std::string target, Bytes body, Duration limit) {
   const OpenedNode& to = nodes_[node];
   auto secret = read_secret(to.config);
-  if (!secret)
+  if (!secret && !is_remote(to.config))
     co_return fail(ErrorCode::invalid_argument, "{} cannot be asked: {}", name(node), secret.error().message);
   HttpCall call;
   call.to = to.config.http();
   call.method = HttpMethod::post;
   call.target = std::move(target);
-  call.headers = {{BackupRequests::secret_header, std::move(*secret)}};
+  call.headers = secret ? HttpHeaders{{BackupRequests::secret_header, *secret}} : headers_for(to.config);
   call.body = std::move(body);
   call.limit = limit;
   call.response_bytes_max = 256 << 20;
@@ -62,7 +63,7 @@ Task<Result<Bytes>> BackupNodes::post(size_t node, std::string target, Bytes bod
 
 Task<Result<Bytes>> BackupNodes::post_to_any(std::string target, Bytes body, Duration limit) {
   for (size_t node = 0; node < size(); ++node) {
-    if (!running_process(nodes_[node].config)) continue;
+    if (!is_remote(nodes_[node].config) && !running_process(nodes_[node].config)) continue;
     auto answer = co_await post(node, target, body, limit);
     if (answer || answer.error().code != ErrorCode::closed) co_return answer;
   }

@@ -87,7 +87,7 @@ void add_drain_command(CLI::App& node, Chosen& chosen, const char* name, const c
   auto options = std::make_shared<DrainOptions>();
   CLI::App* command = node.add_subcommand(name, help);
   command->add_option("name", options->name, "The node, such as n2")->required();
-  add_data_option(*command, options->data);
+  add_folder_option(*command, options->data);
   command->add_flag("--force", options->force, "Although another node is down, so that requests may fail");
   command->add_flag("--json", options->json, "Print one line of JSON");
   when_chosen(*command, chosen, [options, run] { return run(*options); });

@@ -7,6 +7,7 @@
 #include "cli/ask_nodes.h"
 #include "cli/cluster/launch.h"
 #include "cli/cluster/members.h"
+#include "cli/cluster/own_authority.h"
 #include "cli/look_until.h"
 #include "cli/node_tls.h"
 #include "cli/output.h"
@@ -16,6 +17,7 @@
 #include "runtime/io.h"
 #include "runtime/real/certificates.h"
 #include "runtime/real/files.h"
+#include "runtime/real/machine.h"
 #include "runtime/real/secret.h"
 #include "runtime/real/tls.h"
 #include "runtime/task_group.h"
@@ -195,11 +197,9 @@ Result<boost::json::object> credentials(Joining& joining) {
     joining.claim = secret_bytes(join_secret_bytes);
     TRY_STATUS(write_file(joining.claim_path(), joining.claim));
   }
-  return boost::json::object{{"id", joining.token.id},
-                             {"secret", to_hex(joining.token.secret)},
-                             {"claim", to_hex(joining.claim)},
-                             {"name", joining.config.name},
-                             {"address", joining.config.address}};
+  return boost::json::object{
+      {"id", joining.token.id},      {"secret", to_hex(joining.token.secret)}, {"claim", to_hex(joining.claim)},
+      {"name", joining.config.name}, {"address", joining.config.address},      {"replaces", joining.options.replace}};
 }
 
 Result<uint32_t> required_number(const boost::json::object& object, const char* name, int64_t most) {
@@ -266,9 +266,16 @@ Status fetch_settings(Joining& joining) {
     TRY(const std::string key, read_file(key_path));
     TRY(const std::string request, make_certificate_request(key, joining.config.name));
     body["request"] = request;
+    boost::json::array names(joining.options.tls_names.begin(), joining.options.tls_names.end());
+    if (const std::string host = host_name(); is_host_name(host)) names.emplace_back(host);
+    body["names"] = std::move(names);
   }
   TRY(const boost::json::object said, ask_member(joining, joining.network(), HttpMethod::post, "/join/settings",
                                                  boost::json::serialize(body), join_begin_limit));
+  // An older member ignores the request to replace, and would add the node.
+  if (text_member(said, "replaces") != joining.options.replace)
+    return fail(ErrorCode::unsupported, "{} runs a version without --replace: join, then asterism node remove {}",
+                joining.member.to_string(), joining.options.replace);
   const auto before = load_node_config(joining.folder);
   TRY_STATUS(take_settings(joining, said));
   NodeConfig& config = joining.config;
@@ -293,6 +300,7 @@ Status begin_joining(Joining& joining) {
   const NodeConfig& config = joining.config;
   TRY(boost::json::object body, credentials(joining));
   body["node"] = introduction(config);
+  body["lose_data"] = joining.options.lose_data;
   TRY([[maybe_unused]] const auto begun, ask_member(joining, joining.network(), HttpMethod::post, "/join/begin",
                                                     boost::json::serialize(body), join_begin_limit));
   return {};
@@ -336,6 +344,11 @@ Status begin_here(Joining& joining) {
     TRY(config.address, own_address(joining));
   }
   config.name = options.name.empty() ? name_of(config.address) : options.name;
+  if (options.name.empty() && config.name == options.replace) config.name += "-new";
+  if (options.tls_names.size() > tls_names_max || !std::ranges::all_of(options.tls_names, is_host_name))
+    return fail(ErrorCode::invalid_argument, "--tls-name takes up to {} host names, and no IP address", tls_names_max);
+  if (joining.plain() && !options.tls_names.empty())
+    return fail(ErrorCode::invalid_argument, "--tls-name needs a cluster with TLS");
   NodeConfig check = config;
   check.id = NodeId{1};
   check.seeds = {{check.id, check.name, check.address, check.rpc_port, check.place}};
@@ -360,7 +373,9 @@ Status join_cluster(const JoinOptions& options) {
   if (started) joining.config = *before;
   Status begun;
   for (int tries = 0; tries < begin_tries && !started; ++tries) {
+    const NodeId refused_id = joining.config.id;
     TRY_STATUS(fetch_settings(joining));
+    if (joining.config.id == refused_id && !joining.known) break;
     begun = joining.known ? Status() : begin_joining(joining);
     // The id may have been taken meanwhile.
     if (begun || begun.error().code != ErrorCode::already_exists) break;
@@ -374,6 +389,8 @@ Status join_cluster(const JoinOptions& options) {
                 process.error().message, config.name);
   TRY_STATUS(wait_until_member(options.data, config.name, options.json));
   TRY_STATUS(remove_file(joining.claim_path()));
+  if (!options.json && !options.replace.empty())
+    print_line(fmt::format("{} has taken the place of {}", config.name, options.replace));
   if (options.json)
     print_line(node_json(config, process->pid));
   else

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 
@@ -14,6 +15,9 @@ struct JoinOptions {
   std::string address;     // where the node listens; from where the member is reached, where it is empty
   std::string data;        // its folder becomes <data>/<name>
   std::string rack, datacenter;
+  std::vector<std::string> tls_names;  // host names for the certificate, beside the machine's own
+  std::string replace;                 // the dead member whose place the node takes
+  bool lose_data = false;              // although only that member has some data
   bool insecure = false;
   bool json = false;
 };

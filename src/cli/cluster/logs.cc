@@ -52,9 +52,10 @@ std::string format_entry(const LogEntry& entry, bool json, size_t name_width) {
         .text("component", entry.component)
         .text("message", entry.message)
         .str();
-  return fmt::format(
-      "{} {} {} {:<9} {}", dim(fmt::format("{:<27}", entry.time)), bold(fmt::format("{:<{}}", entry.node, name_width)),
-      coloured(fmt::format("{:<7}", to_string(entry.level)), colour_of(entry.level)), printable(component), printable(entry.message));
+  return fmt::format("{} {} {} {:<9} {}", dim(fmt::format("{:<27}", entry.time)),
+                     bold(fmt::format("{:<{}}", entry.node, name_width)),
+                     coloured(fmt::format("{:<7}", to_string(entry.level)), colour_of(entry.level)),
+                     printable(component), printable(entry.message));
 }
 
 class Logs {
@@ -162,7 +163,7 @@ void add_logs(CLI::App& app, Chosen& chosen) {
   auto options = std::make_shared<LogsOptions>();
   CLI::App* logs = app.add_subcommand("logs", "Show the logs and audit logs of nodes of this machine, merged by time");
   logs->add_option("node", options->nodes, "Only these nodes, such as n1 n2");
-  add_data_option(*logs, options->data);
+  add_folder_option(*logs, options->data);
   logs->add_flag("-f,--follow", options->follow, "Keep printing new lines, until Ctrl-C");
   logs->add_option("-n,--lines", options->lines, "At most so many of the last lines (50; with --since all)")
       ->check(CLI::Range(0, 1'000'000));

@@ -184,6 +184,7 @@ Status wait_until_it_serves(const NodeConfig& config) {
 
 /// Takes a node that is no member any more out of the folder, and ends its process.
 Status put_away(const NodeConfig& config) {
+  if (is_remote(config)) return {};
   // First the settings, so that `up` does not take its end for a failure.
   // They may be gone: lost with the machine, or retired by another command that waited for the same change.
   if (Status retired = retire_node(config); !retired && retired.error().code != ErrorCode::not_found) return retired;
@@ -200,11 +201,13 @@ void wait_for_last_clients(const NodeConfig& config) {
 
 /// The named node, from the folder or else from the cluster's list of members.
 Result<NodeConfig> find_member_config(const MemberCommandOptions& options) {
-  if (auto local = find_node(options.data, options.name)) return local;
+  if (!is_server_chosen())
+    if (auto local = find_node(options.data, options.name)) return local;
   TRY(auto answers, ask_status(options.data));
   add_other_members(answers);
   for (NodeAnswer& answer : answers)
     if (answer.config.name == options.name) return std::move(answer.config);
+  if (is_server_chosen()) return fail(ErrorCode::not_found, "the cluster has no node {}", options.name);
   return find_node(options.data, options.name);
 }
 
@@ -282,8 +285,7 @@ Status check_one_machine(const MemberCommandOptions& options) {
       "  on this machine: asterism node token --data {} >join.token\n"
       "  on the new one:  asterism node start --join {} --token join.token",
       options.data, Address{own.address, own.http_port}.to_string());
-  if (!options.name.empty())
-    steps += fmt::format("\n  on this machine: asterism node remove {} --data {}", options.name, options.data);
+  if (!options.name.empty()) steps += " --replace " + options.name;
   return fail(
       ErrorCode::invalid_argument,
       "the cluster has other machines, which cannot reach a node on this one's loopback. Let a machine join:\n{}",
@@ -336,14 +338,21 @@ Status join_node(const MemberCommandOptions& options) {
   TRY_STATUS(wait_until_it_serves(config));
   TRY_STATUS(wait_for_replicas(options));
   const std::string shards = plural(watched.shards, "shard");
-  const std::string words = replacing ? fmt::format("{} has taken the place of {}: {} moved", config.name, options.name, shards)
-                                      : fmt::format("{} is a member and serves CQL on {}: {} moved", config.name, config.cql().to_string(), shards);
+  const std::string words =
+      replacing
+          ? fmt::format("{} has taken the place of {}: {} moved", config.name, options.name, shards)
+          : fmt::format("{} is a member and serves CQL on {}: {} moved", config.name, config.cql().to_string(), shards);
   print_change_outcome(options, replacing ? "node_replaced" : "node_added", config, watched, words);
   return {};
 }
 
 Status cancel(const MemberCommandOptions& options) {
-  TRY(const NodeConfig config, find_member_config(options));
+  // A node that joins on another machine is not among the members yet. The cluster refuses a name that it does not
+  // know.
+  NodeConfig elsewhere;
+  elsewhere.name = options.name;
+  elsewhere.address.clear();
+  const NodeConfig config = find_member_config(options).value_or(elsewhere);
   Watched watched{options.name};
   TRY_STATUS(post_to_cluster(options.data, "/members/cancel", {{"name", options.name}}));
   TRY_STATUS(wait_for(options, watched));
@@ -383,9 +392,10 @@ Status leave(const MemberCommandOptions& options, bool dead) {
   const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
   const bool has_losses = problems && !array_member(*problems, "errors").empty();
   const char* advice = has_losses ? "may hold data that asterism status reports as lost" : "can be deleted";
+  const std::string folder = is_remote(config) ? "on its machine" : config.data_folder;
   print_change_outcome(options, "node_removed", config, watched,
                        fmt::format("{} has left the cluster: {} moved. Its folder {} {}", config.name,
-                                   plural(watched.shards, "shard"), config.data_folder, advice));
+                                   plural(watched.shards, "shard"), folder, advice));
   return {};
 }
 
@@ -397,7 +407,10 @@ void add_member_command(CLI::App& node, Chosen& chosen, const char* name, const 
   auto options = std::make_shared<MemberCommandOptions>();
   CLI::App* command = node.add_subcommand(name, help);
   if (name_help) command->add_option("name", options->name, name_help)->required();
-  add_data_option(*command, options->data);
+  if (run == join_node)
+    add_folder_option(*command, options->data);
+  else
+    add_data_option(*command, options->data);
   command->add_flag("--json", options->json, "Print one line of JSON");
   if (run == decommission) command->add_flag("--cancel", options->cancel, "Move its shards back: it stays");
   if (run == remove_dead || (run == join_node && name_help))

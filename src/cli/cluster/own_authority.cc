@@ -1,10 +1,12 @@
 #include "cli/cluster/own_authority.h"
 
 #include <algorithm>
+#include <set>
 
 #include "cli/node_tls.h"
 #include "runtime/real/certificates.h"
 #include "runtime/real/files.h"
+#include "runtime/real/machine.h"
 
 namespace asterism {
 namespace {
@@ -25,9 +27,21 @@ Result<Identity> read_or_make_authority(const std::string& data, const std::stri
   return authority;
 }
 
+/// What every node's certificate names, and `more`. The node's name is listed because clients ignore the subject's name
+/// once there are host names.
+std::vector<std::string> names_to_certify(const std::string& name, const std::string& address,
+                                          const std::vector<std::string>& more) {
+  std::set<std::string> names(more.begin(), more.end());
+  names.insert({address, name, "localhost"});
+  return {names.begin(), names.end()};
+}
+
 /// Writes its certificate, its key and its authority into its folder, and names them in its settings.
-Status certify(const Identity& authority, NodeConfig& node) {
-  TRY(const Identity issued, issue_certificate(authority, node.name, {node.address}));
+Status certify(const Identity& authority, NodeConfig& node, std::vector<std::string> names) {
+  if (const std::string host = host_name(); is_host_name(host)) names.push_back(host);
+  for (const auto& [port, face] : node.faces)
+    if (is_host_name(face.advertised.host)) names.push_back(face.advertised.host);
+  TRY(const Identity issued, issue_certificate(authority, node.name, names_to_certify(node.name, node.address, names)));
   node.tls.certificate = "node.pem";
   node.tls.key = "node.key";
   // It signs nothing but nodes.
@@ -38,29 +52,57 @@ Status certify(const Identity& authority, NodeConfig& node) {
   return write_file(node.data_folder + "/" + node.tls.nodes, authority.certificate);
 }
 
+Result<Identity> read_own_authority(const std::string& data, const NodeConfig& node) {
+  if (!file_exists(authority_path(data)) || !file_exists(key_path(data)))
+    return fail(ErrorCode::not_found, "no ca.pem and ca.key in {} to sign a certificate for {} with", data, node.name);
+  return read_or_make_authority(data, node.cluster_name);
+}
+
+Status check_stopped_for_certificate(const NodeConfig& node) {
+  if (!running_process(node)) return {};
+  return fail(ErrorCode::already_exists, "{} is running: stop it first, so that it gets a certificate", node.name);
+}
+
+Status add_certificate_names(const ClusterOptions& options, NodeConfig& node) {
+  if (options.tls_names.empty()) return {};
+  TRY(const std::string certificate, read_file(tls_file(node, node.tls.certificate)));
+  std::vector<std::string> names = certificate_names(certificate);
+  const auto is_named = [&](const std::string& name) { return std::ranges::count(names, name) > 0; };
+  if (std::ranges::all_of(options.tls_names, is_named)) return {};
+  if (node.tls.certificate != "node.pem" || node.tls.key != "node.key" || node.tls.nodes != "ca.pem")
+    return fail(ErrorCode::invalid_argument, "--tls-name cannot change the certificate of {}, which is from elsewhere",
+                node.name);
+  TRY_STATUS(check_stopped_for_certificate(node));
+  TRY(const Identity authority, read_own_authority(options.data, node));
+  names.insert(names.end(), options.tls_names.begin(), options.tls_names.end());
+  return certify(authority, node, std::move(names));
+}
+
 }  // namespace
 
 std::string authority_path(const std::string& data) { return data + "/ca.pem"; }
 
 Status turn_tls_on(const ClusterOptions& options, std::vector<NodeConfig>& nodes) {
-  const auto has_tls = [](const NodeConfig& node) { return node.tls.enabled(); };
-  if (!options.tls || std::ranges::all_of(nodes, has_tls)) return {};
-  TRY(const Identity authority, read_or_make_authority(options.data, nodes.front().cluster_name));
+  if (options.tls_names.size() > tls_names_max)
+    return fail(ErrorCode::invalid_argument, "--tls-name takes {} names at most", tls_names_max);
   for (NodeConfig& node : nodes) {
-    if (has_tls(node)) continue;
-    if (running_process(node))
-      return fail(ErrorCode::already_exists, "{} is running: stop it first, so that it gets a certificate", node.name);
-    TRY_STATUS(certify(authority, node));
-    TRY_STATUS(save_node_config(node));
+    if (node.tls.enabled()) {
+      TRY_STATUS(add_certificate_names(options, node));
+    } else if (options.tls) {
+      TRY_STATUS(check_stopped_for_certificate(node));
+      TRY(const Identity authority, read_or_make_authority(options.data, node.cluster_name));
+      TRY_STATUS(certify(authority, node, options.tls_names));
+      TRY_STATUS(save_node_config(node));
+    } else if (!options.tls_names.empty()) {
+      return fail(ErrorCode::invalid_argument, "--tls-name needs --tls");
+    }
   }
   return {};
 }
 
 Status give_certificate(const std::string& data, NodeConfig& node) {
-  if (!file_exists(authority_path(data)) || !file_exists(key_path(data)))
-    return fail(ErrorCode::not_found, "no ca.pem and ca.key in {} to sign a certificate for {} with", data, node.name);
-  TRY(const Identity authority, read_or_make_authority(data, node.cluster_name));
-  return certify(authority, node);
+  TRY(const Identity authority, read_own_authority(data, node));
+  return certify(authority, node, {});
 }
 
 Result<std::string> read_authority(const NodeConfig& node) {
@@ -77,7 +119,11 @@ static std::string authority_key_of(const NodeConfig& node) {
 bool has_authority_key(const NodeConfig& node) { return !authority_key_of(node).empty(); }
 
 Result<std::string> sign_for(const NodeConfig& node, const std::string& request, const std::string& name,
-                             const std::string& address) {
+                             const std::string& address, const std::vector<std::string>& host_names) {
+  // One more name is the machine's own.
+  if (host_names.size() > tls_names_max + 1 || !std::ranges::all_of(host_names, is_host_name))
+    return fail(ErrorCode::invalid_argument, "a machine that joins can add {} host names, and no IP address",
+                tls_names_max);
   const std::string path = authority_key_of(node);
   if (path.empty()) return fail(ErrorCode::not_found, "{} does not have the authority's key any more", node.name);
   TRY(const std::string key, read_file(path));
@@ -85,7 +131,7 @@ Result<std::string> sign_for(const NodeConfig& node, const std::string& request,
   TRY(const auto certificates, read_certificates(authorities));
   Result<std::string> made = fail(ErrorCode::invalid_argument, "{} trusts no authority", node.name);
   for (const NamedCertificate& one : certificates) {
-    made = sign_certificate_request({one.certificate, key}, request, name, {address});
+    made = sign_certificate_request({one.certificate, key}, request, name, names_to_certify(name, address, host_names));
     if (made) break;
   }
   return made;

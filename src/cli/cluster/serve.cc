@@ -2,6 +2,7 @@
 
 #include "cli/cluster/own_authority.h"
 #include "cli/cluster_folder.h"
+#include "cli/commands.h"
 #include "cli/node_tls.h"
 #include "node/node.h"
 #include "ports/loopback.h"
@@ -25,6 +26,7 @@ class ProcessEnvironment final : public NodeEnvironment {
   ProcessEnvironment(RealCore& core, const NodeConfig& config, std::string socket)
       : core_(core), config_(config), socket_(std::move(socket)) {}
 
+  std::string version() const override { return asterism::version(); }
   std::optional<uint64_t> resident_bytes() const override { return asterism::resident_bytes(self_); }
   Duration processor_time() const override { return asterism::processor_time(); }
   bool is_supervised() const override { return !socket_.empty(); }
@@ -37,8 +39,9 @@ class ProcessEnvironment final : public NodeEnvironment {
   const std::string& folder_secret() const override { return secret_; }
   Result<std::string> authority() const override { return read_authority(config_); }
   bool can_sign() const override { return has_authority_key(config_); }
-  Result<std::string> sign(const std::string& request, const std::string& name, const std::string& address) override {
-    return sign_for(config_, request, name, address);
+  Result<std::string> sign(const std::string& request, const std::string& name, const std::string& address,
+                           const std::vector<std::string>& host_names) override {
+    return sign_for(config_, request, name, address, host_names);
   }
   Status publish_secret() const { return write_file(secret_path(config_), secret_); }
 

@@ -6,6 +6,8 @@
 #include "cli/cluster/commands.h"
 #include "cli/cluster/members.h"
 #include "cli/cluster_folder.h"
+#include "cli/columns.h"
+#include "cli/node_tls.h"
 #include "cli/output.h"
 #include "runtime/real/files.h"
 
@@ -18,7 +20,16 @@ std::string metadata_leader(const boost::json::object* status) {
 }
 
 std::optional<uint64_t> resident(const NodeAnswer& answer) {
-  return answer.process ? resident_bytes(*answer.process) : std::nullopt;
+  if (answer.process) return resident_bytes(*answer.process);
+  const boost::json::value* bytes = answer.status ? find_member(*answer.status, "load.resident_bytes") : nullptr;
+  if (bytes == nullptr || !bytes->is_int64()) return std::nullopt;
+  return static_cast<uint64_t>(bytes->get_int64());
+}
+
+/// Empty for a node that does not answer, and for versions before 0.2.0.
+std::string version_of(const NodeAnswer& answer) {
+  const boost::json::value* load = answer.status ? answer.status->if_contains("load") : nullptr;
+  return load != nullptr && load->is_object() ? text_member(load->get_object(), "version") : "";
 }
 
 boost::json::object node_object(const NodeAnswer& answer, const std::vector<NodeAnswer>& answers) {
@@ -41,7 +52,7 @@ boost::json::object node_object(const NodeAnswer& answer, const std::vector<Node
   node["phase"] = text_member(*answer.status, "state");
   for (const char* name : {"uptime_s", "memory_bytes"})
     if (const boost::json::value* value = answer.status->if_contains(name)) node[name] = *value;
-  for (const char* name : {"store_bytes", "work_s"})
+  for (const char* name : {"store_bytes", "work_s", "version"})
     if (const boost::json::value* value = find_member(*answer.status, fmt::format("load.{}", name)))
       node[name] = *value;
   return node;
@@ -102,26 +113,40 @@ std::string feature_level(const std::vector<NodeAnswer>& answers, const boost::j
   return newer.empty() ? words : fmt::format("{};{} can do more", words, newer);
 }
 
-void print_table(const std::vector<NodeAnswer>& answers) {
+void print_nodes(const std::vector<NodeAnswer>& answers) {
   // Racks are shown only if there are several.
   const bool racks = std::ranges::any_of(
       answers, [&](const NodeAnswer& answer) { return answer.config.place != answers.front().config.place; });
-  constexpr const char* row = "  {:8}{}{:15} {:22}{:30}{:9}{:9}{}";
-  print_line(dim(fmt::format(fmt::runtime(row), "node", fmt::format("{:12}", "state"), racks ? "place" : "datacenter",
-                             "CQL", "HTTP", "process", "up for", "memory")));
-  const boost::json::object* fresh = freshest(answers);
+  std::vector<std::vector<std::string>> rows{
+      {"node", "state", racks ? "place" : "datacenter", "CQL", "HTTP", "process", "up for", "memory", "version"}};
   for (const NodeAnswer& answer : answers) {
-    const std::string_view state = state_word(answer, answers);
+    const NodeConfig& config = answer.config;
     const std::string phase = answer.status ? text_member(*answer.status, "state") : "";
-    const std::string word = fmt::format("{:12}", phase == "rebuilding" ? phase : state);
-    const Colour colour = state == "up" ? Colour::green : state == "down" ? Colour::red : Colour::yellow;
-    print_line(fmt::format(fmt::runtime(row), answer.config.name, coloured(word, colour),
-                           answer.config.place.datacenter + (racks ? "/" + answer.config.place.rack : ""),
-                           answer.config.cql().to_string(),
-                           (answer.config.tls.enabled() ? "https://" : "http://") + answer.config.http().to_string(),
-                           answer.process ? std::to_string(answer.process->pid) : "-",
-                           age(number_member(answer, "uptime_s")), memory(resident(answer))));
+    const std::string version = version_of(answer);
+    rows.push_back({config.name, phase == "rebuilding" ? phase : state_word(answer, answers),
+                    config.place.datacenter + (racks ? "/" + config.place.rack : ""), config.cql().to_string(),
+                    http_url(config), answer.process ? std::to_string(answer.process->pid) : "-",
+                    age(number_member(answer, "uptime_s")), memory(resident(answer)), version.empty() ? "-" : version});
   }
+  constexpr size_t state_column = 1;
+  const std::vector<size_t> widths = column_widths(rows, {8, 12, 16, 22, 30, 9, 9});
+  for (const std::vector<std::string>& row : rows) {
+    const bool is_header = &row == &rows.front();
+    const std::string& state = row[state_column];
+    const Colour colour = state == "up" ? Colour::green : state == "down" ? Colour::red : Colour::yellow;
+    std::string line = "  ";
+    for (size_t i = 0; i + 1 < row.size(); ++i) {
+      const std::string padded = fmt::format("{:{}}", row[i], widths[i]);
+      line += i == state_column && !is_header ? coloured(padded, colour) : padded;
+    }
+    line += row.back();
+    print_line(is_header ? dim(line) : line);
+  }
+}
+
+void print_table(const std::vector<NodeAnswer>& answers) {
+  print_nodes(answers);
+  const boost::json::object* fresh = freshest(answers);
   if (!fresh) return;
   if (const auto change = change_under_way(answers))
     print_line(fmt::format("  {} {}", dim("members"), describe_change(*change)));
@@ -163,6 +188,7 @@ int run_status(const std::string& data, bool json) {
     print_error("warnings and errors are unknown: the node that was asked for them did not answer in time");
   const boost::json::object problems = asked.value_or(boost::json::object());
   add_other_members(*answers);
+  add_relayed_status(*answers);
   if (json) {
     print_json(*answers, problems);
   } else {
@@ -182,8 +208,8 @@ void add_status(CLI::App& app, Chosen& chosen) {
     bool json = false;
   };
   auto options = std::make_shared<Options>();
-  CLI::App* status = app.add_subcommand(
-      "status", "Show the nodes, shards and leaders of a cluster on this machine; exit 1 if data is lost");
+  CLI::App* status =
+      app.add_subcommand("status", "Show the nodes, shards and leaders of a cluster; exit 1 if data is lost");
   add_data_option(*status, options->data);
   status->add_flag("--json", options->json, "Print one line of JSON");
   status->callback([options, &chosen] { chosen = [options] { return run_status(options->data, options->json); }; });

@@ -5,8 +5,10 @@
 #include <csignal>
 #include <ranges>
 
+#include "cli/cluster/banner.h"
 #include "cli/cluster/first_superuser.h"
 #include "cli/cluster/own_authority.h"
+#include "cli/node_tls.h"
 #include "cli/output.h"
 #include "gateway/http_client.h"
 #include "ports/datagrams.h"
@@ -49,7 +51,7 @@ Status Supervisor::prepare() {
   TRY_STATUS(make_folders(data_));
   auto locked = FileLock::acquire(supervisor_lock_path(data_));
   if (!locked)
-    return fail(ErrorCode::invalid_argument, 
+    return fail(ErrorCode::invalid_argument,
                 "asterism up already runs on {}: stop it with {}, or use another folder with --data", options_.data,
                 down_command());
   lock_.emplace(std::move(*locked));
@@ -356,21 +358,19 @@ void Supervisor::print_banner() const {
   print_line(dim(fmt::format(row, "node", "datacenter", "CQL", "HTTP", "process")));
   for (const Node& node : members)
     print_line(fmt::format(row, node.config.name, node.config.place.datacenter, node.config.cql().to_string(),
-                           (node.config.tls.enabled() ? "https://" : "http://") + node.config.http().to_string(),
-                           node.watch->process().pid));
+                           http_url(node.config), node.watch->process().pid));
   const NodeConfig& first = members.front().config;
   const std::string port = first.cql().port == NodeConfig().cql().port ? "" : fmt::format(" {}", first.cql().port);
   std::vector<std::pair<std::string, std::string>> hints;
   const auto hint = [&](std::string command, std::string_view what) { hints.emplace_back(std::move(command), what); };
-  hint((first.tls.enabled() ? "https://" : "http://") + first.http().to_string(),
-       "opens the console; so does any other node");
+  hint(http_url(first), "opens the console; so does any other node");
   const std::string login = first.authentication ? fmt::format("-u {} ", admin_role) : "";
-  hint("cqlsh " + login + first.address + port, "opens a CQL shell; any Cassandra driver works");
+  hint(shell_with_tls(first, "cqlsh ") + login + first.address + port, "opens a CQL shell; any Cassandra driver works");
   if (first.authentication) {
-    hint(as_typed("asterism user add NAME"), "makes a user for clients of all services");
+    hint(as_typed("asterism user add NAME") + data_argument(options_.data), "makes a user for clients of all services");
   } else {
     for (const auto& [service, face] : all_ports())
-      if (const Address address = first.service_address(face.name); !face.example.empty() && address.port != 0)
+      if (const Address address = first.service_address(face.name); has_example(first, face))
         hint(fmt::format(fmt::runtime(face.example), address.to_string()), face.use);
   }
   if (first.tls.enabled() && file_exists(authority_path(options_.data)))
@@ -382,6 +382,7 @@ void Supervisor::print_banner() const {
   for (const auto& [command, what] : hints)
     print_line(fmt::format("  {}{}   {}", bold(command), std::string(width - command.size(), ' '), dim(what)));
   for (const auto& [service, why] : services_off_) print_line("  " + why);
+  for (const std::string& why : closed_port_notes(first)) print_line("  " + why);
   if (admin_password_) print_line("  " + password_notice(bold(*admin_password_)));
 }
 

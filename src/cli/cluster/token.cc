@@ -41,33 +41,42 @@ Result<int64_t> seconds_of(const std::string& text) {
               join_expiry_most_s / 86'400);
 }
 
-/// Asks one node after the other whose folder is here, until one decides.
+/// Asks one node after the other, until one decides. A remote node gets the login instead of its folder's secret.
 Result<boost::json::object> ask(const std::string& data, const char* what, const boost::json::object& body) {
-  TRY(const std::vector<NodeConfig> nodes, nodes_of_cluster(data));
+  TRY(const std::vector<NodeConfig> nodes, nodes_to_ask(data));
   Error last{ErrorCode::unavailable, "no node answers: start the cluster with asterism up"};
   for (const NodeConfig& node : nodes) {
-    if (!running_process(node)) continue;
-    auto secret = read_secret(node);
-    if (!secret) {
-      last = secret.error();
-      continue;
-    }
     boost::json::object with_secret = body;
-    with_secret["secret"] = *secret;
+    if (!is_remote(node)) {
+      if (!running_process(node)) continue;
+      const auto secret = read_secret(node);
+      if (!secret) {
+        last = secret.error();
+        continue;
+      }
+      with_secret["secret"] = *secret;
+    }
     auto done = post_to_node(node, std::string("/tokens/") + what, post_limit, boost::json::serialize(with_secret));
     if (done || done.error().code == ErrorCode::already_exists) return done;
+    if (is_remote(node) && done.error().code == ErrorCode::unauthorized) return done;
     last = done.error();
   }
   return fail(std::move(last));
 }
 
+Result<std::string> ask_for_authority(const NodeConfig& node) {
+  TRY(const boost::json::object answer, ask_node(node, {.target = "/join/authority"}));
+  const boost::json::value* authority = answer.if_contains("authority");
+  return authority != nullptr && authority->is_string() ? std::string(authority->get_string()) : std::string();
+}
+
 /// The authority that signs nodes, for a joining machine to verify. "" where they speak plainly on loopback.
 Result<std::string> authority_to_name(const std::string& data) {
-  TRY(const std::vector<NodeConfig> nodes, nodes_of_cluster(data));
+  TRY(const std::vector<NodeConfig> nodes, nodes_to_ask(data));
   const NodeConfig& node = nodes.front();
-  TRY(const std::string authority, read_authority(node));
+  TRY(const std::string authority, is_remote(node) ? ask_for_authority(node) : read_authority(node));
   if (authority.empty()) {
-    if (!node.tls.enabled() && is_loopback(node.address)) return std::string();
+    if (!node.tls.enabled() && !server_has_tls() && is_loopback(node.address)) return std::string();
     return fail(ErrorCode::invalid_argument,
                 "join tokens need TLS between nodes: [tls] of {} names no authority (nodes = \"ca.pem\")", node.name);
   }
@@ -99,10 +108,9 @@ Status make_token(const TokenOptions& options) {
   print_line(token.to_string());
   if (is_terminal(1))
     (void)write_descriptor(
-        2,
-        fmt::format("It is shown this once, holds for {} and {}. Put it into a file on the other machine:\n"
-                    "  asterism node start --join ADDRESS --token FILE\n",
-                    options.expires, plural(options.uses, "machine")));
+        2, fmt::format("It is shown this once, holds for {} and {}. Put it into a file on the other machine:\n"
+                       "  asterism node start --join ADDRESS --token FILE\n",
+                       options.expires, plural(options.uses, "machine")));
   return {};
 }
 

@@ -9,7 +9,6 @@
 namespace asterism {
 namespace {
 
-constexpr Duration answer_limit = 2s;
 constexpr Duration once_pause = 1s;
 
 struct TopOptions {
@@ -35,7 +34,7 @@ class Top {
 
   Status run_live() {
     // A cluster that is not there is told before the screen goes.
-    if (auto nodes = nodes_of_cluster(options_.data); !nodes) return fail(std::move(nodes).error());
+    if (auto nodes = nodes_to_ask(options_.data); !nodes) return fail(std::move(nodes).error());
     core_.on_signals({SIGINT, SIGTERM, SIGHUP, SIGWINCH}, [this](int signal) {
       if (signal != SIGWINCH) quit_ = true;
       changed_ = true;
@@ -63,10 +62,13 @@ class Top {
 
   /// Keys and resizes are heard meanwhile; the frame that follows shows what they changed.
   Status look() {
-    TRY(std::vector<NodeConfig> nodes, nodes_of_cluster(options_.data));
+    TRY(std::vector<NodeConfig> nodes, nodes_to_ask(options_.data));
     StatusQuestion question(core_, std::move(nodes));
-    core_.run_until([&] { return question.done() || quit_; }, answer_limit);
-    view_.take(question.answers(), core_.clock().now());
+    core_.run_until([&] { return question.done() || quit_; }, StatusQuestion::limit);
+    std::vector<NodeAnswer> answers = question.answers();
+    add_other_members(answers);
+    if (!quit_) add_relayed_status(answers);
+    view_.take(answers, core_.clock().now());
     return {};
   }
 
@@ -92,7 +94,7 @@ int run_top(const TopOptions& options) {
 
 void add_top(CLI::App& app, Chosen& chosen) {
   auto options = std::make_shared<TopOptions>();
-  CLI::App* top = app.add_subcommand("top", "Watch what the nodes of a cluster on this machine do");
+  CLI::App* top = app.add_subcommand("top", "Watch what the nodes of a cluster do");
   add_data_option(*top, options->data);
   top->add_option("--every", options->every_s, "Seconds between two looks")
       ->check(CLI::Range(0.5, 3600.0))

@@ -61,7 +61,7 @@ void add_up(CLI::App& app, Chosen& chosen) {
       ->check(CLI::Range(1, max_local_nodes));
   up->add_option("--datacenter", options->cluster.datacenter,
                  "The name of a new cluster's datacenter, such as datacenter1; of several, the first (dc1)");
-  add_data_option(*up, options->cluster.data, "The cluster's folder; made where it is missing");
+  add_folder_option(*up, options->cluster.data, "The cluster's folder; made where it is missing");
   up->add_option("--http-port", options->cluster.http_port, "Port for HTTP (7070)")->check(CLI::Range(1, 65535));
   up->add_option("--rpc-port", options->cluster.rpc_port, "Port between nodes (7000)")->check(CLI::Range(1, 65535));
   add_service_options(*up, options->cluster);
@@ -74,6 +74,8 @@ void add_up(CLI::App& app, Chosen& chosen) {
       ->needs(authentication);
   up->add_flag("--tls", options->cluster.tls,
                "Clients and nodes speak TLS; certificates come from an authority of the cluster's own, ca.pem");
+  up->add_option("--tls-name", options->cluster.tls_names, "More host names or addresses for the nodes' certificates")
+      ->delimiter(',');
   up->add_option("--memory", options->cluster.memory_mib, "The memory budget of each node, in MiB (256)")
       ->check(CLI::Range(least_memory_mib, most_memory_mib));
   up->add_flag("--json", options->json, "Print lines of JSON: one when all nodes serve, then one per event");

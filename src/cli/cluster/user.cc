@@ -1,4 +1,4 @@
-// asterism user: roles and their permissions, through statements that a node of this machine runs.
+// asterism user: roles and their permissions, through statements that a node runs.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <boost/json.hpp>
@@ -7,7 +7,6 @@
 #include "cli/cluster/commands.h"
 #include "cli/output.h"
 #include "cli/passwords.h"
-#include "gateway/base64.h"
 
 namespace asterism {
 namespace {
@@ -45,15 +44,15 @@ class Session {
     if (std::ranges::none_of(answers, [](const NodeAnswer& answer) { return answer.config.authentication; }))
       return fail(
           ErrorCode::unavailable,
-          "authentication is off, so that there are no users: stop the cluster, then asterism up --authentication "
-          "--data {}",
-          options.data);
+          "authentication is off, so that there are no users: stop the cluster, then asterism up --authentication {}",
+          is_server_chosen() ? "on its machines" : "--data " + options.data);
     if (options.as.contains(':'))
       return fail(ErrorCode::invalid_argument, "--as: a name with a colon cannot log in over HTTP");
     for (const NodeAnswer& answer : answers) {
       if (!answer.status || text_member(*answer.status, "state") != "serving") continue;
+      if (server_login()) return Session(answer.config, *server_login());
       TRY(const std::string password, ask_password(options.login_file, "password of " + options.as, false));
-      return Session(answer.config, options.as, "Basic " + to_base64(options.as + ":" + password));
+      return Session(answer.config, {options.as, password});
     }
     return fail(ErrorCode::unavailable, "no node serves: start the cluster with asterism up");
   }
@@ -65,12 +64,12 @@ class Session {
     TRY(const HttpResponse response,
         call_node(node_, {.method = HttpMethod::post,
                           .target = "/cql",
-                          .headers = {{"Content-Type", "application/json"}, {"Authorization", authorization_}},
+                          .headers = {{"Content-Type", "application/json"}, login_header(login_)},
                           .body = boost::json::serialize(question),
                           .limit = statement_limit}));
     if (response.status == 401)
       return fail(ErrorCode::unauthorized, "{} refused {}: the name or the password is wrong, or it may not log in",
-                  node_.name, as_);
+                  node_.name, login_.user);
     if (response.status != 200)
       return fail(ErrorCode::unavailable, "{} answered {}: {}", node_.name, response.status,
                   printable(without_line_end(response.body).substr(0, 200)));
@@ -108,11 +107,10 @@ class Session {
   }
 
  private:
-  Session(NodeConfig node, std::string as, std::string authorization)
-      : node_(std::move(node)), as_(std::move(as)), authorization_(std::move(authorization)) {}
+  Session(NodeConfig node, Login login) : node_(std::move(node)), login_(std::move(login)) {}
 
   NodeConfig node_;
-  std::string as_, authorization_;
+  Login login_;
 };
 
 void tell(const UserOptions& options, const char* event, const std::string& words) {
@@ -155,7 +153,8 @@ Status list_permissions(const Session& session, const UserOptions& options) {
     if (options.json)
       permissions.push_back({{"role", row["role"]}, {"resource", row["resource"]}, {"permission", row["permission"]}});
     else
-      print_line(fmt::format("  {:<20}{:<34}{}", printable(row["role"]), printable(row["resource"]), row["permission"]));
+      print_line(
+          fmt::format("  {:<20}{:<34}{}", printable(row["role"]), printable(row["resource"]), row["permission"]));
   }
   if (options.json)
     print_line(
@@ -175,7 +174,8 @@ Status list(const UserOptions& options) {
     if (options.json)
       users.push_back({{"name", row["role"]}, {"login", login}, {"superuser", superuser}});
     else
-      print_line(fmt::format("  {:<24}{:<9}{}", printable(row["role"]), login ? "yes" : "no", superuser ? "yes" : "no"));
+      print_line(
+          fmt::format("  {:<24}{:<9}{}", printable(row["role"]), login ? "yes" : "no", superuser ? "yes" : "no"));
   }
   if (options.json) print_line(boost::json::serialize(boost::json::object{{"users", std::move(users)}}));
   return {};

@@ -252,16 +252,18 @@ class JobCommand {
 
 /// The job's own options have one dash and may be anything, so the command's are picked from among them.
 Status take_command_options(const std::vector<std::string>& words, JobOptions& options) {
+  // server_options.cc reads these among the words too.
+  constexpr std::string_view cluster_options[] = {"--data", "--user", "--server", "--ca", "--password-file"};
   for (size_t i = 0; i < words.size(); ++i) {
     const std::string& word = words[i];
     const std::string name = word.substr(0, word.find('='));
     if (word == "--json" || word == "--background" || word == "--chart") {
       (word == "--json" ? options.json : word == "--chart" ? options.chart : options.background) = true;
-    } else if (name != "--data" && name != "--user") {
+    } else if (std::ranges::count(cluster_options, name) == 0) {
       options.arguments.push_back(word);
     } else if (name == word && ++i == words.size()) {
       return fail(ErrorCode::invalid_argument, "{} needs a value", name);
-    } else {
+    } else if (name == "--data" || name == "--user") {
       (name == "--data" ? options.data : options.user) = name == word ? words[i] : word.substr(name.size() + 1);
     }
   }
@@ -282,9 +284,9 @@ void add_job_commands(CLI::App& app, Chosen& chosen) {
     when_chosen(command, chosen, [options, action, &command]() -> Status {
       TRY_STATUS(take_command_options(command.remaining(), *options));
       RealCore core;
-      const RouteService jobs{
-          .absent = fmt::format("the nodes in {} run no jobs: name the service in --services", options->data),
-          .stopped = no_node_runs(options->data)};
+      const RouteService jobs{.absent = fmt::format("the nodes {} run no jobs: name the service in --services",
+                                                    cluster_place(options->data)),
+                              .stopped = no_node_runs(options->data)};
       TRY(RouteClient client, RouteClient::open(core, options->data, jobs));
       JobCommand running(core, std::move(client), *options);
       return *run_task(core, (running.*action)());

@@ -37,12 +37,15 @@ static Result<std::string> read_password(const LogAccessOptions& options) {
 Result<std::unique_ptr<LogAccess>> LogAccess::open(RealCore& core, const LogAccessOptions& options) {
   TRY(auto service,
       open_service(core, options.data, "kafka", "do not serve the log: asterism up --kafka-port 9092 turns it on"));
-  if (service.nodes.front().authentication && options.user.empty())
+  if (service.nodes.front().authentication && options.user.empty() && !server_login())
     return fail(ErrorCode::unauthorized, "the cluster in {} wants a login: give --user NAME, and --password-file FILE",
                 options.data);
   std::unique_ptr<LogAccess> access(new LogAccess(core, std::move(service.tls)));
   for (const NodeConfig& node : service.nodes) access->brokers_.push_back(node.service_address("kafka"));
-  if (service.nodes.front().authentication) {
+  if (const std::optional<Login>& login = server_login()) {
+    access->user_ = login->user;
+    access->password_ = login->password;
+  } else if (service.nodes.front().authentication) {
     access->user_ = options.user;
     TRY(access->password_, read_password(options));
   }

@@ -87,6 +87,12 @@ Result<std::unique_ptr<CqlCluster>> CqlCluster::open(RealCore& core, const CqlAc
     cluster->networks_.push_back(&core.network());
   }
   if (options.tls) TRY_STATUS(cluster->use_tls(options));
+  if (options.address.empty() && is_server_chosen()) {
+    const Login login = server_login().value_or(Login());
+    cluster->user_ = login.user;
+    cluster->password_ = login.password;
+    return cluster;
+  }
   cluster->user_ = options.user;
   if (!options.user.empty()) {
     TRY(cluster->password_, read_password(options));
@@ -99,7 +105,7 @@ Status CqlCluster::read_folder(const std::string& data) {
   auto opened = open_cluster(core_, data);
   if (!opened && opened.error().code == ErrorCode::not_found)
     return fail(ErrorCode::not_found,
-                "{} holds no cluster: start one with asterism up, or say where there is one (--data, or an address)",
+                "{} holds no cluster: start one with asterism up, or name one with --data, --server or an address",
                 data);
   if (!opened) return fail(std::move(opened).error());
   for (auto& [config, tls] : *opened) {
@@ -168,6 +174,7 @@ Task<Result<std::unique_ptr<CqlClient>>> CqlCluster::connect(Duration limit, cql
     tried += (tried.empty() ? "" : ", ") + nodes_[at].to_string();
   }
   if (tried.empty()) tried = nodes_[0].to_string();
+  if (is_server_chosen()) co_return fail(ErrorCode::unavailable, "no node answers ({})", tried);
   co_return fail(ErrorCode::unavailable, "no node answers ({}): start the cluster with asterism up --data {}", tried,
                  data_);
 }

@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include "cli/ask_nodes.h"
 #include "cli/node_tls.h"
 #include "gateway/http_client.h"
 #include "runtime/task_group.h"
@@ -16,7 +17,8 @@ constexpr std::string_view cpu_metric = "\nasterism_process_cpu_seconds_total ";
 }  // namespace
 
 ServerLoad::ServerLoad(RealCore& core, const std::string& data) : core_(core) {
-  auto configs = read_cluster(data);
+  if (data.empty()) return;
+  auto configs = nodes_to_ask(data);
   if (!configs) return;
   for (NodeConfig& config : *configs) {
     auto tls = asking_tls(core, config);
@@ -28,6 +30,7 @@ Task<void> ServerLoad::ask(const Node& node, std::optional<double>& seconds) {
   HttpCall call;
   call.to = node.config.http();
   call.target = "/metrics";
+  call.headers = headers_for(node.config);
   call.limit = ask_limit;
   const auto answer = co_await http_call(node.tls ? *node.tls : core_.network(), std::move(call));
   if (!answer || answer->status != 200) co_return;

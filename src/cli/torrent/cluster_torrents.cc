@@ -25,7 +25,8 @@ class SwarmsClient {
       : user_(arguments.user),
         routes_(RouteClient::open(
             core_, arguments.data,
-            {.absent = "the nodes serve no swarms: start them with asterism up --services swarms,files",
+            {.absent = "the nodes serve no swarms: start them with asterism up --services swarms,files. Beyond "
+                       "loopback they need tracker_address and torrent_address in node.toml",
              .stopped = "no node answers: start the cluster with asterism up",
              .first_answer_counts = true,
              .tells_status = true})) {}
@@ -69,8 +70,8 @@ void print_torrent_row(const json::object& torrent) {
     print_line("          " + coloured(problem, Colour::red));
   for (const json::value& each : array_member(torrent, "peers")) {
     const json::object& peer = each.as_object();
-    print_line(fmt::format("          {} - {} ({}, {}): {}", text_member(peer, "node"),
-                           text_member(peer, "address"), text_member(peer, "client"), text_member(peer, "transport"),
+    print_line(fmt::format("          {} - {} ({}, {}): {}", text_member(peer, "node"), text_member(peer, "address"),
+                           text_member(peer, "client"), text_member(peer, "transport"),
                            plural(integer_member(peer, "pieces"), "piece")));
   }
 }

@@ -1,13 +1,16 @@
 #include "runtime/real/certificates.h"
 
+#include <arpa/inet.h>
 #include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <memory>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "runtime/real/secret.h"
@@ -24,13 +27,14 @@ struct Deleter {
   void operator()(X509_REQ* request) const { X509_REQ_free(request); }
   void operator()(EVP_PKEY_CTX* context) const { EVP_PKEY_CTX_free(context); }
   void operator()(X509_EXTENSION* extension) const { X509_EXTENSION_free(extension); }
+  void operator()(GENERAL_NAMES* names) const { GENERAL_NAMES_free(names); }
 };
 using CertificatePtr = std::unique_ptr<X509, Deleter>;
 using KeyPtr = std::unique_ptr<EVP_PKEY, Deleter>;
 using RequestPtr = std::unique_ptr<X509_REQ, Deleter>;
 using BufferPtr = std::unique_ptr<BIO, Deleter>;
 
-constexpr size_t certificates_most = 100;
+constexpr size_t certificates_most = 100, host_name_bytes_max = 253;
 
 std::string text_of(BIO* buffer) {
   char* data = nullptr;
@@ -98,6 +102,12 @@ bool add_extension(X509* certificate, X509* issuer, int kind, const std::string&
   return extension != nullptr && X509_add_ext(certificate, extension.get(), -1) == 1;
 }
 
+bool is_ip_address(const std::string& text) {
+  in6_addr parsed;
+  return !text.contains('\0') &&
+         (::inet_pton(AF_INET, text.c_str(), &parsed) == 1 || ::inet_pton(AF_INET6, text.c_str(), &parsed) == 1);
+}
+
 /// A certificate of the authority for that key.
 Result<CertificatePtr> issue(const Identity& authority, EVP_PKEY* key, const std::string& name,
                              const std::vector<std::string>& addresses) {
@@ -107,7 +117,11 @@ Result<CertificatePtr> issue(const Identity& authority, EVP_PKEY* key, const std
   if (!issuer || !issuer_key || X509_check_private_key(issuer.get(), issuer_key.get()) != 1)
     return fail(ErrorCode::invalid_argument, "the authority's certificate and key cannot be read");
   std::string names;
-  for (const std::string& address : addresses) names += (names.empty() ? "IP:" : ",IP:") + address;
+  for (const std::string& address : addresses) {
+    if (!is_ip_address(address) && !is_host_name(address))
+      return fail(ErrorCode::invalid_argument, "a certificate can name only IP addresses and host names");
+    names += fmt::format("{}{}:{}", names.empty() ? "" : ",", is_host_name(address) ? "DNS" : "IP", address);
+  }
   CertificatePtr made = make_certificate(key, name);
   X509* const raw = made.get();
   ASSERT(X509_set_issuer_name(raw, X509_get_subject_name(issuer.get())) == 1);
@@ -118,7 +132,7 @@ Result<CertificatePtr> issue(const Identity& authority, EVP_PKEY* key, const std
   ASSERT(add_extension(raw, issuer.get(), NID_authority_key_identifier, "keyid"));
   if (!add_extension(raw, issuer.get(), NID_subject_alt_name, names)) {
     ERR_clear_error();
-    return fail(ErrorCode::invalid_argument, "'{}' are no IP addresses", names);
+    return fail(ErrorCode::invalid_argument, "a certificate cannot name '{}'", names);
   }
   ASSERT(X509_sign(raw, issuer_key.get(), EVP_sha256()) > 0);
   return made;
@@ -136,6 +150,14 @@ Identity make_authority(const std::string& name) {
   ASSERT(add_extension(raw, raw, NID_subject_key_identifier, "hash"));
   ASSERT(X509_sign(raw, key.get(), EVP_sha256()) > 0);
   return to_pem(raw, key.get());
+}
+
+bool is_host_name(const std::string& text) {
+  const auto is_allowed = [](char c) {
+    return is_digit(c) || (to_lower(c) >= 'a' && to_lower(c) <= 'z') || c == '-' || c == '_' || c == '.';
+  };
+  return !text.empty() && text.size() <= host_name_bytes_max && !text.starts_with('.') &&
+         std::ranges::all_of(text, is_allowed) && !is_ip_address(text);
 }
 
 Result<Identity> issue_certificate(const Identity& authority, const std::string& name,
@@ -191,6 +213,28 @@ Result<std::vector<NamedCertificate>> read_certificates(const std::string& pem) 
   }
   ERR_clear_error();
   if (found.empty()) return fail(ErrorCode::invalid_argument, "there is no certificate in it");
+  return found;
+}
+
+std::vector<std::string> certificate_names(const std::string& pem) {
+  std::vector<std::string> found;
+  const CertificatePtr certificate(PEM_read_bio_X509(reader_of(pem).get(), nullptr, no_password, nullptr));
+  void* extension = certificate ? X509_get_ext_d2i(certificate.get(), NID_subject_alt_name, nullptr, nullptr) : nullptr;
+  const std::unique_ptr<GENERAL_NAMES, Deleter> names(static_cast<GENERAL_NAMES*>(extension));
+  ERR_clear_error();
+  for (int i = 0; names && i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    int type = 0;
+    const void* value = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names.get(), i), &type);
+    if (type != GEN_DNS && type != GEN_IPADD) continue;
+    const auto* string = static_cast<const ASN1_STRING*>(value);
+    const auto* bytes = reinterpret_cast<const char*>(ASN1_STRING_get0_data(string));
+    const auto size = static_cast<size_t>(ASN1_STRING_length(string));
+    char text[INET6_ADDRSTRLEN];
+    if (type == GEN_DNS)
+      found.emplace_back(bytes, size);
+    else if (size == sizeof(in_addr) || size == sizeof(in6_addr))
+      found.emplace_back(::inet_ntop(size == sizeof(in_addr) ? AF_INET : AF_INET6, bytes, text, sizeof text));
+  }
   return found;
 }
 

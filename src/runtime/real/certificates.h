@@ -15,8 +15,10 @@ struct Identity {
 
 /// A new authority that signs itself.
 Identity make_authority(const std::string& name);
-/// A new key and its certificate, for servers and clients at the literal IP addresses. Errors: invalid_argument where
-/// the authority or an address is none.
+/// Whether a certificate can have it as a host name: 1 to 253 of A-Z a-z 0-9 - _ and dots, and no IP address.
+bool is_host_name(const std::string& text);
+/// A new key and its certificate, for servers and clients at the literal IP addresses and host names. Errors:
+/// invalid_argument where the authority or an address is none.
 Result<Identity> issue_certificate(const Identity& authority, const std::string& name,
                                    const std::vector<std::string>& addresses);
 
@@ -37,5 +39,7 @@ struct NamedCertificate {
   std::string fingerprint, certificate;
 };
 Result<std::vector<NamedCertificate>> read_certificates(const std::string& pem);
+/// The IP addresses and host names of the first certificate in a PEM text; none if it cannot be read.
+std::vector<std::string> certificate_names(const std::string& pem);
 
 }  // namespace asterism

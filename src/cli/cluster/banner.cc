@@ -1,0 +1,52 @@
+#include "cli/cluster/banner.h"
+
+#include <algorithm>
+
+#include "base/ascii.h"
+#include "cli/cluster_folder.h"
+#include "cli/node_tls.h"
+#include "ports/loopback.h"
+
+namespace asterism {
+
+static std::string shell_word(const std::string& text) {
+  const auto is_plain = [](char c) {
+    return is_digit(c) || (to_lower(c) >= 'a' && to_lower(c) <= 'z') || std::string_view("/._-").contains(c);
+  };
+  if (std::ranges::all_of(text, is_plain)) return text;
+  std::string quoted = "'";
+  for (const char c : text) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return quoted + "'";
+}
+
+std::string shell_with_tls(const NodeConfig& node, const std::string& shell) {
+  if (!node.tls.enabled()) return shell;
+  const std::string trusted = tls_file(node, node.tls.nodes.empty() ? node.tls.certificate : node.tls.nodes);
+  return fmt::format("SSL_CERTFILE={} {}--ssl ", shell_word(trusted), shell);
+}
+
+std::string data_argument(const std::string& data) {
+  return data == default_data_folder ? "" : " --data " + shell_word(data);
+}
+
+bool has_example(const NodeConfig& node, const ServicePort& port) {
+  return !port.example.empty() && node.service_address(port.name).port != 0 && (port.plain || !node.tls.enabled());
+}
+
+std::vector<std::string> closed_port_notes(const NodeConfig& node) {
+  std::vector<std::string> notes;
+  for (const auto& [service, port] : all_ports()) {
+    const NodeConfig::ServiceFace& face = node.faces.at(port.name);
+    if (face.port == 0 || node.service_address(port.name).port != 0) continue;
+    std::vector<std::string> needs;
+    if (node.lacks_secret(port)) needs.emplace_back(port.secret->option);
+    const bool needs_address = port.plain && !node.insecure && !is_loopback(node.address);
+    if (needs_address && face.advertised.host.empty())
+      needs.push_back(fmt::format("{}_address = \"{}\" in node.toml", port.name, node.address));
+    notes.push_back(fmt::format("port {} for {} is off, because it has no {}: it needs {}", face.port, port.clients,
+                                node.lacks_secret(port) ? "login" : "TLS", fmt::join(needs, " and ")));
+  }
+  return notes;
+}
+
+}  // namespace asterism

@@ -1,0 +1,20 @@
+// The parts of the banner of `up` that depend on TLS, logins and the node's address.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "node/node_config.h"
+
+namespace asterism {
+
+/// `shell`, which is Cassandra's and ends in a space, with what it needs for the node's TLS.
+std::string shell_with_tls(const NodeConfig& node, const std::string& shell);
+/// " --data FOLDER", or nothing for the default folder.
+std::string data_argument(const std::string& data);
+/// Whether the port is served, and its example works: examples have no options for TLS.
+bool has_example(const NodeConfig& node, const ServicePort& port);
+/// One line for each port that the settings name and that stays closed for lack of protection.
+std::vector<std::string> closed_port_notes(const NodeConfig& node);
+
+}  // namespace asterism
