@@ -9,6 +9,7 @@ install(FILES ${package_files}/node.toml DESTINATION /etc/asterism)
 install(FILES ${package_files}/asterism.service DESTINATION /lib/systemd/system)
 install(FILES ${package_files}/sysusers.conf DESTINATION lib/sysusers.d RENAME asterism.conf)
 install(FILES ${package_files}/copyright DESTINATION share/doc/asterism)
+install(DIRECTORY ${CMAKE_SOURCE_DIR}/examples/monitoring DESTINATION share/asterism)
 set(ASTERISM_PROGRAM $<TARGET_FILE:asterism>)
 install(CODE "
   set(program \"${ASTERISM_PROGRAM}\")

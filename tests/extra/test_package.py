@@ -48,6 +48,7 @@ def test_it_has_everything_in_its_place(package):
                        ("usr/share/bash-completion/completions/asterism", "-rw-r--r--"),
                        ("usr/share/zsh/vendor-completions/_asterism", "-rw-r--r--"),
                        ("usr/share/fish/vendor_completions.d/asterism.fish", "-rw-r--r--"),
+                       ("usr/share/asterism/monitoring/alerts.yml", "-rw-r--r--"),
                        ("usr/share/doc/asterism/copyright", "-rw-r--r--"),
                        ("usr/share/doc/asterism/changelog.gz", "-rw-r--r--")):
         assert owners["./" + name] == (mode, "root/root")
