@@ -23,6 +23,7 @@ constexpr Duration catch_up_limit = 60s;
 struct MemberCommandOptions {
   std::string data = default_data_folder;
   std::string name;
+  std::vector<std::string> also_dead;  // removed after it
   std::string datacenter, rack;
   bool json = false, cancel = false, lose_data = false;
 };
@@ -211,6 +212,13 @@ Result<NodeConfig> find_member_config(const MemberCommandOptions& options) {
   return find_node(options.data, options.name);
 }
 
+/// The change that is under way no longer waits for these dead nodes.
+Status give_up(const MemberCommandOptions& options, const std::vector<std::string>& names) {
+  for (const std::string& name : names)
+    TRY_STATUS(post_to_cluster(options.data, "/members/give_up", {{"name", name}, {"lose_data", options.lose_data}}));
+  return {};
+}
+
 /// Lets another change that is under way end without the dead node: it might wait for it for ever.
 Status end_other_change(const MemberCommandOptions& options) {
   TRY(const boost::json::object status, status_of_cluster(options.data));
@@ -219,8 +227,8 @@ Status end_other_change(const MemberCommandOptions& options) {
   const bool is_own = text_at(status, "change.replaces") == options.name ||
                       (other.name == options.name && text_at(status, "change.what") == "remove");
   if (is_own && !options.lose_data) return {};
-  TRY_STATUS(
-      post_to_cluster(options.data, "/members/give_up", {{"name", options.name}, {"lose_data", options.lose_data}}));
+  TRY_STATUS(give_up(options, {options.name}));
+  TRY_STATUS(give_up(options, options.also_dead));
   return is_own ? Status() : wait_for(options, other);
 }
 
@@ -384,11 +392,12 @@ Status leave(const MemberCommandOptions& options, bool dead) {
                                     {{"name", options.name}, {"lose_data", options.lose_data}});
     TRY_STATUS(unless_begun(std::move(answer), options.data, what, options.name));
   }
+  TRY_STATUS(give_up(options, options.also_dead));
   TRY_STATUS(wait_for(options, watched));
   if (watched.member) return fail(ErrorCode::closed, "the change was cancelled: {} is a member as before", config.name);
   if (running_process(config)) wait_for_last_clients(config);
   TRY_STATUS(put_away(config));
-  TRY_STATUS(wait_for_replicas(options));
+  if (options.also_dead.empty()) TRY_STATUS(wait_for_replicas(options));
   const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
   const bool has_losses = problems && !array_member(*problems, "errors").empty();
   const char* advice = has_losses ? "may hold data that asterism status reports as lost" : "can be deleted";
@@ -400,13 +409,21 @@ Status leave(const MemberCommandOptions& options, bool dead) {
 }
 
 Status decommission(const MemberCommandOptions& options) { return leave(options, false); }
-Status remove_dead(const MemberCommandOptions& options) { return leave(options, true); }
+
+Status remove_dead(const MemberCommandOptions& options) {
+  for (MemberCommandOptions next = options;; next.also_dead.erase(next.also_dead.begin())) {
+    TRY_STATUS(leave(next, true));
+    if (next.also_dead.empty()) return {};
+    next.name = next.also_dead.front();
+  }
+}
 
 void add_member_command(CLI::App& node, Chosen& chosen, const char* name, const char* help,
                         Status (*run)(const MemberCommandOptions&), const char* name_help) {
   auto options = std::make_shared<MemberCommandOptions>();
   CLI::App* command = node.add_subcommand(name, help);
   if (name_help) command->add_option("name", options->name, name_help)->required();
+  if (run == remove_dead) command->add_option("more", options->also_dead, "Further dead nodes, such as a whole rack's");
   if (run == join_node)
     add_folder_option(*command, options->data);
   else
