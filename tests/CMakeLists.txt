@@ -76,6 +76,7 @@ python_test(fault.long_reads 240 fault tests/fault/test_long_reads.py)
 python_test(fault.overload 90 fault tests/fault/test_overload.py)
 python_test(fault.rolling 120 fault tests/fault/test_rolling.py)
 python_test(fault.members 240 fault tests/fault/test_members.py)
+python_test(fault.datacenters 120 fault tests/fault/test_datacenters.py)
 python_test(fault.emergencies 600 fault tests/fault/test_emergencies.py)
 python_test(fault.balance 360 fault tests/fault/test_balance.py)
 # Both give their bridge the same addresses (lib/namespaces.py).

@@ -8,6 +8,7 @@
 #include "cli/output.h"
 #include "cluster/defects.h"
 #include "node/services.h"
+#include "node/simulation/datacenters.h"
 #include "node/simulation/emergencies.h"
 #include "node/simulation/mining.h"
 #include "runtime/real/core.h"
@@ -31,7 +32,8 @@ struct SimOptions {
   int jobs = 1;
   std::vector<std::string> plant;
   std::string service, story;
-  bool miners = false, emergencies = false, json = false, until_failure = false, worker = false;
+  bool miners = false, emergencies = false, datacenters = false;
+  bool json = false, until_failure = false, worker = false;
 
   bool tells_all() const { return story == all_events; }
   Defects defects() const {
@@ -73,7 +75,9 @@ int work(const SimOptions& options) {
     const Instant began = clock.now();
     const auto is_planted = [&](Defect each) { return one.defects.has(each); };
     const bool emergencies = options.emergencies || std::ranges::any_of(defect::of_emergencies, is_planted);
+    const bool datacenters = options.datacenters || std::ranges::any_of(defect::of_datacenters, is_planted);
     const RunResult result = options.miners ? simulation::run_miners(one)
+                             : datacenters  ? simulation::run_datacenters(one)
                              : emergencies  ? simulation::run_emergencies(one)
                                             : simulation::run_cluster(one);
     std::string report;
@@ -168,6 +172,7 @@ Status SimRunner::start(Worker& worker) {
   if (!options_.service.empty()) spawning.arguments.insert(spawning.arguments.end(), {"--service", options_.service});
   if (options_.miners) spawning.arguments.emplace_back("--miners");
   if (options_.emergencies) spawning.arguments.emplace_back("--emergencies");
+  if (options_.datacenters) spawning.arguments.emplace_back("--datacenters");
   if (options_.tells_all()) spawning.arguments.emplace_back("--story");
   TRY(const Child child, spawn(spawning));
   worker.reader = read_lines(core_, child.pipe,
@@ -257,15 +262,16 @@ void SimRunner::show_progress() {
   if (options_.json || !is_terminal(1) || shown_ == options_.seeds) return;
   constexpr uint64_t width = 40;
   const uint64_t filled = width * shown_ / options_.seeds;
-  (void)write_descriptor(1, fmt::format("\r\x1b[K[{:#<{}}{:.<{}}] {} of {}", "", filled, "", width - filled,
-                                        shown_, plural(options_.seeds, "seed")));
+  (void)write_descriptor(1, fmt::format("\r\x1b[K[{:#<{}}{:.<{}}] {} of {}", "", filled, "", width - filled, shown_,
+                                        plural(options_.seeds, "seed")));
 }
 
 void SimRunner::summarise() {
   if (options_.json) return;
   const double real_s = seconds(core_.clock().now() - begun_);
-  print_line(fmt::format("{} of {} passed; {}, {}; {:.0f} simulated s in {:.1f} s",
-                         shown_ - failed_, plural(shown_, "seed"), plural(operations_, "request"), plural(faults_, "fault"), simulated_s_, real_s));
+  print_line(fmt::format("{} of {} passed; {}, {}; {:.0f} simulated s in {:.1f} s", shown_ - failed_,
+                         plural(shown_, "seed"), plural(operations_, "request"), plural(faults_, "fault"), simulated_s_,
+                         real_s));
 }
 
 int SimRunner::run() {
@@ -334,6 +340,7 @@ void add_sim(CLI::App& app, Chosen& chosen) {
   sim->add_flag("--miners", options->miners, "Run Bitcoin's miners, whose network is cut, instead of clusters");
   sim->add_flag("--emergencies", options->emergencies,
                 "Lose disks and machines for good, and have an operator do what status says");
+  sim->add_flag("--datacenters", options->datacenters, "Run all services in three datacenters, and lose one");
   sim->add_option("--story", options->story,
                   "Print all that happened, also in runs that pass; or tell the story of that name")
       ->type_name("[" + std::string(majority_attack) + "]")

@@ -73,6 +73,7 @@ Result<Bytes> ClusterState::apply(uint64_t index, BytesView command) {
       return Bytes{};
     case meta::ClusterCommand::kRaiseLevel:
       level_ = std::max(level_, parsed.raise_level());
+      spread_groups();
       return Bytes{};
     case meta::ClusterCommand::kMoveTokens: {
       TRY_STATUS(check_active(balance_feature_level));

@@ -231,6 +231,8 @@ class ClusterState final : public MetadataSection {
   void switch_over(Shard& shard);
   void finish_if_done();
   void merge_shards();
+  void spread_groups();
+  FeatureLevel placement_level() const;
   void add_node(NodeInfo node);
   void add_shard(const std::string& scope, TokenRange range, std::vector<NodeId> replicas);
   void insert_shard(Shard shard);

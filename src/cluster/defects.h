@@ -1,5 +1,5 @@
 // Planted bugs that only an emergency shows: a lost or damaged disk, or a death during a change of members. And those
-// of a GroupSet.
+// of datacenters and of a GroupSet.
 #pragma once
 
 #include "raft/defects.h"
@@ -20,6 +20,15 @@ inline constexpr Defect hide_stuck_groups{"hide_stuck_groups"};
 inline constexpr Defect of_emergencies[] = {
     vote_with_empty_log,  vote_before_membership, wait_for_dead_voters, wait_for_dead_targets, hide_stuck_groups,
     erase_unlogged_files, leave_reset_unfinished, ignore_damaged_reads, lead_while_stopped,    rest_without_snapshot};
+
+/// The replicas of a group lie in distinct racks, but in any datacenters.
+inline constexpr Defect crowd_groups{"crowd_groups"};
+/// The first members vote in the metadata log, wherever they are.
+inline constexpr Defect crowd_voters{"crowd_voters"};
+/// Copies of files stay where they were written while a datacenter was down.
+inline constexpr Defect crowd_pieces{"crowd_pieces"};
+
+inline constexpr Defect of_datacenters[] = {crowd_groups, crowd_voters, crowd_pieces};
 
 // Only a service with a GroupSet shows these. Its descriptor lists the ones that its workload finds.
 

@@ -37,7 +37,9 @@ inline constexpr FeatureLevel dead_targets_feature_level = 9;
 /// Ids of pieces of files depend on the term: the field `by_term` of a step.
 inline constexpr FeatureLevel piece_ids_feature_level = 9;
 /// Commands that put a backup's keys into the map of a raft::StoredMachine.
-inline constexpr FeatureLevel restore_feature_level = 9;
-inline constexpr FeatureLevel newest_feature_level = 9;
+inline constexpr FeatureLevel restore_feature_level = 10;
+/// The replicas of groups are spread over datacenters first, and stay so when members change.
+inline constexpr FeatureLevel spread_feature_level = 10;
+inline constexpr FeatureLevel newest_feature_level = 10;
 
 }  // namespace asterism

@@ -11,21 +11,70 @@ namespace asterism {
 
 namespace {
 
-/// The member to hold one more replica; 0 where all hold one.
-NodeId choose(const std::vector<NodeId>& replicas, const GroupMap::Members& members,
-              const std::map<NodeId, size_t>& load) {
-  std::set<NodePlace> places;
-  for (NodeId node : replicas)
-    if (auto it = members.find(node); it != members.end()) places.insert(it->second);
-  NodeId best;
-  std::tuple<bool, size_t> best_rank{};
-  for (const auto& [node, place] : members) {
-    if (contains(replicas, node)) continue;
-    const std::tuple rank{places.contains(place), load.at(node)};
-    if (!best || rank < best_rank) std::tie(best, best_rank) = std::tuple{node, rank};
+/// Chooses members for replicas, and counts what each holds.
+class ReplicaPlacer {
+ public:
+  ReplicaPlacer(const GroupMap::Members& members, std::map<NodeId, size_t> held, FeatureLevel level)
+      : members_(members),
+        held_(std::move(held)),
+        spreads_(level >= spread_feature_level && has_several_places(members)) {
+    for (const auto& [node, place] : members) candidates_.push_back(node);
   }
-  return best;
-}
+
+  size_t held(NodeId node) const { return held_.at(node); }
+
+  void fill(std::vector<NodeId>& replicas, size_t copies) {
+    while (replicas.size() < std::min(copies, members_.size())) {
+      replicas.push_back(spreads_ ? least_crowded(candidates_, replicas, members_, by_load()) : in_new_rack(replicas));
+      ++held_[replicas.back()];
+    }
+  }
+
+  void spread(std::vector<NodeId>& replicas) {
+    if (!spreads_) return;
+    while (const auto better = better_spread(candidates_, replicas, members_, by_load())) move(replicas, *better);
+  }
+
+  /// The replica on the busiest member that can move there without harm to the spread; 0 where there is none.
+  NodeId busiest_for(NodeId newcomer, const std::vector<NodeId>& replicas) const {
+    NodeId busiest;
+    for (NodeId node : replicas) {
+      if (spreads_ && !keeps_spread({.from = node, .to = newcomer}, replicas, members_)) continue;
+      if (!busiest || held(node) > held(busiest)) busiest = node;
+    }
+    return busiest;
+  }
+
+  void move(std::vector<NodeId>& replicas, CopyMove step) {
+    std::ranges::replace(replicas, step.from, step.to);
+    --held_[step.from];
+    ++held_[step.to];
+  }
+
+ private:
+  NodeRank by_load() const {
+    return [this](NodeId node) { return held(node); };
+  }
+
+  /// The rule below spread_feature_level, to which a datacenter is no more than its racks.
+  NodeId in_new_rack(const std::vector<NodeId>& replicas) const {
+    std::set<NodePlace> taken;
+    for (NodeId node : replicas) taken.insert(members_.at(node));
+    NodeId best;
+    std::tuple<bool, size_t> best_rank{};
+    for (const auto& [node, place] : members_) {
+      if (contains(replicas, node)) continue;
+      const std::tuple rank{taken.contains(place), held(node)};
+      if (!best || rank < best_rank) std::tie(best, best_rank) = std::tuple{node, rank};
+    }
+    return best;
+  }
+
+  const GroupMap::Members& members_;
+  std::vector<NodeId> candidates_;
+  std::map<NodeId, size_t> held_;
+  const bool spreads_;
+};
 
 }  // namespace
 
@@ -51,16 +100,14 @@ std::map<NodeId, size_t> GroupMap::load(const Members& members) const {
   return load;
 }
 
-void GroupMap::create(std::vector<GroupInfo> groups, const Members& members) {
-  std::map<NodeId, size_t> held = load(members), led;
+void GroupMap::create(std::vector<GroupInfo> groups, const Members& members, FeatureLevel level) {
+  ReplicaPlacer placer(members, load(members), level);
+  std::map<NodeId, size_t> led;
   for (const auto& [id, other] : groups_)
     if (!other.wanted().empty()) ++led[other.wanted().front()];
   for (GroupInfo& group : groups) {
     std::vector<NodeId>& replicas = group.replicas;
-    while (replicas.size() < std::min<size_t>(group.copies, members.size())) {
-      replicas.push_back(choose(replicas, members, held));
-      ++held[replicas.back()];
-    }
+    placer.fill(replicas, group.copies);
     if (!replicas.empty()) {
       std::iter_swap(replicas.begin(), std::ranges::min_element(replicas, {}, [&](NodeId node) { return led[node]; }));
       ++led[replicas.front()];
@@ -73,8 +120,8 @@ void GroupMap::drop(const std::string& scope) {
   std::erase_if(groups_, [&](const auto& entry) { return entry.second.scope == scope; });
 }
 
-void GroupMap::aim(const Members& members, NodeId newcomer, bool spread) {
-  std::map<NodeId, size_t> held = load(members);
+void GroupMap::aim(const Members& members, NodeId newcomer, FeatureLevel level) {
+  ReplicaPlacer placer(members, load(members), level);
   std::map<ShardId, std::vector<NodeId>> wanted;
   struct Share {
     size_t replicas = 0, newcomers = 0;
@@ -84,26 +131,22 @@ void GroupMap::aim(const Members& members, NodeId newcomer, bool spread) {
   for (const auto& [id, group] : groups_) {
     std::vector<NodeId>& nodes = wanted[id] = group.replicas;
     std::erase_if(nodes, [&](NodeId node) { return !members.contains(node); });
-    while (nodes.size() < std::min<size_t>(group.copies, members.size())) {
-      nodes.push_back(choose(nodes, members, held));
-      ++held[nodes.back()];
-    }
+    placer.fill(nodes, group.copies);
+    placer.spread(nodes);
     total += nodes.size();
     scopes[group.scope].replicas += nodes.size();
     scopes[group.scope].newcomers += contains(nodes, newcomer);
   }
   // From the node that holds most, as long as the newcomer holds less than its share.
   for (auto& [id, nodes] : wanted) {
-    if (!newcomer || !members.contains(newcomer) || held[newcomer] >= total / members.size()) break;
+    if (!newcomer || !members.contains(newcomer) || placer.held(newcomer) >= total / members.size()) break;
     if (contains(nodes, newcomer) || nodes.empty()) continue;
     Share& scope = scopes[groups_.at(id).scope];
-    if (spread && scope.newcomers * members.size() >= scope.replicas) continue;
-    const auto busiest = std::ranges::max_element(nodes, {}, [&](NodeId node) { return held[node]; });
-    if (held[*busiest] <= held[newcomer] + 1) continue;
-    --held[*busiest];
-    ++held[newcomer];
+    if (level >= late_votes_feature_level && scope.newcomers * members.size() >= scope.replicas) continue;
+    const NodeId busiest = placer.busiest_for(newcomer, nodes);
+    if (!busiest || placer.held(busiest) <= placer.held(newcomer) + 1) continue;
+    placer.move(nodes, {.from = busiest, .to = newcomer});
     ++scope.newcomers;
-    *busiest = newcomer;
   }
   for (auto& [id, group] : groups_) {
     const bool stays = same_set(wanted[id], group.replicas);
@@ -112,6 +155,18 @@ void GroupMap::aim(const Members& members, NodeId newcomer, bool spread) {
     // A move that is given up may have begun: its leader makes the replicas the voters again.
     group.target = stays ? group.replicas : target;
     group.copied = false;
+    ++group.epoch.value;
+  }
+}
+
+void GroupMap::spread(const Members& members) {
+  ReplicaPlacer placer(members, load(members), spread_feature_level);
+  for (auto& [id, group] : groups_) {
+    if (group.moving()) continue;
+    std::vector<NodeId> wanted = group.replicas;
+    placer.spread(wanted);
+    if (wanted == group.replicas) continue;
+    group.target = std::move(wanted);
     ++group.epoch.value;
   }
 }

@@ -8,7 +8,8 @@
 
 #include "base/id.h"
 #include "base/result.h"
-#include "cluster/ring.h"
+#include "cluster/feature_level.h"
+#include "cluster/spread.h"
 
 namespace asterism {
 
@@ -40,7 +41,7 @@ struct GroupInfo {
 
 class GroupMap {
  public:
-  using Members = std::map<NodeId, NodePlace>;
+  using Members = NodePlaces;
 
   const std::map<ShardId, GroupInfo>& all() const { return groups_; }
   /// Null where there is none.
@@ -48,12 +49,15 @@ class GroupMap {
   /// Without those that are copied.
   size_t moving() const;
 
-  /// Places each group on the members with the fewest, on distinct racks as far as there are enough.
-  void create(std::vector<GroupInfo> groups, const Members& members);
+  // `level` is the cluster's: a replayed log must give the places that it gave at first.
+
+  /// Places each group in distinct datacenters and racks as far as there are enough, on the members with the fewest.
+  void create(std::vector<GroupInfo> groups, const Members& members, FeatureLevel level = newest_feature_level);
   void drop(const std::string& scope);
   /// Has groups move so that they lie on these members alone. `newcomer` gets its share of them; 0: no newcomer.
-  /// `spread`: it gets no more than its share of any one scope.
-  void aim(const Members& members, NodeId newcomer, bool spread = true);
+  void aim(const Members& members, NodeId newcomer, FeatureLevel level = newest_feature_level);
+  /// Has the groups move that stand still and can be spread better.
+  void spread(const Members& members);
   /// The group's voters are its target. Nothing happens where it has moved on since that epoch.
   void moved(ShardId id, Epoch epoch);
   /// Likewise where its target has caught up.

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <random>
 #include <set>
 
 namespace asterism {
@@ -94,6 +95,52 @@ TEST(GroupMap, ANewcomerTakesItsShareOfEachScope) {
   std::map<std::string, size_t> moving;
   for (const auto& [id, group] : map.all()) moving[group.scope] += group.moving();
   for (const auto& [scope, groups] : moving) EXPECT_EQ(groups, 1u) << scope;
+}
+
+void expect_spread(const GroupMap& map, const GroupMap::Members& nodes) {
+  std::set<std::string> all;
+  for (const auto& [node, place] : nodes) all.insert(place.datacenter);
+  for (const auto& [id, group] : map.all()) {
+    std::set<std::string> used;
+    for (NodeId node : group.replicas) used.insert(nodes.at(node).datacenter);
+    ASSERT_EQ(used.size(), std::min<size_t>(all.size(), 3))
+        << "group " << id.value << " of " << nodes.size() << " nodes";
+  }
+}
+
+TEST(GroupMap, GroupsStaySpreadOverDatacentersWhileMembersComeAndGo) {
+  for (uint32_t seed = 0; seed < 50; ++seed) {
+    std::mt19937 random(seed);
+    GroupMap::Members nodes = members({1, 2, 3}, 3);
+    GroupMap map;
+    create(map, 30, nodes);
+    for (uint32_t id = 4; id < 30; ++id) {
+      const bool leaves = nodes.size() > 3 && random() % 3 == 0;
+      if (leaves)
+        nodes.erase(std::next(nodes.begin(), static_cast<ptrdiff_t>(random() % nodes.size())));
+      else
+        nodes[NodeId{id}] = {fmt::format("dc{}", random() % 4), fmt::format("rack{}", random() % 2)};
+      map.aim(nodes, leaves ? NodeId{} : NodeId{id});
+      move_all(map);
+      ASSERT_NO_FATAL_FAILURE(expect_spread(map, nodes)) << "seed " << seed;
+    }
+  }
+}
+
+TEST(GroupMap, GroupsOfALowerLevelAreSpreadAfterwards) {
+  GroupMap::Members nodes;
+  for (uint32_t id = 1; id <= 6; ++id)
+    nodes[NodeId{id}] = {fmt::format("dc{}", (id + 1) / 2), fmt::format("rack{}", id)};
+  std::vector<GroupInfo> made(1);
+  made[0].copies = 3;
+  GroupMap map;
+  map.create(std::move(made), nodes, spread_feature_level - 1);
+  EXPECT_EQ(map.all().begin()->second.replicas, (std::vector{NodeId{1}, NodeId{2}, NodeId{3}}));
+  map.spread(nodes);
+  move_all(map);
+  expect_spread(map, nodes);
+  map.spread(nodes);
+  EXPECT_EQ(map.moving(), 0u);
 }
 
 TEST(GroupMap, AMoveThatIsGivenUpGoesBack) {

@@ -64,9 +64,9 @@ std::vector<Problem> Health::lost_majorities() const {
 bool Health::voters_are_complete() const {
   const raft::Raft& log = member_.host.raft(metadata_shard);
   const raft::Configuration& now = log.configuration();
-  return !now.joint() && log.configuration_index() <= log.commit_index() &&
-         now.voters.size() == std::min(cluster_.nodes().size(), max_voters) &&
-         std::ranges::all_of(now.voters, [&](NodeId node) { return cluster_.nodes().contains(node); });
+  if (now.joint() || log.configuration_index() > log.commit_index()) return false;
+  return now.voters.size() == count_voters(cluster_) &&
+         now.voters == wanted_voters(now, cluster_, [&](NodeId node) { return member_.liveness.up(node); });
 }
 
 std::string Health::way_out(const MemberChange& change, const std::set<NodeId>& needed) const {

@@ -33,7 +33,7 @@ class Health {
   bool metadata_has_majority() const;
   /// One for the metadata and for each service that has data without a majority of replicas up.
   std::vector<Problem> lost_majorities() const;
-  /// Whether the metadata log's voters are the members, or max_voters of them, and that is committed.
+  /// Whether the metadata log's voters are those of wanted_voters(), and that is committed.
   bool voters_are_complete() const;
   Problem describe(const StuckGroup& stuck) const;
   /// Why the membership change cannot end; empty if it makes progress, or there is none.

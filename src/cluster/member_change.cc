@@ -250,7 +250,7 @@ void ClusterState::begin_moves(uint64_t index) {
   for (auto& [id, shard] : shards_) aim(shard, placement_(shard.scope, shard.range.to, ring));
   if (!change_->moves)
     groups_.aim(future_members(), change_->comes && !change_->cancelled ? change_->comes->id : NodeId{},
-                level_ >= late_votes_feature_level);
+                placement_level());
   pass_over_dead();
   change_->shards = moving();
   change_->began = index;
@@ -348,6 +348,16 @@ void ClusterState::finish_if_done() {
     add_node(std::move(node));
   }
   merge_shards();
+  spread_groups();
+}
+
+/// Groups are badly spread that were placed at a lower level, or without a node that was joining.
+void ClusterState::spread_groups() {
+  if (!change_ && placement_level() >= spread_feature_level) groups_.spread(ring_.places());
+}
+
+FeatureLevel ClusterState::placement_level() const {
+  return defects_.has(defect::crowd_groups) ? spread_feature_level - 1 : level_;
 }
 
 /// Neighbours that no token of the ring keeps apart any more become one.
@@ -396,7 +406,7 @@ std::vector<ShardId> ClusterState::create_groups(const std::string& scope, uint3
   GroupMap::Members members = future_members();
   // Nothing may depend on a node whose join can still fail, unless the group needs it for its number of replicas.
   if (change_ && change_->late_votes && copies < members.size()) members.erase(change_->comes->id);
-  groups_.create(std::move(groups), members);
+  groups_.create(std::move(groups), members, placement_level());
   return made;
 }
 

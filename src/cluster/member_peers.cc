@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 
+#include "cluster/defects.h"
 #include "cluster/member.h"
 #include "cluster/voters.h"
 
@@ -40,11 +41,12 @@ bool Member::gone_for_good(NodeId node) {
 
 /// The leader of the metadata log keeps its voters and learners equal to the members.
 void Member::tend_voters() {
-  if (!host.is_leader(metadata_shard)) return;
+  if (!host.is_leader(metadata_shard) || options.defects.has(defect::crowd_voters)) return;
   const raft::Raft& group = host.raft(metadata_shard);
   const auto progress = group.progress();
   VoterFacts facts;
   facts.caught_up = [&](NodeId node) {
+    if (node == group.id()) return true;
     auto peer = std::ranges::find(progress, node, &raft::Raft::PeerStatus::node);
     return peer != progress.end() && liveness.up(node) && peer->active && !peer->recovering &&
            peer->match + voter_entries_behind >= group.last_index();

@@ -18,8 +18,15 @@ struct VoterFacts {
   std::function<bool(NodeId)> may_go;
 };
 
+/// All members, up to max_voters; or fewer, where only that leaves a majority after the loss of any datacenter.
+size_t count_voters(const ClusterState& cluster);
+
+/// The members that should vote, ascending, spread over datacenters and racks. Among equals a voter stays one.
+std::vector<NodeId> wanted_voters(const raft::Configuration& now, const ClusterState& cluster,
+                                  const std::function<bool(NodeId)>& caught_up);
+
 /// What the group should become next; nothing where it is as it should be, or on its way. Every member takes part, and
-/// so does a node that comes; members vote, up to max_voters. A voter stays one while it is a member.
+/// so does a node that comes.
 std::optional<raft::ConfigurationTarget> next_configuration(const raft::Configuration& now, const ClusterState& cluster,
                                                             const VoterFacts& facts);
 

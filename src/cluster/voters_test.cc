@@ -16,11 +16,14 @@ struct Voters {
   raft::Configuration now;
   bool caught_up = true, may_go = true;
 
-  explicit Voters(uint32_t nodes) {
+  explicit Voters(uint32_t nodes) : Voters(std::string(nodes, 'a')) {}
+  /// A letter for each node: its datacenter.
+  explicit Voters(const std::string& datacenters) {
     state.set_placement([](const std::string&, int64_t, const Ring&) { return std::vector<NodeId>(); });
     std::vector<NodeInfo> first;
-    for (uint32_t i = 1; i <= nodes; ++i) {
+    for (uint32_t i = 1; i <= datacenters.size(); ++i) {
       first.push_back(info(i));
+      first.back().place.datacenter = datacenters.substr(i - 1, 1);
       (i <= max_voters ? now.voters : now.learners).push_back(NodeId{i});
     }
     apply(ClusterState::bootstrap_command(first, 2));
@@ -78,6 +81,31 @@ TEST(Voters, ANodeThatLeftGoesAndALearnerTakesItsVote) {
   group.step();
   EXPECT_EQ(group.now.voters, ids({1, 3, 4, 5, 6}));
   EXPECT_FALSE(group.next());
+}
+
+TEST(Voters, AMajorityOutlivesAnyOfThreeDatacenters) {
+  const std::map<std::string, std::vector<NodeId>> cases{{"aaabbbccc", ids({1, 2, 4, 5, 7})},
+                                                         {"aabc", ids({1, 3, 4})},
+                                                         {"aaaaabc", ids({1, 6, 7})},
+                                                         {"aaaaabcd", ids({1, 2, 6, 7, 8})},
+                                                         {"aaaaabb", ids({1, 2, 3, 6, 7})}};
+  for (const auto& [datacenters, voters] : cases) {
+    Voters group(datacenters);
+    group.step();
+    EXPECT_EQ(group.now.voters, voters) << datacenters;
+    EXPECT_EQ(group.now.members().size(), datacenters.size());
+    EXPECT_FALSE(group.next()) << datacenters;
+  }
+}
+
+TEST(Voters, NoVoteIsTakenAwayUnlessTheRestHasAMajority) {
+  Voters group("aaabc");
+  const auto next = [&](std::vector<NodeId> up) {
+    const auto is_up = [&](NodeId node) { return std::ranges::count(up, node) > 0; };
+    return next_configuration(group.now, group.state, {.caught_up = is_up, .may_go = {}});
+  };
+  EXPECT_FALSE(next(ids({1, 2, 3})));
+  EXPECT_EQ(next(ids({2, 3, 4})).value().voters, ids({2, 4, 5}));
 }
 
 TEST(Voters, WhatIsOnItsWayIsNotDisturbed) {

@@ -665,7 +665,7 @@ Task<Served<ReadPage>> Coordinator::read_once(const TablePtr& table, ReadCommand
   for (const Quorum& quorum : requirement.quorums)
     if (const uint32_t alive = count_up(quorum.nodes, liveness_); alive < quorum.required)
       co_return std::unexpected(unavailable(consistency, quorum.required, alive));
-  if (auto self = std::ranges::find(up, options_.self); self != up.end()) std::rotate(up.begin(), self, self + 1);
+  sort_nearest_first(up, options_.self, cluster_.ring().places());
 
   auto state = std::make_shared<ReadState>();
   state->command = command;

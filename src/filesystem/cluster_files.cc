@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/node_sets.h"
 #include "filesystem/cluster_reader.h"
 #include "filesystem/cluster_writer.h"
 #include "filesystem/defects.h"
@@ -46,6 +47,7 @@ ClusterFiles::ClusterFiles(ServiceContext& context)
                .executor = context.executor,
                .rpc = context.member.rpc,
                .liveness = context.member.liveness,
+               .cluster = context.member.cluster,
                .disk = context.disk,
                .writers_bytes_max = context.memory_bytes,
                .log = context.log},
@@ -347,23 +349,21 @@ Task<Result<std::vector<Files::Written>>> ClusterFiles::list_written(FileUser us
 }
 
 std::vector<NodeId> ClusterFiles::choose_nodes(size_t copies, size_t needed, const std::vector<NodeId>& avoided) {
-  struct Candidate {
-    bool is_avoided, is_other;
-    uint64_t chance;
-    NodeId node;
-    auto operator<=>(const Candidate&) const = default;
+  const ClusterState& cluster = context_.member.cluster;
+  const NodeId leaving = leaving_node(cluster);
+  std::vector<NodeId> preferred, spare, nodes;
+  for (const auto& [id, node] : cluster.nodes())
+    if (context_.member.liveness.up(id)) (id == leaving || contains(avoided, id) ? spare : preferred).push_back(id);
+  const auto rank = [&](NodeId node) { return node == context_.self ? 0 : context_.random.next() | 1; };
+  const auto fill = [&](const std::vector<NodeId>& candidates, size_t count) {
+    while (nodes.size() < count) {
+      const NodeId next = least_crowded(candidates, nodes, cluster.ring().places(), rank);
+      if (!next) break;
+      nodes.push_back(next);
+    }
   };
-  std::vector<Candidate> candidates;
-  const NodeId leaving = leaving_node(context_.member.cluster);
-  for (const auto& [id, node] : context_.member.cluster.nodes()) {
-    if (id != context_.self && !context_.member.liveness.up(id)) continue;
-    const bool is_avoided = id == leaving || std::ranges::find(avoided, id) != avoided.end();
-    candidates.push_back({is_avoided, id != context_.self, context_.random.next(), id});
-  }
-  std::ranges::sort(candidates);
-  std::vector<NodeId> nodes;
-  for (const Candidate& candidate : candidates)
-    if (nodes.size() < (candidate.is_avoided ? needed : copies)) nodes.push_back(candidate.node);
+  fill(preferred, copies);
+  fill(spare, needed);
   return nodes;
 }
 

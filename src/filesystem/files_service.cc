@@ -57,6 +57,11 @@ class FilesService final : public Service {
                                    missing == PiecePlaces::counted_max ? " or more" : ""),
                        false,
                        missing});
+    const Upkeep::Spread spread = co_await upkeep_.ask_spread();
+    if (spread == Upkeep::Spread::under_way)
+      found.push_back({{}, "copies of files are being spread over datacenters and racks", false, 1});
+    if (spread == Upkeep::Spread::failed)
+      found.push_back({{}, "some copies of files cannot be spread over datacenters and racks; asterism logs says why"});
     co_return found;
   }
   Task<Status> report_cluster(MetricsPage& page, Instant) override {

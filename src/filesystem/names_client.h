@@ -39,6 +39,7 @@ class NamesClient {
   const NamesMachine* led() const;
   ServiceGroup& group() { return group_; }
   bool exists() const { return bool(group_.id()); }
+  ShardId group_id() const { return group_.id(); }
 
  private:
   Task<Status> create_if_missing(Instant deadline);

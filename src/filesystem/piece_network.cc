@@ -137,8 +137,9 @@ Task<Result<Bytes>> PieceNetwork::read_own(uint64_t piece, uint64_t offset, size
 }
 
 Task<Result<Bytes>> PieceNetwork::read(uint64_t piece, std::vector<NodeId> nodes, uint64_t offset, size_t size) {
-  std::ranges::sort(nodes, std::greater(),
-                    [&](NodeId node) { return std::pair(node == parts_.self, parts_.liveness.up(node)); });
+  std::ranges::sort(nodes, {}, [&](NodeId node) {
+    return std::tuple(!parts_.liveness.up(node), distance(parts_.self, node, parts_.cluster.ring().places()), node);
+  });
   Error latest{ErrorCode::unavailable, "it has none"};
   for (const NodeId node : nodes) {
     Bytes request;

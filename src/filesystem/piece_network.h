@@ -5,6 +5,7 @@
 #include <set>
 #include <span>
 
+#include "cluster/cluster_state.h"
 #include "cluster/liveness.h"
 #include "filesystem/piece_store.h"
 #include "gateway/memory_share.h"
@@ -24,6 +25,7 @@ inline constexpr RpcMethod piece_space = 305;  // bytes free and used
 inline constexpr RpcMethod piece_digests = 306;
 inline constexpr RpcMethod piece_claims = 307;  // the pieces that the receiver claims; older nodes do not know it
 inline constexpr RpcMethod names_full = 308;    // one byte: whether the receiver's disk is too full for steps of names
+inline constexpr RpcMethod piece_spread = 309;  // one byte: Upkeep::Spread; older nodes do not know it
 
 }  // namespace rpc_method
 
@@ -35,6 +37,7 @@ class PieceNetwork {
     Executor& executor;
     Rpc& rpc;
     Liveness& liveness;
+    const ClusterState& cluster;
     Disk& disk;
     uint64_t writers_bytes_max = 0;  // that all writers together keep until the copies have them
     Log log;
@@ -52,7 +55,7 @@ class PieceNetwork {
   Executor& executor() const { return parts_.executor; }
   Rpc& rpc() const { return parts_.rpc; }
 
-  /// Errors: unavailable where none of the nodes has a good copy and answers.
+  /// From the nearest node that is up. Errors: unavailable where none of the nodes has a good copy and answers.
   Task<Result<Bytes>> read(uint64_t piece, std::vector<NodeId> nodes, uint64_t offset, size_t size);
   /// From the copy on this node, which is set aside if it is damaged. Errors: those of PieceStore::read.
   Task<Result<Bytes>> read_own(uint64_t piece, uint64_t offset, size_t size);

@@ -87,6 +87,15 @@ Result<std::vector<uint64_t>> PiecePlaces::held_by(NodeId node, uint64_t from, s
   return pieces;
 }
 
+Result<std::vector<uint64_t>> PiecePlaces::all(uint64_t from, size_t max) const {
+  std::vector<uint64_t> pieces;
+  TRY_STATUS(map_.scan(place_key(from), place_key(UINT64_MAX), [&](BytesView key, BytesView) {
+    pieces.push_back(piece_at_end(key));
+    return pieces.size() < max;
+  }));
+  return pieces;
+}
+
 Result<std::vector<PiecePlaces::Lacking>> PiecePlaces::lacking(Lacking from, size_t max) const {
   std::vector<Lacking> pieces;
   TRY_STATUS(map_.scan(lacking_key(from.copies, from.piece), "m", [&](BytesView key, BytesView) {

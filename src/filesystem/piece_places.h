@@ -28,6 +28,8 @@ class PiecePlaces {
   Result<std::optional<Place>> find(uint64_t piece) const;
   /// Up to `max` pieces of which a node has copies, ascending from `from` on.
   Result<std::vector<uint64_t>> held_by(NodeId node, uint64_t from, size_t max) const;
+  /// Up to `max` pieces, ascending from `from` on.
+  Result<std::vector<uint64_t>> all(uint64_t from, size_t max) const;
   struct Lacking {
     uint8_t copies = 0;  // that are there
     uint64_t piece = 0;

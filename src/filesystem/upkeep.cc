@@ -22,6 +22,10 @@ constexpr int tidy_steps_at_once = 100;
 
 Upkeep::Upkeep(ServiceContext& context, NamesClient& names, PieceNetwork& pieces)
     : context_(context), names_(names), pieces_(pieces), tasks_(context.executor) {
+  context.member.liveness.on_change([this](NodeId node, bool) { std::erase(spread_among_, node); });
+  context.member.rpc.handle(rpc_method::piece_spread, [this](RpcRequest) -> Task<Result<Bytes>> {
+    co_return Bytes(1, static_cast<char>(spread_state()));
+  });
   tasks_.spawn(lead());
   tasks_.spawn(balance());
   tasks_.spawn(see_to_disk());
@@ -46,6 +50,7 @@ Task<void> Upkeep::lead() {
       absent_since_.clear();
       released_.clear();
       next_lacking_ = {};
+      spread_among_.clear();
       continue;
     }
     co_await trash_.tend();
@@ -54,6 +59,7 @@ Task<void> Upkeep::lead() {
     co_await give_up_absent();
     co_await clear_leaving();
     if (!context_.defects.has(defect::forget_lacking_copies)) busy = co_await copy_lacking();
+    if (!busy && spread_is_due() && !std::exchange(moving_, true)) tasks_.spawn(spread());
   }
 }
 
@@ -152,13 +158,21 @@ Task<bool> Upkeep::clear(uint64_t piece, NodeId leaving) {
   co_return false;
 }
 
-NodeId Upkeep::choose_target(const std::vector<NodeId>& holders) {
-  std::vector<NodeId> candidates;
+NodeId Upkeep::choose_target(std::vector<NodeId> holders) {
+  std::erase(holders, leaving_node(context_.member.cluster));
+  return least_crowded(possible_targets(), holders, context_.member.cluster.ring().places(), by_chance());
+}
+
+std::vector<NodeId> Upkeep::possible_targets() const {
+  std::vector<NodeId> targets;
   const NodeId leaving = leaving_node(context_.member.cluster);
   for (const auto& [id, node] : context_.member.cluster.nodes())
-    if (id != leaving && context_.member.liveness.up(id) && std::ranges::find(holders, id) == holders.end())
-      candidates.push_back(id);
-  return candidates.empty() ? NodeId{} : candidates[context_.random.next() % candidates.size()];
+    if (id != leaving && context_.member.liveness.up(id)) targets.push_back(id);
+  return targets;
+}
+
+NodeRank Upkeep::by_chance() {
+  return [this](NodeId) { return context_.random.next(); };
 }
 
 /// Whether it made any copy.

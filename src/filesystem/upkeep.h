@@ -1,4 +1,4 @@
-// Background work: repairs, balancing, removal.
+// Background work: repairs, spreading, balancing, removal.
 #pragma once
 
 #include "filesystem/names_client.h"
@@ -30,6 +30,11 @@ class Upkeep {
   /// Whether no file has a copy on this node: those of a node that leaves the cluster are made elsewhere.
   Task<bool> is_cleared();
 
+  /// How far copies are spread over datacenters and racks, since the latest node came up or joined.
+  enum class Spread : uint8_t { done = 0, under_way = 1, failed = 2 };
+  /// As the leader of the names says; done where it does not answer.
+  Task<Spread> ask_spread();
+
  private:
   using Step = files::proto::Step;
 
@@ -42,17 +47,26 @@ class Upkeep {
   Task<bool> copy_lacking();
   Task<Status> add_copy(uint64_t piece);
   Task<Status> copy(uint64_t piece, const PiecePlaces::Place& place, NodeId target);
-  NodeId choose_target(const std::vector<NodeId>& holders);
+  NodeId choose_target(std::vector<NodeId> holders);
+  std::vector<NodeId> possible_targets() const;
+  NodeRank by_chance();
 
-  struct Move {
-    NodeId from, to;
-    uint64_t bytes = 0;
+  /// By node, the pieces that it has no more in the names, and still on its disk.
+  using Moved = std::map<NodeId, std::vector<uint64_t>>;
+  struct Filled {
+    NodeId node;
+    double used_bytes = 0, all_bytes = 0;
+    double share() const { return used_bytes / all_bytes; }
   };
   Task<void> balance();
-  /// None while the nodes are balanced, or one does not answer.
-  Task<std::optional<Move>> next_move();
-  /// Returns the pieces that `move.from` has no more in the names, and still on its disk.
-  Task<std::vector<uint64_t>> carry_out(Move move);
+  Spread spread_state() const;
+  bool spread_is_due() const;
+  Task<void> spread();
+  Task<bool> spread(uint64_t piece, const std::vector<NodeId>& targets, Moved& moved);
+  Task<void> even_out(Moved& moved);
+  Task<void> even_out(Filled fullest, Filled emptiest, Moved& moved);
+  Task<bool> move_copy(uint64_t piece, const PiecePlaces::Place& place, CopyMove move, Moved& moved);
+  Task<void> drop_later(Moved moved);
 
   Task<void> scrub();
   Task<void> scrub(uint64_t piece);
@@ -70,6 +84,11 @@ class Upkeep {
   PiecePlaces::Lacking next_lacking_;   // those before it could not be copied lately
   std::vector<Names::Piece> released_;  // that were so at `released_at_`
   Instant released_at_;
+  bool moving_ = false;  // copies are spread or evened out, one of both at a time
+  /// The nodes that have been up since spread() last began, and when that was.
+  std::vector<NodeId> spread_among_;
+  Instant spread_at_;
+  Spread spread_ = Spread::done;
   TaskGroup tasks_;
 };
 

@@ -16,6 +16,9 @@ constexpr size_t file_bytes_max = 400'000;            // larger ones are removed
 constexpr double sync_share = 0.3, hang_share = 0.3;  // of writes, and of the large ones that sync
 constexpr Duration hang_most = 2s;                    // after each sync
 
+constexpr size_t locally_read_bytes = 1 << 20;
+constexpr Duration local_read_patience = 20s;
+
 std::string directory_path(size_t directory) { return fmt::format("/load/{}", directory); }
 
 Bytes random_bytes(Random& random, size_t size) {
@@ -302,6 +305,24 @@ Task<void> FileLoad::final_check() {
     if (names > 1) verdict_.fail(fmt::format("{} has both names", fmt::join(file->paths, " or ")));
   }
   if (!found.empty()) verdict_.fail(fmt::format("{} exists, but no client created it", *found.begin()));
+}
+
+Task<Status> FileLoad::read_locally(Site site) {
+  sim::Machine& machine = cluster_.client_machine(site.client);
+  const Instant deadline = machine.executor().now() + local_read_patience;
+  CO_TRY(const auto client, co_await hdfs::Client::connect(machine.network(), cluster_.address(site.node, "hdfs"),
+                                                           fmt::format("client-{:x}", random_.next()), deadline));
+  if (large_path_.empty()) {
+    const std::string path = fmt::format("/large-{:x}", random_.next());
+    CO_TRY_STATUS(co_await client->create(path, random_bytes(random_, locally_read_bytes), deadline));
+    large_path_ = path;
+  }
+  const uint64_t before = cluster_.bytes_between_datacenters();
+  CO_TRY(const uint64_t bytes, co_await client->check_file(large_path_, deadline));
+  if (bytes != locally_read_bytes) verdict_.fail(fmt::format("{} has {} bytes", large_path_, bytes));
+  if (const uint64_t far = cluster_.bytes_between_datacenters() - before; far > bytes / 2)
+    co_return fail(ErrorCode::unavailable, "{} bytes pass between datacenters while a file of {} is read", far, bytes);
+  co_return Status();
 }
 
 }  // namespace asterism::simulation

@@ -30,6 +30,8 @@ class FileLoad : public Workload {
   void start() override;
   /// On a cluster that is whole again: every file is there once, with its content, and nothing else is.
   Task<void> final_check() override;
+  /// Of a large file, which the first call writes. Its name is looked up where the names are led.
+  Task<Status> read_locally(Site site) override;
 
  private:
   class Session;
@@ -59,6 +61,7 @@ class FileLoad : public Workload {
 
   FilePlan plan_;
   std::vector<std::unique_ptr<File>> files_;  // all that there ever were
+  std::string large_path_;                    // of read_locally()
 };
 
 }  // namespace asterism::simulation

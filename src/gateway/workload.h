@@ -30,9 +30,22 @@ class ClientView {
   /// A member, which may be down.
   virtual size_t some_node(Random& random) const = 0;
   virtual Address address(size_t node, std::string_view port) const = 0;
+  /// Whether it has three datacenters, of which one may be lost.
+  virtual bool has_datacenters() const = 0;
+  /// Sent so far, by nodes and clients.
+  virtual uint64_t bytes_between_datacenters() = 0;
 
  protected:
   ~ClientView() = default;
+};
+
+/// A client and a node in the same datacenter.
+struct Site {
+  /// Much less than the way to another datacenter.
+  static constexpr Duration local_read_limit = std::chrono::milliseconds(20);
+
+  std::string datacenter;
+  size_t client = 0, node = 0;
 };
 
 /// A run calls set_up(), start(), stop(), change_late(), restarts all nodes, and calls final_check(). Faults happen
@@ -49,6 +62,9 @@ class Workload {
   virtual Task<void> change_late() { co_return; }
   /// Compares the cluster's content with all that was acknowledged.
   virtual Task<void> final_check() = 0;
+  /// After final_check(), on the site's client: reads what needs no quorum. Errors: the read failed, or was served from
+  /// another datacenter; it is then repeated for a while.
+  virtual Task<Status> read_locally(Site) { co_return Status(); }
 
   /// Clients end what they have begun.
   void stop() { stopping_ = true; }

@@ -51,6 +51,9 @@ class TopicLoad::Session : public KafkaSession {
       }
   }
 
+  /// Not empty: it names a rack in its fetches, and sends them to any node.
+  std::string rack;
+
  private:
   TopicLoad& load_;
 };
@@ -61,7 +64,9 @@ TopicLoad::TopicLoad(ClientView& cluster, Verdict& verdict, Random& plan)
       partitions_(plan_.partitions),
       leaders_(plan_.partitions + 1),
       seen_(plan_.partitions + 1),
-      sent_(plan_.producers + 1, std::vector<int32_t>(plan_.partitions + 1)) {}
+      sent_(plan_.producers + 1, std::vector<int32_t>(plan_.partitions + 1)) {
+  if (cluster.has_datacenters()) plan_.copies = 3;
+}
 
 TopicLoad::Place TopicLoad::place(size_t partition) const {
   return partition < plan_.partitions ? Place{first_topic, static_cast<int32_t>(partition)} : Place{late_topic, 0};
@@ -128,6 +133,7 @@ Task<void> TopicLoad::produce_batch(Session& session, uint32_t producer, int64_t
 }
 
 Task<void> TopicLoad::change_late() {
+  if (cluster_.has_datacenters()) co_return;  // the only replica might be placed in the lost one
   co_await create(late_topic, 1, 1);
   partitions_ = plan_.partitions + 1;
   Session session(*this, 0);
@@ -160,6 +166,7 @@ Task<bool> TopicLoad::send(Session& session, size_t partition, const Bytes& batc
 
 Task<void> TopicLoad::consume(uint32_t consumer) {
   Session session(*this, consumer % cluster_.clients());
+  if (consumer == 1) session.rack = "of-no-node";
   std::vector<uint64_t> positions(plan_.partitions);
   while (goes_on()) {
     const size_t partition = session.random.below(plan_.partitions);
@@ -169,9 +176,9 @@ Task<void> TopicLoad::consume(uint32_t consumer) {
   }
 }
 
-/// Moves `position` behind what came. False: the node did not serve it.
-Task<bool> TopicLoad::read_on(Session& session, size_t partition, uint64_t& position) {
+kafka::FetchRequest TopicLoad::fetch_of(Session& session, size_t partition, uint64_t position) const {
   kafka::FetchRequest request;
+  request.rack_id = session.rack;
   request.max_wait_ms = 100;
   request.min_bytes = 1;
   request.topics.push_back({place(partition).topic,
@@ -179,8 +186,14 @@ Task<bool> TopicLoad::read_on(Session& session, size_t partition, uint64_t& posi
                             {{.partition = place(partition).partition,
                               .fetch_offset = static_cast<int64_t>(position),
                               .max_bytes = static_cast<int32_t>(session.random.between(1, 10'000))}}});
+  return request;
+}
+
+/// Moves `position` behind what came. False: the node did not serve it.
+Task<bool> TopicLoad::read_on(Session& session, size_t partition, uint64_t& position) {
+  const size_t node = session.rack.empty() ? leaders_[partition] : session.some_node();
   auto response =
-      co_await session.ask<kafka::FetchResponse>(leaders_[partition], std::move(request), Session::fetch_version);
+      co_await session.ask<kafka::FetchResponse>(node, fetch_of(session, partition, position), Session::fetch_version);
   if (!response || response->topics.size() != 1 || response->topics[0].partitions.size() != 1) co_return false;
   const auto& answered = response->topics[0].partitions[0];
   if (answered.error == Error::offset_out_of_range)
@@ -241,6 +254,27 @@ Task<void> TopicLoad::final_check() {
     }
     check_order(partition);
   }
+}
+
+Task<Status> TopicLoad::read_locally(Site site) {
+  Session session(*this, site.client);
+  session.rack = site.datacenter;
+  co_await session.find_leaders();
+  for (size_t partition = 0; partition < plan_.partitions; ++partition) {
+    const kafka::FetchRequest request = fetch_of(session, partition, 0);
+    size_t node = leaders_[partition];
+    CO_TRY(const auto referral, co_await session.ask<kafka::FetchResponse>(node, request, Session::fetch_version));
+    if (const int32_t follower = referral.topics.at(0).partitions.at(0).preferred_read_replica; follower > 0)
+      node = static_cast<size_t>(follower) - 1;
+    const Instant began = cluster_.simulation().now();
+    CO_TRY(const auto response, co_await session.ask<kafka::FetchResponse>(node, request, Session::fetch_version));
+    if (response.topics.at(0).partitions.at(0).records.size() == 0)
+      co_return fail(ErrorCode::unavailable, "n{} does not serve partition {}", node + 1, partition);
+    if (const Duration took = cluster_.simulation().now() - began; took > Site::local_read_limit)
+      co_return fail(ErrorCode::timeout, "a fetch of partition {} from n{} takes {} ms", partition, node + 1,
+                     took / 1ms);
+  }
+  co_return Status();
 }
 
 void TopicLoad::check_order(size_t partition) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "gateway/workload.h"
+#include "messaging/kafka/messages.h"
 #include "messaging/kafka/record_batch.h"
 
 namespace asterism::simulation {
@@ -32,6 +33,8 @@ class TopicLoad : public Workload {
   /// On a cluster that is whole again: one more producer writes to every partition; then reads everything
   /// and compares it with what was sent.
   Task<void> final_check() override;
+  /// As a consumer with `client.rack` does.
+  Task<Status> read_locally(Site site) override;
 
  private:
   class Session;
@@ -50,6 +53,7 @@ class TopicLoad : public Workload {
   Task<bool> send(Session& session, size_t partition, const Bytes& batch);
   Task<void> consume(uint32_t consumer);
   Task<bool> read_on(Session& session, size_t partition, uint64_t& position);
+  kafka::FetchRequest fetch_of(Session& session, size_t partition, uint64_t position) const;
   void see(size_t partition, const kafka::Record& record);
   void check_order(size_t partition);
 

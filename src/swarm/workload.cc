@@ -208,7 +208,8 @@ Task<void> SwarmLoad::have_fetched() {
   Seeds seeds;
   for (size_t count = 0; goes_on() && count < fetches_max; ++count) {
     Known& known = new_torrent(true);
-    const bool lies = random_.chance(0.3);
+    // A liar's address is the honest seed's too, and is banned until the node restarts: not in runs with datacenters.
+    const bool lies = random_.chance(0.3) && !cluster_.has_datacenters();
     co_await offer(known, seeds, lies);
     // Slowly, so that faults and a second request interrupt it.
     const boost::json::object body{

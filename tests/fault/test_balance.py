@@ -227,7 +227,7 @@ def test_a_step_of_the_balancer_can_be_turned_back(tmp_path, by):
         assert all(len(session.execute(select, (key,)).one().v) == BLOB for key in keys)
 
 
-NEWEST_LEVEL = 9  # newest_feature_level in src/cluster/feature_level.h
+NEWEST_LEVEL = 10  # newest_feature_level in src/cluster/feature_level.h
 
 
 def hold_back(cluster, i, level):

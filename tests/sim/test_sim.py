@@ -46,10 +46,19 @@ def test_every_emergency_ends():
     assert len({result["trace"] for result in results}) == SEEDS
 
 
-@pytest.mark.parametrize("kind", [[], ["--emergencies"]], ids=["faults", "emergencies"])
-def test_a_seed_repeats(kind):
-    _, first = sim(*kind, "--seeds", 20, "--jobs", 2)
-    _, again = sim(*kind, "--seeds", 20)
+def test_every_service_outlives_a_datacenter_and_reads_locally():
+    seeds = SEEDS // 15
+    code, results = sim("--datacenters", "--seed", FIRST_SEED, "--seeds", seeds, "--jobs", 2)
+    assert [result for result in results if not result["ok"]] == []
+    assert code == 0
+    assert sum(result["ops"] for result in results) > 300 * seeds
+
+
+@pytest.mark.parametrize("kind, seeds", [([], 20), (["--emergencies"], 20), (["--datacenters"], 2)],
+                         ids=["faults", "emergencies", "datacenters"])
+def test_a_seed_repeats(kind, seeds):
+    _, first = sim(*kind, "--seeds", seeds, "--jobs", 2)
+    _, again = sim(*kind, "--seeds", seeds)
     traces = [[(result["seed"], result["trace"], result["ops"]) for result in run] for run in (first, again)]
     assert traces[0] == traces[1]
 

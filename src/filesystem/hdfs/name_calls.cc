@@ -451,6 +451,7 @@ void NameCalls::locate(const Caller& caller, const Names::Entry& entry, const Fi
   const std::map<NodeId, DataAddress> others = others_(true);
   std::vector<NodeId> up{self_};
   for (const auto& [node, address] : others) up.push_back(node);
+  sort_nearest_first(up, self_, places_);
   std::vector<DataAddress> addresses;
   for (const NodeId node : choose_hosts(entry, part, up))
     addresses.push_back(node == self_ ? caller.here : others.at(node));

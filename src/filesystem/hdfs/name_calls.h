@@ -3,6 +3,7 @@
 
 #include <expected>
 
+#include "cluster/spread.h"
 #include "filesystem/hdfs/blocks.h"
 #include "filesystem/hdfs/client_protocol.h"
 #include "filesystem/hdfs/open_writes.h"
@@ -28,8 +29,9 @@ class NameCalls {
   using Others = std::function<std::map<NodeId, DataAddress>(bool up)>;
 
   /// `tokens`: null where no login is required.
-  NameCalls(NodeId self, Files& files, OpenWrites& writes, const Tokens* tokens, Others others)
-      : self_(self), files_(files), writes_(writes), tokens_(tokens), others_(std::move(others)) {}
+  NameCalls(NodeId self, const NodePlaces& places, Files& files, OpenWrites& writes, const Tokens* tokens,
+            Others others)
+      : self_(self), places_(places), files_(files), writes_(writes), tokens_(tokens), others_(std::move(others)) {}
 
   // The caller and the call must outlive the task.
 
@@ -111,6 +113,7 @@ class NameCalls {
                         proto::LocatedBlocks& located) const;
 
   const NodeId self_;
+  const NodePlaces& places_;
   Files& files_;
   OpenWrites& writes_;
   const Tokens* const tokens_;

@@ -124,7 +124,8 @@ Server::Server(ServiceContext& context, Files& files, const Tokens* tokens)
       files_(files),
       tokens_(tokens),
       writes_(context.executor, context.random),
-      calls_(context.self, files, writes_, tokens, [this](bool up) { return other_nodes(up); }),
+      calls_(context.self, context.member.cluster.ring().places(), files, writes_, tokens,
+             [this](bool up) { return other_nodes(up); }),
       connections_(context.executor, context.plain_clients, connections_max) {}
 
 Server::~Server() { stop(); }

@@ -70,11 +70,12 @@ Task<Outcome> get_quota_usage(const Environment& in, const Call& call) {
                              {"typeQuota", json::object()}}}});
 }
 
-/// Where clients read a block, this node first.
+/// Where clients read a block, the nearest first.
 std::vector<Address> hosts_of(const Environment& in, const Names::Entry& file, const FileReader::Part& part) {
   const auto nodes = in.nodes();
   std::vector<NodeId> up;
-  for (const auto& [node, address] : nodes) up.insert(node == in.self ? up.begin() : up.end(), node);
+  for (const auto& [node, address] : nodes) up.push_back(node);
+  sort_nearest_first(up, in.self, in.places);
   std::vector<Address> hosts;
   for (const NodeId node : hdfs::choose_hosts(file, part, up)) hosts.push_back(nodes.at(node));
   return hosts;

@@ -4,6 +4,7 @@
 #include <expected>
 #include <functional>
 
+#include "cluster/spread.h"
 #include "filesystem/hdfs/tokens.h"
 #include "filesystem/webhdfs/call.h"
 #include "filesystem/webhdfs/held_files.h"
@@ -15,6 +16,7 @@ struct Environment {
   Files& files;
   HeldFiles& held;
   NodeId self;
+  const NodePlaces& places;
   /// All that are up, and where they serve HDFS's clients.
   std::function<std::map<NodeId, Address>()> nodes;
   const hdfs::Tokens* tokens;  // null where no login is required

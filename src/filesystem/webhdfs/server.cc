@@ -42,7 +42,10 @@ Task<Status> respond(HttpExchange& exchange, Outcome outcome) {
 }  // namespace
 
 Server::Server(ServiceContext& context, Files& files, const hdfs::Tokens* tokens)
-    : context_(context), files_(files), environment_{files, held_, context.self, [this] { return nodes(); }, tokens} {}
+    : context_(context),
+      files_(files),
+      environment_{files, held_, context.self, context.member.cluster.ring().places(), [this] { return nodes(); },
+                   tokens} {}
 
 Status Server::listen(const Address& address) {
   TRY(auto listener, context_.clients.listen(address));

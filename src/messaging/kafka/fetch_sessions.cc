@@ -92,7 +92,7 @@ void FetchSessions::close(const FetchRequest& request, FetchResponse& response) 
       Partition& partition = known->second;
       const bool has_records = result.records.size() > 0;
       if (has_records) session.served_last = place;
-      const bool same = result.error == Error::none && !has_records &&
+      const bool same = result.error == Error::none && !has_records && result.preferred_read_replica < 0 &&
                         partition.high_watermark == result.high_watermark &&
                         partition.log_start_offset == result.log_start_offset;
       partition.high_watermark = result.high_watermark;

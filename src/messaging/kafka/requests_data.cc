@@ -4,6 +4,7 @@
 
 #include "messaging/kafka/broker.h"
 #include "messaging/kafka/error_codes.h"
+#include "messaging/near_replica.h"
 #include "messaging/partitioned_log.h"
 #include "runtime/io.h"
 #include "runtime/timeout.h"
@@ -25,18 +26,31 @@ Instant deadline_in(Executor& executor, int32_t ms) {
   return executor.now() + std::clamp<Duration>(std::chrono::milliseconds(ms), least_timeout, most_timeout);
 }
 
+enum class Replicas : uint8_t { leader, followers_too };
+
 /// A partition that this node leads, or why the client gets none. `epoch`: the client's leader epoch.
 Error find_led(messaging::PartitionedLog& log, const Client& client, Permission permission, const Topic* topic,
-               int32_t index, int32_t epoch, std::shared_ptr<Partition>& found) {
+               int32_t index, int32_t epoch, std::shared_ptr<Partition>& found, Replicas replicas = Replicas::leader) {
   if (topic != nullptr && !client.may(permission, topic->name)) return Error::topic_authorization_failed;
   if (topic == nullptr || index < 0 || static_cast<size_t>(index) >= topic->partitions.size())
     return Error::unknown_topic_or_partition;
   found = log.partition(*topic, index);
-  if (found == nullptr || !found->leads()) return Error::not_leader_or_follower;
+  if (found == nullptr) return Error::not_leader_or_follower;
+  const bool follows =
+      replicas == Replicas::followers_too && messaging::follows_live_leader(log.context().member, found->group());
+  if (!found->leads() && !follows) return Error::not_leader_or_follower;
   const auto term = static_cast<int32_t>(log.context().member.host.raft(found->group()).term().value);
   if (epoch != no_epoch && epoch < term) return Error::fenced_leader_epoch;
   if (epoch != no_epoch && epoch > term) return Error::unknown_leader_epoch;
   return Error::none;
+}
+
+/// The follower to which the leader sends a consumer; 0 where it serves the consumer itself. Only the leader says that
+/// an offset is out of range.
+NodeId refer_to(const Member& member, const Partition& partition, uint64_t offset, std::string_view client_rack) {
+  if (client_rack.empty() || !member.host.is_leader(partition.group())) return {};
+  if (offset < partition.start() || offset > partition.end()) return {};
+  return messaging::nearer_follower(member, partition.group(), client_rack);
 }
 
 /// The error for a batch that was not appended. A batch right behind one that must be sent again must be sent again
@@ -177,20 +191,22 @@ Task<bool> Broker::collect(const Client& client, const FetchRequest& request, Fe
       auto& result = answered.partitions.emplace_back();
       result.index = each.partition;
       std::shared_ptr<Partition> partition;
-      result.error =
-          find_led(log_, client, Permission::read, topic, each.partition, each.current_leader_epoch, partition);
+      result.error = find_led(log_, client, Permission::read, topic, each.partition, each.current_leader_epoch,
+                              partition, request.rack_id.empty() ? Replicas::leader : Replicas::followers_too);
       if (topic == nullptr && asked.name.empty()) result.error = Error::unknown_topic_id;
       if (result.error == Error::none) {
+        const auto offset = static_cast<uint64_t>(each.fetch_offset);
+        const NodeId follower = refer_to(context().member, *partition, offset, request.rack_id);
+        if (follower) result.preferred_read_replica = static_cast<int32_t>(follower.value);
         const size_t before = fetched.batches.size();
         const uint64_t room = std::clamp((memory_.available() + held.bytes()) / 2, fetch_bytes_least, fetch_bytes_most);
         const uint64_t bytes_most = std::min(bytes_asked, room);
         const uint64_t left = bytes_most - std::min(bytes_most, fetched.bytes);
         // The first batch of all comes whole, however small the bounds are.
-        if (left > 0 || fetched.bytes == 0) {
+        if (!follower && (left > 0 || fetched.bytes == 0)) {
           auto got = co_await partition->fetch(
-              static_cast<uint64_t>(each.fetch_offset),
-              std::min<uint64_t>(left, static_cast<uint64_t>(std::max(each.max_bytes, 0))), fetched);
-          if (!got) result.error = code_of(got.error());
+              offset, std::min<uint64_t>(left, static_cast<uint64_t>(std::max(each.max_bytes, 0))), fetched);
+          if (!got) result.error = partition->leads() ? code_of(got.error()) : Error::not_leader_or_follower;
           held.set(fetched.bytes);
         }
         // More would not fit, so waiting for the client's `min_bytes` is of no use.
@@ -199,7 +215,7 @@ Task<bool> Broker::collect(const Client& client, const FetchRequest& request, Fe
         result.high_watermark = result.last_stable_offset = static_cast<int64_t>(partition->end());
         result.log_start_offset = static_cast<int64_t>(partition->start());
       }
-      urgent |= result.error != Error::none;
+      urgent |= result.error != Error::none || result.preferred_read_replica >= 0;
     }
   }
   co_return urgent;

@@ -12,19 +12,22 @@ SimulatedCluster::SimulatedCluster(sim::Simulation& simulation, ClusterShape sha
     options.name = fmt::format("n{}", i + 1);
     options.disk = shape_.disk;
     sim::Machine& machine = simulation_.add_machine(std::move(options));
-    if (i < shape_.nodes) seeds.push_back({NodeId{i + 1}, machine.name(), machine.host(), 7000});
+    if (i < shape_.nodes) seeds.push_back({NodeId{i + 1}, machine.name(), machine.host(), 7000, place_of(i)});
   }
   for (uint32_t i = 0; i < shape_.clients; ++i) {
     sim::MachineOptions options;
     options.name = fmt::format("client{}", i + 1);
     simulation_.add_machine(std::move(options));
   }
+  for (const auto& [from, to] : far_links())
+    simulation_.network().set_link(from, to, {.delay_base = shape_.between_datacenters, .delay_tail = 1ms});
   for (uint32_t i = 0; i < nodes(); ++i) {
     sim::Machine& machine = simulation_.machine(i);
     NodeConfig config;
     config.id = NodeId{i + 1};
     config.name = machine.name();
     config.address = machine.host();
+    config.place = place_of(i);
     config.insecure = true;
     config.data_folder = "/";
     config.seeds = seeds;
@@ -49,6 +52,20 @@ void SimulatedCluster::install_node(size_t node) {
     tuning.feature_level = levels_[node];
     return std::make_unique<NodeProcess>(on, configs_[node], std::move(tuning), shape_.register_groups, checker_);
   });
+}
+
+std::vector<std::pair<uint32_t, uint32_t>> SimulatedCluster::far_links() const {
+  std::vector<std::pair<uint32_t, uint32_t>> links;
+  for (uint32_t from = 0; from < shape_.places.size(); ++from)
+    for (uint32_t to = 0; to < shape_.places.size(); ++to)
+      if (place_of(from).datacenter != place_of(to).datacenter) links.emplace_back(from, to);
+  return links;
+}
+
+uint64_t SimulatedCluster::bytes_between_datacenters() {
+  uint64_t bytes = 0;
+  for (const auto& [from, to] : far_links()) bytes += simulation_.network().bytes_sent(from, to);
+  return bytes;
 }
 
 void SimulatedCluster::bury(size_t node, sim::Crash how) {

@@ -23,6 +23,9 @@ struct ClusterShape {
   uint32_t clients = 2;
   uint32_t spares = 0;  // machines of nodes that join later
   uint32_t register_groups = 0;
+  /// Of each node and then of each client. Empty: all are in one rack.
+  std::vector<NodePlace> places;
+  Duration between_datacenters{0};  // one way
   NodeTuning tuning;
   sim::DiskOptions disk;
   FeatureLevel founders_level = newest_feature_level;  // that their version supports
@@ -45,6 +48,8 @@ class SimulatedCluster final : public ClientView {
   void set_present(size_t node, bool present) { present_[node] = present; }
   size_t some_node(Random& random) const override;
   Address address(size_t node, std::string_view port) const override { return config(node).service_address(port); }
+  bool has_datacenters() const override { return !shape_.places.empty(); }
+  uint64_t bytes_between_datacenters() override;
   /// The one after it that takes part.
   size_t node_after(size_t node) const;
   size_t clients() const override { return shape_.clients; }
@@ -72,6 +77,9 @@ class SimulatedCluster final : public ClientView {
 
  private:
   void install_node(size_t node);
+  NodePlace place_of(size_t machine) const { return has_datacenters() ? shape_.places.at(machine) : default_place; }
+  /// The pairs of machines in different datacenters, in both directions.
+  std::vector<std::pair<uint32_t, uint32_t>> far_links() const;
 
   sim::Simulation& simulation_;
   ClusterShape shape_;

@@ -16,6 +16,7 @@ struct NetworkFabric::Link {
   Instant blocked_since{0};
   Instant clogged_until{0};
   Instant busy_until{0};
+  uint64_t bytes = 0;  // sent so far
 };
 
 struct NetworkFabric::Dial {

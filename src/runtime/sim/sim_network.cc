@@ -21,7 +21,10 @@ NetworkFabric::Link& NetworkFabric::link(uint32_t from, uint32_t to) {
 
 void NetworkFabric::set_link(uint32_t from, uint32_t to, LinkOptions options) { link(from, to).options = options; }
 
+uint64_t NetworkFabric::bytes_sent(uint32_t from, uint32_t to) { return link(from, to).bytes; }
+
 Instant NetworkFabric::arrival(Link& link, size_t bytes) {
+  link.bytes += bytes;
   const LinkOptions& options = link.options ? *link.options : options_.link;
   const auto transfer =
       static_cast<int64_t>(static_cast<unsigned __int128>(bytes) * 1'000'000'000 / options.bytes_per_second);

@@ -69,6 +69,8 @@ class NetworkFabric {
   bool blocked(uint32_t from, uint32_t to) const;
   void heal();
 
+  /// Since the simulation began.
+  uint64_t bytes_sent(uint32_t from, uint32_t to);
   size_t connection_count() const { return connections_.size(); }
 
   // For the machines.

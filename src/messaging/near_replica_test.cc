@@ -1,0 +1,16 @@
+#include "messaging/near_replica.h"
+
+#include <gtest/gtest.h>
+
+namespace asterism::messaging {
+
+TEST(NearReplica, AClientNamesADatacenterAndPerhapsARack) {
+  const NodePlace place{.datacenter = "berlin", .rack = "a"};
+  EXPECT_EQ(distance_to_client(place, "berlin/a"), Distance::same_rack);
+  for (const char* rack : {"berlin", "berlin/b", "berlin/"})
+    EXPECT_EQ(distance_to_client(place, rack), Distance::same_datacenter) << rack;
+  for (const char* rack : {"a", "paris", "paris/a", "berlin2", "/a", ""})
+    EXPECT_EQ(distance_to_client(place, rack), Distance::elsewhere) << rack;
+}
+
+}  // namespace asterism::messaging
