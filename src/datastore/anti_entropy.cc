@@ -16,6 +16,8 @@ constexpr Duration rpc_timeout = 10s;
 constexpr uint32_t rows_at_once = 1000;
 constexpr size_t writes_without_yield = 64;
 constexpr Duration longest_rest = 50ms;
+/// A younger write may still be on its way to a replica: clients' writes time out before.
+constexpr Duration in_flight_max = 10s;
 
 AntiEntropy::AntiEntropy(AntiEntropyOptions options, Member& member, const Schema& schema, ReplicaService& service,
                          Replica& replica, Purger& purger)
@@ -261,6 +263,31 @@ Task<void> AntiEntropy::rest(Instant began, uint64_t moved_bytes) {
       std::max(now + std::min<Duration>(now - began, longest_rest), pace_.take(now, moved_bytes, rate)));
 }
 
+/// Of the cells and deletions of a mutation's rows; empty if it only deletes ranges or the partition.
+static std::optional<int64_t> newest_timestamp_us(BytesView mutation) {
+  std::optional<int64_t> newest;
+  const auto note = [&](int64_t timestamp_us) { newest = std::max(newest.value_or(timestamp_us), timestamp_us); };
+  const MutationView view = MutationView::split(mutation).value_or(MutationView());
+  Row row;
+  for (const auto& change : view.changes) {
+    if (change.place == Place::head || !decode_row(change.value, row)) continue;
+    note(row.deletion.timestamp_us);
+    if (row.has_marker) note(row.marker.timestamp_us);
+    for (const CollectionDeletion& collection : row.collections) note(collection.deletion.timestamp_us);
+    for (const Cell& cell : row.cells) note(cell.timestamp_us);
+  }
+  return newest;
+}
+
+/// The repairs that no write in flight explains.
+static uint64_t count_missed(const std::vector<std::vector<Bytes>>& repairs, int64_t now_s) {
+  const int64_t settled_us = now_s * 1'000'000 - in_flight_max / 1us;
+  uint64_t missed = 0;
+  for (const std::vector<Bytes>& of_replica : repairs)
+    for (const Bytes& mutation : of_replica) missed += newest_timestamp_us(mutation).value_or(INT64_MAX) < settled_us;
+  return missed;
+}
+
 /// Brings what two replicas hold in a token range together, a page at a time.
 Task<Status> AntiEntropy::exchange(const RequestView& view, TablePtr table, NodeId peer, TokenRange range,
                                    Instant deadline, bool gently) {
@@ -284,7 +311,11 @@ Task<Status> AntiEntropy::exchange(const RequestView& view, TablePtr table, Node
       CO_TRY(MergedResults merged, merge_results(command, std::move(both)));
       uint64_t moved_bytes = theirs.size();
       for (const Bytes& pushed : merged.repairs[1]) moved_bytes += pushed.size();
+      // A new replica of a shard that moves has missed nothing.
+      const uint64_t missed = gently ? 0 : count_missed(merged.repairs, command.now_s);
       CO_TRY_STATUS(co_await bring_together(view, peer, std::move(merged.repairs), deadline, gently));
+      // Replicas delete the rows of a dropped table one after the other.
+      if (schema_.table(table->number) != nullptr) counters_.repaired += missed;
       if (gently) co_await rest(began, moved_bytes);
       more = !merged.merged.complete;
       command.from = std::move(merged.merged.next);

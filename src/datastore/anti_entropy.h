@@ -60,6 +60,9 @@ class AntiEntropy {
 
   struct Counters {
     uint64_t compared = 0, differing = 0, rows_pulled = 0, rows_pushed = 0;
+    /// Partitions that a replica had missed. Under load most of `differing` comes from writes in flight, which are no
+    /// part of this count.
+    uint64_t repaired = 0;
     uint64_t moved_bytes = 0;  // of rows that travelled for catch_up()
   };
   const Counters& counters() const { return counters_; }
