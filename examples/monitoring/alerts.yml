@@ -12,11 +12,11 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} cannot reach all running nodes. Check the network between them."}
-      - alert: AsterismPartitionsWithoutLeader
-        expr: max by (job) (asterism_log_partitions_leaderless) > 0
+      - alert: AsterismGroupsWithoutLeader
+        expr: max by (job, service) (asterism_service_groups_leaderless) > 0
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "{{ $value }} partitions take no records. asterism status names them."}
+        annotations: {summary: "{{ $value }} groups of {{ $labels.service }} take no writes. See asterism status."}
       - alert: AsterismConsistencyLevelMissed
         expr: rate(asterism_coordinator_failures_total[2m]) > 0
         for: 5m

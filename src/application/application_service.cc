@@ -48,6 +48,10 @@ class ApplicationService final : public Service {
   void report(MetricsPage& page) const override {
     if (node_) node_->report(page);
   }
+  Task<Result<Holdings>> holdings(Instant deadline) override {
+    CO_TRY(const RecordList listed, co_await registry_.ask(query::List{}, deadline));
+    co_return Holdings{.counts = {{"applications", listed.records.size()}}};
+  }
   std::vector<ServiceRoute> routes() override { return routes_.all(); }
   ServiceBackup* backup() override { return &backup_; }
   Task<std::vector<std::string>> verify(Instant deadline) override { return registry_.verify(deadline); }

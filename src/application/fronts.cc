@@ -52,6 +52,7 @@ Status Fronts::keep_open(uint16_t port, const std::string& application) {
     HttpServerOptions options;
     options.connections_max = front_connections_max;
     options.stream_silence_limit = front_request_limit;
+    options.traffic = &context_.traffic;
     made.server.emplace(context_.executor, std::move(listener), std::move(router), context_.log, options);
   }
   Front& front = fronts_.at(port);

@@ -197,6 +197,13 @@ Result<boost::json::object> ask_problems(const std::vector<NodeAnswer>& answers)
   return ask_freshest(answers, "/problems", is_server_chosen() ? StatusQuestion::remote_limit : 2s);
 }
 
+Result<boost::json::object> ask_holdings(const std::vector<NodeAnswer>& answers) {
+  std::vector<NodeAnswer> able = answers;
+  std::erase_if(able,
+                [](const NodeAnswer& answer) { return !answer.status || !answer.status->contains("leaderless"); });
+  return ask_freshest(able, "/holdings", is_server_chosen() ? StatusQuestion::remote_limit : 2s);
+}
+
 void add_other_members(std::vector<NodeAnswer>& answers) {
   const boost::json::object* fresh = freshest(answers);
   if (fresh == nullptr) return;

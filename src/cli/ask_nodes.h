@@ -58,6 +58,8 @@ void add_other_members(std::vector<NodeAnswer>& answers);
 void add_relayed_status(std::vector<NodeAnswer>& answers);
 /// The lists `errors` and `warnings` of the freshest node. Errors: those of ask_node(); internal from an older version.
 Result<boost::json::object> ask_problems(const std::vector<NodeAnswer>& answers);
+/// GET /holdings of the freshest node among those whose release has that route. Errors: those of ask_node().
+Result<boost::json::object> ask_holdings(const std::vector<NodeAnswer>& answers);
 
 /// A node's state, from its own answer and the others'. up: it serves clients. draining, drained: it gets or is
 /// ready to be stopped. starting: it answers, and does not serve yet, or not all others have seen yet that it is back,

@@ -18,6 +18,14 @@ class JobsService final : public Service {
   void start() override { runner_.start(); }
   void stop() override { runner_.stop(); }
   void report(MetricsPage& page) const override { runner_.report(page); }
+  Task<Result<Holdings>> holdings(Instant) override {
+    std::vector<proto::Job> jobs;
+    if (group_.exists()) {
+      CO_TRY(jobs, co_await group_.jobs());
+    }
+    const auto running = static_cast<uint64_t>(std::ranges::count(jobs, proto::Job::RUNNING, &proto::Job::state));
+    co_return Holdings{.counts = {{"running_jobs", running}, {"ended_jobs", jobs.size() - running}}};
+  }
   std::vector<ServiceRoute> routes() override { return routes_.routes(); }
   Task<std::vector<std::string>> verify(Instant deadline) override { return group_.verify(deadline); }
   std::map<std::string, std::string> scope_names() const override { return {{"jobs/", "the table of jobs"}}; }

@@ -33,6 +33,12 @@ static void report_caches(MetricsPage& page, const Replica& replica) {
   page.gauge("asterism_slice_cache_bytes", "Bytes of the slice cache.", static_cast<double>(slices.bytes()));
 }
 
+Holdings TableParts::holdings() const {
+  uint64_t tables = 0;
+  for (const auto& [name, keyspace] : schema.keyspaces()) tables += keyspace.tables.size();
+  return {.counts = {{"keyspaces", schema.keyspaces().size()}, {"tables", tables}}};
+}
+
 void TableParts::report(MetricsPage& page) {
   const auto& stored = replica.counters();
   page.counter("asterism_replica_writes_total", "Mutations taken by this replica.", stored.writes);
@@ -59,6 +65,8 @@ void TableParts::report(MetricsPage& page) {
   page.counter("asterism_anti_entropy_compared_total", "Comparisons of a table's shard with one peer.",
                compared.compared);
   page.counter("asterism_anti_entropy_differing_total", "Comparisons that found a difference.", compared.differing);
+  page.counter("asterism_anti_entropy_repaired_total", "Partitions repaired that lacked more than writes in flight.",
+               compared.repaired);
   const auto& purged = purger.counters();
   page.counter("asterism_purge_sweeps_total", "Searches of a table's shard for deletions to forget.", purged.sweeps);
   page.counter("asterism_purge_keys_total", "Rows and partitions purged of deletions.", purged.keys);

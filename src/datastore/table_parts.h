@@ -7,6 +7,7 @@
 #include "datastore/coordinator.h"
 #include "datastore/mover.h"
 #include "datastore/table_backup.h"
+#include "gateway/service.h"
 
 namespace asterism::datastore {
 
@@ -22,6 +23,7 @@ struct TableParts {
   /// Both must outlive it.
   TableParts(Member& member, Replica& replica, Options options);
   void report(MetricsPage& page);
+  Holdings holdings() const;
 
   Replica& replica;
   Schema schema;

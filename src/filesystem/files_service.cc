@@ -1,6 +1,7 @@
 #include "filesystem/files_service.h"
 
 #include "filesystem/cluster_files.h"
+#include "filesystem/count_files.h"
 #include "filesystem/defects.h"
 #include "filesystem/file_browser.h"
 #include "filesystem/files_backup.h"
@@ -35,6 +36,7 @@ class FilesService final : public Service {
     hdfs_.report(page);
     webhdfs_.report(page);
   }
+  Task<Result<Holdings>> holdings(Instant) override { return count_files(files_); }
   Task<std::vector<std::string>> verify(Instant deadline) override {
     auto differences = co_await files_.names().group().verify(deadline);
     std::ranges::move(co_await verifier_.verify(deadline), std::back_inserter(differences));

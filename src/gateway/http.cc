@@ -225,7 +225,7 @@ Task<bool> HttpServer::serve_one(Connection& connection) {
   if (options_.any_origin) allow_any_origin(response);
   keep_alive &= !stopping_;
   const bool sent = co_await send(connection, response, head_only, keep_alive);
-  counters_.request_time.record(executor_.now() - received);
+  count_request(received, response.status);
   co_return sent&& keep_alive;
 }
 
@@ -278,8 +278,14 @@ Task<bool> HttpServer::serve_stream(Connection& connection, HttpRequestDecoder& 
                          .silence_limit = options_.stream_silence_limit});
   const Status answered = co_await router_.stream_handler()(exchange);
   const bool next = answered && co_await exchange.end(options_.body_limit);
-  counters_.request_time.record(executor_.now() - begun);
+  count_request(begun, answered ? exchange.status() : 500);
   co_return next && !stopping_;
+}
+
+void HttpServer::count_request(Instant begun, int status) {
+  const Duration took = executor_.now() - begun;
+  counters_.request_time.record(took);
+  if (options_.traffic != nullptr) options_.traffic->count_http(took, status);
 }
 
 Task<HttpResponse> HttpServer::answer_upgrade(const HttpRequest& request, const HttpRouter::WebSocketRoute& route) {

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "gateway/http_exchange.h"
+#include "gateway/traffic.h"
 #include "gateway/websocket_connection.h"
 #include "ports/network.h"
 #include "runtime/channel.h"
@@ -98,6 +99,8 @@ struct HttpServerOptions {
   Duration stream_silence_limit = 10min;
   /// How long stop() waits for requests under way.
   Duration stop_limit = 500ms;
+  /// Counts each request that reaches the router. It must outlive the server.
+  Traffic* traffic = nullptr;
 };
 
 struct HttpServerCounters {
@@ -142,6 +145,7 @@ class HttpServer {
   Task<HttpResponse> answer_upgrade(const HttpRequest& request, const HttpRouter::WebSocketRoute& route);
   Task<bool> send(Connection& connection, const HttpResponse& response, bool head_only, bool keep_alive);
   Task<void> reject(Connection& connection, int status, std::string_view message);
+  void count_request(Instant begun, int status);
   void evict();
 
   Executor& executor_;

@@ -57,6 +57,7 @@ Task<Status> HttpExchange::send_head(const HttpResponse& response, HttpLength bo
   // What has come of the body already decides whether the connection can go on.
   (void)decode();
   begun_ = true;
+  status_ = response.status;
   body_ = body;
   keep_alive_ = request_.keep_alive && wire_.decoder.done() && body.framing != HttpFraming::until_close;
   ++wire_.counters.responses_total[response.status / 100];

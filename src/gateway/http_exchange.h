@@ -33,6 +33,8 @@ class HttpExchange {
   Task<Status> begin(HttpResponse head, std::optional<uint64_t> body_bytes);
   Task<Status> write(Bytes bytes);
 
+  /// Of the response; 0 before it has begun.
+  int status() const { return status_; }
   /// For the server, when the handler is done: ends the response, and drops what the client still sends for so long.
   /// False where the connection has to end.
   Task<bool> end(Duration drop_limit);
@@ -48,6 +50,7 @@ class HttpExchange {
   bool unreadable_ = false;  // the rest of what the client sends
   bool unwritable_ = false;  // a write has failed, or was cancelled and may still be in flight
   bool continued_ = false;
+  int status_ = 0;
   bool begun_ = false, keep_alive_ = false;
   HttpLength body_{};  // of the response; `bytes`: that are still to come
 };

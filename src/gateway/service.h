@@ -13,6 +13,7 @@
 #include "gateway/http.h"
 #include "gateway/http_guard.h"
 #include "gateway/service_descriptor.h"
+#include "gateway/traffic.h"
 
 namespace asterism {
 
@@ -43,6 +44,7 @@ struct ServiceContext {
   /// The machine's path of the disk, for programs. Empty in the simulator.
   std::string disk_path{};
   Neighbours& neighbours;
+  Traffic& traffic;
   ServiceSettings settings{};
   Log log;
 
@@ -61,6 +63,18 @@ struct ServiceRoute {
   std::string path;
   HttpHandler handler;
   bool superuser = false;  // for superusers only, where login is required
+  /// The handler adds its requests to ServiceContext::traffic. Otherwise the node does, and goes by the HTTP status.
+  bool counts_itself = false;
+};
+
+/// What a service holds in the whole cluster.
+struct Holdings {
+  struct Count {
+    std::string_view things;  // a literal key for JSON that ends in a plural's s: "topics", "running_jobs", "bytes"
+    uint64_t number = 0;
+  };
+  std::vector<Count> counts{};
+  bool is_partial = false;  // counting stopped at a bound
 };
 
 /// Made before the metadata log is replayed: its constructor registers section and groups.
@@ -75,6 +89,8 @@ class Service {
   /// Stops serving clients.
   virtual void stop() = 0;
   virtual void report(MetricsPage& page) const = 0;
+  /// For `status` and the console, which asks every few seconds. It creates no group. Errors: unavailable, timeout.
+  virtual Task<Result<Holdings>> holdings(Instant deadline) = 0;
   virtual std::vector<ServiceRoute> routes() { return {}; }
   /// Saves and restores its data (service_backup.h). Null only if its descriptor says why backups leave it out.
   virtual ServiceBackup* backup() { return nullptr; }

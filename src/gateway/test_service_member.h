@@ -18,6 +18,7 @@ class TestServiceMember : public TestMember {
  private:
   sim::Machine& on_;
   Neighbours neighbours_;
+  Traffic traffic_;
   AccessState access_;
   HttpGuard http_guard_;
   ServiceContext context_{.member = *this,
@@ -29,6 +30,7 @@ class TestServiceMember : public TestMember {
                           .datagrams = on_.datagrams(),
                           .compute = on_.compute(),
                           .neighbours = neighbours_,
+                          .traffic = traffic_,
                           .log = options.log};
 };
 

@@ -63,6 +63,16 @@ class LedgerService final : public Service {
     if (miner_) miner_->report(page);
     bitcoin_->report(page);
   }
+  /// A chain that has not been used is left out, since asking would begin it.
+  Task<Result<Holdings>> holdings(Instant deadline) override {
+    CO_TRY(Holdings held, co_await bitcoin_->holdings(deadline));
+    if (miner_ ? miner_->is_open() : bool(chain_.group().id())) {
+      CO_TRY(const uint64_t height, co_await served().height());
+      held.counts.push_back({"ethereum_blocks", height});
+    }
+    held.counts.insert(held.counts.begin(), {"chains", held.counts.size()});
+    co_return held;
+  }
   std::vector<ServiceRoute> routes() override {
     const auto answer = [this](HttpRequest request, Caller caller) -> Task<HttpResponse> {
       co_return HttpResponse::json(200, co_await served().answer(std::move(request.body), std::move(caller)));

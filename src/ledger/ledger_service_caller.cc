@@ -12,6 +12,13 @@ Task<std::expected<Caller, HttpResponse>> identify_caller(const ServiceContext& 
   co_return Caller{.context = &context, .chain = chain, .user = std::move(*user), .from = request.from};
 }
 
+CountedCall::CountedCall(const Caller& caller)
+    : context_(caller.context), begun_(context_ != nullptr ? context_->executor.now() : Instant()) {}
+
+void CountedCall::end(bool failed) const {
+  if (context_ != nullptr) context_->traffic.count(context_->executor.now() - begun_, failed);
+}
+
 AuditedRewrite::~AuditedRewrite() {
   if (caller_.context == nullptr || caller_.context->logins == nullptr) return;
   const std::string user = caller_.user ? caller_.user->role() : "";

@@ -27,6 +27,17 @@ struct Caller {
 Task<std::expected<Caller, HttpResponse>> identify_caller(const ServiceContext& context, std::string_view chain,
                                                           const HttpRequest& request);
 
+/// Adds one call of JSON-RPC to the service's traffic when it ends. The caller must outlive it.
+class CountedCall {
+ public:
+  explicit CountedCall(const Caller& caller);
+  void end(bool failed) const;
+
+ private:
+  const ServiceContext* context_;
+  Instant begun_;
+};
+
 /// One call of a method that rewrites a chain. With logins, its destructor writes a line to the audit log, so that a
 /// call whose coroutine is destroyed is recorded too.
 class AuditedRewrite {

@@ -43,7 +43,7 @@ std::vector<ServiceRoute> rpc_routes(const ServiceContext& context, std::string_
       if (!caller) co_return std::move(caller.error());
       co_return co_await answer(std::move(request), std::move(*caller));
     };
-    return ServiceRoute{HttpMethod::post, at, handler};
+    return ServiceRoute{.method = HttpMethod::post, .path = at, .handler = handler, .counts_itself = true};
   };
   const std::string path = fmt::format("/ledgers/{}", chain);
   return {route(path, std::move(questions)), route(path + "/change", std::move(changes))};

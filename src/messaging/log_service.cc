@@ -27,6 +27,11 @@ class LogService final : public Service {
   Status listen(std::string_view, const Address& address) override { return server_.listen(address); }
   void stop() override { server_.stop(); }
   void report(MetricsPage& page) const override { server_.report(page); }
+  Task<Result<Holdings>> holdings(Instant) override {
+    uint64_t partitions = 0;
+    for (const auto& [name, topic] : log_.topics().all()) partitions += topic.partitions.size();
+    co_return Holdings{.counts = {{"topics", log_.topics().all().size()}, {"partitions", partitions}}};
+  }
   std::vector<ServiceRoute> routes() override { return console_.routes(); }
   ServiceBackup* backup() override { return &backup_; }
   Task<std::vector<std::string>> verify(Instant deadline) override { return verifier_.verify(deadline); }

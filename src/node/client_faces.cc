@@ -14,7 +14,7 @@ constexpr Duration verify_limit = 55s, problems_limit = 1s;
 constexpr Duration rows_patience = 2s, replicas_patience = 7s;
 /// A request's body arrives before its login is checked, so these bound the memory that strangers can take.
 constexpr size_t outside_connections_max = 64, outside_large_bodies_max = 4;
-constexpr Duration member_load_limit = 1s;
+constexpr Duration member_report_limit = 1s, holdings_limit = 1s;
 
 static cql::CqlServerOptions cql_options(const NodeConfig& config) {
   cql::CqlServerOptions options;
@@ -109,25 +109,42 @@ static HttpResponse health_page(Node& node) {
   return HttpResponse::text(503, fmt::format("no majority: {}\n", fmt::join(services, ", ")));
 }
 
-static Task<void> fetch_member_load(Node& node, NodeId member, Instant deadline, boost::json::object& loads) {
+static Task<void> fetch_member_report(Node& node, NodeId member, RpcMethod method, Instant deadline,
+                                      boost::json::object& reports) {
   const std::string name = node.cluster().name_of(member);
-  const auto answer = co_await node.rpc().call(member, rpc_method::node_load, {}, deadline);
+  const auto answer = co_await node.rpc().call(member, method, {}, deadline);
   if (!answer) co_return;
   boost::json::error_code malformed;
-  boost::json::value load = boost::json::parse(*answer, malformed);
-  if (load.is_object()) loads[name] = std::move(load);
+  boost::json::value report = boost::json::parse(*answer, malformed);
+  if (report.is_object()) reports[name] = std::move(report);
 }
 
-/// Node::load() of each member that answers in time, by name.
-static Task<HttpResponse> load_page(Node& node, Executor& executor) {
-  boost::json::object loads;
-  loads[node.config().name] = node.load();
+/// What the members answer to `method` in time, by name. Those that `reports` has already are not asked.
+static Task<HttpResponse> members_page(Node& node, Executor& executor, RpcMethod method, boost::json::object reports) {
   TaskGroup asking(executor);
   for (const auto& [id, member] : node.cluster().nodes())
-    if (id != node.config().id && node.liveness().up(id))
-      asking.spawn(fetch_member_load(node, id, executor.now() + member_load_limit, loads));
+    if (!reports.contains(member.name) && node.liveness().up(id))
+      asking.spawn(fetch_member_report(node, id, method, executor.now() + member_report_limit, reports));
   co_await asking.join();
-  co_return HttpResponse::json(200, boost::json::serialize(loads));
+  co_return HttpResponse::json(200, boost::json::serialize(reports));
+}
+
+void ClientFaces::add_overview_routes(HttpRouter& router) {
+  const auto load = [this](HttpRequest) {
+    boost::json::object own;
+    own[node_.config().name] = node_.load();
+    return members_page(node_, ports_.executor, rpc_method::node_load, std::move(own));
+  };
+  const auto history = [this](HttpRequest) {
+    return members_page(node_, ports_.executor, rpc_method::node_history, {});
+  };
+  const auto holdings = [this](HttpRequest) -> Task<HttpResponse> {
+    const boost::json::object held = co_await node_.holdings(ports_.executor.now() + holdings_limit);
+    co_return HttpResponse::json(200, boost::json::serialize(held));
+  };
+  router.add(HttpMethod::get, "/load", guarded(load, false));
+  router.add(HttpMethod::get, "/history", guarded(history, false));
+  router.add(HttpMethod::get, "/holdings", guarded(holdings, false));
 }
 
 HttpRouter ClientFaces::routes(bool outside) {
@@ -140,8 +157,7 @@ HttpRouter ClientFaces::routes(bool outside) {
   router.add(HttpMethod::get, "/shards", guarded(shards, false));
   router.add(HttpMethod::get, "/problems", guarded([this](HttpRequest) { return problems(); }, false));
   router.add(HttpMethod::get, "/healthz", [this](HttpRequest) -> Task<HttpResponse> { co_return health_page(node_); });
-  const auto load = [this](HttpRequest) { return load_page(node_, ports_.executor); };
-  router.add(HttpMethod::get, "/load", guarded(load, false));
+  add_overview_routes(router);
   const HttpHandler metrics = [this](HttpRequest) -> Task<HttpResponse> {
     const std::string of_cluster = co_await node_.cluster_metrics();
     MetricsPage page;

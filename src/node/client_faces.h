@@ -29,12 +29,13 @@ class ClientFaces {
   /// Another node serves clients, or is about to stop: clients that registered hear of it.
   void announce(NodeId node, bool serves) { cql_.announce(node, serves); }
 
-  const cql::CqlCounters& cql_counters() const { return cql_.counters(); }
-  uint32_t cql_requests_open() const { return cql_.admission().open(); }
+  const cql::CqlServer& cql_server() const { return cql_; }
+  Traffic traffic() const { return cql_.traffic(); }
 
  private:
   /// `outside`: for `outside_http_`, where metrics need a login too.
   HttpRouter routes(bool outside);
+  void add_overview_routes(HttpRouter& router);
   /// `superuser`: it changes something.
   HttpHandler guarded(HttpHandler handler, bool superuser);
   HttpResponse begin_drain(const HttpRequest& request);

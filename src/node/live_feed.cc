@@ -120,10 +120,10 @@ void LiveFeed::watch_counters() {
   const uint64_t hints = node_.hints().waiting();
   if (hints == 0 && hints_ > 0) note("repair", fmt::format("{} handed over all hints", node_.config().name));
   hints_ = hints;
-  const uint64_t differing = node_.anti_entropy().counters().differing;
-  if (differing > differing_)
+  const uint64_t repaired = node_.anti_entropy().counters().repaired;
+  if (repaired > repaired_)
     note("repair", fmt::format("{} found replicas that differ and repairs them", node_.config().name));
-  differing_ = differing;
+  repaired_ = repaired;
 }
 
 // Looking round.
@@ -233,6 +233,7 @@ std::string LiveFeed::view_message() {
                            {"local", environment_ != nullptr && environment_->is_supervised()},
                            {"shards", node_.cluster().shards().size()},
                            {"nodes", std::move(nodes)}};
+  view["leaderless"] = node_.leaderless();
   const Health health = node_.health();
   boost::json::array& warnings = view["warnings"].emplace_array();
   for (const Problem& problem : health.lost_majorities()) warnings.emplace_back(problem.service + ": " + problem.what);

@@ -77,7 +77,7 @@ class LiveFeed {
   cql::Keyspaces keyspaces_;
   uint64_t schema_index_ = 0;
   NodeId leader_;
-  uint64_t hints_ = 0, differing_ = 0;
+  uint64_t hints_ = 0, repaired_ = 0;
   std::map<NodeId, Peer> peers_;
   std::optional<MemberChange> change_;   // as far as it was told
   std::map<NodeId, std::string> names_;  // of the members, as far as they were told

@@ -57,6 +57,8 @@ void Node::Parts::make_parts() {
   for (const auto& [name, section] : tuning.sections) member->metadata.state().add_section(name, *section);
   member->rpc.handle(rpc_method::node_load,
                      [this](RpcRequest) -> Task<Result<Bytes>> { co_return boost::json::serialize(load_object()); });
+  member->rpc.handle(rpc_method::node_history,
+                     [this](RpcRequest) -> Task<Result<Bytes>> { co_return boost::json::serialize(history_object()); });
   member->rpc.handle(rpc_method::node_signs, [this](RpcRequest) -> Task<Result<Bytes>> {
     co_return Bytes(tuning.environment != nullptr && tuning.environment->can_sign() ? "yes" : "");
   });
@@ -79,21 +81,24 @@ void Node::Parts::make_services() {
     for (const std::string_view resources : service.resources) access.declare_resources(resources);
     if (service.required) continue;
     const std::string name(service.name);
+    MeteredPorts& metered =
+        meters.try_emplace(service.name, ports.clients(), ports.plain_clients(), ports.datagrams).first->second;
     services[name] = service.make({.member = *member,
-                                   .clients = ports.clients(),
+                                   .clients = metered.clients,
                                    .clients_tls = config.tls.enabled(),
-                                   .plain_clients = ports.plain_clients(),
+                                   .plain_clients = metered.plain_clients,
                                    .access = access,
                                    .logins = config.authentication ? authenticator.get() : nullptr,
                                    .http_guard = *http_guard,
                                    .memory_bytes = tuning.memory_bytes / 256 * service.memory_share,
                                    .outside = ports.outside,
                                    .outside_tls = ports.outside_tls,
-                                   .datagrams = ports.datagrams,
+                                   .datagrams = metered.datagrams,
                                    .compute = ports.compute,
                                    .programs = ports.programs,
                                    .disk_path = ports.programs != nullptr ? config.data_folder + "/data" : "",
                                    .neighbours = neighbours,
+                                   .traffic = metered.traffic,
                                    .settings = config.settings,
                                    .log = log.child(name)});
   }
@@ -273,6 +278,8 @@ Task<Status> Node::start_all() {
   // Clients are not told of a node before it is a member, and it serves none.
   if (parts.member->cluster.nodes().contains(parts.config.id)) CO_TRY_STATUS(parts.faces->listen_cql());
   parts.tasks.spawn(parts.serve_clients());
+  // Nobody watches a simulated node.
+  if (parts.tuning.environment != nullptr) parts.tasks.spawn(parts.sample_traffic());
   for (const ServiceDescriptor& service : all_services())
     if (!service.required && !parts.config.is_off(service)) parts.services.find(service.name)->second->start();
   co_return Status{};
@@ -311,15 +318,6 @@ raft::Host& Node::raft_host() { return parts_->member->host; }
 Authenticator& Node::authenticator() { return *parts_->authenticator; }
 Neighbours& Node::neighbours() { return parts_->neighbours; }
 HttpGuard& Node::http_guard() { return *parts_->http_guard; }
-
-std::vector<ServiceRoute> Node::service_routes() {
-  std::vector<ServiceRoute> all;
-  if (parts_->member->left.is_set()) return all;  // its services are stopped
-  for (const ServiceDescriptor& service : all_services())
-    if (!service.required && !parts_->config.is_off(service))
-      std::ranges::move(parts_->services.find(service.name)->second->routes(), std::back_inserter(all));
-  return all;
-}
 
 Task<std::vector<std::pair<std::string, std::string>>> Node::verify_services(Instant deadline) {
   std::vector<std::pair<std::string, std::string>> all;

@@ -192,6 +192,10 @@ class Node {
   void isolate(bool isolated);
   /// What it did in the last moments and what it holds, for people.
   boost::json::object load() const;
+  /// By service: the cluster's groups that have no leader, and its shards without a majority of replicas up.
+  boost::json::object leaderless() const;
+  /// By service: what it holds in the cluster. A service that does not answer in time is left out.
+  Task<boost::json::object> holdings(Instant deadline);
 
   /// Has a node join, with tokens that are chosen here or, with `replaces`, in place of that one, which must be down.
   /// It is a member once cluster().change() is over. Errors: those of the commands of ClusterState.

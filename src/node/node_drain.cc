@@ -91,7 +91,7 @@ Task<void> Node::Parts::send_clients_away() {
   co_await sleep_for(announcing);
   faces->refuse_requests();
   const Instant until = ports.executor.now() + finish_patience;
-  while (faces->cql_requests_open() > 0 && ports.executor.now() < until) co_await sleep_for(node_poll);
+  while (faces->cql_server().admission().open() > 0 && ports.executor.now() < until) co_await sleep_for(node_poll);
   co_await sleep_for(last_words);
   faces->close_cql();
 }

@@ -14,8 +14,10 @@
 #include "node/backups.h"
 #include "node/client_faces.h"
 #include "node/load_window.h"
+#include "node/metered_ports.h"
 #include "node/node.h"
 #include "node/snapshots.h"
+#include "node/traffic_window.h"
 #include "storage/marks.h"
 
 namespace asterism {
@@ -51,8 +53,9 @@ struct Node::Parts {
 
   LatencyHistogram loop_lag;
   LoadWindow load;
-  std::unique_ptr<IsolatingNetwork> isolation;  // in a local cluster, between rpc and the network
-  std::unique_ptr<KeyValueStore> store;         // of tables
+  std::map<std::string_view, MeteredPorts> meters;  // by service
+  std::unique_ptr<IsolatingNetwork> isolation;      // in a local cluster, between rpc and the network
+  std::unique_ptr<KeyValueStore> store;             // of tables
   std::unique_ptr<datastore::Replica> replica;
   std::unique_ptr<Member> member;
   AccessState access;
@@ -64,6 +67,7 @@ struct Node::Parts {
   std::unique_ptr<HttpGuard> http_guard;
   std::optional<cql::NeighbourTables> neighbour_tables;
   Neighbours neighbours;
+  std::map<std::string_view, TrafficWindow> traffic_windows;  // by service
   std::map<std::string, std::unique_ptr<Service>, std::less<>> services;
   std::unique_ptr<Backups> backups;
   std::unique_ptr<ClientFaces> faces;
@@ -95,6 +99,16 @@ struct Node::Parts {
   void listen_for_services(NodeInfo& own);
   Task<bool> may_leave();
   boost::json::object load_object();
+  std::vector<const ServiceDescriptor*> services_on() const;
+  Traffic traffic_of(const ServiceDescriptor& service) const;
+  using TrafficVisitor = std::function<void(std::string_view service, TrafficWindow&, const Traffic&)>;
+  /// Each service that is on, and then all of them together.
+  void visit_traffic(const TrafficVisitor& visit);
+  Task<void> sample_traffic();
+  void add_traffic(boost::json::object& to);
+  boost::json::object history_object();
+  std::map<std::string, uint64_t> count_leaderless() const;
+  void report_services(MetricsPage& page) const;
   bool is_lone_founder() const { return !config.joined && config.seeds.size() == 1; }
   Task<void> record_divergences();
   Task<Status> mark_log_end();

@@ -14,9 +14,10 @@ boost::json::object Node::Parts::load_object() {
   if (tuning.environment != nullptr) out["version"] = tuning.environment->version();
   if (rebuilding) out["lacks_rows"] = !tables->anti_entropy.gave_up_lost_rows();
   if (!faces) return out;
-  const cql::CqlCounters& cql = faces->cql_counters();
+  const cql::CqlCounters& cql = faces->cql_server().counters();
   const LoadWindow::Load& lately = load.load(ports.executor.now(), tables->coordinator.counters(), cql, loop_lag,
                                              tables->anti_entropy.counters().moved_bytes);
+  add_traffic(out);
   out["reads_s"] = lately.reads_per_s;
   out["writes_s"] = lately.writes_per_s;
   out["failures_s"] = lately.failures_per_s;
@@ -28,9 +29,11 @@ boost::json::object Node::Parts::load_object() {
   boost::json::object hints_for;
   for (const auto& [target, count] : tables->hints.waiting_for()) hints_for[std::to_string(target.value)] = count;
   if (!hints_for.empty()) out["hints_for"] = std::move(hints_for);
-  out["compared"] = tables->anti_entropy.counters().compared;
-  out["differing"] = tables->anti_entropy.counters().differing;
-  out["moved_bytes"] = tables->anti_entropy.counters().moved_bytes;
+  const auto& comparisons = tables->anti_entropy.counters();
+  out["compared"] = comparisons.compared;
+  out["differing"] = comparisons.differing;
+  out["repaired"] = comparisons.repaired;
+  out["moved_bytes"] = comparisons.moved_bytes;
   out["move_mib_s"] = lately.moved_bytes_per_s / (1 << 20);
   const datastore::AntiEntropy::Progress repair = tables->anti_entropy.progress();
   boost::json::object comparison{{"shards", repair.shards}, {"compared", repair.compared}};
@@ -50,6 +53,7 @@ void Node::report(MetricsPage& page) const {
   const Parts& parts = *parts_;
   for (const auto& [name, each] : parts.services) each->report(page);
   parts.tables->report(page);
+  parts.report_services(page);
   const auto& log = parts.member->wal().counters();
   page.counter("asterism_wal_records_total", "Records in the write-ahead log.", log.records);
   page.counter("asterism_wal_syncs_total", "Syncs of the write-ahead log.", log.syncs);
@@ -122,6 +126,7 @@ std::string Node::status_json() {
   for (const auto& [keyspace, definition] : parts.tables->schema.keyspaces())
     keyspaces[keyspace] = parts.member->cluster.shards_of(keyspace).size();
   status["shards"] = {{"total", parts.member->cluster.shards().size()}, {"keyspaces", std::move(keyspaces)}};
+  status["leaderless"] = leaderless();
   status["hints"] = parts.tables->hints.waiting();
   status["memory_bytes"] = parts.store->approximate_memory();
   status["load"] = parts.load_object();

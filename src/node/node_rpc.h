@@ -19,5 +19,7 @@ inline constexpr RpcMethod node_snapshot = 904;
 inline constexpr RpcMethod node_give_up_rows = 905;
 /// A request of `asterism backup` or `restore`, and its answer (backups.h).
 inline constexpr RpcMethod node_backup = 906;
+/// Answers the node's part of GET /history as JSON text.
+inline constexpr RpcMethod node_history = 910;
 
 }  // namespace asterism::rpc_method

@@ -29,6 +29,10 @@ class SwarmService final : public Service {
     tracker_.report(page);
     torrents_.report(page);
   }
+  Task<Result<Holdings>> holdings(Instant deadline) override {
+    CO_TRY_STATUS(co_await catalog_.refresh(deadline));
+    co_return Holdings{.counts = {{"torrents", catalog_.view().torrents.size()}}};
+  }
   Task<std::vector<std::string>> verify(Instant deadline) override { return catalog_.group().verify(deadline); }
   std::map<std::string, std::string> scope_names() const override { return {{catalog_scope, "the list of torrents"}}; }
 

@@ -64,6 +64,7 @@ Status Tracker::listen(const Address& address) {
   HttpServerOptions options;
   options.connections_max = tracker_connections_max;
   options.stream_silence_limit = options.head_limit;
+  options.traffic = &context_.traffic;
   http_.emplace(context_.executor, std::move(listener), std::move(router), context_.log, options);
   tasks_.spawn(serve_datagrams(*socket_, [this](Datagram datagram) { return take_datagram(std::move(datagram)); }));
   return {};
@@ -228,6 +229,7 @@ Task<HttpResponse> Tracker::answer_http(HttpRequest request) {
     body = answer ? Result<Bytes>(encode_announced(*answer, asked->compact)) : fail(answer.error());
   }
   refusals_ += !body;
+  context_.traffic.errors += !body;  // the protocol sends a refusal with status 200
   co_return HttpResponse::text(200, body ? std::move(*body) : encode_tracker_failure(body.error().message));
 }
 
@@ -249,6 +251,7 @@ void Tracker::answer_udp(UdpRequest request, const Address& from) {
     // No longer than the request, whose sender may be forged.
     response = udp_response(UdpAction::error, request.transaction) + "expired";
     ++refusals_;
+    ++context_.traffic.errors;
   } else if (request.action == UdpAction::announce) {
     if (tasks_.size() < counted_at_once_max) tasks_.spawn(announce_udp(std::move(request), from));
     return;
@@ -259,15 +262,18 @@ void Tracker::answer_udp(UdpRequest request, const Address& from) {
       for (const uint32_t count : {counts.seeds, counts.completed, counts.leechers}) out.u32_be(count);
     }
   }
+  context_.traffic.count(context_.executor.now() - now, false);
   (void)socket_->send(from, response);
 }
 
 Task<void> Tracker::announce_udp(UdpRequest request, Address from) {
+  const Instant begun = context_.executor.now();
   const bool v6 = from.host.contains(':');
   if (v6) request.announce.wanted = std::min(request.announce.wanted, udp_v6_peers_max);
   const auto answer =
       co_await admit_and_announce(split_tracker_path(request.path).first, std::move(request.announce), from.host);
   refusals_ += !answer;
+  context_.traffic.count(context_.executor.now() - begun, !answer);
   (void)socket_->send(from, answer ? encode_udp_announced(request.transaction, *answer, v6)
                                    : udp_response(UdpAction::error, request.transaction) + answer.error().message);
 }

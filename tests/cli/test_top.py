@@ -60,6 +60,50 @@ def test_json(cluster):
     assert said["nodes"][1]["state"] == "down" and said["nodes"][1]["reads_s"] is None
 
 
+def counting(name, leaderless=0, **services):
+    """A node that reports the traffic of its services, each as (requests_s, slow_ms)."""
+    def rates(requests_s, slow_ms):
+        return {"requests_s": requests_s, "errors_s": 1, "received_bytes_s": 2048, "sent_bytes_s": 1024, "median_ms": 0.5,
+                "slow_ms": slow_ms}
+
+    total = rates(sum(each[0] for each in services.values()), max(each[1] for each in services.values()))
+    _, status = loaded(name, traffic=total, services={key: rates(*each) for key, each in services.items()})["GET", "/status"]()
+    holdings = {"log": {"holds": {"topics": 1, "open_partitions": 3, "bytes": 2048}, "holds_more": True}}
+    return {("GET", "/status"): (200, {**status, "leaderless": {"log": leaderless, "files": 0}}),
+            ("GET", "/holdings"): (200, holdings)}
+
+
+@pytest.fixture
+def upgrading(cluster):
+    """n1 is of a release that counts only CQL."""
+    return cluster(loaded("n1", reads_s=5), counting("n2", 2, log=(100, 4), files=(20, 30)), counting("n3", 2, log=(300, 9)))[0]
+
+
+def rows_of(text):
+    return {line.split()[0]: line.split()[1:] for line in text.splitlines() if line}
+
+
+def test_top_adds_the_services_of_the_nodes_that_count_them(upgrading):
+    text = command("top", "--data", upgrading).stdout
+    rows = rows_of(text)
+    assert rows["requests/s"][-2:] == ["425", "now"]
+    assert rows["log"] == ["400", "2.0", "0.50", "9.00", "4.0K", "2.0K", "2"]
+    n1, n2 = (dict(zip(rows["node"], rows[name])) for name in ("n1", "n2"))
+    assert (n1["req/s"], n1["reads"], n1["p99"]) == ("-", "5.0", "12")
+    assert (n2["req/s"], n2["err/s"], n2["net/s"], n2["p99"]) == ("120", "1.0", "3.0K", "30")
+    assert all(len(line) <= 80 for line in text.splitlines())
+    said = json.loads(command("top", "--json", "--data", upgrading).stdout)
+    assert said["requests_s"] == 5 and said["traffic"]["requests_s"] == 420
+    assert said["nodes"][0]["traffic"] is None and said["nodes"][1]["slow_ms"] == 12.5
+    assert [(row["name"], row["requests_s"]) for row in said["services"]] == [("log", 400), ("files", 20)]
+
+
+def test_status_asks_a_node_that_knows_what_services_hold(upgrading):
+    rows = rows_of(command("status", "--data", upgrading).stdout)
+    assert " ".join(rows["log"][6:]) == "2 at least 1 topic, 3 open partitions, 2.0 KiB"
+    assert rows["files"][6:] == ["0"]
+
+
 def test_a_change_of_members_has_a_bar(cluster):
     change = {"node": "n4", "what": "add", "shards": 60, "moving": 15, "cancelled": False, "ready": False}
     data, _ = cluster({("GET", "/status"): (200, {**status_of("n1"), "change": change})})

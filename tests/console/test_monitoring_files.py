@@ -2,11 +2,10 @@
 
 import json
 import re
-import subprocess
 
 import requests
 
-from cluster import ROOT, command, wait_until
+from cluster import ROOT, wait_until
 
 FILES = ROOT / "examples/monitoring"
 
@@ -29,12 +28,6 @@ def unanswered(node):
     return missing
 
 
-def test_every_query_names_a_metric_of_a_node(shop):
-    node = shop.nodes[0]
-    # Latencies appear with the first request of their kind. Each node leads one of the partitions.
-    assert command("topic", "create", "watched", "--partitions", 3, "--data", shop.data).returncode == 0
-    for partition in "012":
-        subprocess.run(["kcat", "-P", "-b", f"{node['address']}:{node['kafka']}", "-t", "watched", "-p", partition],
-                       input=b"one\n", check=True, timeout=90)
-    subprocess.run(["hdfs", "ls", f"hdfs://{node['address']}:{node['hdfs']}/"], check=True, timeout=90)
+def test_every_query_names_a_metric_of_a_node(cluster):
+    node = cluster.nodes[0]
     wait_until(lambda: not unanswered(node), 30, "the metrics of the cluster")

@@ -123,7 +123,9 @@ class Counter final : public Service {
     router.add(HttpMethod::post, "/add", handler(Message::Kind::add));
     router.add(HttpMethod::get, "/value", handler(Message::Kind::value));
     router.add(HttpMethod::get, "/total", handler(Message::Kind::total));
-    server_.emplace(context_.executor, std::move(listener), std::move(router), context_.log);
+    HttpServerOptions options;
+    options.traffic = &context_.traffic;
+    server_.emplace(context_.executor, std::move(listener), std::move(router), context_.log, options);
     return {};
   }
   void stop() override { server_.reset(); }
@@ -131,9 +133,12 @@ class Counter final : public Service {
     const bool leads = groups_.is_leader(groups_.group_of(Counters::total_key));
     page.gauge("counter_leader", "1 on the leader of the total's group.", leads);
   }
+  Task<Result<Holdings>> holdings(Instant) override { co_return Holdings{.counts = {{"groups", group_count}}}; }
   Task<std::vector<std::string>> verify(Instant deadline) override { return groups_.verify(deadline); }
 
  private:
+  static constexpr uint32_t group_count = 8;
+
   Task<HttpResponse> serve(Message::Kind kind, HttpRequest request) {
     if (auto refused = co_await context_.http_guard.refusal(request, false)) co_return std::move(*refused);
     const std::string* name = request.parameter("name");
@@ -160,7 +165,7 @@ class Counter final : public Service {
 
   ServiceContext context_;
   GroupSet groups_{context_.member,
-                   {.name = "counter", .folder = "counter", .groups = 8, .rpc_method = 9000},
+                   {.name = "counter", .folder = "counter", .groups = group_count, .rpc_method = 9000},
                    GroupSet::make_machine<Counters>};
   std::optional<HttpServer> server_;
 };

@@ -5,6 +5,7 @@
 #include "cli/ask_nodes.h"
 #include "cli/cluster/commands.h"
 #include "cli/cluster/members.h"
+#include "cli/cluster/service_table.h"
 #include "cli/cluster_folder.h"
 #include "cli/columns.h"
 #include "cli/node_tls.h"
@@ -52,7 +53,7 @@ boost::json::object node_object(const NodeAnswer& answer, const std::vector<Node
   node["phase"] = text_member(*answer.status, "state");
   for (const char* name : {"uptime_s", "memory_bytes"})
     if (const boost::json::value* value = answer.status->if_contains(name)) node[name] = *value;
-  for (const char* name : {"store_bytes", "work_s", "version"})
+  for (const char* name : {"store_bytes", "work_s", "version", "traffic", "services"})
     if (const boost::json::value* value = find_member(*answer.status, fmt::format("load.{}", name)))
       node[name] = *value;
   return node;
@@ -64,13 +65,15 @@ void print_problems(const boost::json::array& problems, const std::string& label
       print_line(fmt::format("  {} {}: {}", label, text_member(*fields, "service"), text_member(*fields, "what")));
 }
 
-void print_json(const std::vector<NodeAnswer>& answers, const boost::json::object& problems) {
+void print_json(const std::vector<NodeAnswer>& answers, const std::vector<ServiceRow>& services,
+                const boost::json::object& problems) {
   const boost::json::object* fresh = freshest(answers);
   boost::json::object status;
   status["cluster"] = answers.front().config.cluster_name;
   boost::json::array nodes;
   for (const NodeAnswer& answer : answers) nodes.push_back(node_object(answer, answers));
   status["nodes"] = std::move(nodes);
+  status["services"] = services_json(services);
   const boost::json::value* shards = fresh ? fresh->if_contains("shards") : nullptr;
   status["shards"] = shards ? *shards : boost::json::value(nullptr);
   if (const auto change = change_under_way(answers)) status["change"] = *change;
@@ -162,6 +165,16 @@ void print_table(const std::vector<NodeAnswer>& answers) {
   if (!shards.empty()) print_line(fmt::format("  {} {}", dim("shards"), shards));
 }
 
+/// The services, and below them the same columns for each node.
+void print_services(std::vector<ServiceRow> rows, const std::vector<NodeAnswer>& answers) {
+  if (rows.empty()) return;
+  for (const NodeAnswer& answer : answers)
+    if (const auto traffic = traffic_of(answer))
+      rows.push_back({.name = "all on " + answer.config.name, .traffic = *traffic});
+  print_line("");
+  for (const std::string& line : service_lines(rows)) print_line("  " + line);
+}
+
 /// Only its log can tell why a node whose process runs does not answer.
 void print_last_complaints(const std::vector<NodeAnswer>& answers) {
   constexpr uint64_t log_bytes_max = 64 << 20;
@@ -187,12 +200,15 @@ int run_status(const std::string& data, bool json) {
   if (!asked && asked.error().code == ErrorCode::timeout && freshest(*answers) != nullptr)
     print_error("warnings and errors are unknown: the node that was asked for them did not answer in time");
   const boost::json::object problems = asked.value_or(boost::json::object());
+  const boost::json::object holdings = ask_holdings(*answers).value_or(boost::json::object());
   add_other_members(*answers);
   add_relayed_status(*answers);
+  const std::vector<ServiceRow> services = service_rows(*answers, holdings);
   if (json) {
-    print_json(*answers, problems);
+    print_json(*answers, services, problems);
   } else {
     print_table(*answers);
+    print_services(services, *answers);
     print_last_complaints(*answers);
     print_problems(array_member(problems, "warnings"), coloured("warning", Colour::yellow));
     print_problems(array_member(problems, "errors"), coloured("error", Colour::red));
@@ -209,7 +225,7 @@ void add_status(CLI::App& app, Chosen& chosen) {
   };
   auto options = std::make_shared<Options>();
   CLI::App* status =
-      app.add_subcommand("status", "Show the nodes, shards and leaders of a cluster; exit 1 if data is lost");
+      app.add_subcommand("status", "Show the nodes, services and shards of a cluster; exit 1 if data is lost");
   add_data_option(*status, options->data);
   status->add_flag("--json", options->json, "Print one line of JSON");
   status->callback([options, &chosen] { chosen = [options] { return run_status(options->data, options->json); }; });

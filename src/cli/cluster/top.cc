@@ -94,7 +94,7 @@ int run_top(const TopOptions& options) {
 
 void add_top(CLI::App& app, Chosen& chosen) {
   auto options = std::make_shared<TopOptions>();
-  CLI::App* top = app.add_subcommand("top", "Watch what the nodes of a cluster do");
+  CLI::App* top = app.add_subcommand("top", "Watch what the nodes and services of a cluster do");
   add_data_option(*top, options->data);
   top->add_option("--every", options->every_s, "Seconds between two looks")
       ->check(CLI::Range(0.5, 3600.0))
@@ -102,11 +102,12 @@ void add_top(CLI::App& app, Chosen& chosen) {
   top->add_flag("--once", options->once, "Print one frame after a second and end, as without a terminal");
   top->add_flag("--json", options->json, "Print one line of JSON after a second and end");
   top->footer(
-      "up: since when it runs. cpu%: of one processor. mem: physical memory. reads, writes, fail: requests a second\n"
-      "that it coordinated. p50, p99: milliseconds that half and 99 of 100 statements of CQL clients took at most.\n"
-      "conn: CQL connections. hints: writes that wait for nodes that are down. lag: milliseconds that its event loop\n"
-      "was late. disk: bytes of its tables' files. A narrow terminal shows less.\n"
-      "Keys: q quit; n c m r w f l d order the nodes by name, cpu, mem, reads, writes, fail, p99, disk.");
+      "up: since when it runs. cpu%: of one processor. mem: physical memory. req/s, err/s, net/s: requests, errors\n"
+      "and bytes of clients of all services. p50, p99: milliseconds that half and 99 of 100 requests took at most.\n"
+      "reads, writes, fail: requests to tables a second that it coordinated. conn: CQL connections. hints: writes\n"
+      "that wait for nodes that are down. lag: milliseconds that its event loop was late. disk: bytes of its tables'\n"
+      "files. leaderless: groups without a leader or a majority. A narrow terminal shows less.\n"
+      "Keys: q quit; n c m a r w f l d order the nodes by name, cpu, mem, req/s, reads, writes, fail, p99, disk.");
   top->callback([options, &chosen] { chosen = [options] { return run_top(*options); }; });
 }
 

@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "cli/cluster/members.h"
+#include "cli/cluster/short_numbers.h"
 #include "cli/output.h"
 
 namespace asterism {
@@ -17,66 +18,50 @@ std::optional<double> number_at(const boost::json::object& object, std::string_v
   return value->to_number<double>();
 }
 
-/// At most five characters.
-std::string amount(double value) {
-  if (value < 0.05) return "0";
-  if (value < 9.95) return fmt::format("{:.1f}", value);
-  for (const char* unit : {"", "k", "M", "G", "T"}) {
-    if (value < 999.5) return fmt::format("{:.{}f}{}", value, *unit && value < 9.95 ? 1 : 0, unit);
-    value /= 1000;
-  }
-  return "many";
-}
-
-std::string bytes(double value) {
-  for (const char* unit : {"B", "K", "M", "G", "T"}) {
-    if (value < 999.5) return fmt::format("{:.{}f}{}", value, *unit != 'B' && value < 9.95 ? 1 : 0, unit);
-    value /= 1024;
-  }
-  return "many";
-}
-
-std::string milliseconds(double value) {
-  return value < 0.005 ? "0" : value < 9.995 ? fmt::format("{:.2f}", value) : amount(value);
-}
-
 std::string short_age(double seconds) {
   if (seconds < 100) return fmt::format("{:.0f}s", seconds);
   if (seconds < 6000) return fmt::format("{:.0f}m", seconds / 60);
   return seconds < 360'000 ? fmt::format("{:.0f}h", seconds / 3600) : fmt::format("{:.0f}d", seconds / 86'400);
 }
 
-std::string count(double value) { return value < 999.5 ? fmt::format("{:.0f}", value) : amount(value); }
+std::string count(double value) { return value < 999.5 ? fmt::format("{:.0f}", value) : short_amount(value); }
 
 struct Column {
   const char* name;
   size_t width;
-  int rank;  // the highest is left out first where there is no room
-  const char* json;
+  int rank;          // the highest is left out first where there is no room
+  const char* json;  // null: JSON has the value in "traffic"
   std::string (*text)(double);
   std::optional<double> NodeSample::* value;
+  bool needs_traffic = false;  // it is left out if all nodes are of a release that counts only CQL
 };
 
 constexpr Column top_columns[] = {
-    {"up", 5, 1, "uptime_s", short_age, &NodeSample::uptime_s},
-    {"cpu%", 5, 0, "cpu_percent", amount, &NodeSample::cpu_percent},
-    {"mem", 5, 0, "resident_bytes", bytes, &NodeSample::memory_bytes},
-    {"reads", 6, 0, "reads_s", amount, &NodeSample::reads_s},
-    {"writes", 7, 0, "writes_s", amount, &NodeSample::writes_s},
-    {"fail", 5, 0, "failures_s", amount, &NodeSample::failures_s},
-    {"p50", 6, 0, "median_ms", milliseconds, &NodeSample::median_ms},
-    {"p99", 6, 0, "slow_ms", milliseconds, &NodeSample::slow_ms},
-    {"conn", 5, 4, "connections", count, &NodeSample::connections},
-    {"hints", 6, 3, "hints", count, &NodeSample::hints},
-    {"lag", 5, 5, "loop_lag_ms", milliseconds, &NodeSample::lag_ms},
-    {"disk", 6, 2, "store_bytes", bytes, &NodeSample::disk_bytes},
+    {"up", 5, 3, "uptime_s", short_age, &NodeSample::uptime_s},
+    {"cpu%", 5, 0, "cpu_percent", short_amount, &NodeSample::cpu_percent},
+    {"mem", 5, 0, "resident_bytes", short_bytes, &NodeSample::memory_bytes},
+    {"req/s", 6, 0, nullptr, short_amount, &NodeSample::requests_s, true},
+    {"err/s", 6, 0, nullptr, short_amount, &NodeSample::errors_s, true},
+    {"net/s", 6, 0, nullptr, short_bytes, &NodeSample::bytes_s, true},
+    {"reads", 6, 1, "reads_s", short_amount, &NodeSample::reads_s},
+    {"writes", 7, 1, "writes_s", short_amount, &NodeSample::writes_s},
+    {"fail", 5, 4, "failures_s", short_amount, &NodeSample::failures_s},
+    {"p50", 6, 0, nullptr, short_milliseconds, &NodeSample::median_ms},
+    {"p99", 6, 0, nullptr, short_milliseconds, &NodeSample::slow_ms},
+    {"conn", 5, 5, "connections", count, &NodeSample::connections},
+    {"hints", 6, 2, "hints", count, &NodeSample::hints},
+    {"lag", 5, 6, "loop_lag_ms", short_milliseconds, &NodeSample::lag_ms},
+    {"disk", 6, 2, "store_bytes", short_bytes, &NodeSample::disk_bytes},
 };
 constexpr size_t state_width = 8;
+/// On a low screen the services are left out before fewer nodes than this are shown.
+constexpr size_t node_rows_min = 3;
 
-std::vector<const Column*> columns_for(size_t room) {
+std::vector<const Column*> columns_for(size_t room, bool has_traffic) {
   std::vector<const Column*> chosen;
   size_t width = 0;
   for (const Column& column : top_columns) {
+    if (column.needs_traffic && !has_traffic) continue;
     chosen.push_back(&column);
     width += column.width;
   }
@@ -117,6 +102,19 @@ std::string bar(double share, size_t width) {
   return fmt::format("[{:#<{}}{:.<{}}]", "", filled, "", width - filled);
 }
 
+void take_traffic(NodeSample& node, const TrafficRates& traffic) {
+  node.traffic = traffic;
+  node.requests_s = traffic.requests_s;
+  node.errors_s = traffic.errors_s;
+  node.bytes_s = traffic.received_bytes_s + traffic.sent_bytes_s;
+  node.median_ms = traffic.median_ms;
+  node.slow_ms = traffic.slow_ms;
+}
+
+boost::json::value number_or_null(std::optional<double> value) {
+  return value ? boost::json::value(*value) : boost::json::value();
+}
+
 }  // namespace
 
 void TopView::take(const std::vector<NodeAnswer>& answers, Instant now) {
@@ -138,12 +136,13 @@ void TopView::take(const std::vector<NodeAnswer>& answers, Instant now) {
     node.reads_s = number_at(status, "load.reads_s");
     node.writes_s = number_at(status, "load.writes_s");
     node.failures_s = number_at(status, "load.failures_s");
-    node.median_ms = number_at(status, "load.median_ms");
-    node.slow_ms = number_at(status, "load.slow_ms");
+    node.median_ms = node.statement_median_ms = number_at(status, "load.median_ms");
+    node.slow_ms = node.statement_slow_ms = number_at(status, "load.slow_ms");
     node.lag_ms = number_at(status, "load.loop_lag_ms");
     node.connections = number_at(status, "load.connections");
     node.hints = number_at(status, "load.hints");
-    requests += node.reads_s.value_or(0) + node.writes_s.value_or(0);
+    if (const auto traffic = traffic_of(answer)) take_traffic(node, *traffic);
+    requests += node.requests_s.value_or(node.reads_s.value_or(0) + node.writes_s.value_or(0));
     const auto cpu_s = number_at(status, "load.cpu_s");
     if (!cpu_s) continue;
     const auto known = before_.find(node.name);
@@ -162,11 +161,12 @@ void TopView::take(const std::vector<NodeAnswer>& answers, Instant now) {
   if (auto total = fresh ? number_at(*fresh, "shards.total") : std::nullopt; total && *total >= 0 && *total < 1e15)
     shards_ = static_cast<uint64_t>(*total);
   change_ = change_under_way(answers);
+  services_ = service_rows(answers);
   sort();
 }
 
 bool TopView::order_by(char key) {
-  if (!std::string_view("ncmrwfld").contains(key)) return false;
+  if (!std::string_view("ncmarwfld").contains(key)) return false;
   order_ = static_cast<TopOrder>(key);
   sort();
   return true;
@@ -182,6 +182,9 @@ void TopView::sort() {
       break;
     case TopOrder::memory:
       by = &NodeSample::memory_bytes;
+      break;
+    case TopOrder::requests:
+      by = &NodeSample::requests_s;
       break;
     case TopOrder::reads:
       by = &NodeSample::reads_s;
@@ -215,7 +218,7 @@ std::string TopView::cluster_line() const {
 
 std::string TopView::history_line(size_t width) const {
   constexpr const char* steps[] = {"▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"};
-  const std::string tail = fmt::format(" {} now", amount(history_.empty() ? 0 : history_.back().second));
+  const std::string tail = fmt::format(" {} now", short_amount(history_.empty() ? 0 : history_.back().second));
   constexpr std::string_view head = "requests/s ";
   const size_t room = width > head.size() + tail.size() ? width - head.size() - tail.size() : 0;
   const size_t shown = std::min(room, history_.size());
@@ -237,11 +240,16 @@ std::string TopView::frame(TerminalSize size, bool keys) const {
   size_t name_width = 5;
   for (const NodeSample& node : nodes_) name_width = std::max(name_width, node.name.size() + 1);
   const size_t fixed = name_width + state_width;
-  const auto chosen = columns_for(size.columns > fixed ? size.columns - fixed : 0);
+  const auto chosen = columns_for(size.columns > fixed ? size.columns - fixed : 0, !services_.empty());
   std::string header = fmt::format("{:<{}}{:<{}}", "node", name_width, "state", state_width);
   for (const Column* column : chosen) header += fmt::format("{:>{}}", column->name, column->width);
   lines.push_back(dim(header));
-  const size_t below = keys ? 1 : 0;
+  std::vector<std::string> services = service_lines(services_);
+  if (!services.empty()) services.insert(services.begin(), "");
+  const size_t key_lines = keys ? 1 : 0;
+  if (lines.size() + std::min(nodes_.size(), node_rows_min + 1) + services.size() + key_lines > size.rows)
+    services.clear();
+  const size_t below = services.size() + key_lines;
   const size_t room = size.rows > lines.size() + below ? size.rows - lines.size() - below : 0;
   // One line is for saying that there are more.
   const size_t rows = nodes_.size() <= room ? nodes_.size() : room - std::min<size_t>(room, 1);
@@ -258,9 +266,10 @@ std::string TopView::frame(TerminalSize size, bool keys) const {
   }
   if (rows < nodes_.size() && room > 0)
     lines.push_back(dim(fmt::format("and {}", plural(nodes_.size() - rows, "more node"))));
+  lines.insert(lines.end(), services.begin(), services.end());
   if (keys) {
     while (lines.size() + 1 < size.rows) lines.emplace_back();
-    lines.push_back(dim("q quit  sort by: n name c cpu m mem r reads w writes f fail l p99 d disk"));
+    lines.push_back(dim("q quit  sort: n name c cpu m mem a req r reads w writes f fail l p99 d disk"));
   }
   if (lines.size() > size.rows) lines.resize(size.rows);
   std::string text;
@@ -270,13 +279,16 @@ std::string TopView::frame(TerminalSize size, bool keys) const {
 
 std::string TopView::json() const {
   boost::json::array nodes;
+  TrafficRates total;
   double requests = 0;
   for (const NodeSample& node : nodes_) {
     boost::json::object out{{"name", node.name}, {"state", node.state}};
-    for (const Column& column : top_columns) {
-      const std::optional<double>& value = node.*column.value;
-      out[column.json] = value ? boost::json::value(*value) : boost::json::value();
-    }
+    for (const Column& column : top_columns)
+      if (column.json != nullptr) out[column.json] = number_or_null(node.*column.value);
+    out["median_ms"] = number_or_null(node.statement_median_ms);
+    out["slow_ms"] = number_or_null(node.statement_slow_ms);
+    out["traffic"] = node.traffic ? boost::json::value(node.traffic->json()) : boost::json::value();
+    total += node.traffic.value_or(TrafficRates());
     requests += node.reads_s.value_or(0) + node.writes_s.value_or(0);
     nodes.push_back(std::move(out));
   }
@@ -284,7 +296,9 @@ std::string TopView::json() const {
                            {"shards", shards_ ? boost::json::value(*shards_) : boost::json::value()},
                            {"leader", leader_.empty() ? boost::json::value() : boost::json::value(leader_)},
                            {"requests_s", requests},
+                           {"traffic", total.json()},
                            {"nodes", std::move(nodes)}};
+  line["services"] = services_json(services_);
   if (change_) line["change"] = *change_;
   return boost::json::serialize(line);
 }

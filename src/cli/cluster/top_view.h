@@ -4,7 +4,7 @@
 #include <deque>
 #include <map>
 
-#include "cli/ask_nodes.h"
+#include "cli/cluster/service_table.h"
 #include "runtime/real/full_screen.h"
 
 namespace asterism {
@@ -14,14 +14,18 @@ struct NodeSample {
   std::optional<double> uptime_s, cpu_percent;  // of one core
   std::optional<double> memory_bytes, disk_bytes;
   std::optional<double> reads_s, writes_s, failures_s;
-  std::optional<double> median_ms, slow_ms, lag_ms;
-  std::optional<double> connections, hints;
+  std::optional<double> statement_median_ms, statement_slow_ms;
+  std::optional<double> lag_ms, connections, hints;
+  /// Of all services, and the columns that show it. The latencies of an earlier release are those of statements.
+  std::optional<TrafficRates> traffic;
+  std::optional<double> requests_s, errors_s, bytes_s, median_ms, slow_ms;
 };
 
 enum class TopOrder : char {
   name = 'n',
   cpu = 'c',
   memory = 'm',
+  requests = 'a',
   reads = 'r',
   writes = 'w',
   failures = 'f',
@@ -53,6 +57,7 @@ class TopView {
   std::string history_line(size_t columns) const;
 
   std::vector<NodeSample> nodes_;
+  std::vector<ServiceRow> services_;
   std::map<std::string, Before> before_;
   std::deque<std::pair<Instant, double>> history_;
   TopOrder order_ = TopOrder::name;

@@ -88,6 +88,19 @@ std::vector<ClientInfo> CqlServer::clients() const {
   return all;
 }
 
+Traffic CqlServer::traffic() const {
+  Traffic all;
+  all.received_bytes = counters_.bytes_received;
+  all.sent_bytes = counters_.bytes_sent;
+  for (const StatementCounters& statements : counters_.statements) {
+    all.errors += statements.failed;
+    all.time += statements.time;
+  }
+  all.requests = all.time.count() + admission_.refused();
+  all.errors += admission_.refused();
+  return all;
+}
+
 void CqlServer::report(MetricsPage& page) const {
   page.gauge("asterism_cql_connections", "Open CQL connections.", static_cast<double>(counters_.connections_open));
   page.gauge("asterism_cql_requests_open", "CQL requests under way.", static_cast<double>(admission_.open()));

@@ -13,6 +13,7 @@
 #include "datastore/cql/roles.h"
 #include "gateway/admission.h"
 #include "gateway/request_limits.h"
+#include "gateway/traffic.h"
 #include "runtime/io.h"
 #include "runtime/task_group.h"
 
@@ -111,6 +112,8 @@ class CqlServer {
 
   std::vector<ClientInfo> clients() const;
   void report(MetricsPage& page) const;
+  /// Its requests are statements.
+  Traffic traffic() const;
   const CqlCounters& counters() const { return counters_; }
   const CqlServerOptions& options() const { return options_; }
   const Admission& admission() const { return admission_; }

@@ -71,45 +71,49 @@ class Server::CallConnection {
   }
 
  private:
+  enum class Answered : uint8_t { well, with_error, unknown_method };
+
   Task<void> answer(RpcCall call, Pipeline::Ticket ticket) {
     const Instant begun = server_.context_.executor.now();
-    const bool known = co_await answer_now(call);
+    const Answered answered = co_await answer_now(call);
     ticket.answered();
-    if (known) server_.call_times_[call.method].record(server_.context_.executor.now() - begun);
+    const Duration took = server_.context_.executor.now() - begun;
+    server_.context_.traffic.count(took, answered != Answered::well);
+    if (answered != Answered::unknown_method) server_.call_times_[call.method].record(took);
   }
 
-  /// False where the method is not served.
-  Task<bool> answer_now(const RpcCall& call) {
+  Task<Answered> answer_now(const RpcCall& call) {
     auto decoded = decode_call(call.method, call.request);
     if (!decoded && decoded.error().code != ErrorCode::unsupported) {
       put_error(pipeline_.output(), call.id, decoded.error());
-      co_return true;
+      co_return Answered::with_error;
     }
     const std::optional<FileUser> user = server_.user_of(call);
     if (!user) {
       put_error(pipeline_.output(), call.id,
                 {std::string(java::access_control), call.user + " may not log in any more"});
-      co_return true;
+      co_return Answered::with_error;
     }
     const Caller caller{*user, here_, server_.context_.clock.wall_now(), call.from_hadoop};
     if (decoded && call.from_hadoop) std::visit([](auto& known) { show_colons_in(known.request); }, *decoded);
-    const bool served =
-        decoded && co_await std::visit([&](const auto& known) { return serve(caller, call.id, known); }, *decoded);
-    if (!served) put_unknown_method(pipeline_.output(), call);
-    co_return served;
+    Answered answered = Answered::unknown_method;
+    if (decoded)
+      answered = co_await std::visit([&](const auto& known) { return serve(caller, call.id, known); }, *decoded);
+    if (answered == Answered::unknown_method) put_unknown_method(pipeline_.output(), call);
+    co_return answered;
   }
 
   template <class Call>
-  Task<bool> serve(const Caller& caller, int32_t id, const Call& call) {
+  Task<Answered> serve(const Caller& caller, int32_t id, const Call& call) {
     if constexpr (requires { server_.calls_.serve(caller, call); }) {
       const auto response = co_await server_.calls_.serve(caller, call);
       if (response)
         put_answer(pipeline_.output(), id, *response);
       else
         put_error(pipeline_.output(), id, response.error());
-      co_return true;
+      co_return response ? Answered::well : Answered::with_error;
     } else {
-      co_return false;
+      co_return Answered::unknown_method;
     }
   }
 

@@ -54,6 +54,7 @@ Status Server::listen(const Address& address) {
   router.set_stream(std::string(root_path), [this](HttpExchange& exchange) { return serve(exchange); });
   HttpServerOptions options;
   options.connections_max = connections_max;
+  options.traffic = &context_.traffic;
   http_ = std::make_unique<HttpServer>(context_.executor, std::move(listener), std::move(router),
                                        context_.log.child("webhdfs"), options);
   return {};

@@ -41,6 +41,10 @@ class BitcoinService final : public Service {
     node_.stop();
   }
   void report(MetricsPage& page) const override { node_.report(page); }
+  Task<Result<Holdings>> holdings(Instant) override {
+    if (!node_.is_open()) co_return Holdings();
+    co_return Holdings{.counts = {{"bitcoin_blocks", static_cast<uint64_t>(node_.chain().tip().height)}}};
+  }
   std::vector<ServiceRoute> routes() override {
     return ledger::rpc_routes(context_, rpc::bitcoin_chain,
                               {"getblock", "getblockchaininfo", "getblockhash", "getmempoolinfo", "getpeerinfo",

@@ -60,8 +60,10 @@ Task<Bytes> ServedChain::answer_one(const json::value& request, const Caller& ca
                               encode_error({.code = RpcError::invalid_request, .message = "invalid request"}));
   }
   const json::value* parameters = object->if_contains("params");
+  const CountedCall counted(caller);
   const Bytes members =
       co_await call_as(caller, std::string(method->get_string()), parameters != nullptr ? *parameters : json::value());
+  counted.end(members.starts_with(R"("error")"));
   co_return id == nullptr ? Bytes{} : encode_response(*id, members);
 }
 
@@ -86,6 +88,15 @@ Task<Bytes> ServedChain::call(std::string method, json::value parameters) {
   }
   const CommandMethod* command = find_command_method(method);
   co_return command != nullptr ? co_await run(*command, read) : answer_here(read);
+}
+
+Task<Result<uint64_t>> ServedChain::height() {
+  CO_TRY(const Bytes answered, co_await ask("eth_blockNumber", "[]"));
+  const auto number = result_in(answered);
+  if (!number) co_return fail(ErrorCode::unavailable, "the chain does not tell its height");
+  const json::value no_parameters;
+  RpcCall reader("eth_blockNumber", no_parameters);
+  co_return reader.small_number(*number);
 }
 
 Task<Bytes> ServedChain::ask_in_turn(const QueryMethod& method, const RpcCall& call) {

@@ -39,6 +39,9 @@ class ServedChain {
   /// Completes when there is more than that, or after some seconds.
   virtual Task<Result<News>> news_since(News known) = 0;
 
+  /// The number of the latest block. Errors: unavailable, timeout.
+  Task<Result<uint64_t>> height();
+
   uint64_t calls() const { return calls_; }
 
  protected:

@@ -27,6 +27,26 @@ Buffers frame(const RequestHeader& header, FetchResponse& response) {
   return pieces;
 }
 
+/// Whether a response, or one of its topics, partitions or groups, has an error code.
+template <class Part>
+bool carries_error(const Part& part) {
+  const auto any_of = [](const auto& parts) {
+    return std::ranges::any_of(parts, [](const auto& each) { return carries_error(each); });
+  };
+  bool found = false;
+  if constexpr (requires { part.error; }) found |= part.error != Error::none;
+  if constexpr (requires { part.topics.begin(); }) found |= any_of(part.topics);
+  if constexpr (requires { part.partitions.begin(); }) found |= any_of(part.partitions);
+  if constexpr (requires { part.groups.begin(); }) found |= any_of(part.groups);
+  return found;
+}
+
+template <class Response>
+Buffers count_and_frame(Traffic& traffic, const RequestHeader& header, Response& response) {
+  traffic.errors += carries_error(response);
+  return frame(header, response);
+}
+
 }  // namespace
 
 Broker::Broker(messaging::PartitionedLog& log) : log_(log), memory_(messaging::third_of_memory(log.context())) {}
@@ -62,10 +82,10 @@ Task<Result<Buffers>> Broker::answer(Client& client, const RequestHeader& header
   CO_TRY(Request request, decode<Request>(body, header.api_version));
   if constexpr (requires { serve(client, std::move(request), header.api_version); }) {
     auto response = co_await serve(client, std::move(request), header.api_version);
-    co_return frame(header, response);
+    co_return count_and_frame(context().traffic, header, response);
   } else {
     auto response = co_await serve(client, std::move(request));
-    co_return frame(header, response);
+    co_return count_and_frame(context().traffic, header, response);
   }
 }
 
@@ -73,7 +93,7 @@ Task<Result<Buffers>> Broker::serve_produce(Client& client, const RequestHeader&
                                             BytesView body) {
   CO_TRY(auto request, decode<ProduceRequest>(body, header.api_version));
   auto response = co_await produce(client, std::move(request), message);
-  co_return response ? frame(header, *response) : Buffers();
+  co_return response ? count_and_frame(context().traffic, header, *response) : Buffers();
 }
 
 Task<Result<Bytes>> Broker::step_login(Client& client, Bytes message) {
@@ -118,7 +138,7 @@ Task<Result<Buffers>> Broker::serve_login(Client& client, const RequestHeader& h
     response.error = Error::sasl_authentication_failed;
     response.error_message = answer.error().message;
   }
-  co_return frame(header, response);
+  co_return count_and_frame(context().traffic, header, response);
 }
 
 Task<Result<Buffers>> Broker::serve(Client& client, const Buffer& message) {

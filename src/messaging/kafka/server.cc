@@ -12,6 +12,11 @@ namespace {
 
 constexpr size_t read_bytes = 256 << 10;
 
+/// These wait for records or for other members, so their time says nothing about the node.
+bool waits_on_purpose(ApiKey key) {
+  return key == ApiKey::fetch || key == ApiKey::join_group || key == ApiKey::sync_group;
+}
+
 }  // namespace
 
 /// Requests begin in their order and run side by side, so that a producer's batches share a sync; answers leave in the
@@ -62,12 +67,16 @@ class Server::Connection {
   }
 
   Task<void> answer_request(Buffer request, Pipeline::Ticket ticket) {
-    const Instant begun = server_.log_.context().executor.now();
+    ServiceContext& context = server_.log_.context();
+    const Instant begun = context.executor.now();
     const auto key = request.size() < 2 ? int16_t{-1} : load_big_endian<int16_t>(request.data());
     auto body = co_await server_.broker_.serve(client_, request);
+    const Duration took = context.executor.now() - begun;
+    // The broker counts the errors within answers.
+    context.traffic.count(waits_on_purpose(ApiKey{key}) ? std::nullopt : std::optional(took), !body);
     if (!body) co_return close(body.error());
     ticket.answer(std::move(*body));
-    if (find_api(key) != nullptr) server_.counters_.requests[key].record(server_.log_.context().executor.now() - begun);
+    if (find_api(key) != nullptr) server_.counters_.requests[key].record(took);
   }
 
   void close(const asterism::Error& why) {

@@ -136,6 +136,7 @@ Task<Json> Server::answer_one(const Json& request, const std::optional<std::stri
   const auto member = [&](std::string_view name) { return members != nullptr ? members->if_contains(name) : nullptr; };
   const Json* name = member("method");
   const Json* params = member("params");
+  const ledger::CountedCall counted(caller);
   Outcome<Json> outcome = refuse(Code::request, "Missing method");
   if (name != nullptr && name->is_string()) {
     if (const Status opened = co_await node_.open(); !opened) {
@@ -152,6 +153,7 @@ Task<Json> Server::answer_one(const Json& request, const std::optional<std::stri
       outcome = co_await run_as(caller, name->get_string(), params != nullptr ? *params : Json(), std::move(call));
     }
   }
+  counted.end(!outcome);
   if (!outcome) status = status_of(outcome.error().code);
   co_return answer_to(request, std::move(outcome));
 }

@@ -1,0 +1,150 @@
+#include "cli/cluster/service_table.h"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+#include "cli/cluster/short_numbers.h"
+#include "cli/output.h"
+
+namespace asterism {
+namespace {
+
+struct RateField {
+  const char* key;
+  const char* heading;
+  double TrafficRates::* value;
+  std::string (*text)(double);
+  bool is_latency = false;
+};
+
+constexpr RateField rate_fields[] = {
+    {"requests_s", "req/s", &TrafficRates::requests_s, short_amount},
+    {"errors_s", "err/s", &TrafficRates::errors_s, short_amount},
+    {"median_ms", "p50", &TrafficRates::median_ms, short_milliseconds, true},
+    {"slow_ms", "p99", &TrafficRates::slow_ms, short_milliseconds, true},
+    {"received_bytes_s", "in/s", &TrafficRates::received_bytes_s, short_bytes},
+    {"sent_bytes_s", "out/s", &TrafficRates::sent_bytes_s, short_bytes},
+};
+constexpr size_t rate_width = 7, leaderless_width = 12;
+
+/// Null if the member is missing or no object.
+const boost::json::object* object_at(const boost::json::object* in, std::string_view path) {
+  const boost::json::value* found = in != nullptr ? find_member(*in, path) : nullptr;
+  return found != nullptr ? found->if_object() : nullptr;
+}
+
+/// Of the freshest node that counts them, which during an upgrade need not be the freshest one.
+const boost::json::object* leaderless_counts(const std::vector<NodeAnswer>& answers) {
+  const boost::json::object* counts = object_at(freshest(answers), "leaderless");
+  for (const NodeAnswer& answer : answers)
+    if (counts == nullptr && answer.status) counts = object_at(&*answer.status, "leaderless");
+  return counts;
+}
+
+std::string service_line(const ServiceRow& row, size_t name_width) {
+  std::string line = fmt::format("{:<{}}", row.name, name_width);
+  for (const RateField& field : rate_fields) {
+    const double value = row.traffic.*field.value;
+    const std::string cell =
+        fmt::format("{:>{}}", field.is_latency && value == 0 ? "-" : field.text(value), rate_width);
+    line += field.value == &TrafficRates::errors_s && value > 0 ? coloured(cell, Colour::red) : cell;
+  }
+  if (!row.leaderless && !row.holdings) return line;
+  const std::string cell =
+      fmt::format("{:>{}}", row.leaderless ? std::to_string(*row.leaderless) : "-", leaderless_width);
+  line += row.leaderless > 0 ? coloured(cell, Colour::red) : cell;
+  return row.holdings ? line + "  " + holdings_text(*row.holdings) : line;
+}
+
+}  // namespace
+
+TrafficRates TrafficRates::from(const boost::json::object& told) {
+  TrafficRates rates;
+  for (const RateField& field : rate_fields)
+    if (const boost::json::value* value = told.if_contains(field.key); value != nullptr && value->is_number())
+      rates.*field.value = value->to_number<double>();
+  return rates;
+}
+
+TrafficRates& TrafficRates::operator+=(const TrafficRates& other) {
+  for (const RateField& field : rate_fields) {
+    double& own = this->*field.value;
+    own = field.is_latency ? std::max(own, other.*field.value) : own + other.*field.value;
+  }
+  return *this;
+}
+
+boost::json::object TrafficRates::json() const {
+  boost::json::object out;
+  for (const RateField& field : rate_fields) out[field.key] = this->*field.value;
+  return out;
+}
+
+std::optional<TrafficRates> traffic_of(const NodeAnswer& answer) {
+  const boost::json::object* told = answer.status ? object_at(&*answer.status, "load.traffic") : nullptr;
+  if (told == nullptr) return std::nullopt;
+  return TrafficRates::from(*told);
+}
+
+std::vector<ServiceRow> service_rows(const std::vector<NodeAnswer>& answers, const boost::json::object& holdings) {
+  std::vector<ServiceRow> rows;
+  for (const NodeAnswer& answer : answers) {
+    const boost::json::object* services = answer.status ? object_at(&*answer.status, "load.services") : nullptr;
+    if (services == nullptr) continue;
+    for (const auto& [key, told] : *services) {
+      const std::string name = printable(std::string_view(key));
+      auto row = std::ranges::find(rows, name, &ServiceRow::name);
+      if (row == rows.end()) row = rows.insert(row, {.name = name});
+      if (told.is_object()) row->traffic += TrafficRates::from(told.get_object());
+    }
+  }
+  const boost::json::object* leaderless = leaderless_counts(answers);
+  for (ServiceRow& row : rows) {
+    if (leaderless != nullptr && leaderless->contains(row.name)) row.leaderless = integer_member(*leaderless, row.name);
+    if (const boost::json::object* held = object_at(&holdings, row.name)) row.holdings = *held;
+  }
+  return rows;
+}
+
+std::vector<std::string> service_lines(const std::vector<ServiceRow>& rows) {
+  if (rows.empty()) return {};
+  constexpr std::string_view first_heading = "service";
+  size_t name_width = first_heading.size();
+  for (const ServiceRow& row : rows) name_width = std::max(name_width, row.name.size());
+  std::string header = fmt::format("{:<{}}", first_heading, name_width);
+  for (const RateField& field : rate_fields) header += fmt::format("{:>{}}", field.heading, rate_width);
+  header += fmt::format("{:>{}}", "leaderless", leaderless_width);
+  if (std::ranges::any_of(rows, [](const ServiceRow& row) { return row.holdings.has_value(); })) header += "  holds";
+  std::vector<std::string> lines{dim(header)};
+  for (const ServiceRow& row : rows) lines.push_back(service_line(row, name_width));
+  return lines;
+}
+
+boost::json::array services_json(const std::vector<ServiceRow>& rows) {
+  boost::json::array all;
+  for (const ServiceRow& row : rows) {
+    boost::json::object out{{"name", row.name}};
+    for (const auto& [key, value] : row.traffic.json()) out[key] = value;
+    out["leaderless"] = row.leaderless ? boost::json::value(*row.leaderless) : boost::json::value();
+    if (row.holdings) out.insert(row.holdings->begin(), row.holdings->end());
+    all.push_back(std::move(out));
+  }
+  return all;
+}
+
+std::string holdings_text(const boost::json::object& holdings) {
+  const boost::json::object* counts = object_at(&holdings, "holds");
+  if (counts == nullptr) return {};
+  std::vector<std::string> parts;
+  for (const auto& count : *counts) {
+    const int64_t number = integer_member(*counts, count.key());
+    std::string things = printable(std::string_view(count.key()));
+    std::ranges::replace(things, '_', ' ');
+    if (things.ends_with('s')) things.pop_back();
+    parts.push_back(count.key() == "bytes" ? size_text(static_cast<uint64_t>(number)) : plural(number, things));
+  }
+  const boost::json::value* more = holdings.if_contains("holds_more");
+  return fmt::format("{}{}", more != nullptr && *more == true ? "at least " : "", fmt::join(parts, ", "));
+}
+
+}  // namespace asterism

@@ -1,0 +1,36 @@
+// What the nodes say of each service, added up for the cluster: the table and the JSON that `status` and `top` share.
+#pragma once
+
+#include "cli/ask_nodes.h"
+
+namespace asterism {
+
+/// As node/traffic_window.h reports them.
+struct TrafficRates {
+  double requests_s = 0, errors_s = 0, received_bytes_s = 0, sent_bytes_s = 0;
+  double median_ms = 0, slow_ms = 0;  // of several nodes: the highest
+
+  static TrafficRates from(const boost::json::object& told);
+  TrafficRates& operator+=(const TrafficRates& other);
+  boost::json::object json() const;
+};
+
+/// Of all services of one node. Empty if it does not answer, or is of a release that does not count them.
+std::optional<TrafficRates> traffic_of(const NodeAnswer& answer);
+
+struct ServiceRow {
+  std::string name;
+  TrafficRates traffic{};
+  std::optional<int64_t> leaderless{};
+  std::optional<boost::json::object> holdings{};  // its member of GET /holdings
+};
+
+/// Each service that is on at a node that answers. `holdings`: the answer to GET /holdings.
+std::vector<ServiceRow> service_rows(const std::vector<NodeAnswer>& answers, const boost::json::object& holdings = {});
+/// A header and a line for each row; nothing without rows.
+std::vector<std::string> service_lines(const std::vector<ServiceRow>& rows);
+boost::json::array services_json(const std::vector<ServiceRow>& rows);
+/// "2 topics, 1 partition"
+std::string holdings_text(const boost::json::object& holdings);
+
+}  // namespace asterism
