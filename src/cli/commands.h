@@ -4,6 +4,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 
@@ -26,6 +27,11 @@ void add_folder_option(CLI::App& command, std::string& data, const char* help = 
 /// Call it after all commands are added. Gives those with `--server` the options for TLS and the login, and chooses the
 /// cluster after parsing. It takes the callback of `app`.
 void finish_server_options(CLI::App& app, Chosen& chosen);
+
+struct DemoPartKind;
+/// Each service adds its part of `asterism demo` (demo/demo_part.h) with its commands.
+using DemoParts = std::vector<DemoPartKind (*)()>;
+void add_demo(CLI::App& app, Chosen& chosen, DemoParts parts);
 
 void add_context(CLI::App& app, Chosen& chosen);
 void add_test(CLI::App& app, Chosen& chosen);

@@ -228,7 +228,8 @@ void add_deploy_options(CLI::App& deploy, AppOptions& options) {
 
 }  // namespace
 
-void add_app_commands(CLI::App& app, Chosen& chosen) {
+void add_app_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
+  demo.push_back(applications_demo);
   CLI::App* all = app.add_subcommand("app", "Applications in Lua, which another node takes over when theirs dies");
   all->require_subcommand(1);
   all->footer("  asterism app deploy counter.lua\n  asterism app call counter add 5\n  asterism app move counter n2");

@@ -5,6 +5,7 @@
 
 namespace asterism {
 
-void add_app_commands(CLI::App& app, Chosen& chosen);
+void add_app_commands(CLI::App& app, Chosen& chosen, DemoParts& demo);
+DemoPartKind applications_demo();
 
 }  // namespace asterism

@@ -5,6 +5,7 @@
 
 namespace asterism {
 
-void add_job_commands(CLI::App& app, Chosen& chosen);
+void add_job_commands(CLI::App& app, Chosen& chosen, DemoParts& demo);
+DemoPartKind jobs_demo();
 
 }  // namespace asterism

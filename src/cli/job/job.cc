@@ -272,7 +272,8 @@ Status take_command_options(const std::vector<std::string>& words, JobOptions& o
 
 }  // namespace
 
-void add_job_commands(CLI::App& app, Chosen& chosen) {
+void add_job_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
+  demo.push_back(jobs_demo);
   CLI::App& job = *app.add_subcommand("job", "Run MapReduce jobs: Hadoop Streaming programs and built-in ones");
   job.require_subcommand(1);
   job.footer("Example:\n  asterism job run wordcount -input /books -output /words");

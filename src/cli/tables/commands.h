@@ -12,8 +12,10 @@ void add_export(CLI::App& app, Chosen& chosen);
 void add_snapshot(CLI::App& app, Chosen& chosen);
 void add_restore(CLI::App& app, Chosen& chosen);
 void add_bench(CLI::App& app, Chosen& chosen);
+DemoPartKind tables_demo();
 
-inline void add_tables_commands(CLI::App& app, Chosen& chosen) {
+inline void add_tables_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
+  demo.push_back(tables_demo);
   add_shards(app, chosen);
   add_cql(app, chosen);
   add_import(app, chosen);

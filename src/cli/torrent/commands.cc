@@ -130,7 +130,8 @@ void add_tracker_commands(CLI::App& parent, Chosen& chosen, const SharedArgument
 
 }  // namespace
 
-void add_torrent_commands(CLI::App& app, Chosen& chosen) {
+void add_torrent_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
+  demo.push_back(swarms_demo);
   const auto arguments = std::make_shared<TorrentArguments>();
   arguments->user = environment("HADOOP_USER_NAME").value_or(environment("USER").value_or("root"));
   CLI::App& torrent = *app.add_subcommand("torrent", "Seed and fetch files with BitTorrent");

@@ -5,6 +5,7 @@
 
 namespace asterism {
 
-void add_torrent_commands(CLI::App& app, Chosen& chosen);
+void add_torrent_commands(CLI::App& app, Chosen& chosen, DemoParts& demo);
+DemoPartKind swarms_demo();
 
 }  // namespace asterism
