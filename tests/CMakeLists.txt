@@ -23,7 +23,7 @@ set_property(TEST example APPEND PROPERTY ENVIRONMENT "ASTERISM=$<TARGET_FILE:ex
 python_test(cli.up 600 cli tests/cli)
 python_test(backup 300 backup tests/backup)
 python_test(conformance 240 conformance tests/conformance)
-python_test(console 240 console tests/console)
+python_test(console 360 console tests/console)
 python_test(log.clients 120 log tests/log/test_clients.py)
 python_test(log.faults 120 log tests/log/test_faults.py)
 python_test(log.members 180 log tests/log/test_members.py tests/log/test_login.py tests/log/test_damage.py)

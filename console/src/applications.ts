@@ -1,5 +1,5 @@
 // Applications: where each runs, its tree of processes with their mailboxes, and its latest lines.
-import {asked, confirmed, facts, h, rows, say, table} from "./dom";
+import {asked, confirmed, facts, h, rows, say, table, time} from "./dom";
 import {get, Poll, post} from "./live";
 
 const everyMs = 1000, linesShown = 20;
@@ -45,7 +45,7 @@ export class ApplicationsPage {
   constructor(private readonly complain: (text: string | undefined) => void) {
     this.element = h("div", {class: "service applications"},
       h("section", {class: "panel", "aria-label": "Applications"}, h("h2", {}, "Applications"), this.note,
-        table("applications", ["name", "state", "node", "version", "saved keys", "actions"], this.applications), this.peers),
+        table("applications stacked", ["name", "state", "node", "version", "saved keys", "actions"], this.applications), this.peers),
       this.detail);
   }
 
@@ -76,7 +76,7 @@ export class ApplicationsPage {
   private showDetail(name: string, {instance, lines = [], error}: Inspected): void {
     const all = instance?.tree ?? [];
     const lineRows = (errors: boolean) => h("tbody", {}, ...lines.filter((line) => line.error === errors).slice(-linesShown)
-      .reverse().map((line) => h("tr", {}, h("td", {}, new Date(line.time_us / 1000).toLocaleTimeString()),
+      .reverse().map((line) => h("tr", {}, h("td", {}, time(line.time_us / 1000)),
         h("td", {}, line.node), h("td", {}, line.text))));
     const content = h("div", {}, h("h2", {}, name), error && h("p", {class: "note bad"}, error),
       instance && facts(["processes", String(instance.processes)], ["memory", `${Math.ceil(instance.memory_bytes / 1024)} KiB`]),

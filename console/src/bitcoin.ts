@@ -1,6 +1,6 @@
 // Bitcoin's chain as this node has it: blocks, pool and peers.
-import {facts, h, rows, say, table} from "./dom";
-import {brief, time} from "./chain_details";
+import {facts, h, rows, say, table, time} from "./dom";
+import {brief} from "./chain_details";
 import {call, Poll} from "./live";
 import {bytes, count} from "./model";
 
@@ -43,7 +43,7 @@ export class BitcoinPanel {
     this.element = h("div", {class: "service bitcoin"},
       h("section", {class: "panel", "aria-label": "Chain"}, h("h2", {}, "This node's chain in regtest"), this.note, this.state),
       h("section", {class: "panel", "aria-label": "Latest blocks"}, h("h2", {}, "Latest blocks"), form,
-        table("blocks", ["block", "hash", "transactions", "size", "time"], this.blocks)),
+        table("blocks stacked", ["block", "hash", "transactions", "size", "time"], this.blocks)),
       h("section", {class: "panel", "aria-label": "Peers"}, h("h2", {}, "Peers"),
         table("peers", ["address", "program", "blocks at first", "connected by"], this.peers)));
   }
@@ -72,7 +72,7 @@ export class BitcoinPanel {
     const hashes = await call("/ledgers/bitcoin", ...heights.map((at): [string, number] => ["getblockhash", at]));
     const blocks = await call("/ledgers/bitcoin", ...hashes.map((hash): [string, string, number] => ["getblock", hash, 1]));
     rows(this.blocks, (blocks as Block[]).map((block) => ({...block, name: String(block.height)})), "", (block) => [
-      block.name, brief(block.hash), String(block.nTx), count(block.size, "byte"), time(block.time)]);
+      block.name, brief(block.hash), String(block.nTx), count(block.size, "byte"), time(block.time * 1000)]);
   }
 
   /** Of the node's wallet, which is made where there is none. */

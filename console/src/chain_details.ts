@@ -1,5 +1,5 @@
 // One block, transaction or account of Ethereum's chain.
-import {facts, h, type Child} from "./dom";
+import {facts, h, time, type Child} from "./dom";
 import {ask, describeEvent, describeInput, ether, number, type Block, type Receipt, type Transaction} from "./ethereum";
 import {count} from "./model";
 
@@ -8,10 +8,6 @@ export function link(what: string, text = what): HTMLElement {
 }
 export function brief(hash: string): string {
   return `${hash.slice(0, 8)}…${hash.slice(-4)}`;
-}
-export function time(seconds: number): HTMLElement {
-  const at = new Date(seconds * 1000);
-  return h("time", {datetime: at.toISOString()}, at.toLocaleString([], {hour12: false}));
 }
 
 /** By a block's number, a hash or an address. Errors: the chain's own, or that there is no such thing. */
@@ -39,7 +35,7 @@ async function describeBlock(block: Block): Promise<HTMLElement> {
   const at = number(block.number);
   const [head] = await ask(["eth_blockNumber"]);
   return detail(`Block ${at}`, facts(
-    ["time", time(number(block.timestamp))],
+    ["time", time(number(block.timestamp) * 1000)],
     ["hash", block.hash],
     ["transactions", h("ul", {}, ...block.transactions.map((hash) => h("li", {}, link(hash))),
                        block.transactions.length === 0 && "none")],

@@ -1,7 +1,7 @@
 // The chains: Ethereum's as an explorer, and Bitcoin's.
 import {BitcoinPanel} from "./bitcoin";
-import {brief, describe, link, time} from "./chain_details";
-import {h, options, put, rows, say, table} from "./dom";
+import {brief, describe, link} from "./chain_details";
+import {h, options, put, rows, say, table, time} from "./dom";
 import {ask, change, ether, number, wei, type Block} from "./ethereum";
 import {Poll} from "./live";
 
@@ -45,7 +45,7 @@ export class ChainsPage {
       this.detail,
       h("section", {class: "panel", "aria-label": "Latest blocks"}, h("h2", {}, "Latest blocks"),
         form(() => void this.change(["evm_mine"]), h("button", {class: "primary"}, "Mine a block")),
-        table("blocks", ["block", "transactions", "gas", "time"], this.blocks)),
+        table("blocks stacked", ["block", "transactions", "gas", "time"], this.blocks)),
       h("section", {class: "panel", "aria-label": "Accounts"}, h("h2", {}, "Funded accounts"),
         form(() => void this.send(), h("label", {for: "from"}, "From"), this.from, h("label", {for: "to"}, "to"), this.to,
           h("label", {for: "amount"}, "ether"), this.amount, h("button", {class: "primary"}, "Send ether")),
@@ -98,7 +98,7 @@ export class ChainsPage {
       link(block.name), h("span", {}, ...block.transactions.slice(0, transactionsShown).flatMap((hash, i) => [
         i > 0 && ", ", link(hash, brief(hash))]), block.transactions.length > transactionsShown &&
         ` and ${block.transactions.length - transactionsShown} more`),
-      number(block.gasUsed).toLocaleString("en"), time(number(block.timestamp))]);
+      number(block.gasUsed).toLocaleString("en"), time(number(block.timestamp) * 1000)]);
     options(this.from, this.addresses);
     rows(this.accounts, this.addresses.map((name, i) => ({name, balance: answers[numbers.length + i] as string})), "",
       (account) => [link(account.name), ether(account.balance, 6)]);

@@ -1,11 +1,13 @@
 // The console: puts the parts together and hands each what the node pushes.
 import {ChangePanel} from "./change";
-import {h, options, put, say} from "./dom";
+import {Curves, type Histories} from "./curves";
+import {h, options, put, say, time} from "./dom";
 import {Levels} from "./levels";
-import {Live} from "./live";
+import {get, Live} from "./live";
 import type {ClusterEvent, Keyspace, Message, View} from "./model";
 import {askAndAct, Nodes} from "./nodes";
 import {makePages} from "./pages";
+import {Services} from "./services";
 import {Sky} from "./sky";
 
 const eventsMax = 100;
@@ -27,7 +29,9 @@ function complain(text: string | undefined): void {
   clearTimeout(hideProblem);
   hideProblem = window.setTimeout(() => (problem.hidden = true), 6000);
 }
-const nodes = new Nodes(complain);
+const curves = new Curves();
+const services = new Services(curves);
+const nodes = new Nodes(curves, complain);
 const change = new ChangePanel(async (node) => complain(await askAndAct(node, "cancel")));
 const add = h("button", {type: "button", class: "add", hidden: true, "aria-label": "Add a node"}, "Add a node");
 add.addEventListener("click", async () => complain(await askAndAct("new", "add")));
@@ -45,11 +49,7 @@ function showEvents(news: ClusterEvent[]): void {
   if (unknown.length === 0) return;
   newest = unknown[unknown.length - 1]!.number;
   events.querySelector(".hint")?.remove();
-  for (const event of unknown) {
-    const time = new Date(event.at_ms);
-    events.prepend(h("li", {class: event.kind},
-      h("time", {datetime: time.toISOString()}, time.toLocaleTimeString([], {hour12: false})), event.text));
-  }
+  for (const event of unknown) events.prepend(h("li", {class: event.kind}, time(event.at_ms), event.text));
   while (events.childElementCount > eventsMax) events.lastElementChild!.remove();
 }
 
@@ -61,6 +61,8 @@ function showView(news: View): void {
   say(summary, `${up} of ${members} nodes up · ${news.shards} shards · seen from ${news.self}`);
   say(warnings, news.warnings.join("\n"));
   warnings.hidden = news.warnings.length === 0;
+  curves.add(news);
+  services.update(news);
   sky.setView(news);
   nodes.update(news);
   change.update(news);
@@ -120,7 +122,7 @@ const left = h("div", {class: "column"},
   h("section", {class: "panel"}, h("h2", {}, "What clients get"), levels.element));
 const right = h("div", {class: "column"},
   h("section", {class: "nodes-section", "aria-label": "All nodes"}, nodes.element, add), eventsPanel);
-const skyPage = h("main", {class: "sky-page"}, left, right);
+const skyPage = h("main", {class: "sky-page"}, services.element, left, right);
 const mains = new Map([["sky", skyPage]]);
 for (const {name, page, mainClass} of pages) mains.set(name, h("main", {class: mainClass}, page.element));
 
@@ -128,6 +130,7 @@ function route(): void {
   const [, asked, place] = /^#(\w*)\/?(.*)$/.exec(location.hash) ?? ["", "", ""];
   const page = mains.has(asked!) ? asked! : "sky";
   for (const [name, main] of mains) main.hidden = name !== page;
+  services.poll.show(page === "sky");
   for (const entry of pages) entry.page.show?.(entry.name === page, place!);
   for (const [name, tab] of tabs) put(tab, "aria-current", name === page ? "page" : "false");
 }
@@ -141,3 +144,4 @@ chosen.addEventListener("change", choose);
 window.addEventListener("hashchange", route);
 route();
 const live = new Live(receive, setOpen);
+void get("/history").then((histories) => curves.remember((histories ?? {}) as Histories));

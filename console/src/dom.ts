@@ -71,6 +71,13 @@ export async function asked(question: string, label: string, before: string, yes
   return sure && input.value !== before ? input.value : undefined;
 }
 
+/** The console's one format of time, which is also that of the command line: ISO 8601 in UTC. */
+export function time(ms: number): HTMLElement {
+  const at = new Date(ms);
+  return h("time", {}, isNaN(at.getTime()) ? String(ms) : at.toISOString());
+}
+
+/** With the class "stacked", a phone shows each row that rows() makes as a block, whose cells carry their labels. */
 export function table(name: string, columns: string[], body: HTMLElement): HTMLElement {
   return h("div", {class: "scroll"}, h("table", {class: name},
     h("thead", {}, h("tr", {}, ...columns.map((column) => h("th", {scope: "col"}, column)))), body));
@@ -82,12 +89,13 @@ const shown = new WeakMap<Element, object>();
 export function rows<Item extends {name: string}>(body: HTMLElement, items: Item[], none: string,
                                                   cells: (item: Item) => (string | HTMLElement)[]): void {
   const there = new Map([...body.children].map((row) => [row.getAttribute("data-name"), row]));
+  const labels = body.parentElement?.querySelectorAll("th") ?? [];
   body.replaceChildren(...items.map((latest) => {
     const row = there.get(latest.name) ?? h("tr", {"data-name": latest.name});
     const item = Object.assign(shown.get(row) ?? {}, latest);
     shown.set(row, item);
     cells(item).forEach((cell, i) => {
-      const place = row.children[i] ?? row.appendChild(h("td"));
+      const place = row.children[i] ?? row.appendChild(h("td", {"data-label": labels[i]?.textContent ?? ""}));
       if (typeof cell === "string") say(place, cell);
       else if (place.textContent !== cell.textContent) place.replaceChildren(cell);
     });

@@ -1,5 +1,5 @@
 // The files: directories in pages, where copies lie, and simple file operations.
-import {asked, confirmed, facts, h, put, rows, say, table} from "./dom";
+import {asked, confirmed, facts, h, put, rows, say, table, time} from "./dom";
 import {Poll, post} from "./live";
 import {bytes, count} from "./model";
 
@@ -33,9 +33,6 @@ function copies(entry: Entry): string | HTMLElement {
   const nodes = (entry.nodes ?? []).join(" ");
   if (entry.copies === undefined || entry.copies >= entry.wanted!) return nodes;
   return h("span", {class: "wrong"}, `${entry.copies} of ${entry.wanted} copies: ${nodes}`);
-}
-function time(entry: Entry): string {
-  return new Date(entry.modified_ms).toLocaleString([], {hour12: false});
 }
 function rights(entry: Entry): string {
   return [...entry.mode.toString(8).padStart(3, "0").slice(-3)].map((digit) =>
@@ -72,7 +69,7 @@ export class FilesPage {
       event.preventDefault();
       void this.create();
     });
-    this.list = h("div", {}, form, table("entries", ["name", "size", "copies on", "owner", "changed", ""], this.entries),
+    this.list = h("div", {}, form, table("entries stacked", ["name", "size", "copies on", "owner", "changed", ""], this.entries),
                   this.first, " ", this.next);
     this.element = h("div", {class: "service files"}, h("section", {class: "panel", "aria-label": "Files"},
       h("h2", {}, "Files"), this.crumbs, this.note, this.list, this.file, this.content));
@@ -123,7 +120,7 @@ export class FilesPage {
   private showList(entries: Entry[], more: boolean): void {
     rows(this.entries, entries, this.after ? "There is nothing more." : "This directory is empty.", (entry) => [
       h("a", {href: address(this.within(entry.name)), title: entry.name}, entry.directory ? `${entry.name}/` : entry.name),
-      size(entry), copies(entry), entry.owner, time(entry),
+      size(entry), copies(entry), entry.owner, time(entry.modified_ms),
       h("span", {}, h("button", {type: "button", "aria-label": `Rename ${entry.name}`, onclick: () => void this.rename(entry)}, "Rename"),
         h("button", {type: "button", "aria-label": `Delete ${entry.name}`, onclick: () => void this.remove(entry)}, "Delete"))]);
     this.last = entries[entries.length - 1]?.name ?? "";
@@ -133,7 +130,7 @@ export class FilesPage {
 
   private async showFile(entry: Entry): Promise<void> {
     const known = facts(["size", size(entry)], ["copies on", copies(entry)], ["owner", `${entry.owner}, group ${entry.group}`],
-                        ["rights", rights(entry)], ["changed", time(entry)]);
+                        ["rights", rights(entry)], ["changed", time(entry.modified_ms)]);
     if (!this.file.firstElementChild?.isEqualNode(known)) this.file.replaceChildren(known);
     if (this.opened?.modified_ms === entry.modified_ms && this.opened.size === entry.size) return;
     this.opened = entry;

@@ -1,5 +1,5 @@
 // One topic of the log: its records, partitions, consumer groups and settings.
-import {h, options, rows, say, table} from "./dom";
+import {h, options, rows, say, table, time} from "./dom";
 import {Poll, post} from "./live";
 import {bytes, short} from "./model";
 
@@ -74,10 +74,10 @@ function excerpt(part: Excerpt): HTMLElement {
 }
 
 function recordRow(record: Sample): HTMLElement {
-  const time = new Date(record.time), hidden = record.headers_in_all - record.headers.length;
+  const hidden = record.headers_in_all - record.headers.length;
   return h("tr", {},
     h("td", {}, String(record.offset)),
-    h("td", {}, record.time < 0 || isNaN(time.getTime()) ? String(record.time) : time.toISOString()),
+    h("td", {}, record.time < 0 ? String(record.time) : time(record.time)),
     h("td", {}, excerpt(record.key)), h("td", {}, excerpt(record.value)),
     h("td", {}, ...record.headers.map(({key, value}) => h("div", {}, excerpt(key), ": ", excerpt(value))),
       hidden > 0 && remark(`and ${hidden} more`)));
@@ -88,8 +88,8 @@ function parsePlace(text: string): Place | undefined {
   if (text === "") return {};
   if (/^\d{1,15}$/.test(text)) return {offset: Number(text)};
   const [, day, clock, zone] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d[\d:.]*) ?(Z|[+-]\d\d:\d\d)?)?$/.exec(text) ?? [];
-  const time = day ? Date.parse(`${day}T${clock ?? "00:00"}${zone ?? "Z"}`) : NaN;
-  return isNaN(time) ? undefined : {time: Math.max(0, time)};
+  const ms = day ? Date.parse(`${day}T${clock ?? "00:00"}${zone ?? "Z"}`) : NaN;
+  return isNaN(ms) ? undefined : {time: Math.max(0, ms)};
 }
 
 export class TopicView {

@@ -1,8 +1,21 @@
 // The messages that the node pushes (src/node/live_feed.h), and values derived from them.
 
+/** Of the last seconds (src/node/traffic_window.h). */
+export interface Traffic {
+  requests_s: number;
+  errors_s: number;
+  received_bytes_s: number;
+  sent_bytes_s: number;
+  median_ms: number;
+  slow_ms: number;
+}
+
 export interface Load {
   state: string;
   uptime_s: number;
+  /** Of all services together, and of each. */
+  traffic?: Traffic;
+  services?: Record<string, Traffic>;
   reads_s?: number;
   writes_s?: number;
   failures_s?: number;
@@ -15,7 +28,7 @@ export interface Load {
   /** Of the shards that it looks after: how many it compared with their replicas in the last ten minutes. */
   comparison?: {shards: number; compared: number; last_s?: number};
   compared?: number;
-  differing?: number;
+  repaired?: number;
   store_bytes?: number;
   resident_bytes?: number;
 }
@@ -65,6 +78,8 @@ export interface View {
   shards: number;
   nodes: ClusterNode[];
   warnings: string[];
+  /** Groups without a leader, by service. */
+  leaderless: Record<string, number>;
   change?: Change;
   moves?: Move[];
 }
@@ -99,26 +114,16 @@ export type Message =
   | {type: "shards"; keyspace: string; shards: Shard[]}
   | {type: "events"; events: ClusterEvent[]};
 
-/** The last minute of one node, a value each half second. */
-export class History {
-  static readonly span = 120;
-  readonly throughput: number[] = [];
-  readonly latency: number[] = [];
-
-  add(load: Load | undefined): void {
-    this.push(this.throughput, (load?.reads_s ?? 0) + (load?.writes_s ?? 0));
-    this.push(this.latency, load?.slow_ms ?? 0);
-  }
-  private push(values: number[], value: number): void {
-    values.push(value);
-    if (values.length > History.span) values.shift();
-  }
+/** Of all services of a node. A node of an earlier release counts only its tables. */
+export function trafficOf(load: Load | undefined): Pick<Traffic, "requests_s" | "slow_ms"> | undefined {
+  if (load?.traffic || load?.reads_s === undefined) return load?.traffic;
+  return {requests_s: load.reads_s + (load.writes_s ?? 0), slow_ms: load.slow_ms ?? 0};
 }
 
-/** A hue for each node, far apart for neighbours. */
+/** A hue for each node, far apart for neighbours. All lie from blue to violet: green, yellow and red tell health. */
 export function hue(id: number): number {
-  const first = [217, 38, 160, 338, 268, 190, 12, 92];
-  return first[id - 1] ?? (id * 67) % 360;
+  const first = [222, 292, 194, 258, 312, 208, 275, 240];
+  return first[id - 1] ?? 194 + ((id * 47) % 119);
 }
 
 export const levels = ["ONE", "QUORUM", "ALL"] as const;
@@ -155,6 +160,7 @@ export function short(value: number): string {
 }
 
 export function bytes(value: number): string {
+  if (value < 1024) return Math.round(value) + " B";
   if (value >= 1 << 30) return (value / (1 << 30)).toFixed(1) + " GiB";
   return value >= 1 << 20 ? Math.round(value / (1 << 20)) + " MiB" : Math.round(value / 1024) + " KiB";
 }

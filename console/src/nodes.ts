@@ -1,28 +1,8 @@
-// One card for each node: its state, its last minute, and what can be done to it in a local cluster.
-import {confirmed, h, put, say, svg} from "./dom";
+// One card for each node: its state, its curves, and what can be done to it in a local cluster.
+import {Sparkline, type Curves} from "./curves";
+import {confirmed, h, put, say} from "./dom";
 import {act} from "./live";
-import {bytes, count, duration, History, hue, milliseconds, short, type ClusterNode, type View} from "./model";
-
-const width = 120, height = 30;
-
-class Sparkline {
-  readonly element = svg("svg", {class: "sparkline", viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: "none",
-                                 "aria-hidden": "true"});
-  private readonly area = svg("path", {class: "area"});
-  private readonly line = svg("path", {class: "line"});
-  constructor() {
-    this.element.append(this.area, this.line);
-  }
-  draw(values: number[]): void {
-    const most = Math.max(...values, 1e-9), step = width / (History.span - 1);
-    const begin = width - (values.length - 1) * step;
-    const points = values.map((value, i) =>
-        `${(begin + i * step).toFixed(1)} ${(height - 1.5 - (value / most) * (height - 4)).toFixed(1)}`);
-    const line = "M" + points.join("L");
-    put(this.line, "d", line);
-    put(this.area, "d", `${line}L${width} ${height}L${begin.toFixed(1)} ${height}Z`);
-  }
-}
+import {bytes, count, duration, hue, milliseconds, short, trafficOf, type ClusterNode, type Traffic, type View} from "./model";
 
 /** Either of two opposite actions, whichever makes sense now. */
 class Toggle {
@@ -77,6 +57,10 @@ function moving(node: ClusterNode, view: View, end: "from" | "to"): number {
   return (view.moves ?? []).reduce((sum, move) => sum + (move[end] === node.id ? move.copying + move.settling : 0), 0);
 }
 
+function describeFlow({errors_s, received_bytes_s, sent_bytes_s}: Traffic): string {
+  return `${short(errors_s)} errors/s · ${bytes(received_bytes_s)}/s in · ${bytes(sent_bytes_s)}/s out`;
+}
+
 class Card {
   readonly element: HTMLElement;
   private readonly state = h("span", {class: "state"});
@@ -85,13 +69,13 @@ class Card {
   private readonly slow = h("b");
   private readonly rateLine = new Sparkline();
   private readonly slowLine = new Sparkline();
+  private readonly flow = h("p", {class: "flow"});
   private readonly facts = h("p", {class: "facts"});
   private readonly copies = h("p", {class: "facts copies"});
   private readonly actions = h("div", {class: "actions", role: "group"});
   private readonly toggles: Toggle[];
-  private readonly history = new History();
 
-  constructor(node: ClusterNode, onError: (text: string) => void) {
+  constructor(node: ClusterNode, private readonly curves: Curves, onError: (text: string) => void) {
     this.toggles = [0, 1, 2, 3].map(() => new Toggle(node.name, onError));
     // Until the supervisor has said how the process is.
     ["kill", "freeze", "cut-off", "decommission"].forEach((action, i) => this.toggles[i]!.set(action, false));
@@ -100,15 +84,14 @@ class Card {
     this.element = h("li", {class: "card", "data-node": node.name},
       h("header", {}, h("span", {class: "dot", "aria-hidden": "true"}), h("h3", {}, node.name), this.state, this.place),
       h("div", {class: "lines"},
-        h("div", {}, h("span", {class: "label"}, "throughput"), this.rate, this.rateLine.element),
+        h("div", {}, h("span", {class: "label"}, "requests"), this.rate, this.rateLine.element),
         h("div", {}, h("span", {class: "label"}, "p99 latency"), this.slow, this.slowLine.element)),
-      this.facts, this.copies, this.actions);
+      this.flow, this.facts, this.copies, this.actions);
     this.element.style.setProperty("--hue", String(hue(node.id)));
   }
 
   update(node: ClusterNode, view: View): void {
-    this.history.add(node.load);
-    const load = node.load;
+    const load = node.load, traffic = trafficOf(load);
     put(this.element, "data-state", node.state);
     const process = node.process;
     const notes = [node.state];
@@ -116,10 +99,11 @@ class Card {
     if (process?.cut_off) notes.push("cut off");
     say(this.state, notes.join(", "));
     say(this.place, `${node.address} · ${node.datacenter}/${node.rack}`);
-    say(this.rate, load?.reads_s === undefined ? "–" : short(load.reads_s + (load.writes_s ?? 0)) + "/s");
-    say(this.slow, load?.slow_ms === undefined ? "–" : milliseconds(load.slow_ms));
-    this.rateLine.draw(this.history.throughput);
-    this.slowLine.draw(this.history.latency);
+    say(this.rate, traffic ? short(traffic.requests_s) + "/s" : "–");
+    say(this.slow, milliseconds(traffic?.slow_ms ?? 0));
+    this.rateLine.draw(this.curves.of("requests", node.name), this.curves.spanMs);
+    this.slowLine.draw(this.curves.of("latency", node.name), this.curves.spanMs);
+    say(this.flow, load?.traffic ? describeFlow(load.traffic) : "");
     const facts: string[] = [];
     if (node.name === view.leader) facts.push("leads the metadata log");
     if (load?.resident_bytes !== undefined) facts.push(bytes(load.resident_bytes));
@@ -143,7 +127,7 @@ class Card {
     if (compared && compared.shards > 0)
       facts.push(`compared ${compared.compared} of ${count(compared.shards, "shard")}` +
                  (compared.last_s === undefined ? "" : `, last ${duration(compared.last_s)} ago`));
-    if (load?.differing) facts.push(count(load.differing, "repair"));
+    if (load?.repaired) facts.push(count(load.repaired, "repair"));
     return facts.join(" · ");
   }
 
@@ -166,13 +150,13 @@ export class Nodes {
   readonly element = h("ul", {class: "nodes", "aria-label": "Nodes"});
   private readonly cards = new Map<number, Card>();
 
-  constructor(private readonly onError: (text: string) => void) {}
+  constructor(private readonly curves: Curves, private readonly onError: (text: string) => void) {}
 
   update(view: View): void {
     for (const node of view.nodes) {
       let card = this.cards.get(node.id);
       if (!card) {
-        this.cards.set(node.id, (card = new Card(node, this.onError)));
+        this.cards.set(node.id, (card = new Card(node, this.curves, this.onError)));
         this.element.append(card.element);
       }
       card.update(node, view);

@@ -1,6 +1,6 @@
 // The constellation: nodes as stars on a ring, the shards of one keyspace around them.
 import {put, say, svg} from "./dom";
-import {alive, count, hue, required, short, type ClusterNode, type Move, type Shard, type View} from "./model";
+import {alive, count, hue, required, short, trafficOf, type ClusterNode, type Move, type Shard, type View} from "./model";
 
 const size = 640, middle = size / 2, starRing = 178, moveRing = 243, shardRing = 262, healthRing = 288;
 
@@ -43,7 +43,7 @@ export class Sky {
   private readonly streams = svg("g", {class: "streams"});
   private readonly stars = svg("g", {});
   private readonly total = svg("text", {class: "total", x: middle, y: middle + 4});
-  private readonly unit = svg("text", {class: "unit", x: middle, y: middle + 26}, "operations per second");
+  private readonly unit = svg("text", {class: "unit", x: middle, y: middle + 26}, "requests per second");
   private readonly made = new Map<number, Star>();
   private view?: View;
   private shards: Shard[] = [];
@@ -102,7 +102,7 @@ export class Sky {
       this.drawShards();
     }
     this.drawStreams(view);
-    const sum = view.nodes.reduce((all, node) => all + (node.load?.reads_s ?? 0) + (node.load?.writes_s ?? 0), 0);
+    const sum = view.nodes.reduce((all, node) => all + (trafficOf(node.load)?.requests_s ?? 0), 0);
     say(this.total, short(sum));
   }
 
@@ -130,7 +130,7 @@ export class Sky {
     star.group.style.transform = `translate(${x.toFixed(1)}px, ${y.toFixed(1)}px)`;
     put(star.group, "class", `star ${node.state}${leads ? " leads" : ""}${node.process?.cut_off ? " cut-off" : ""}`);
     star.group.style.setProperty("--there", this.presence(node).toFixed(2));
-    const traffic = (node.load?.reads_s ?? 0) + (node.load?.writes_s ?? 0);
+    const traffic = trafficOf(node.load)?.requests_s ?? 0;
     star.glow.style.setProperty("--grow", (1 + Math.min(Math.log10(1 + traffic) / 4, 1.2)).toFixed(2));
     // Names stand between the star and the shards.
     const [dx, dy] = point(1, at).map((value) => value - middle) as [number, number];

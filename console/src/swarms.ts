@@ -80,7 +80,7 @@ export class SwarmsPage {
         h("button", {class: "primary"}, "Seed"), this.making),
       form(() => this.fetch(), h("label", {for: "get-link"}, "Link to fetch"), this.link, h("label", {for: "get-into"}, "Into"),
         this.into, h("button", {}, "Fetch")),
-      table("torrents", ["name", "state", "size", "peers", "speed", ""], this.torrents)), this.details);
+      table("torrents stacked", ["name", "state", "size", "peers", "speed", ""], this.torrents)), this.details);
   }
 
   show(shown: boolean, place: string): void {

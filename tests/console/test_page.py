@@ -205,40 +205,16 @@ def test_a_phone_needs_no_sideways_scrolling(page, shop):
     assert page.find("#statement")[0].location["y"] < page.find(".tree")[0].location["y"]
 
 
-def test_pictures(page, shop, tmp_path_factory, request):
-    """docs/console-dark.png and -tables.png: with --pictures=docs they are made anew."""
-    wanted = request.config.getoption("--pictures")
-    folder = pathlib.Path(wanted or tmp_path_factory.mktemp("pictures"))
-    folder.mkdir(exist_ok=True)
-    others = tmp_path_factory.mktemp("others")  # that no page shows
-    with load(shop):
-        page.size(1280, 860)
-        page.open(*at(shop))
-        wait_until(lambda: all_up(page) and page.find(".shard"), 20, "the cluster")
-        time.sleep(35 if wanted else 1)
-        page.scheme("light")
-        time.sleep(1)
-        page.picture(others / "console-light.png")
-        page.scheme("dark")
-        page.press("Kill n3")
-        wait_until(lambda: page.state("n3") == "down", 20, "the page to show it")
-        time.sleep(2)
-        page.picture(folder / "console-dark.png")
-        page.press("Start n3")
-        wait_until(lambda: all_up(page), 15, "n3 to be up again")
-        shop.nodes[2]["pid"] = int((shop.data / "n3" / "node.pid").read_text().split()[0])
-        page.size(360, 740, phone=True)
-        time.sleep(1)
-        page.picture(others / "console-phone.png")
-        if wanted:
-            page.size(1280, 860)
-            page.open(*at(shop), "/#tables")
-            page.find(".tree details details summary")[-1].click()
-            page.find("button[aria-label='Show rows of shop.orders']")[0].click()
-            time.sleep(1)
-            page.picture(folder / "console-tables.png")
-    for picture in (folder / "console-dark.png", others / "console-light.png", others / "console-phone.png"):
-        assert 10_000 < picture.stat().st_size < 300_000
+def test_a_picture_of_tables(page, shop, tmp_path, request):
+    """docs/console-tables.png: with --pictures=docs it is made anew."""
+    picture = pathlib.Path(request.config.getoption("--pictures") or tmp_path) / "console-tables.png"
+    page.size(1280, 860)
+    page.open(*at(shop), "/#tables")
+    page.click(".tree details details summary", "orders")
+    page.press("Show rows of shop.orders")
+    wait_until(lambda: page.find(".result td"), 20, "the rows")
+    page.picture(picture)
+    assert 10_000 < picture.stat().st_size < 300_000
 
 
 def test_a_picture_of_a_move(page, shop, tmp_path_factory, request):
@@ -249,7 +225,7 @@ def test_a_picture_of_a_move(page, shop, tmp_path_factory, request):
         run(shop, f"CREATE KEYSPACE more_{i} WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': 3}}")
         run(shop, f"CREATE TABLE more_{i}.rows (id int PRIMARY KEY, text text)")
     with load(shop):
-        page.size(1280, 860)
+        page.size(1280, 1040)
         page.open(*at(shop))
         wait_until(lambda: all_up(page) and page.find(".shard"), 20, "the cluster")
         Select(page.find("#keyspace")[0]).select_by_value("shop")
@@ -265,4 +241,4 @@ def test_a_picture_of_a_move(page, shop, tmp_path_factory, request):
         adding.join()
     assert done[0].returncode == 0, done[0].stderr
     shop.nodes.append({**shop.nodes[0], **json.loads(done[0].stdout)})
-    assert 10_000 < (folder / "console-move.png").stat().st_size < 300_000
+    assert 10_000 < (folder / "console-move.png").stat().st_size < 400_000

@@ -1,0 +1,63 @@
+// A row for each service: what its clients ask of all nodes together, its groups without a leader, and what it holds.
+import {Sparkline, type Curves} from "./curves";
+import {h, rows, say, table} from "./dom";
+import {get, Poll} from "./live";
+import {bytes, count, duration, milliseconds, short, type Traffic, type View} from "./model";
+
+const holdingsEveryMs = 5000;
+
+/** A member of GET /holdings. */
+interface Holdings {
+  holds: Record<string, number>;
+  holds_more: boolean;
+}
+
+function describe({holds, holds_more}: Holdings): string {
+  const parts = Object.entries(holds).map(([things, number]) =>
+    things === "bytes" ? bytes(number) : count(number, things.replace(/_/g, " ").replace(/s$/, "")));
+  return (holds_more ? "at least " : "") + parts.join(", ");
+}
+
+/** Rates add up; latencies are those of the slowest node. */
+function ofCluster(view: View, service: string): Traffic {
+  const all = view.nodes.flatMap((node) => node.load?.services?.[service] ?? []);
+  const sum = (key: keyof Traffic) => all.reduce((total, traffic) => total + traffic[key], 0);
+  const highest = (key: keyof Traffic) => Math.max(0, ...all.map((traffic) => traffic[key]));
+  return {requests_s: sum("requests_s"), errors_s: sum("errors_s"), received_bytes_s: sum("received_bytes_s"),
+          sent_bytes_s: sum("sent_bytes_s"), median_ms: highest("median_ms"), slow_ms: highest("slow_ms")};
+}
+
+function wrongUnlessZero(value: number): HTMLElement {
+  return h("span", {class: value > 0 && "wrong"}, short(value));
+}
+
+export class Services {
+  private readonly body = h("tbody");
+  private readonly span = h("span", {class: "hint"});
+  readonly element = h("section", {class: "panel services"}, h("h2", {}, "Services", this.span),
+    table("stacked", ["service", "", "requests/s", "errors/s", "p50", "p99", "in/s", "out/s", "leaderless", "holds"], this.body));
+  private readonly lines = new Map<string, Sparkline>();
+  private holdings: Record<string, Holdings> = {};
+  readonly poll = new Poll(holdingsEveryMs, async () => {
+    this.holdings = ((await get("/holdings")) as Record<string, Holdings> | undefined) ?? {};
+  });
+
+  constructor(private readonly curves: Curves) {}
+
+  update(view: View): void {
+    const names = new Set(view.nodes.flatMap((node) => Object.keys(node.load?.services ?? {})));
+    say(this.span, `curves show the last ${duration(this.curves.spanMs / 1000)}`);
+    rows(this.body, [...names].map((name) => ({name})), "No node serves yet.", ({name}) => {
+      const traffic = ofCluster(view, name), holdings = this.holdings[name];
+      return [name, "", short(traffic.requests_s), wrongUnlessZero(traffic.errors_s), milliseconds(traffic.median_ms),
+              milliseconds(traffic.slow_ms), bytes(traffic.received_bytes_s), bytes(traffic.sent_bytes_s),
+              wrongUnlessZero(view.leaderless[name] ?? 0), holdings ? describe(holdings) : "–"];
+    });
+    [...names].forEach((name, i) => {
+      if (!this.lines.has(name)) this.lines.set(name, new Sparkline());
+      const line = this.lines.get(name)!;
+      line.draw(this.curves.of("service", name), this.curves.spanMs);
+      this.body.rows[i]!.cells[1]!.append(line.element);
+    });
+  }
+}
