@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "gateway/own_host_names.h"
+
 namespace asterism {
 namespace {
 
@@ -84,7 +86,8 @@ bool is_same_origin(const HttpRequest& request) {
   if (!host) return !request.header("Origin");
   const std::string_view name = std::string_view(*host).substr(0, host->rfind(':'));
   const bool address = host->starts_with('[') || (!name.empty() && name.find_first_not_of("0123456789.") == name.npos);
-  if (!address && name != "localhost") return false;
+  const auto is_name = [&](const std::string& own) { return std::ranges::equal(name, own, {}, to_lower, to_lower); };
+  if (!address && name != "localhost" && std::ranges::none_of(own_host_names(), is_name)) return false;
   const std::string* origin = request.header("Origin");
   return !origin || *origin == "http://" + *host || *origin == "https://" + *host;
 }

@@ -47,7 +47,7 @@ struct HttpResponse {
 };
 
 /// False for what a browser sends on behalf of a page from elsewhere: its Origin is not this Host, or the Host is a
-/// name (other than localhost), which an attacker may point here. Other clients send no Origin and pass.
+/// name that an attacker may point here: not localhost or one of own_host_names(). Other clients send no Origin.
 bool is_same_origin(const HttpRequest& request);
 
 /// "Not Found"; "" for codes without a name.
