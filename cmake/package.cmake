@@ -7,6 +7,7 @@ set(package_files ${CMAKE_SOURCE_DIR}/cmake/package)
 install(TARGETS asterism DESTINATION bin)
 install(FILES ${package_files}/node.toml DESTINATION /etc/asterism)
 install(FILES ${package_files}/asterism.service DESTINATION /lib/systemd/system)
+install(PROGRAMS ${package_files}/start-service DESTINATION libexec/asterism)
 install(FILES ${package_files}/sysusers.conf DESTINATION lib/sysusers.d RENAME asterism.conf)
 install(FILES ${package_files}/copyright DESTINATION share/doc/asterism)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/examples/monitoring DESTINATION share/asterism)
@@ -26,7 +27,7 @@ Ethereum and Bitcoin use it unmodified, each by its own protocol.
 .
 The service runs one node by /etc/asterism/node.toml. It is not started before
 somebody says so, because a node's place in a cluster is settled when it first
-starts: systemctl enable --now asterism")
+starts: see asterism setup --help.")
 set(CPACK_PACKAGE_CONTACT "The Asterism authors <asterism@packages.invalid>")
 set(CPACK_STRIP_FILES ON)
 # The configuration and the unit lie outside of /usr.

@@ -106,6 +106,37 @@ Status check_datacenter(const std::vector<NodeConfig>& nodes, const ClusterOptio
       options.data, nodes.front().place.datacenter, options.datacenter);
 }
 
+bool listens(const ClusterOptions& options) { return !options.address.empty() || !options.advertise.empty(); }
+
+Status check_listening(const std::vector<NodeConfig>& nodes, const ClusterOptions& options) {
+  const NodeConfig& first = nodes.front();
+  if (listens(options) && nodes.size() > 1)
+    return fail(ErrorCode::invalid_argument,
+                "{} holds a cluster of {}, and --listen is for one node: use another folder with --data", options.data,
+                plural(nodes.size(), "node"));
+  if (!options.address.empty() && options.address != first.address)
+    return fail(ErrorCode::invalid_argument,
+                "{} listens on {}, and no command changes an address: leave out --listen, or use another folder with "
+                "--data",
+                first.name, first.address);
+  return {};
+}
+
+/// Sets where clients reach the node, and opens the ports without TLS that the options name.
+void apply_reach(NodeConfig& node, const ClusterOptions& options) {
+  if (listens(options)) node.insecure = options.insecure;
+  if (!options.advertise.empty()) {
+    for (auto& [name, face] : node.faces)
+      if (!node.advertise.empty() && face.advertised.host == node.advertise) face.advertised.host = options.advertise;
+    node.advertise = options.advertise;
+  }
+  for (const auto& [service, port] : all_ports()) {
+    std::string& host = node.faces.at(port.name).advertised.host;
+    if (!port.plain || !host.empty() || std::ranges::count(options.plain, service.name) == 0) continue;
+    host = node.advertise.empty() ? node.address : node.advertise;
+  }
+}
+
 Status check_places(const std::vector<MemberConfig>& known, size_t members, const std::string& first_datacenter,
                     const ClusterOptions& options) {
   if (!options.racks && !options.datacenters) return {};
@@ -230,8 +261,10 @@ Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& opti
   const bool known = !nodes.empty();
   const bool new_ports = changes_ports(options);
   if (known) TRY_STATUS(check_datacenter(nodes, options));
+  if (known) TRY_STATUS(check_listening(nodes, options));
   if (known && has_changed(data, nodes)) return with_changed_ports(std::move(nodes), options);
-  const auto members = known ? nodes.front().seeds.size() : static_cast<size_t>(options.nodes.value_or(3));
+  const auto members =
+      known ? nodes.front().seeds.size() : static_cast<size_t>(options.nodes.value_or(listens(options) ? 1 : 3));
   if (known && options.nodes && static_cast<size_t>(*options.nodes) != members)
     return fail(ErrorCode::invalid_argument,
                 "{} holds a cluster of {}, not {}: leave out --nodes, or use another folder with --data", options.data,
@@ -254,7 +287,7 @@ Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& opti
       config = *same;
     config.id = NodeId{static_cast<uint32_t>(k)};
     config.name = fmt::format("n{}", k);
-    config.address = fmt::format("127.0.0.{}", k);
+    config.address = options.address.empty() ? fmt::format("127.0.0.{}", k) : options.address;
     config.data_folder = fmt::format("{}/{}", data, config.name);
     config.place = known ? before.front().seeds[k - 1].place : place_of(k, datacenter, options);
     if (!known || new_ports) TRY_STATUS(apply_ports(config, options));
@@ -283,6 +316,7 @@ Status change_settings(std::vector<NodeConfig>& nodes, const ClusterOptions& opt
     NodeConfig changed = node;
     changed.memory_mib = options.memory_mib.value_or(node.memory_mib);
     apply_settings(changed.settings, options);
+    apply_reach(changed, options);
     if (changed == node) continue;
     if (running_process(node))
       return fail(ErrorCode::already_exists, "{} is running, so that its settings cannot be changed: stop it first",

@@ -34,6 +34,10 @@ struct ClusterOptions {
   bool tls = false;                    // likewise
   std::vector<std::string> tls_names;  // are added to each node's certificate
   std::optional<uint32_t> memory_mib;  // of each node
+  std::string address;                 // of a cluster's first and only node, instead of 127.0.0.1
+  std::string advertise;               // as in node.toml
+  bool insecure = false;               // as in node.toml; counts with `address` or `advertise`
+  std::vector<std::string> plain;      // services whose ports without TLS are opened to other machines
 };
 inline constexpr int max_local_nodes = 32;
 

@@ -2,6 +2,7 @@
 
 #include "cli/cluster_folder.h"
 #include "cli/server.h"
+#include "runtime/real/named_network.h"
 #include "runtime/real/tls.h"
 
 namespace asterism {
@@ -22,11 +23,31 @@ TlsOptions options_of(const NodeConfig& config) {
   return options;
 }
 
+/// TLS over a network that it owns.
+class OwningTlsNetwork final : public Network {
+ public:
+  OwningTlsNetwork(std::unique_ptr<Network> plain, std::unique_ptr<Network> tls)
+      : plain_(std::move(plain)), tls_(std::move(tls)) {}
+  Result<std::unique_ptr<Listener>> listen(const Address& address) override { return tls_->listen(address); }
+  void connect(const Address& address, Callback<std::unique_ptr<Stream>> done) override {
+    tls_->connect(address, std::move(done));
+  }
+
+ private:
+  std::unique_ptr<Network> plain_, tls_;
+};
+
 }  // namespace
 
-Result<std::unique_ptr<Network>> listening_tls(RealCore& core, const NodeConfig& config) {
+Result<std::unique_ptr<Network>> named_tls(RealCore& core, const TlsOptions& options) {
+  std::unique_ptr<Network> plain = make_named_network(core);
+  TRY(auto tls, make_tls_network(*plain, core.executor(), options));
+  return std::make_unique<OwningTlsNetwork>(std::move(plain), std::move(tls));
+}
+
+Result<std::unique_ptr<Network>> listening_tls(RealCore& core, Network& network, const NodeConfig& config) {
   if (!config.tls.enabled()) return std::unique_ptr<Network>();
-  return make_tls_network(core.network(), core.executor(), options_of(config));
+  return make_tls_network(network, core.executor(), options_of(config));
 }
 
 Result<std::unique_ptr<Network>> nodes_tls(RealCore& core, const NodeConfig& config) {
@@ -44,7 +65,7 @@ Result<std::unique_ptr<Network>> asking_tls(RealCore& core, const NodeConfig& co
   options.authorities = options.certificate;
   options.clients = TlsOptions::Clients::off;
   options.check_address = false;
-  return make_tls_network(core.network(), core.executor(), options);
+  return named_tls(core, options);
 }
 
 std::string http_url(const NodeConfig& config) {

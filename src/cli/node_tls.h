@@ -8,11 +8,15 @@
 
 namespace asterism {
 
+struct TlsOptions;
+/// TLS for a client that also takes host names. Errors: invalid_argument naming a PEM file.
+Result<std::unique_ptr<Network>> named_tls(RealCore& core, const TlsOptions& options);
+
 /// Where a file that [tls] names is; "" for none.
 std::string tls_file(const NodeConfig& config, const std::string& name);
 
 /// Null where the settings ask for none. Errors: invalid_argument naming the file.
-Result<std::unique_ptr<Network>> listening_tls(RealCore& core, const NodeConfig& config);
+Result<std::unique_ptr<Network>> listening_tls(RealCore& core, Network& network, const NodeConfig& config);
 /// For the port between nodes: both ends show certificates that name their address. Null and errors likewise.
 Result<std::unique_ptr<Network>> nodes_tls(RealCore& core, const NodeConfig& config);
 /// For commands that ask a node of this machine: trusts the certificate that the node's settings name, and its

@@ -4,6 +4,7 @@
 #include <ranges>
 
 #include "cli/ask_nodes.h"
+#include "cli/node_tls.h"
 #include "cli/output.h"
 #include "cli/passwords.h"
 #include "cli/run_task.h"
@@ -67,20 +68,6 @@ Result<std::vector<ServerAddress>> parse_server_addresses(const std::string& tex
   }
   return addresses;
 }
-
-/// TLS over a network that it owns.
-class OwningTlsNetwork final : public Network {
- public:
-  OwningTlsNetwork(std::unique_ptr<Network> plain, std::unique_ptr<Network> tls)
-      : plain_(std::move(plain)), tls_(std::move(tls)) {}
-  Result<std::unique_ptr<Listener>> listen(const Address& address) override { return tls_->listen(address); }
-  void connect(const Address& address, Callback<std::unique_ptr<Stream>> done) override {
-    tls_->connect(address, std::move(done));
-  }
-
- private:
-  std::unique_ptr<Network> plain_, tls_;
-};
 
 Task<Result<Address>> connected_address(Network& network, Address to) {
   CO_TRY(const auto stream, co_await connect(network, to));
@@ -183,6 +170,13 @@ Result<std::vector<NodeConfig>> ask_for_members(RealCore& core, const ServerAddr
   std::vector<NodeConfig> members = members_in_status(status.get_object(), has_logins);
   if (members.empty() || text_member(status.get_object(), "state") == "left")
     return fail(ErrorCode::unavailable, "it is no member of a cluster");
+  // A node with `advertise` reports its loopback address, and is reached at the server's.
+  const auto is_advertised = [&](const auto& face) { return face.second.advertised.host == server.address.host; };
+  if (members.size() == 1 && is_loopback(members.front().address) &&
+      std::ranges::any_of(members.front().faces, is_advertised)) {
+    members.front().address = server.address.host;
+    members.front().http_port = server.address.port;
+  }
   // Behind a tunnel or a proxy, the members' loopback addresses would lead to another cluster, on this machine.
   const NodeConfig& first = members.front();
   const bool has_answered = first.name == text_member(status.get_object(), "name");
@@ -268,15 +262,13 @@ std::pair<std::string, std::string> login_header(const Login& login) {
 bool server_has_tls() { return chosen_server().tls; }
 
 Result<std::unique_ptr<Network>> server_network(RealCore& core) {
-  std::unique_ptr<Network> plain = make_named_network(core);
-  if (!server_has_tls()) return plain;
+  if (!server_has_tls()) return make_named_network(core);
   const Server& server = *chosen_server().given;
   const TlsOptions options{.certificate = server.certificate,
                            .key = server.key,
                            .authorities = server.ca,
                            .system_authorities = server.ca.empty()};
-  TRY(auto tls, make_tls_network(*plain, core.executor(), options));
-  return std::make_unique<OwningTlsNetwork>(std::move(plain), std::move(tls));
+  return named_tls(core, options);
 }
 
 }  // namespace asterism

@@ -166,7 +166,8 @@ HttpRouter ClientFaces::routes(bool outside) {
     response.headers = {{"Content-Type", MetricsPage::content_type}};
     co_return response;
   };
-  router.add(HttpMethod::get, "/metrics", outside ? guarded(metrics, false) : metrics);
+  const bool is_forwarded = !node_.config().advertise.empty() && !node_.config().insecure;
+  router.add(HttpMethod::get, "/metrics", outside || is_forwarded ? guarded(metrics, false) : metrics);
   router.add(HttpMethod::post, "/verify",
              guarded([this](HttpRequest request) { return verify(std::move(request)); }, true));
   const auto drain = [this](HttpRequest request) -> Task<HttpResponse> { co_return begin_drain(request); };

@@ -110,6 +110,12 @@ Result<JoinPlan> plan_join(const ClusterState& cluster, const JoinToken::Claim& 
   return JoinPlan{.id = cluster.next_node(), .place = *replaced != nullptr ? (*replaced)->place : place};
 }
 
+/// The member's node.toml, from which a joining machine takes the ports and settings of the services.
+std::string shared_settings(NodeConfig own) {
+  own.admin.clear();
+  return format_node_config(own);
+}
+
 HttpResponse response_or_refusal(Result<HttpResponse> done) { return done ? std::move(*done) : refusal(done.error()); }
 
 Status status_of(const Result<HttpResponse>& done) { return done ? Status() : Status(fail(done.error())); }
@@ -240,6 +246,7 @@ Task<Result<HttpResponse>> JoinRequests::give_settings(Joiner joiner) {
                                    {"datacenter", plan.place.datacenter},
                                    {"rack", plan.place.rack},
                                    {"certificate", certificate},
+                                   {"settings", shared_settings(own)},
                                    {"members", contacts_for(cluster, plan.id)}};
   co_return HttpResponse::json(200, boost::json::serialize(answer));
 }
@@ -293,6 +300,8 @@ Task<HttpResponse> JoinRequests::change_tokens(HttpRequest request, const char* 
     node_.audit().change(login_name(request), request.from, said, refused);
     co_return refusal(refused.error());
   }
+  if (verb == "add" && !node_.config().advertise.empty())
+    co_return HttpResponse::text(409, "the node runs with --advertise, so it stays the only node of its cluster\n");
   if (verb == "list") {
     auto list = token_list();
     co_return list ? HttpResponse::json(200, std::move(*list)) : refusal(list.error());

@@ -135,7 +135,7 @@ void Node::Parts::listen_for_services(NodeInfo& own) {
     }
     const std::string name(port.name);
     own.endpoints[name] = address.port;
-    if (Address elsewhere = config.faces.at(port.name).advertised; !elsewhere.host.empty()) {
+    if (Address elsewhere = config.advertised(port.name); !elsewhere.host.empty()) {
       if (elsewhere.port == 0) elsewhere.port = address.port;
       own.advertised[name] = std::move(elsewhere);
     }

@@ -277,15 +277,22 @@ Address NodeConfig::service_address(std::string_view port) const {
   const ServiceFace& face = faces.at(port);
   const auto is_plain = [&](const DeclaredPort& each) { return each.port.name == port && each.port.plain; };
   const bool may_serve =
-      insecure || is_loopback(address) || !face.advertised.host.empty() || std::ranges::none_of(all_ports(), is_plain);
+      insecure || !is_exposed() || !face.advertised.host.empty() || std::ranges::none_of(all_ports(), is_plain);
   const auto is_unprotected = [&](const DeclaredPort& each) {
     return each.port.name == port && lacks_secret(each.port);
   };
   return {address, may_serve && std::ranges::none_of(all_ports(), is_unprotected) ? face.port : uint16_t{0}};
 }
 
+Address NodeConfig::advertised(std::string_view port) const {
+  const Address& named = faces.at(port).advertised;
+  return named.host.empty() ? Address{advertise} : named;
+}
+
+bool NodeConfig::is_exposed() const { return !advertise.empty() || !is_loopback(address); }
+
 bool NodeConfig::lacks_secret(const ServicePort& port) const {
-  return port.secret != nullptr && !settings.is_set(*port.secret) && (authentication || !is_loopback(address));
+  return port.secret != nullptr && !settings.is_set(*port.secret) && (authentication || is_exposed());
 }
 
 void NodeConfig::turn_off(const ServiceDescriptor& service) {
@@ -311,6 +318,18 @@ static Status check_ports(const NodeConfig& config) {
   return {};
 }
 
+static Status check_advertise(const NodeConfig& config) {
+  if (config.advertise.empty()) return {};
+  const auto read = read_advertised("advertise", config.advertise);
+  if (!read || read->host != config.advertise || config.advertise == "0.0.0.0")
+    return fail(ErrorCode::invalid_argument,
+                "advertise '{}' must be the host name or address that clients connect to, without a port",
+                config.advertise);
+  if (config.seeds.size() > 1 || !is_loopback(config.address))
+    return fail(ErrorCode::invalid_argument, "advertise is for a cluster of one node whose address is on loopback");
+  return {};
+}
+
 Status check_node_config(const NodeConfig& config) {
   auto invalid = [](const std::string& what) { return fail(ErrorCode::invalid_argument, "{}", what); };
   if (!config.id) return invalid("node_id must not be 0");
@@ -322,6 +341,7 @@ Status check_node_config(const NodeConfig& config) {
     return invalid(fmt::format("datacenter '{}' and rack '{}' must be 1 to 64 of [A-Za-z0-9_-]",
                                config.place.datacenter, config.place.rack));
   TRY_STATUS(check_ports(config));
+  TRY_STATUS(check_advertise(config));
   const auto levels = {"debug", "info", "warning", "error"};
   if (std::ranges::none_of(levels, [&](std::string_view level) { return level == config.log_level; }))
     return invalid(fmt::format("log_level '{}' must be debug, info, warning or error", config.log_level));
@@ -348,7 +368,7 @@ Status check_node_config(const NodeConfig& config) {
 }
 
 Status check_exposure(const NodeConfig& config) {
-  if (config.insecure || is_loopback(config.address)) return {};
+  if (config.insecure || !config.is_exposed()) return {};
   std::string wrong;
   if (!config.authentication)
     wrong += "\n  Any client there could read and write everything: set authentication = true.";
@@ -364,7 +384,7 @@ Status check_exposure(const NodeConfig& config) {
       ErrorCode::invalid_argument,
       "{} would listen on {}, which is not a loopback address.{}\n  If all that is as you want it, set insecure "
       "= true in node.toml, or start it with --insecure.",
-      config.name, config.address, wrong);
+      config.name, config.advertise.empty() ? config.address : "0.0.0.0", wrong);
 }
 
 Result<NodeConfig> parse_node_config(std::string_view text) {
@@ -378,6 +398,7 @@ Result<NodeConfig> parse_node_config(std::string_view text) {
   TRY(config.name, in.text("name"));
   TRY(config.cluster_name, in.text("cluster_name"));
   TRY(config.address, in.text("address"));
+  TRY(config.advertise, in.text_or("advertise", ""));
   TRY(config.http_port, in.port("http_port"));
   TRY(config.rpc_port, in.port("rpc_port"));
   TRY(config.faces, read_faces(in, {config.http_port, config.rpc_port}));
@@ -408,11 +429,12 @@ Result<NodeConfig> parse_node_config(std::string_view text) {
 
 // Names, places and addresses hold no character that TOML would need escaped: check_node_config sees to it.
 std::string format_node_config(const NodeConfig& config) {
-  std::string text = "# Written by `asterism up`. Change it while the node is stopped.\n";
+  std::string text = "# Written by asterism. Change it while the node is stopped.\n";
   text +=
       fmt::format("node_id = {}\nname = \"{}\"\ncluster_name = \"{}\"\n", config.id, config.name, config.cluster_name);
   text += fmt::format("address = \"{}\"\n{}http_port = {}\nrpc_port = {}\nlog_level = \"{}\"\n", config.address,
                       format_services(config), config.http_port, config.rpc_port, config.log_level);
+  if (!config.advertise.empty()) text += fmt::format("advertise = \"{}\"\n", config.advertise);
   text += fmt::format("memory_mib = {}\n", config.memory_mib);
   text += format_place(config.place);
   if (config.authentication) text += "authentication = true\n";

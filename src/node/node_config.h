@@ -52,6 +52,9 @@ struct NodeConfig {
   std::string data_folder;  // absolute; not part of node.toml, because the folder may be moved
   std::string cluster_name = "asterism";
   std::string address = "127.0.0.1";  // a literal IP address: where every port listens and what peers are told
+  /// The host whose ports are forwarded to this node, as to a container. Ports for clients then listen on all IPv4
+  /// addresses, and clients are told this host. `address` is on loopback, and the node is its cluster's only one.
+  std::string advertise;
   uint16_t http_port = 7070;
   uint16_t rpc_port = 7000;  // between nodes
   struct ServiceFace {
@@ -91,6 +94,10 @@ struct NodeConfig {
   Address http() const;
   /// Of one of all_ports(); port 0 if it is off.
   Address service_address(std::string_view port) const;
+  /// Where clients elsewhere reach one of all_ports(). Without a host: at `address`. Without a port: at its own.
+  Address advertised(std::string_view port) const;
+  /// Whether other machines can connect to the node.
+  bool is_exposed() const;
   /// See ServicePort::secret.
   bool lacks_secret(const ServicePort& port) const;
   void turn_off(const ServiceDescriptor& service);

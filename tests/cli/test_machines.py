@@ -1,6 +1,5 @@
 """A cluster of three machines with TLS and logins, set up as docs/cluster.md says, and a laptop that holds no node."""
 
-import contextlib
 import json
 import re
 import shutil
@@ -27,28 +26,9 @@ def write_settings(machine, more=""):
         f'[[member]]\nid = 1\nname = "n1"\naddress = "{machine.address}"\nrpc_port = 7000\n')
 
 
-@contextlib.contextmanager
-def running(machine, *words):
-    """An `asterism` command that stays in the foreground."""
-    with machine.start(ASTERISM, *words) as process:
-        try:
-            yield process
-        finally:
-            process.terminate()
-
-
-def read_until(process, words):
-    text = ""
-    while words not in text:
-        line = process.stdout.readline()
-        assert line, text
-        text += line
-    return text
-
-
 def join(site, machine, *more):
     token = site.laptop.must("node", "token")
-    return machine.run(ASTERISM, "node", "start", "--join", site.db[1].address, "--token", "-", *more, given=token)
+    return machine.run(ASTERISM, "node", "start", "--join", "db1", "--token", "-", *more, given=token)
 
 
 @pytest.fixture(scope="module")
@@ -60,8 +40,9 @@ def site(tmp_path_factory):
         for machine in laptop, first:
             (machine.folder / "password").write_text("open sesame\n")
         write_settings(first, f'tracker_address = "{first.address}"\ntorrent_address = "db1.example.test"\n')
-        with running(first, "up", "--tls", "--authentication", "--admin-password-file", "password") as up:
-            site = types.SimpleNamespace(laptop=laptop, db=made, banner=read_until(up, "port 9100"))
+        with first.running(ASTERISM, "up", "--tls", "--authentication", "--admin-password-file", "password",
+                           until="port 9100") as banner:
+            site = types.SimpleNamespace(laptop=laptop, db=made, banner=banner)
             shutil.copy(first.folder / "asterism-data/ca.pem", laptop.folder)
             laptop.must("context", "add", "prod", "--server", "db2,db1", *ADMIN)
             for machine in made[2:4]:
@@ -101,7 +82,7 @@ def test_the_laptop_uses_every_service(site):
     assert "chain 31337" in must("chain", "status")
     (folder / "rows.csv").write_text("k\n1\n2\n")
     must("import", "shop.t", "rows.csv")
-    must("export", "shop.t", "back.csv")
+    must("export", "shop.t", "back.csv", "--header")
     assert sorted((folder / "back.csv").read_text().split()) == ["1", "2", "k"]
     assert THIRD in must("shards", "--summary") and "ada" in must("user", "list")
     assert "off" in must("settings", "balancer", "off")
@@ -135,7 +116,8 @@ def test_one_command_backs_up_all_machines(site):
     assert must("fs", "cat", "/saved") == "a file"
 
 
-@pytest.mark.parametrize("words", ["backup stolen", "snapshot list", "node token", "settings balancer on", f"node decommission {THIRD}"])
+@pytest.mark.parametrize("words", ["backup stolen", "snapshot list", "node token", "settings balancer on",
+                                   f"node decommission {THIRD}"])
 def test_another_user_may_not_administer(site, words):
     done = site.laptop.run(ASTERISM, *words.split(), "--user", "ada", "--password-file", "ada")
     assert done.returncode == 1 and "superuser" in done.stderr, done
@@ -173,6 +155,24 @@ def test_certificates_name_hosts(site):
     for machine in site.db[1:3]:
         assert curl(machine, "https://localhost:7070/healthz") == (200, "serving\n")
     assert curl(site.laptop, "https://db2.unnamed.test:7070/healthz")[0] == 0
+
+
+def test_a_kafka_client_verifies_the_host_name(site):
+    def lists_brokers(host):
+        settings = ["security.protocol=SASL_SSL", "ssl.ca.location=ca.pem", "ssl.endpoint.identification.algorithm=https",
+                    "sasl.mechanism=PLAIN", "sasl.username=ada", "sasl.password=secret"]
+        return site.laptop.run("kcat", "-L", "-b", host, *(f"-X{setting}" for setting in settings))
+
+    assert "3 brokers" in lists_brokers("db2.example.test").stdout
+    assert "certificate verify failed" in lists_brokers("db2.unnamed.test").stderr
+
+
+def test_the_console_takes_the_names_in_the_certificate(site):
+    statement = ["--json", '{"statement": "SELECT key FROM system.local"}', "-u", "ada:secret"]
+    console = "https://db2.example.test:7070"
+    assert curl(site.laptop, console + "/cql", *statement, "-H", f"Origin: {console}")[0] == 200
+    assert curl(site.laptop, console + "/cql", *statement, "-H", "Origin: https://elsewhere.test")[0] == 403
+    assert curl(site.laptop, console + "/cql", *statement, "-H", "Host: db2.unnamed.test:7070")[0] == 403
 
 
 def test_a_machine_that_joins_gets_no_other_address_into_its_certificate(site):
@@ -222,16 +222,15 @@ def test_links_of_the_cluster_work_on_another_machine(site):
 
 def test_the_link_of_a_local_seed_works_on_another_machine(site):
     (site.db[4].folder / "image").write_text("local")
-    with running(site.db[4], "torrent", "seed", "./image", "--listen", "0.0.0.0:6890") as seed:
-        site.db[3].must("torrent", "get", read_until(seed, "magnet:").strip())
+    with site.db[4].running(ASTERISM, "torrent", "seed", "./image", "--listen", "0.0.0.0:6890", until="magnet:") as link:
+        site.db[3].must("torrent", "get", link.strip())
     assert (site.db[3].folder / "image").read_text() == "local"
 
 
 def test_a_password_is_not_sent_in_clear_unless_asked(site):
     machine = site.db[4]
-    write_settings(machine, "insecure = true")
-    with running(machine, "up", "--authentication", "--admin-password-file", site.laptop.folder / "password") as up:
-        read_until(up, "Ctrl-C")
+    with machine.running(ASTERISM, "up", "--listen", "db4", "--insecure", "--authentication", "--admin-password-file",
+                         site.laptop.folder / "password", until="Ctrl-C"):
         refused = site.laptop.run(ASTERISM, "status", "--server", "db4", *ADMIN[2:])
         assert refused.returncode == 1 and "write http://db4:7070" in refused.stderr, refused
         assert "admin" not in (machine.folder / "asterism-data/n1/audit.log").read_text()
@@ -256,4 +255,5 @@ def test_one_command_replaces_a_dead_machine(site):
     again = join(site, site.db[3], "--replace", THIRD)
     assert again.returncode == 0, again
     wait_until(lambda: states(laptop) == dict.fromkeys(["n1", "n203-0-113-4", THIRD + "-new"], "up"), 60, "three members")
-    assert json.loads(laptop.must("cql", "--consistency", "ALL", "--json", "-e", "SELECT k FROM shop.t WHERE k = 99")) == {"k": 99}
+    found = laptop.must("cql", "--consistency", "ALL", "--json", "-e", "SELECT k FROM shop.t WHERE k = 99")
+    assert json.loads(found) == {"k": 99}

@@ -17,7 +17,7 @@ def test_no_node_is_started_on_loopback_among_several_machines(cluster, words):
                for k in (1, 2, 3)]
     data, (node,) = cluster({STATUS: (200, {**status_of("n1"), "nodes": members, "next_node": 4})})
     refused = command("node", *words, "--data", data)
-    assert refused.returncode == 1 and "the cluster has other machines" in refused.stderr, refused.stderr
+    assert refused.returncode == 1 and "other machines cannot reach" in refused.stderr, refused.stderr
     assert "node token" in refused.stderr and f"node start --join 127.0.0.1:{node.port} --token" in refused.stderr
     assert ("--token join.token --replace n2" in refused.stderr) == ("replace" in words)
     assert set(node.asked) == {STATUS} and [path.name for path in data.iterdir()] == ["n1"]

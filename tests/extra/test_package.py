@@ -43,6 +43,7 @@ def test_it_has_everything_in_its_place(package):
         owners[name] = (mode, owner)
     for name, mode in (("usr/bin/asterism", "-rwxr-xr-x"), ("etc/asterism/node.toml", "-rw-r--r--"),
                        ("lib/systemd/system/asterism.service", "-rw-r--r--"),
+                       ("usr/libexec/asterism/start-service", "-rwxr-xr-x"),
                        ("usr/lib/sysusers.d/asterism.conf", "-rw-r--r--"),
                        ("usr/share/man/man1/asterism.1.gz", "-rw-r--r--"),
                        ("usr/share/bash-completion/completions/asterism", "-rw-r--r--"),

@@ -5,7 +5,7 @@
 #include "base/ascii.h"
 #include "cli/cluster_folder.h"
 #include "cli/node_tls.h"
-#include "ports/loopback.h"
+#include "cli/output.h"
 
 namespace asterism {
 
@@ -33,6 +33,22 @@ bool has_example(const NodeConfig& node, const ServicePort& port) {
   return !port.example.empty() && node.service_address(port.name).port != 0 && (port.plain || !node.tls.enabled());
 }
 
+void print_hints(const std::vector<Hint>& hints) {
+  size_t width = 0;
+  for (const Hint& hint : hints) width = std::max(width, hint.command.size());
+  for (const auto& [command, use] : hints)
+    print_line(fmt::format("  {}{}   {}", bold(command), std::string(width - command.size(), ' '), dim(use)));
+}
+
+std::string password_notice(std::string_view password) {
+  return fmt::format("{}   is the password of {}; it is stored nowhere and shown only now", password, admin_role);
+}
+
+NodeConfig as_clients_see(NodeConfig node) {
+  if (!node.advertise.empty()) node.address = node.advertise;
+  return node;
+}
+
 std::vector<std::string> closed_port_notes(const NodeConfig& node) {
   std::vector<std::string> notes;
   for (const auto& [service, port] : all_ports()) {
@@ -40,7 +56,7 @@ std::vector<std::string> closed_port_notes(const NodeConfig& node) {
     if (face.port == 0 || node.service_address(port.name).port != 0) continue;
     std::vector<std::string> needs;
     if (node.lacks_secret(port)) needs.emplace_back(port.secret->option);
-    const bool needs_address = port.plain && !node.insecure && !is_loopback(node.address);
+    const bool needs_address = port.plain && !node.insecure && node.is_exposed();
     if (needs_address && face.advertised.host.empty())
       needs.push_back(fmt::format("{}_address = \"{}\" in node.toml", port.name, node.address));
     notes.push_back(fmt::format("port {} for {} is off, because it has no {}: it needs {}", face.port, port.clients,

@@ -1,4 +1,4 @@
-// The parts of the banner of `up` that depend on TLS, logins and the node's address.
+// Parts of what `up` and `setup` print when a cluster serves.
 #pragma once
 
 #include <string>
@@ -14,6 +14,14 @@ std::string shell_with_tls(const NodeConfig& node, const std::string& shell);
 std::string data_argument(const std::string& data);
 /// Whether the port is served, and its example works: examples have no options for TLS.
 bool has_example(const NodeConfig& node, const ServicePort& port);
+struct Hint {
+  std::string command, use;
+};
+/// In two columns.
+void print_hints(const std::vector<Hint>& hints);
+std::string password_notice(std::string_view password);
+/// The node with the address that its clients connect to.
+NodeConfig as_clients_see(NodeConfig node);
 /// One line for each port that the settings name and that stays closed for lack of protection.
 std::vector<std::string> closed_port_notes(const NodeConfig& node);
 

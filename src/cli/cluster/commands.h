@@ -7,6 +7,7 @@ namespace asterism {
 
 void add_up(CLI::App& app, Chosen& chosen);
 void add_down(CLI::App& app, Chosen& chosen);
+void add_setup(CLI::App& app, Chosen& chosen);
 void add_node(CLI::App& app, Chosen& chosen);
 void add_status(CLI::App& app, Chosen& chosen);
 void add_top(CLI::App& app, Chosen& chosen);
@@ -20,6 +21,7 @@ void add_recover(CLI::App& app, Chosen& chosen);
 inline void add_cluster_commands(CLI::App& app, Chosen& chosen) {
   add_up(app, chosen);
   add_down(app, chosen);
+  add_setup(app, chosen);
   add_node(app, chosen);
   add_status(app, chosen);
   add_top(app, chosen);

@@ -1,5 +1,6 @@
 #include "cli/cluster/join.h"
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <boost/json.hpp>
 #include <charconv>
@@ -8,9 +9,11 @@
 #include "cli/cluster/launch.h"
 #include "cli/cluster/members.h"
 #include "cli/cluster/own_authority.h"
+#include "cli/cluster/packaged_service.h"
 #include "cli/look_until.h"
 #include "cli/node_tls.h"
 #include "cli/output.h"
+#include "cli/passwords.h"
 #include "gateway/http_client.h"
 #include "gateway/join_token.h"
 #include "ports/loopback.h"
@@ -64,11 +67,12 @@ Result<Address> parse_member(const std::string& text) {
         return fail(ErrorCode::invalid_argument, "{} is no address with a port", text);
     }
   }
+  TRY(member.host, address_of_host(member.host));
   return member;
 }
 
 Result<JoinTokenText> read_token(const std::string& path) {
-  auto text = read_file(path == "-" ? "/dev/stdin" : path, token_bytes_max);
+  auto text = path == "-" ? ask_password("", "join token", false) : read_file(path, token_bytes_max);
   if (!text) return fail(text.error().code, "the join token: {}", text.error().message);
   const size_t end = text->find_last_not_of(" \t\r\n");
   auto token = parse_join_token(std::string_view(*text).substr(0, end == std::string::npos ? 0 : end + 1));
@@ -122,6 +126,10 @@ Result<boost::json::object> ask_member(Joining& joining, Network& network, HttpM
 
 Status prepare_folder(Joining& joining) {
   const JoinOptions& options = joining.options;
+  if (options.packaged) {
+    joining.folder = packaged_node_folder;
+    return {};
+  }
   TRY(const std::vector<NodeConfig> nodes, read_cluster(options.data));
   for (const NodeConfig& node : nodes)
     if (node.name != joining.config.name)
@@ -218,9 +226,28 @@ Result<NodePlace> place_at(const boost::json::object& object) {
   return NodePlace{text_member(object, "datacenter"), text_member(object, "rack")};
 }
 
+/// Takes the member's services, with their ports and settings. A port without TLS that the member has opened to other
+/// machines is opened here too.
+Status take_services(NodeConfig& config, const std::string& member_settings) {
+  // Earlier versions send none.
+  if (member_settings.empty()) return {};
+  const auto member = parse_node_config(member_settings);
+  if (!member) return fail(ErrorCode::unsupported, "the member's settings: {}", member.error().message);
+  config.off = member->off;
+  config.settings = member->settings;
+  for (const auto& [service, port] : all_ports()) {
+    const NodeConfig::ServiceFace& theirs = member->faces.at(port.name);
+    NodeConfig::ServiceFace& own = config.faces.at(port.name);
+    own.port = theirs.port;
+    if (port.plain && !theirs.advertised.host.empty()) own.advertised.host = config.address;
+  }
+  return {};
+}
+
 /// The settings of the node, from what the member said. check_node_config looks at every name and address.
 Status take_settings(Joining& joining, const boost::json::object& said) {
   NodeConfig& config = joining.config;
+  TRY_STATUS(take_services(config, exact_text_member(said, "settings")));
   TRY(config.id.value, required_number(said, "id", UINT32_MAX - 1));
   for (auto [name, port] : {std::pair("cql", &config.faces.at("cql").port), std::pair("http", &config.http_port),
                             std::pair("rpc", &config.rpc_port)}) {
@@ -279,6 +306,10 @@ Status fetch_settings(Joining& joining) {
   const auto before = load_node_config(joining.folder);
   TRY_STATUS(take_settings(joining, said));
   NodeConfig& config = joining.config;
+  if (before) {
+    config.memory_mib = before->memory_mib;
+    config.log_level = before->log_level;
+  }
   if (file_exists(joining.folder + "/data") && (!before || before->id != config.id))
     return fail(ErrorCode::already_exists, "{} holds the data of a node that is no member any more: delete it first",
                 joining.folder);
@@ -327,23 +358,15 @@ Result<ProcessName> have_it_serve(const std::string& data, NodeConfig config) {
   return process;
 }
 
-/// "n10-0-0-9": no other node has the address.
-std::string name_of(std::string address) {
-  std::ranges::replace_if(address, [](char c) { return c == '.' || c == ':'; }, '-');
-  return "n" + address;
-}
-
 /// Names the folder and the node. Nothing is written yet.
 Status begin_here(Joining& joining) {
   const JoinOptions& options = joining.options;
   TRY(joining.member, parse_member(options.member));
   TRY(joining.token, read_token(options.token_file));
   NodeConfig& config = joining.config;
-  config.address = options.address;
-  if (config.address.empty()) {
-    TRY(config.address, own_address(joining));
-  }
-  config.name = options.name.empty() ? name_of(config.address) : options.name;
+  TRY(config.address, options.address.empty() ? own_address(joining) : address_of_host(options.address));
+  if (!is_loopback(joining.member.host) && !joining.plain()) TRY_STATUS(check_reachable_address(config.address));
+  config.name = options.name.empty() ? node_name_of_address(config.address) : options.name;
   if (options.name.empty() && config.name == options.replace) config.name += "-new";
   if (options.tls_names.size() > tls_names_max || !std::ranges::all_of(options.tls_names, is_host_name))
     return fail(ErrorCode::invalid_argument, "--tls-name takes up to {} host names, and no IP address", tls_names_max);
@@ -360,6 +383,26 @@ Status begin_here(Joining& joining) {
 }
 
 }  // namespace
+
+void add_join_options(CLI::App& command, JoinOptions& join) {
+  CLI::Option* joins =
+      command.add_option("--join", join.member, "Join the cluster of the node at HOST[:PORT], where its HTTP listens");
+  command.add_option("--token", join.token_file, "The file with the output of asterism node token there; - reads it");
+  command.add_option("--name", join.name, "The name of the new node (made of its address)");
+  command.add_option("--address", join.address, "Where it listens (from where this machine reaches the other one)");
+  command.add_option("--datacenter", join.datacenter, "Where it stands (where the other one does)");
+  command.add_option("--rack", join.rack, "In which rack it stands (in that of the other one)");
+  command.add_option("--tls-name", join.tls_names, "More host names for its certificate")->delimiter(',');
+  CLI::Option* replace =
+      command.add_option("--replace", join.replace, "Take the place of this dead node, such as n2")->needs(joins);
+  command.add_flag("--lose-data", join.lose_data, "Go on although only the dead node has some rows or records")
+      ->needs(replace);
+}
+
+std::string node_name_of_address(std::string address) {
+  std::ranges::replace_if(address, [](char c) { return c == '.' || c == ':'; }, '-');
+  return "n" + address;
+}
 
 Status join_cluster(const JoinOptions& options) {
   Joining joining(options);

@@ -3,9 +3,12 @@
 #include <boost/json.hpp>
 #include <csignal>
 
+#include "cli/cluster/packaged_service.h"
 #include "cli/cluster_folder.h"
 #include "cli/output.h"
+#include "ports/loopback.h"
 #include "runtime/real/line_socket.h"
+#include "runtime/real/machine.h"
 
 namespace asterism {
 
@@ -44,10 +47,8 @@ Result<std::unique_ptr<NodeLaunch>> NodeLaunch::start(RealCore& core, const Node
   options.program = own_program();
   options.arguments = {"node", "run", "--name", config.name, "--data", config.data_folder, "--report"};
   if (config.insecure) options.arguments.push_back("--insecure");
-  // A port that only lacks its secret is left to the node, which logs why it is closed and still runs the service.
   for (const auto& [service, port] : all_ports())
-    if (config.service_address(port.name).port == 0 &&
-        (config.faces.at(port.name).port == 0 || !config.lacks_secret(port))) {
+    if (config.faces.at(port.name).port == 0) {
       options.arguments.emplace_back("--without");
       options.arguments.emplace_back(port.name);
     }
@@ -101,6 +102,7 @@ Result<ProcessName> launch_and_wait(NodeConfig& config) {
   if (Status free = check_ports_free(core, config); !free)
     return fail(free.error().code, "{}\n  Stop the process that uses it; a node keeps the ports of its node.toml.",
                 free.error().message);
+  if (needs_packaged_service(config)) return start_packaged_service(config);
   std::optional<Status> ready;
   TRY(auto launch, NodeLaunch::start(core, config, {}, [&](Status status) { ready = std::move(status); }));
   if (!core.run_until([&] { return ready.has_value(); }, start_limit))
@@ -130,6 +132,16 @@ Error explain_port_in_use(const Error& error) {
                           "\n  Another program uses that port. Stop it, or choose other ports for all nodes with\n"
                           "  --port-offset 100, or single ones with --cql-port, --http-port or --rpc-port.\n"
                           "  If that program is another Asterism, give each its own folder with --data."};
+}
+
+Status check_reachable_address(const std::string& address) {
+  if (is_loopback(address) || address == "0.0.0.0" || address == "::")
+    return fail(ErrorCode::invalid_argument, "other machines cannot reach a node at {}: name one of these: {}", address,
+                fmt::join(interface_addresses(), ", "));
+  const RealCore core;
+  if (core.network().listen({address, 0})) return {};
+  return fail(ErrorCode::invalid_argument, "{} is no address of this machine, which has {}", address,
+              fmt::join(interface_addresses(), ", "));
 }
 
 Status check_ports_free(RealCore& core, const NodeConfig& config) {

@@ -31,7 +31,7 @@ Status await_killed(RealCore& core, const NodeConfig& config);
 
 /// Starts the process of a node in the background and waits until it serves. Errors: already_exists where it runs or a
 /// port is in use; timeout where it runs and does not serve yet; what the process reported. Services that a running
-/// `up` has turned off on all nodes are turned off in `config`.
+/// `up` has turned off on all nodes are turned off in `config`. For root, systemd starts the package's node.
 Result<ProcessName> launch_and_wait(NodeConfig& config);
 
 /// Ends the process of a node, where it runs: politely at first. It has ended, or was killed, afterwards.
@@ -42,6 +42,8 @@ std::string launch_report(const Status& status);
 
 /// The error for a port in use: the address and what to try.
 Error explain_port_in_use(const Error& error);
+/// invalid_argument unless this machine has the address and other machines can reach it.
+Status check_reachable_address(const std::string& address);
 /// already_exists where one of the node's ports cannot be listened on.
 Status check_ports_free(RealCore& core, const NodeConfig& config);
 

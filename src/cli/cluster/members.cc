@@ -6,6 +6,7 @@
 #include "cli/ask_nodes.h"
 #include "cli/cluster/launch.h"
 #include "cli/cluster/own_authority.h"
+#include "cli/cluster/packaged_service.h"
 #include "cli/commands.h"
 #include "cli/look_until.h"
 #include "cli/output.h"
@@ -284,20 +285,22 @@ Status check_one_machine(const MemberCommandOptions& options) {
   TRY(const std::vector<NodeConfig> nodes, nodes_of_cluster(options.data));
   TRY(const boost::json::object status, status_of_cluster(options.data));
   const NodeConfig& own = nodes.front();
+  if (!own.advertise.empty())
+    return fail(ErrorCode::invalid_argument, "{} runs with --advertise and has all ports, so it stays the only node",
+                own.name);
   const auto is_elsewhere = [&](const boost::json::value& member) {
     const std::string address = member.is_object() ? text_member(member.get_object(), "address") : own.address;
     return address != own.address && !is_loopback(address);
   };
-  if (std::ranges::none_of(array_member(status, "nodes"), is_elsewhere)) return {};
+  if (!needs_packaged_service(own) && std::ranges::none_of(array_member(status, "nodes"), is_elsewhere)) return {};
   std::string steps = fmt::format(
       "  on this machine: asterism node token --data {} >join.token\n"
-      "  on the new one:  asterism node start --join {} --token join.token",
-      options.data, Address{own.address, own.http_port}.to_string());
+      "  on the new one:  asterism {} --join {} --token join.token",
+      options.data, needs_packaged_service(own) ? "setup" : "node start",
+      Address{own.address, own.http_port}.to_string());
   if (!options.name.empty()) steps += " --replace " + options.name;
-  return fail(
-      ErrorCode::invalid_argument,
-      "the cluster has other machines, which cannot reach a node on this one's loopback. Let a machine join:\n{}",
-      steps);
+  return fail(ErrorCode::invalid_argument,
+              "other machines cannot reach a node on this one's loopback. Let a machine join:\n{}", steps);
 }
 
 /// Adds a node or, with a name in the options, replaces that one. A change that an earlier command began goes on.

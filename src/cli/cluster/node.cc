@@ -69,18 +69,8 @@ void add_start(CLI::App& node, Chosen& chosen) {
   start->add_flag("--insecure", join.insecure,
                   "Listen although others could reach unprotected ports; as insecure = true in node.toml");
   start->add_flag("--json", join.json, "Print one line of JSON");
-  CLI::Option* joins = start->add_option("--join", join.member,
-                                         "Join the cluster of the node at ADDRESS[:PORT], where its HTTP listens");
-  start->add_option("--token", join.token_file, "The file with the output of asterism node token there; - reads it");
-  start->add_option("--name", join.name, "The name of the new node (made of its address)");
-  start->add_option("--address", join.address, "Where it listens (from where this machine reaches the other one)");
-  start->add_option("--datacenter", join.datacenter, "Where it stands (where the other one does)");
-  start->add_option("--rack", join.rack, "In which rack it stands (in that of the other one)");
-  start->add_option("--tls-name", join.tls_names, "More host names for its certificate")->delimiter(',')->needs(joins);
-  CLI::Option* replace =
-      start->add_option("--replace", join.replace, "Take the place of this dead node, such as n2")->needs(joins);
-  start->add_flag("--lose-data", join.lose_data, "Go on although only the dead node has some rows or records")
-      ->needs(replace);
+  add_join_options(*start, join);
+  start->get_option("--tls-name")->needs("--join");
   when_chosen(*start, chosen, [options] { return start_node(*options); });
 }
 

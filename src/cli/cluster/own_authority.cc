@@ -63,18 +63,28 @@ Status check_stopped_for_certificate(const NodeConfig& node) {
   return fail(ErrorCode::already_exists, "{} is running: stop it first, so that it gets a certificate", node.name);
 }
 
+/// The names that the options ask for.
+std::vector<std::string> requested_names(const ClusterOptions& options) {
+  std::vector<std::string> names = options.tls_names;
+  if (!options.advertise.empty()) names.push_back(options.advertise);
+  return names;
+}
+
 Status add_certificate_names(const ClusterOptions& options, NodeConfig& node) {
-  if (options.tls_names.empty()) return {};
+  const bool is_from_elsewhere =
+      node.tls.certificate != "node.pem" || node.tls.key != "node.key" || node.tls.nodes != "ca.pem";
+  const std::vector<std::string> requested = is_from_elsewhere ? options.tls_names : requested_names(options);
+  if (requested.empty()) return {};
   TRY(const std::string certificate, read_file(tls_file(node, node.tls.certificate)));
   std::vector<std::string> names = certificate_names(certificate);
   const auto is_named = [&](const std::string& name) { return std::ranges::count(names, name) > 0; };
-  if (std::ranges::all_of(options.tls_names, is_named)) return {};
-  if (node.tls.certificate != "node.pem" || node.tls.key != "node.key" || node.tls.nodes != "ca.pem")
+  if (std::ranges::all_of(requested, is_named)) return {};
+  if (is_from_elsewhere)
     return fail(ErrorCode::invalid_argument, "--tls-name cannot change the certificate of {}, which is from elsewhere",
                 node.name);
   TRY_STATUS(check_stopped_for_certificate(node));
   TRY(const Identity authority, read_own_authority(options.data, node));
-  names.insert(names.end(), options.tls_names.begin(), options.tls_names.end());
+  names.insert(names.end(), requested.begin(), requested.end());
   return certify(authority, node, std::move(names));
 }
 
@@ -91,7 +101,7 @@ Status turn_tls_on(const ClusterOptions& options, std::vector<NodeConfig>& nodes
     } else if (options.tls) {
       TRY_STATUS(check_stopped_for_certificate(node));
       TRY(const Identity authority, read_or_make_authority(options.data, node.cluster_name));
-      TRY_STATUS(certify(authority, node, options.tls_names));
+      TRY_STATUS(certify(authority, node, requested_names(options)));
       TRY_STATUS(save_node_config(node));
     } else if (!options.tls_names.empty()) {
       return fail(ErrorCode::invalid_argument, "--tls-name needs --tls");

@@ -1,12 +1,15 @@
 #include "cli/cluster/serve.h"
 
+#include "cli/cluster/all_addresses.h"
 #include "cli/cluster/own_authority.h"
 #include "cli/cluster_folder.h"
 #include "cli/commands.h"
 #include "cli/node_tls.h"
+#include "gateway/own_host_names.h"
 #include "node/node.h"
 #include "ports/loopback.h"
 #include "runtime/one_shot.h"
+#include "runtime/real/certificates.h"
 #include "runtime/real/files.h"
 #include "runtime/real/line_socket.h"
 #include "runtime/real/named_network.h"
@@ -59,6 +62,14 @@ bool may_have_peers(const NodeConfig& config) {
   return !is_loopback(config.address) || (nodes && nodes->size() > 1);
 }
 
+/// The names in the node's certificate, and the one that it advertises.
+std::vector<std::string> host_names_of(const NodeConfig& config) {
+  std::vector<std::string> names;
+  if (config.tls.enabled()) names = certificate_names(read_file(tls_file(config, config.tls.certificate)).value_or(""));
+  if (!config.advertise.empty()) names.push_back(config.advertise);
+  return names;
+}
+
 /// A node that is made anew when its disk failed and works again.
 class RestartingNode final : public ServingNode {
  public:
@@ -77,7 +88,8 @@ class RestartingNode final : public ServingNode {
   Task<Status> start() {
     if (Status published = environment_.publish_secret(); !published)
       log_.warning("makes no join tokens: {}", published.error().to_string());
-    CO_TRY(clients_, listening_tls(core_, config_));
+    own_host_names() = host_names_of(config_);
+    CO_TRY(clients_, listening_tls(core_, plain_clients(), config_));
     CO_TRY(nodes_, nodes_tls(core_, config_));
     const auto reaches_outside = [&](const ServiceSetting* each) {
       return each->reaches_outside && config_.settings.is_set(*each);
@@ -98,16 +110,17 @@ class RestartingNode final : public ServingNode {
   }
 
  private:
-  NodePorts ports() const {
-    Network& plain = core_.network();
-    Network& nodes = nodes_ ? *nodes_ : plain;
+  Network& plain_clients() { return config_.advertise.empty() ? core_.network() : forwarded_network_; }
+  NodePorts ports() {
+    Network& plain = plain_clients();
+    Network& nodes = nodes_ ? *nodes_ : core_.network();
     Network& clients = clients_ ? *clients_ : plain;
     return {.executor = core_.executor(),
             .clock = core_.clock(),
             .random = core_.random(),
             .network = nodes,
             .disk = disk_,
-            .datagrams = core_.datagrams(),
+            .datagrams = config_.advertise.empty() ? core_.datagrams() : forwarded_datagrams_,
             .compute = core_.compute(),
             .programs = programs_.get(),
             .client_network = &clients,
@@ -142,6 +155,8 @@ class RestartingNode final : public ServingNode {
   NodeConfig config_;
   ProcessEnvironment environment_;
   Disk& disk_;
+  AllAddressesNetwork forwarded_network_{core_.network()};
+  AllAddressesDatagrams forwarded_datagrams_{core_.datagrams()};
   std::unique_ptr<Network> clients_, nodes_, outside_, outside_tls_;
   std::unique_ptr<Programs> programs_ = make_programs(core_);
   Log log_;

@@ -8,6 +8,7 @@
 #include "cli/cluster/banner.h"
 #include "cli/cluster/first_superuser.h"
 #include "cli/cluster/own_authority.h"
+#include "cli/cluster/packaged_service.h"
 #include "cli/node_tls.h"
 #include "cli/output.h"
 #include "gateway/http_client.h"
@@ -27,10 +28,6 @@ static constexpr size_t words_max = 4096;
 
 static std::string error_line(std::string_view message) { return JsonLine().text("error", message).str(); }
 
-static std::string password_notice(std::string_view password) {
-  return fmt::format("{}   is the password of {}; it is stored nowhere and shown only now", password, admin_role);
-}
-
 int Supervisor::run() {
   core_.on_signals({SIGINT, SIGTERM, SIGHUP}, [this](int) {
     if (stopping_) return signal_all(SIGKILL);
@@ -48,6 +45,9 @@ int Supervisor::run() {
 
 Status Supervisor::prepare() {
   TRY(data_, absolute_path(options_.data));
+  if (std::ranges::any_of(read_cluster(data_).value_or(std::vector<NodeConfig>()), needs_packaged_service))
+    return fail(ErrorCode::invalid_argument, "{} belongs to the package's service: run systemctl start asterism",
+                options_.data);
   TRY_STATUS(make_folders(data_));
   auto locked = FileLock::acquire(supervisor_lock_path(data_));
   if (!locked)
@@ -357,12 +357,13 @@ void Supervisor::print_banner() const {
   print_line("");
   print_line(dim(fmt::format(row, "node", "datacenter", "CQL", "HTTP", "process")));
   for (const Node& node : members)
-    print_line(fmt::format(row, node.config.name, node.config.place.datacenter, node.config.cql().to_string(),
-                           http_url(node.config), node.watch->process().pid));
-  const NodeConfig& first = members.front().config;
+    print_line(fmt::format(row, node.config.name, node.config.place.datacenter,
+                           as_clients_see(node.config).cql().to_string(), http_url(as_clients_see(node.config)),
+                           node.watch->process().pid));
+  const NodeConfig first = as_clients_see(members.front().config);
   const std::string port = first.cql().port == NodeConfig().cql().port ? "" : fmt::format(" {}", first.cql().port);
-  std::vector<std::pair<std::string, std::string>> hints;
-  const auto hint = [&](std::string command, std::string_view what) { hints.emplace_back(std::move(command), what); };
+  std::vector<Hint> hints;
+  const auto hint = [&](std::string command, std::string_view use) { hints.push_back({command, std::string(use)}); };
   hint(http_url(first), "opens the console; so does any other node");
   const std::string login = first.authentication ? fmt::format("-u {} ", admin_role) : "";
   hint(shell_with_tls(first, "cqlsh ") + login + first.address + port, "opens a CQL shell; any Cassandra driver works");
@@ -376,11 +377,8 @@ void Supervisor::print_banner() const {
   if (first.tls.enabled() && file_exists(authority_path(options_.data)))
     hint(authority_path(options_.data), "is what clients must trust");
   hint(background_ ? as_typed(down_command()) : "Ctrl-C", "stops all nodes; their data stays");
-  size_t width = 0;
-  for (const auto& [command, what] : hints) width = std::max(width, command.size());
   print_line("");
-  for (const auto& [command, what] : hints)
-    print_line(fmt::format("  {}{}   {}", bold(command), std::string(width - command.size(), ' '), dim(what)));
+  print_hints(hints);
   for (const auto& [service, why] : services_off_) print_line("  " + why);
   for (const std::string& why : closed_port_notes(first)) print_line("  " + why);
   if (admin_password_) print_line("  " + password_notice(bold(*admin_password_)));

@@ -84,7 +84,7 @@ Result<std::string> authority_to_name(const std::string& data) {
   return certificates.front().fingerprint;
 }
 
-Status make_token(const TokenOptions& options) {
+Result<JoinTokenText> add_token(const TokenOptions& options) {
   TRY(const int64_t expires_s, seconds_of(options.expires));
   if (options.uses < 1 || options.uses > join_uses_max)
     return fail(ErrorCode::invalid_argument, "--uses must be 1 to {}", join_uses_max);
@@ -95,6 +95,12 @@ Status make_token(const TokenOptions& options) {
                   {"hash", to_hex(hash_of_join_secret(token.secret))},
                   {"expires_s", expires_s},
                   {"uses", options.uses}}));
+  return token;
+}
+
+Status make_token(const TokenOptions& options) {
+  TRY(const int64_t expires_s, seconds_of(options.expires));
+  TRY(const JoinTokenText token, add_token(options));
   if (options.json) {
     print_line(JsonLine()
                    .text("event", "token_made")
@@ -144,6 +150,14 @@ Status revoke_token(const TokenOptions& options) {
 }
 
 }  // namespace
+
+Result<std::string> make_join_token(const std::string& data, uint32_t uses) {
+  TokenOptions options;
+  options.data = data;
+  options.uses = uses;
+  TRY(const JoinTokenText token, add_token(options));
+  return token.to_string();
+}
 
 void add_token_command(CLI::App& node, Chosen& chosen) {
   auto options = std::make_shared<TokenOptions>();

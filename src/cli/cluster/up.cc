@@ -1,8 +1,13 @@
+#include "cli/cluster/up.h"
+
 #include <CLI/CLI.hpp>
 
+#include "cli/cluster/all_addresses.h"
 #include "cli/cluster/commands.h"
+#include "cli/cluster/launch.h"
 #include "cli/cluster/supervisor.h"
 #include "cli/output.h"
+#include "runtime/real/machine.h"
 
 namespace asterism {
 
@@ -17,29 +22,62 @@ static void add_setting_option(CLI::App& up, const ServiceSetting& setting, Clus
   if (setting.needs != nullptr) option->needs(std::string(setting.needs->option));
 }
 
-static void add_service_options(CLI::App& up, ClusterOptions& cluster) {
+void add_service_options(CLI::App& command, ClusterOptions& cluster) {
   for (const auto& [service, port] : all_ports()) {
     const auto take = [&cluster, name = std::string(port.name)](int number) { cluster.service_ports[name] = number; };
     const std::string help = port.standard == 0 ? fmt::format("Port for {} (none)", port.clients)
                                                 : fmt::format("Port for {} ({}){}", port.clients, port.standard,
                                                               service.required ? "" : "; 0: none");
-    up.add_option_function<int>(port.option(), take, help)->check(CLI::Range(service.required ? 1 : 0, 65535));
+    command.add_option_function<int>(port.option(), take, help)->check(CLI::Range(service.required ? 1 : 0, 65535));
   }
   std::vector<std::string> names;
   for (const ServiceDescriptor& service : all_services()) names.emplace_back(service.name);
-  up.add_option("--services", cluster.services, "The services to serve; tables always are (all)")
+  command.add_option("--services", cluster.services, "The services to serve; tables always are (all)")
+      ->delimiter(',')
+      ->check(CLI::IsMember(names));
+  command.add_option("--plain", cluster.plain, "The services whose ports without TLS are open to other machines too")
       ->delimiter(',')
       ->check(CLI::IsMember(names));
   for (const ServiceSetting* setting : all_settings())
-    if (!setting->option.empty()) add_setting_option(up, *setting, cluster);
+    if (!setting->option.empty()) add_setting_option(command, *setting, cluster);
 }
 
 struct UpOptions {
   ClusterOptions cluster;
+  std::string listen;
   bool json = false, detach = false;
 };
 
-static int run_up(const UpOptions& options) {
+/// Checks --listen against the other options, and sets the node's address by it.
+static Status apply_listen(const std::string& listen, ClusterOptions& cluster) {
+  if (listen.empty()) return {};
+  TRY(const std::string address, address_of_host(listen));
+  if (cluster.nodes.value_or(1) != 1)
+    return fail(ErrorCode::invalid_argument,
+                "--listen starts one node, because a port of an address leads to one node: leave out --nodes");
+  if (!cluster.insecure && !(cluster.tls && cluster.authentication))
+    return fail(ErrorCode::invalid_argument,
+                "other machines could use --listen {}: add --tls --authentication, or --insecure if whoever reaches it "
+                "may read and write everything",
+                listen);
+  if (address == all_addresses) {
+    if (!cluster.advertise.empty()) return {};
+    return fail(ErrorCode::invalid_argument,
+                "--listen 0.0.0.0 needs --advertise NAME, the host that clients connect to, such as localhost");
+  }
+  if (address == "::") return fail(ErrorCode::invalid_argument, "--listen takes one address, or 0.0.0.0 for all");
+  if (!cluster.advertise.empty()) return fail(ErrorCode::invalid_argument, "--advertise needs --listen 0.0.0.0");
+  TRY_STATUS(check_reachable_address(address));
+  cluster.address = address;
+  if (address != listen && cluster.tls) cluster.tls_names.push_back(listen);
+  return {};
+}
+
+static int run_up(UpOptions options) {
+  if (const Status applied = apply_listen(options.listen, options.cluster); !applied) {
+    print_error(applied.error().message);
+    return 2;
+  }
   if (!options.detach) return Supervisor(options.cluster, options.json, std::nullopt).run();
   auto background = Background::fork();
   if (background) return Supervisor(options.cluster, options.json, std::move(*background)).run();
@@ -64,6 +102,12 @@ void add_up(CLI::App& app, Chosen& chosen) {
   add_folder_option(*up, options->cluster.data, "The cluster's folder; made where it is missing");
   up->add_option("--http-port", options->cluster.http_port, "Port for HTTP (7070)")->check(CLI::Range(1, 65535));
   up->add_option("--rpc-port", options->cluster.rpc_port, "Port between nodes (7000)")->check(CLI::Range(1, 65535));
+  CLI::Option* listen = up->add_option("--listen", options->listen,
+                                       "Run one node that others reach: on this address, or on 0.0.0.0 in a container");
+  up->add_option("--advertise", options->cluster.advertise,
+                 "With --listen 0.0.0.0: the host whose ports are forwarded here, which clients are told")
+      ->needs(listen);
+  up->add_flag("--insecure", options->cluster.insecure, "Listen without TLS and logins")->needs(listen);
   add_service_options(*up, options->cluster);
   up->add_option("--port-offset", options->cluster.port_offset, "Added to all ports")->check(CLI::Range(0, 65535));
   CLI::Option* authentication =

@@ -43,7 +43,7 @@ Status check_url(const FileUrl& url, const std::vector<FilesAccess::Node>& nodes
   const auto address_of = [&](const FilesAccess::Node& node) { return scheme == "hdfs" ? node.hdfs : node.address; };
   for (const FilesAccess::Node& node : nodes) {
     const Address own = address_of(node);
-    Address advertised = node.config.faces.at(scheme == "hdfs" ? "hdfs" : "webhdfs").advertised;
+    Address advertised = node.config.advertised(scheme == "hdfs" ? "hdfs" : "webhdfs");
     if (advertised.port == 0) advertised.port = own.port;
     if (names_address(authority, own) || names_address(authority, advertised)) return {};
     if ((own.host == "127.0.0.1" || own.host == "::1") && names_address(authority, {"localhost", own.port})) return {};

@@ -10,6 +10,7 @@
 #include "cli/passwords.h"
 #include "cli/since.h"
 #include "gateway/scram.h"
+#include "runtime/real/named_network.h"
 #include "runtime/real/process.h"
 #include "runtime/real/terminal.h"
 
@@ -40,7 +41,9 @@ Result<std::unique_ptr<LogAccess>> LogAccess::open(RealCore& core, const LogAcce
   if (service.nodes.front().authentication && options.user.empty() && !server_login())
     return fail(ErrorCode::unauthorized, "the cluster in {} wants a login: give --user NAME, and --password-file FILE",
                 options.data);
-  std::unique_ptr<LogAccess> access(new LogAccess(core, std::move(service.tls)));
+  // Nodes may tell their clients host names.
+  std::unique_ptr<Network> network = service.tls ? std::move(service.tls) : make_named_network(core);
+  std::unique_ptr<LogAccess> access(new LogAccess(core, std::move(network)));
   for (const NodeConfig& node : service.nodes) access->brokers_.push_back(node.service_address("kafka"));
   if (const std::optional<Login>& login = server_login()) {
     access->user_ = login->user;
@@ -64,7 +67,7 @@ std::vector<Address> LogAccess::brokers_to_try() const {
 Task<Result<kafka::KafkaClient*>> LogAccess::connection(const Address& broker) {
   auto& known = connections_[broker];
   if (!known) {
-    auto made = co_await kafka::KafkaClient::connect(tls_ ? *tls_ : core_.network(), broker, deadline());
+    auto made = co_await kafka::KafkaClient::connect(*network_, broker, deadline());
     Status ready = made ? Status() : Status(fail(made.error()));
     if (ready && !user_.empty()) ready = co_await (*made)->log_in(user_, password_, deadline());
     if (!ready) co_return fail(ready.error().code, "{}: {}", broker.to_string(), ready.error().message);

@@ -76,7 +76,7 @@ class LogAccess {
   Task<Result<int64_t>> find_offset(Topic& topic, size_t partition, Place place);
 
  private:
-  LogAccess(RealCore& core, std::unique_ptr<Network> tls) : core_(core), tls_(std::move(tls)) {}
+  LogAccess(RealCore& core, std::unique_ptr<Network> network) : core_(core), network_(std::move(network)) {}
   Instant deadline() const;
   std::vector<Address> brokers_to_try() const;
   Task<Result<kafka::KafkaClient*>> connection(const Address& broker);
@@ -84,8 +84,8 @@ class LogAccess {
   Task<Result<std::vector<Topic>>> ask_for_topics(kafka::MetadataRequest request);
 
   RealCore& core_;
-  std::unique_ptr<Network> tls_;  // null: plain bytes
-  std::string user_, password_;   // empty without authentication
+  std::unique_ptr<Network> network_;
+  std::string user_, password_;  // empty without authentication
   std::vector<Address> brokers_;
   std::set<Address> known_;  // also those that are down
   std::map<Address, std::unique_ptr<kafka::KafkaClient>> connections_;

@@ -43,7 +43,7 @@ Result<std::vector<std::string>> cluster_trackers(const std::string& data) {
   std::vector<std::string> urls;
   for (const NodeConfig& node : nodes) {
     Address address = node.service_address("tracker");
-    const Address& advertised = node.faces.at("tracker").advertised;
+    const Address advertised = node.advertised("tracker");
     if (!advertised.host.empty()) address.host = advertised.host;
     if (advertised.port != 0) address.port = advertised.port;
     urls.push_back(fmt::format("http://{}/announce", address.to_string()));

@@ -4,6 +4,7 @@
 #include <ifaddrs.h>
 #include <limits.h>
 #include <net/if.h>
+#include <netdb.h>
 #include <unistd.h>
 
 namespace asterism {
@@ -27,5 +28,23 @@ std::vector<std::string> interface_addresses() {
   ::freeifaddrs(interfaces);
   return addresses;
 }
+
+Result<std::string> address_of_host(const std::string& host) {
+  in6_addr literal;
+  if (::inet_pton(AF_INET6, host.c_str(), &literal) == 1) return host;
+  addrinfo* found = nullptr;
+  if (const int error = ::getaddrinfo(host.c_str(), nullptr, nullptr, &found); error != 0)
+    return fail(ErrorCode::not_found, "the name {} has no address: {}", host, ::gai_strerror(error));
+  const addrinfo* chosen = found;
+  while (chosen != nullptr && chosen->ai_family != AF_INET) chosen = chosen->ai_next;
+  if (chosen == nullptr) chosen = found;
+  char text[NI_MAXHOST];
+  const int error = ::getnameinfo(chosen->ai_addr, chosen->ai_addrlen, text, sizeof text, nullptr, 0, NI_NUMERICHOST);
+  ::freeaddrinfo(found);
+  if (error != 0) return fail(ErrorCode::not_found, "the name {} has no address: {}", host, ::gai_strerror(error));
+  return std::string(text);
+}
+
+bool runs_as_root() { return ::geteuid() == 0; }
 
 }  // namespace asterism

@@ -1,0 +1,22 @@
+# One node for the clients of this machine. It has neither logins nor TLS, so its ports are published on loopback only.
+services:
+  asterism:
+    build:
+      context: .
+      dockerfile: Containerfile
+    command: ["up", "--listen", "0.0.0.0", "--advertise", "localhost", "--insecure"]
+    volumes:
+      - data:/data
+    ports:
+      - "127.0.0.1:7070:7070"      # console, jobs, applications
+      - "127.0.0.1:9042:9042"      # CQL
+      - "127.0.0.1:9092:9092"      # Kafka
+      - "127.0.0.1:8020:8020"      # HDFS
+      - "127.0.0.1:9866:9866"      # HDFS, contents of files
+      - "127.0.0.1:9870:9870"      # WebHDFS
+      - "127.0.0.1:8545:8545"      # Ethereum
+      - "127.0.0.1:18443:18443"    # Bitcoin
+      - "127.0.0.1:6969:6969"      # BitTorrent's tracker
+      - "127.0.0.1:6889:6889"      # BitTorrent's peers
+volumes:
+  data:
