@@ -4,12 +4,13 @@ environment in the build folder. CQLSH names another one that is there already."
 import csv
 import os
 import pathlib
+import re
 import subprocess
 import sys
 
 import pytest
 
-from cluster import ASTERISM, ROOT
+from cluster import ASTERISM, OTHER_PORT_OFFSET, ROOT, command
 
 BUILD = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release"))
 TYPES = {"a": "ascii", "b": "bigint", "bl": "blob", "bo": "boolean", "d": "date", "de": "decimal", "dou": "double",
@@ -38,8 +39,8 @@ def installed():
     if not program.exists():
         make = [sys.executable, "-m", "venv", "--clear", str(home)]
         fill = [str(home / "bin" / "pip"), "-q", "install", "cqlsh"]
-        for command in (make, fill):
-            made = subprocess.run(command, capture_output=True, text=True)
+        for step in (make, fill):
+            made = subprocess.run(step, capture_output=True, text=True)
             assert made.returncode == 0, f"cqlsh cannot be installed: {made.stdout}{made.stderr}"
     return str(program)
 
@@ -208,3 +209,18 @@ def test_errors(types, text, error):
 
 def test_a_shell_without_a_file(types):
     assert "(1 rows)" in types(None, input="SELECT k FROM shell.types WHERE k = 1;\nexit\n")
+
+
+def test_the_banners_command_works_with_tls_and_logins(tmp_path):
+    environment = {**os.environ, "HOME": str(tmp_path), "PATH": f"{pathlib.Path(installed()).parent}:{os.environ['PATH']}"}
+    try:
+        banner = command("up", "--detach", "--nodes", 1, "--port-offset", OTHER_PORT_OFFSET, "--tls", "--authentication",
+                         "--data", tmp_path / "data").stdout
+        password = re.search(r"(\S+)   is the password", banner)[1]
+        printed = re.search(r"^  (.*cqlsh .*?)   ", banner, re.M)[1]
+        # Without a terminal, cqlsh reads the password from its input.
+        done = subprocess.run(printed, shell=True, input=f"{password}\nSELECT key FROM system.local;\n", env=environment,
+                              capture_output=True, text=True, timeout=120, start_new_session=True)
+        assert "(1 rows)" in done.stdout, done
+    finally:
+        command("down", "--data", tmp_path / "data")
