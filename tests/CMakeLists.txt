@@ -21,6 +21,8 @@ link_optimised_first(example)
 python_test(example 120 house tests/example)
 set_property(TEST example APPEND PROPERTY ENVIRONMENT "ASTERISM=$<TARGET_FILE:example>")
 python_test(cli.up 600 cli tests/cli)
+python_test(machines.package 400 cli tests/machines/test_package_cluster.py)
+python_test(machines.program 120 cli tests/machines/test_forwarded_ports.py tests/machines/test_without_package.py)
 python_test(backup 300 backup tests/backup)
 python_test(conformance 240 conformance tests/conformance)
 python_test(console 360 console tests/console)
@@ -207,6 +209,15 @@ add_test(NAME extra.package CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_package.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.package PROPERTIES TIMEOUT 300 LABELS extra RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
+# ASTERISM_OLD names the program of release d1cdf82; without it, the test builds that.
+add_test(NAME extra.upgrade CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/machines/test_upgrade.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+add_test(NAME extra.containerfile CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/machines/test_containerfile.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(extra.upgrade extra.containerfile PROPERTIES TIMEOUT 7200 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
 add_test(NAME extra.bare_debian CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/extra/test_bare_debian.py

@@ -18,9 +18,9 @@ import pytest
 
 from cluster import ROOT, wait_until
 from cql import connect, keyspace
+from debian_root import make_debian_root
 
 BUILD_MINUTES = 10
-SECURITY = re.compile("security")
 # Mounts as a booted machine has them. The root is a mount of its own, or else `ip netns exec` cannot make it private.
 ENTER = """
 root=$1; shift
@@ -41,19 +41,6 @@ class Here:
     @staticmethod
     def addresses():
         return ["127.0.0.1"]
-
-
-def archives():
-    """The lines of this machine's apt sources for Debian itself, with bookworm in place of whatever it runs."""
-    lines = []
-    for path in [pathlib.Path("/etc/apt/sources.list"), *sorted(pathlib.Path("/etc/apt/sources.list.d").glob("*"))]:
-        text = path.read_text() if path.is_file() else ""
-        found = re.findall(r"^URIs:\s*(\S+)", text, re.M) + re.findall(r"^deb\s+(?:\[[^]]*\]\s*)?(\S+)", text, re.M)
-        for uri in found:
-            if re.search(r"/debian(-security)?/?$", uri):
-                suite = "bookworm-security" if SECURITY.search(uri) else "bookworm"
-                lines.append((uri, suite))
-    return list(dict.fromkeys(lines))
 
 
 class Root:
@@ -79,21 +66,8 @@ class Root:
 
 @pytest.fixture(scope="module")
 def root(tmp_path_factory):
-    assert os.geteuid() == 0, "this test makes a root file system, which needs root"
-    for program in ("debootstrap", "unshare", "git", "ip"):
-        assert shutil.which(program), f"this test needs {program}"
-    sources = archives()
-    mirrors = [uri for uri, suite in sources if suite == "bookworm"]
-    assert mirrors, "this machine's apt sources name no mirror of Debian"
     path = tmp_path_factory.mktemp("bare") / "root"
-    made = subprocess.run(["debootstrap", "--variant=minbase", "bookworm", str(path), mirrors[0]], capture_output=True,
-                          text=True)
-    assert made.returncode == 0, made.stdout[-3000:] + made.stderr[-3000:]
-    (path / "etc/apt/sources.list").write_text("".join(f"deb {uri} {suite} main\n" for uri, suite in sources))
-    settings = subprocess.run(["apt-config", "dump", "--format", "%f \"%v\";%n"], capture_output=True, text=True).stdout
-    (path / "etc/apt/apt.conf.d/99machine").write_text("".join(
-        line + "\n" for line in settings.splitlines()
-        if re.match(r"Acquire::(https?::proxy|Check-Valid-Until|Check-Date|Retries)\b", line, re.I)))
+    make_debian_root(path)
     (path / "asterism").mkdir()
     bare = Root(path)
     bare.run("sh", "-c", "apt-get -qq update && DEBIAN_FRONTEND=noninteractive apt-get -qq -y --no-install-recommends "

@@ -13,14 +13,15 @@ UNDER_WAY = 10_000  # records at most that are not acknowledged
 class Producer:
     """Numbers its records within each partition."""
 
-    def __init__(self, servers, topic, partitions, options=None):
+    def __init__(self, servers, topic, partitions, options=None, login=None):
         self.topic = topic
+        self.login = login or {}
         self.sent = [0] * partitions
         self.acknowledged = [[] for _ in range(partitions)]
         self.errors = []
         self.producer = confluent_kafka.Producer({
             "bootstrap.servers": servers, "acks": "all", "enable.idempotence": True, "linger.ms": 5,
-            "socket.timeout.ms": 5000, "log_level": 2, **(options or {})})
+            "socket.timeout.ms": 5000, "log_level": 2, **(options or {}), **self.login})
 
     def delivered(self, error, message):
         if error:
@@ -43,13 +44,14 @@ class Producer:
         assert self.producer.flush(60) == 0 and not self.errors, self.errors[:5]
         expected = [list(range(count)) for count in self.sent]
         assert self.acknowledged == expected
-        assert read_all(servers, self.topic, self.sent) == expected
+        assert read_all(servers, self.topic, self.sent, self.login) == expected
         return sum(self.sent)
 
 
-def read_all(servers, topic, counts):
+def read_all(servers, topic, counts, login=None):
     """The records of each partition up to its end."""
-    consumer = confluent_kafka.Consumer({"bootstrap.servers": servers, "group.id": "reader", "fetch.wait.max.ms": 20})
+    consumer = confluent_kafka.Consumer({"bootstrap.servers": servers, "group.id": "reader", "fetch.wait.max.ms": 20,
+                                         **(login or {})})
     consumer.assign([confluent_kafka.TopicPartition(topic, p, 0) for p in range(len(counts))])
 
     def offsets(partition):
