@@ -88,7 +88,7 @@ TEST_F(CertificateRequest, NonsenseIsRefused) {
   EXPECT_FALSE(make_certificate_request("no key", "n9"));
   for (const std::string& bad : {std::string(), std::string("no request"), authority.certificate, secret})
     EXPECT_FALSE(sign_certificate_request(authority, bad, "n9", {"10.0.0.9"}));
-  EXPECT_FALSE(sign_certificate_request(authority, request, "n9", {"example.org"}));
+  EXPECT_FALSE(sign_certificate_request(authority, request, "n9", {"example.org,DNS:other.org"}));
   EXPECT_FALSE(sign_certificate_request({authority.certificate, secret}, request, "n9", {"10.0.0.9"}))
       << "that is not the authority's key";
 }
