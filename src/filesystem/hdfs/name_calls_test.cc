@@ -13,7 +13,8 @@ namespace name_calls_test {
 struct NameCallsTest : testing::Test {
   TestCluster cluster{3};
   OpenWrites writes{cluster.machine(0).executor(), cluster.machine(0).random()};
-  NameCalls calls{NodeId{1}, cluster.files(0), writes, nullptr, [](bool up) {
+  NodePlaces places;
+  NameCalls calls{NodeId{1}, places, cluster.files(0), writes, nullptr, [](bool up) {
                     return up ? std::map<NodeId, DataAddress>{{NodeId{2}, {}}, {NodeId{3}, {}}}
                               : std::map<NodeId, DataAddress>();
                   }};
