@@ -102,6 +102,8 @@ class FilesRestorer {
     if (existing && saved.is_directory() && existing->kind == Names::Kind::directory) {
       CO_TRY(const bool unused, co_await is_unused(saved.path, *existing));
       std::string by_id = saved.path == "/" ? "/" : Names::path_by_id(existing->id);
+      // The present quota could refuse a file after its old version is removed. The saved one is set at the end.
+      if (replace_) CO_TRY_STATUS(co_await files_.set_quota(administrator, by_id, Files::no_limit, Files::no_limit));
       open_.push_back({.saved = std::move(saved), .by_id = std::move(by_id), .takes_attributes = replace_ || unused});
       co_return Status();
     }

@@ -126,6 +126,23 @@ def test_one_topic_directory_table_or_application_comes_back_alone(cluster, fold
     assert ethereum.ask(empty, 0, "eth_blockNumber", timeout=90) == "0x0"
 
 
+def test_replace_is_not_hindered_by_the_quota_that_it_replaces(empty, tmp_path):
+    for name in "fg":
+        shop.write(empty, f"/full/{name}", name.encode())
+    shop.run(empty, "fs", "quota", "/full", "--names", 2, "--user", "root")
+    before = shop.tree(empty, "/full")
+    shop.run(empty, "backup", tmp_path / "backups")
+    shop.run(empty, "restore", tmp_path / "backups", "--replace")
+    assert shop.tree(empty, "/full") == before
+    assert shop.webhdfs(empty, "GET", "/full", "GETQUOTAUSAGE").json()["QuotaUsage"]["quota"] == 2
+
+
+def test_a_level_that_takes_no_writes_is_refused_before_a_table_is_dropped(cluster, folder):
+    done = command("restore", folder, "--replace", "--consistency", "SERIAL", "--data", cluster.data)
+    assert done.returncode == 2 and "no level for writes" in done.stderr
+    assert shop.cql(cluster, "SELECT amount FROM shop.stock") == [{"amount": 5}]
+
+
 def test_data_without_a_quorum_is_named(tmp_path):
     with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET) as cluster:
         shop.cql(cluster, "CREATE KEYSPACE lone WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
@@ -137,6 +154,7 @@ def test_data_without_a_quorum_is_named(tmp_path):
         said = shop.refused(cluster, "backup", tmp_path / "backups", "--keep", 1)
         assert "keyspace lone: these shards have no quorum" in said and "topic lone: these partitions have no quorum" in said
         assert [each["complete"] for each in shop.run_json(cluster, "backup", tmp_path / "backups", "--list")] == [True, False]
+        assert "n2 is down" in shop.refused(cluster, "restore", tmp_path / "backups", "--backup", 1, "--replace")
         shop.webhdfs(cluster, "DELETE", "/kept", "DELETE")
         assert "--backup 2" in shop.refused(cluster, "restore", tmp_path / "backups", "--service", "files")
         shop.run(cluster, "restore", tmp_path / "backups", "--service", "files", "--backup", 2)

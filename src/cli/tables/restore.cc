@@ -2,6 +2,7 @@
 #include <boost/json.hpp>
 #include <csignal>
 
+#include "cli/ask_nodes.h"
 #include "cli/backup/backup_restore.h"
 #include "cli/output.h"
 #include "cli/tables/backup_part.h"
@@ -52,6 +53,9 @@ Status check_restore(RestoreArguments& given) {
   RestoreOptions& options = given.options;
   if (!cql::wire::parse(given.consistency, options.consistency))
     return fail(ErrorCode::invalid_argument, "{} is no consistency level: try ONE, QUORUM or ALL", given.consistency);
+  if (options.consistency == datastore::Consistency::serial ||
+      options.consistency == datastore::Consistency::local_serial)
+    return fail(ErrorCode::invalid_argument, "{} is no level for writes: try ONE, QUORUM or ALL", given.consistency);
   if (const size_t dot = options.table.find('.'); dot != std::string::npos && options.keyspace.empty()) {
     options.keyspace = options.table.substr(0, dot);
     options.table = options.table.substr(dot + 1);
@@ -77,7 +81,21 @@ void print_restored(const BackupRestore& restore, const RestoreRun& tables, bool
                          static_cast<double>(took / 1ms) / 1000, printable(restored)));
 }
 
+/// What is replaced is deleted first, and a new table or topic may get its replicas on any member.
+Status check_all_up(const std::string& data) {
+  TRY(std::vector<NodeAnswer> answers, ask_status(data));
+  add_other_members(answers);
+  for (const NodeAnswer& answer : answers)
+    if (std::string_view(state_word(answer, answers)) == "down")
+      return fail(ErrorCode::unavailable,
+                  "{} is down, and --replace might delete what it cannot write again: start or remove that node first; "
+                  "nothing was restored",
+                  answer.config.name);
+  return {};
+}
+
 Status restore_backup(const RestoreArguments& given) {
+  if (given.choice.replace) TRY_STATUS(check_all_up(given.options.data));
   RealCore core;
   TRY(const BackupFolder folder, BackupFolder::open_to_read(given.options.folders.front()));
   TRY(BackupClient client, BackupClient::open(core, given.options.data));
@@ -96,7 +114,7 @@ Status restore_backup(const RestoreArguments& given) {
   const std::optional<Status> done = run_task(core, restore.run(restore_rows), &interrupted);
   if (!done || !*done)
     return fail(ErrorCode::unavailable, "{}; {}", done ? done->error().message : "interrupted",
-                restore.has_begun() ? "a part is restored, and the same command with --replace restores it all"
+                restore.has_begun() ? "a part is restored: mend the cause, and repeat the command with --replace"
                                     : "nothing was restored");
   print_restored(restore, tables, given.options.json, core.executor().now() - begun);
   return {};
