@@ -47,6 +47,19 @@ def test_a_cluster_grows_into_three_datacenters_and_loses_the_first(tmp_path):
         shop.run(cluster, "verify")
 
 
+def test_rows_of_a_keyspace_without_places_outlive_the_removal_of_a_datacenter(tmp_path):
+    with Cluster(tmp_path / "data", nodes=6, datacenters=3) as cluster:
+        shop.cql(cluster, "CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};"
+                          "CREATE TABLE shop.items (id int PRIMARY KEY);" +
+                 "".join(f"INSERT INTO shop.items (id) VALUES ({k});" for k in range(50)))
+        cluster.kill(2)
+        cluster.kill(5)
+        wait_until(lambda: nodes_agree(cluster), 90, "the others to find dc3 down")
+        assert "--lose-data" in shop.refused(cluster, "node", "remove", "n3", "n6")
+        shop.run(cluster, "node", "remove", "n3", "n6", "--lose-data")
+        assert {row["id"] for row in shop.cql(cluster, "SELECT id FROM shop.items")} == set(range(50))
+
+
 @contextlib.contextmanager
 def consumer_in(cluster, datacenter):
     """Gives a function that returns how many records have come, and the brokers that the partitions are read from."""
