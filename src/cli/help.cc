@@ -40,7 +40,7 @@ int print_help(const CLI::App& app, const std::vector<std::string>& words) {
 
 std::string values_of(const CLI::Option& option) {
   // CLI11 writes "INT:INT in [1 - 32]", "TEXT:{csv,jsonl}" and "UINT:SIZE [b, kb(=1024b), ...]".
-  const std::string type = option.get_type_name();
+  std::string type = option.get_type_name();
   const size_t colon = type.find(':');
   if (colon == std::string::npos) return type;
   const std::string check = type.substr(colon + 1);

@@ -50,7 +50,7 @@ Status check_not_set_up(bool joins) {
 
 Result<std::string> address_of_first_machine(const std::string& given) {
   if (!given.empty()) {
-    TRY(const std::string address, address_of_host(given));
+    TRY(std::string address, address_of_host(given));
     TRY_STATUS(check_reachable_address(address));
     return address;
   }
