@@ -16,6 +16,7 @@ DATA = ["--data", "/var/lib/asterism"]
 BOOT = """
 mount --bind /tmp /tmp
 mount --bind "$PWD" "$PWD"
+cd "$PWD"  # onto the new mount, which stays writable
 for folder in /usr /etc /var /lib; do
   if [ -L $folder ]; then continue; fi
   mkdir -p disk$folder work$folder
