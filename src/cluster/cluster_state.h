@@ -176,9 +176,9 @@ class ClusterState final : public MetadataSection {
   void replace_shards(const std::string& scope);
 
   /// Groups with the numbers from `first` on, each with so many replicas where there are members for them. `index` is
-  /// that of the command that is applied. Returns their ids.
+  /// that of the command that is applied, and `down` is its Member::down_for_placement(). Returns their ids.
   std::vector<ShardId> create_groups(const std::string& scope, uint32_t first, uint32_t count, uint32_t copies,
-                                     uint64_t index);
+                                     uint64_t index, const std::vector<NodeId>& down = {});
   void drop_groups(const std::string& scope);
 
   // Encoded commands for MetadataLog::propose. Outcomes: already_exists (another change is under way, or the node is

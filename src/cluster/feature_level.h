@@ -38,7 +38,8 @@ inline constexpr FeatureLevel dead_targets_feature_level = 9;
 inline constexpr FeatureLevel piece_ids_feature_level = 9;
 /// Commands that put a backup's keys into the map of a raft::StoredMachine.
 inline constexpr FeatureLevel restore_feature_level = 10;
-/// The replicas of groups are spread over datacenters first, and stay so when members change.
+/// The replicas of groups are spread over datacenters first, and stay so when members change. Commands that create
+/// groups name the nodes that are down.
 inline constexpr FeatureLevel spread_feature_level = 10;
 inline constexpr FeatureLevel newest_feature_level = 10;
 

@@ -37,6 +37,7 @@ Task<Status> DirectorySection::create(uint32_t number, Instant deadline) {
   Create command;
   *command.mutable_layout() = own_layout_;
   command.set_number(number);
+  for (const NodeId node : member_.down_for_placement()) command.add_down(node.value);
   CO_TRY_STATUS(co_await member_.metadata.propose(options_.name, command.SerializeAsString(), deadline));
   co_return Status{};
 }
@@ -50,7 +51,9 @@ Result<Bytes> DirectorySection::apply(uint64_t index, BytesView command) {
   if (number >= create.layout().groups()) return fail(ErrorCode::invalid_argument, "there is no group {}", number);
   if (ids_.contains(number)) return Bytes{};
   stored_layout_ = create.layout();
-  ids_[number] = member_.cluster.create_groups(options_.name + "/", number, 1, GroupSet::replicas, index).front();
+  std::vector<NodeId> down;
+  for (const uint32_t node : create.down()) down.push_back(NodeId{node});
+  ids_[number] = member_.cluster.create_groups(options_.name + "/", number, 1, GroupSet::replicas, index, down).front();
   return Bytes{};
 }
 

@@ -30,6 +30,16 @@ class ReplicaPlacer {
     }
   }
 
+  /// Moves no more replicas than it must, because they stay where they are when the other members return.
+  void keep_majority_up(std::vector<NodeId>& replicas, const std::vector<NodeId>& down) {
+    for (const NodeId node : down) {
+      if (2 * without(replicas, down).size() > replicas.size()) return;
+      if (!contains(replicas, node)) continue;
+      const NodeId to = least_crowded(without(candidates_, down), without(replicas, {node}), members_, by_load());
+      if (to) move(replicas, {.from = node, .to = to});
+    }
+  }
+
   void spread(std::vector<NodeId>& replicas) {
     if (!spreads_) return;
     while (const auto better = better_spread(candidates_, replicas, members_, by_load())) move(replicas, *better);
@@ -100,7 +110,8 @@ std::map<NodeId, size_t> GroupMap::load(const Members& members) const {
   return load;
 }
 
-void GroupMap::create(std::vector<GroupInfo> groups, const Members& members, FeatureLevel level) {
+void GroupMap::create(std::vector<GroupInfo> groups, const Members& members, FeatureLevel level,
+                      const std::vector<NodeId>& down) {
   ReplicaPlacer placer(members, load(members), level);
   std::map<NodeId, size_t> led;
   for (const auto& [id, other] : groups_)
@@ -108,6 +119,7 @@ void GroupMap::create(std::vector<GroupInfo> groups, const Members& members, Fea
   for (GroupInfo& group : groups) {
     std::vector<NodeId>& replicas = group.replicas;
     placer.fill(replicas, group.copies);
+    placer.keep_majority_up(replicas, down);
     if (!replicas.empty()) {
       std::iter_swap(replicas.begin(), std::ranges::min_element(replicas, {}, [&](NodeId node) { return led[node]; }));
       ++led[replicas.front()];

@@ -52,7 +52,9 @@ class GroupMap {
   // `level` is the cluster's: a replayed log must give the places that it gave at first.
 
   /// Places each group in distinct datacenters and racks as far as there are enough, on the members with the fewest.
-  void create(std::vector<GroupInfo> groups, const Members& members, FeatureLevel level = newest_feature_level);
+  /// Members that are `down` get only a minority of a group's replicas, as far as there are others.
+  void create(std::vector<GroupInfo> groups, const Members& members, FeatureLevel level = newest_feature_level,
+              const std::vector<NodeId>& down = {});
   void drop(const std::string& scope);
   /// Has groups move so that they lie on these members alone. `newcomer` gets its share of them; 0: no newcomer.
   void aim(const Members& members, NodeId newcomer, FeatureLevel level = newest_feature_level);

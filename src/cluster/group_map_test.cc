@@ -14,7 +14,8 @@ GroupMap::Members members(std::initializer_list<uint32_t> ids, uint32_t racks = 
   return nodes;
 }
 
-void create(GroupMap& map, uint64_t groups, const GroupMap::Members& nodes, uint32_t copies = 3) {
+void create(GroupMap& map, uint64_t groups, const GroupMap::Members& nodes, uint32_t copies = 3,
+            const std::vector<NodeId>& down = {}) {
   std::vector<GroupInfo> made;
   for (uint64_t i = 1; i <= groups; ++i) {
     GroupInfo& group = made.emplace_back();
@@ -22,7 +23,7 @@ void create(GroupMap& map, uint64_t groups, const GroupMap::Members& nodes, uint
     group.scope = "topic/a";
     group.copies = copies;
   }
-  map.create(std::move(made), nodes);
+  map.create(std::move(made), nodes, newest_feature_level, down);
 }
 
 std::map<NodeId, size_t> count(const GroupMap& map, bool first = false) {
@@ -47,6 +48,26 @@ TEST(GroupMap, SpreadsReplicasAndLeadersEvenly) {
   create(map, 100, members({1, 2, 3, 4, 5}));
   for (const auto& [node, held] : count(map)) EXPECT_EQ(held, 60u) << node.value;
   for (const auto& [node, led] : count(map, true)) EXPECT_EQ(led, 20u) << node.value;
+}
+
+TEST(GroupMap, GivesNewGroupsAMajorityThatIsUp) {
+  const std::vector down{NodeId{2}, NodeId{5}};
+  for (uint32_t copies = 1; copies <= 5; ++copies) {
+    GroupMap map;
+    create(map, 60, members({1, 2, 3, 4, 5}), copies, down);
+    for (const auto& [id, group] : map.all()) {
+      EXPECT_EQ(std::set(group.replicas.begin(), group.replicas.end()).size(), copies);
+      const uint32_t on_down = group.has_replica(down[0]) + group.has_replica(down[1]);
+      EXPECT_LT(2 * on_down, copies);
+    }
+  }
+}
+
+TEST(GroupMap, KeepsAMinorityInARackThatIsDown) {
+  GroupMap map;
+  create(map, 60, members({1, 2, 3, 4, 5, 6}, 3), 3, {NodeId{3}, NodeId{6}});
+  EXPECT_EQ(count(map).size(), 6u);
+  for (const auto& [node, held] : count(map)) EXPECT_EQ(held, 30u) << node.value;
 }
 
 TEST(GroupMap, UsesDistinctRacksWhereThereAreEnough) {

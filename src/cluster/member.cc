@@ -328,6 +328,31 @@ bool Member::all_up() const {
   return std::ranges::all_of(cluster.nodes(), [&](const auto& entry) { return liveness.up(entry.first); });
 }
 
+bool Member::majority_is_up(const std::vector<NodeId>& replicas) const {
+  const auto up = std::ranges::count_if(replicas, [&](NodeId node) { return liveness.up(node); });
+  return 2 * static_cast<size_t>(up) > replicas.size();
+}
+
+NodeId Member::live_leader(const GroupInfo& group) const {
+  // A quiet leader does not notice that it has lost its majority.
+  if (!majority_is_up(group.replicas)) return {};
+  // The replicas hear of an election before the metadata does.
+  const raft::Host::KnownLeader known = host.known_leader(group.id);
+  const NodeId leader = known.term.value > group.term ? known.node : group.leader;
+  return leader && liveness.up(leader) ? leader : NodeId();
+}
+
+std::vector<NodeId> Member::down_for_placement() const {
+  std::vector<NodeId> down;
+  // Older nodes would ignore the list, and place the group elsewhere.
+  if (cluster.level() < spread_feature_level) return down;
+  // A member that has just started takes all others for down.
+  if (liveness.awaits_first_ping()) return down;
+  for (const auto& [id, node] : cluster.nodes())
+    if (!liveness.up(id)) down.push_back(id);
+  return down;
+}
+
 std::optional<Error> Member::failure() const {
   if (wal_->failure()) return wal_->failure();
   if (host.failure()) return host.failure();

@@ -92,6 +92,11 @@ class Member {
   /// Why the member cannot go on: its disk has failed, or the cluster's feature level is too high.
   std::optional<Error> failure() const;
   bool all_up() const;
+  bool majority_is_up(const std::vector<NodeId>& replicas) const;
+  /// 0 if this member knows no leader that is up, or if the group lacks a majority.
+  NodeId live_leader(const GroupInfo& group) const;
+  /// For a command that creates groups (ClusterState::create_groups). Empty below spread_feature_level.
+  std::vector<NodeId> down_for_placement() const;
 
   bool is_open() const { return wal_ != nullptr; }
   /// These exist once it is open.

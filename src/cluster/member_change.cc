@@ -7,17 +7,6 @@
 
 namespace asterism {
 
-namespace {
-
-std::vector<NodeId> without(const std::vector<NodeId>& nodes, const std::vector<NodeId>& others) {
-  std::vector<NodeId> rest;
-  for (NodeId node : nodes)
-    if (!contains(others, node)) rest.push_back(node);
-  return rest;
-}
-
-}  // namespace
-
 bool Shard::has_replica(NodeId node) const { return contains(replicas, node); }
 bool Shard::holds(NodeId node) const { return has_replica(node) || contains(target, node); }
 bool Shard::answers(NodeId node) const { return has_replica(node) || (settling && contains(target, node)); }
@@ -391,7 +380,7 @@ GroupMap::Members ClusterState::future_members() const {
 }
 
 std::vector<ShardId> ClusterState::create_groups(const std::string& scope, uint32_t first, uint32_t count,
-                                                 uint32_t copies, uint64_t index) {
+                                                 uint32_t copies, uint64_t index, const std::vector<NodeId>& down) {
   std::vector<GroupInfo> groups;
   std::vector<ShardId> made;
   for (uint32_t i = 0; i < count; ++i) {
@@ -406,7 +395,7 @@ std::vector<ShardId> ClusterState::create_groups(const std::string& scope, uint3
   GroupMap::Members members = future_members();
   // Nothing may depend on a node whose join can still fail, unless the group needs it for its number of replicas.
   if (change_ && change_->late_votes && copies < members.size()) members.erase(change_->comes->id);
-  groups_.create(std::move(groups), members, placement_level());
+  groups_.create(std::move(groups), members, placement_level(), down);
   return made;
 }
 

@@ -42,7 +42,9 @@ Task<Status> ServiceGroup::create(Instant deadline) {
   if (id_) co_return Status{};
   // Below the level the command itself fails, unless this node is merely behind.
   (void)co_await member_.wait_for_level(options_.level, deadline);
-  CO_TRY_STATUS(co_await member_.metadata.propose(options_.section, options_.create_command, deadline));
+  Bytes command = options_.create_command;
+  for (const NodeId node : member_.down_for_placement()) ByteWriter(command).varint(node.value);
+  CO_TRY_STATUS(co_await member_.metadata.propose(options_.section, command, deadline));
   co_return Status{};
 }
 
@@ -98,10 +100,13 @@ Task<Status> ServiceGroup::replace_map(std::function<Task<Result<Pairs>>()> next
 }
 
 Result<Bytes> ServiceGroup::apply(uint64_t index, BytesView command) {
-  if (command != options_.create_command)
+  if (!command.starts_with(options_.create_command))
     return fail(ErrorCode::unsupported, "unknown command to section {}", options_.section);
   TRY_STATUS(member_.cluster.check_active(options_.level));
-  if (!id_) id_ = member_.cluster.create_groups(options_.scope, 0, 1, replicas, index).front();
+  std::vector<NodeId> down;
+  for (ByteReader in(command.substr(options_.create_command.size())); !in.at_end();)
+    down.push_back(NodeId{static_cast<uint32_t>(in.varint())});
+  if (!id_) id_ = member_.cluster.create_groups(options_.scope, 0, 1, replicas, index, down).front();
   return Bytes{};
 }
 

@@ -10,16 +10,6 @@ namespace {
 constexpr size_t pairs_at_once_bytes = 1 << 20, pairs_at_once = 2000;
 constexpr Duration backup_leader_poll = 20ms;
 
-/// 0 if this node knows none that is up.
-NodeId leader_that_is_up(const Member& member, const GroupInfo& group) {
-  const auto is_up = [&](NodeId node) { return member.liveness.up(node); };
-  if (2 * static_cast<size_t>(std::ranges::count_if(group.replicas, is_up)) <= group.replicas.size()) return {};
-  // The replicas hear of an election before the metadata does.
-  const raft::Host::KnownLeader known = member.host.known_leader(group.id);
-  const NodeId leader = known.term.value > group.term ? known.node : group.leader;
-  return leader && is_up(leader) ? leader : NodeId();
-}
-
 }  // namespace
 
 std::unexpected<Error> exists_already(std::string_view what) {
@@ -29,7 +19,7 @@ std::unexpected<Error> exists_already(std::string_view what) {
 Task<void> plan_at_leader(Member& member, ShardId id, std::string part, std::string what, Instant deadline,
                           BackupPlan& plan) {
   while (const GroupInfo* group = member.cluster.groups().find(id)) {
-    if (const NodeId leader = leader_that_is_up(member, *group)) {
+    if (const NodeId leader = member.live_leader(*group)) {
       plan.parts.push_back({.name = std::move(part), .node = leader});
       co_return;
     }

@@ -220,7 +220,7 @@ Task<Result<const Topic*>> PartitionedLog::create(NewTopic wanted, Instant deadl
   topic.copies = static_cast<uint32_t>(wanted.copies != -1 ? wanted.copies : default_copies());
   topic.settings = std::move(wanted.settings);
   const auto partitions = static_cast<uint32_t>(wanted.partitions != -1 ? wanted.partitions : default_partitions());
-  CO_TRY_STATUS(co_await propose(Topics::create(topic, partitions), deadline));
+  CO_TRY_STATUS(co_await propose(Topics::create(topic, partitions, context_.member.down_for_placement()), deadline));
   (void)co_await with_deadline(deadline, [](PartitionedLog& log, std::string name) -> Task<Status> {
     co_await log.wait_for_leaders(std::move(name));
     co_return Status();
@@ -286,7 +286,9 @@ std::vector<std::shared_ptr<Coordinator>> PartitionedLog::coordinators() const {
 }
 
 Task<NodeId> PartitionedLog::find_coordinator(std::string consumer_group, Instant deadline) {
-  if (topics_.coordinators().empty() && !co_await propose(Topics::create_coordinators(Coordinator::count), deadline))
+  if (topics_.coordinators().empty() &&
+      !co_await propose(Topics::create_coordinators(Coordinator::count, context_.member.down_for_placement()),
+                        deadline))
     co_return NodeId{};
   while (context_.executor.now() < deadline) {
     if (const NodeId leader = place(coordinating(consumer_group)).leader) co_return leader;

@@ -24,6 +24,12 @@ Topic from_proto(const proto::Topic& in) {
   return topic;
 }
 
+proto::Command command_that_places(const std::vector<NodeId>& down) {
+  proto::Command command;
+  for (const NodeId node : down) command.add_down(node.value);
+  return command;
+}
+
 constexpr uint32_t coordinator_copies = 3;
 
 }  // namespace
@@ -71,16 +77,18 @@ Result<Bytes> Topics::apply(uint64_t index, BytesView bytes) {
   if (!command.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
     return fail(ErrorCode::invalid_argument, "malformed command to section log");
   TRY_STATUS(cluster_.check_active(groups_feature_level));
+  std::vector<NodeId> down;
+  for (const uint32_t node : command.down()) down.push_back(NodeId{node});
   Bytes outcome;
   switch (command.command_case()) {
     case proto::Command::kCreate:
-      TRY_STATUS(create_now(index, from_proto(command.create().topic()), command.create().partitions()));
+      TRY_STATUS(create_now(index, from_proto(command.create().topic()), command.create().partitions(), down));
       break;
     case proto::Command::kDrop:
       TRY_STATUS(drop_now(command.drop()));
       break;
     case proto::Command::kExtend:
-      TRY_STATUS(extend_now(index, command.extend().name(), command.extend().partitions()));
+      TRY_STATUS(extend_now(index, command.extend().name(), command.extend().partitions(), down));
       break;
     case proto::Command::kConfigure: {
       const auto& change = command.configure();
@@ -98,7 +106,7 @@ Result<Bytes> Topics::apply(uint64_t index, BytesView bytes) {
     case proto::Command::kCreateCoordinators:
       if (coordinators_.empty())
         coordinators_ = cluster_.create_groups(fmt::format("{}/", coordinator_groups), 0, command.create_coordinators(),
-                                               coordinator_copies, index);
+                                               coordinator_copies, index, down);
       break;
     case proto::Command::COMMAND_NOT_SET:
       return fail(ErrorCode::unsupported, "unknown command to section log");
@@ -114,16 +122,17 @@ Status Topics::check_partitions(uint32_t now, uint32_t then) const {
   return {};
 }
 
-Status Topics::create_now(uint64_t index, Topic topic, uint32_t partitions) {
+Status Topics::create_now(uint64_t index, Topic topic, uint32_t partitions, const std::vector<NodeId>& down) {
   if (topics_.contains(topic.name)) return fail(ErrorCode::already_exists, "Topic '{}' already exists.", topic.name);
   TRY_STATUS(check_partitions(0, partitions));
-  topic.partitions = cluster_.create_groups(topic.scope(), 0, partitions, topic.copies, index);
+  topic.partitions = cluster_.create_groups(topic.scope(), 0, partitions, topic.copies, index, down);
   know(topic);
   topics_[topic.name] = std::move(topic);
   return {};
 }
 
-Status Topics::extend_now(uint64_t index, const std::string& name, uint32_t partitions) {
+Status Topics::extend_now(uint64_t index, const std::string& name, uint32_t partitions,
+                          const std::vector<NodeId>& down) {
   auto it = topics_.find(name);
   if (it == topics_.end()) return fail(ErrorCode::not_found, "there is no topic {}", name);
   Topic& topic = it->second;
@@ -131,7 +140,7 @@ Status Topics::extend_now(uint64_t index, const std::string& name, uint32_t part
   if (partitions <= now)
     return fail(ErrorCode::invalid_argument, "Topic already has {} partitions, and can get more only", now);
   TRY_STATUS(check_partitions(now, partitions));
-  for (ShardId group : cluster_.create_groups(topic.scope(), now, partitions - now, topic.copies, index))
+  for (ShardId group : cluster_.create_groups(topic.scope(), now, partitions - now, topic.copies, index, down))
     topic.partitions.push_back(group);
   know(topic);
   return {};
@@ -173,8 +182,8 @@ Status Topics::restore(BytesView snapshot) {
   return {};
 }
 
-Bytes Topics::create(const Topic& topic, uint32_t partitions) {
-  proto::Command command;
+Bytes Topics::create(const Topic& topic, uint32_t partitions, const std::vector<NodeId>& down) {
+  proto::Command command = command_that_places(down);
   to_proto(topic, *command.mutable_create()->mutable_topic());
   command.mutable_create()->set_partitions(partitions);
   return command.SerializeAsString();
@@ -186,8 +195,8 @@ Bytes Topics::drop(const std::string& name) {
   return command.SerializeAsString();
 }
 
-Bytes Topics::extend(const std::string& name, uint32_t partitions) {
-  proto::Command command;
+Bytes Topics::extend(const std::string& name, uint32_t partitions, const std::vector<NodeId>& down) {
+  proto::Command command = command_that_places(down);
   command.mutable_extend()->set_name(name);
   command.mutable_extend()->set_partitions(partitions);
   return command.SerializeAsString();
@@ -210,8 +219,8 @@ Bytes Topics::take_producer_ids(uint32_t count) {
   return command.SerializeAsString();
 }
 
-Bytes Topics::create_coordinators(uint32_t count) {
-  proto::Command command;
+Bytes Topics::create_coordinators(uint32_t count, const std::vector<NodeId>& down) {
+  proto::Command command = command_that_places(down);
   command.set_create_coordinators(count);
   return command.SerializeAsString();
 }

@@ -59,20 +59,21 @@ class Topics final : public MetadataSection {
   const std::vector<ShardId>& coordinators() const { return coordinators_; }
 
   // Encoded commands for MetadataService::propose. Outcomes: already_exists, not_found, invalid_argument, too_large.
+  // `down` is Member::down_for_placement().
 
-  static Bytes create(const Topic& topic, uint32_t partitions);
+  static Bytes create(const Topic& topic, uint32_t partitions, const std::vector<NodeId>& down = {});
   static Bytes drop(const std::string& name);
-  static Bytes extend(const std::string& name, uint32_t partitions);
+  static Bytes extend(const std::string& name, uint32_t partitions, const std::vector<NodeId>& down);
   static Bytes configure(const std::string& name, const SettingValues& set, const std::vector<std::string>& reset,
                          bool replace);
   /// The outcome is the first of them, as a varint.
   static Bytes take_producer_ids(uint32_t count);
   /// Nothing happens where they are there.
-  static Bytes create_coordinators(uint32_t count);
+  static Bytes create_coordinators(uint32_t count, const std::vector<NodeId>& down = {});
 
  private:
-  Status create_now(uint64_t index, Topic topic, uint32_t partitions);
-  Status extend_now(uint64_t index, const std::string& name, uint32_t partitions);
+  Status create_now(uint64_t index, Topic topic, uint32_t partitions, const std::vector<NodeId>& down);
+  Status extend_now(uint64_t index, const std::string& name, uint32_t partitions, const std::vector<NodeId>& down);
   Status drop_now(const std::string& name);
   Status check_partitions(uint32_t now, uint32_t then) const;
   void know(const Topic& topic);

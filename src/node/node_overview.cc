@@ -65,19 +65,6 @@ boost::json::object Node::Parts::history_object() {
   return history;
 }
 
-static bool majority_is_up(const Member& member, const std::vector<NodeId>& replicas) {
-  const auto up = std::ranges::count_if(replicas, [&](NodeId node) { return member.liveness.up(node); });
-  return 2 * static_cast<size_t>(up) > replicas.size();
-}
-
-static bool has_live_leader(const Member& member, const GroupInfo& group) {
-  // The replicas hear of elections before the metadata does.
-  const raft::Host::KnownLeader known = member.host.known_leader(group.id);
-  const NodeId leader = known.term.value > group.term ? known.node : group.leader;
-  // A quiet leader does not notice that it has lost its majority.
-  return leader && member.liveness.up(leader) && majority_is_up(member, group.replicas);
-}
-
 std::map<std::string, uint64_t> Node::Parts::count_leaderless() const {
   std::map<std::string, uint64_t> counts;
   for (const ServiceDescriptor* service : services_on()) counts[std::string(service->name)] = 0;
@@ -86,9 +73,9 @@ std::map<std::string, uint64_t> Node::Parts::count_leaderless() const {
     if (const auto found = counts.find(names.name_of(scope).service); found != counts.end()) ++found->second;
   };
   for (const auto& [id, shard] : member->cluster.shards())
-    if (!majority_is_up(*member, shard.replicas)) count(shard.scope);
+    if (!member->majority_is_up(shard.replicas)) count(shard.scope);
   for (const auto& [id, group] : member->cluster.groups().all())
-    if (!has_live_leader(*member, group)) count(group.scope);
+    if (!member->live_leader(group)) count(group.scope);
   return counts;
 }
 

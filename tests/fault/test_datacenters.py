@@ -93,3 +93,18 @@ def test_a_consumer_reads_in_its_datacenter_and_elsewhere_while_that_is_down(tmp
         wait_until(lambda: nodes_agree(cluster), 90, "the others to find n2 down")
         with consumer_in(cluster, "dc2") as progress:
             wait_until(lambda: progress()[0] == 6, 60, "records from the other datacenters")
+
+
+def test_topics_and_files_that_are_created_while_two_of_five_nodes_are_down_are_served(tmp_path):
+    with Cluster(tmp_path / "data", nodes=5) as cluster:
+        for node in 0, 1:
+            cluster.kill(node)
+        wait_until(lambda: nodes_agree(cluster), 90, "the others to find n1 and n2 down")
+        cluster.nodes.reverse()
+        shop.write(cluster, "/first", b"file")
+        assert shop.read(cluster, "/first") == b"file"
+        for replicas in 1, 2, 3:
+            topic = f"times{replicas}"
+            shop.run(cluster, "topic", "create", topic, "--partitions", 5, "--replicas", replicas)
+            shop.produce(cluster, topic, [b"a"] * 5, 5)
+            assert [len(partition) for partition in shop.records(cluster, topic, 5)] == [1] * 5

@@ -243,7 +243,8 @@ Task<CreatePartitionsResponse> Broker::serve(Client& client, CreatePartitionsReq
     else if (asked.assignments && !asked.assignments->empty())
       done = fail(ErrorCode::invalid_argument, "Replicas are placed by the cluster");
     else if (!request.validate_only)
-      done = co_await log_.propose(messaging::Topics::extend(asked.name, static_cast<uint32_t>(asked.count)),
+      done = co_await log_.propose(messaging::Topics::extend(asked.name, static_cast<uint32_t>(asked.count),
+                                                             context().member.down_for_placement()),
                                    context().executor.now() + topic_timeout);
     if (done) continue;
     answered.error = error_of(done.error());
