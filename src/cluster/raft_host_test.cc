@@ -274,6 +274,22 @@ TEST(RaftHost, RecoversTwiceAlthoughItsClockWentBack) {
   }
 }
 
+TEST(RaftHost, ConsentToLoseEntriesOutlastsRoutineCallsAndThenRunsOut) {
+  for (const bool is_stale : {false, true}) {
+    Cluster cluster;
+    const size_t survivor = (cluster.leader() + 1) % 3;
+    Host& host = cluster.node(survivor).host;
+    if (is_stale) host.allow_election_among(ShardId{0}, {.nodes = {}, .may_lose_entries = true});
+    cluster.simulation.run_for(3s);
+    for (size_t i = 1; i < 3; ++i) cluster.machine((survivor + i) % 3).crash(sim::Crash::kill);
+    cluster.simulation.run_for(3s);
+    if (!is_stale) host.allow_election_among(ShardId{0}, {.nodes = {}, .may_lose_entries = true});
+    host.allow_election_among(ShardId{0}, {.nodes = {}, .may_lose_entries = false});
+    host.campaign(ShardId{0});
+    EXPECT_EQ(is_elected_alone(cluster, survivor, false), !is_stale);
+  }
+}
+
 TEST(RaftHost, OneOfThreeLeadsAloneOnlyWhereEntriesMayBeLost) {
   Cluster cluster;
   ASSERT_GE(cluster.leader(), 0);

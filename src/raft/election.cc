@@ -57,6 +57,11 @@ void Raft::Machine::allow_election_among(Survivors survivors) {
   if (is_leader()) return;
   wake();
   std::erase(survivors.nodes, config_.id);
+  // An operator's consent to lose entries outlasts the routine calls, which would otherwise undo it during the
+  // election.
+  const auto is_named = [&](NodeId node) { return std::ranges::count(survivors_->nodes, node) > 0; };
+  const bool allows_less = survivors_ && survivors_->may_lose_entries && !survivors.may_lose_entries;
+  if (allows_less && std::ranges::all_of(survivors.nodes, is_named)) return;
   survivors_ = std::make_unique<Survivors>(std::move(survivors));
   survivors_until_tick_ = now_ + 2 * config_.election_ticks;
 }

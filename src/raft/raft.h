@@ -56,6 +56,7 @@ class Raft {
   void campaign();
   /// For two election timeouts, this node's campaigns can also be won without a majority: by the votes of all
   /// survivors. The winner makes the intact ones the voters. See election.cc for when that loses nothing.
+  /// A later call that names no other nodes does not take `may_lose_entries` back.
   void allow_election_among(Survivors survivors);
   /// A reluctant node hands leadership over, refuses it when offered, and campaigns after the others.
   void set_reluctant(bool reluctant);
