@@ -24,7 +24,7 @@ Result<boost::json::object> object_of(Result<HttpResponse> response) {
   if (response->status == 409) return fail(ErrorCode::already_exists, "{}", printable(said.substr(0, 4000)));
   if (response->status != 200)
     return fail(ErrorCode::internal, "it answered {} {}: {}", response->status, http_reason(response->status),
-                printable(said.substr(0, 200)));
+                printable(said.substr(0, response->status == 503 ? 4000 : 200)));
   boost::json::error_code error;
   boost::json::value value = boost::json::parse(response->body, error);
   if (error || !value.is_object()) return fail(ErrorCode::corrupt, "its answer is no JSON object");

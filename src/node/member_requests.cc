@@ -144,10 +144,18 @@ Task<HttpResponse> recover_groups(Node& node, Executor& executor, HttpRequest re
   const boost::json::value body = boost::json::parse(request.body, error);
   if (error || !body.is_object()) co_return HttpResponse::text(400, "the body must be a JSON object\n");
   const boost::json::value* lose_data = body.get_object().if_contains("lose_data");
-  const auto stuck = co_await node.recover(lose_data != nullptr && *lose_data == true, executor.now() + recover_limit);
-  if (!stuck) co_return HttpResponse::text(503, stuck.error().message + "\n");
+  std::vector<Problem> stuck;
+  const Status recovered =
+      co_await node.recover(lose_data != nullptr && *lose_data == true, stuck, executor.now() + recover_limit);
+  if (!recovered) {
+    std::string text =
+        recovered.error().message + ": repeat the command. It has begun with these, which the log names too:";
+    // The rest of a problem's text names the command.
+    for (const Problem& problem : stuck) text += " " + problem.what.substr(0, problem.what.rfind(". To ")) + ".";
+    co_return HttpResponse::text(503, text + "\n");
+  }
   boost::json::array groups;
-  for (const Problem& problem : *stuck) groups.push_back({{"service", problem.service}, {"what", problem.what}});
+  for (const Problem& problem : stuck) groups.push_back({{"service", problem.service}, {"what", problem.what}});
   co_return HttpResponse::json(200, boost::json::serialize(boost::json::object{{"groups", std::move(groups)}}));
 }
 

@@ -176,9 +176,9 @@ class Node {
   Health health() const;
   /// Lost data, lost majorities and missing replicas. Reads none of the data.
   Task<std::vector<Problem>> find_problems(Instant deadline);
-  /// Has the groups and shards that only an operator can help go on from their best survivors. Returns them in words;
-  /// without `lose_data` nothing else is done. Errors: those of GroupRepair::recover.
-  Task<Result<std::vector<Problem>>> recover(bool lose_data, Instant deadline);
+  /// Has the groups and shards that only an operator can help go on from their best survivors, and adds them to
+  /// `named`, also before an error. Without `lose_data` it only names them. Errors: those of GroupRepair::recover.
+  Task<Status> recover(bool lose_data, std::vector<Problem>& named, Instant deadline);
   /// Ends the reports of all that Losses has recorded.
   Task<Status> accept_losses(Instant deadline);
   /// As Coordinator::write_versions().

@@ -203,25 +203,24 @@ Task<std::vector<Problem>> Node::find_problems(Instant deadline) {
   co_return problems;
 }
 
-Task<Result<std::vector<Problem>>> Node::recover(bool lose_data, Instant deadline) {
+Task<Status> Node::recover(bool lose_data, std::vector<Problem>& named, Instant deadline) {
   GroupRepair& repair = parts_->member->group_repair();
   std::vector<StuckGroup> stuck = co_await repair.find_stuck(deadline);
   const Parts::StuckRows rows = co_await parts_->find_stuck_rows();
   std::vector<Problem> problems = describe_stuck(health(), stuck);
   problems.insert(problems.end(), rows.problems.begin(), rows.problems.end());
-  if (!lose_data) co_return problems;
+  named.insert(named.end(), problems.begin(), problems.end());
+  if (!lose_data) co_return Status();
   for (const Problem& problem : problems) parts_->log.warning("an operator accepts the loss: {}", problem.what);
   for (NodeId node : rows.nodes) {
     CO_TRY(std::ignore, co_await rpc().call(node, rpc_method::node_give_up_rows, {}, deadline));
   }
   const bool has_metadata = std::ranges::find(stuck, metadata_shard, &StuckGroup::group) != stuck.end();
   CO_TRY_STATUS(co_await repair.recover(std::move(stuck), deadline));
-  if (!has_metadata) co_return problems;
+  if (!has_metadata) co_return Status();
   // Nodes without the metadata could not tell what else they have lost.
   CO_TRY_STATUS(co_await wait_for_starts(*parts_->member, deadline));
-  CO_TRY(const std::vector<Problem> rest, co_await recover(lose_data, deadline));
-  problems.insert(problems.end(), rest.begin(), rest.end());
-  co_return problems;
+  co_return co_await recover(lose_data, named, deadline);
 }
 
 Task<Status> Node::accept_losses(Instant deadline) {

@@ -125,9 +125,13 @@ Task<bool> Operator::look(Destruction destruction) {
     if (problem.lost) accept_loss(problem.what);
   if (names(recover_command)) {
     // It may find more than `status` did a moment before.
-    const auto recovered =
-        co_await call_node<Problems>(cluster_, cluster_.some_node(random_), recover_limit,
-                                     [](Node& node, NodeProcess&, Instant until) { return node.recover(true, until); });
+    const auto recover = [](Node& node, NodeProcess&, Instant until) -> Task<Result<Problems>> {
+      Problems named;
+      // After an error the next look repeats the command.
+      (void)co_await node.recover(true, named, until);
+      co_return named;
+    };
+    const auto recovered = co_await call_node<Problems>(cluster_, cluster_.some_node(random_), recover_limit, recover);
     for (const Problem& problem : recovered.value_or(Problems())) accept_loss(problem.what);
   } else if (names("--accept-losses")) {
     (void)co_await ask([](Node& node, Instant deadline) { return node.accept_losses(deadline); });
