@@ -44,7 +44,7 @@ double unevenness(const Tokens& tokens, size_t nodes, size_t factor) {
 struct Search {
   Tokens tokens;  // of the nodes that are there, and those chosen
   size_t nodes = 0;
-  const std::vector<size_t>& factors;
+  std::vector<size_t> factors;
 
   double cost() const {
     double sum = 0;
@@ -99,6 +99,9 @@ std::vector<int64_t> joining_tokens(const Ring& ring, const NodePlace& place, si
   for (const auto& [node, where] : ring.places()) search.nodes += alone || where.datacenter == place.datacenter;
   for (const auto& [token, node] : ring.tokens())
     if (alone || ring.places().at(node).datacenter == place.datacenter) search.tokens.emplace_back(token, node);
+  // While every node stores everything, all tokens are equally good for these factors, but not for later ones.
+  if (std::ranges::all_of(factors, [&](size_t factor) { return factor >= search.nodes; }))
+    for (size_t factor = 1; factor < search.nodes; ++factor) search.factors.push_back(factor);
   std::vector<int64_t> chosen;
   while (chosen.size() < count) {
     chosen.push_back(search.best());

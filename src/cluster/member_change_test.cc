@@ -305,19 +305,28 @@ TEST(MemberChange, TokensThatCannotBeAreRefused) {
   refuse(NodeId{2}, own, {own[0], own[0] + 1, own[0] + 1});
 }
 
+void expect_even_shares(const Ring& ring, size_t factor) {
+  std::map<NodeId, double> stored;
+  for (const TokenRange& range : ring.ranges())
+    for (NodeId node : ring.place_simple(range.to, factor))
+      stored[node] +=
+          std::ldexp(static_cast<double>(static_cast<uint64_t>(range.to) - static_cast<uint64_t>(range.after)), -64);
+  const size_t nodes = ring.places().size();
+  const double mean = static_cast<double>(factor) / static_cast<double>(nodes);
+  for (const auto& [node, sum] : stored) EXPECT_NEAR(sum, mean, 0.1 * mean) << node.value << " of " << nodes;
+}
+
 TEST(MemberChange, TokensStaySpreadEvenlyWhileNodesJoin) {
-  Ring ring;
-  const NodePlace place{"dc1", "rack1"};
-  auto tokens = even_tokens(3, 16);
-  for (uint32_t i = 0; i < 3; ++i) ring.add(NodeId{i + 1}, place, tokens[i]);
-  for (uint32_t id = 4; id <= 6; ++id) {
-    ring.add(NodeId{id}, place, joining_tokens(ring, place, 16, {3}));
-    std::map<NodeId, double> stored;
-    for (const TokenRange& range : ring.ranges())
-      for (NodeId node : ring.place_simple(range.to, 3))
-        stored[node] +=
-            std::ldexp(static_cast<double>(static_cast<uint64_t>(range.to) - static_cast<uint64_t>(range.after)), -64);
-    for (const auto& [node, sum] : stored) EXPECT_NEAR(sum, 3.0 / id, 0.1 * 3.0 / id) << node.value << " of " << id;
+  for (const uint32_t founders : {1u, 3u}) {
+    SCOPED_TRACE(founders);
+    Ring ring;
+    const NodePlace place{"dc1", "rack1"};
+    auto tokens = even_tokens(founders, 16);
+    for (uint32_t i = 0; i < founders; ++i) ring.add(NodeId{i + 1}, place, tokens[i]);
+    for (uint32_t id = founders + 1; id <= 6; ++id) {
+      ring.add(NodeId{id}, place, joining_tokens(ring, place, 16, {3}));
+      expect_even_shares(ring, id <= 3 ? 1 : 3);
+    }
   }
 }
 
