@@ -224,8 +224,9 @@ Task<bool> HttpServer::serve_one(Connection& connection) {
       asks_first ? HttpResponse{.status = 204, .headers = {}, .body = {}} : co_await answer(std::move(request));
   if (options_.any_origin) allow_any_origin(response);
   keep_alive &= !stopping_;
-  const bool sent = co_await send(connection, response, head_only, keep_alive);
-  count_request(received, response.status);
+  const int status = response.status;
+  const bool sent = co_await send(connection, std::move(response), head_only, keep_alive);
+  count_request(received, status);
   co_return sent&& keep_alive;
 }
 
@@ -247,10 +248,11 @@ Task<Status> HttpServer::receive(Connection& connection, HttpRequestDecoder& dec
           !co_await with_deadline(deadline, write_all(*connection.stream, std::move(go_on))))
         co_return fail(ErrorCode::closed, "the client does not read");
     }
-    CO_TRY(Bytes bytes, co_await with_deadline(deadline, read_some(*connection.stream, head_read_size)));
+    CO_TRY(Bytes bytes, co_await with_deadline(
+                            deadline, read_some(*connection.stream, in_body ? http_body_read_bytes : head_read_size)));
     if (bytes.empty()) co_return fail(ErrorCode::closed, "the client went away");
     counters_.bytes_received += bytes.size();
-    connection.in += bytes;
+    append_received(connection.in, std::move(bytes));
   }
 }
 
@@ -317,11 +319,14 @@ Task<void> HttpServer::serve_websocket(Connection& connection, HttpRequest reque
   co_await route.handler(socket, request);
 }
 
-Task<bool> HttpServer::send(Connection& connection, const HttpResponse& response, bool head_only, bool keep_alive) {
+Task<bool> HttpServer::send(Connection& connection, HttpResponse response, bool head_only, bool keep_alive) {
   ASSERT(response.status >= 100 && response.status <= 599);
   ++counters_.responses_total[response.status / 100];
-  Bytes bytes = encode_response(response, head_only, keep_alive, executor_.clock().wall_now());
-  counters_.bytes_sent += bytes.size();
+  // A large body is not copied behind its head.
+  const bool is_apart = !head_only && response.status == 200 && response.body.size() >= large_payload_bytes;
+  Buffers bytes = pieces_of(encode_response(response, head_only || is_apart, keep_alive, executor_.clock().wall_now()));
+  if (is_apart) bytes.emplace_back(std::move(response.body));
+  counters_.bytes_sent += size_of(bytes);
   const Status status = co_await with_timeout(options_.write_limit, write_all(*connection.stream, std::move(bytes)));
   co_return status.has_value();
 }

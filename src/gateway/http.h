@@ -143,7 +143,7 @@ class HttpServer {
   Task<bool> serve_stream(Connection& connection, HttpRequestDecoder& decoder);
   Task<void> serve_websocket(Connection& connection, HttpRequest request, const HttpRouter::WebSocketRoute& route);
   Task<HttpResponse> answer_upgrade(const HttpRequest& request, const HttpRouter::WebSocketRoute& route);
-  Task<bool> send(Connection& connection, const HttpResponse& response, bool head_only, bool keep_alive);
+  Task<bool> send(Connection& connection, HttpResponse response, bool head_only, bool keep_alive);
   Task<void> reject(Connection& connection, int status, std::string_view message);
   void count_request(Instant begun, int status);
   void evict();

@@ -11,14 +11,22 @@ constexpr size_t response_read_size = 64 << 10;
 
 std::string host_of(const HttpCall& call) { return call.host.empty() ? call.to.to_string() : call.host; }
 
-Task<Result<HttpResponse>> exchange(Network& network, const HttpCall& call) {
-  CO_TRY(auto stream, co_await connect(network, call.to));
+/// Connects if `stream` is null. Takes the call's body.
+Task<Result<HttpResponse>> exchange(Network& network, HttpCall& call, std::unique_ptr<Stream>& stream,
+                                    bool keep_alive) {
+  if (!stream) {
+    CO_TRY(stream, co_await connect(network, call.to));
+  }
+  BufferWriter request;
+  request.tail() = encode_request_head(call.method, call.target, host_of(call), call.headers,
+                                       {.bytes = call.body.size()}, keep_alive);
+  request.add(std::move(call.body));
   // A server that refuses early stops reading; what it says still counts.
-  (void)co_await write(*stream, encode_request(call.method, call.target, host_of(call), call.headers, call.body));
+  (void)co_await write(*stream, request.take());
   HttpResponseDecoder decoder({.body_bytes_max = call.response_bytes_max}, call.method == HttpMethod::head);
   Bytes in;
   while (!decoder.done()) {
-    const Result<Bytes> bytes = co_await read(*stream, response_read_size);
+    Result<Bytes> bytes = co_await read(*stream, response_read_size);
     // Callers take `unavailable` to mean that the request was not sent, and send it elsewhere.
     if (!bytes && bytes.error().code == ErrorCode::unavailable)
       co_return fail(ErrorCode::closed, "{}", bytes.error().message);
@@ -27,7 +35,7 @@ Task<Result<HttpResponse>> exchange(Network& network, const HttpCall& call) {
       CO_TRY_STATUS(decoder.end());
       break;
     }
-    in += *bytes;
+    append_received(in, std::move(*bytes));
     CO_TRY_STATUS(decoder.feed(in));
   }
   co_return decoder.take();
@@ -40,7 +48,23 @@ Task<Result<std::unique_ptr<Stream>>> connected(Network& network, const Address&
 }  // namespace
 
 Task<Result<HttpResponse>> http_call(Network& network, HttpCall call) {
-  co_return co_await with_timeout(call.limit, exchange(network, call));
+  std::unique_ptr<Stream> stream;
+  co_return co_await with_timeout(call.limit, exchange(network, call, stream, false));
+}
+
+Task<Result<HttpResponse>> HttpConnections::call(HttpCall call) {
+  std::erase_if(idle_, [&](const Idle& each) { return clock_.now() - each.since > idle_limit; });
+  std::unique_ptr<Stream> stream;
+  if (!idle_.empty()) {
+    stream = std::move(idle_.back().stream);
+    idle_.pop_back();
+  }
+  auto response = co_await with_timeout(call.limit, exchange(network_, call, stream, true));
+  // What has broken this connection has likely broken the others.
+  if (!response) idle_.clear();
+  const std::string* connection = response ? response->header("Connection") : nullptr;
+  if (connection != nullptr && *connection == "keep-alive") idle_.push_back({std::move(stream), clock_.now()});
+  co_return response;
 }
 
 HttpClientExchange::HttpClientExchange(std::unique_ptr<Stream> stream, const HttpCall& call, HttpFraming body)

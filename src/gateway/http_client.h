@@ -1,4 +1,4 @@
-// A minimal HTTP/1.1 client: one request, one connection.
+// A minimal HTTP/1.1 client.
 #pragma once
 
 #include "gateway/http_message.h"
@@ -22,6 +22,29 @@ struct HttpCall {
 /// Any status is a success here. Errors: timeout, unavailable (no server listens), closed (the answer was cut off),
 /// corrupt (it is no HTTP), too_large. The network must outlive the task.
 Task<Result<HttpResponse>> http_call(Network& network, HttpCall call);
+
+/// Calls that share connections, for many large requests: TLS and TCP begin once. Several may be in flight, each on a
+/// connection of its own.
+class HttpConnections {
+ public:
+  /// A connection that was idle for longer is not used again, since its server may be closing it.
+  static constexpr Duration idle_limit = 5s;
+
+  /// The arguments must outlive it.
+  HttpConnections(Network& network, const Clock& clock) : network_(network), clock_(clock) {}
+  /// As http_call(). All calls go to the same server. If that has restarted, one call may fail with `closed` or `io`.
+  Task<Result<HttpResponse>> call(HttpCall call);
+
+ private:
+  struct Idle {
+    std::unique_ptr<Stream> stream;
+    Instant since;
+  };
+
+  Network& network_;
+  const Clock& clock_;
+  std::vector<Idle> idle_;
+};
 
 /// One request whose body is given, and whose answer is taken, piece by piece: either may have any size. Errors: those
 /// of http_call().

@@ -49,6 +49,10 @@ class MessageParser : public http::basic_parser<is_request> {
   }
   void on_body_init_impl(const boost::optional<uint64_t>&, BeastError&) override {}
   size_t on_body_impl(View piece, BeastError&) override {
+    // A large body grows in few steps, and its announced length alone allocates nothing.
+    constexpr uint64_t growth = 64;
+    if (const size_t size = body.size() + piece.size(); !body.empty() && size > body.capacity())
+      body.reserve(std::min(growth * size, Base::content_length().value_or(size)));
     body.append(piece.data(), piece.size());
     return piece.size();
   }

@@ -6,11 +6,6 @@
 #include "runtime/timeout.h"
 
 namespace asterism {
-namespace {
-
-constexpr size_t body_read_size = 256 << 10;
-
-}  // namespace
 
 HttpExchange::HttpExchange(Wire wire) : wire_(wire), request_(wire.decoder.take()) {
   request_.from = wire_.stream.remote_address();
@@ -30,7 +25,7 @@ Task<Result<Bytes>> HttpExchange::read() {
     if (wire_.decoder.expects_continue() && !begun_ && !std::exchange(continued_, true))
       CO_TRY_STATUS(co_await send(pieces_of("HTTP/1.1 100 Continue\r\n\r\n")));
     unreadable_ = true;
-    CO_TRY(Bytes bytes, co_await with_timeout(wire_.silence_limit, read_some(wire_.stream, body_read_size)));
+    CO_TRY(Bytes bytes, co_await with_timeout(wire_.silence_limit, read_some(wire_.stream, http_body_read_bytes)));
     if (bytes.empty()) co_return fail(ErrorCode::closed, "the client went away");
     unreadable_ = false;
     wire_.counters.bytes_received += bytes.size();

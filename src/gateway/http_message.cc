@@ -178,19 +178,14 @@ Bytes encode_response_head(const HttpResponse& response, HttpLength body, bool k
   return out;
 }
 
-Bytes encode_request(HttpMethod method, std::string_view target, std::string_view host, const HttpHeaders& headers,
-                     BytesView body) {
-  return encode_request_head(method, target, host, headers, {.bytes = body.size()}).append(body);
-}
-
 Bytes encode_request_head(HttpMethod method, std::string_view target, std::string_view host, const HttpHeaders& headers,
-                          HttpLength body) {
+                          HttpLength body, bool keep_alive) {
   Bytes out = fmt::format("{} {} HTTP/1.1\r\n", to_string(method), target);
   put_header(out, "Host", host);
   for (const auto& [name, value] : headers) put_header(out, name, value);
   const bool expects_body = method == HttpMethod::post || method == HttpMethod::put;  // RFC 9110 8.6
   if (expects_body || body.framing != HttpFraming::known || body.bytes > 0) put_length(out, body);
-  put_header(out, "Connection", "close");
+  put_header(out, "Connection", keep_alive ? "keep-alive" : "close");
   out += "\r\n";
   return out;
 }

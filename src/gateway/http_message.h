@@ -126,13 +126,12 @@ struct HttpLength {
 };
 /// Only the head, whatever the response has as its body.
 Bytes encode_response_head(const HttpResponse& response, HttpLength body, bool keep_alive, WallTime now);
-/// A whole request with `Connection: close`. `target` is sent as it is: "/status?x=1".
-Bytes encode_request(HttpMethod method, std::string_view target, std::string_view host, const HttpHeaders& headers,
-                     BytesView body);
+/// `target` is sent as it is: "/status?x=1".
 Bytes encode_request_head(HttpMethod method, std::string_view target, std::string_view host, const HttpHeaders& headers,
-                          HttpLength body);
+                          HttpLength body, bool keep_alive = false);
 /// The pieces that carry `bytes` as a chunk; none for no bytes, because an empty chunk ends the body.
 Buffers encode_chunk(Bytes bytes);
+inline constexpr size_t http_body_read_bytes = 256 << 10;
 inline constexpr std::string_view http_last_chunk = "0\r\n\r\n";
 
 /// All but letters, digits, "-._~" and what is in `plain` becomes %XX.

@@ -504,6 +504,30 @@ TEST_F(HttpTest, ReportsItsMetrics) {
   EXPECT_THAT(page.text(), HasSubstr("asterism_http_request_seconds_count 2\n"));
 }
 
+TEST_F(HttpTest, CallsShareAConnectionUntilItIsIdleOrFails) {
+  start();
+  HttpConnections connections(client.network(), client.executor().clock());
+  const auto post = [&](Bytes body) {
+    std::optional<Result<HttpResponse>> result;
+    const HttpCall request{
+        .to = node.address(80), .method = HttpMethod::post, .target = "/echo", .body = std::move(body)};
+    client.spawn(
+        [](auto task, auto& out) -> Task<void> { out = co_await std::move(task); }(connections.call(request), result));
+    EXPECT_TRUE(simulation.run_until([&] { return result.has_value(); }, 10s));
+    return std::move(*result);
+  };
+  for (const size_t size : {1u, 500'000u, 2u})
+    EXPECT_TRUE(post(Bytes(size, 'x')).value().body == "POST /echo body=" + Bytes(size, 'x')) << size;
+  EXPECT_EQ(server().counters().connections_total, 1u);
+  simulation.run_for(HttpConnections::idle_limit + 1s);
+  EXPECT_TRUE(post("late"));
+  EXPECT_EQ(server().counters().connections_total, 2u);
+  node.crash(sim::Crash::kill);
+  node.start();
+  EXPECT_FALSE(post("on the old connection"));
+  EXPECT_TRUE(post("on a new one"));
+}
+
 TEST_F(HttpTest, ClientErrors) {
   start();
   auto code = [&](HttpCall request) { return call(std::move(request)).error().code; };
