@@ -116,9 +116,10 @@ class FilesSaver {
     }
     for (uint64_t done = 0; done < extent.bytes;) {
       const size_t size = std::min<uint64_t>(extent.bytes - done, FileReader::read_bytes_max);
-      CO_TRY(const Bytes bytes, co_await files_.pieces().read(extent.piece, holders, extent.begin + done, size));
+      CO_TRY(const Buffer bytes, co_await files_.pieces().read(extent.piece, holders, extent.begin + done, size));
       if (bytes.size() != size) co_return fail(ErrorCode::corrupt, "piece {} is too short", extent.piece);
-      CO_TRY_STATUS(co_await out_.add({}, FilesBackup::bytes_kind + bytes));
+      record_.assign(1, FilesBackup::bytes_kind).append(bytes.view());
+      CO_TRY_STATUS(co_await out_.add({}, record_));
       done += size;
     }
     co_return Status();
@@ -130,6 +131,7 @@ class FilesSaver {
   const Names::Caller caller_ = as_administrator({});
   const Names names_;
   const PiecePlaces places_;
+  Bytes record_;        // keeps its pages from one record to the next
   size_t lacking_ = 0;  // files
 };
 

@@ -185,10 +185,10 @@ class FilesRestorer {
     CO_TRY(std::shared_ptr<FileWriter> writer, co_await files_.create(administrator, std::move(target), creation));
     const uint64_t id = writer->entry().id;
     while (true) {
-      CO_TRY(const std::optional<Bytes> record, co_await next());
+      CO_TRY(std::optional<Bytes> record, co_await next());
       if (!record) break;
       if (record->starts_with(FilesBackup::bytes_kind)) {
-        CO_TRY_STATUS(co_await writer->write(record->substr(1)));
+        CO_TRY_STATUS(co_await writer->write(Buffer(std::move(*record)).slice(1)));
         continue;
       }
       ByteReader hole(*record);

@@ -1,5 +1,6 @@
 #include "gateway/backup_stream.h"
 
+#include "base/buffer.h"
 #include "base/hash.h"
 
 namespace asterism {
@@ -10,19 +11,22 @@ void append_backup_record(Bytes& out, std::string_view item, BytesView value) {
   writer.sized(value);
 }
 
-void BackupDecoder::feed(BytesView bytes) {
+void BackupDecoder::feed(Bytes bytes) {
   bytes_.erase(0, std::exchange(decoded_, 0));
-  bytes_.append(bytes);
+  if (bytes_.empty())
+    bytes_ = std::move(bytes);
+  else
+    bytes_ += bytes;
 }
 
-Result<std::optional<BackupRecord>> BackupDecoder::next() {
+Result<std::optional<BackupRecordView>> BackupDecoder::next() {
   const BytesView rest = BytesView(bytes_).substr(decoded_);
   ByteReader in(rest);
   const BytesView item = in.sized();
   const BytesView value = in.sized();
   if (!in.failed()) {
     decoded_ += rest.size() - in.remaining();
-    return BackupRecord{.item = std::string(item), .value = Bytes(value)};
+    return BackupRecordView{.item = item, .value = value};
   }
   if (rest.size() > backup_record_bytes_max + 2 * varint_bytes_max)
     return fail(ErrorCode::corrupt, "a record of the backup has more than {} MiB", backup_record_bytes_max >> 20);
@@ -47,7 +51,11 @@ void BackupChunker::add(std::string_view item, BytesView value) {
 }
 
 void BackupChunker::cut() {
-  if (!open_.empty()) ended_.push_back(std::exchange(open_, {}));
+  if (open_.empty()) return;
+  // The copy has no spare room, and the open chunk keeps its mapped pages.
+  ended_.push_back(pooled_room(open_.size()));
+  ended_.back() += open_;
+  open_.clear();
 }
 
 std::optional<Bytes> BackupChunker::take() {

@@ -20,6 +20,15 @@ struct BackupRecord {
   bool operator==(const BackupRecord&) const = default;
 };
 
+/// The same in the bytes of a decoder, until that is called again.
+struct BackupRecordView {
+  std::string_view item{};
+  BytesView value{};
+
+  bool is_head() const { return !item.empty(); }
+  BackupRecord copy() const { return {.item = std::string(item), .value = Bytes(value)}; }
+};
+
 /// Of item and value together.
 inline constexpr size_t backup_record_bytes_max = 256 << 20;
 
@@ -28,9 +37,9 @@ void append_backup_record(Bytes& out, std::string_view item, BytesView value);
 /// Reads records from bytes that are cut anywhere.
 class BackupDecoder {
  public:
-  void feed(BytesView bytes);
+  void feed(Bytes bytes);
   /// None: more bytes are needed. Errors: corrupt.
-  Result<std::optional<BackupRecord>> next();
+  Result<std::optional<BackupRecordView>> next();
   /// After the last record. Errors: corrupt, if the bytes ended within a record.
   Status finish() const;
 

@@ -7,8 +7,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   BackupDecoder decoder;
   size_t decoded_bytes = 0;
   for (const BytesView piece : {bytes.substr(0, size / 2), bytes.substr(size / 2)}) {
-    decoder.feed(piece);
-    while (const std::optional<BackupRecord> record = decoder.next().value_or(std::nullopt)) {
+    decoder.feed(Bytes(piece));
+    while (const std::optional<BackupRecordView> record = decoder.next().value_or(std::nullopt)) {
       decoded_bytes += record->item.size() + record->value.size();
       if (const Result<BackupPair> pair = BackupPair::decode(record->value))
         ASSERT(pair->key.size() + pair->value.size() < record->value.size());

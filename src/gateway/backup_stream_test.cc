@@ -34,9 +34,9 @@ Result<std::vector<BackupRecord>> records_of(const std::vector<Bytes>& pieces) {
   for (const Bytes& piece : pieces) {
     decoder.feed(piece);
     while (true) {
-      TRY(std::optional<BackupRecord> record, decoder.next());
+      TRY(const std::optional<BackupRecordView> record, decoder.next());
       if (!record) break;
-      records.push_back(std::move(*record));
+      records.push_back(record->copy());
     }
   }
   TRY_STATUS(decoder.finish());

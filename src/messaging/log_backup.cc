@@ -148,7 +148,8 @@ class LogBackup::Refill {
   Task<Status> send() {
     Bytes request;
     ByteWriter(request).varint(std::min(start_, end_));
-    request += std::exchange(queued_, {});
+    request += queued_;
+    queued_.clear();
     batches_ = 0;
     CO_TRY_STATUS(co_await leaders_.call_leader(group_, partition_refill, std::move(request)));
     co_return Status();
@@ -253,6 +254,7 @@ Task<Result<TopicAccess::Offsets>> LogBackup::latest_offsets(ShardId group) {
 
 Task<Status> LogBackup::save_partition(ShardId group, size_t index, TopicAccess::Offsets offsets, BackupWriter& out) {
   CO_TRY_STATUS(co_await out.add({}, encode_beginning(index, offsets.start)));
+  Bytes record;
   for (uint64_t next = offsets.start; next < offsets.end;) {
     const Result<Bytes> fetched = co_await leaders_.fetch_batches(group, next);
     if (!fetched) {
@@ -264,7 +266,8 @@ Task<Status> LogBackup::save_partition(ShardId group, size_t index, TopicAccess:
     if (fetched->empty()) co_return fail(ErrorCode::unavailable, "its leader lacks offset {}", next);
     for (BytesView rest = *fetched; !rest.empty();) {
       CO_TRY(const auto taken, take_batch(rest));
-      CO_TRY_STATUS(co_await out.add({}, batch_kind + Bytes(taken.second)));
+      record.assign(1, batch_kind).append(taken.second);
+      CO_TRY_STATUS(co_await out.add({}, record));
       next = static_cast<uint64_t>(taken.first.next_offset());
     }
   }
@@ -316,10 +319,11 @@ Task<Status> LogBackup::restore_records(Topic topic, BackupReader& in) {
   const Error malformed{ErrorCode::corrupt, "its records in the backup are malformed"};
   std::optional<Refill> refill;
   while (true) {
-    CO_TRY(const std::optional<Bytes> content, co_await in.next_content());
+    CO_TRY(std::optional<Bytes> content, co_await in.next_content());
     if (!content) break;
     if (content->starts_with(batch_kind) && refill) {
-      CO_TRY_STATUS(co_await refill->add(content->substr(1)));
+      content->erase(0, 1);
+      CO_TRY_STATUS(co_await refill->add(std::move(*content)));
       continue;
     }
     ByteReader beginning(*content);

@@ -1,4 +1,5 @@
-asterism_folder(node DEPENDS datastore messaging filesystem computing swarm application ledger OPTIMISE_ONLY metered_ports simulation)
+asterism_folder(node DEPENDS datastore messaging filesystem computing swarm application ledger
+                OPTIMISE_ONLY backup_session metered_ports simulation)
 
 include(${CMAKE_SOURCE_DIR}/console/console.cmake)
 target_sources(asterism_node PRIVATE ${CONSOLE_SOURCE})

@@ -11,7 +11,7 @@ constexpr Duration backup_turn = 1ms;
 Task<void> BackupSession::run(Task<Status> call) {
   Status outcome = co_await std::move(call);
   chunker_.cut();
-  if (outcome) co_await queue_chunks();
+  if (std::optional<Bytes> last = chunker_.take(); last && outcome) co_await queue_chunk(std::move(*last));
   outcome_ = std::move(outcome);
   changed_.wake_all();
 }
@@ -34,27 +34,24 @@ Task<Status> BackupSession::add(std::string_view item, BytesView value) {
   if (item.size() + value.size() > backup_record_bytes_max)
     co_return fail(ErrorCode::too_large, "a value has more than {} MiB", backup_record_bytes_max >> 20);
   chunker_.add(item, value);
-  co_await queue_chunks();
+  while (std::optional<Bytes> chunk = chunker_.take()) co_await queue_chunk(std::move(*chunk));
   if (is_turn_over()) co_await next_turn();
   co_return Status();
 }
 
-Task<void> BackupSession::queue_chunks() {
-  while (std::optional<Bytes> bytes = chunker_.take()) {
-    while (queued_bytes_ >= window_bytes) co_await changed_.wait();
-    if (is_turn_over()) co_await next_turn();
-    Bytes hash = sha256(*bytes);
-    queued_bytes_ += bytes->size();
-    queued_.push_back({.bytes = std::move(*bytes), .sha256 = std::move(hash)});
-    changed_.wake_all();
-  }
+Task<void> BackupSession::queue_chunk(Bytes bytes) {
+  while (queued_bytes_ >= window_bytes) co_await changed_.wait();
+  if (is_turn_over()) co_await next_turn();
+  Bytes hash = sha256(bytes);
+  queued_bytes_ += bytes.size();
+  queued_.push_back({.bytes = std::move(bytes), .sha256 = std::move(hash)});
+  changed_.wake_all();
 }
 
 Task<bool> BackupSession::offer() {
   offered_.clear();
   co_await wait_until([this] { return queued_bytes_ >= window_bytes || outcome_.has_value(); });
-  offered_.assign(std::make_move_iterator(queued_.begin()), std::make_move_iterator(queued_.end()));
-  queued_.clear();
+  offered_ = std::exchange(queued_, {});
   queued_bytes_ = 0;
   changed_.wake_all();
   const bool has_failed = outcome_ && !*outcome_;
@@ -69,7 +66,7 @@ Task<bool> BackupSession::feed(Bytes bytes) {
   if (outcome_ || bytes.empty()) co_return true;
   if (queued_bytes_ >= window_bytes) co_return false;
   queued_bytes_ += bytes.size();
-  queued_.push_back({.bytes = std::move(bytes), .sha256 = {}});
+  fed_.push_back(std::move(bytes));
   changed_.wake_all();
   co_return true;
 }
@@ -86,11 +83,11 @@ Task<Status> BackupSession::peek() {
   while (!peeked_) {
     CO_TRY(peeked_, decoder_.next());
     if (peeked_) break;
-    while (queued_.empty() && !is_fed_) co_await changed_.wait();
-    if (queued_.empty()) co_return decoder_.finish();
-    decoder_.feed(queued_.front().bytes);
-    queued_bytes_ -= queued_.front().bytes.size();
-    queued_.pop_front();
+    while (fed_.empty() && !is_fed_) co_await changed_.wait();
+    if (fed_.empty()) co_return decoder_.finish();
+    queued_bytes_ -= fed_.front().size();
+    decoder_.feed(std::move(fed_.front()));
+    fed_.pop_front();
     changed_.wake_all();
   }
   co_return Status();
@@ -99,15 +96,18 @@ Task<Status> BackupSession::peek() {
 Task<Result<std::optional<BackupRecord>>> BackupSession::next_head() {
   while (true) {
     CO_TRY_STATUS(co_await peek());
-    std::optional<BackupRecord> record = std::exchange(peeked_, std::nullopt);
-    if (!record || record->is_head()) co_return record;
+    const std::optional<BackupRecordView> record = std::exchange(peeked_, std::nullopt);
+    if (!record) co_return std::nullopt;
+    if (record->is_head()) co_return record->copy();
   }
 }
 
 Task<Result<std::optional<Bytes>>> BackupSession::next_content() {
   CO_TRY_STATUS(co_await peek());
   if (!peeked_ || peeked_->is_head()) co_return std::nullopt;
-  co_return std::exchange(peeked_, std::nullopt)->value;
+  Bytes content = pooled_room(peeked_->value.size());
+  content += std::exchange(peeked_, std::nullopt)->value;
+  co_return content;
 }
 
 }  // namespace asterism

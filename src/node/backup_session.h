@@ -4,6 +4,7 @@
 #include <deque>
 #include <functional>
 
+#include "base/buffer.h"
 #include "gateway/service_backup.h"
 #include "runtime/channel.h"
 #include "runtime/task_group.h"
@@ -18,7 +19,7 @@ class BackupSession final : public BackupWriter, public BackupReader {
   static constexpr Duration wait_limit = 2s;
 
   struct Chunk {
-    Bytes bytes;
+    Buffer bytes;
     Bytes sha256;
   };
 
@@ -49,7 +50,7 @@ class BackupSession final : public BackupWriter, public BackupReader {
 
  private:
   Task<void> run(Task<Status> call);
-  Task<void> queue_chunks();
+  Task<void> queue_chunk(Bytes bytes);
   Task<Status> peek();
   Task<void> wait_until(std::function<bool()> done);
   bool is_turn_over() const;
@@ -58,10 +59,11 @@ class BackupSession final : public BackupWriter, public BackupReader {
   Executor& executor_;
   BackupChunker chunker_;
   BackupDecoder decoder_;
-  std::deque<Chunk> queued_;  // for the command, or from it
-  size_t queued_bytes_ = 0;
+  std::vector<Chunk> queued_;  // for the command
+  std::deque<Bytes> fed_;      // by the command
+  size_t queued_bytes_ = 0;    // of either
   std::vector<Chunk> offered_;
-  std::optional<BackupRecord> peeked_;
+  std::optional<BackupRecordView> peeked_;
   bool is_fed_ = false;  // the command has sent all bytes
   std::optional<Status> outcome_;
   std::vector<std::string> lacking_, notes_;

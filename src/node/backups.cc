@@ -16,15 +16,18 @@ bool flag_in(const boost::json::object& object, const char* name) {
 
 }  // namespace
 
-Bytes BackupMessage::encode() const { return boost::json::serialize(head) + "\n" + payload; }
+Bytes BackupMessage::encode() && {
+  payload += "\n" + boost::json::serialize(head);
+  return std::move(payload);
+}
 
 Result<BackupMessage> BackupMessage::decode(Bytes bytes) {
-  const size_t end = bytes.find('\n');
+  const size_t end = bytes.rfind('\n');
   boost::json::error_code bad;
-  boost::json::value head = boost::json::parse(BytesView(bytes).substr(0, end), bad);
+  boost::json::value head = boost::json::parse(BytesView(bytes).substr(end + 1), bad);
   if (end == Bytes::npos || bad || !head.is_object())
     return fail(ErrorCode::corrupt, "a message about a backup is malformed");
-  bytes.erase(0, end + 1);
+  bytes.resize(end);
   return BackupMessage{.head = std::move(head.get_object()), .payload = std::move(bytes)};
 }
 
@@ -56,7 +59,8 @@ NodeId Backups::node_for(const boost::json::object& request) const {
 Task<Result<Bytes>> Backups::call(BackupMessage request) {
   const NodeId node = node_for(request.head);
   const Instant deadline = member_.ports.executor.now() + backup_request_limit;
-  auto answer = co_await member_.rpc.call(node, rpc_method::node_backup, request.encode(), deadline, RpcPriority::bulk);
+  auto answer = co_await member_.rpc.call(node, rpc_method::node_backup, std::move(request).encode(), deadline,
+                                          RpcPriority::bulk);
   if (answer || node == member_.options.self) co_return answer;
   const std::string name = member_.cluster.name_of(node);
   if (answer.error().code == ErrorCode::unsupported)
@@ -66,8 +70,8 @@ Task<Result<Bytes>> Backups::call(BackupMessage request) {
 
 Task<Result<Bytes>> Backups::serve(RpcRequest request) {
   CO_TRY(BackupMessage message, BackupMessage::decode(std::move(request.payload)));
-  CO_TRY(const BackupMessage answer, co_await carry_out(std::move(message)));
-  co_return answer.encode();
+  CO_TRY(BackupMessage answer, co_await carry_out(std::move(message)));
+  co_return std::move(answer).encode();
 }
 
 Task<Result<BackupMessage>> Backups::carry_out(BackupMessage request) {
@@ -146,11 +150,14 @@ Task<Result<BackupMessage>> Backups::read(boost::json::object request) {
   BackupMessage answer;
   if (const boost::json::array* wanted = request["wanted"].if_array()) {
     if (wanted->size() > session->offered().size()) co_return fail(ErrorCode::corrupt, "too many chunks are wanted");
+    Buffers pieces;
     for (const boost::json::value& index : *wanted) {
       if (!index.is_int64() || static_cast<uint64_t>(index.get_int64()) >= session->offered().size())
         co_return fail(ErrorCode::corrupt, "a chunk is wanted that was not offered");
-      answer.payload += session->offered()[static_cast<size_t>(index.get_int64())].bytes;
+      pieces.push_back(session->offered()[static_cast<size_t>(index.get_int64())].bytes);
     }
+    answer.payload.reserve(size_of(pieces) + BackupMessage::head_room_bytes);
+    for (const Buffer& piece : pieces) answer.payload += piece.view();
   }
   const bool ended = !co_await session->offer();
   if (ended) sessions_.erase(number_or_zero(request, "session"));

@@ -21,12 +21,15 @@
 
 namespace asterism {
 
-/// A line of JSON, and any bytes behind it.
+/// Any bytes, and a line of JSON behind them, so that they stay where they are.
 struct BackupMessage {
+  /// A payload with so much spare room is not copied for a usual head.
+  static constexpr size_t head_room_bytes = 4 << 10;
+
   boost::json::object head{};
   Bytes payload{};
 
-  Bytes encode() const;
+  Bytes encode() &&;
   /// Errors: corrupt.
   static Result<BackupMessage> decode(Bytes bytes);
 };

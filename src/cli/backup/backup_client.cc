@@ -13,7 +13,7 @@ Result<BackupClient> BackupClient::open(RealCore& core, const std::string& data)
 }
 
 Task<Result<BackupMessage>> BackupClient::post(BackupMessage request, Duration limit) {
-  CO_TRY(Bytes answer, co_await nodes_->post(chosen_, "/backup", request.encode(), limit));
+  CO_TRY(Bytes answer, co_await nodes_->post(chosen_, "/backup", std::move(request).encode(), limit));
   co_return BackupMessage::decode(std::move(answer));
 }
 

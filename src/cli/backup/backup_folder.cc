@@ -13,6 +13,8 @@ namespace {
 
 constexpr const char *manifests_folder = "backups", *chunks_folder = "chunks", *manifest_ending = ".json";
 constexpr size_t hash_digits = 64;
+/// The disk reads so many while one is hashed and sent.
+constexpr size_t chunks_ahead = 16;
 
 bool is_chunk_hash(std::string_view text) {
   return text.size() == hash_digits && text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
@@ -155,7 +157,7 @@ Result<Bytes> BackupFolder::read_chunk(const std::string& hash) const {
   return bytes;
 }
 
-Status BackupFolder::write_chunk(const std::string& hash, Bytes bytes) {
+Status BackupFolder::write_chunk(const std::string& hash, Buffer bytes) {
   const std::string file = chunk_path(hash);
   const std::string folder = file.substr(0, file.rfind('/'));
   if (!file_exists(folder)) TRY_STATUS(make_folders(folder));
@@ -191,14 +193,16 @@ Status BackupFolder::keep_newest(size_t count) {
   return {};
 }
 
-Result<std::optional<BackupRecord>> PartReader::next() {
+Result<std::optional<BackupRecordView>> PartReader::next() {
   while (true) {
-    TRY(std::optional<BackupRecord> record, decoder_.next());
+    TRY(std::optional<BackupRecordView> record, decoder_.next());
     if (record) return record;
     if (chunks_read_ == part_.chunks.size()) break;
-    TRY(const Bytes chunk, folder_.read_chunk(part_.chunks[chunks_read_++]));
+    while (chunks_prefetched_ < std::min(chunks_read_ + chunks_ahead, part_.chunks.size()))
+      folder_.prefetch_chunk(part_.chunks[chunks_prefetched_++]);
+    TRY(Bytes chunk, folder_.read_chunk(part_.chunks[chunks_read_++]));
     bytes_read_ += chunk.size();
-    decoder_.feed(chunk);
+    decoder_.feed(std::move(chunk));
   }
   TRY_STATUS(decoder_.finish());
   return std::nullopt;

@@ -61,9 +61,10 @@ class BackupFolder {
   Result<BackupManifest> read_manifest(uint32_t number) const;
   /// Errors: corrupt, naming the file, also if it is missing.
   Result<Bytes> read_chunk(const std::string& hash) const;
+  void prefetch_chunk(const std::string& hash) const { prefetch_file(chunk_path(hash)); }
 
   /// Errors of all that follow: no_space, io.
-  Status write_chunk(const std::string& hash, Bytes bytes);
+  Status write_chunk(const std::string& hash, Buffer bytes);
   /// Makes the chunks durable, and then the manifest.
   Status write_manifest(const BackupManifest& manifest);
   /// Deletes all but the newest backups, and the chunks that these do not need. Errors: also those of read_manifest().
@@ -83,15 +84,15 @@ class PartReader {
  public:
   PartReader(const BackupFolder& folder, const BackupManifest::Part& part) : folder_(folder), part_(part) {}
 
-  /// None at the end. Errors: corrupt.
-  Result<std::optional<BackupRecord>> next();
+  /// None at the end. Valid until the next call. Errors: corrupt.
+  Result<std::optional<BackupRecordView>> next();
   uint64_t bytes_read() const { return bytes_read_; }
 
  private:
   const BackupFolder& folder_;
   const BackupManifest::Part& part_;
   BackupDecoder decoder_;
-  size_t chunks_read_ = 0;
+  size_t chunks_read_ = 0, chunks_prefetched_ = 0;
   uint64_t bytes_read_ = 0;
 };
 

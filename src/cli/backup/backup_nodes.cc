@@ -3,7 +3,6 @@
 #include "base/utf8.h"
 #include "cli/ask_nodes.h"
 #include "cli/output.h"
-#include "gateway/http_client.h"
 #include "node/backup_requests.h"
 
 namespace asterism {
@@ -35,8 +34,10 @@ Error refusal(const HttpResponse& response) {
 }  // namespace
 
 Result<std::unique_ptr<BackupNodes>> BackupNodes::open(RealCore& core, const std::string& data) {
-  std::unique_ptr<BackupNodes> made(new BackupNodes(core));
+  std::unique_ptr<BackupNodes> made(new BackupNodes());
   TRY(made->nodes_, open_cluster(core, data));
+  for (const OpenedNode& node : made->nodes_)
+    made->connections_.emplace_back(node.tls ? *node.tls : core.network(), core.clock());
   return made;
 }
 
@@ -53,7 +54,7 @@ Task<Result<Bytes>> BackupNodes::post(size_t node, std::string target, Bytes bod
   call.body = std::move(body);
   call.limit = limit;
   call.response_bytes_max = 256 << 20;
-  auto response = co_await http_call(to.tls ? *to.tls : core_.network(), std::move(call));
+  auto response = co_await connections_[node].call(std::move(call));
   if (!response && response.error().code == ErrorCode::timeout)
     co_return fail(ErrorCode::timeout, "{} did not answer in time", name(node));
   if (!response) co_return fail(ErrorCode::closed, "{} does not answer: {}", name(node), response.error().message);

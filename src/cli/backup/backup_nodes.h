@@ -7,7 +7,7 @@
 
 #include "cli/cluster_folder.h"
 #include "cli/open_cluster.h"
-#include "ports/network.h"
+#include "gateway/http_client.h"
 #include "runtime/real/core.h"
 #include "runtime/task.h"
 
@@ -30,10 +30,10 @@ class BackupNodes {
   Task<Result<Bytes>> post_to_any(std::string target, Bytes body, Duration limit);
 
  private:
-  explicit BackupNodes(RealCore& core) : core_(core) {}
+  BackupNodes() = default;
 
-  RealCore& core_;
   std::vector<OpenedNode> nodes_;
+  std::vector<HttpConnections> connections_;  // to each
 };
 
 }  // namespace asterism

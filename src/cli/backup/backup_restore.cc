@@ -112,7 +112,7 @@ Task<Status> BackupRestore::send_part(Transfer transfer) {
   PartReader reader(folder_, part);
   bool is_in_chosen_item = false;
   while (true) {
-    CO_TRY(const std::optional<BackupRecord> record, reader.next());
+    CO_TRY(const std::optional<BackupRecordView> record, reader.next());
     if (!record) break;
     if (record->is_head()) is_in_chosen_item = is_chosen(record->item);
     has_chosen_item_ |= is_in_chosen_item;
@@ -132,21 +132,23 @@ Task<Status> BackupRestore::send_part(Transfer transfer) {
 
 /// Sends the unsent bytes. With `last` it waits until the service is done.
 Task<Status> BackupRestore::send(Transfer& transfer, bool last) {
-  const Bytes unsent = std::exchange(transfer.unsent, {});
-  BytesView rest = unsent;
+  BytesView rest = transfer.unsent;
   // A signal is seen while the command waits.
   co_await long_turn();
   while (!transfer.has_ended) {
     const BytesView piece = rest.substr(0, Backups::write_bytes_max);
     transfer.request["last"] = last && piece.size() == rest.size();
-    CO_TRY(BackupMessage answer, co_await client_.call(transfer.request, Bytes(piece)));
+    Bytes payload = pooled_room(piece.size() + BackupMessage::head_room_bytes);
+    payload += piece;
+    CO_TRY(BackupMessage answer, co_await client_.call(transfer.request, std::move(payload)));
     std::ranges::move(texts_in(answer.head, "notes"), std::back_inserter(notes_));
     transfer.has_ended = answer.head["ended"] == true;
     if (answer.head["taken"] != true) continue;
     rest.remove_prefix(piece.size());
     if (!last && rest.size() < Backups::write_bytes_max) break;
   }
-  if (!transfer.has_ended) transfer.unsent = rest;
+  if (transfer.has_ended) rest = {};
+  transfer.unsent.erase(0, transfer.unsent.size() - rest.size());
   transfer.sent_at = core_.executor().now();
   co_return Status();
 }

@@ -111,9 +111,10 @@ Task<Status> BackupRun::save_part(BackupManifest::Part& part, int64_t node, Save
   std::vector<std::pair<std::string, size_t>> wanted;  // hashes and sizes
   while (true) {
     CO_TRY(BackupMessage answer, co_await client_.call(request));
-    ByteReader payload(answer.payload);
+    const Buffer payload = std::move(answer.payload);
+    ByteReader in(payload);
     for (const auto& [hash, size] : std::exchange(wanted, {}))
-      CO_TRY_STATUS(store(part.service, hash, payload.raw(size)));
+      CO_TRY_STATUS(store(part.service, hash, payload.slice(in.raw(size))));
     std::ranges::move(texts_in(answer.head, "lacking"), std::back_inserter(saved.lacking));
     if (answer.head["ended"] == true) co_return Status();
 
@@ -143,9 +144,9 @@ bool BackupRun::has_chunk(const std::string& hash) {
   return checked_.contains(hash);
 }
 
-Status BackupRun::store(const std::string& service, const std::string& hash, BytesView bytes) {
+Status BackupRun::store(const std::string& service, const std::string& hash, const Buffer& bytes) {
   if (chunk_hash(bytes) != hash) return fail(ErrorCode::corrupt, "a chunk was damaged on its way from the node");
-  if (const Status written = folder_.write_chunk(hash, Bytes(bytes)); !written) {
+  if (const Status written = folder_.write_chunk(hash, bytes); !written) {
     folder_failure_ = written.error();
     return written;
   }

@@ -37,7 +37,7 @@ class BackupRun {
   Task<Status> save_part(BackupManifest::Part& part, int64_t node, Saved& saved);
   void keep_earlier(BackupManifest::Part& part, Saved& saved);
   bool has_chunk(const std::string& hash);
-  Status store(const std::string& service, const std::string& hash, BytesView bytes);
+  Status store(const std::string& service, const std::string& hash, const Buffer& bytes);
   void show_progress(const BackupManifest::Part& part);
 
   RealCore& core_;

@@ -9,7 +9,7 @@ namespace {
 /// The part's next record, which its readers share.
 struct PartCursor {
   PartReader reader;
-  std::optional<BackupRecord> record{};  // none at the end, and after an error
+  std::optional<BackupRecordView> record{};  // none at the end, and after an error
   Status status{};
 
   void advance() {

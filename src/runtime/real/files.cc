@@ -36,10 +36,16 @@ Status write_file(const std::string& path, BytesView content) {
   return sync_folder(slash == std::string::npos ? "." : path.substr(0, slash + 1));
 }
 
-Status write_file_unsynced(const std::string& path, Bytes content) {
+void prefetch_file(const std::string& path) {
+  if (const auto file = open_file(path, OpenMode::read)) (void)::posix_fadvise(file->get(), 0, 0, POSIX_FADV_WILLNEED);
+}
+
+Status write_file_unsynced(const std::string& path, Buffer content) {
   if (Status removed = unlink_file(path); !removed && removed.error().code != ErrorCode::not_found) return removed;
   TRY(Descriptor file, open_file(path, OpenMode::create));
-  return write_all(file.get(), {std::move(content)}, path);
+  TRY_STATUS(write_all(file.get(), pieces_of(std::move(content)), path));
+  begin_write_back(file.get());
+  return {};
 }
 
 Status sync_file_system(const std::string& folder) {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/bytes.h"
+#include "base/buffer.h"
 #include "base/result.h"
 
 namespace asterism {
@@ -17,8 +17,11 @@ class RealCore;
 Result<Bytes> read_file(const std::string& path, uint64_t max_bytes = 1 << 20);
 /// Atomic and durable: a temporary file beside it, synced, then renamed over it, then the folder synced.
 Status write_file(const std::string& path, BytesView content);
-/// Replaces the file. After a loss of power it may have any content, unless sync_file_system() has followed.
-Status write_file_unsynced(const std::string& path, Bytes content);
+/// Has the disk read the file into the page cache, and does not wait for that. Errors are left to the next read.
+void prefetch_file(const std::string& path);
+/// Replaces the file, and has the disk begin to write. After a loss of power it may have any content, unless
+/// sync_file_system() has followed.
+Status write_file_unsynced(const std::string& path, Buffer content);
 /// Makes all files durable that lie on the same file system as the folder.
 Status sync_file_system(const std::string& folder);
 Status remove_file(const std::string& path);
