@@ -34,6 +34,8 @@ Task<Status> BackupSession::add(std::string_view item, BytesView value) {
   if (item.size() + value.size() > backup_record_bytes_max)
     co_return fail(ErrorCode::too_large, "a value has more than {} MiB", backup_record_bytes_max >> 20);
   chunker_.add(item, value);
+  // A part's first record may tell its moment, and must not make the records behind it look new.
+  if (!std::exchange(has_record_, true)) chunker_.cut();
   while (std::optional<Bytes> chunk = chunker_.take()) co_await queue_chunk(std::move(*chunk));
   if (is_turn_over()) co_await next_turn();
   co_return Status();

@@ -64,6 +64,7 @@ class BackupSession final : public BackupWriter, public BackupReader {
   size_t queued_bytes_ = 0;    // of either
   std::vector<Chunk> offered_;
   std::optional<BackupRecordView> peeked_;
+  bool has_record_ = false;
   bool is_fed_ = false;  // the command has sent all bytes
   std::optional<Status> outcome_;
   std::vector<std::string> lacking_, notes_;

@@ -197,3 +197,11 @@ def test_a_mined_chain_comes_back(cluster, tmp_path):
     with Cluster(tmp_path / "again", nodes=1, port_offset=OTHER_PORT_OFFSET, mining="work") as miner:
         shop.run(miner, "restore", tmp_path / "backups")
         assert ethereum.ask(miner, 0, "eth_getTransactionReceipt", paid) == receipt
+
+
+def test_rows_are_not_copied_again_when_only_the_metadata_has_moved_on(empty, tmp_path):
+    shop.cql(empty, "CREATE KEYSPACE k WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};"
+                    "CREATE TABLE k.t (id int PRIMARY KEY, v text);" + f"INSERT INTO k.t (id, v) VALUES (1, '{'x' * 50_000}')")
+    shop.run(empty, "backup", tmp_path / "backups")
+    shop.run(empty, "settings", "balancer", "off")
+    assert shop.run_json(empty, "backup", tmp_path / "backups")[0]["copied_bytes"] < 5_000
