@@ -20,6 +20,9 @@ class BackupWriter {
   virtual Task<Status> add(std::string_view item, BytesView value) = 0;
   /// Names data that cannot be saved. The backup goes on, and is incomplete.
   virtual void lacks(std::string what) = 0;
+  /// Names saved data that is lost with its node, and that no user deletes: `what` is "wallet till of n3". `--keep`
+  /// spares the last backup with this id, which must stay the same wherever the data is restored.
+  virtual void has_no_replica(std::string id, std::string what) = 0;
 
  protected:
   ~BackupWriter() = default;

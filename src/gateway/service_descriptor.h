@@ -52,6 +52,8 @@ struct ServicePort {
 struct BackupDeclaration {
   /// With "topic", `restore --topic NAME` brings back the item NAME and the items NAME/… alone. Empty: no option.
   std::string_view item{};
+  /// Stands before NAME in the item.
+  std::string_view item_prefix{};
   /// Why backups leave the service out.
   std::string_view left_out_because{};
 };

@@ -2,6 +2,7 @@
 
 #include "gateway/all_chain_users.h"
 #include "ledger/bitcoin/service.h"
+#include "ledger/bitcoin/service_backup.h"
 #include "ledger/defects.h"
 #include "ledger/ethereum/mining/node.h"
 #include "ledger/ethereum/replicated_chain.h"
@@ -137,6 +138,7 @@ ServiceDescriptor describe_ledgers() {
                    &ethereum_mnemonic},
       .resources = {chain_resources},
       .data_folder = ledgers_folder,
+      .backup = {.item = "wallet", .item_prefix = bitcoin::wallet_item},
       .memory_share = 8,
       .defects = defect::of_ledgers,
       .make = make_service<LedgerService>,

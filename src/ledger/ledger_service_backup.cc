@@ -55,8 +55,12 @@ Task<Status> LedgerBackup::check_developers_chain() {
 }
 
 Task<Status> LedgerBackup::check(RestoreOrder order, BackupReader& heads) {
-  if (order.part == developers_part) co_return co_await check_developers_chain();
-  if (!order.part.starts_with(mined_part)) co_return co_await bitcoin_.check(std::move(order), heads);
+  const bool is_mined = order.part.starts_with(mined_part);
+  if (!is_mined && order.part != developers_part) co_return co_await bitcoin_.check(std::move(order), heads);
+  CO_TRY(const std::optional<BackupRecord> head, co_await heads.next_head());
+  // The operator has chosen a wallet.
+  if (!head) co_return Status();
+  if (!is_mined) co_return co_await check_developers_chain();
   CO_TRY_STATUS(co_await open_miner());
   if (miner_->chain().tip().height > 0) co_return exists_already("a mined chain of Ethereum");
   co_return Status();

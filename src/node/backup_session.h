@@ -31,6 +31,7 @@ class BackupSession final : public BackupWriter, public BackupReader {
   /// None while the call runs.
   const std::optional<Status>& outcome() const { return outcome_; }
   std::vector<std::string> take_lacking() { return std::exchange(lacking_, {}); }
+  std::map<std::string, std::string> take_unreplicated() { return std::exchange(unreplicated_, {}); }
   std::vector<std::string> take_notes() { return std::exchange(notes_, {}); }
 
   /// The chunks of the latest offer().
@@ -44,6 +45,7 @@ class BackupSession final : public BackupWriter, public BackupReader {
 
   Task<Status> add(std::string_view item, BytesView value) override;
   void lacks(std::string what) override { lacking_.push_back(std::move(what)); }
+  void has_no_replica(std::string id, std::string what) override { unreplicated_[std::move(id)] = std::move(what); }
   Task<Result<std::optional<BackupRecord>>> next_head() override;
   Task<Result<std::optional<Bytes>>> next_content() override;
   void note(std::string words) override { notes_.push_back(std::move(words)); }
@@ -68,6 +70,7 @@ class BackupSession final : public BackupWriter, public BackupReader {
   bool is_fed_ = false;  // the command has sent all bytes
   std::optional<Status> outcome_;
   std::vector<std::string> lacking_, notes_;
+  std::map<std::string, std::string> unreplicated_;
   Instant turn_began_ = executor_.now();
   WaitQueue changed_;
   TaskGroup tasks_;

@@ -97,7 +97,9 @@ Result<ServiceBackup*> Backups::find_service(const boost::json::object& request)
 BackupMessage Backups::list_services() const {
   boost::json::array names;
   for (const auto& [name, backup] : services_) names.emplace_back(name);
-  return {.head = {{"services", std::move(names)}, {"cluster", cluster_name_}}};
+  boost::json::array members;
+  for (const auto& [id, node] : member_.cluster.nodes()) members.emplace_back(to_hex(node.host_id));
+  return {.head = {{"services", std::move(names)}, {"cluster", cluster_name_}, {"members", std::move(members)}}};
 }
 
 Task<Result<BackupMessage>> Backups::plan(ServiceBackup& service) {
@@ -165,8 +167,10 @@ Task<Result<BackupMessage>> Backups::read(boost::json::object request) {
   boost::json::array chunks;
   for (const BackupSession::Chunk& chunk : session->offered())
     chunks.push_back({{"sha256", to_hex(chunk.sha256)}, {"bytes", chunk.bytes.size()}});
-  answer.head = {
-      {"chunks", std::move(chunks)}, {"ended", ended}, {"lacking", boost::json::value_from(session->take_lacking())}};
+  answer.head = {{"chunks", std::move(chunks)},
+                 {"ended", ended},
+                 {"lacking", boost::json::value_from(session->take_lacking())},
+                 {"unreplicated", boost::json::value_from(session->take_unreplicated())}};
   co_return answer;
 }
 

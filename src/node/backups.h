@@ -4,11 +4,11 @@
 // command uses them with nodes of its own release only.
 //
 //   "do"      further members                            answer
-//   services                                             services (in the order of restoring), cluster
+//   services                                             services (in the order of restoring), cluster, members
 //   plan      service                                    parts [{name, node, home}], lacking, epochs
 //   save      node, service, part                        node, session
-//   read      node, session, wanted (indexes into the    chunks [{sha256, bytes}], ended, lacking; the payload is the
-//             chunks of the answer before)               wanted chunks
+//   read      node, session, wanted (indexes into the    chunks [{sha256, bytes}], ended, lacking, unreplicated; the
+//             chunks of the answer before)               payload is the wanted chunks
 //   check     service, part, home                        node, session
 //   restore   service, part, home, replace               node, session
 //   write     node, session, last; a payload             taken (otherwise it must come again), ended, notes

@@ -2,6 +2,7 @@
 
 import shutil
 import stat
+import subprocess
 
 import pytest
 
@@ -205,3 +206,58 @@ def test_rows_are_not_copied_again_when_only_the_metadata_has_moved_on(empty, tm
     shop.run(empty, "backup", tmp_path / "backups")
     shop.run(empty, "settings", "balancer", "off")
     assert shop.run_json(empty, "backup", tmp_path / "backups")[0]["copied_bytes"] < 5_000
+
+
+def numbers(folder):
+    return sorted(int(path.stem) for path in folder.glob("backups/*.json"))
+
+
+def test_another_cluster_does_not_push_the_backups_out(copy, empty):
+    assert "of another cluster" in shop.refused(empty, "backup", copy, "--keep", 1)
+    assert numbers(copy) == [1]
+    shop.run(empty, "restore", copy)
+    shop.run(empty, "backup", copy, "--new-cluster")
+    assert shop.run_json(empty, "backup", copy, "--keep", 1)[0]["deleted"] == [1, 2]
+
+
+def test_the_last_backup_of_a_lost_wallet_stays_until_the_wallet_is_back(tmp_path):
+    folder = tmp_path / "backups"
+    with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET) as cluster:
+        ethereum.ask(cluster, 0, "evm_mine", timeout=90)
+        shop.bitcoin(cluster, 2, "createwallet", "savings")
+        address = shop.bitcoin(cluster, 2, "getnewaddress")
+        shop.run(cluster, "backup", folder)
+        shop.bitcoin(cluster, 0, "generatetoaddress", 101, address)
+        cluster.kill(2)
+        wait_until(lambda: nodes_agree(cluster), 90, "the others to find n3 down")
+        cluster.nodes.append(shop.run_json(cluster, "node", "replace", "n3")[0])
+        for _ in range(2):
+            assert "wallet savings of n3" in shop.run_json(cluster, "backup", folder, "--keep", 1)[0]["notes"][0]
+        assert numbers(folder) == [1, 3]
+        shop.run(cluster, "restore", folder, "--backup", 1, "--wallet", "savings")
+        assert shop.bitcoin(cluster, 0, "getbalance", wallet="savings") == 50
+        assert shop.run_json(cluster, "backup", folder, "--keep", 1)[0]["notes"] == []
+        assert numbers(folder) == [4]
+
+
+@pytest.fixture
+def small_folder(tmp_path):
+    folder = tmp_path / "small"
+    folder.mkdir()
+    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=4m", "tmpfs", folder]).returncode:
+        pytest.skip("mounting a small file system needs root")
+    yield folder
+    subprocess.run(["umount", "-l", folder], check=True)
+
+
+def test_a_full_disk_has_a_way_out(empty, small_folder):
+    shop.write(empty, "/file", shop.LARGE[:2_500_000])
+    shop.run(empty, "backup", small_folder)
+    before = size_of_chunks(small_folder)
+    shop.write(empty, "/file", shop.LARGE[1:2_500_000])
+    assert "--delete N" in shop.refused(empty, "backup", small_folder, "--keep", 1)
+    assert size_of_chunks(small_folder) == before
+    assert "has no backup 7" in shop.refused(empty, "backup", small_folder, "--delete", "1,7")
+    assert shop.run_json(empty, "backup", small_folder, "--delete", 1) == [{"deleted": [1]}]
+    assert chunks(small_folder) == []
+    shop.run(empty, "backup", small_folder)

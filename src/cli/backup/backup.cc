@@ -2,6 +2,7 @@
 #include <boost/json.hpp>
 #include <csignal>
 
+#include "cli/backup/backup_retention.h"
 #include "cli/backup/backup_run.h"
 #include "cli/backup/commands.h"
 #include "cli/output.h"
@@ -16,6 +17,8 @@ struct BackupOptions {
   std::string data = default_data_folder;
   std::string folder;
   size_t keep = 0;  // 0: all
+  std::vector<uint32_t> deleted;
+  bool is_new_cluster = false;
   bool list = false, verify = false;
   bool json = false;
 };
@@ -40,7 +43,13 @@ boost::json::object describe_backup(const BackupManifest& manifest) {
           {"lacking", boost::json::value_from(manifest.lacking)}};
 }
 
-void print_backup(const BackupOptions& options, const BackupRun& run, Duration took) {
+void print_deleted(const std::vector<uint32_t>& numbers) {
+  if (!numbers.empty()) print_line(fmt::format("Deleted: backup {}", fmt::join(numbers, ", ")));
+}
+
+void print_backup(const BackupOptions& options, const BackupRun& run, const BackupRetention& retention, Duration took) {
+  std::vector<std::string> notes = run.notes();
+  std::ranges::copy(retention.notes, std::back_inserter(notes));
   const BackupManifest& manifest = run.manifest();
   std::map<std::string, uint64_t> saved, copied = run.copied();
   for (const BackupManifest::Part& part : manifest.parts) saved[part.service] += part.bytes;
@@ -50,7 +59,8 @@ void print_backup(const BackupOptions& options, const BackupRun& run, Duration t
     for (const auto& [service, bytes] : copied) copied_bytes += bytes;
     line["copied_bytes"] = copied_bytes;
     line["services"] = boost::json::value_from(saved);
-    line["notes"] = boost::json::value_from(run.notes());
+    line["notes"] = boost::json::value_from(notes);
+    line["deleted"] = boost::json::value_from(retention.deleted);
     return print_line(boost::json::serialize(line));
   }
   print_line(fmt::format("Backup {} in {}, {}, took {:.1f} s", manifest.number, printable(options.folder),
@@ -58,7 +68,34 @@ void print_backup(const BackupOptions& options, const BackupRun& run, Duration t
   print_line(dim(fmt::format("  {:<14}{:>10}{:>10}", "service", "saved", "copied")));
   for (const auto& [service, bytes] : saved)
     print_line(fmt::format("  {:<14}{:>10}{:>10}", printable(service), size_text(bytes), size_text(copied[service])));
-  for (const std::string& note : run.notes()) print_error(printable(note));
+  print_deleted(retention.deleted);
+  for (const std::string& note : notes) print_error(printable(note));
+}
+
+/// A backup that did not fit must not keep a smaller one from fitting.
+Status give_room_back(BackupFolder& folder, const Error& full) {
+  TRY_STATUS(folder.remove({}));
+  return fail(full.code,
+              "{}. What this backup had copied is deleted again; asterism backup {} --delete N deletes backup N",
+              full.message, folder.path());
+}
+
+Result<BackupRetention> keep_newest(BackupFolder& folder, size_t count) {
+  TRY(BackupRetention retention, plan_retention(folder, count));
+  TRY_STATUS(folder.remove(retention.deleted));
+  return retention;
+}
+
+Status delete_backups(const BackupOptions& options) {
+  // Opening it to write would create a mistyped folder.
+  TRY_STATUS(BackupFolder::open_to_read(options.folder));
+  TRY(BackupFolder folder, BackupFolder::open_to_write(options.folder));
+  TRY_STATUS(folder.remove(options.deleted));
+  if (options.json)
+    print_line(boost::json::serialize(boost::json::object{{"deleted", boost::json::value_from(options.deleted)}}));
+  else
+    print_deleted(options.deleted);
+  return {};
 }
 
 Status take_backup(const BackupOptions& options) {
@@ -69,15 +106,19 @@ Status take_backup(const BackupOptions& options) {
   bool interrupted = false;
   core.on_signals({SIGINT, SIGTERM}, [&](int) { interrupted = true; });
   const Instant begun = core.executor().now();
-  const std::optional<Status> done = run_task(core, run.run(), &interrupted);
+  const std::optional<Status> done = run_task(core, run.run(options.is_new_cluster), &interrupted);
   if (!done) return fail(ErrorCode::closed, "interrupted: the same command again copies only what is still missing");
+  if (!*done && done->error().code == ErrorCode::no_space) return give_room_back(folder, done->error());
   TRY_STATUS(*done);
-  print_backup(options, run, core.executor().now() - begun);
+  const bool deletes = options.keep > 0 && run.manifest().lacking.empty();
+  const Result<BackupRetention> retention = deletes ? keep_newest(folder, options.keep) : BackupRetention();
+  print_backup(options, run, retention.value_or(BackupRetention()), core.executor().now() - begun);
   for (const std::string& what : run.manifest().lacking) print_error("not saved: " + printable(what));
   if (!run.manifest().lacking.empty())
     return fail(ErrorCode::unavailable, "backup {} is incomplete: asterism status says what helps",
                 run.manifest().number);
-  return options.keep > 0 ? folder.keep_newest(options.keep) : Status();
+  TRY_STATUS(retention);
+  return {};
 }
 
 /// Returns the first error of a chunk. `checked` has the chunks that are whole.
@@ -147,15 +188,23 @@ void add_backup(CLI::App& app, Chosen& chosen) {
   CLI::App* backup = app.add_subcommand("backup", "Save everything that the cluster holds into a folder");
   backup->add_option("folder", options->folder, "A new or empty folder, or one with earlier backups")->required();
   add_data_option(*backup, options->data);
-  CLI::Option* keep =
-      backup->add_option("--keep", options->keep, "After a complete backup, delete all but the newest N");
+  CLI::Option* keep = backup->add_option("--keep", options->keep,
+                                         "After a complete backup, delete those before the newest N complete ones");
   keep->check(CLI::Range(1, 1'000'000));
   backup->add_flag("--list", options->list, "Take no backup: list those in the folder")->excludes(keep);
   backup->add_flag("--verify", options->verify, "Take no backup: read and check those in the folder")->excludes(keep);
+  backup->add_option("--delete", options->deleted, "Take no backup: delete those with these numbers")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->excludes("--keep", "--list", "--verify");
+  backup->add_flag("--new-cluster", options->is_new_cluster,
+                   "Go on although the folder's backups are of another cluster");
   backup->add_flag("--json", options->json, "Print a line of JSON for each backup, and no progress");
   backup->footer(backup_help());
-  when_chosen(*backup, chosen,
-              [options] { return options->list || options->verify ? list_backups(*options) : take_backup(*options); });
+  when_chosen(*backup, chosen, [options] {
+    if (!options->deleted.empty()) return delete_backups(*options);
+    return options->list || options->verify ? list_backups(*options) : take_backup(*options);
+  });
 }
 
 }  // namespace asterism

@@ -39,4 +39,13 @@ std::vector<std::string> texts_in(const boost::json::object& object, std::string
   return texts;
 }
 
+std::map<std::string, std::string> named_texts_in(const boost::json::object& object, std::string_view name) {
+  std::map<std::string, std::string> texts;
+  const boost::json::value* found = object.if_contains(name);
+  if (found == nullptr || !found->is_object()) return texts;
+  for (const auto& [key, value] : found->get_object())
+    if (value.is_string()) texts.emplace(key, value.get_string());
+  return texts;
+}
+
 }  // namespace asterism

@@ -26,5 +26,7 @@ class BackupClient {
 
 /// The strings in the object's array of that name.
 std::vector<std::string> texts_in(const boost::json::object& object, std::string_view name);
+/// The members of the object of that name that are strings.
+std::map<std::string, std::string> named_texts_in(const boost::json::object& object, std::string_view name);
 
 }  // namespace asterism

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "cli/ask_nodes.h"
+#include "cli/backup/backup_client.h"
 #include "gateway/scram.h"
 #include "node/request_parts.h"
 
@@ -28,7 +29,8 @@ Result<BackupManifest::Part> parse_part(const boost::json::value& value) {
   BackupManifest::Part part{.service = text_or_empty(object, "service"),
                             .name = text_or_empty(object, "name"),
                             .home = text_or_empty(object, "home"),
-                            .bytes = static_cast<uint64_t>(number_or_zero(object, "bytes"))};
+                            .bytes = static_cast<uint64_t>(number_or_zero(object, "bytes")),
+                            .unreplicated = named_texts_in(object, "unreplicated")};
   for (const boost::json::value& chunk : array_member(object, "chunks")) {
     if (!chunk.is_string() || !is_chunk_hash(chunk.get_string()))
       return fail(ErrorCode::corrupt, "the name of a chunk is malformed");
@@ -55,6 +57,12 @@ uint64_t BackupManifest::bytes() const {
   return sum;
 }
 
+std::map<std::string, std::string> BackupManifest::unreplicated() const {
+  std::map<std::string, std::string> all;
+  for (const Part& part : parts) all.insert(part.unreplicated.begin(), part.unreplicated.end());
+  return all;
+}
+
 std::string BackupManifest::to_text() const {
   boost::json::array listed;
   for (const Part& part : parts)
@@ -62,10 +70,12 @@ std::string BackupManifest::to_text() const {
                       {"name", part.name},
                       {"home", part.home},
                       {"bytes", part.bytes},
-                      {"chunks", boost::json::value_from(part.chunks)}});
+                      {"chunks", boost::json::value_from(part.chunks)},
+                      {"unreplicated", boost::json::value_from(part.unreplicated)}});
   const std::string json = boost::json::serialize(boost::json::object{{"format", format},
                                                                       {"number", number},
                                                                       {"cluster", cluster},
+                                                                      {"members", boost::json::value_from(members)},
                                                                       {"taken_us", taken_us},
                                                                       {"lacking", boost::json::value_from(lacking)},
                                                                       {"parts", std::move(listed)}});
@@ -84,9 +94,9 @@ Result<BackupManifest> BackupManifest::parse(BytesView text) {
   if (number_or_zero(object, "format") != format) return fail(ErrorCode::unsupported, "a later release has written it");
   BackupManifest manifest{.number = static_cast<uint32_t>(number_or_zero(object, "number")),
                           .cluster = text_or_empty(object, "cluster"),
-                          .taken_us = number_or_zero(object, "taken_us")};
-  for (const boost::json::value& what : array_member(object, "lacking"))
-    manifest.lacking.emplace_back(what.is_string() ? what.get_string() : "");
+                          .members = texts_in(object, "members"),
+                          .taken_us = number_or_zero(object, "taken_us"),
+                          .lacking = texts_in(object, "lacking")};
   for (const boost::json::value& each : array_member(object, "parts")) {
     TRY(Part part, parse_part(each));
     manifest.parts.push_back(std::move(part));
@@ -172,15 +182,16 @@ Status BackupFolder::write_manifest(const BackupManifest& manifest) {
   return write_file(manifest_path(manifest.number), text);
 }
 
-Status BackupFolder::keep_newest(size_t count) {
-  TRY(const std::vector<uint32_t> all, numbers());
-  const size_t deleted = all.size() - std::min(count, all.size());
+Status BackupFolder::remove(const std::vector<uint32_t>& deleted) {
+  TRY(std::vector<uint32_t> kept, numbers());
+  for (const uint32_t number : deleted)
+    if (std::erase(kept, number) == 0) return fail(ErrorCode::not_found, "{} has no backup {}", path_, number);
   std::set<std::string> needed;
-  for (size_t i = deleted; i < all.size(); ++i) {
-    TRY(const BackupManifest manifest, read_manifest(all[i]));
+  for (const uint32_t number : kept) {
+    TRY(const BackupManifest manifest, read_manifest(number));
     for (const BackupManifest::Part& part : manifest.parts) needed.insert(part.chunks.begin(), part.chunks.end());
   }
-  for (size_t i = 0; i < deleted; ++i) TRY_STATUS(remove_file(manifest_path(all[i])));
+  for (const uint32_t number : deleted) TRY_STATUS(remove_file(manifest_path(number)));
   // No manifest may come back after a loss of power and lack its chunks.
   TRY_STATUS(sync_file_system(path_));
   const std::string chunks = path_ + "/" + chunks_folder;

@@ -7,6 +7,7 @@
 // A manifest is written when all its chunks are durable. Any other chunk may be damaged, so each is checked before use.
 #pragma once
 
+#include <map>
 #include <set>
 
 #include "base/time.h"
@@ -24,18 +25,22 @@ struct BackupManifest {
     std::string service{}, name{};
     std::string home{};  // see BackupPlan::Part
     uint64_t bytes = 0;
-    std::vector<std::string> chunks{};  // hashes in hexadecimal digits
+    std::vector<std::string> chunks{};                  // hashes in hexadecimal digits
+    std::map<std::string, std::string> unreplicated{};  // see BackupWriter::has_no_replica
 
     bool operator==(const Part&) const = default;
   };
 
   uint32_t number = 0;  // from 1 on
   std::string cluster{};
+  std::vector<std::string> members{};  // their host ids, which tell clusters of one name apart
   int64_t taken_us = 0;                // when it began
   std::vector<std::string> lacking{};  // empty: it is complete
   std::vector<Part> parts{};           // in the order of saving
 
   uint64_t bytes() const;
+  /// Of all parts.
+  std::map<std::string, std::string> unreplicated() const;
   std::string to_text() const;
   /// Errors: corrupt; unsupported for a later format.
   static Result<BackupManifest> parse(BytesView text);
@@ -67,8 +72,8 @@ class BackupFolder {
   Status write_chunk(const std::string& hash, Buffer bytes);
   /// Makes the chunks durable, and then the manifest.
   Status write_manifest(const BackupManifest& manifest);
-  /// Deletes all but the newest backups, and the chunks that these do not need. Errors: also those of read_manifest().
-  Status keep_newest(size_t count);
+  /// Deletes these backups, and all chunks that the others do not need. Errors: also those of read_manifest().
+  Status remove(const std::vector<uint32_t>& deleted);
 
  private:
   explicit BackupFolder(std::string path) : path_(std::move(path)) {}

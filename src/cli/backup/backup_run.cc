@@ -24,17 +24,37 @@ bool has_moved(boost::json::object before, boost::json::object after) {
 
 }  // namespace
 
-Task<Status> BackupRun::run() {
-  CO_TRY(const std::vector<uint32_t> numbers, folder_.numbers());
-  CO_TRY(const boost::json::object cluster, co_await client_.connect());
+/// A cluster that was set up anew and is still empty must not push out the backups that it is to be restored from.
+Status BackupRun::read_backup_before(bool is_new_cluster) {
+  TRY(const std::vector<uint32_t> numbers, folder_.numbers());
   manifest_.number = numbers.empty() ? 1 : numbers.back() + 1;
+  for (auto number = numbers.rbegin(); number != numbers.rend() && before_.number == 0; ++number)
+    before_ = folder_.read_manifest(*number).value_or(BackupManifest());
+  const bool shares_member = std::ranges::find_first_of(before_.members, manifest_.members) != before_.members.end();
+  if (before_.number == 0 || shares_member || is_new_cluster) return {};
+  return fail(ErrorCode::invalid_argument,
+              "backup {} in {} is of another cluster: it has none of these nodes. Name another folder, or say "
+              "--new-cluster once if this cluster has taken the place of that one",
+              before_.number, folder_.path());
+}
+
+void BackupRun::note_lost_data() {
+  const std::map<std::string, std::string> present = manifest_.unreplicated();
+  for (const auto& [id, what] : before_.unreplicated())
+    if (!present.contains(id))
+      notes_.push_back(fmt::format("{} is not in this backup: restore it from backup {}", what, before_.number));
+}
+
+Task<Status> BackupRun::run(bool is_new_cluster) {
+  CO_TRY(const boost::json::object cluster, co_await client_.connect());
   manifest_.cluster = text_or_empty(cluster, "cluster");
+  manifest_.members = texts_in(cluster, "members");
   manifest_.taken_us = core_.clock().wall_now().us;
-  if (!numbers.empty()) before_ = folder_.read_manifest(numbers.back()).value_or(BackupManifest());
-  if (before_.cluster != manifest_.cluster) before_ = {};
+  CO_TRY_STATUS(read_backup_before(is_new_cluster));
   // A service is saved before those that it refers to: a torrent before its files.
   const std::vector<std::string> services = texts_in(cluster, "services");
   for (const std::string& service : std::views::reverse(services)) CO_TRY_STATUS(co_await save_patiently(service));
+  note_lost_data();
   bar_.show(1, "syncing " + folder_.path());
   const Status written = folder_.write_manifest(manifest_);
   bar_.clear();
@@ -116,6 +136,7 @@ Task<Status> BackupRun::save_part(BackupManifest::Part& part, int64_t node, Save
     for (const auto& [hash, size] : std::exchange(wanted, {}))
       CO_TRY_STATUS(store(part.service, hash, payload.slice(in.raw(size))));
     std::ranges::move(texts_in(answer.head, "lacking"), std::back_inserter(saved.lacking));
+    part.unreplicated.merge(named_texts_in(answer.head, "unreplicated"));
     if (answer.head["ended"] == true) co_return Status();
 
     boost::json::array& indexes = request["wanted"].emplace_array();

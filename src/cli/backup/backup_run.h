@@ -17,8 +17,9 @@ class BackupRun {
   BackupRun(RealCore& core, BackupClient& client, BackupFolder& folder, bool shows_progress)
       : core_(core), client_(client), folder_(folder), bar_(shows_progress) {}
 
-  /// Writes the manifest, also of an incomplete backup. Errors: those of the folder, and of BackupClient::connect.
-  Task<Status> run();
+  /// Writes the manifest, also of an incomplete backup. Errors: those of the folder, and of BackupClient::connect;
+  /// invalid_argument if the folder's backups are of another cluster, unless `is_new_cluster`.
+  Task<Status> run(bool is_new_cluster);
   const BackupManifest& manifest() const { return manifest_; }
   /// The bytes that the folder lacked, by service.
   const std::map<std::string, uint64_t>& copied() const { return copied_; }
@@ -31,6 +32,8 @@ class BackupRun {
     std::vector<std::string> lacking, notes;
   };
 
+  Status read_backup_before(bool is_new_cluster);
+  void note_lost_data();
   Task<Status> save_patiently(std::string service);
   Task<Result<Saved>> save_service(std::string service);
   Task<Result<boost::json::object>> plan(std::string service);
@@ -43,7 +46,7 @@ class BackupRun {
   RealCore& core_;
   BackupClient& client_;
   BackupFolder& folder_;
-  BackupManifest manifest_, before_;  // `before_` is empty if the folder has no readable backup of this cluster
+  BackupManifest manifest_, before_;  // `before_` is empty if the folder has no readable backup
   std::set<std::string> checked_;     // chunks that the folder has whole
   std::map<std::string, uint64_t> copied_;
   uint64_t seen_bytes_ = 0;

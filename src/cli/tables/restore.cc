@@ -30,6 +30,9 @@ Status choose_item(RestoreArguments& given) {
   BackupChoice& choice = given.choice;
   std::map<std::string, std::string> items = given.items;
   std::erase_if(items, [](const auto& each) { return each.second.empty(); });
+  for (const ServiceDescriptor& service : all_services())
+    if (const auto item = items.find(std::string(service.name)); item != items.end())
+      item->second.insert(0, service.backup.item_prefix);
   if (!given.names_backup()) {
     if (items.empty() && choice.service.empty() && choice.number == 0 && !choice.replace) return {};
     return fail(ErrorCode::invalid_argument, "{} is no folder of asterism backup, which the options given are for",

@@ -6,7 +6,7 @@ namespace asterism::bitcoin {
 
 namespace {
 
-constexpr std::string_view pool_item = "pool", wallet_item = "wallets/";
+constexpr std::string_view pool_item = "pool";
 
 /// Tells wallets apart without showing their seeds. Empty if there is no such wallet.
 Result<Bytes> seed_digest(const OrderedMap& map, const std::string& wallet) {
@@ -14,7 +14,7 @@ Result<Bytes> seed_digest(const OrderedMap& map, const std::string& wallet) {
   return seed ? Bytes(sha256(*seed).view()) : Bytes();
 }
 
-Task<Status> save_wallet(const FrozenMap& map, std::string name, BackupWriter& out) {
+Task<Status> save_wallet(const FrozenMap& map, std::string name, std::string node, BackupWriter& out) {
   const Bytes prefix = Wallets::prefix(name);
   std::vector<Bytes> records;
   CO_TRY_STATUS(map.scan(prefix, prefix + '\xff', [&](BytesView key, BytesView value) {
@@ -24,6 +24,7 @@ Task<Status> save_wallet(const FrozenMap& map, std::string name, BackupWriter& o
   CO_TRY_STATUS(map.status());
   CO_TRY(const Bytes digest, seed_digest(map, name));
   CO_TRY_STATUS(co_await out.add(std::string(wallet_item) + name, digest));
+  out.has_no_replica(to_hex(digest), fmt::format("wallet {} of {}", name, node));
   for (const Bytes& record : records) CO_TRY_STATUS(co_await out.add({}, record));
   co_return Status();
 }
@@ -57,7 +58,8 @@ Task<Status> BitcoinBackup::save(std::string, BackupWriter& out) {
 
   if (!pool.empty()) CO_TRY_STATUS(co_await out.add(pool_item, {}));
   for (const auto& [sequence, transaction] : pool) CO_TRY_STATUS(co_await out.add({}, transaction));
-  for (const std::string& name : wallets) CO_TRY_STATUS(co_await save_wallet(*map, name, out));
+  const std::string here = context_.member.cluster.name_of(context_.self);
+  for (const std::string& name : wallets) CO_TRY_STATUS(co_await save_wallet(*map, name, here, out));
   co_return Status();
 }
 

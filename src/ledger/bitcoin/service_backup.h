@@ -12,6 +12,8 @@
 
 namespace asterism::bitcoin {
 
+inline constexpr std::string_view wallet_item = "wallets/";
+
 class BitcoinBackup final : public ServiceBackup {
  public:
   /// The arguments must outlive it.
