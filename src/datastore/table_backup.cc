@@ -47,9 +47,12 @@ Task<BackupPlan> TableBackup::plan(Instant) {
     const auto saved = std::ranges::count_if(shard.replicas, [&](NodeId node) { return saving.contains(node); });
     if (2 * static_cast<size_t>(saved) <= shard.replicas.size()) without_quorum[shard.scope].push_back(id.value);
   }
+  std::vector<std::string> absent;
+  for (const auto& [id, node] : member_.cluster.nodes())
+    if (!saving.contains(id)) absent.push_back(node.name);
   for (const auto& [keyspace, shards] : without_quorum)
-    plan.lacking.push_back(
-        fmt::format("keyspace {}: these shards have no quorum: {}", keyspace, fmt::join(shards, ", ")));
+    plan.lacking.push_back(fmt::format("keyspace {}: these shards have no quorum without {}: {}", keyspace,
+                                       fmt::join(absent, ", "), fmt::join(shards, ", ")));
   co_return plan;
 }
 
@@ -62,11 +65,15 @@ Task<Status> TableBackup::save(std::string, BackupWriter& out) {
   ByteWriter(schema).varint(member_.metadata.applied_index());
   schema += schema_.snapshot();
   std::vector<TablePtr> tables;
-  for (const auto& [keyspace_name, keyspace] : schema_.keyspaces())
+  std::vector<std::string> keyspaces;
+  for (const auto& [keyspace_name, keyspace] : schema_.keyspaces()) {
+    keyspaces.push_back(keyspace_name);
     for (const auto& [name, table] : keyspace.tables) tables.push_back(table);
-  if (schema_.keyspaces().empty()) co_return Status();
+  }
+  if (keyspaces.empty()) co_return Status();
 
   CO_TRY_STATUS(co_await out.add(backup_schema_item, schema));
+  for (const std::string& keyspace : keyspaces) CO_TRY_STATUS(co_await out.add(keyspace, {}));
   for (const TablePtr& table : tables) {
     CO_TRY_STATUS(co_await out.add(backup_item_of(*table), {}));
     CO_TRY_STATUS(co_await save_rows(at, table->number, out));

@@ -1,8 +1,8 @@
 // Tables in a backup: each node that is up saves all versions of its rows, as one part.
 //
 // A part has the item ".schema" (the applied index of the metadata as a varint, and Schema::snapshot()), an item
-// "KEYSPACE/TABLE" for each table in the order of these names, and the item ".hints". The content of the last two
-// kinds is the store's keys with their values.
+// "KEYSPACE" for each keyspace, an item "KEYSPACE/TABLE" for each table in the order of these names, and the item
+// ".hints". The content of the last two kinds is the store's keys with their values.
 #pragma once
 
 #include "cluster/member.h"

@@ -102,13 +102,15 @@ class FilesRestorer {
     if (existing && saved.is_directory() && existing->kind == Names::Kind::directory) {
       CO_TRY(const bool unused, co_await is_unused(saved.path, *existing));
       std::string by_id = saved.path == "/" ? "/" : Names::path_by_id(existing->id);
-      // The present quota could refuse a file after its old version is removed. The saved one is set at the end.
+      // The present quota may have no room for a file beside its old version. The saved one is set at the end.
       if (replace_) CO_TRY_STATUS(co_await files_.set_quota(administrator, by_id, Files::no_limit, Files::no_limit));
       open_.push_back({.saved = std::move(saved), .by_id = std::move(by_id), .takes_attributes = replace_ || unused});
       co_return Status();
     }
     if (existing && !replace_) co_return exists_already("file " + saved.path);
-    if (existing) CO_TRY_STATUS(co_await files_.remove(administrator, target, true));
+    const bool is_renamed_over = existing && existing->kind != Names::Kind::directory &&
+                                 saved.entry.kind == Names::Kind::file && !linked_.contains(saved.entry.id);
+    if (existing && !is_renamed_over) CO_TRY_STATUS(co_await files_.remove(administrator, target, true));
     if (!saved.is_directory()) co_return co_await restore_file(target, std::move(saved));
     const Files::New wanted{
         .kind = Names::Kind::directory, .mode = saved.entry.mode, .owner = {}, .group = {}, .target = {}};
@@ -164,7 +166,7 @@ class FilesRestorer {
   Task<Result<uint64_t>> create(std::string target, const SavedEntry& saved, NextContent next) {
     uint64_t id = 0;
     if (saved.entry.kind == Names::Kind::file) {
-      CO_TRY(id, co_await write_file(std::move(target), saved.entry, std::move(next)));
+      CO_TRY(id, co_await write_and_rename(std::move(target), saved.entry, std::move(next)));
     } else {
       CO_TRY(const std::optional<Bytes> content, co_await next());
       const Files::New wanted{.kind = saved.entry.kind,
@@ -180,8 +182,21 @@ class FilesRestorer {
     co_return id;
   }
 
+  /// A file gets its name when it is whole, and the one that it replaces stays until then.
+  Task<Result<uint64_t>> write_and_rename(std::string target, Names::Entry entry, NextContent next) {
+    const std::string unfinished = fmt::format("{}/._RESTORING_{}", target.substr(0, target.rfind('/')), entry.id);
+    const Result<uint64_t> id = co_await write_file(unfinished, std::move(entry), std::move(next));
+    const Status named =
+        id ? co_await files_.rename(administrator, unfinished, std::move(target), replace_) : fail(id.error());
+    if (named) co_return id;
+    // If this fails too, the next restore overwrites the file.
+    (void)co_await files_.remove(administrator, unfinished, false);
+    co_return fail(named.error());
+  }
+
   Task<Result<uint64_t>> write_file(std::string target, Names::Entry entry, NextContent next) {
-    const Files::Creation creation{.mode = entry.mode, .copies = entry.copies, .block_bytes = entry.block_size()};
+    const Files::Creation creation{
+        .mode = entry.mode, .copies = entry.copies, .replace = true, .block_bytes = entry.block_size()};
     CO_TRY(std::shared_ptr<FileWriter> writer, co_await files_.create(administrator, std::move(target), creation));
     const uint64_t id = writer->entry().id;
     while (true) {
@@ -241,6 +256,8 @@ class FilesRestorer {
 }  // namespace
 
 Task<Status> FilesBackup::check(RestoreOrder, BackupReader& heads) {
+  // A lookup would create the namespace.
+  if (!files_.names().group().id()) co_return Status();
   std::optional<std::string> missing;  // the latest directory that the cluster lacks
   while (true) {
     CO_TRY(const std::optional<BackupRecord> head, co_await heads.next_head());

@@ -138,9 +138,36 @@ def test_replace_is_not_hindered_by_the_quota_that_it_replaces(empty, tmp_path):
     assert shop.webhdfs(empty, "GET", "/full", "GETQUOTAUSAGE").json()["QuotaUsage"]["quota"] == 2
 
 
-def test_a_level_that_takes_no_writes_is_refused_before_a_table_is_dropped(cluster, folder):
-    done = command("restore", folder, "--replace", "--consistency", "SERIAL", "--data", cluster.data)
-    assert done.returncode == 2 and "no level for writes" in done.stderr
+def test_a_file_stays_if_its_replacement_does_not_fit(empty, tmp_path):
+    shop.write(empty, "/small/file", shop.LARGE)
+    shop.run(empty, "backup", tmp_path / "backups")
+    shop.write(empty, "/small/file", b"present")
+    shop.run(empty, "fs", "quota", "/small", "--bytes", 1000, "--user", "root")
+    before = shop.tree(empty, "/small")
+    assert "quota" in shop.refused(empty, "restore", tmp_path / "backups", "--directory", "/small/file", "--replace")
+    assert shop.tree(empty, "/small") == before
+
+
+def test_another_datacenter_is_noticed_before_anything_is_restored(folder, tmp_path):
+    with Cluster(tmp_path / "data", nodes=1, port_offset=OTHER_PORT_OFFSET, datacenter="berlin") as elsewhere:
+        said = shop.refused(elsewhere, "restore", folder)
+        assert "--replicas N" in said and "nothing was restored" in said
+        assert holds_nothing(elsewhere)
+
+
+def test_keyspaces_and_tables_come_back_without_rows(folder, empty):
+    assert "is no folder of a backup" in shop.refused(empty, "restore", folder / "mistyped", "--replace")
+    shop.run(empty, "restore", folder, "--keyspace", "later")
+    shop.cql(empty, "CREATE TABLE later.t (id int PRIMARY KEY)")
+    shop.run(empty, "restore", folder, "--table", "shop.stock")
+    shop.run(empty, "restore", folder, "--schema-only")
+    assert shop.cql(empty, "SELECT id FROM shop.items; SELECT amount FROM shop.stock") == [{"amount": 5}]
+
+
+@pytest.mark.parametrize("level, said", [("SERIAL", "no level for writes"), ("THREE", "ONE, QUORUM or ALL")])
+def test_a_level_that_may_take_no_writes_is_refused_before_a_table_is_dropped(cluster, folder, level, said):
+    done = command("restore", folder, "--replace", "--consistency", level, "--data", cluster.data)
+    assert done.returncode == 2 and said in done.stderr
     assert shop.cql(cluster, "SELECT amount FROM shop.stock") == [{"amount": 5}]
 
 
@@ -153,7 +180,8 @@ def test_data_without_a_quorum_is_named(tmp_path):
         cluster.kill(1)
         wait_until(lambda: nodes_agree(cluster), 90, "the others to find n2 down")
         said = shop.refused(cluster, "backup", tmp_path / "backups", "--keep", 1)
-        assert "keyspace lone: these shards have no quorum" in said and "topic lone: these partitions have no quorum" in said
+        assert "keyspace lone: these shards have no quorum without n2" in said
+        assert "topic lone: these partitions have no quorum" in said
         assert [each["complete"] for each in shop.run_json(cluster, "backup", tmp_path / "backups", "--list")] == [True, False]
         assert "n2 is down" in shop.refused(cluster, "restore", tmp_path / "backups", "--backup", 1, "--replace")
         shop.webhdfs(cluster, "DELETE", "/kept", "DELETE")

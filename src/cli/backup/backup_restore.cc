@@ -66,6 +66,9 @@ Task<Status> BackupRestore::run(RestoreRows restore_rows) {
   if (!has_chosen_item_ && !choice_.service.empty())
     co_return fail(ErrorCode::not_found, "backup {} holds nothing of {}", manifest_.number,
                    choice_.item.empty() ? "the service " + choice_.service : choice_.item);
+  std::vector<const Part*> of_rows = parts;
+  std::erase_if(of_rows, [](const Part* part) { return !is_restored_by_command(part->service); });
+  if (!of_rows.empty()) CO_TRY_STATUS(co_await restore_rows(std::move(of_rows), true));
 
   has_begun_ = true;
   passed_bytes_ = 0;
@@ -92,13 +95,13 @@ Task<Status> BackupRestore::restore_service(std::vector<const Part*> parts, cons
       passed_bytes_ += part->bytes;
   }
   bar_.clear();
-  co_return co_await restore_rows(std::move(parts));
+  co_return co_await restore_rows(std::move(parts), false);
 }
 
 /// Reads the whole part, which verifies it, also where the service needs none of it.
 Task<Status> BackupRestore::send_part(Transfer transfer) {
   const Part& part = transfer.part;
-  transfer.has_ended = transfer.checks && choice_.replace;
+  transfer.has_ended = transfer.checks && (choice_.replace || choice_.only_missing);
   if (!transfer.has_ended) {
     CO_TRY(BackupMessage opened, co_await client_.call({{"do", transfer.checks ? "check" : "restore"},
                                                         {"service", part.service},

@@ -8,16 +8,17 @@
 namespace asterism {
 
 struct BackupChoice {
-  uint32_t number = 0;   // 0: the newest backup, which must be complete
-  std::string service;   // empty: all
-  std::string item;      // of that service, with the items below it; empty: all
-  bool replace = false;  // otherwise data that the cluster has is an error
+  uint32_t number = 0;        // 0: the newest backup, which must be complete
+  std::string service;        // empty: all
+  std::string item;           // of that service, with the items below it; empty: all
+  bool replace = false;       // otherwise data that the cluster has is an error
+  bool only_missing = false;  // what the cluster has is left alone, and is no error
 };
 
 class BackupRestore {
  public:
-  /// Writes the rows of these parts, whose tables the cluster lacks.
-  using RestoreRows = std::function<Task<Status>(std::vector<const BackupManifest::Part*>)>;
+  /// Writes the rows of these parts, whose tables the cluster lacks; or only checks whether it can.
+  using RestoreRows = std::function<Task<Status>(std::vector<const BackupManifest::Part*>, bool checks)>;
 
   /// The references must outlive it.
   BackupRestore(RealCore& core, BackupClient& client, const BackupFolder& folder, BackupChoice choice,

@@ -42,6 +42,7 @@ Status choose_item(RestoreArguments& given) {
   if (!options.keyspace.empty()) items[tables] = options.keyspace + (options.table.empty() ? "" : "/" + options.table);
   if (options.schema_only && choice.replace)
     return fail(ErrorCode::invalid_argument, "--schema-only with --replace would leave the tables empty");
+  choice.only_missing = options.schema_only;
   if (options.schema_only) items.try_emplace(tables);
   if (!choice.service.empty()) items.try_emplace(choice.service);
   if (items.size() > 1) return fail(ErrorCode::invalid_argument, "the options choose data of several services");
@@ -59,6 +60,12 @@ Status check_restore(RestoreArguments& given) {
   if (options.consistency == datastore::Consistency::serial ||
       options.consistency == datastore::Consistency::local_serial)
     return fail(ErrorCode::invalid_argument, "{} is no level for writes: try ONE, QUORUM or ALL", given.consistency);
+  // Any other level can be out of reach although all nodes are up, and the tables would stay empty.
+  constexpr std::array reachable{datastore::Consistency::one, datastore::Consistency::quorum,
+                                 datastore::Consistency::all};
+  if (given.choice.replace && std::ranges::count(reachable, options.consistency) == 0)
+    return fail(ErrorCode::invalid_argument, "--replace writes at ONE, QUORUM or ALL, and not at {}",
+                given.consistency);
   if (const size_t dot = options.table.find('.'); dot != std::string::npos && options.keyspace.empty()) {
     options.keyspace = options.table.substr(0, dot);
     options.table = options.table.substr(dot + 1);
@@ -104,11 +111,12 @@ Status restore_backup(const RestoreArguments& given) {
   TRY(BackupClient client, BackupClient::open(core, given.options.data));
   BackupRestore restore(core, client, folder, given.choice, !given.options.json);
   RestoreRun tables(core, given.options);
-  const auto restore_rows = [&](std::vector<const BackupManifest::Part*> parts) -> Task<Status> {
+  const auto restore_rows = [&](std::vector<const BackupManifest::Part*> parts, bool checks) -> Task<Status> {
     std::vector<std::unique_ptr<SavedNode>> nodes;
     for (const BackupManifest::Part* part : parts) {
       CO_TRY(nodes.emplace_back(), open_backup_part(folder, *part));
     }
+    if (checks) co_return co_await tables.check(std::move(nodes));
     co_return co_await tables.run(std::move(nodes));
   };
   bool interrupted = false;
@@ -124,6 +132,12 @@ Status restore_backup(const RestoreArguments& given) {
 }
 
 int run_restore(RestoreArguments& given) {
+  for (const std::string& folder : given.options.folders) {
+    if (const auto names = list_folder(folder); !names) {
+      print_error(printable(fmt::format("{} is no folder of a backup or snapshot: {}", folder, names.error().message)));
+      return 1;
+    }
+  }
   if (Status right = check_restore(given); !right) {
     print_error(right.error().message);
     return 2;

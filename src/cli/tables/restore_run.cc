@@ -55,6 +55,15 @@ Task<Status> RestoreRun::run(std::vector<std::unique_ptr<SavedNode>> parts) {
   co_return restored;
 }
 
+Task<Status> RestoreRun::check(std::vector<std::unique_ptr<SavedNode>> parts) {
+  folders_ = std::move(parts);
+  CO_TRY(nodes_, BackupNodes::open(core_, options_.data));
+  CO_TRY_STATUS(co_await read_target());
+  for (const std::string& name : chosen_keyspaces())
+    if (!target_schema_->keyspace(name)) CO_TRY_STATUS(keyspace_to_make(name));
+  co_return Status{};
+}
+
 Task<Status> RestoreRun::run() {
   CO_TRY(nodes_, BackupNodes::open(core_, options_.data));
   tasks_.spawn(show_regularly());
@@ -129,6 +138,15 @@ Status RestoreRun::choose_tables() {
   if (!tables_.empty() || is_backup_) return {};
   return fail(ErrorCode::not_found, "the snapshot has no such table: it has {}",
               known.empty() ? "none" : fmt::format("{}", fmt::join(known, ", ")));
+}
+
+/// Also those without tables.
+std::set<std::string> RestoreRun::chosen_keyspaces() const {
+  std::set<std::string> names;
+  for (const auto& folder : folders_)
+    for (const auto& [name, keyspace] : folder->schema().keyspaces())
+      if (options_.keyspace.empty() || options_.keyspace == name) names.insert(name);
+  return names;
 }
 
 /// As the folder has it that knew most.
@@ -233,9 +251,8 @@ Task<Status> RestoreRun::make_keyspace(std::string name) {
 }
 
 Task<Status> RestoreRun::make_missing() {
-  if (is_backup_ && options_.keyspace.empty())
-    for (const auto& folder : folders_)
-      for (const auto& [name, keyspace] : folder->schema().keyspaces()) CO_TRY_STATUS(co_await make_keyspace(name));
+  if (is_backup_)
+    for (const std::string& name : chosen_keyspaces()) CO_TRY_STATUS(co_await make_keyspace(name));
   bool made = false;
   for (const TableName& name : tables_) {
     if (target_schema_->table(name.first, name.second)) continue;

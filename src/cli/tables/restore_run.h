@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 
 #include "cli/backup/backup_nodes.h"
 #include "cli/progress_bar.h"
@@ -38,6 +39,8 @@ class RestoreRun {
   /// The same with the parts of a backup in the place of the folders. It also creates keyspaces without tables, and
   /// gives no keyspace more replicas than the cluster has nodes.
   Task<Status> run(std::vector<std::unique_ptr<SavedNode>> parts);
+  /// Before run(): fails as that would if a keyspace cannot be created, and changes nothing.
+  Task<Status> check(std::vector<std::unique_ptr<SavedNode>> parts);
   uint64_t rows() const { return rows_; }
   /// Where the restored keyspaces depart from the saved.
   const std::vector<std::string>& notes() const { return notes_; }
@@ -54,6 +57,7 @@ class RestoreRun {
   Task<Status> open_folders();
   Status check_folders() const;
   Status choose_tables();
+  std::set<std::string> chosen_keyspaces() const;
   Task<Status> read_target();
   Task<Status> make_missing();
   Task<Status> make_keyspace(std::string name);
