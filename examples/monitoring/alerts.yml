@@ -13,7 +13,8 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} cannot reach all running nodes. Check the network between them."}
       - alert: AsterismGroupsWithoutLeader
-        expr: max by (job, service) (asterism_service_groups_leaderless) > 0
+        # A node that is cut off sees no leader anywhere, so the best view counts.
+        expr: min by (job, service) (asterism_service_groups_leaderless) > 0
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $value }} groups of {{ $labels.service }} take no writes. See asterism status."}

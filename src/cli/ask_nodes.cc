@@ -90,7 +90,7 @@ StatusQuestion::StatusQuestion(RealCore& core, std::vector<NodeConfig> configs) 
       continue;
     }
     HttpCall call{.to = answer.config.http(), .target = "/status"};
-    call.limit = is_remote(answer.config) ? remote_limit : local_limit;
+    call.limit = is_remote(answer.config) && !is_called_down(answer.config) ? remote_limit : local_limit;
     show_proof(answer.config, call);
     tasks_.spawn(ask(**network, std::move(call), answer.status));
   }
@@ -156,18 +156,46 @@ std::optional<boost::json::object> change_under_way(const std::vector<NodeAnswer
   return out;
 }
 
+static bool has_just_started(const boost::json::object& status) {
+  const boost::json::value* uptime = status.if_contains("uptime_s");
+  return uptime != nullptr && uptime->is_number() && uptime->to_number<double>() <= start_seconds;
+}
+
+static bool serves(const NodeAnswer& answer) {
+  return answer.status && text_member(*answer.status, "state") == "serving";
+}
+
+static bool calls_down(const NodeAnswer& judge, const NodeAnswer& judged) {
+  return serves(judge) &&
+         std::ranges::any_of(array_member(*judge.status, "nodes"), [&](const boost::json::value& node) {
+           const boost::json::value* up = node.is_object() ? node.get_object().if_contains("up") : nullptr;
+           return up && *up == false && text_member(node.get_object(), "name") == judged.config.name;
+         });
+}
+
 /// Whether another node that serves still takes it for down, though it has just been started. Later that is no matter
 /// of its start but of the network.
 static bool is_awaited(const NodeAnswer& answer, const std::vector<NodeAnswer>& all) {
-  const boost::json::value* uptime = answer.status->if_contains("uptime_s");
-  if (!uptime || !uptime->is_number() || uptime->to_number<double>() > start_seconds) return false;
-  return std::ranges::any_of(all, [&](const NodeAnswer& other) {
-    if (!other.status || text_member(*other.status, "state") != "serving") return false;
-    return std::ranges::any_of(array_member(*other.status, "nodes"), [&](const boost::json::value& node) {
-      const boost::json::value* up = node.is_object() ? node.get_object().if_contains("up") : nullptr;
-      return up && *up == false && text_member(node.get_object(), "name") == answer.config.name;
-    });
-  });
+  return has_just_started(*answer.status) &&
+         std::ranges::any_of(all, [&](const NodeAnswer& other) { return calls_down(other, answer); });
+}
+
+std::vector<std::string> broken_links(const std::vector<NodeAnswer>& answers) {
+  const auto is_settled = [](const NodeAnswer& answer) { return serves(answer) && !has_just_started(*answer.status); };
+  std::vector<std::string> links;
+  for (const NodeAnswer& from : answers) {
+    std::vector<std::string> unreached;
+    for (const NodeAnswer& to : answers)
+      if (is_settled(from) && is_settled(to) && calls_down(from, to)) unreached.push_back(to.config.name);
+    if (!unreached.empty())
+      links.push_back(fmt::format("{} cannot reach {}", from.config.name, fmt::join(unreached, ", ")));
+  }
+  return links;
+}
+
+bool reaches_majority(const boost::json::object& status) {
+  const boost::json::value* majority = find_member(status, "metadata.majority");
+  return majority == nullptr || *majority == true;
 }
 
 /// Whether its process runs and talks to the other nodes, and does not listen for HTTP yet.
@@ -243,15 +271,15 @@ void add_relayed_status(std::vector<NodeAnswer>& answers) {
 
 const boost::json::object* freshest(const std::vector<NodeAnswer>& answers) {
   const boost::json::object* best = nullptr;
-  int64_t best_applied = -1;
+  std::pair<int64_t, bool> best_rank{-1, false};
   for (const NodeAnswer& answer : answers) {
     // A node that left knows no news, and a relayed status has none.
     if (!answer.status || answer.up_elsewhere || text_member(*answer.status, "state") == "left") continue;
     const boost::json::value* applied = find_member(*answer.status, "metadata.applied");
-    const int64_t value = applied && applied->is_int64() ? applied->get_int64() : 0;
-    if (value > best_applied) {
+    const std::pair rank{applied && applied->is_int64() ? applied->get_int64() : 0, reaches_majority(*answer.status)};
+    if (rank > best_rank) {
       best = &*answer.status;
-      best_applied = value;
+      best_rank = rank;
     }
   }
   return best;

@@ -85,7 +85,13 @@ Status post_to_cluster(const std::string& data, const std::string& target, const
 /// fetch and send for it now. Nothing where there is none.
 std::optional<boost::json::object> change_under_way(const std::vector<NodeAnswer>& answers);
 
-/// The status of the node that has applied most of the metadata log; null where none answers.
+/// Whether the node of this status reaches most of the metadata's voters. True for versions that do not say.
+bool reaches_majority(const boost::json::object& status);
+/// For each node that answers and calls others down that answer too: "db1 cannot reach db2, db3".
+std::vector<std::string> broken_links(const std::vector<NodeAnswer>& answers);
+
+/// The status of the node that has applied most of the metadata log, and of those one that reaches a majority; null
+/// where none answers.
 const boost::json::object* freshest(const std::vector<NodeAnswer>& answers);
 
 /// The member where it is there and a string, else "".

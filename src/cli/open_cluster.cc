@@ -23,8 +23,14 @@ static Task<bool> all_are_stopped(RealCore& core, const std::vector<NodeConfig>&
   co_return true;
 }
 
+/// Clients take turns among the nodes, and would wait for such a one in each turn.
+static void drop_called_down(std::vector<NodeConfig>& nodes) {
+  if (!std::ranges::all_of(nodes, is_called_down)) std::erase_if(nodes, is_called_down);
+}
+
 Result<std::vector<OpenedNode>> open_cluster(RealCore& core, const std::string& data) {
   TRY(std::vector<NodeConfig> configs, nodes_to_ask(data));
+  drop_called_down(configs);
   std::vector<OpenedNode> nodes;
   for (NodeConfig& config : configs) {
     TRY(auto tls, asking_tls(core, config));
@@ -44,6 +50,7 @@ Result<OpenedService> open_service(RealCore& core, const std::string& data, std:
   TRY(auto tls, asking_tls(core, nodes.front()));
   std::erase_if(nodes, [&](const NodeConfig& node) { return node.service_address(port).port == 0; });
   if (nodes.empty()) return fail(ErrorCode::unavailable, "the nodes {} {}", cluster_place(data), when_off);
+  drop_called_down(nodes);
   if (!is_server_chosen() && run_task(core, all_are_stopped(core, nodes, port)).value_or(false))
     return fail(ErrorCode::unavailable, "{}", no_node_runs(data));
   return OpenedService{std::move(nodes), std::move(tls)};

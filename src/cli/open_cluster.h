@@ -17,7 +17,8 @@ struct OpenedNode {
   std::unique_ptr<Network> tls;  // null: the core's network
 };
 
-/// All of nodes_to_ask(), at least one. Errors: those of nodes_to_ask() and asking_tls().
+/// Those of nodes_to_ask() that the server does not call down, at least one. Errors: those of nodes_to_ask() and
+/// asking_tls().
 Result<std::vector<OpenedNode>> open_cluster(RealCore& core, const std::string& data);
 
 /// The message for a cluster whose nodes are all stopped.

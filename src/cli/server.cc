@@ -1,7 +1,9 @@
 #include "cli/server.h"
 
 #include <boost/json.hpp>
+#include <deque>
 #include <ranges>
+#include <set>
 
 #include "cli/ask_nodes.h"
 #include "cli/node_tls.h"
@@ -20,11 +22,21 @@ namespace asterism {
 namespace {
 
 constexpr Duration server_connect_limit = 5s, server_answer_limit = 15s;
+/// A server that takes longer to accept a connection is asked again after the others.
+constexpr Duration server_first_connect_limit = 1s;
 constexpr size_t server_members_max = 1000;
 
 struct ServerAddress {
   Address address;
   std::optional<bool> tls;  // empty if the text has no scheme
+  Duration connect_limit = server_first_connect_limit;
+};
+
+/// What one server says of its cluster.
+struct ServerView {
+  std::vector<NodeConfig> members;  // in the order of nodes_to_ask()
+  std::set<NodeId> down;
+  bool has_majority = true;
 };
 
 /// What the process knows of the chosen server.
@@ -32,7 +44,7 @@ struct ChosenServer {
   std::optional<Server> given;
   bool tls = false;
   std::optional<Login> login;
-  std::vector<NodeConfig> members;  // empty until a node has answered
+  ServerView view;  // without members until a node has answered
 };
 
 ChosenServer& chosen_server() {
@@ -75,9 +87,9 @@ Task<Result<Address>> connected_address(Network& network, Address to) {
 }
 
 /// The IP address at which the host accepts connections.
-Task<Result<Address>> reach_server(RealCore& core, Address to) {
+Task<Result<Address>> reach_server(RealCore& core, ServerAddress to) {
   const auto network = make_named_network(core);
-  co_return co_await with_timeout(server_connect_limit, connected_address(*network, to));
+  co_return co_await with_timeout(to.connect_limit, connected_address(*network, to.address));
 }
 
 Result<HttpResponse> get_server_status(RealCore& core, const Address& to, HttpHeaders headers = {}) {
@@ -132,8 +144,7 @@ Result<HttpResponse> log_in_at_server(RealCore& core, const ServerAddress& serve
               printable(chosen.login->user));
 }
 
-/// In the order of nodes_to_ask().
-std::vector<NodeConfig> members_in_status(const boost::json::object& status, bool has_logins) {
+ServerView view_in_status(const boost::json::object& status, bool has_logins) {
   NodeConfig base;
   base.cluster_name = text_member(status, "cluster");
   base.authentication = has_logins;
@@ -149,12 +160,16 @@ std::vector<NodeConfig> members_in_status(const boost::json::object& status, boo
     else
       (is_up ? members : down).push_back(std::move(config));
   }
-  std::ranges::move(down, std::back_inserter(members));
-  return members;
+  ServerView view{.members = std::move(members), .down = {}, .has_majority = reaches_majority(status)};
+  for (NodeConfig& member : down) {
+    view.down.insert(member.id);
+    view.members.push_back(std::move(member));
+  }
+  return view;
 }
 
-Result<std::vector<NodeConfig>> ask_for_members(RealCore& core, const ServerAddress& server) {
-  const Result<Address> peer = *run_task(core, reach_server(core, server.address));
+/// `peer`: the outcome of reach_server().
+Result<ServerView> ask_for_members(RealCore& core, const ServerAddress& server, const Result<Address>& peer) {
   if (!peer) return fail(ErrorCode::unavailable, "{}", peer.error().message);
   TRY(HttpResponse response, greet_server(core, server));
   const bool has_logins = response.status == 401;
@@ -167,7 +182,8 @@ Result<std::vector<NodeConfig>> ask_for_members(RealCore& core, const ServerAddr
   const boost::json::value status = boost::json::parse(response.body, malformed);
   if (response.status != 200 || !status.is_object())
     return fail(ErrorCode::unavailable, "it answered with HTTP status {} and without a node's status", response.status);
-  std::vector<NodeConfig> members = members_in_status(status.get_object(), has_logins);
+  ServerView view = view_in_status(status.get_object(), has_logins);
+  std::vector<NodeConfig>& members = view.members;
   if (members.empty() || text_member(status.get_object(), "state") == "left")
     return fail(ErrorCode::unavailable, "it is no member of a cluster");
   // A node with `advertise` reports its loopback address, and is reached at the server's.
@@ -185,16 +201,35 @@ Result<std::vector<NodeConfig>> ask_for_members(RealCore& core, const ServerAddr
     return fail(ErrorCode::invalid_argument, "its cluster listens on {}: run the command on that cluster's machine",
                 first.http().to_string());
   if (!has_logins) chosen_server().login.reset();
-  return members;
+  return view;
 }
 
-Result<std::vector<NodeConfig>> ask_any_server_for_members(const Server& server) {
+/// A server without a majority may be the one that is cut off, so some of the members that it misses are asked.
+ServerView find_majority(RealCore& core, ServerView view) {
+  constexpr size_t asked_max = 4;
+  if (view.has_majority) return view;
+  for (const NodeConfig& member :
+       std::views::reverse(view.members) | std::views::take(std::min(view.down.size(), asked_max))) {
+    const ServerAddress other{.address = member.http(), .tls = server_has_tls()};
+    auto better = ask_for_members(core, other, *run_task(core, reach_server(core, other)));
+    if (better && better->has_majority) return std::move(*better);
+  }
+  return view;
+}
+
+Result<ServerView> ask_any_server_for_members(const Server& server) {
   TRY(const std::vector<ServerAddress> addresses, parse_server_addresses(server.addresses));
   RealCore core;
   std::string reasons;
-  for (const ServerAddress& address : addresses) {
-    auto members = ask_for_members(core, address);
-    if (members) return members;
+  for (std::deque left(addresses.begin(), addresses.end()); !left.empty(); left.pop_front()) {
+    const ServerAddress& address = left.front();
+    const Result<Address> peer = *run_task(core, reach_server(core, address));
+    if (!peer && peer.error().code == ErrorCode::timeout && address.connect_limit < server_connect_limit) {
+      left.push_back({.address = address.address, .tls = address.tls, .connect_limit = server_connect_limit});
+      continue;
+    }
+    auto members = ask_for_members(core, address, peer);
+    if (members) return find_majority(core, std::move(*members));
     const ErrorCode code = members.error().code;
     const std::string reason = fmt::format("{}: {}", address.address.to_string(), members.error().message);
     if (code == ErrorCode::unauthorized || code == ErrorCode::invalid_argument) return fail(code, "{}", reason);
@@ -225,10 +260,15 @@ Result<std::vector<NodeConfig>> nodes_to_ask(const std::string& data) {
     return fail(ErrorCode::not_found,
                 "{0} holds no cluster: start one with asterism up --data {0}, or name one with --server HOST", data);
   }
-  if (chosen.members.empty()) {
-    TRY(chosen.members, ask_any_server_for_members(*chosen.given));
+  if (chosen.view.members.empty()) {
+    TRY(chosen.view, ask_any_server_for_members(*chosen.given));
   }
-  return chosen.members;
+  return chosen.view.members;
+}
+
+bool is_called_down(const NodeConfig& member) {
+  const ServerView& view = chosen_server().view;
+  return view.has_majority && view.down.contains(member.id);
 }
 
 std::string cluster_place(const std::string& data) {

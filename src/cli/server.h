@@ -36,6 +36,8 @@ bool is_server_chosen();
 /// server, and blocks meanwhile. The member that answered comes first, and those that are down last. Errors:
 /// not_found if the folder holds no cluster; unavailable, unauthorized and invalid_argument, saying what to do.
 Result<std::vector<NodeConfig>> nodes_to_ask(const std::string& data);
+/// Whether the chosen server, which had a majority, called the member down.
+bool is_called_down(const NodeConfig& member);
 /// For messages: "in ./asterism-data" or "at db1.example.org".
 std::string cluster_place(const std::string& data);
 

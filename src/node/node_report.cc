@@ -102,6 +102,7 @@ std::string Node::status_json() {
   status["cluster"] = parts.config.cluster_name;
   status["uptime_s"] = static_cast<double>((parts.ports.executor.now() - parts.started).count()) * 1e-9;
   status["metadata"] = {{"leader", name_of(parts.member->metadata.leader())},
+                        {"majority", health().metadata_has_majority()},
                         {"applied", parts.member->metadata.applied_index()}};
   boost::json::array nodes;
   for (const auto& [id, node] : parts.member->cluster.nodes())

@@ -238,6 +238,27 @@ def test_a_password_is_not_sent_in_clear_unless_asked(site):
     shutil.rmtree(machine.folder / "asterism-data")
 
 
+def test_commands_pass_over_a_server_that_is_cut_off_from_its_peers(site):
+    def routes(verb):
+        for other in 1, 3:
+            assert site.db[2].run("ip", "route", verb, "blackhole", site.db[other].address).returncode == 0
+
+    def warnings():
+        return str(json.loads(site.laptop.must("status", "--json"))["warnings"])
+
+    routes("add")
+    try:
+        wait_until(lambda: all(link in warnings() for link in [f"{SECOND} cannot reach n1, {THIRD}", f"{THIRD} cannot reach"]),
+                   90, "status to name the links")
+        only = ["--server", "db2", *ADMIN]
+        site.laptop.must("fs", "put", "-", "/cut", *only, given="written")
+        assert site.laptop.must("fs", "cat", "/cut", *only) == "written"
+        site.laptop.must("cql", "--consistency", "QUORUM", "-e", "INSERT INTO shop.t (k) VALUES (98)", *only)
+    finally:
+        routes("del")
+    wait_until(lambda: warnings() == "[]", 90, "the links to work again")
+
+
 def test_one_command_replaces_a_dead_machine(site):
     """Changes the members, so it comes last."""
     laptop, new = site.laptop, site.db[4]
@@ -246,6 +267,7 @@ def test_one_command_replaces_a_dead_machine(site):
     assert f"{SECOND} is up" in join(site, new, "--replace", SECOND).stderr
     site.db[2].kill_all()
     wait_until(lambda: states(laptop)[SECOND] == "down", 60, "the machine to be missed")
+    assert f"--replace {SECOND}" in laptop.must("status")
     replaced = join(site, new, "--replace", SECOND)
     assert f"n203-0-113-4 has taken the place of {SECOND}" in replaced.stdout, replaced
 

@@ -10,6 +10,7 @@
 #include "cli/columns.h"
 #include "cli/node_tls.h"
 #include "cli/output.h"
+#include "ports/loopback.h"
 #include "runtime/real/files.h"
 
 namespace asterism {
@@ -190,6 +191,17 @@ void print_last_complaints(const std::vector<NodeAnswer>& answers) {
   }
 }
 
+void print_help_for_dead(const std::vector<NodeAnswer>& answers) {
+  // A cluster that is stopped as a whole has lost no node.
+  if (freshest(answers) == nullptr) return;
+  for (const NodeAnswer& answer : answers) {
+    if (answer.process || state_word(answer, answers) != std::string_view("down")) continue;
+    const char* replacement = is_loopback(answer.config.address) ? "node replace" : "setup --join MEMBER --replace";
+    print_line(dim(fmt::format("  to bring {0} back: asterism node start {0}; if it is gone for good: asterism {1} {0}",
+                               answer.config.name, replacement)));
+  }
+}
+
 int run_status(const std::string& data, bool json) {
   auto answers = ask_status(data);
   if (!answers) {
@@ -199,7 +211,11 @@ int run_status(const std::string& data, bool json) {
   const Result<boost::json::object> asked = ask_problems(*answers);
   if (!asked && asked.error().code == ErrorCode::timeout && freshest(*answers) != nullptr)
     print_error("warnings and errors are unknown: the node that was asked for them did not answer in time");
-  const boost::json::object problems = asked.value_or(boost::json::object());
+  boost::json::object problems = asked.value_or(boost::json::object());
+  boost::json::array warnings = array_member(problems, "warnings");
+  for (const std::string& link : broken_links(*answers))
+    warnings.push_back({{"service", "cluster"}, {"what", link + ": check the network between them"}});
+  problems["warnings"] = std::move(warnings);
   const boost::json::object holdings = ask_holdings(*answers).value_or(boost::json::object());
   add_other_members(*answers);
   add_relayed_status(*answers);
@@ -210,6 +226,7 @@ int run_status(const std::string& data, bool json) {
     print_table(*answers);
     print_services(services, *answers);
     print_last_complaints(*answers);
+    print_help_for_dead(*answers);
     print_problems(array_member(problems, "warnings"), coloured("warning", Colour::yellow));
     print_problems(array_member(problems, "errors"), coloured("error", Colour::red));
   }

@@ -47,6 +47,7 @@ class ExportRun {
   struct Node {
     Address address;
     std::shared_ptr<cql::CqlClient> client;
+    Instant avoided_until{0};
   };
   std::string part_path() const { return options_.file + ".part"; }
   Status open_output();
@@ -139,10 +140,14 @@ std::string ExportRun::statement_of(const TokenRange& range) const {
 Task<Result<std::shared_ptr<cql::CqlClient>>> ExportRun::client_of(size_t at) {
   Node& node = nodes_[at];
   if (node.client && !node.client->closed()) co_return node.client;
-  CO_TRY(std::shared_ptr<cql::CqlClient> client,
-         co_await cluster_->connect_to(node.address, connect_limit, wire::Version::v4));
-  node.client = client;
-  co_return client;
+  // Each of a silent node's ranges would wait for it anew.
+  if (core_.executor().now() < node.avoided_until)
+    co_return fail(ErrorCode::timeout, "{} does not answer", node.address.to_string());
+  auto client = co_await cluster_->connect_to(node.address, connect_limit, wire::Version::v4);
+  if (!client && client.error().code == ErrorCode::timeout)
+    node.avoided_until = core_.executor().now() + 2 * connect_limit;
+  CO_TRY(node.client, std::move(client));
+  co_return node.client;
 }
 
 /// One page, from another node where one fails.
