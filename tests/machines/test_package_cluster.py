@@ -1,5 +1,6 @@
 """Clusters that are set up from the Debian package by the commands of docs/cluster.md."""
 
+import json
 import re
 
 from cluster import wait_until
@@ -63,7 +64,7 @@ def test_clients_go_on_while_machines_are_added_replaced_cut_off_and_upgraded(de
 
 def test_the_plain_command_names_closed_ports_and_how_to_open_them(debian_machines, package):
     laptop, db1, db2 = debian_machines(2)
-    for machine in db1, db2:
+    for machine in laptop, db1, db2:
         machine.install(package)
     banner = db1.do("on db1")
     print(banner)
@@ -75,6 +76,8 @@ def test_the_plain_command_names_closed_ports_and_how_to_open_them(debian_machin
     def reaches_hdfs(machine):
         return laptop.run("bash", "-c", f": </dev/tcp/{machine.name}/8020").returncode == 0
 
+    events = map(json.loads, laptop.must("demo", "--for", 0, "--json", "--server", "db1", *LOGIN).splitlines())
+    assert {("applications", "made"), ("swarms", "left_out")} <= {(each.get("service"), each["event"]) for each in events}
     assert not reaches_hdfs(db1)
     line = re.search(r"it needs (hdfs_address = \S+) in node.toml", banner)[1]
     db1.shell(f"sed -i '1i {line}' /etc/asterism/node.toml")

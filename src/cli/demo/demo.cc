@@ -41,7 +41,11 @@ std::vector<ShopOrder> orders_from(uint64_t first, size_t count) {
 bool is_service_on(std::string_view name, const std::vector<NodeAnswer>& nodes) {
   const auto service = std::ranges::find(all_services(), name, &ServiceDescriptor::name);
   ASSERT(service != all_services().end());
-  return std::ranges::any_of(nodes, [&](const NodeAnswer& node) { return !node.config.is_off(*service); });
+  return std::ranges::any_of(nodes, [&](const NodeAnswer& node) {
+    // A remote node's settings lack the ports that it keeps closed.
+    const bool is_reported = node.status && find_member(*node.status, fmt::format("leaderless.{}", name)) != nullptr;
+    return is_reported || !node.config.is_off(*service);
+  });
 }
 
 /// Whether the cluster will not take this part, however often it is asked.
