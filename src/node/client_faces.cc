@@ -195,6 +195,10 @@ HttpRouter ClientFaces::routes(bool outside) {
     return change_setting(node_, ports_.executor, std::move(request));
   };
   router.add(HttpMethod::post, "/settings", guarded(settings, true));
+  const auto password = [this](HttpRequest request) {
+    return reset_password(node_, ports_.executor, std::move(request));
+  };
+  router.add(HttpMethod::post, "/password", guarded(password, true));
   for (ServiceRoute& route : node_.service_routes())
     router.add(route.method, route.path, guarded(std::move(route.handler), route.superuser));
   return router;

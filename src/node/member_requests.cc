@@ -207,6 +207,22 @@ Task<HttpResponse> balance_page(Node& node, Executor& executor) {
   co_return HttpResponse::json(200, boost::json::serialize(answer));
 }
 
+Task<HttpResponse> reset_password(Node& node, Executor& executor, HttpRequest request) {
+  if (!is_same_origin(request)) co_return HttpResponse::text(403, "only pages of this server may do this\n");
+  if (!node.config().authentication) co_return HttpResponse::text(409, "the cluster has no logins\n");
+  boost::json::error_code error;
+  const boost::json::value body = boost::json::parse(request.body, error);
+  if (error || !body.is_object()) co_return HttpResponse::text(400, "the body must be a JSON object\n");
+  auto verifier = parse_verifier(text_or_empty(body.get_object(), "verifier"));
+  if (!verifier) co_return HttpResponse::text(400, verifier.error().message + "\n");
+  const RoleChange change{.name = text_or_empty(body.get_object(), "name"), .password = std::move(*verifier)};
+  const auto changed = co_await node.metadata().propose(AccessState::section_name, AccessState::alter(change),
+                                                        executor.now() + decide_limit);
+  const Status outcome = changed ? Status() : fail(changed.error());
+  node.audit().change(login_name(request), request.from, "RESET PASSWORD " + change.name, outcome);
+  co_return answer_of(outcome);
+}
+
 Task<HttpResponse> change_setting(Node& node, Executor& executor, HttpRequest request) {
   if (!is_same_origin(request)) co_return HttpResponse::text(403, "only pages of this server may do this\n");
   boost::json::error_code error;

@@ -26,6 +26,9 @@ Task<HttpResponse> recover_groups(Node& node, Executor& executor, HttpRequest re
 /// where it is not known.
 Task<HttpResponse> balance_page(Node& node, Executor& executor);
 
+/// {"name", "verifier"}: gives the role another password, as format_verifier() writes it. Answers likewise.
+Task<HttpResponse> reset_password(Node& node, Executor& executor, HttpRequest request);
+
 /// {"name", "value"}, both strings. Answers likewise.
 Task<HttpResponse> change_setting(Node& node, Executor& executor, HttpRequest request);
 

@@ -123,6 +123,11 @@ def test_another_user_may_not_administer(site, words):
     assert done.returncode == 1 and "superuser" in done.stderr, done
 
 
+def test_only_a_superuser_resets_a_password_from_another_machine(site):
+    url = "https://db1:7070/password"
+    assert [curl(site.laptop, url, "-d", "{}", *login)[0] for login in ([], ["-u", "ada:secret"])] == [401, 403]
+
+
 @pytest.mark.parametrize("words, said", [
     ("--server db1", "Give the cluster's ca.pem with --ca"),
     ("--server db1.unnamed.test --ca ca.pem", "hostname mismatch"),

@@ -134,3 +134,20 @@ def test_setup_refuses_what_cannot_work(debian_machines, package):
     db1.shell("systemctl stop asterism && apt purge -y asterism && rm -r /var/lib/asterism")
     db1.do("on each machine")
     assert "anew is the first node" in db1.shell("asterism setup --address db1 --name anew")
+
+
+def test_root_gives_the_node_another_name_and_admin_another_password(debian_machines, package):
+    laptop, db1 = debian_machines(1)
+    for machine in laptop, db1:
+        machine.install(package)
+    give_login(laptop, db1, db1.do("on db1"))
+    status = ["status", "--server", "db1.example.test", *LOGIN]
+    assert "hostname mismatch" in laptop.run("asterism", *status).stderr
+    db1.must("node", "stop", "db1", *DATA)
+    db1.must("node", "start", "db1", "--tls-name", "db1.example.test", *DATA)
+    laptop.must(*status)
+
+    db1.must("user", "passwd", "admin", "--reset", *DATA, given="anew\n")
+    assert "it refused admin" in laptop.run("asterism", *status).stderr
+    (laptop.folder / "password").write_text("anew\n")
+    laptop.must(*status)

@@ -8,6 +8,7 @@
 #include "cli/cluster/launch.h"
 #include "cli/cluster/members.h"
 #include "cli/cluster/node_run.h"
+#include "cli/cluster/own_authority.h"
 #include "cli/cluster/token.h"
 #include "cli/cluster_folder.h"
 #include "cli/look_until.h"
@@ -36,6 +37,14 @@ void wait_until_used(const std::string& data, const std::string& name) {
   });
 }
 
+Status add_tls_names(const JoinOptions& options, const NodeConfig& config) {
+  ClusterOptions cluster;
+  cluster.data = options.data;
+  cluster.tls_names = options.tls_names;
+  std::vector nodes{config};
+  return turn_tls_on(cluster, nodes);
+}
+
 Status start_node(const NodeStartOptions& options) {
   const JoinOptions& join = options.join;
   if (!join.member.empty() || !join.token_file.empty()) {
@@ -49,6 +58,7 @@ Status start_node(const NodeStartOptions& options) {
   config.insecure |= join.insecure;
   TRY_STATUS(check_exposure(config));
   TRY_STATUS(stop_drained(config));
+  TRY_STATUS(add_tls_names(join, config));
   TRY(const ProcessName process, launch_and_wait(config));
   wait_until_used(join.data, options.name);
   if (join.json)
@@ -70,7 +80,6 @@ void add_start(CLI::App& node, Chosen& chosen) {
                   "Listen although others could reach unprotected ports; as insecure = true in node.toml");
   start->add_flag("--json", join.json, "Print one line of JSON");
   add_join_options(*start, join);
-  start->get_option("--tls-name")->needs("--join");
   when_chosen(*start, chosen, [options] { return start_node(*options); });
 }
 

@@ -7,6 +7,8 @@
 #include "cli/cluster/commands.h"
 #include "cli/output.h"
 #include "cli/passwords.h"
+#include "gateway/scram.h"
+#include "runtime/real/secret.h"
 
 namespace asterism {
 namespace {
@@ -21,7 +23,7 @@ struct UserOptions {
   std::string name, password_file;
   std::vector<std::string> permissions;
   std::string on, role;
-  bool superuser = false, no_login = false, json = false;
+  bool superuser = false, no_login = false, reset = false, json = false;
 };
 
 std::string identifier(std::string_view name) {
@@ -130,7 +132,17 @@ Status add(const UserOptions& options) {
   return {};
 }
 
+/// The secret in a node's folder stands in for the login.
+Status reset_lost_password(const UserOptions& options) {
+  TRY(const std::string password, ask_password(options.password_file, "new password of " + options.name, true));
+  const std::string verifier = format_verifier(make_verifier(password, secret_bytes(password_salt_bytes)));
+  TRY_STATUS(post_to_cluster(options.data, "/password", {{"name", options.name}, {"verifier", verifier}}));
+  tell(options, "password_changed", options.name + " has a new password");
+  return {};
+}
+
 Status change_password(const UserOptions& options) {
+  if (options.reset) return reset_lost_password(options);
   TRY(const Session session, Session::begin(options));
   TRY(const std::string password, ask_password(options.password_file, "new password of " + options.name, true));
   TRY_STATUS(session.run(fmt::format("ALTER ROLE {} WITH PASSWORD = {}", identifier(options.name), literal(password))));
@@ -269,6 +281,7 @@ void add_user(CLI::App& app, Chosen& chosen) {
   add_user_command(*user, chosen, "list", "Show all users, or the permissions of one", list, command);
   auto changing = add_user_command(*user, chosen, "passwd", "Give a user a new password", change_password, command);
   command->add_option("--password-file", changing->password_file, "Its first line is the new password");
+  command->add_flag("--reset", changing->reset, "Do not log in: on a node's machine, its folder gives the right");
   add_user_command(*user, chosen, "remove", "Remove a user and all that it was granted", remove, command);
   for (const bool granting : {true, false}) {
     auto options = add_user_command(*user, chosen, granting ? "grant" : "revoke",
