@@ -186,13 +186,19 @@ Result<std::vector<NodeConfig>> read_cluster(const std::string& data) {
   return nodes;
 }
 
+std::string where_to_find_cluster(const std::string& data) {
+  if (data == default_data_folder && file_exists(packaged_cluster_folder))
+    return fmt::format("say --data {} for this machine's node", packaged_cluster_folder);
+  return "start one with asterism up --data " + data;
+}
+
 Result<std::vector<NodeConfig>> nodes_of_cluster(const std::string& data) {
   TRY(std::vector<NodeConfig> configs, read_cluster(data));
   if (configs.empty())
     return fail(ErrorCode::not_found,
-                "{0} holds no cluster: start one with asterism up --data {0}. This command works only on a node's "
+                "{} holds no cluster: {}. This command works only on a node's "
                 "machine, not with --server",
-                data);
+                data, where_to_find_cluster(data));
   return configs;
 }
 

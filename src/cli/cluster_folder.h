@@ -18,6 +18,7 @@
 namespace asterism {
 
 inline constexpr const char* default_data_folder = "./asterism-data";
+inline constexpr const char* packaged_cluster_folder = "/var/lib/asterism";
 
 struct ClusterOptions {
   std::string data = default_data_folder;
@@ -50,6 +51,9 @@ Status save_node_config(const NodeConfig& config);
 Result<std::vector<NodeConfig>> read_cluster(const std::string& data);
 /// As read_cluster(), but never empty. Errors: also not_found, if the folder holds no cluster.
 Result<std::vector<NodeConfig>> nodes_of_cluster(const std::string& data);
+
+/// For the message about a folder without a cluster: how to start one, or where the package has its own.
+std::string where_to_find_cluster(const std::string& data);
 
 /// Errors: not_found, naming the existing nodes.
 Result<NodeConfig> find_node(const std::string& data, const std::string& name);

@@ -257,8 +257,8 @@ Result<std::vector<NodeConfig>> nodes_to_ask(const std::string& data) {
   if (!chosen.given) {
     TRY(std::vector<NodeConfig> nodes, read_cluster(data));
     if (!nodes.empty()) return nodes;
-    return fail(ErrorCode::not_found,
-                "{0} holds no cluster: start one with asterism up --data {0}, or name one with --server HOST", data);
+    return fail(ErrorCode::not_found, "{} holds no cluster: {}, or name one with --server HOST", data,
+                where_to_find_cluster(data));
   }
   if (chosen.view.members.empty()) {
     TRY(chosen.view, ask_any_server_for_members(*chosen.given));

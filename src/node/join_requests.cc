@@ -100,7 +100,8 @@ Result<JoinPlan> plan_join(const ClusterState& cluster, const JoinToken::Claim& 
   if (!replaced) return fail(replaced.error());
   for (const NodeInfo* member : members) {
     if (member->name == claim.name)
-      return fail(ErrorCode::already_exists, "there is a node {} already: choose another --name", claim.name);
+      return fail(ErrorCode::already_exists,
+                  "there is a node {0} already: choose another --name, or say --replace {0} if it is dead", claim.name);
     if (member != *replaced && is_same_ip_address(member->host, claim.address))
       return fail(ErrorCode::already_exists, "{} is the address of {}: choose another --address", claim.address,
                   member->name);

@@ -98,6 +98,12 @@ def test_a_join_that_failed_goes_on_and_a_reinstalled_machine_replaces_itself(de
     for machine in db1, db2, db3:
         machine.install(package)
     token = token_in(db1.do("on db1"))
+    assert "say --data /var/lib/asterism" in db1.run("asterism", "status").stderr
+    assert "journalctl" in db1.run("asterism", "logs", *DATA).stderr
+    db2.shell("ip rule add ipproto tcp dport 7000 blackhole")
+    assert "Open port 7000" in db2.run("sh", "-c", documented(JOIN), given=token).stderr
+    assert "change" not in json.loads(db1.must("status", "--json", *DATA))
+    db2.shell("ip rule del ipproto tcp dport 7000 blackhole")
     db2.shell("chmod -x /usr/bin/systemctl")
     assert "the service did not start" in db2.run("sh", "-c", documented(JOIN), given=token).stderr
     db2.shell("chmod +x /usr/bin/systemctl")

@@ -73,7 +73,7 @@ Result<Address> parse_member(const std::string& text) {
 
 Result<JoinTokenText> read_token(const std::string& path) {
   auto text = path == "-" ? ask_password("", "join token", false) : read_file(path, token_bytes_max);
-  if (!text) return fail(text.error().code, "the join token: {}", text.error().message);
+  if (!text) return fail(text.error().code, "the join token of --token FILE: {}", text.error().message);
   const size_t end = text->find_last_not_of(" \t\r\n");
   auto token = parse_join_token(std::string_view(*text).substr(0, end == std::string::npos ? 0 : end + 1));
   if (!token) return fail(token.error().code, "{} holds no join token as asterism node token prints it", path);
@@ -85,12 +85,32 @@ Task<void> connect_once(Network& network, Address to, Result<Address>& out) {
   out = stream ? Result<Address>((*stream)->local_address()) : fail(stream.error());
 }
 
+/// This machine's end of a connection to the address.
+Result<Address> try_to_connect(RealCore& core, const Address& to) {
+  Result<Address> found = fail(ErrorCode::timeout, "no node answers there");
+  TaskGroup tasks(core.executor());
+  tasks.spawn(connect_once(core.network(), to, found));
+  core.run_until([&] { return tasks.size() == 0; }, connect_limit);
+  return found;
+}
+
+/// Behind a firewall the change would begin, and wait for a node that cannot take part.
+Status check_port_between_nodes(Joining& joining) {
+  for (const MemberConfig& seed : joining.config.seeds) {
+    // Only the member that has answered is known to run.
+    if (seed.address != joining.member.host || seed.id == joining.config.id) continue;
+    const Address to{seed.address, seed.rpc_port};
+    if (const auto connected = try_to_connect(joining.core, to); !connected)
+      return fail(ErrorCode::unavailable,
+                  "{}: {}. Open port {} between all machines of the cluster, in both directions", to.to_string(),
+                  connected.error().message, to.port);
+  }
+  return {};
+}
+
 /// From where this machine reaches the member.
 Result<std::string> own_address(Joining& joining) {
-  Result<Address> found = fail(ErrorCode::timeout, "no node answers there");
-  TaskGroup tasks(joining.core.executor());
-  tasks.spawn(connect_once(joining.core.network(), joining.member, found));
-  joining.core.run_until([&] { return tasks.size() == 0; }, connect_limit);
+  const Result<Address> found = try_to_connect(joining.core, joining.member);
   if (!found) return fail(found.error().code, "{}: {}", joining.member.to_string(), found.error().message);
   if (is_loopback(found->host))
     return fail(ErrorCode::invalid_argument, "{} is this machine: say with --address at which address the node listens",
@@ -328,6 +348,7 @@ Status fetch_settings(Joining& joining) {
 }
 
 Status begin_joining(Joining& joining) {
+  TRY_STATUS(check_port_between_nodes(joining));
   const NodeConfig& config = joining.config;
   TRY(boost::json::object body, credentials(joining));
   body["node"] = introduction(config);

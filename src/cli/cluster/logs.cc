@@ -7,6 +7,7 @@
 
 #include "cli/cluster/commands.h"
 #include "cli/cluster/log_source.h"
+#include "cli/cluster/packaged_service.h"
 #include "cli/cluster_folder.h"
 #include "cli/output.h"
 #include "cli/since.h"
@@ -66,6 +67,8 @@ class Logs {
     TRY(std::vector<NodeConfig> nodes, nodes_of_cluster(options_.data));
     for (const std::string& name : options_.nodes)
       if (auto known = find_node(options_.data, name); !known) return fail(std::move(known).error());
+    if (std::ranges::any_of(nodes, needs_packaged_service))
+      print_error("this is only the audit log: journalctl -u asterism shows the service's log");
     // Where lines are left out for their level or time, the last ones may lie anywhere.
     const bool anywhere = options_.least > LogLevel::debug || options_.since_us || !options_.lines;
     for (const NodeConfig& node : nodes) add(node, anywhere ? UINT64_MAX : *options_.lines * bytes_per_line);

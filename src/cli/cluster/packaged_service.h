@@ -1,12 +1,11 @@
 // The node that the Debian package's systemd service runs, as the user asterism.
 #pragma once
 
-#include "node/node_config.h"
+#include "cli/cluster_folder.h"
 #include "runtime/real/process.h"
 
 namespace asterism {
 
-inline constexpr const char* packaged_cluster_folder = "/var/lib/asterism";
 inline constexpr const char* packaged_node_folder = "/var/lib/asterism/node";
 
 /// Errors: unauthorized unless this process runs as root; not_found unless the package is installed.

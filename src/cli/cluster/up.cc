@@ -55,7 +55,10 @@ static Status apply_listen(const std::string& listen, ClusterOptions& cluster) {
   if (cluster.nodes.value_or(1) != 1)
     return fail(ErrorCode::invalid_argument,
                 "--listen starts one node, because a port of an address leads to one node: leave out --nodes");
-  if (!cluster.insecure && !(cluster.tls && cluster.authentication))
+  TRY(const std::vector<NodeConfig> known, read_cluster(cluster.data));
+  const bool has_tls = cluster.tls || (!known.empty() && known.front().tls.enabled());
+  const bool has_logins = cluster.authentication || (!known.empty() && known.front().authentication);
+  if (!cluster.insecure && !(has_tls && has_logins))
     return fail(ErrorCode::invalid_argument,
                 "other machines could use --listen {}: add --tls --authentication, or --insecure if whoever reaches it "
                 "may read and write everything",
