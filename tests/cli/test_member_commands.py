@@ -59,3 +59,13 @@ def test_rebalance_does_not_take_a_node_that_lags_for_a_cancelled_step(cluster):
     done = command("rebalance", "--data", data, "--json")
     assert done.returncode == 0, done.stderr
     assert json.loads(done.stdout)["steps"] == 1
+
+
+@pytest.mark.parametrize("ahead_s, warnings", [(0.5, []), (7200, ["the clock of n2 is 2 h ahead of that of n1"])])
+def test_status_warns_of_clocks_that_differ(cluster, ahead_s, warnings):
+    def with_clock(name, seconds):
+        return {STATUS: (200, {**status_of(name), "load": {"clock_us": int((1.8e9 + seconds) * 1e6)}})}
+
+    data, _ = cluster(with_clock("n1", 0), with_clock("n2", ahead_s))
+    shown = json.loads(command("status", "--json", "--data", data).stdout)
+    assert [each["what"].split(",")[0] for each in shown["warnings"]] == warnings

@@ -202,7 +202,37 @@ void print_help_for_dead(const std::vector<NodeAnswer>& answers) {
   }
 }
 
+/// All answers were given within `asking`, so clocks that agree differ by that at most.
+std::optional<std::string> clock_warning(const std::vector<NodeAnswer>& answers, Duration asking) {
+  constexpr Duration skew_max = 1s;
+  std::map<int64_t, std::string> by_clock_us;
+  for (const NodeAnswer& answer : answers) {
+    const boost::json::value* clock = answer.status ? find_member(*answer.status, "load.clock_us") : nullptr;
+    if (clock != nullptr && clock->is_int64()) by_clock_us[clock->get_int64()] = answer.config.name;
+  }
+  if (by_clock_us.empty()) return std::nullopt;
+  const auto& [earliest_us, behind] = *by_clock_us.begin();
+  const auto& [latest_us, ahead] = *by_clock_us.rbegin();
+  const std::chrono::duration<double> skew = std::chrono::microseconds(latest_us - earliest_us);
+  if (skew <= asking + skew_max) return std::nullopt;
+  return fmt::format(
+      "the clock of {} is {} ahead of that of {}, so its writes to tables can hide later ones: "
+      "synchronise the machines' clocks",
+      ahead, age(skew.count()), behind);
+}
+
+/// Adds what no single node can tell.
+void add_own_warnings(const std::vector<NodeAnswer>& answers, Duration asking, boost::json::object& problems) {
+  boost::json::array warnings = array_member(problems, "warnings");
+  for (const std::string& link : broken_links(answers))
+    warnings.push_back({{"service", "cluster"}, {"what", link + ": check the network between them"}});
+  if (const auto skew = clock_warning(answers, asking)) warnings.push_back({{"service", "cluster"}, {"what", *skew}});
+  problems["warnings"] = std::move(warnings);
+}
+
 int run_status(const std::string& data, bool json) {
+  RealCore core;
+  const Instant begun = core.clock().now();
   auto answers = ask_status(data);
   if (!answers) {
     print_error(answers.error().message);
@@ -212,13 +242,10 @@ int run_status(const std::string& data, bool json) {
   if (!asked && asked.error().code == ErrorCode::timeout && freshest(*answers) != nullptr)
     print_error("warnings and errors are unknown: the node that was asked for them did not answer in time");
   boost::json::object problems = asked.value_or(boost::json::object());
-  boost::json::array warnings = array_member(problems, "warnings");
-  for (const std::string& link : broken_links(*answers))
-    warnings.push_back({{"service", "cluster"}, {"what", link + ": check the network between them"}});
-  problems["warnings"] = std::move(warnings);
   const boost::json::object holdings = ask_holdings(*answers).value_or(boost::json::object());
   add_other_members(*answers);
   add_relayed_status(*answers);
+  add_own_warnings(*answers, core.clock().now() - begun, problems);
   const std::vector<ServiceRow> services = service_rows(*answers, holdings);
   if (json) {
     print_json(*answers, services, problems);
