@@ -307,7 +307,8 @@ Task<Result<Topic>> LogBackup::create_topic(BackupRecord head, bool replace, Bac
   }
   const auto members = static_cast<int32_t>(context_.member.cluster.nodes().size());
   if (wanted.copies > members) {
-    in.note(fmt::format("topic {} gets a replication factor of {} instead of {}", wanted.name, members, wanted.copies));
+    in.note(fmt::format("topic {} gets a replication factor of {} instead of {}, and keeps it when nodes join",
+                        wanted.name, members, wanted.copies));
     wanted.copies = members;
   }
   CO_TRY(const Topic* const created, co_await log_.create(std::move(wanted), deadline()));

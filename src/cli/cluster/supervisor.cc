@@ -60,6 +60,8 @@ Status Supervisor::prepare() {
   TRY(std::vector<NodeConfig> configs, read_or_found_cluster(options_));
   TRY_STATUS(change_settings(configs, options_));
   TRY_STATUS(turn_tls_on(options_, configs));
+  adds_logins_ =
+      options_.authentication && !configs.front().authentication && file_exists(configs.front().data_folder + "/data");
   TRY(admin_password_, turn_authentication_on(options_, configs));
   for (NodeConfig& config : configs) nodes_.emplace_back().config = std::move(config);
   socket_ = data_ + "/up.sock";
@@ -382,6 +384,9 @@ void Supervisor::print_banner() const {
   for (const auto& [service, why] : services_off_) print_line("  " + why);
   for (const std::string& why : closed_port_notes(first)) print_line("  " + why);
   if (admin_password_) print_line("  " + password_notice(bold(*admin_password_)));
+  if (adds_logins_)
+    print_line(
+        dim("  If the cluster had a superuser already, as from a backup, its passwords stay: see user passwd --reset"));
 }
 
 void Supervisor::ended(Node& node, ExitStatus status) {

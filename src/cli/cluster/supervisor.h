@@ -102,6 +102,7 @@ class Supervisor {
   std::optional<Error> failure_;
   std::map<std::string_view, std::string> services_off_;  // why, by name
   std::optional<std::string> admin_password_;             // made up by this start
+  bool adds_logins_ = false;                              // to a cluster that has run without
   TaskGroup tasks_{core_.executor()};
 };
 
