@@ -136,17 +136,17 @@ class LogBackup::Refill {
     co_return Status();
   }
 
-  Task<Status> queue(Bytes batch, uint64_t end) {
+  Task<Status> queue(Buffer batch, uint64_t end) {
     const bool is_full = queued_.size() + batch.size() > refill_bytes || batches_ == refill_batches;
     if (is_full && batches_ > 0) CO_TRY_STATUS(co_await send());
-    queued_ += batch;
+    queued_ += batch.view();
     ++batches_;
     end_ = end;
     co_return Status();
   }
 
   Task<Status> send() {
-    Bytes request;
+    Bytes request = pooled_room(varint_bytes_max + queued_.size());
     ByteWriter(request).varint(std::min(start_, end_));
     request += queued_;
     queued_.clear();
@@ -256,7 +256,7 @@ Task<Status> LogBackup::save_partition(ShardId group, size_t index, TopicAccess:
   CO_TRY_STATUS(co_await out.add({}, encode_beginning(index, offsets.start)));
   Bytes record;
   for (uint64_t next = offsets.start; next < offsets.end;) {
-    const Result<Bytes> fetched = co_await leaders_.fetch_batches(group, next);
+    const Result<Buffer> fetched = co_await leaders_.fetch_batches(group, next);
     if (!fetched) {
       // Retention may have overtaken the backup.
       CO_TRY(const TopicAccess::Offsets now, co_await latest_offsets(group));
@@ -387,7 +387,7 @@ Task<Result<Bytes>> LogBackup::serve_refill(RpcRequest request) {
       if (!co_await has_batch(*partition, taken.first, taken.second)) co_return written_meanwhile();
       continue;
     }
-    auto appending = co_await partition->append_saved(Bytes(taken.second), taken.first, request.deadline);
+    auto appending = co_await partition->append_saved(payload.keep(taken.second), taken.first, request.deadline);
     if (!appending) co_return neighbour_error(appending.error());
     if ((*appending)->offset != base) co_return written_meanwhile();
     appended.push_back(std::move(*appending));

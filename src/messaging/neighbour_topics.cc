@@ -153,15 +153,16 @@ Task<Status> NeighbourTopics::append_to(ShardId group, std::vector<kafka::Record
 
 /// An append is sent again only where it certainly had no effect.
 Task<Result<Bytes>> NeighbourTopics::call_leader(ShardId group, RpcMethod method, Bytes argument) {
-  Bytes request;
-  ByteWriter(request).varint(group.value);
-  request += argument;
+  BufferWriter writer;
+  ByteWriter(writer.tail()).varint(group.value);
+  writer.add(std::move(argument));
+  const Buffers request = writer.take();
   const Instant deadline = context_.executor.now() + neighbour_limit;
   for (; context_.executor.now() < deadline; co_await sleep_for(leader_pause)) {
     if (log_.topics().topic_of(group) == nullptr) co_return fail(ErrorCode::not_found, "the topic was deleted");
     const NodeId leader = log_.place(group).leader;
     if (!leader) continue;
-    auto answer = co_await context_.member.rpc.call(leader, method, request, deadline);
+    auto answer = co_await context_.member.rpc.call_shared(leader, method, request, deadline, RpcPriority::request);
     if (answer) co_return answer;
     const ErrorCode code = answer.error().code;
     if (code == ErrorCode::closed && method == partition_append)
