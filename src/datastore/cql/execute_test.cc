@@ -245,8 +245,8 @@ TEST_F(Execute, DeeplyNestedCalls) {
   EXPECT_EQ(run(fmt::format("SELECT {}, {} FROM t", nested("blobAsInt(intAsBlob(", "k", "))"),
                             nested("toTimestamp(toDate(", "ts", "))"))),
             "7|2020-01-02T00:00:00.000Z\n");
-  EXPECT_EQ(run(fmt::format("SELECT {} FROM t", nested("toTimestamp(toDate(", "k", "))"))),
-            "error: Invalid call to function totimestamp, none of its type signatures match");
+  EXPECT_THAT(run(fmt::format("SELECT {} FROM t", nested("toTimestamp(toDate(", "k", "))"))),
+              ::testing::StartsWith("error: Invalid call to function todate, none of its type signatures match"));
 }
 
 // No statement writes such a cell, but /restore/rows stores what it is sent.

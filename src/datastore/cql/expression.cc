@@ -1,5 +1,7 @@
 #include "datastore/cql/expression.h"
 
+#include <map>
+
 #include "datastore/literal.h"
 
 namespace asterism::cql {
@@ -35,21 +37,26 @@ Answer<wire::Value> Expression::evaluate(const Bindings& bindings) const {
     }
     case Kind::collection:
       return evaluate_collection(bindings);
-    case Kind::function: {
-      std::vector<MaybeView> arguments;
-      for (const Expression& item : items) {
-        TRY(wire::Value value, item.evaluate(bindings));
-        if (value.kind == wire::Value::Kind::unset) {
-          return invalid("Invalid unset value for argument in call to function {}", function->name);
-        }
-        arguments.push_back(value.kind == wire::Value::Kind::value ? MaybeView(value.bytes) : std::nullopt);
-      }
-      TRY(MaybeBytes result, function->call(bindings.functions, arguments));
-      if (!result) return wire::Value::null();
-      return wire::Value::of(bindings.arena.keep(std::move(*result)));
-    }
+    case Kind::function:
+      return evaluate_call(bindings);
   }
   return wire::Value::null();
+}
+
+Answer<wire::Value> Expression::evaluate_call(const Bindings& bindings) const {
+  std::vector<MaybeView> arguments;
+  for (const Expression& item : items) {
+    TRY(wire::Value value, item.evaluate(bindings));
+    if (value.kind == wire::Value::Kind::unset) {
+      return invalid("Invalid unset value for argument in call to function {}", function->name);
+    }
+    if (item.kind != Kind::function) TRY_STATUS(bindings.functions.charge(value.bytes.size()));
+    arguments.push_back(value.kind == wire::Value::Kind::value ? MaybeView(value.bytes) : std::nullopt);
+  }
+  TRY(MaybeBytes result, function->call(bindings.functions, arguments));
+  TRY_STATUS(bindings.functions.charge(result ? result->size() : 0));
+  if (!result) return wire::Value::null();
+  return wire::Value::of(bindings.arena.keep(std::move(*result)));
 }
 
 Answer<wire::Value> Expression::evaluate_collection(const Bindings& bindings) const {
@@ -70,30 +77,10 @@ Answer<wire::Value> Expression::evaluate_collection(const Bindings& bindings) co
 
 // ------------------------------------------------------------------------------------------------------- planning
 
-static bool same_type(const DataType& a, const DataType& b) {
-  if (a.freeze() == b.freeze()) return true;
-  auto is_text = [](const DataType& type) { return type.kind() == TypeKind::text || type.kind() == TypeKind::ascii; };
-  return is_text(a) && is_text(b) && a.kind() == TypeKind::text;
-}
-
-bool is_assignable(const DataType& to, const DataType& from) {
-  return same_type(to, from) || (to.kind() == TypeKind::uuid && from.kind() == TypeKind::timeuuid);
-}
-
 namespace {
 
 bool is_now(std::string_view text) {
   return text.size() == 3 && (text[0] | 0x20) == 'n' && (text[1] | 0x20) == 'o' && (text[2] | 0x20) == 'w';
-}
-
-bool mentions_variables(const Term& term) {
-  if (term.kind == Term::Kind::marker || term.kind == Term::Kind::function || term.kind == Term::Kind::operation) {
-    return true;
-  }
-  for (const Term& item : term.items) {
-    if (mentions_variables(item)) return true;
-  }
-  return false;
 }
 
 std::string_view bare_name(std::string_view name) {
@@ -102,17 +89,63 @@ std::string_view bare_name(std::string_view name) {
   return name.substr(0, dot) == "system" ? name.substr(dot + 1) : name;
 }
 
-std::string signature(const ScalarFunction& function) {
-  std::string text = function.name + " : (";
-  for (size_t i = 0; i < function.arguments.size(); ++i) {
-    text += (i > 0 ? ", " : "") + function.arguments[i].to_string();
+/// Types each term once, however many calls are around it.
+class TermArguments {
+ public:
+  explicit TermArguments(const datastore::Table* table) : table_(table) {}
+
+  Argument of(const Term& term) {
+    if (term.items.empty()) return find(term);
+    if (const auto known = known_.find(&term); known != known_.end()) return known->second;
+    return known_[&term] = find(term);
   }
-  return text + ") -> " + function.result.to_string();
-}
 
-Answer<Expression> make_call(const Term& term, const Receiver& receiver, MarkerSpecs& specs);
+  std::vector<Argument> of_items(const Term& term) {
+    std::vector<Argument> items;
+    for (const Term& item : term.items) items.push_back(of(item));
+    return items;
+  }
 
-Answer<Expression> make_collection(const Term& term, const Receiver& receiver, MarkerSpecs& specs) {
+ private:
+  Argument find(const Term& term) {
+    if (term.kind == Term::Kind::function) return of_call(term);
+    Argument found{.term = &term};
+    if (term.kind == Term::Kind::hint) {
+      const auto type = DataType::parse(term.text);
+      if (type) return {.kind = Argument::Kind::typed, .type = *type, .term = &term};
+      return found;
+    }
+    if (term.kind != Term::Kind::null && !mentions_variables(term)) found.kind = Argument::Kind::literal;
+    found.type = term.items.empty() ? constant_type(term) : collection_type(term.kind, of_items(term));
+    return found;
+  }
+
+  Argument of_call(const Term& term) {
+    const std::vector<Argument> items = of_items(term);
+    const auto function = resolve_call({.name = bare_name(term.text), .arguments = items, .table = table_});
+    // A receiver may still decide the call. If not, the error is reported when the call is planned.
+    if (!function) return {.term = &term};
+    return {.kind = Argument::Kind::typed, .type = (*function)->result, .term = &term};
+  }
+
+  const datastore::Table* table_;
+  std::map<const Term*, Argument> known_;
+};
+
+class ExpressionMaker {
+ public:
+  ExpressionMaker(const datastore::Table* table, MarkerSpecs& specs) : specs_(specs), arguments_(table) {}
+  Answer<Expression> make(const Term& term, const Receiver& receiver);
+
+ private:
+  Answer<Expression> make_collection(const Term& term, const Receiver& receiver);
+  Answer<Expression> make_call(const Term& term, const Receiver& receiver);
+
+  MarkerSpecs& specs_;
+  TermArguments arguments_;
+};
+
+Answer<Expression> ExpressionMaker::make_collection(const Term& term, const Receiver& receiver) {
   const DataType& type = receiver.type;
   const bool fits = (type.kind() == TypeKind::list && term.kind == Term::Kind::list) ||
                     (type.kind() == TypeKind::set && term.kind == Term::Kind::set) ||
@@ -140,7 +173,7 @@ Answer<Expression> make_collection(const Term& term, const Receiver& receiver, M
     } else {
       item.name = fmt::format("value({})", receiver.name);
     }
-    TRY(Expression expression, make_expression(term.items[i], item, specs));
+    TRY(Expression expression, make(term.items[i], item));
     if (expression.kind == Expression::Kind::null && type.kind() != TypeKind::tuple) {
       return invalid("null is not supported inside collections");
     }
@@ -149,8 +182,15 @@ Answer<Expression> make_collection(const Term& term, const Receiver& receiver, M
   return made;
 }
 
-Answer<Expression> call_overload(const FunctionPtr& function, const Term& term, const Receiver& receiver,
-                                 MarkerSpecs& specs) {
+Answer<Expression> ExpressionMaker::make_call(const Term& term, const Receiver& receiver) {
+  const std::vector<Argument> arguments = arguments_.of_items(term);
+  const Call wanted{
+      .name = bare_name(term.text), .arguments = arguments, .table = receiver.table, .receiver = &receiver.type};
+  TRY(const FunctionPtr function, resolve_call(wanted));
+  if (!is_assignable(receiver.type, function->result)) {
+    return invalid("Type error: cannot assign result of function {} (type {}) to {} (type {})", function->name,
+                   function->result.to_string(), receiver.name, receiver.type.to_string());
+  }
   Expression call;
   call.kind = Expression::Kind::function;
   call.type = function->result;
@@ -158,96 +198,13 @@ Answer<Expression> call_overload(const FunctionPtr& function, const Term& term, 
   call.function = function;
   for (size_t i = 0; i < term.items.size(); ++i) {
     Receiver argument{receiver.table, fmt::format("arg{}({})", i, function->name), function->arguments[i]};
-    TRY(Expression item, make_expression(term.items[i], argument, specs));
+    TRY(Expression item, make(term.items[i], argument));
     call.items.push_back(std::move(item));
   }
   return call;
 }
 
-using OwnTypes = std::vector<std::optional<DataType>>;
-
-/// Of a call's arguments. Found once for all overloads, or each level of nested calls would multiply the work.
-OwnTypes argument_types(const Term& term, const datastore::Table* table) {
-  OwnTypes types;
-  for (const Term& item : term.items) types.push_back(own_type(item, table));
-  return types;
-}
-
-std::vector<FunctionPtr> overloads(const Term& term, const OwnTypes& types, const datastore::Table* table) {
-  const std::string_view name = bare_name(term.text);
-  if (name.starts_with("castas") && term.items.size() == 1) {
-    auto to = DataType::parse(name.substr(6));
-    const auto& from = types[0];
-    if (to && from) {
-      if (auto cast = find_cast(*from, *to)) return {cast};
-    }
-    return {};
-  }
-  return find_functions(name, table);
-}
-
-/// Whether the terms can be the function's arguments, as far as their own types tell.
-bool could_call(const ScalarFunction& function, const Term& term, const OwnTypes& types) {
-  if (function.arguments.size() != term.items.size()) return false;
-  for (size_t i = 0; i < term.items.size(); ++i) {
-    const auto& own = types[i];
-    if (own && !is_assignable(function.arguments[i], *own)) return false;
-    if (!own && !mentions_variables(term.items[i]) && term.items[i].kind != Term::Kind::null &&
-        !to_bytes(function.arguments[i], term.items[i], "argument")) {
-      return false;
-    }
-  }
-  return true;
-}
-
-Answer<Expression> make_call(const Term& term, const Receiver& receiver, MarkerSpecs& specs) {
-  const OwnTypes types = argument_types(term, receiver.table);
-  const auto found = overloads(term, types, receiver.table);
-  if (found.empty()) return invalid("Unknown function {} called", term.text);
-  std::vector<FunctionPtr> fitting;
-  for (const auto& function : found) {
-    if (could_call(*function, term, types)) fitting.push_back(function);
-  }
-  if (fitting.empty()) {
-    std::string known;
-    for (const auto& function : found) known += (known.empty() ? "" : ", ") + signature(*function);
-    return invalid("Invalid call to function {}, none of its type signatures match (known type signatures: {})",
-                   term.text, known);
-  }
-  std::vector<FunctionPtr> receivable;
-  for (const auto& function : fitting) {
-    if (is_assignable(receiver.type, function->result)) receivable.push_back(function);
-  }
-  if (receivable.empty()) {
-    return invalid("Type error: cannot assign result of function {} (type {}) to {} (type {})", fitting[0]->name,
-                   fitting[0]->result.to_string(), receiver.name, receiver.type.to_string());
-  }
-  if (receivable.size() > 1) {
-    std::string matching;
-    for (const auto& function : receivable) matching += (matching.empty() ? "" : ", ") + signature(*function);
-    return invalid(
-        "Ambiguous call to function {} (can be matched by following signatures: {}): use type casts to disambiguate",
-        term.text, matching);
-  }
-  return call_overload(receivable[0], term, receiver, specs);
-}
-
-}  // namespace
-
-std::optional<DataType> own_type(const Term& term, const datastore::Table* table) {
-  if (term.kind == Term::Kind::hint) {
-    auto type = DataType::parse(term.text);
-    return type ? std::optional(*type) : std::nullopt;
-  }
-  if (term.kind != Term::Kind::function) return std::nullopt;
-  const OwnTypes types = argument_types(term, table);
-  for (const auto& function : overloads(term, types, table)) {
-    if (could_call(*function, term, types)) return function->result;
-  }
-  return std::nullopt;
-}
-
-Answer<Expression> make_expression(const Term& term, const Receiver& receiver, MarkerSpecs& specs) {
+Answer<Expression> ExpressionMaker::make(const Term& term, const Receiver& receiver) {
   Expression made;
   made.type = receiver.type;
   made.what = receiver.name;
@@ -257,15 +214,15 @@ Answer<Expression> make_expression(const Term& term, const Receiver& receiver, M
     case Term::Kind::marker:
       made.kind = Expression::Kind::marker;
       made.marker = term.marker;
-      specs.set(term.marker, receiver.table ? receiver.table->keyspace : "", receiver.table ? receiver.table->name : "",
-                receiver.name, receiver.type);
+      specs_.set(term.marker, receiver.table ? receiver.table->keyspace : "",
+                 receiver.table ? receiver.table->name : "", receiver.name, receiver.type);
       return made;
     case Term::Kind::operation:
       return invalid("Arithmetic operations are not supported yet");
     case Term::Kind::udt:
       return invalid("Invalid user type literal for {} of type {}", receiver.name, receiver.type.to_string());
     case Term::Kind::function:
-      return make_call(term, receiver, specs);
+      return make_call(term, receiver);
     case Term::Kind::hint:
       if (mentions_variables(term)) {
         TRY(DataType type, answer(DataType::parse(term.text)));
@@ -273,7 +230,7 @@ Answer<Expression> make_expression(const Term& term, const Receiver& receiver, M
           return invalid("Cannot assign value of type {} to {} of type {}", type.to_string(), receiver.name,
                          receiver.type.to_string());
         }
-        return make_expression(term.items.at(0), {receiver.table, receiver.name, type}, specs);
+        return make(term.items.at(0), {receiver.table, receiver.name, type});
       }
       break;
     case Term::Kind::string:
@@ -282,15 +239,23 @@ Answer<Expression> make_expression(const Term& term, const Receiver& receiver, M
         Term call;
         call.kind = Term::Kind::function;
         call.text = "currenttimestamp";
-        return make_call(call, receiver, specs);
+        return make_call(call, receiver);
       }
       break;
     default:
-      if (!term.items.empty() && mentions_variables(term)) return make_collection(term, receiver, specs);
+      if (!term.items.empty() && mentions_variables(term)) return make_collection(term, receiver);
   }
   made.kind = Expression::Kind::constant;
   TRY(made.bytes, answer(to_bytes(receiver.type, term, receiver.name)));
   return made;
 }
+
+}  // namespace
+
+Answer<Expression> make_expression(const Term& term, const Receiver& receiver, MarkerSpecs& specs) {
+  return ExpressionMaker(receiver.table, specs).make(term, receiver);
+}
+
+Argument term_argument(const Term& term, const datastore::Table* table) { return TermArguments(table).of(term); }
 
 }  // namespace asterism::cql

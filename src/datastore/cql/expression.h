@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "datastore/cql/answer.h"
-#include "datastore/cql/function.h"
+#include "datastore/cql/overload.h"
 #include "datastore/cql/request.h"
 
 namespace asterism::cql {
@@ -46,6 +46,7 @@ struct Expression {
   Answer<wire::Value> evaluate(const Bindings& bindings) const;
 
  private:
+  Answer<wire::Value> evaluate_call(const Bindings& bindings) const;
   Answer<wire::Value> evaluate_collection(const Bindings& bindings) const;
 };
 
@@ -62,7 +63,6 @@ class MarkerSpecs {
   explicit MarkerSpecs(const std::vector<BindMarker>& markers) : markers_(markers), specs_(markers.size()) {}
   void set(uint32_t marker, std::string keyspace, std::string table, std::string name, const DataType& type);
   std::vector<wire::ColumnSpec> take() { return std::move(specs_); }
-  size_t size() const { return specs_.size(); }
 
  private:
   const std::vector<BindMarker>& markers_;
@@ -79,10 +79,7 @@ struct Receiver {
 /// Types `term` for `receiver` and computes what is constant. Errors: invalid, as Cassandra.
 Answer<Expression> make_expression(const Term& term, const Receiver& receiver, MarkerSpecs& specs);
 
-/// Whether a value of type `from` may stand where `to` is wanted.
-bool is_assignable(const DataType& to, const DataType& from);
-
-/// The type that a term has by itself, as a function's argument: a call's or a hint's, else none.
-std::optional<DataType> own_type(const Term& term, const datastore::Table* table);
+/// What is known of the term's type before it has a receiver. The term must outlive the result.
+Argument term_argument(const Term& term, const datastore::Table* table);
 
 }  // namespace asterism::cql

@@ -1,9 +1,6 @@
 #include "datastore/cql/function.h"
 
 #include <algorithm>
-#include <array>
-#include <bit>
-#include <charconv>
 #include <cmath>
 #include <limits>
 
@@ -14,55 +11,21 @@ namespace asterism::cql {
 
 namespace {
 
-constexpr int64_t uuid_epoch_ticks = 0x01B21DD213814000;  // 1582-10-15 to 1970-01-01 in 100 ns
-constexpr int64_t day_ms = 86'400'000;
-constexpr int64_t day_zero = int64_t{1} << 31;  // a date's number for 1970-01-01
-
-using Values = std::span<const MaybeView>;
-using Call = std::function<Answer<MaybeBytes>(const FunctionContext&, Values)>;
-
-FunctionPtr make(std::string_view name, std::vector<DataType> arguments, DataType result, Call call) {
-  return std::make_shared<ScalarFunction>(
-      ScalarFunction{std::string(name), std::move(arguments), std::move(result), std::move(call)});
-}
-
 /// A function of one argument that is null where the argument is null or empty.
 template <class F>
 FunctionPtr unary(std::string_view name, DataType from, DataType to, F convert) {
-  return make(name, {std::move(from)}, std::move(to),
-              [convert](const FunctionContext&, Values values) -> Answer<MaybeBytes> {
-                if (!values[0] || values[0]->empty()) return std::nullopt;
-                return convert(*values[0]);
-              });
+  return make_function(name, {std::move(from)}, std::move(to),
+                       [convert](const FunctionContext&, Values values) -> Answer<MaybeBytes> {
+                         if (!values[0] || values[0]->empty()) return std::nullopt;
+                         return convert(*values[0]);
+                       });
 }
-
-Bytes date_of_ms(int64_t ms) {
-  const int64_t days = (ms >= 0 ? ms : ms - day_ms + 1) / day_ms;
-  return int_value(static_cast<int32_t>(static_cast<uint32_t>(days + day_zero)));
-}
-
-int64_t load_long(BytesView value) { return load_big_endian<int64_t>(value.data()); }
-
-int64_t ms_of_date(BytesView value) {
-  return (static_cast<int64_t>(load_big_endian<uint32_t>(value.data())) - day_zero) * day_ms;
-}
-
-int64_t ms_of_timeuuid(BytesView value) {
-  const uint64_t high = load_big_endian<uint64_t>(value.data());
-  const uint64_t ticks = (high >> 32) | ((high & 0xffff0000) << 16) | ((high & 0x0fff) << 48);
-  const int64_t since = static_cast<int64_t>(ticks) - uuid_epoch_ticks;
-  return (since >= 0 ? since : since - 9999) / 10000;
-}
-
-/// toDate and its kin: from what to milliseconds.
-using ToMs = int64_t (*)(BytesView);
 
 void add_conversions(std::string_view name, DataType to, Bytes (*make_value)(int64_t), std::vector<TypeKind> from,
                      std::vector<FunctionPtr>& out) {
   for (TypeKind kind : from) {
-    const ToMs to_ms = kind == TypeKind::timeuuid ? ms_of_timeuuid : kind == TypeKind::date ? ms_of_date : load_long;
-    out.push_back(unary(name, kind, to, [to_ms, make_value](BytesView value) -> Answer<MaybeBytes> {
-      return make_value(to_ms(value));
+    out.push_back(unary(name, kind, to, [kind, make_value](BytesView value) -> Answer<MaybeBytes> {
+      return make_value(load_ms(kind, value));
     }));
   }
 }
@@ -96,22 +59,22 @@ void add_blob_functions(std::string_view name, const std::string& folded, std::v
     if (kind == TypeKind::text) words.emplace_back("varchar");
     for (const std::string& word : words) {
       if (folded == word + "asblob") {
-        out.push_back(make(name, {kind}, TypeKind::blob, [](const FunctionContext&, Values values) {
+        out.push_back(make_function(name, {kind}, TypeKind::blob, [](const FunctionContext&, Values values) {
           return Answer<MaybeBytes>(values[0] ? MaybeBytes(Bytes(*values[0])) : std::nullopt);
         }));
       } else if (folded == "blobas" + word) {
         const std::string called(name);
-        out.push_back(make(name, {TypeKind::blob}, kind,
-                           [kind, called](const FunctionContext&, Values values) -> Answer<MaybeBytes> {
-                             if (!values[0]) return std::nullopt;
-                             if (!datastore::validate(kind, *values[0])) {
-                               return invalid(
-                                   "In call to function system.{}, value 0x{} is not a valid binary "
-                                   "representation for type {}",
-                                   called, to_hex(*values[0]), to_string(kind));
-                             }
-                             return Bytes(*values[0]);
-                           }));
+        out.push_back(make_function(name, {TypeKind::blob}, kind,
+                                    [kind, called](const FunctionContext&, Values values) -> Answer<MaybeBytes> {
+                                      if (!values[0]) return std::nullopt;
+                                      if (!datastore::validate(kind, *values[0])) {
+                                        return invalid(
+                                            "In call to function system.{}, value 0x{} is not a valid binary "
+                                            "representation for type {}",
+                                            called, to_hex(*values[0]), to_string(kind));
+                                      }
+                                      return Bytes(*values[0]);
+                                    }));
       }
     }
   }
@@ -120,81 +83,19 @@ void add_blob_functions(std::string_view name, const std::string& folded, std::v
 FunctionPtr token_function(std::string_view name, const datastore::Table& table) {
   std::vector<DataType> arguments;
   for (size_t i = 0; i < table.partition_key_size(); ++i) arguments.push_back(table.partition_column(i).type);
-  return make(name, std::move(arguments), TypeKind::bigint,
-              [](const FunctionContext&, Values values) -> Answer<MaybeBytes> {
-                std::vector<BytesView> parts;
-                for (const MaybeView& value : values) {
-                  if (!value) return std::nullopt;
-                  parts.push_back(*value);
-                }
-                const Bytes key = make_partition_key(parts);
-                return long_value(key.empty() ? INT64_MIN : murmur3_token(key));  // no row has the empty key
-              });
+  return make_function(name, std::move(arguments), TypeKind::bigint,
+                       [](const FunctionContext&, Values values) -> Answer<MaybeBytes> {
+                         std::vector<BytesView> parts;
+                         for (const MaybeView& value : values) {
+                           if (!value) return std::nullopt;
+                           parts.push_back(*value);
+                         }
+                         const Bytes key = make_partition_key(parts);
+                         return long_value(key.empty() ? INT64_MIN : murmur3_token(key));  // no row has the empty key
+                       });
 }
 
 // ----------------------------------------------------------------------------------------------------------- casts
-
-bool is_integer(TypeKind kind) {
-  return kind == TypeKind::tinyint || kind == TypeKind::smallint || kind == TypeKind::int_ ||
-         kind == TypeKind::bigint || kind == TypeKind::counter;
-}
-bool is_float(TypeKind kind) { return kind == TypeKind::float_ || kind == TypeKind::double_; }
-bool is_number(TypeKind kind) {
-  return is_integer(kind) || is_float(kind) || kind == TypeKind::varint || kind == TypeKind::decimal;
-}
-
-Bytes store_integer(int64_t value, TypeKind kind) {
-  Bytes all = long_value(value);
-  const size_t size = kind == TypeKind::tinyint ? 1 : kind == TypeKind::smallint ? 2 : kind == TypeKind::int_ ? 4 : 8;
-  return all.substr(8 - size);
-}
-
-double load_float(TypeKind kind, BytesView value) {
-  if (kind == TypeKind::float_) return std::bit_cast<float>(load_big_endian<uint32_t>(value.data()));
-  return std::bit_cast<double>(load_big_endian<uint64_t>(value.data()));
-}
-
-Bytes store_float(double value, TypeKind kind) {
-  if (kind == TypeKind::float_) return int_value(std::bit_cast<int32_t>(static_cast<float>(value)));
-  return long_value(std::bit_cast<int64_t>(value));
-}
-
-/// As a Java narrowing conversion: saturates, NaN is 0.
-int64_t saturate(double value, TypeKind to) {
-  const bool wide = to == TypeKind::bigint || to == TypeKind::counter;
-  const double most = wide ? 0x1p63 : 0x1p31;
-  if (std::isnan(value)) return 0;
-  if (value >= most) return wide ? INT64_MAX : INT32_MAX;
-  if (value < -most) return wide ? INT64_MIN : INT32_MIN;
-  return static_cast<int64_t>(value);
-}
-
-/// As Java's Double.toString() and Float.toString().
-std::string float_to_text(TypeKind kind, BytesView value) {
-  const double number = load_float(kind, value);
-  const double size = std::abs(number);
-  if (!std::isfinite(number) || number == 0 || (size >= 1e-3 && size < 1e7)) return datastore::to_display(kind, value);
-  const auto shortest = [](auto of) {
-    std::array<char, 32> buffer;
-    return std::string(buffer.begin(),
-                       std::to_chars(buffer.begin(), buffer.end(), of, std::chars_format::scientific).ptr);
-  };
-  const std::string text = kind == TypeKind::float_ ? shortest(static_cast<float>(number)) : shortest(number);
-  const size_t at = text.find('e');
-  const std::string digits = text.substr(0, at);
-  return fmt::format("{}{}E{}", digits, digits.contains('.') ? "" : ".0", std::stoi(text.substr(at + 1)));
-}
-
-/// What a cast to text gives: that of Java, whose IPv6 addresses are never shortened.
-std::string cast_to_text(TypeKind from, BytesView value) {
-  if (is_float(from)) return float_to_text(from, value);
-  std::string text = datastore::to_display(from, value);
-  if (from != TypeKind::inet || value.size() != 16 || !text.contains(':')) return text;
-  text.clear();
-  for (size_t i = 0; i < value.size(); i += 2)
-    text += fmt::format("{}{:x}", i == 0 ? "" : ":", load_big_endian<uint16_t>(value.data() + i));
-  return text;
-}
 
 /// The digits of a decimal in front of its point.
 std::string whole_part(BytesView decimal) {
@@ -231,32 +132,53 @@ Answer<MaybeBytes> cast_number(TypeKind from, TypeKind to, BytesView value) {
 }
 
 Answer<MaybeBytes> cast_time(TypeKind from, TypeKind to, BytesView value) {
-  const int64_t ms = from == TypeKind::timeuuid ? ms_of_timeuuid(value)
-                     : from == TypeKind::date   ? ms_of_date(value)
-                                                : load_long(value);
+  const int64_t ms = load_ms(from, value);
   if (to == TypeKind::date) return date_of_ms(ms);
   return long_value(ms);
 }
 
 }  // namespace
 
-int64_t load_integer(BytesView value) {
-  uint64_t bits = 0;
-  for (const char byte : value) bits = bits << 8U | static_cast<uint8_t>(byte);
-  const size_t unused = 64 - 8 * value.size();
-  return static_cast<int64_t>(bits << unused) >> unused;
+Answer<void> FunctionContext::charge(size_t bytes) const {
+  constexpr size_t step_bytes = 32;  // a step takes time even where its value is empty
+  work_bytes += step_bytes + bytes;
+  if (work_bytes <= work_bytes_max) return {};
+  return invalid("The expressions of this statement process more than {} bytes at once", work_bytes_max);
 }
 
-Bytes long_value(int64_t value) {
-  Bytes bytes;
-  ByteWriter(bytes).u64_be(static_cast<uint64_t>(value));
-  return bytes;
+Answer<void> check_computed_size(size_t bytes) {
+  if (bytes <= computed_value_bytes_max) return {};
+  return invalid("A computed value is longer than the maximum of {} bytes", computed_value_bytes_max);
 }
 
-Bytes int_value(int32_t value) {
-  Bytes bytes;
-  ByteWriter(bytes).u32_be(static_cast<uint32_t>(value));
-  return bytes;
+std::unexpected<wire::ErrorResponse> function_failure(std::string message) {
+  return std::unexpected(wire::ErrorResponse{wire::CqlErrorCode::function_failure, std::move(message), {}});
+}
+
+Answer<MaybeBytes> ScalarFunction::call(const FunctionContext& context, Values values) const {
+  Answer<MaybeBytes> value = body(context, values);
+  if (value && *value) TRY_STATUS(check_computed_size((*value)->size()));
+  if (value || value.error().code != wire::CqlErrorCode::function_failure) return value;
+  wire::FunctionFailureDetail detail{.keyspace = "system", .function = name, .argument_types = {}};
+  for (const DataType& type : arguments) detail.argument_types.push_back(type.to_string());
+  value.error().detail = std::move(detail);
+  return value;
+}
+
+FunctionPtr make_function(std::string_view name, std::vector<DataType> arguments, DataType result, FunctionBody body) {
+  return std::make_shared<ScalarFunction>(std::string(name), std::move(arguments), std::move(result), std::move(body));
+}
+
+FunctionPtr make_strict_function(std::string_view name, std::vector<DataType> arguments, DataType result,
+                                 FunctionBody body) {
+  auto strict = [arguments, body = std::move(body)](const FunctionContext& context,
+                                                    Values values) -> Answer<MaybeBytes> {
+    for (size_t i = 0; i < values.size(); ++i) {
+      if (is_missing(arguments[i].kind(), values[i])) return std::nullopt;
+    }
+    return body(context, values);
+  };
+  return make_function(name, std::move(arguments), std::move(result), std::move(strict));
 }
 
 FunctionPtr find_cast(const DataType& from_type, const DataType& to_type) {
@@ -288,7 +210,7 @@ std::vector<FunctionPtr> find_functions(std::string_view name, const datastore::
   const std::string folded = fold(name);
   std::vector<FunctionPtr> found;
   auto moment = [&](TypeKind type, Bytes (*value)(const FunctionContext&)) {
-    found.push_back(make(name, {}, type, [value](const FunctionContext& context, Values) {
+    found.push_back(make_function(name, {}, type, [value](const FunctionContext& context, Values) {
       return Answer<MaybeBytes>(value(context));
     }));
   };

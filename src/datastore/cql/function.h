@@ -10,30 +10,51 @@
 
 #include "base/hash.h"
 #include "datastore/cql/answer.h"
+#include "datastore/cql/values.h"
 #include "ports/random.h"
 
 namespace asterism::cql {
 
-using datastore::DataType;
-using datastore::TypeKind;
+/// The longest value that a function or an operator may return.
+inline constexpr size_t computed_value_bytes_max = 64 << 20;
+/// Bounds the time and memory that expressions take in one write request, or for one page that a SELECT reads.
+inline constexpr size_t work_bytes_max = 256 << 20;
 
 /// What functions may ask for beside their arguments.
 struct FunctionContext {
   int64_t now_us = 0;  // one value for a whole statement
   Random* random = nullptr;
   mutable uint32_t timeuuids = 0;  // made so far: the next one is later
+  mutable size_t work_bytes = 0;   // the sizes of the values that were computed so far
+
+  /// Counts one step on a value of this size. Errors: invalid, beyond work_bytes_max.
+  Answer<void> charge(size_t bytes) const;
 };
 
-using MaybeBytes = std::optional<Bytes>;
-using MaybeView = std::optional<BytesView>;
+using Values = std::span<const MaybeView>;
+using FunctionBody = std::function<Answer<MaybeBytes>(const FunctionContext&, Values)>;
 
 struct ScalarFunction {
   std::string name;  // as written, without keyspace
   std::vector<DataType> arguments;
   DataType result;
-  std::function<Answer<MaybeBytes>(const FunctionContext&, std::span<const MaybeView>)> call;
+  FunctionBody body;
+
+  /// Runs the body within the limits above. A FunctionFailure gets the function's name and argument types.
+  Answer<MaybeBytes> call(const FunctionContext& context, Values values) const;
 };
 using FunctionPtr = std::shared_ptr<const ScalarFunction>;
+using Overloads = std::vector<FunctionPtr>;
+
+FunctionPtr make_function(std::string_view name, std::vector<DataType> arguments, DataType result, FunctionBody body);
+/// As make_function(), but the result is null where an argument is missing (see is_missing), and `body` is not run.
+FunctionPtr make_strict_function(std::string_view name, std::vector<DataType> arguments, DataType result,
+                                 FunctionBody body);
+
+/// FunctionFailure (0x1400), for a function's body to return.
+std::unexpected<wire::ErrorResponse> function_failure(std::string message);
+/// Errors: invalid, beyond computed_value_bytes_max.
+Answer<void> check_computed_size(size_t bytes);
 
 /// The overloads of a name (folded to lower case, underscores optional). `table` gives token() its arguments and may be
 /// null. Empty where no such function is known.
@@ -54,10 +75,5 @@ uint64_t timeuuid_ticks(int64_t us);
 /// A fresh one. Later calls with one context give greater ones.
 Bytes next_timeuuid(const FunctionContext& context);
 Bytes random_uuid(Random& random);
-
-/// The value of a tinyint to bigint: 1 to 8 bytes.
-int64_t load_integer(BytesView value);
-Bytes long_value(int64_t value);
-Bytes int_value(int32_t value);
 
 }  // namespace asterism::cql

@@ -56,8 +56,4 @@ struct SelectPlan {
 Answer<std::shared_ptr<const SelectPlan>> plan_select(const Select& select, TablePtr table,
                                                       const VirtualTable* virtual_table, MarkerSpecs& specs);
 
-/// A value of the row; aggregates' results come from `aggregates`.
-Answer<MaybeBytes> evaluate(const Selection& selection, const RowValues& row, const std::vector<MaybeBytes>& aggregates,
-                            const Bindings& bindings);
-
 }  // namespace asterism::cql

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "datastore/cql/selection_value.h"
 #include "datastore/cql/virtual_read.h"
 
 namespace asterism::cql {
@@ -20,6 +21,8 @@ constexpr uint32_t internal_page_rows = 5000;
 constexpr size_t small_page_bytes = 4096;
 /// Then others get the core: each may be short, of many keys.
 constexpr uint32_t reads_in_turn = 16;
+/// Other requests also get the core after a page whose expressions did this much work.
+constexpr size_t work_bytes_in_turn = 4 << 20;
 
 std::unexpected<wire::ErrorResponse> bad_paging_state() {
   return std::unexpected(
@@ -224,7 +227,7 @@ Task<Served<ReadPage>> SelectRun::read(const ReadCommand& command) {
 
 Task<Served<ReadPage>> SelectRun::read_on(const ReadCommand& command) {
   const Instant deadline = std::max(options_.deadline, executor_.clock_.now() + options_.read_limit);
-  if (reads_ % reads_in_turn == 0) co_await long_turn();
+  if (reads_ % reads_in_turn == 0 || functions_.work_bytes > work_bytes_in_turn) co_await long_turn();
   co_return co_await executor_.tables_.read(plan_.table, command, consistency_, deadline);
 }
 
@@ -283,6 +286,7 @@ void SelectRun::leave_partition() {
 
 Answer<SelectRun::Flow> SelectRun::consume(const ReadPage& page) {
   Flow flow = Flow::go_on;
+  functions_.work_bytes = 0;
   if (gives_every_row()) writer_->reserve(page.storage.size());  // about what is written of it
   for (const LivePartition& partition : page.partitions) {
     bool continues = false;
@@ -435,6 +439,14 @@ void SelectRun::write_columns(const RowValues& row) {
   }
 }
 
+Answer<MaybeBytes> SelectRun::result_cell(const Selection& selection, const RowValues& row,
+                                          const std::vector<MaybeBytes>& aggregates) {
+  TRY(MaybeBytes value, evaluate(selection, row, aggregates, bindings_));
+  if (value && selection.kind != Selection::Kind::column) computed_bytes_ += value->size();
+  if (computed_bytes_ <= wire::default_body_size_max) return value;
+  return invalid("The result is above the limit of {} bytes", wire::default_body_size_max);
+}
+
 Answer<void> SelectRun::emit(const RowValues& row, const std::vector<MaybeBytes>& aggregates) {
   ++emitted_;
   if (!plan_.places.empty()) {
@@ -442,7 +454,7 @@ Answer<void> SelectRun::emit(const RowValues& row, const std::vector<MaybeBytes>
     return {};
   }
   for (const Selection& selection : plan_.selections) {
-    TRY(MaybeBytes value, evaluate(selection, row, aggregates, bindings_));
+    TRY(MaybeBytes value, result_cell(selection, row, aggregates));
     value ? writer_->cell(*value) : writer_->null_cell();
   }
   return {};
@@ -458,7 +470,7 @@ Answer<void> SelectRun::collect(const RowValues& row) {
   }
   std::vector<MaybeBytes> cells;
   for (const Selection& selection : plan_.selections) {
-    TRY(MaybeBytes value, evaluate(selection, row, {}, bindings_));
+    TRY(MaybeBytes value, result_cell(selection, row, {}));
     cells.push_back(std::move(value));
   }
   collected_.emplace_back(std::move(order), std::move(cells));

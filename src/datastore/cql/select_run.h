@@ -39,6 +39,8 @@ class SelectRun {
   void open_group();
   Answer<void> close_group();
   void write_columns(const RowValues& row);
+  Answer<MaybeBytes> result_cell(const Selection& selection, const RowValues& row,
+                                 const std::vector<MaybeBytes>& aggregates);
   Answer<void> emit(const RowValues& row, const std::vector<MaybeBytes>& aggregates);
   Answer<void> collect(const RowValues& row);
   Answer<void> emit_sorted();
@@ -74,6 +76,7 @@ class SelectRun {
   uint32_t partition_rows_ = 0;
   bool partition_seen_ = false;
   uint32_t emitted_ = 0;
+  size_t computed_bytes_ = 0;  // of the result
   bool more_ = false;
   uint32_t reads_ = 0;
   bool waited_ = false;  // for a slow client, whose time does not count against the read's

@@ -1,47 +1,15 @@
 #include "datastore/cql/selection.h"
 
-#include "datastore/literal.h"
-
 namespace asterism::cql {
 
 namespace {
 
-std::string print(const Term& term) {
-  switch (term.kind) {
-    case Term::Kind::string:
-      return "'" + term.text + "'";
-    case Term::Kind::blob:
-      return "0x" + term.text;
-    case Term::Kind::marker:
-      return "?";
-    case Term::Kind::null:
-      return "null";
-    case Term::Kind::hint:
-      return fmt::format("({}){}", term.text, term.items.empty() ? "" : print(term.items[0]));
-    case Term::Kind::list:
-    case Term::Kind::set:
-    case Term::Kind::map:
-    case Term::Kind::tuple: {
-      const char* brackets = term.kind == Term::Kind::list ? "[]" : term.kind == Term::Kind::tuple ? "()" : "{}";
-      std::string text(1, brackets[0]);
-      for (size_t i = 0; i < term.items.size(); ++i) {
-        if (i > 0) text += term.kind == Term::Kind::map && i % 2 == 1 ? ": " : ", ";
-        text += print(term.items[i]);
-      }
-      return text + brackets[1];
-    }
-    default:
-      return term.text;
-  }
+/// Takes the names out of the arguments, so that nested calls do not keep a copy on each level.
+std::string call_name(const Selector& call, std::vector<Selection>& arguments) {
+  std::vector<std::string> names;
+  for (Selection& argument : arguments) names.push_back(std::move(argument.name));
+  return fmt::format("system.{}({})", call.name, fmt::join(names, ", "));
 }
-
-std::string arguments_text(const std::vector<Selection>& arguments) {
-  std::string text;
-  for (const Selection& argument : arguments) text += (text.empty() ? "" : ", ") + argument.name;
-  return text;
-}
-
-std::string in_system(const std::string& name) { return "system." + name; }
 
 }  // namespace
 
@@ -87,16 +55,16 @@ Answer<Selection> SelectionMaker::make(const Selector& selector, const DataType*
     case Selector::Kind::element:
       return element(selector);
     case Selector::Kind::term: {
-      const auto own = own_type(*selector.constant, &table_);
-      const DataType* type = own ? &*own : wanted;
+      const Argument own = term_argument(*selector.constant, &table_);
+      const DataType* type = own.kind == Argument::Kind::typed ? &*own.type : wanted;
       if (type == nullptr) {
         return invalid("Cannot infer type for term {} in selection clause (try using a cast to force a type)",
-                       print(*selector.constant));
+                       term_text(*selector.constant));
       }
       Selection made;
       made.kind = Selection::Kind::constant;
       made.type = *type;
-      made.name = print(*selector.constant);
+      made.name = term_text(*selector.constant);
       TRY(made.constant, make_expression(*selector.constant, {&table_, "[selection]", *type}, specs_));
       return made;
     }
@@ -181,131 +149,38 @@ Answer<Selection> SelectionMaker::element(const Selector& selector) {
   Selection made;
   made.kind = Selection::Kind::element;
   made.type = type.kind() == TypeKind::map ? type.value() : type.element();
-  made.name = fmt::format("{}[{}]", collection.name, print(*selector.constant));
+  made.name = fmt::format("{}[{}]", collection.name, term_text(*selector.constant));
   TRY(made.constant, make_expression(*selector.constant,
                                      {&table_, fmt::format("key({})", collection.name), type.arguments()[0]}, specs_));
   made.arguments.push_back(std::move(collection));
   return made;
 }
 
-std::optional<DataType> SelectionMaker::type_of(const Selector& selector) {
-  switch (selector.kind) {
-    case Selector::Kind::column: {
-      const Column* found = table_.find(selector.name);
-      return found ? std::optional(found->type) : std::nullopt;
-    }
-    case Selector::Kind::term:
-      return own_type(*selector.constant, &table_);
-    default: {
-      if (!known_types_) known_types_ = std::make_shared<KnownTypes>();
-      if (const auto known = known_types_->find(&selector); known != known_types_->end()) return known->second;
-      // Typing a call may register aggregates and markers: undo it.
-      const std::vector<BindMarker> unnamed(specs_.size());
-      MarkerSpecs scratch_specs(unnamed);
-      SelectPlan scratch;
-      scratch.table = plan_.table;
-      SelectionMaker maker(scratch, scratch_specs);
-      maker.known_types_ = known_types_;
-      auto made = maker.make(selector, nullptr);
-      return (*known_types_)[&selector] = made ? std::optional(made->type) : std::nullopt;
-    }
-  }
-}
-
-bool SelectionMaker::fits(const Selector& selector, const DataType& wanted) {
-  if (auto own = type_of(selector)) return is_assignable(wanted, *own);
-  if (selector.kind != Selector::Kind::term) return false;
-  if (selector.constant->kind == Term::Kind::marker || selector.constant->kind == Term::Kind::null) return true;
-  return to_bytes(wanted, *selector.constant, "argument").has_value();
-}
-
 Answer<Selection> SelectionMaker::function(const Selector& selector) {
-  std::vector<FunctionPtr> overloads;
-  if (selector.name.starts_with("castas") && selector.arguments.size() == 1) {
-    auto to = DataType::parse(selector.name.substr(6));
-    auto from = type_of(selector.arguments[0]);
-    if (to && from) {
-      if (auto found = find_cast(*from, *to)) overloads.push_back(std::move(found));
+  Selection made;
+  made.kind = Selection::Kind::function;
+  made.arguments.resize(selector.arguments.size());
+  // Terms get their types from the overload, so they are planned after it is chosen, and all other arguments before.
+  std::vector<Argument> arguments;
+  for (size_t i = 0; i < selector.arguments.size(); ++i) {
+    const Selector& argument = selector.arguments[i];
+    if (argument.kind == Selector::Kind::term) {
+      arguments.push_back(term_argument(*argument.constant, &table_));
+      continue;
     }
-  } else {
-    overloads = find_functions(selector.name, &table_);
+    TRY(made.arguments[i], make(argument, nullptr));
+    arguments.push_back(
+        {.kind = Argument::Kind::typed, .type = made.arguments[i].type, .name = made.arguments[i].name});
   }
-  if (overloads.empty()) return invalid("Unknown function '{}'", selector.name);
-  // Names of columns that do not exist are the better error.
-  for (const Selector& argument : selector.arguments) {
-    if (argument.kind == Selector::Kind::column) TRY_STATUS(find_column(table_, argument.name));
+  TRY(made.function,
+      resolve_call({.name = selector.name, .arguments = arguments, .table = &table_, .in_selection = true}));
+  for (size_t i = 0; i < selector.arguments.size(); ++i) {
+    if (selector.arguments[i].kind != Selector::Kind::term) continue;
+    TRY(made.arguments[i], make(selector.arguments[i], &made.function->arguments[i]));
   }
-  for (const FunctionPtr& overload : overloads) {
-    if (overload->arguments.size() != selector.arguments.size()) {
-      if (overloads.size() > 1) continue;
-      return invalid("Invalid number of arguments in call to function system.{}: {} required but {} provided",
-                     selector.name, overload->arguments.size(), selector.arguments.size());
-    }
-    bool all_fit = true;
-    for (size_t i = 0; i < selector.arguments.size() && all_fit; ++i) {
-      all_fit = fits(selector.arguments[i], overload->arguments[i]);
-    }
-    if (!all_fit) continue;
-    Selection made;
-    made.kind = Selection::Kind::function;
-    made.type = overload->result;
-    made.function = overload;
-    for (size_t i = 0; i < selector.arguments.size(); ++i) {
-      TRY(Selection argument, make(selector.arguments[i], &overload->arguments[i]));
-      made.arguments.push_back(std::move(argument));
-    }
-    made.name = fmt::format("{}({})", in_system(selector.name), arguments_text(made.arguments));
-    return made;
-  }
-  return invalid("Invalid call to function {}, none of its type signatures match", selector.name);
-}
-
-Answer<MaybeBytes> evaluate(const Selection& selection, const RowValues& row, const std::vector<MaybeBytes>& aggregates,
-                            const Bindings& bindings) {
-  auto owned = [](MaybeView view) { return view ? MaybeBytes(Bytes(*view)) : std::nullopt; };
-  switch (selection.kind) {
-    case Selection::Kind::column:
-      return owned(row.value_of(*selection.column));
-    case Selection::Kind::constant: {
-      TRY(wire::Value value, selection.constant.evaluate(bindings));
-      return value.kind == wire::Value::Kind::value ? owned(value.bytes) : std::nullopt;
-    }
-    case Selection::Kind::function: {
-      std::vector<MaybeBytes> values;
-      std::vector<MaybeView> views;
-      for (const Selection& argument : selection.arguments) {
-        TRY(MaybeBytes value, evaluate(argument, row, aggregates, bindings));
-        values.push_back(std::move(value));
-      }
-      for (const auto& value : values) views.push_back(value ? MaybeView(*value) : std::nullopt);
-      return selection.function->call(bindings.functions, views);
-    }
-    case Selection::Kind::writetime: {
-      const auto stamp = row.stamp_of(*selection.column);
-      return stamp.timestamp_us ? MaybeBytes(long_value(*stamp.timestamp_us)) : std::nullopt;
-    }
-    case Selection::Kind::ttl: {
-      const auto stamp = row.stamp_of(*selection.column);
-      return stamp.ttl_s ? MaybeBytes(int_value(*stamp.ttl_s)) : std::nullopt;
-    }
-    case Selection::Kind::element: {
-      const Selection& collection = selection.arguments[0];
-      TRY(MaybeBytes value, evaluate(collection, row, aggregates, bindings));
-      TRY(wire::Value key, selection.constant.evaluate(bindings));
-      if (key.kind == wire::Value::Kind::unset) return invalid("Invalid unset value for {}", selection.name);
-      if (!value || key.kind != wire::Value::Kind::value) return std::nullopt;
-      const auto items = split_collection(collection.type, *value);
-      const bool map = collection.type.kind() == TypeKind::map;
-      for (size_t i = 0; i < items.size(); i += map ? 2 : 1) {
-        if (!items[i] || compare(collection.type.arguments()[0], *items[i], key.bytes) != 0) continue;
-        return map ? (i + 1 < items.size() ? owned(items[i + 1]) : std::nullopt) : owned(items[i]);
-      }
-      return std::nullopt;
-    }
-    case Selection::Kind::aggregate:
-      return aggregates.at(selection.aggregate);
-  }
-  return std::nullopt;
+  made.type = made.function->result;
+  made.name = call_name(selector, made.arguments);
+  return made;
 }
 
 }  // namespace asterism::cql

@@ -106,9 +106,6 @@ struct BoundFilter {
 Answer<std::vector<BoundFilter>> bind_filters(const WherePlan& where, const Bindings& bindings);
 bool matches(const BoundFilter& filter, const ColumnValues& row);
 
-/// The elements of a serialized list, set or map (keys and values in turn) or the fields of a tuple.
-std::vector<MaybeView> split_collection(const DataType& type, BytesView value);
-
 /// "Undefined column name …".
 Answer<const Column*> find_column(const Table& table, std::string_view name);
 

@@ -49,24 +49,6 @@ Answer<std::vector<BytesView>> tuple_parts(const Restriction& condition, BytesVi
 
 }  // namespace
 
-std::vector<MaybeView> split_collection(const DataType& type, BytesView value) {
-  std::vector<MaybeView> items;
-  ByteReader in(value);
-  const bool tuple = type.kind() == TypeKind::tuple;
-  uint64_t left = tuple ? type.arguments().size() : in.u32_be();
-  if (type.kind() == TypeKind::map) left *= 2;
-  for (; left > 0 && !in.failed() && !(in.at_end()); --left) {
-    const auto size = static_cast<int32_t>(in.u32_be());
-    if (size < 0) {
-      items.emplace_back();
-    } else {
-      items.emplace_back(in.raw(static_cast<uint32_t>(size)));
-    }
-  }
-  if (in.failed()) items.clear();
-  return items;
-}
-
 Answer<Alternatives> evaluate(const Restriction& condition, const Bindings& bindings) {
   Alternatives found;
   for (const auto& alternative : condition.alternatives) {

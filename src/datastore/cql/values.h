@@ -1,0 +1,59 @@
+// Serialized values as the numbers, times and elements that functions compute with.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "datastore/calendar.h"
+#include "datastore/type.h"
+
+namespace asterism::cql {
+
+using datastore::DataType;
+using datastore::day_ms;
+using datastore::TypeKind;
+
+using MaybeBytes = std::optional<Bytes>;
+using MaybeView = std::optional<BytesView>;
+
+inline constexpr int64_t uuid_epoch_ticks = 0x01B21DD213814000;  // 1582-10-15 to 1970-01-01 in 100 ns
+
+/// tinyint to bigint; not varint.
+bool is_integer(TypeKind kind);
+bool is_float(TypeKind kind);
+bool is_number(TypeKind kind);
+inline bool is_text(TypeKind kind) { return kind == TypeKind::text || kind == TypeKind::ascii; }
+/// Null, or empty in a type where that encodes no value, such as int.
+inline bool is_missing(TypeKind kind, MaybeView value) {
+  return !value || (value->empty() && !is_text(kind) && kind != TypeKind::blob);
+}
+
+/// The value of a tinyint to bigint: 1 to 8 bytes.
+int64_t load_integer(BytesView value);
+int64_t load_long(BytesView value);
+/// Keeps as many low bytes as the type has.
+Bytes store_integer(int64_t value, TypeKind kind);
+Bytes long_value(int64_t value);
+Bytes int_value(int32_t value);
+
+double load_float(TypeKind kind, BytesView value);
+Bytes store_float(double value, TypeKind kind);
+/// As a Java narrowing conversion: saturates, NaN is 0.
+int64_t saturate(double value, TypeKind to);
+
+/// Milliseconds since 1970 of a timestamp, date or timeuuid.
+int64_t load_ms(TypeKind kind, BytesView value);
+Bytes date_of_ms(int64_t ms);
+
+/// The text that Java prints for the value: 1.0E30, and IPv6 addresses that are never shortened.
+std::string cast_to_text(TypeKind from, BytesView value);
+
+/// The elements of a serialized list, set or map (keys and values in turn) or the fields of a tuple.
+std::vector<MaybeView> split_collection(const DataType& type, BytesView value);
+
+/// The inverse of split_collection(). It neither sorts nor validates.
+Bytes join_collection(TypeKind kind, std::span<const MaybeView> items);
+Bytes join_collection(TypeKind kind, std::span<const MaybeBytes> items);
+
+}  // namespace asterism::cql
