@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "cli/json_parser.h"
+#include "base/json_parser.h"
 
 /// The records of any bytes are the same however the bytes are cut, and each is JSON or an error.
 using namespace asterism;

@@ -199,7 +199,6 @@ def test_settings_and_source(types):
     ("SELECT * FROM shell.types WHERE te = 'x';", "use ALLOW FILTERING"),
     ("CREATE TABLE shell.types (k int PRIMARY KEY);", "AlreadyExists: Table 'shell.types' already exists"),
     ("USE nowhere;", "Keyspace 'nowhere' does not exist"),
-    ("SELECT JSON k FROM shell.types;", "SELECT JSON is not supported yet"),
     ("DESCRIBE TABLE shell.nothing", "Table 'nothing' not found in keyspace 'shell'"),
     ("DESCRIBE KEYSPACE nowhere", "'nowhere' not found in keyspaces"),
 ])

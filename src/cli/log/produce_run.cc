@@ -5,7 +5,7 @@
 #include <boost/json.hpp>
 #include <functional>
 
-#include "cli/json_parser.h"
+#include "base/json_parser.h"
 #include "cli/json_reader.h"
 #include "cli/output.h"
 #include "cli/progress_bar.h"

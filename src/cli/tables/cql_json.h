@@ -3,7 +3,7 @@
 // from_json() reads the output of to_json() back to an equal value.
 #pragma once
 
-#include "cli/json_parser.h"
+#include "base/json_parser.h"
 #include "cli/tables/text_value.h"
 #include "datastore/type.h"
 

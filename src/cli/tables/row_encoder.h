@@ -1,7 +1,7 @@
 // Rows of a file as bound values of an INSERT, straight in the bytes of a request.
 #pragma once
 
-#include "cli/json_parser.h"
+#include "base/json_parser.h"
 #include "cli/tables/csv.h"
 #include "cli/tables/table_info.h"
 #include "cli/tables/text_value.h"

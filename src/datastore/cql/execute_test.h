@@ -62,6 +62,12 @@ class Fixture : public ::testing::Test, public SchemaChanges {
 
   /// Rows as lines of values with '|' in between; "error: text"; "ok"; "applied" for schema changes.
   std::string run(std::string_view text, QueryOptions options = {});
+  /// What run() gives for the selectors on table t, without the last line's end.
+  std::string selected(std::string_view selectors) {
+    std::string rows = run(fmt::format("SELECT {} FROM t", selectors));
+    if (rows.ends_with('\n')) rows.pop_back();
+    return rows;
+  }
   /// The same over pages of that size; `pages` counts them.
   std::string run_paged(std::string_view text, int32_t page_size, int* pages = nullptr);
   wire::ErrorResponse error_of(std::string_view text, QueryOptions options = {});

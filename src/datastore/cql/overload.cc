@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "datastore/cql/json_functions.h"
+
 namespace asterism::cql {
 
 namespace {
@@ -35,6 +37,7 @@ Answer<Overloads> cast_functions(const Call& call) {
 /// Each gives the overloads for a call, or none where the name is not one of its own.
 constexpr Answer<Overloads> (*function_families[])(const Call&) = {
     cast_functions,
+    json_functions,
 };
 
 Answer<Overloads> candidates_for(const Call& call) {

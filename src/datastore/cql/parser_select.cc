@@ -7,7 +7,7 @@ bool Parser::is_flag() const {
   Token after = peek();
   switch (after.kind) {
     case Token::Kind::symbol:
-      return after.is('*') || after.is('{') || after.is(':');
+      return after.is('*') || after.is('{') || after.is('(') || after.is('-') || after.is(':');
     case Token::Kind::word:
       return !after.is(Keyword::k_as) && !after.is(Keyword::k_from);
     case Token::Kind::end:

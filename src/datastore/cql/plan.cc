@@ -110,7 +110,7 @@ class Planner {
     requires std::is_same_v<Write, Insert> || std::is_same_v<Write, Update> || std::is_same_v<Write, Delete>
   Answer<void> make(const Write& write) {
     TRY(WritePlanPtr planned, plan_write(write));
-    find_key_markers(planned->where);
+    if (!planned->json) find_key_markers(planned->where);
     plan_->body = std::move(planned);
     return {};
   }
@@ -128,7 +128,7 @@ class Planner {
       if (planned->timestamp && write->timestamp) {
         return invalid("Timestamp must be set either on BATCH or individual statements");
       }
-      if (planned->writes.empty()) find_key_markers(write->where);
+      if (planned->writes.empty() && !write->json) find_key_markers(write->where);
       planned->writes.push_back(std::move(write));
     }
     plan_->body = std::move(planned);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "datastore/cql/json_print.h"
 #include "datastore/cql/selection.h"
 
 namespace asterism::cql {
@@ -16,7 +17,6 @@ class SelectPlanner {
     plan_->table = std::move(table);
     plan_->virtual_table = virtual_table;
     plan_->distinct = select_.distinct;
-    if (select_.json) return invalid("SELECT JSON is not supported yet");
     TRY_STATUS(selections());
     TRY(plan_->where, make_where(select_.where, plan_->table, WhereUse::select, select_.allow_filtering, specs_));
     TRY_STATUS(statics());
@@ -26,6 +26,7 @@ class SelectPlanner {
     TRY_STATUS(order_by());
     plan_->fingerprint = fingerprint(true);
     plan_->stable_fingerprint = fingerprint(!select_.selectors.empty());
+    if (select_.json) select_as_json();
     return std::shared_ptr<const SelectPlan>(std::move(plan_));
   }
 
@@ -52,6 +53,24 @@ class SelectPlanner {
         plan_->places.push_back(static_cast<uint32_t>(each.column - plan_->table->columns.data()));
     }
     return {};
+  }
+
+  /// Replaces the selections by one that prints them all.
+  void select_as_json() {
+    Selection row;
+    row.kind = Selection::Kind::function;
+    row.type = TypeKind::text;
+    row.name = "[json]";
+    row.arguments.swap(plan_->selections);
+    std::vector<std::string> names;
+    std::vector<DataType> types;
+    for (const Selection& selection : row.arguments) {
+      names.push_back(selection.name);
+      types.push_back(selection.type);
+    }
+    row.function = json_row_function(std::move(names), types);
+    plan_->selections.push_back(std::move(row));
+    plan_->places.clear();
   }
 
   /// Clustering conditions say nothing about what all rows of a partition share.

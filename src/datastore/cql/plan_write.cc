@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "datastore/cql/json_read.h"
+
 namespace asterism::cql {
 
 namespace {
@@ -135,6 +137,28 @@ void add_change(ColumnChange change, WritePlan& plan) {
   plan.changes.insert(behind, std::move(change));
 }
 
+Answer<WritePlanPtr> plan_insert_json(const Insert& insert, const TablePtr& table, MarkerSpecs& specs) {
+  auto plan = std::make_shared<WritePlan>();
+  plan->table = table;
+  plan->addresses_rows = true;
+  plan->json_default_unset = insert.json_default_unset;
+  TRY(plan->json, rare(make_expression(*insert.json, {table.get(), "[json]", TypeKind::text}, specs)));
+  // A wrong literal fails at PREPARE already.
+  if (!plan->json->is_bare_marker()) TRY_STATUS(read_json_row(*table, plan->json->bytes, FunctionContext()));
+  std::vector<Relation> keys(table->partition_key_size() + table->clustering_size());
+  for (size_t i = 0; i < keys.size(); ++i) {
+    keys[i].columns = {table->columns[i].name};
+    Term& value = keys[i].values.emplace_back();
+    value.kind = Term::Kind::marker;
+    value.marker = static_cast<uint32_t>(i);
+  }
+  const std::vector<BindMarker> key_markers(keys.size());
+  MarkerSpecs key_specs(key_markers);
+  TRY(plan->where, make_where(keys, table, WhereUse::insert, false, key_specs));
+  TRY_STATUS(plan_using(insert.using_, *plan, specs));
+  return WritePlanPtr(std::move(plan));
+}
+
 }  // namespace
 
 Answer<Expression> plan_timestamp(const Term& term, const Table* table, MarkerSpecs& specs) {
@@ -144,7 +168,7 @@ Answer<Expression> plan_timestamp(const Term& term, const Table* table, MarkerSp
 Answer<WritePlanPtr> plan_insert(const Insert& insert, TablePtr table, MarkerSpecs& specs) {
   TRY_STATUS(refuse_counters(*table));
   if (insert.if_not_exists) return invalid("{}", no_transactions);
-  if (insert.json) return invalid("INSERT JSON is not supported yet");
+  if (insert.json) return plan_insert_json(insert, table, specs);
   if (insert.columns.size() != insert.values.size()) return invalid("Unmatched column names/values");
   if (insert.columns.empty()) return invalid("No columns provided to INSERT");
   auto plan = std::make_shared<WritePlan>();

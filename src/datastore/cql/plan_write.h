@@ -36,6 +36,9 @@ struct WritePlan {
   int64_t default_ttl_s = 0;  // of the table; without `ttl`
   /// All clustering columns are fixed: rows are addressed one by one. Otherwise ranges or the static row.
   bool addresses_rows = false;
+  bool json_default_unset = false;
+  /// The text of INSERT JSON. Then `changes` is empty, and marker i of `where` stands for the table's column i.
+  RareExpression json;
 
   /// Whether it changes something by what is stored.
   bool reads() const { return std::ranges::any_of(changes, &ColumnChange::reads); }

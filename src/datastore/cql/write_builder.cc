@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "datastore/cql/json_read.h"
+
 namespace asterism::cql {
 
 using datastore::Cell;
@@ -101,6 +103,7 @@ Answer<void> WriteBuilder::prepare() {
     }
   }
   ttl_s_ = static_cast<uint32_t>(ttl);
+  if (plan_.json) TRY_STATUS(bind_json());
   TRY_STATUS(partition_keys(plan_.where, bindings_, keys_));
   if (plan_.addresses_rows) {
     TRY_STATUS(clustering_keys(plan_.where, bindings_, rows_));
@@ -111,16 +114,38 @@ Answer<void> WriteBuilder::prepare() {
   return {};
 }
 
+Answer<void> WriteBuilder::bind_json() {
+  TRY(const wire::Value text, plan_.json->evaluate(bindings_));
+  if (text.kind != wire::Value::Kind::value) return invalid("Got null for INSERT JSON values");
+  TRY(std::vector<JsonColumn> row, read_json_row(*plan_.table, text.bytes, bindings_.functions));
+  json_ = std::make_unique<JsonRow>();
+  for (size_t i = 0; i < row.size(); ++i) {
+    TRY_STATUS(bindings_.functions.charge(0));
+    const Column& column = plan_.table->columns[i];
+    MaybeBytes& value = row[i].value;
+    if (column.is_key()) {
+      json_->keys.push_back(value ? wire::Value::of(bindings_.arena.keep(std::move(*value))) : wire::Value::null());
+    } else if (row[i].given || !plan_.json_default_unset) {
+      ColumnChange& change = json_->changes.emplace_back();
+      change.column = &column;
+      change.value.kind = value ? Expression::Kind::constant : Expression::Kind::null;
+      change.value.bytes = std::move(value).value_or(Bytes());
+    }
+  }
+  bindings_.values = json_->keys;
+  changes_ = json_->changes;
+  return {};
+}
+
 bool WriteBuilder::touches(bool static_row) const {
-  return std::ranges::any_of(plan_.changes, [&](const ColumnChange& change) {
-    return (change.column->kind == ColumnKind::static_) == static_row;
-  });
+  return std::ranges::any_of(
+      changes_, [&](const ColumnChange& change) { return (change.column->kind == ColumnKind::static_) == static_row; });
 }
 
 std::vector<WriteBuilder::Read> WriteBuilder::reads() const {
   bool static_row = false;
   bool rows = false;
-  for (const ColumnChange& change : plan_.changes) {
+  for (const ColumnChange& change : changes_) {
     if (change.reads()) (change.column->kind == ColumnKind::static_ ? static_row : rows) = true;
   }
   std::vector<Read> found;
@@ -160,7 +185,7 @@ Answer<void> WriteBuilder::apply(MutationSet& out) {
     }
     if (plan_.addresses_rows) {
       TRY_STATUS(apply_rows(mutation, key));
-    } else if (plan_.kind == WritePlan::Kind::delete_ && plan_.changes.empty()) {
+    } else if (plan_.kind == WritePlan::Kind::delete_ && changes_.empty()) {
       TRY_STATUS(apply_range_deletion(mutation));
     }
   }
@@ -168,8 +193,8 @@ Answer<void> WriteBuilder::apply(MutationSet& out) {
 }
 
 Answer<void> WriteBuilder::fill(bool static_row, Target& target) {
-  target.row.cells.reserve(plan_.changes.size());
-  for (const ColumnChange& change : plan_.changes) {
+  target.row.cells.reserve(changes_.size());
+  for (const ColumnChange& change : changes_) {
     if ((change.column->kind == ColumnKind::static_) != static_row) continue;
     TRY_STATUS(change_column(change, target));
     if (change.reads() && change.column->type.kind() != TypeKind::list) remove_other_spellings(*change.column, target);
@@ -179,7 +204,7 @@ Answer<void> WriteBuilder::fill(bool static_row, Target& target) {
 }
 
 Answer<void> WriteBuilder::apply_rows(Mutation& mutation, const PartitionKey& key) {
-  const bool deletes_rows = plan_.kind == WritePlan::Kind::delete_ && plan_.changes.empty();
+  const bool deletes_rows = plan_.kind == WritePlan::Kind::delete_ && changes_.empty();
   if (deletes_rows && plan_.table->clustering_size() == 0) {
     mutation.add_head(PartitionHead{{timestamp_us_, context_.now_s}, {}});
     return {};

@@ -35,7 +35,7 @@ class MutationSet {
 class WriteBuilder {
  public:
   WriteBuilder(const WritePlan& plan, const Bindings& bindings, const WriteContext& context)
-      : plan_(plan), bindings_(bindings), context_(context) {}
+      : plan_(plan), changes_(plan.changes), bindings_(bindings), context_(context) {}
 
   /// Evaluates keys, timestamp and TTL.
   Answer<void> prepare();
@@ -58,6 +58,12 @@ class WriteBuilder {
     datastore::Row row;
     const datastore::Row* stored = nullptr;
   };
+  struct JsonRow {
+    std::vector<wire::Value> keys;
+    std::vector<ColumnChange> changes;
+  };
+  /// Takes keys and changes from the text of INSERT JSON. The keys replace the request's bound values.
+  Answer<void> bind_json();
   Answer<void> change_column(const ColumnChange& change, Target& target);
   Answer<void> change_collection(const ColumnChange& change, wire::Value value, Target& target);
   Answer<void> change_element(const ColumnChange& change, wire::Value value, Target& target);
@@ -75,7 +81,9 @@ class WriteBuilder {
   const datastore::Row* stored_row(const PartitionKey& key, std::optional<BytesView> clustering) const;
 
   const WritePlan& plan_;
-  const Bindings& bindings_;
+  std::span<const ColumnChange> changes_;  // those of the plan, or of json_
+  std::unique_ptr<JsonRow> json_;
+  Bindings bindings_;
   const WriteContext& context_;
   PartitionKeys keys_;
   ClusteringKeys rows_;

@@ -1,4 +1,4 @@
-#include "cli/json_parser.h"
+#include "base/json_parser.h"
 
 #include <boost/json/basic_parser_impl.hpp>
 #include <boost/json/monotonic_resource.hpp>

@@ -1,0 +1,25 @@
+"""JSON, operators and functions, as the driver sees them."""
+
+from decimal import Decimal
+
+import pytest
+from cassandra import FunctionFailure, InvalidRequest
+from cassandra.query import BatchStatement
+
+
+def test_json_with_markers_and_in_batches(session):
+    session.execute("CREATE TABLE documents (k int PRIMARY KEY, price decimal, tags set<text>)")
+    insert = session.prepare("INSERT INTO documents JSON ? DEFAULT UNSET USING TIMESTAMP ?")
+    batch = BatchStatement()
+    batch.add(insert, ('{"k": 1, "price": 0.12345678901234567890}', 5))
+    batch.add(insert, ('{"k": 1, "tags": ["b", "a"]}', 6))
+    session.execute(batch)
+    rows = session.execute("SELECT JSON tags, writetime(price) FROM documents")
+    assert rows.column_names == ["[json]"]
+    assert rows.one()[0] == '{"tags": ["a", "b"], "writetime(price)": 5}'
+    select = session.prepare("SELECT price, toJson(tags) FROM documents WHERE k = fromJson(?)")
+    assert session.execute(select, ["1"]).one() == (Decimal("0.12345678901234567890"), '["a", "b"]')
+    with pytest.raises(FunctionFailure):
+        session.execute(select, ["{"])
+    with pytest.raises(InvalidRequest, match="unrecognized column: other"):
+        session.execute(insert, ('{"k": 1, "other": 2}', 7))
