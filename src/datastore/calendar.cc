@@ -172,7 +172,13 @@ std::optional<int64_t> parse_date(std::string_view text) {
   return days;
 }
 
-std::string print_date(int64_t days) {
+namespace {
+
+struct CivilDate {
+  int64_t year, month, day;
+};
+
+CivilDate civil_date(int64_t days) {
   days += 719468;
   int64_t era = floor_divide(days, 146097);
   int64_t day_of_era = days - era * 146097;
@@ -182,6 +188,21 @@ std::string print_date(int64_t days) {
   int64_t day = day_of_year - (153 * shifted + 2) / 5 + 1;
   int64_t month = shifted < 10 ? shifted + 3 : shifted - 9;
   int64_t year = year_of_era + era * 400 + (month <= 2 ? 1 : 0);
+  return {.year = year, .month = month, .day = day};
+}
+
+}  // namespace
+
+int64_t add_months(int64_t days, int64_t months) {
+  const CivilDate date = civil_date(days);
+  const int64_t since_year_zero = date.year * 12 + date.month - 1 + months;
+  const int64_t year = floor_divide(since_year_zero, 12);
+  const int64_t month = since_year_zero - year * 12 + 1;
+  return days_of(year, month, std::min(date.day, month_days(year, month)));
+}
+
+std::string print_date(int64_t days) {
+  const auto [year, month, day] = civil_date(days);
   return fmt::format("{}{:04}-{:02}-{:02}", year < 0 ? "-" : "", year < 0 ? -year : year, month, day);
 }
 
@@ -220,7 +241,7 @@ std::optional<int64_t> parse_timestamp(std::string_view text) {
 
 std::string print_timestamp(int64_t milliseconds) {
   int64_t days = floor_divide(milliseconds, day_ms);
-  int64_t rest = milliseconds - days * day_ms;
+  int64_t rest = (milliseconds % day_ms + day_ms) % day_ms;
   return fmt::format("{}T{:02}:{:02}:{:02}.{:03}Z", print_date(days), rest / 3'600'000, rest / 60'000 % 60,
                      rest / 1000 % 60, rest % 1000);
 }

@@ -16,6 +16,8 @@ inline constexpr int64_t day_ms = 86'400'000;
 /// [-]yyyy-mm-dd to days since 1970-01-01 and back (proleptic Gregorian).
 std::optional<int64_t> parse_date(std::string_view text);
 std::string print_date(int64_t days);
+/// The same day of another month, or that month's last day where it is shorter.
+int64_t add_months(int64_t days, int64_t months);
 
 /// hh:mm:ss[.fffffffff] to nanoseconds since midnight and back (always nine digits of fraction).
 std::optional<int64_t> parse_time(std::string_view text);

@@ -23,3 +23,14 @@ def test_json_with_markers_and_in_batches(session):
         session.execute(select, ["{"])
     with pytest.raises(InvalidRequest, match="unrecognized column: other"):
         session.execute(insert, ('{"k": 1, "other": 2}', 7))
+
+
+def test_operators(session):
+    session.execute("CREATE TABLE sums (k int PRIMARY KEY, n bigint, day date)")
+    session.execute(session.prepare("INSERT INTO sums (k, n, day) VALUES ((int) ? + 1, 6 * 7, '2020-01-31' + 1mo)"), [1])
+    rows = session.execute("SELECT (n+k)/8.0, -k, cast(day - 1d AS text) AS eve FROM sums")
+    assert rows.column_names == ["(n + k) / 8.0", "-k", "eve"]
+    assert rows.one() == (5.5, -2, "2020-02-28")
+    with pytest.raises(FunctionFailure, match="by zero") as failure:
+        session.execute("SELECT n / 0 FROM sums")
+    assert (failure.value.function, failure.value.arg_types) == ("_divide", ["bigint", "int"])

@@ -3,6 +3,7 @@
 #include <bit>
 #include <cmath>
 
+#include "datastore/cql/big_decimal.h"
 #include "datastore/number.h"
 #include "datastore/varint.h"
 
@@ -86,12 +87,6 @@ class FloatSum final : public Aggregate {
   double sum_ = 0, lost_ = 0, plain_ = 0;
   int64_t count_ = 0;
 };
-
-mpz_class power_of_ten(int64_t exponent) {
-  mpz_class power;
-  mpz_ui_pow_ui(power.get_mpz_t(), 10, static_cast<unsigned long>(exponent));
-  return power;
-}
 
 /// varint, and decimal with its scale.
 class ExactSum final : public Aggregate {

@@ -33,6 +33,8 @@ std::optional<DataType> widest_type(std::span<const Argument> items, size_t firs
 
 Fit Argument::fit(const DataType& parameter) const {
   if (type && type->freeze() == parameter.freeze()) return Fit::exact;
+  if (parenthesized && parameter.kind() == TypeKind::tuple) return Fit::weak;
+  if (kind == Kind::number && !is_number(parameter.kind()) && !is_assignable(parameter, *type)) return Fit::none;
   if (kind == Kind::typed && !is_assignable(parameter, *type)) return Fit::none;
   if (kind == Kind::literal && !can_hold(parameter, *term)) return Fit::none;
   return Fit::weak;
@@ -98,6 +100,7 @@ bool mentions_variables(const Term& term) {
   if (term.kind == Term::Kind::marker || term.kind == Term::Kind::function || term.kind == Term::Kind::operation) {
     return true;
   }
+  if (is_parenthesized(term)) return true;
   for (const Term& item : term.items) {
     if (mentions_variables(item)) return true;
   }

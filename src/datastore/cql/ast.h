@@ -299,14 +299,16 @@ struct Delete {
 
 struct Selector {
   enum class Kind : uint8_t {
-    column,     // name
-    function,   // [name_keyspace.]name(arguments): count, min, writetime, ttl, token, now, … and user functions
-    count_all,  // count(*) or count(1)
-    cast,       // cast(arguments[0] as type)
-    term,       // a constant, marker or collection in `constant`
-    element,    // arguments[0][constant]
-    field,      // arguments[0].name
-    operation,  // items[0] text items[1], text being + - * / or %; with one item, its negation
+    column,       // name
+    function,     // [name_keyspace.]name(arguments): count, min, writetime, ttl, token, now, … and user functions
+    count_all,    // count(*) or count(1)
+    cast,         // cast(arguments[0] as type)
+    term,         // a constant, marker or collection in `constant`
+    element,      // arguments[0][constant]
+    field,        // arguments[0].name
+    operation,    // arguments[0] name arguments[1], name being + - * / or %; with one argument, its negation
+    hint,         // (type) arguments[0]
+    parentheses,  // (arguments[0])
   };
   Kind kind = Kind::column;
   std::string name;

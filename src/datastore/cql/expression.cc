@@ -1,5 +1,6 @@
 #include "datastore/cql/expression.h"
 
+#include <algorithm>
 #include <map>
 
 #include "datastore/literal.h"
@@ -108,7 +109,12 @@ class TermArguments {
 
  private:
   Argument find(const Term& term) {
-    if (term.kind == Term::Kind::function) return of_call(term);
+    if (term.kind == Term::Kind::function || term.kind == Term::Kind::operation) return of_call(term);
+    if (is_parenthesized(term)) {
+      Argument inner = of(term.items[0]);
+      inner.parenthesized = true;
+      return inner;
+    }
     Argument found{.term = &term};
     if (term.kind == Term::Kind::hint) {
       const auto type = DataType::parse(term.text);
@@ -125,7 +131,14 @@ class TermArguments {
     const auto function = resolve_call({.name = bare_name(term.text), .arguments = items, .table = table_});
     // A receiver may still decide the call. If not, the error is reported when the call is planned.
     if (!function) return {.term = &term};
-    return {.kind = Argument::Kind::typed, .type = (*function)->result, .term = &term};
+    // 2 * 3 and abs(2) prefer int, but are computed in any type of numbers that is wanted.
+    const DataType& result = (*function)->result;
+    const bool keeps_type = std::ranges::count((*function)->arguments, result) > 0;
+    const auto adapts = [](const Argument& item) { return item.kind != Argument::Kind::typed; };
+    if (is_number(result.kind()) && keeps_type && std::ranges::any_of(items, adapts)) {
+      return {.kind = Argument::Kind::number, .type = result, .term = &term};
+    }
+    return {.kind = Argument::Kind::typed, .type = result, .term = &term};
   }
 
   const datastore::Table* table_;
@@ -217,22 +230,19 @@ Answer<Expression> ExpressionMaker::make(const Term& term, const Receiver& recei
       specs_.set(term.marker, receiver.table ? receiver.table->keyspace : "",
                  receiver.table ? receiver.table->name : "", receiver.name, receiver.type);
       return made;
-    case Term::Kind::operation:
-      return invalid("Arithmetic operations are not supported yet");
     case Term::Kind::udt:
       return invalid("Invalid user type literal for {} of type {}", receiver.name, receiver.type.to_string());
+    case Term::Kind::operation:
     case Term::Kind::function:
       return make_call(term, receiver);
-    case Term::Kind::hint:
-      if (mentions_variables(term)) {
-        TRY(DataType type, answer(DataType::parse(term.text)));
-        if (!is_assignable(receiver.type, type)) {
-          return invalid("Cannot assign value of type {} to {} of type {}", type.to_string(), receiver.name,
-                         receiver.type.to_string());
-        }
-        return make(term.items.at(0), {receiver.table, receiver.name, type});
+    case Term::Kind::hint: {
+      TRY(DataType type, answer(DataType::parse(term.text)));
+      if (!is_assignable(receiver.type, type)) {
+        return invalid("Cannot assign value of type {} to {} of type {}", type.to_string(), receiver.name,
+                       receiver.type.to_string());
       }
-      break;
+      return make(term.items.at(0), {receiver.table, receiver.name, type});
+    }
     case Term::Kind::string:
       if (receiver.type.kind() == TypeKind::timestamp && is_now(term.text)) {
         // The moment of each execution, not that of preparing.
@@ -243,6 +253,7 @@ Answer<Expression> ExpressionMaker::make(const Term& term, const Receiver& recei
       }
       break;
     default:
+      if (is_parenthesized(term) && receiver.type.kind() != TypeKind::tuple) return make(term.items[0], receiver);
       if (!term.items.empty() && mentions_variables(term)) return make_collection(term, receiver);
   }
   made.kind = Expression::Kind::constant;

@@ -46,6 +46,10 @@ bool is_unreserved(Keyword keyword) {
   return keyword != Keyword::none && keywords[static_cast<size_t>(keyword) - 1].usable != 0;
 }
 
+bool is_type_name(Keyword keyword) {
+  return keyword != Keyword::none && keywords[static_cast<size_t>(keyword) - 1].usable == 2;
+}
+
 std::string token_name(Keyword keyword) {
   if (keyword == Keyword::k_table) return "K_COLUMNFAMILY";
   std::string name = "K_";

@@ -63,6 +63,8 @@ enum class Keyword : uint8_t {
 Keyword find_keyword(std::string_view word);
 /// True if the keyword is also an identifier.
 bool is_unreserved(Keyword keyword);
+/// True for int, text and the other types without arguments.
+bool is_type_name(Keyword keyword);
 /// As Cassandra names it in errors: "K_FROM".
 std::string token_name(Keyword keyword);
 

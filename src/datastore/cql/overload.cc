@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "datastore/cql/json_functions.h"
+#include "datastore/cql/operator_functions.h"
 
 namespace asterism::cql {
 
@@ -37,6 +38,7 @@ Answer<Overloads> cast_functions(const Call& call) {
 /// Each gives the overloads for a call, or none where the name is not one of its own.
 constexpr Answer<Overloads> (*function_families[])(const Call&) = {
     cast_functions,
+    operator_functions,
     json_functions,
 };
 
@@ -82,6 +84,10 @@ class ArgumentFits {
 };
 
 Answer<FunctionPtr> no_overload(const Call& call, const Overloads& candidates) {
+  if (call.is_operator() && call.arguments.size() == 2) {
+    return invalid("the '{}' operation is not supported between {} and {}", call.name, call.arguments[0].text(),
+                   call.arguments[1].text());
+  }
   const size_t required = candidates[0]->arguments.size();
   if (candidates.size() == 1 && required != call.arguments.size()) {
     return invalid("Invalid number of arguments in call to function system.{}: {} required but {} provided", call.name,
@@ -91,7 +97,23 @@ Answer<FunctionPtr> no_overload(const Call& call, const Overloads& candidates) {
                  call.name, signatures(candidates));
 }
 
+/// Literals are computed in the receiver's type, so 1 / 2 is 0.5 for a double. Bind markers need a type hint.
+Answer<FunctionPtr> break_operator_tie(const Call& call, const Overloads& fitting) {
+  if (call.arguments.size() == 1) return invalid("Ambiguous negation: use type casts to disambiguate");
+  const bool has_marker = std::ranges::any_of(call.arguments, [](const Argument& argument) {
+    return argument.term != nullptr && argument.term->kind == Term::Kind::marker;
+  });
+  if (call.receiver != nullptr && !has_marker) {
+    for (const FunctionPtr& function : fitting) {
+      if (function->arguments[0] == *call.receiver && function->arguments[1] == *call.receiver) return function;
+    }
+  }
+  return invalid("Ambiguous '{}' operation with args {} and {}: use type hint to disambiguate, example '(int) ?'",
+                 call.name, call.arguments[0].text(), call.arguments[1].text());
+}
+
 Answer<FunctionPtr> break_tie(const Call& call, const Overloads& fitting) {
+  if (call.is_operator()) return break_operator_tie(call, fitting);
   // SELECT to_unix_timestamp('2020-01-01') and the other conversions of times take their first overload that fits.
   if (call.in_selection && call.name.starts_with("to")) return fitting[0];
   return invalid(

@@ -7,11 +7,13 @@
 namespace asterism::cql {
 
 struct Call {
-  std::string_view name;  // without keyspace
+  std::string_view name;  // without keyspace; or the symbol of an operator
   std::span<const Argument> arguments;
   const datastore::Table* table = nullptr;  // gives token() its parameters
   const DataType* receiver = nullptr;       // the type that the result must have, where that is known
   bool in_selection = false;
+
+  bool is_operator() const { return name.size() == 1 && std::string_view("+-*/%").contains(name); }
 };
 
 /// The overload that fits exactly, or else the only one that fits. The caller checks that the receiver can take its

@@ -31,6 +31,13 @@ std::string quoted(const Token& token) {
   return text + fmt::format(" (U+{:04X})", number);
 }
 
+template <class Node>
+int tree_height(const Node& tree, std::vector<Node> Node::* children) {
+  int below = 0;
+  for (const Node& child : tree.*children) below = std::max(below, tree_height(child, children));
+  return below + 1;
+}
+
 }  // namespace
 
 bool Parser::Nested::too_deep() const {
@@ -118,6 +125,22 @@ std::string Parser::snippet() const {
 bool Parser::count_term() {
   if (++terms_ <= limits_.max_terms) return true;
   return refuse(ErrorCode::too_large, fmt::format("more than {} terms in a statement", limits_.max_terms), token_.at);
+}
+
+bool Parser::count_operator() {
+  if (++operators_ <= limits_.max_operators) return true;
+  return refuse(ErrorCode::too_large, fmt::format("more than {} operators in a statement", limits_.max_operators),
+                token_.at);
+}
+
+bool Parser::check_height(const Term& tree) {
+  if (tree_height(tree, &Term::items) <= limits_.max_depth) return true;
+  return refuse(ErrorCode::too_large, fmt::format("nested deeper than {} levels", limits_.max_depth), tree.at);
+}
+
+bool Parser::check_height(const Selector& tree) {
+  if (tree_height(tree, &Selector::arguments) <= limits_.max_depth) return true;
+  return refuse(ErrorCode::too_large, fmt::format("nested deeper than {} levels", limits_.max_depth), tree.at);
 }
 
 bool Parser::name(std::string& out) {

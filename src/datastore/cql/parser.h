@@ -11,9 +11,10 @@ namespace asterism::cql {
 /// Bounds on a statement; passing one is an error and costs no more than reading up to it.
 struct ParseLimits {
   size_t max_size_bytes = 16 << 20;
-  int max_depth = 64;          // of nested terms, selectors and types
-  size_t max_terms = 1 << 20;  // terms, relations, columns and selectors together
-  size_t max_markers = 65535;  // [short] in the protocol
+  int max_depth = 64;             // of nested terms, selectors and types
+  size_t max_terms = 1 << 20;     // terms, relations, columns and selectors together
+  size_t max_markers = 65535;     // [short] in the protocol
+  size_t max_operators = 10'000;  // + - * / %
 };
 
 /// Parses one statement, with or without a final semicolon. Errors are invalid_argument (or too_large for a bound)

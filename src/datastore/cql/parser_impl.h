@@ -37,6 +37,10 @@ class Parser {
   bool syntax_error(std::string_view what);
   std::string snippet() const;
   bool count_term();
+  bool count_operator();
+  /// Chains of operators within one another make a tree that is deeper than the parser's own recursion.
+  bool check_height(const Term& tree);
+  bool check_height(const Selector& tree);
   bool end_of_statement();
 
   bool name(std::string& out);
@@ -55,6 +59,7 @@ class Parser {
   bool product(Term& out);
   bool simple_term(Term& out);
   bool negative(Term& out);
+  static bool takes_sign(const Token& token);
   bool constant(Term& out);
   bool is_constant() const;
   bool braces(Term& out);
@@ -79,6 +84,10 @@ class Parser {
   bool selector_product(Selector& out);
   bool selector_postfix(Selector& out);
   bool selector_simple(Selector& out);
+  bool selector_negative(Selector& out);
+  bool selector_parentheses(Selector& out);
+  bool is_hint() const;
+  bool selector_hint(Selector& out);
   bool selector_function(Selector& out, std::string keyspace);
   void combine(Selector& left, char op, Selector right);
   bool insert(Insert& out);
@@ -146,6 +155,7 @@ class Parser {
   Token token_;
   std::vector<BindMarker> markers_;
   size_t terms_ = 0;
+  size_t operators_ = 0;
   int depth_ = 0;
   Error error_;
 
@@ -167,18 +177,20 @@ template <class Node>
 bool Parser::chain(Node& out, std::string_view operators, bool (Parser::*operand)(Node&),
                    bool (Parser::*ends)() const) {
   if (!(this->*operand)(out)) return false;
-  for (int chained = 1; token_.kind == Token::Kind::symbol && operators.contains(token_.symbol); ++chained) {
+  int chained = 1;
+  for (; token_.kind == Token::Kind::symbol && operators.contains(token_.symbol); ++chained) {
     // A chain makes a tree as deep as it is long.
     if (chained + depth_ > limits_.max_depth)
       return refuse(ErrorCode::too_large, fmt::format("nested deeper than {} levels", limits_.max_depth), token_.at);
-    if (ends && (this->*ends)()) return true;
+    if (ends && (this->*ends)()) break;
+    if (!count_operator()) return false;
     const char op = token_.symbol;
     advance();
     Node right;
     if (!(this->*operand)(right)) return false;
     combine(out, op, std::move(right));
   }
-  return true;
+  return chained == 1 || check_height(out);
 }
 
 }  // namespace asterism::cql

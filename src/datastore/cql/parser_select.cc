@@ -108,6 +108,7 @@ bool Parser::selector_postfix(Selector& out) {
     }
     whole.arguments.push_back(std::move(out));
     out = std::move(whole);
+    if (!check_height(out)) return false;
   }
   return true;
 }
@@ -122,6 +123,8 @@ bool Parser::selector_simple(Selector& out) {
     return selector(out.arguments.emplace_back()) && expect(Keyword::k_as) && type(out.type) && expect(')');
   }
   if (token_.is(Keyword::k_token)) return selector_function(out, "");
+  if (token_.is('-') && !takes_sign(peek())) return selector_negative(out);
+  if (token_.is('(')) return is_hint() ? selector_hint(out) : selector_parentheses(out);
   if (!token_.is_name()) {
     out.kind = Selector::Kind::term;
     return simple_term(out.constant.emplace());
@@ -138,6 +141,71 @@ bool Parser::selector_simple(Selector& out) {
     }
   }
   out.kind = Selector::Kind::column;
+  return true;
+}
+
+bool Parser::selector_negative(Selector& out) {
+  Nested nested(*this);
+  if (nested.too_deep() || !count_operator()) return false;
+  advance();
+  out.kind = Selector::Kind::operation;
+  out.name = "-";
+  return selector_postfix(out.arguments.emplace_back());
+}
+
+/// (a + b), or a tuple of terms
+bool Parser::selector_parentheses(Selector& out) {
+  advance();
+  Selector inner;
+  if (!selector(inner)) return false;
+  if (inner.kind != Selector::Kind::term) {
+    out.kind = Selector::Kind::parentheses;
+    out.arguments.push_back(std::move(inner));
+    return expect(')');
+  }
+  out.kind = Selector::Kind::term;
+  Term& tuple = out.constant.emplace();
+  tuple.kind = Term::Kind::tuple;
+  tuple.at = out.at;
+  tuple.items.push_back(std::move(*inner.constant));
+  while (accept(',')) {
+    if (!term(tuple.items.emplace_back())) return false;
+  }
+  return expect(')');
+}
+
+/// Whether a type follows the opening parenthesis.
+bool Parser::is_hint() const {
+  Lexer ahead = lexer_;
+  const Token first = ahead.next();
+  const Token second = ahead.next();
+  return second.is('<') || (is_type_name(first.keyword) && second.is(')'));
+}
+
+/// (int) ? or (int) a
+bool Parser::selector_hint(Selector& out) {
+  Nested nested(*this);
+  if (nested.too_deep()) return false;
+  advance();
+  if (!type(out.type) || !expect(')')) return false;
+  Selector inner;
+  if (token_.is('(') && out.type.text.contains('<')) {
+    inner.kind = Selector::Kind::term;  // a tuple, whose first field may be a call
+    if (!simple_term(inner.constant.emplace())) return false;
+  } else if (!selector_simple(inner)) {
+    return false;
+  }
+  if (inner.kind != Selector::Kind::term) {
+    out.kind = Selector::Kind::hint;
+    out.arguments.push_back(std::move(inner));
+    return true;
+  }
+  out.kind = Selector::Kind::term;
+  Term& hint = out.constant.emplace();
+  hint.kind = Term::Kind::hint;
+  hint.at = out.at;
+  hint.text = out.type.text;
+  hint.items.push_back(std::move(*inner.constant));
   return true;
 }
 

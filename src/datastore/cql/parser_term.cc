@@ -103,13 +103,16 @@ bool Parser::simple_term(Term& out) {
   return no_alternative();
 }
 
+bool Parser::takes_sign(const Token& token) {
+  return token.kind == Token::Kind::integer || token.kind == Token::Kind::floating ||
+         token.kind == Token::Kind::duration || token.is(Keyword::k_nan) || token.is(Keyword::k_infinity);
+}
+
 bool Parser::negative(Term& out) {
   Nested nested(*this);
   if (nested.too_deep()) return false;
   advance();
-  bool number = token_.kind == Token::Kind::integer || token_.kind == Token::Kind::floating ||
-                token_.kind == Token::Kind::duration || token_.is(Keyword::k_nan) || token_.is(Keyword::k_infinity);
-  if (number) {
+  if (takes_sign(token_)) {
     bool nan = token_.is(Keyword::k_nan);
     if (!constant(out)) return false;
     if (!nan) out.text.insert(0, 1, '-');
@@ -117,7 +120,7 @@ bool Parser::negative(Term& out) {
   }
   out.kind = Term::Kind::operation;
   out.text = "-";
-  return simple_term(out.items.emplace_back());
+  return count_operator() && simple_term(out.items.emplace_back());
 }
 
 bool Parser::marker(Term& out) {

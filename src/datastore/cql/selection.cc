@@ -8,6 +8,10 @@ namespace {
 std::string call_name(const Selector& call, std::vector<Selection>& arguments) {
   std::vector<std::string> names;
   for (Selection& argument : arguments) names.push_back(std::move(argument.name));
+  if (call.kind == Selector::Kind::operation) {
+    if (names.size() == 1) return "-" + names[0];
+    return fmt::format("{} {} {}", names[0], call.name, names[1]);
+  }
   return fmt::format("system.{}({})", call.name, fmt::join(names, ", "));
 }
 
@@ -56,7 +60,8 @@ Answer<Selection> SelectionMaker::make(const Selector& selector, const DataType*
       return element(selector);
     case Selector::Kind::term: {
       const Argument own = term_argument(*selector.constant, &table_);
-      const DataType* type = own.kind == Argument::Kind::typed ? &*own.type : wanted;
+      const DataType* type = wanted;
+      if (own.kind == Argument::Kind::typed && (wanted == nullptr || !own.parenthesized)) type = &*own.type;
       if (type == nullptr) {
         return invalid("Cannot infer type for term {} in selection clause (try using a cast to force a type)",
                        term_text(*selector.constant));
@@ -71,7 +76,14 @@ Answer<Selection> SelectionMaker::make(const Selector& selector, const DataType*
     case Selector::Kind::field:
       return invalid("Invalid field selection: {} is not a user type", selector.arguments.at(0).name);
     case Selector::Kind::operation:
-      return invalid("Arithmetic operations are not supported yet");
+      return function(selector);
+    case Selector::Kind::hint:
+      return hint(selector);
+    case Selector::Kind::parentheses: {
+      TRY(Selection made, make(selector.arguments.at(0), wanted));
+      made.name = fmt::format("({})", made.name);
+      return made;
+    }
   }
   return invalid("Unknown selector");
 }
@@ -122,6 +134,17 @@ Answer<Selection> SelectionMaker::aggregate(const Selector& selector) {
   call.name = selector.name;
   call.argument.push_back(std::move(*argument));
   plan_.aggregates.push_back(std::move(call));
+  return made;
+}
+
+Answer<Selection> SelectionMaker::hint(const Selector& selector) {
+  TRY(const DataType type, answer(DataType::parse(selector.type.text)));
+  TRY(Selection made, make(selector.arguments.at(0), &type));
+  if (!is_assignable(type, made.type)) {
+    return invalid("Cannot assign value {} of type {} to type {}", made.name, made.type.to_string(), type.to_string());
+  }
+  if (type.arguments().empty()) made.type = type;  // a collection stays as frozen as it is
+  made.name = fmt::format("({}){}", selector.type.text, made.name);
   return made;
 }
 

@@ -17,6 +17,7 @@ class SelectionMaker {
   Answer<Selection> function(const Selector& selector);
   Answer<Selection> aggregate(const Selector& selector);
   Answer<Selection> stamp(const Selector& selector);
+  Answer<Selection> hint(const Selector& selector);
   Answer<Selection> cast(const Selector& selector);
   Answer<Selection> element(const Selector& selector);
 

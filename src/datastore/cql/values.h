@@ -19,6 +19,9 @@ using MaybeView = std::optional<BytesView>;
 
 inline constexpr int64_t uuid_epoch_ticks = 0x01B21DD213814000;  // 1582-10-15 to 1970-01-01 in 100 ns
 
+inline constexpr TypeKind number_kinds[] = {TypeKind::tinyint, TypeKind::smallint, TypeKind::int_,   TypeKind::bigint,
+                                            TypeKind::float_,  TypeKind::double_,  TypeKind::varint, TypeKind::decimal};
+
 /// tinyint to bigint; not varint.
 bool is_integer(TypeKind kind);
 bool is_float(TypeKind kind);

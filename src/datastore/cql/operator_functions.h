@@ -1,0 +1,14 @@
+// + - * / % and negation. Integers of fixed size wrap around, as in Java.
+#pragma once
+
+#include "datastore/cql/overload.h"
+
+namespace asterism::cql {
+
+/// Empty where the call names another function. Errors: invalid.
+Answer<Overloads> operator_functions(const Call& call);
+
+/// The negative of a number, in its own type.
+Answer<Bytes> negated(TypeKind kind, BytesView value);
+
+}  // namespace asterism::cql

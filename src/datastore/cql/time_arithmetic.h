@@ -1,0 +1,11 @@
+// Dates and timestamps with durations, in UTC and the proleptic Gregorian calendar.
+#pragma once
+
+#include "datastore/cql/overload.h"
+
+namespace asterism::cql {
+
+/// A date or timestamp plus (`sign` 1) or minus (-1) a duration. Errors: FunctionFailure.
+Answer<Bytes> add_duration(TypeKind kind, BytesView time, BytesView duration, int sign);
+
+}  // namespace asterism::cql
