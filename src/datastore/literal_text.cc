@@ -125,6 +125,20 @@ std::string print(const DataType& type, BytesView value, bool quotes) {
   }
 }
 
+/// ttl() of a collection is a list<int> with nulls, which is not valid as a stored value. None for other values.
+std::optional<std::string> print_ttl_list(const DataType& type, BytesView value) {
+  if (type.kind() != TypeKind::list || type.element().kind() != TypeKind::int_) return std::nullopt;
+  ByteReader in(value);
+  std::vector<std::string> items;
+  for (uint32_t left = in.u32_be(); left > 0; --left) {
+    const auto size = static_cast<int32_t>(in.u32_be());
+    if (in.failed() || (size != -1 && size != 4)) return std::nullopt;
+    items.push_back(size == -1 ? "null" : std::to_string(static_cast<int32_t>(in.u32_be())));
+  }
+  if (in.failed() || !in.at_end()) return std::nullopt;
+  return fmt::format("[{}]", fmt::join(items, ", "));
+}
+
 }  // namespace
 
 std::string to_text(const DataType& type, BytesView value) {
@@ -133,7 +147,7 @@ std::string to_text(const DataType& type, BytesView value) {
 }
 
 std::string to_display(const DataType& type, BytesView value) {
-  if (!validate(type, value)) return "0x" + to_hex(value);
+  if (!validate(type, value)) return print_ttl_list(type, value).value_or("0x" + to_hex(value));
   return print(type, value, false);
 }
 

@@ -34,3 +34,11 @@ def test_operators(session):
     with pytest.raises(FunctionFailure, match="by zero") as failure:
         session.execute("SELECT n / 0 FROM sums")
     assert (failure.value.function, failure.value.arg_types) == ("_divide", ["bigint", "int"])
+
+
+def test_stamps_and_slices_of_collections(session):
+    session.execute("CREATE TABLE parts (k int PRIMARY KEY, m map<text, int>)")
+    session.execute("INSERT INTO parts (k, m) VALUES (1, {'a': 1, 'c': 3}) USING TIMESTAMP 10")
+    session.execute("UPDATE parts USING TIMESTAMP 20 SET m['b'] = 2 WHERE k = 1")
+    select = session.prepare("SELECT m[?..], writetime(m), maxwritetime(m), writetime(m[?]), ttl(m['b']) FROM parts")
+    assert session.execute(select, ("b", "c")).one() == ({"b": 2, "c": 3}, [10, 20, 10], 20, 10, None)

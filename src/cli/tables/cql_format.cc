@@ -118,7 +118,7 @@ char32_t take_character(std::string_view& text) {
 }  // namespace
 
 std::string format_value(const DataType& type, BytesView value) {
-  if (!validate(type, value)) return "0x" + to_hex(value);
+  if (!validate(type, value)) return to_display(type, value);
   return print(type, value, false, Style::shown);
 }
 

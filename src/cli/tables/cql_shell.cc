@@ -226,8 +226,10 @@ void CqlShell::show_rows(const wire::Rows& rows, Page& page) {
           text += "null";
         else if (validate(types[i], *cells[i]))
           to_json(types[i], *cells[i], text);
+        else if (const std::string shown = to_display(types[i], *cells[i]); shown.starts_with('['))
+          text += shown;  // ttl() of a collection: numbers and nulls
         else
-          append_json_string("0x" + to_hex(*cells[i]), text);
+          append_json_string(shown, text);
       }
       text += "}\n";
     }

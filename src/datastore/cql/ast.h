@@ -305,6 +305,7 @@ struct Selector {
     cast,         // cast(arguments[0] as type)
     term,         // a constant, marker or collection in `constant`
     element,      // arguments[0][constant]
+    slice,        // arguments[0][constant..slice_end]; either bound may be absent
     field,        // arguments[0].name
     operation,    // arguments[0] name arguments[1], name being + - * / or %; with one argument, its negation
     hint,         // (type) arguments[0]
@@ -315,6 +316,7 @@ struct Selector {
   std::string name_keyspace;
   TypeName type;
   std::optional<Term> constant;
+  std::optional<Term> slice_end;
   std::vector<Selector> arguments;
   std::string alias;  // AS; only at the top
   Position at;

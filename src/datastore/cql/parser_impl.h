@@ -83,6 +83,7 @@ class Parser {
   bool selector(Selector& out);
   bool selector_product(Selector& out);
   bool selector_postfix(Selector& out);
+  bool selector_brackets(Selector& out);
   bool selector_simple(Selector& out);
   bool selector_negative(Selector& out);
   bool selector_parentheses(Selector& out);

@@ -101,16 +101,25 @@ bool Parser::selector_postfix(Selector& out) {
     if (accept('.')) {
       whole.kind = Selector::Kind::field;
       if (!name(whole.name)) return false;
-    } else {
-      advance();
-      whole.kind = Selector::Kind::element;
-      if (!term(whole.constant.emplace()) || !expect(']')) return false;
+    } else if (!selector_brackets(whole)) {
+      return false;
     }
     whole.arguments.push_back(std::move(out));
     out = std::move(whole);
     if (!check_height(out)) return false;
   }
   return true;
+}
+
+/// [key], [from..to], [from..] or [..to]
+bool Parser::selector_brackets(Selector& out) {
+  advance();
+  out.kind = Selector::Kind::element;
+  if (token_.kind != Token::Kind::range && !term(out.constant.emplace())) return false;
+  if (!accept(Token::Kind::range)) return expect(']');
+  out.kind = Selector::Kind::slice;
+  if (out.constant && accept(']')) return true;
+  return term(out.slice_end.emplace()) && expect(']');
 }
 
 bool Parser::selector_simple(Selector& out) {

@@ -12,14 +12,15 @@ namespace asterism::cql {
 
 /// One value of a result row, computed from a row of the table.
 struct Selection {
-  enum class Kind : uint8_t { column, constant, function, writetime, ttl, element, aggregate };
+  enum class Kind : uint8_t { column, constant, function, writetime, maxwritetime, ttl, element, slice, aggregate };
   Kind kind = Kind::column;
   DataType type;
   std::string name;                // of the result column
-  const Column* column = nullptr;  // column, writetime, ttl
-  Expression constant;             // constant; the key or index of element
+  const Column* column = nullptr;  // column
+  Expression constant;             // constant; the key of element
+  RareExpression from, to;         // slice; null where it is open
   FunctionPtr function;
-  std::vector<Selection> arguments;  // of function; element's collection
+  std::vector<Selection> arguments;  // of function; the one operand of the kinds from writetime to slice
   size_t aggregate = 0;              // index into SelectPlan::aggregates
 };
 

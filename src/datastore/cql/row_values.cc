@@ -6,9 +6,16 @@ namespace asterism::cql {
 
 using datastore::Cell;
 
+static Stamp cell_stamp(const Cell& cell, int64_t now_s) {
+  Stamp stamp;
+  stamp.timestamp_us = cell.timestamp_us;
+  if (cell.kind == Cell::Kind::expiring) stamp.ttl_s = static_cast<int32_t>(cell.local_s - now_s);
+  return stamp;
+}
+
 void RowValues::clear() {
   std::ranges::fill(values_, std::nullopt);
-  std::ranges::fill(stamps_, Stamp());
+  for (std::vector<Stamp>& stamps : stamps_) stamps.clear();
   arena_.reset();
 }
 
@@ -21,7 +28,7 @@ void RowValues::clear_regular() {
   for (size_t i = partition_columns_ + clustering_columns_; i < values_.size(); ++i) {
     if (table_->columns[i].kind != ColumnKind::regular) continue;
     values_[i].reset();
-    if (!stamps_.empty()) stamps_[i] = Stamp();
+    if (!stamps_.empty()) stamps_[i].clear();
   }
 }
 
@@ -75,10 +82,7 @@ void RowValues::set_cells(const datastore::Row& row, int64_t now_s) {
     } else if (column != nullptr && cell.is_live(now_s)) {
       const size_t index = index_of(*column);
       values_[index] = cell.value;
-      if (!stamps_.empty()) {
-        stamps_[index].timestamp_us = cell.timestamp_us;
-        if (cell.kind == Cell::Kind::expiring) stamps_[index].ttl_s = static_cast<int32_t>(cell.local_s - now_s);
-      }
+      if (!stamps_.empty()) stamps_[index] = {cell_stamp(cell, now_s)};
     }
     i = end;
   }
@@ -128,6 +132,11 @@ void RowValues::set_collection(const Column& column, std::span<const Cell> cells
     if (spelled) keep_latest_spellings(by, live, now_s);
   }
   if (live.empty()) return;
+  if (!stamps_.empty()) {
+    std::vector<Stamp>& stamps = stamps_[index_of(column)];
+    stamps.clear();
+    for (const Cell* cell : live) stamps.push_back(cell_stamp(*cell, now_s));
+  }
   Bytes value;
   ByteWriter out(value);
   auto put = [&](BytesView item) {

@@ -10,7 +10,7 @@ namespace asterism::cql {
 
 /// When a cell was written, for writetime() and ttl().
 struct Stamp {
-  std::optional<int64_t> timestamp_us;
+  int64_t timestamp_us = 0;
   std::optional<int32_t> ttl_s;  // what is left
 };
 
@@ -30,7 +30,11 @@ class RowValues final : public ColumnValues {
   MaybeView value_of(const Column& column) const override { return values_[index_of(column)]; }
   /// The same by the column's place among the table's.
   MaybeView value_at(size_t place) const { return values_[place]; }
-  Stamp stamp_of(const Column& column) const { return stamps_.empty() ? Stamp() : stamps_[index_of(column)]; }
+  /// One for each live cell of the column, in the order of its elements. None without keep_stamps().
+  std::span<const Stamp> stamps_of(const Column& column) const {
+    if (stamps_.empty()) return {};
+    return stamps_[index_of(column)];
+  }
   void set(const Column& column, MaybeView value) { values_[index_of(column)] = value; }
   void keep_stamps() { stamps_.resize(values_.size()); }
 
@@ -62,7 +66,7 @@ class RowValues final : public ColumnValues {
   std::vector<Bytes> clustering_;  // decoded; their memory serves row after row
   size_t next_regular_ = 0;        // where the next cell's column is looked for first
   boost::container::small_vector<MaybeView, 8> values_;
-  std::vector<Stamp> stamps_;
+  std::vector<std::vector<Stamp>> stamps_;
   datastore::Row decoded_;        // its memory serves row after row
   std::shared_ptr<Arena> arena_;  // where something had to be kept
 };

@@ -1,5 +1,7 @@
 #include "datastore/cql/selection.h"
 
+#include "base/utf8.h"
+
 namespace asterism::cql {
 
 namespace {
@@ -51,13 +53,15 @@ Answer<Selection> SelectionMaker::make(const Selector& selector, const DataType*
       if (!selector.name_keyspace.empty() && selector.name_keyspace != "system") {
         return invalid("Unknown function '{}.{}'", selector.name_keyspace, selector.name);
       }
-      if (selector.name == "writetime" || selector.name == "ttl") return stamp(selector);
+      if (selector.name == "writetime" || selector.name == "maxwritetime" || selector.name == "ttl")
+        return stamp(selector);
       if (is_aggregate(selector.name)) return aggregate(selector);
       return function(selector);
     case Selector::Kind::cast:
       return cast(selector);
     case Selector::Kind::element:
-      return element(selector);
+    case Selector::Kind::slice:
+      return part(selector);
     case Selector::Kind::term: {
       const Argument own = term_argument(*selector.constant, &table_);
       const DataType* type = wanted;
@@ -89,23 +93,23 @@ Answer<Selection> SelectionMaker::make(const Selector& selector, const DataType*
 }
 
 Answer<Selection> SelectionMaker::stamp(const Selector& selector) {
-  if (selector.arguments.size() != 1 || selector.arguments[0].kind != Selector::Kind::column) {
-    return invalid("{} expects the name of a column", selector.name);
-  }
-  TRY(const Column* found, find_column(table_, selector.arguments[0].name));
-  const bool ttl = selector.name == "ttl";
-  const char* shown = ttl ? "ttl" : "writetime";
+  if (selector.arguments.size() != 1) return invalid("{} expects the name of a column", selector.name);
+  TRY(Selection argument, make(selector.arguments[0], nullptr));
+  const bool is_part = argument.kind == Selection::Kind::element || argument.kind == Selection::Kind::slice;
+  const Column* found = is_part ? argument.arguments[0].column : argument.column;
+  if (found == nullptr) return invalid("{} expects the name of a column", selector.name);
   if (found->is_key()) {
-    return invalid("Cannot use selection function {} on PRIMARY KEY part {}", shown, found->name);
-  }
-  if (found->type.is_multi_cell()) {
-    return invalid("Cannot use selection function {} on non-frozen collection {}", shown, found->name);
+    return invalid("Cannot use selection function {} on PRIMARY KEY part {}", selector.name, found->name);
   }
   Selection made;
-  made.kind = ttl ? Selection::Kind::ttl : Selection::Kind::writetime;
-  made.column = found;
-  made.type = ttl ? TypeKind::int_ : TypeKind::bigint;
-  made.name = fmt::format("{}({})", selector.name, found->name);
+  made.kind = Selection::Kind::writetime;
+  if (selector.name == "maxwritetime") made.kind = Selection::Kind::maxwritetime;
+  if (selector.name == "ttl") made.kind = Selection::Kind::ttl;
+  made.type = made.kind == Selection::Kind::ttl ? TypeKind::int_ : TypeKind::bigint;
+  if (argument.type.is_multi_cell() && made.kind != Selection::Kind::maxwritetime)
+    made.type = DataType::list(made.type);
+  made.name = fmt::format("{}({})", selector.name, argument.name);
+  made.arguments.push_back(std::move(argument));
   plan_.needs_stamps = true;
   return made;
 }
@@ -162,19 +166,39 @@ Answer<Selection> SelectionMaker::cast(const Selector& selector) {
   return made;
 }
 
-Answer<Selection> SelectionMaker::element(const Selector& selector) {
+Answer<Selection> SelectionMaker::part(const Selector& selector) {
   TRY(Selection collection, make(selector.arguments.at(0), nullptr));
   const DataType type = collection.type;
-  if (type.kind() != TypeKind::map && type.kind() != TypeKind::set) {
-    return invalid("Invalid element selection: {} is of type {} is not a collection", collection.name,
-                   type.to_string());
+  const bool slice = selector.kind == Selector::Kind::slice;
+  if (type.kind() == TypeKind::list) {
+    return invalid("{} selection is only allowed on sets and maps, but {} is a list", slice ? "Slice" : "Element",
+                   collection.name);
   }
+  if (!type.is_collection()) {
+    return invalid("Invalid {} selection: {} is of type {} is not a collection", slice ? "slice" : "element",
+                   collection.name, type.to_string());
+  }
+  const std::string name = std::move(collection.name);
+  constexpr size_t marker_name_bytes_max = 256;  // every term within the key keeps a copy
+  const Receiver key{&table_, fmt::format("key({})", cut_utf8(name, marker_name_bytes_max)), type.key()};
+  const std::string first = selector.constant ? term_text(*selector.constant) : "";
   Selection made;
-  made.kind = Selection::Kind::element;
-  made.type = type.kind() == TypeKind::map ? type.value() : type.element();
-  made.name = fmt::format("{}[{}]", collection.name, term_text(*selector.constant));
-  TRY(made.constant, make_expression(*selector.constant,
-                                     {&table_, fmt::format("key({})", collection.name), type.arguments()[0]}, specs_));
+  if (slice) {
+    made.kind = Selection::Kind::slice;
+    made.type = type;
+    made.name = fmt::format("{}[{}..{}]", name, first, selector.slice_end ? term_text(*selector.slice_end) : "");
+    if (selector.constant) {
+      TRY(made.from, rare(make_expression(*selector.constant, key, specs_)));
+    }
+    if (selector.slice_end) {
+      TRY(made.to, rare(make_expression(*selector.slice_end, key, specs_)));
+    }
+  } else {
+    made.kind = Selection::Kind::element;
+    made.type = type.arguments().back();
+    made.name = fmt::format("{}[{}]", name, first);
+    TRY(made.constant, make_expression(*selector.constant, key, specs_));
+  }
   made.arguments.push_back(std::move(collection));
   return made;
 }

@@ -19,7 +19,8 @@ class SelectionMaker {
   Answer<Selection> stamp(const Selector& selector);
   Answer<Selection> hint(const Selector& selector);
   Answer<Selection> cast(const Selector& selector);
-  Answer<Selection> element(const Selector& selector);
+  /// An element or a slice.
+  Answer<Selection> part(const Selector& selector);
 
   SelectPlan& plan_;
   const Table& table_;

@@ -6,6 +6,12 @@ namespace asterism::cql {
 
 namespace {
 
+/// Consecutive elements of a set or map.
+struct ElementRange {
+  size_t first = 0;
+  size_t count = 0;
+};
+
 class SelectionValues {
  public:
   SelectionValues(const RowValues& row, const std::vector<MaybeBytes>& aggregates, const Bindings& bindings)
@@ -29,9 +35,11 @@ class SelectionValues {
       case Selection::Kind::function:
         return call(selection);
       case Selection::Kind::writetime:
+      case Selection::Kind::maxwritetime:
       case Selection::Kind::ttl:
         return stamp(selection);
       case Selection::Kind::element:
+      case Selection::Kind::slice:
         return part(selection);
       case Selection::Kind::aggregate:
         return aggregates_.at(selection.aggregate);
@@ -50,24 +58,82 @@ class SelectionValues {
   }
 
   Answer<MaybeBytes> stamp(const Selection& selection) {
-    const Stamp stamp = row_.stamp_of(*selection.column);
-    if (selection.kind == Selection::Kind::ttl) return stamp.ttl_s.transform(int_value);
-    return stamp.timestamp_us.transform(long_value);
+    TRY(const std::span<const Stamp> stamps, stamps_of(selection.arguments[0]));
+    if (stamps.empty()) return std::nullopt;
+    TRY_STATUS(bindings_.functions.charge(stamps.size()));
+    if (selection.kind == Selection::Kind::maxwritetime) {
+      return long_value(std::ranges::max(stamps, {}, &Stamp::timestamp_us).timestamp_us);
+    }
+    const auto value_of = [&](const Stamp& stamp) -> MaybeBytes {
+      if (selection.kind == Selection::Kind::writetime) return long_value(stamp.timestamp_us);
+      return stamp.ttl_s.transform(int_value);
+    };
+    if (!selection.type.is_collection()) return value_of(stamps[0]);
+    std::vector<MaybeBytes> items;
+    for (const Stamp& each : stamps) items.push_back(value_of(each));
+    return join_collection(TypeKind::list, items);
+  }
+
+  /// Of the cells that hold a column, or an element or a slice of a column.
+  Answer<std::span<const Stamp>> stamps_of(const Selection& selection) {
+    if (selection.kind == Selection::Kind::column) return row_.stamps_of(*selection.column);
+    const Column& column = *selection.arguments[0].column;
+    const BytesView value = row_.value_of(column).value_or(BytesView());
+    TRY_STATUS(bindings_.functions.charge(value.size()));
+    TRY(const ElementRange range, find_elements(selection, split_collection(column.type, value)));
+    const std::span<const Stamp> stamps = row_.stamps_of(column);
+    if (range.count == 0) return stamps.first(0);
+    // A frozen collection is one cell, whose stamp is that of all its elements.
+    return stamps.size() <= 1 ? stamps : stamps.subspan(range.first, range.count);
   }
 
   Answer<MaybeBytes> part(const Selection& selection) {
-    const Selection& collection = selection.arguments[0];
-    TRY(const MaybeBytes value, of(collection));
-    TRY(const wire::Value key, selection.constant.evaluate(bindings_));
-    if (key.kind == wire::Value::Kind::unset) return invalid("Invalid unset value for {}", selection.constant.what);
-    if (!value || key.kind != wire::Value::Kind::value) return std::nullopt;
-    const auto items = split_collection(collection.type, *value);
-    const size_t width = collection.type.arguments().size();
-    for (size_t i = 0; i + width <= items.size(); i += width) {
-      if (items[i] && compare(collection.type.key(), *items[i], key.bytes) == 0)
-        return MaybeBytes(items[i + width - 1]);
+    const DataType& type = selection.arguments[0].type;
+    TRY(const MaybeBytes value, of(selection.arguments[0]));
+    const auto items = split_collection(type, value ? BytesView(*value) : BytesView());
+    TRY(const ElementRange range, find_elements(selection, items));
+    const size_t width = type.arguments().size();
+    const auto chosen = std::span(items).subspan(range.first * width, range.count * width);
+    if (selection.kind == Selection::Kind::element) return chosen.empty() ? std::nullopt : MaybeBytes(chosen.back());
+    if (!value || (chosen.empty() && type.is_multi_cell())) return std::nullopt;
+    return join_collection(type.kind(), chosen);
+  }
+
+  /// What an element or slice selection takes from the items of its collection.
+  Answer<ElementRange> find_elements(const Selection& selection, std::span<const MaybeView> items) {
+    TRY(MaybeView from, slice_bound(selection.from));
+    TRY(MaybeView to, slice_bound(selection.to));
+    ElementRange range;
+    if (selection.kind == Selection::Kind::element) {
+      TRY(const wire::Value key, selection.constant.evaluate(bindings_));
+      if (key.kind == wire::Value::Kind::unset) return invalid("Invalid unset value for {}", selection.constant.what);
+      if (key.kind == wire::Value::Kind::null) return range;
+      from = key.bytes;
+      to = key.bytes;
     }
-    return std::nullopt;
+    const DataType& type = selection.arguments[0].type;
+    const size_t width = type.arguments().size();
+    for (size_t i = 0; i < items.size() / width; ++i) {
+      const BytesView key = items[i * width].value_or(BytesView());
+      const bool inside =
+          (!from || compare(type.key(), key, *from) >= 0) && (!to || compare(type.key(), key, *to) <= 0);
+      if (!inside && range.count > 0) break;
+      if (!inside) continue;
+      if (range.count == 0) range.first = i;
+      ++range.count;
+    }
+    return range;
+  }
+
+  /// None where the bound is omitted or unset.
+  Answer<MaybeView> slice_bound(const RareExpression& bound) {
+    if (!bound) return std::nullopt;
+    TRY(const wire::Value value, bound->evaluate(bindings_));
+    if (value.kind == wire::Value::Kind::null)
+      return invalid("Invalid null value for slice selection on {}", bound->what);
+    if (value.kind == wire::Value::Kind::unset) return std::nullopt;
+    TRY_STATUS(bindings_.functions.charge(value.bytes.size()));
+    return value.bytes;
   }
 
   const RowValues& row_;
