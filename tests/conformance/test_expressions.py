@@ -42,3 +42,13 @@ def test_stamps_and_slices_of_collections(session):
     session.execute("UPDATE parts USING TIMESTAMP 20 SET m['b'] = 2 WHERE k = 1")
     select = session.prepare("SELECT m[?..], writetime(m), maxwritetime(m), writetime(m[?]), ttl(m['b']) FROM parts")
     assert session.execute(select, ("b", "c")).one() == ({"b": 2, "c": 3}, [10, 20, 10], 20, 10, None)
+
+
+def test_native_functions(session):
+    session.execute("CREATE TABLE readings (k text, at time, l list<int>, PRIMARY KEY (k, at))")
+    for at in ("10:05:00", "10:55:00", "11:00:00"):
+        session.execute("INSERT INTO readings (k, at, l) VALUES (cast(1234 AS text), %s, [abs(-1), 2])", [at])
+    rows = session.execute("SELECT mask_inner(k, 1, 1), sum(collection_sum(l)) FROM readings GROUP BY k, floor(at, 1h)")
+    assert list(rows) == [("1**4", 6), ("1**4", 3)]
+    with pytest.raises(InvalidRequest, match="does not run functions in Java"):
+        session.execute("CREATE FUNCTION f(x int) CALLED ON NULL INPUT RETURNS int LANGUAGE java AS 'return x;'")

@@ -25,6 +25,7 @@ PURE_C = {
     "__errno_location", "__gxx_personality_v0", "__dynamic_cast", "__assert_fail", "__popcountdi2",
     # Hashes of OpenSSL, over memory.
     "EVP_sha1", "EVP_sha256", "EVP_Digest", "EVP_EncodeBlock", "EVP_DecodeBlock", "HMAC", "PKCS5_PBKDF2_HMAC", "CRYPTO_memcmp",
+    "EVP_sha224", "EVP_sha384", "EVP_sha3_224", "EVP_sha3_256", "EVP_sha3_384", "EVP_sha3_512",
     "EVP_md5", "EVP_sha512", "EVP_ripemd160", "ERR_set_mark", "ERR_pop_to_mark",
     # Compression and checksums.
     "LZ4_decompress_safe", "LZ4_compress_default", "LZ4_compressBound", "LZ4_compress_fast", "crc32", "crc32_z", "crc32_iscsi",

@@ -93,7 +93,7 @@ class ExactSum final : public Aggregate {
  public:
   ExactSum(bool decimal, bool average) : decimal_(decimal), average_(average) {}
   void add(MaybeView value) override {
-    if (!value || value->size() < (decimal_ ? 5 : 1)) return;
+    if (too_large_ || !value || value->size() < (decimal_ ? 5 : 1)) return;
     ++count_;
     int64_t scale = 0;
     if (decimal_) {

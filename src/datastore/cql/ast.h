@@ -333,6 +333,7 @@ struct Select {
   std::vector<Selector> selectors;  // empty: *
   std::vector<Relation> where;
   std::vector<std::string> group_by;
+  std::optional<Selector> group_by_call;  // behind the columns of GROUP BY
   std::vector<Ordering> order_by;
   std::optional<Term> per_partition_limit;  // integer or marker
   std::optional<Term> limit;

@@ -2,8 +2,12 @@
 
 #include <algorithm>
 
+#include "datastore/cql/collection_functions.h"
 #include "datastore/cql/json_functions.h"
+#include "datastore/cql/mask_functions.h"
+#include "datastore/cql/math_functions.h"
 #include "datastore/cql/operator_functions.h"
+#include "datastore/cql/time_arithmetic.h"
 
 namespace asterism::cql {
 
@@ -37,9 +41,8 @@ Answer<Overloads> cast_functions(const Call& call) {
 
 /// Each gives the overloads for a call, or none where the name is not one of its own.
 constexpr Answer<Overloads> (*function_families[])(const Call&) = {
-    cast_functions,
-    operator_functions,
-    json_functions,
+    cast_functions, floor_functions,    mask_functions, collection_functions,
+    math_functions, operator_functions, json_functions,
 };
 
 Answer<Overloads> candidates_for(const Call& call) {
@@ -151,6 +154,12 @@ Answer<DataType> first_argument_type(const Call& call, size_t least, size_t most
   if (call.arguments[0].type) return *call.arguments[0].type;
   return invalid("Cannot infer type of argument {} in call to function system.{}: use type casts to disambiguate",
                  call.arguments[0].text(), call.name);
+}
+
+std::unexpected<wire::ErrorResponse> wrong_first_argument(const Call& call, std::string_view wanted) {
+  const Argument& found = call.arguments[0];
+  return invalid("Function system.{} requires {} argument, but found argument {} of type {}", call.name, wanted,
+                 found.text(), found.type->to_string());
 }
 
 }  // namespace asterism::cql

@@ -22,5 +22,7 @@ Answer<FunctionPtr> resolve_call(const Call& call);
 
 /// For functions that take many types: checks the number of arguments, and gives the type of the first one.
 Answer<DataType> first_argument_type(const Call& call, size_t least = 1, size_t most = 1);
+/// The error for a first argument of another type than `wanted`, such as "a map".
+std::unexpected<wire::ErrorResponse> wrong_first_argument(const Call& call, std::string_view wanted);
 
 }  // namespace asterism::cql

@@ -38,6 +38,10 @@ bool Parser::select_tail(Select& out) {
   if (accept(Keyword::k_group)) {
     if (!expect(Keyword::k_by)) return false;
     do {
+      if (token_.is_name() && peek().is('(')) {
+        if (!selector(out.group_by_call.emplace())) return false;
+        break;
+      }
       if (!name(out.group_by.emplace_back())) return false;
     } while (accept(','));
   }
@@ -233,6 +237,10 @@ bool Parser::selector_function(Selector& out, std::string keyspace) {
   if (count && token_.kind == Token::Kind::integer && peek().is(')')) {
     if (token_.text != "1") return syntax_error(fmt::format("Only COUNT(1) is supported, got COUNT({})", token_.text));
     advance();
+    out.kind = Selector::Kind::count_all;
+    return expect(')');
+  }
+  if (out.name == "count_rows" || out.name == "countrows") {
     out.kind = Selector::Kind::count_all;
     return expect(')');
   }

@@ -176,7 +176,12 @@ class Planner {
 
   Answer<void> make(const RoleStatement&) { return invalid("Statements about roles cannot be prepared"); }
   Answer<void> make(const Describe&) { return invalid("DESCRIBE is not supported yet"); }
-  Answer<void> make(const Unsupported& statement) { return invalid("{} is not supported yet", statement.what); }
+  Answer<void> make(const Unsupported& statement) {
+    if (statement.what.ends_with(" FUNCTION") || statement.what.ends_with(" AGGREGATE")) {
+      return invalid("{} is not supported: Asterism does not run functions in Java", statement.what);
+    }
+    return invalid("{} is not supported yet", statement.what);
+  }
 
   /// Which markers are the partition key's columns, alone and compared with =.
   void find_key_markers(const WherePlan& where) {

@@ -84,10 +84,32 @@ class SelectPlanner {
     return invalid("Cannot restrict clustering columns when selecting only static columns");
   }
 
+  /// Gives the call's column. The rows of a group must be neighbours, so the function must keep the column's order.
+  Answer<const Column*> group_by_call() {
+    TRY(Selection call, SelectionMaker(*plan_, specs_).make_top(*select_.group_by_call));
+    const bool is_floor = call.function && call.function->name == "floor";
+    const auto is_constant = [](const Selection& argument) { return argument.kind == Selection::Kind::constant; };
+    if (!is_floor || !std::all_of(call.arguments.begin() + 1, call.arguments.end(), is_constant)) {
+      return invalid("Only floor() with a constant duration and start is supported in the GROUP BY clause, got {}",
+                     call.name);
+    }
+    const Column* column = call.arguments[0].column;
+    if (column == nullptr || column->kind != ColumnKind::clustering) {
+      return invalid("Group by functions are only supported on clustering columns, got {}", call.name);
+    }
+    plan_->group_by_call = std::make_unique<const Selection>(std::move(call));
+    return column;
+  }
+
   Answer<void> group_by() {
+    std::vector<std::string> names = select_.group_by;
+    if (select_.group_by_call) {
+      TRY(const Column* column, group_by_call());
+      names.push_back(column->name);
+    }
     uint32_t next = 0;
     const Table& table = *plan_->table;
-    for (const std::string& name : select_.group_by) {
+    for (const std::string& name : names) {
       TRY(const Column* column, find_column(table, name));
       if (!column->is_key()) {
         return invalid("Group by is currently only supported on the columns of the PRIMARY KEY, got {}", name);
@@ -206,6 +228,7 @@ class SelectPlanner {
       for (const Term& term : relation.values) out.sized(term.text);
     }
     for (const Column* column : plan_->group_by) out.sized(column->name);
+    if (plan_->group_by_call) out.sized(plan_->group_by_call->name);
     // An earlier version takes several keys in another order: it must not go on with a page of this one's.
     // It tells them by IN, however many values that has.
     const bool several = plan_->where.partitions == WherePlan::Partitions::keys &&

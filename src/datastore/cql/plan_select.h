@@ -40,6 +40,8 @@ struct SelectPlan {
   bool reversed = false;
   bool needs_stamps = false;
   std::vector<const Column*> group_by;
+  /// GROUP BY …, floor(c, 1h): its value takes the place of the last column's.
+  std::unique_ptr<const Selection> group_by_call;
   struct Order {
     const Column* column = nullptr;
     bool descending = false;

@@ -379,7 +379,12 @@ Answer<SelectRun::Flow> SelectRun::offer_to_group(const LivePartition& partition
   Bytes key;
   ByteWriter out(key);
   for (const Column* column : plan_.group_by) {
-    const MaybeView value = row_.value_of(*column);
+    MaybeView value = row_.value_of(*column);
+    MaybeBytes computed;
+    if (plan_.group_by_call && column == plan_.group_by.back()) {
+      TRY(computed, evaluate(*plan_.group_by_call, row_, {}, bindings_));
+      value = computed;
+    }
     out.u8(value ? 1 : 0);
     out.sized(value.value_or(BytesView()));
   }
