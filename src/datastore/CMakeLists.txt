@@ -1,5 +1,5 @@
 find_library(CCTZ_LIBRARY cctz REQUIRED)
-asterism_folder(datastore DEPENDS gateway LIBRARIES PkgConfig::lz4 PkgConfig::gmp ${CCTZ_LIBRARY})
+asterism_folder(datastore DEPENDS gateway LIBRARIES PkgConfig::lz4 PkgConfig::snappy PkgConfig::gmp ${CCTZ_LIBRARY})
 include(zone_files.cmake)
 set(zone_files ${CMAKE_BINARY_DIR}/generated/datastore/zone_files.cc)
 write_zone_files(${zone_files})

@@ -104,6 +104,7 @@ class Schema final : public MetadataSection {
   Status restore(BytesView snapshot) override;
 
   const std::map<std::string, Keyspace, std::less<>>& keyspaces() const { return keyspaces_; }
+  const ClusterState& cluster() const { return cluster_; }
   const Keyspace* keyspace(std::string_view name) const;
   TablePtr table(std::string_view keyspace, std::string_view name) const;
   /// By its number; null where there is none (any more).

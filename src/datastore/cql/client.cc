@@ -70,6 +70,7 @@ Task<Status> CqlClient::start_up(Instant deadline) {
   wire::Startup startup;
   startup.options.emplace_back("CQL_VERSION", "3.0.0");
   if (options_.compression == wire::Compression::lz4) startup.options.emplace_back("COMPRESSION", "lz4");
+  if (options_.compression == wire::Compression::snappy) startup.options.emplace_back("COMPRESSION", "snappy");
   const wire::RequestMessage message = std::move(startup);
   CO_TRY(auto reply, co_await call(message, deadline));
   if (const auto* error = reply.error()) co_return fail(ErrorCode::invalid_argument, "{}", error->message);

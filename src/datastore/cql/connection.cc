@@ -31,7 +31,7 @@ constexpr const char* authenticator_name = "org.apache.cassandra.auth.PasswordAu
 
 wire::Supported supported() {
   return {{{"CQL_VERSION", {std::string(cql_version)}},
-           {"COMPRESSION", {"lz4"}},
+           {"COMPRESSION", {"lz4", "snappy"}},
            {"PROTOCOL_VERSIONS", {"3/v3", "4/v4", "5/v5"}}}};
 }
 
@@ -244,9 +244,12 @@ void Connection::start_up(const wire::Startup& startup, int16_t stream) {
                       stream);
   auto compression = wire::Compression::none;
   if (auto name = startup.find("COMPRESSION"); name && !name->empty()) {
-    if (!equals_ignoring_case(*name, "lz4"))
+    if (equals_ignoring_case(*name, "lz4")) compression = wire::Compression::lz4;
+    if (equals_ignoring_case(*name, "snappy")) compression = wire::Compression::snappy;
+    if (compression == wire::Compression::none)
       return send_error(CqlErrorCode::protocol_error, fmt::format("Unknown compression algorithm: {}", *name), stream);
-    compression = wire::Compression::lz4;
+    if (compression == wire::Compression::snappy && version_ == wire::Version::v5)
+      return send_error(CqlErrorCode::protocol_error, "Snappy compression is not supported in protocol V5", stream);
   }
   driver_name_ = to_utf8(startup.find("DRIVER_NAME").value_or("").substr(0, driver_text_bytes_max));
   driver_version_ = to_utf8(startup.find("DRIVER_VERSION").value_or("").substr(0, driver_text_bytes_max));

@@ -6,6 +6,7 @@
 #include "datastore/cql/plan_schema.h"
 #include "datastore/cql/plan_write.h"
 #include "datastore/cql/system_tables.h"
+#include "datastore/cql/warnings.h"
 
 namespace asterism::cql {
 
@@ -113,8 +114,12 @@ Task<Outcome> StatementExecutor::change_schema(const Plan& plan, const QueryOpti
       co_return refused(to_error(applied.error()));
     }
   }
-  if (step->change) co_return Outcome{std::move(*step->change), {}};
-  co_return Outcome{wire::VoidResult(), {}};
+  if (!step->change) co_return Outcome{wire::VoidResult(), {}};
+  Outcome outcome{std::move(*step->change), {}};
+  const datastore::Keyspace* keyspace = catalog_.schema.keyspace(plan.keyspace);
+  if (plan.table.empty() && keyspace != nullptr)
+    outcome.warnings = replication_warnings(*keyspace, catalog_.schema.cluster());
+  co_return outcome;
 }
 
 Answer<std::vector<wire::Value>> bind_by_name(const Plan& plan, const std::vector<wire::Value>& values,

@@ -1,4 +1,5 @@
 #include "datastore/cql/execute.h"
+#include "datastore/cql/warnings.h"
 #include "datastore/cql/write_builder.h"
 
 namespace asterism::cql {
@@ -51,7 +52,16 @@ class WriteRun {
   }
 
   /// Stores the changes. The run need not outlive the task.
-  Task<Outcome> store(bool logged) { return executor_.store(mutations_.take(), logged, options_); }
+  Task<Outcome> store() { return executor_.store(mutations_.take(), false, options_); }
+  /// The same for a batch, whose answer may carry warnings. The run must outlive the task.
+  Task<Outcome> store_batch(bool logged) {
+    auto mutations = mutations_.take();
+    std::vector<std::string> warnings;
+    if (mutations) warnings = batch_warnings(*mutations, logged);
+    Outcome outcome = co_await executor_.store(std::move(mutations), logged, options_);
+    outcome.warnings = std::move(warnings);
+    co_return outcome;
+  }
 
  private:
   WriteContext write_context() const {
@@ -105,14 +115,14 @@ Task<Outcome> StatementExecutor::write(const Plan& plan, const QueryOptions& opt
   WriteRun run(*this, options);
   if (auto added = run.add_at_once(statement, options.values); !added)
     return finished(Outcome{std::move(added.error()), {}});
-  return run.store(false);
+  return run.store();
 }
 
 Task<Outcome> StatementExecutor::read_and_write(const WritePlan& statement, const QueryOptions& options) {
   WriteRun run(*this, options);
   auto added = co_await run.read_and_add(statement, options.values);
   if (!added) co_return Outcome{std::move(added.error()), {}};
-  co_return co_await run.store(false);
+  co_return co_await run.store();
 }
 
 Task<Outcome> StatementExecutor::batch(const Plan& plan, const QueryOptions& options) {
@@ -134,7 +144,7 @@ Task<Outcome> StatementExecutor::batch(const Plan& plan, const QueryOptions& opt
         write->reads() ? co_await run.read_and_add(*write, options.values) : run.add_at_once(*write, options.values);
     if (!added) co_return Outcome{std::move(added.error()), {}};
   }
-  co_return co_await run.store(batch.kind == Batch::Kind::logged);
+  co_return co_await run.store_batch(batch.kind == Batch::Kind::logged);
 }
 
 Task<Outcome> StatementExecutor::execute_batch(wire::BatchType type, std::vector<BatchEntry> entries,
@@ -157,7 +167,7 @@ Task<Outcome> StatementExecutor::execute_batch(wire::BatchType type, std::vector
     auto added = write.reads() ? co_await run.read_and_add(write, entry.values) : run.add_at_once(write, entry.values);
     if (!added) co_return Outcome{std::move(added.error()), {}};
   }
-  co_return co_await run.store(type == wire::BatchType::logged);
+  co_return co_await run.store_batch(type == wire::BatchType::logged);
 }
 
 }  // namespace asterism::cql

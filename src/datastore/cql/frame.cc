@@ -1,6 +1,7 @@
 #include "datastore/cql/frame.h"
 
 #include <lz4.h>
+#include <snappy.h>
 #include <zlib.h>
 
 #include <algorithm>
@@ -23,6 +24,8 @@ constexpr uint64_t segment_length_mask = (1u << segment_length_bits) - 1;
 constexpr size_t compressed_size_min = 128;
 /// One byte of LZ4 stands for at most this many bytes.
 constexpr uint64_t lz4_ratio_max = 255;
+/// Three bytes of Snappy stand for at most 64.
+constexpr uint64_t snappy_ratio_max = 22;
 /// A buffer that grew past this for one large body is given back afterwards.
 constexpr size_t kept_capacity_max = 1 << 20;
 
@@ -69,6 +72,44 @@ bool append_decompressed(BytesView from, size_t size, Bytes& out) {
   int written =
       LZ4_decompress_safe(from.data(), out.data() + start, static_cast<int>(from.size()), static_cast<int>(size));
   return written >= 0 && static_cast<size_t>(written) == size;
+}
+
+/// Appends the compressed form of a body. False where that gains nothing; the caller then discards what was appended.
+bool append_compressed_body(Compression compression, BytesView body, Bytes& out) {
+  if (compression == Compression::lz4) {
+    ByteWriter(out).u32_be(static_cast<uint32_t>(body.size()));
+    return append_compressed(body, out);
+  }
+  if (body.size() < compressed_size_min) return false;
+  const size_t start = out.size();
+  out.resize(start + snappy::MaxCompressedLength(body.size()));
+  size_t size = 0;
+  snappy::RawCompress(body.data(), body.size(), out.data() + start, &size);
+  out.resize(start + size);
+  return size < body.size();
+}
+
+/// The size that a compressed body announces.
+std::optional<size_t> announced_size(Compression compression, BytesView body) {
+  if (compression == Compression::lz4) {
+    if (body.size() < sizeof(uint32_t)) return std::nullopt;
+    return load_big_endian<uint32_t>(body.data());
+  }
+  size_t size = 0;
+  if (!snappy::GetUncompressedLength(body.data(), body.size(), &size)) return std::nullopt;
+  return size;
+}
+
+Result<Bytes> decompressed_body(Compression compression, BytesView from, size_t size) {
+  const bool lz4 = compression == Compression::lz4;
+  if (lz4) from.remove_prefix(sizeof(uint32_t));
+  if (size > from.size() * (lz4 ? lz4_ratio_max : snappy_ratio_max))
+    return fail(ErrorCode::corrupt, "A compressed body of {} bytes cannot hold {} bytes", from.size(), size);
+  Bytes body;
+  if (size == 0) return body;
+  const bool whole = lz4 ? append_decompressed(from, size, body) : snappy::Uncompress(from.data(), from.size(), &body);
+  if (!whole) return fail(ErrorCode::corrupt, "Malformed {} body", lz4 ? "LZ4" : "Snappy");
+  return body;
 }
 
 void release_if_large(Bytes& buffer) {
@@ -198,18 +239,12 @@ Result<std::optional<Envelope>> FrameDecoder::next_envelope(Bytes& from, size_t&
 Status FrameDecoder::decompress_body(Envelope& envelope) const {
   if (compression_ == Compression::none)
     return fail(ErrorCode::invalid_argument, "Compressed message, but no compression was agreed");
-  ByteReader reader(envelope.body);
-  uint32_t size = reader.u32_be();
-  if (reader.failed()) return fail(ErrorCode::corrupt, "Compressed body without a length");
-  if (size > options_.body_size_max)
-    return fail(ErrorCode::too_large, "Request is too big: length {} exceeds maximum allowed length {}", size,
+  const std::optional<size_t> size = announced_size(compression_, envelope.body);
+  if (!size) return fail(ErrorCode::corrupt, "Compressed body without a length");
+  if (*size > options_.body_size_max)
+    return fail(ErrorCode::too_large, "Request is too big: length {} exceeds maximum allowed length {}", *size,
                 options_.body_size_max);
-  if (size > reader.remaining() * lz4_ratio_max)
-    return fail(ErrorCode::corrupt, "A compressed body of {} bytes cannot hold {} bytes", reader.remaining(), size);
-  Bytes body;
-  if (size > 0 && !append_decompressed(reader.rest(), size, body))
-    return fail(ErrorCode::corrupt, "Malformed LZ4 body");
-  envelope.body = std::move(body);
+  TRY(envelope.body, decompressed_body(compression_, envelope.body, *size));
   envelope.header.flags &= static_cast<uint8_t>(~flag::compressed);
   return {};
 }
@@ -315,8 +350,7 @@ void FrameEncoder::encode_compressed(BytesView envelope, Bytes& out) const {
   size_t start = out.size();
   BytesView body = envelope.substr(envelope_header_size);
   out.append(envelope.substr(0, envelope_header_size));
-  ByteWriter(out).u32_be(static_cast<uint32_t>(body.size()));
-  if (!append_compressed(body, out)) {
+  if (!append_compressed_body(compression_, body, out)) {
     out.resize(start);
     out.append(envelope);
     return;

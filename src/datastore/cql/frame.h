@@ -1,5 +1,5 @@
-// The envelope of the CQL native protocol (v3, v4, v5) and what is wrapped around it: LZ4 bodies in v3 and v4,
-// checksummed segments in v5. Both directions; no I/O. native_protocol_v4.spec section 2, native_protocol_v5.spec
+// The envelope of the CQL native protocol (v3, v4, v5) and what is wrapped around it: LZ4 or Snappy bodies in v3 and
+// v4, checksummed segments in v5. Both directions; no I/O. native_protocol_v4.spec section 2, native_protocol_v5.spec
 // section 2.
 #pragma once
 
@@ -37,8 +37,8 @@ struct Envelope {
 size_t begin_envelope(const EnvelopeHeader& header, Bytes& out);
 void end_envelope(size_t start, Bytes& out);
 
-/// Compression agreed by STARTUP. Snappy is not offered.
-enum class Compression : uint8_t { none, lz4 };
+/// Compression agreed by STARTUP. Segments (v5) have no Snappy.
+enum class Compression : uint8_t { none, lz4, snappy };
 
 struct FrameDecoderOptions {
   Direction direction = Direction::request;        // what this side receives; the other direction is an error

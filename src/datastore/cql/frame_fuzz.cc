@@ -11,6 +11,7 @@ using namespace asterism::cql::wire;
 namespace {
 
 void check_round_trip(const Envelope& envelope, Compression compression) {
+  if (envelope.header.version == Version::v5 && compression == Compression::snappy) return;
   bool segmented = envelope.header.version == Version::v5;
   FrameEncoder encoder;
   FrameDecoder decoder({.direction = envelope.header.direction});
@@ -65,6 +66,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size < 2) return 0;
   BytesView input(reinterpret_cast<const char*>(data) + 2, size - 2);
   Compression compression = data[0] & 1 ? Compression::lz4 : Compression::none;
+  if ((data[0] & 32) && !(data[0] & 8)) compression = Compression::snappy;  // segments have none
   FrameDecoder decoder({.direction = data[0] & 2 ? Direction::response : Direction::request,
                         .version_max = max_version,
                         .body_size_max = data[0] & 4 ? 64u : 1u << 20});

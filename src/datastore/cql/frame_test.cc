@@ -338,5 +338,32 @@ TEST(SegmentV5Section2, ALongMessageAboveTheLimitIsSkipped) {
   EXPECT_EQ(all[0].body, "next");
 }
 
+TEST(SnappyBodies, AreReadBackAndBounded) {
+  const auto envelope_with = [](BytesView body, uint8_t flags) {
+    Bytes out;
+    begin_envelope({.flags = flags}, out);
+    out += body;
+    end_envelope(0, out);
+    return out;
+  };
+  const auto decoded = [](BytesView bytes) {
+    FrameDecoder decoder;
+    decoder.set_compression(Compression::snappy);
+    decoder.feed(bytes);
+    return decoder.next();
+  };
+  const Bytes body(1 << 20, 'a');
+  FrameEncoder encoder;
+  encoder.set_compression(Compression::snappy);
+  Bytes sent;
+  encoder.encode(envelope_with(body, 0), sent);
+  EXPECT_LT(sent.size(), body.size() / 10);
+  EXPECT_EQ(decoded(sent).value()->body, body);
+  EXPECT_EQ(decoded(envelope_with("\xff\xff\xff\xff\x0f", flag::compressed)).error().code, ErrorCode::too_large);
+  for (const char* bad : {"", "\xff\xff\x7f", "\x05\x01\x09"}) {
+    EXPECT_EQ(decoded(envelope_with(bad, flag::compressed)).error().code, ErrorCode::corrupt);
+  }
+}
+
 }  // namespace frame_test
 }  // namespace asterism::cql::wire

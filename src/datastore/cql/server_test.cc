@@ -77,8 +77,15 @@ TEST_F(ServerTest, RequestsBeforeStartupAndASecondStartupAreProtocolErrors) {
 TEST_F(ServerTest, UnknownCompressionIsAProtocolError) {
   serve();
   auto stream = dial();
-  transmit(*stream, startup_bytes(Version::v4, 1, "snappy"));
+  transmit(*stream, startup_bytes(Version::v4, 1, "zstd"));
   EXPECT_EQ(error_in(receive(stream, 1s).bytes).code, CqlErrorCode::protocol_error);
+}
+
+TEST_F(ServerTest, SnappyIsAProtocolErrorInVersion5) {
+  serve();
+  auto stream = dial();
+  transmit(*stream, startup_bytes(Version::v5, 1, "snappy"));
+  EXPECT_EQ(error_in(receive(stream, 1s).bytes).message, "Snappy compression is not supported in protocol V5");
 }
 
 TEST_F(ServerTest, AnUnknownVersionIsAnsweredInOneThatIsKnown) {

@@ -1,0 +1,21 @@
+// The warnings that Cassandra sends for batches and keyspaces, with its default thresholds.
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "datastore/table_service.h"
+
+namespace asterism::cql {
+
+inline constexpr size_t batch_warning_bytes = 5 << 10;
+inline constexpr size_t unlogged_batch_warning_partitions = 10;
+
+/// `mutations` has one for each partition.
+std::vector<std::string> batch_warnings(std::span<const datastore::TableMutation> mutations, bool logged);
+
+/// Warns where the keyspace wants more replicas than there are nodes.
+std::vector<std::string> replication_warnings(const datastore::Keyspace& keyspace, const ClusterState& cluster);
+
+}  // namespace asterism::cql
