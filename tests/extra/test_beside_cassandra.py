@@ -13,11 +13,14 @@ from cassandra.query import SimpleStatement, tuple_factory
 
 from cluster import wait_until
 from random_cql import RandomCql, replace_values
+from random_expressions import RandomExpressions
 
 FIRST, SEEDS = int(os.environ.get("ASTERISM_SEED", 1)), int(os.environ.get("ASTERISM_SEEDS", 20))
 STATEMENTS = 400  # of each seed
-# How Cassandra 5.0 fails in pages of groups; the first closes the connection.
-FAULTS_OF_CASSANDRA = ("ProtocolException", "ReadFailure")
+# How Cassandra 5.0 fails in pages of groups; the first closes the connection. ServerError is an uncaught exception.
+FAULTS_OF_CASSANDRA = ("ProtocolException", "ReadFailure", "ServerError")
+# The type that Cassandra's functions over any type give for a timeuuid.
+LEGACY_TIMEUUID = "'org.apache.cassandra.db.marshal.LegacyTimeUUIDType'"
 pytestmark = pytest.mark.skipif("ASTERISM_CASSANDRA" not in os.environ,
                                 reason="ASTERISM_CASSANDRA names no Cassandra to compare with")
 
@@ -46,14 +49,16 @@ class Side:
             rows = self.session.execute(statement)
             types = [kind.cql_parameterized_type() for kind in rows.column_types or []]
             return rows.column_names, types, [repr(row) for row in rows]  # NaN is not equal to itself
-        except NoHostAvailable:
-            return None
+        except NoHostAvailable as error:
+            # The driver reports in this way also a server's error at PREPARE.
+            return ("ServerError", str(error)) if "Server error" in str(error) else None
         except Exception as error:
             return type(error).__name__, str(error)
 
     @cache
     def value(self, kind, literal):
         """As the driver has it."""
+        self.answer("SELECT key FROM system.local")  # waits for a connection
         return self.session.execute(f"SELECT ({kind}) {literal} FROM system.local").one()[0]
 
 
@@ -69,13 +74,14 @@ def sides(cluster):
 def same(ours, theirs):
     if len(theirs) == 2:
         return theirs[0] in FAULTS_OF_CASSANDRA or ours[0] == theirs[0]
-    return ours == theirs
+    return ours == theirs or any(LEGACY_TIMEUUID in kind for kind in theirs[1])
 
 
 @pytest.mark.parametrize("seed", range(FIRST, FIRST + SEEDS))
-def test_answers_are_the_same(sides, seed):
+@pytest.mark.parametrize("generator", [RandomCql, RandomExpressions])
+def test_answers_are_the_same(sides, generator, seed):
     ours, theirs = sides
-    cql = RandomCql(seed)
+    cql = generator(seed)
     for side in sides:
         side.begin(f"random_{seed}")
         for table in cql.tables:

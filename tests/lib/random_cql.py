@@ -5,7 +5,6 @@ Left out is what Cassandra 5 answers differently from one moment to the next, an
 - a key twice in one map, empty keys, values of another type than the column's;
 - trailing zeros of decimals in clustering keys, averages of decimals, min() and max() of timeuuid;
 - ORDER BY with aggregates and groups; token() or a tuple beside another condition on the same column;
-- what came with 5.0: writetime() of collections and elements, more casts;
 - columns with the name of one that was dropped, which in Cassandra hide what is written with timestamps before that."""
 
 import random
@@ -264,8 +263,9 @@ class RandomCql:
     def term(self, table, column):
         kind = table.types[column]
         forms = [column, f"{column} AS z", "count(*)", f"count({column})", f"token({', '.join(table.partition)})"]
+        forms += [f"writetime({column})", f"maxwritetime({column})", f"to_json({column})"]
         if kind in SCALARS:
-            forms += [f"writetime({column})", f"{kind}asblob({column})"]
+            forms += [f"{kind}asblob({column})"]
             if kind != "timeuuid":
                 forms += [f"min({column})", f"max({column})"]
             if kind not in ("text", "ascii", "blob"):
@@ -288,7 +288,7 @@ class RandomCql:
     def select(self, table):
         where = self.where(table)
         selection = self.selection(table)
-        text = f"SELECT {selection} FROM {table.name}"
+        text = f"SELECT {'JSON ' if self.often(0.1) else ''}{selection} FROM {table.name}"
         if where:
             text += f" WHERE {' AND '.join(where)}"
         grouped = self.often(0.08)
