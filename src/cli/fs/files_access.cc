@@ -12,7 +12,8 @@ namespace json = boost::json;
 
 Result<FilesAccess> FilesAccess::open(RealCore& core, const std::string& data, std::string user) {
   TRY(auto service, open_service(core, data, "webhdfs", "serve no files over WebHDFS: it needs webhdfs_port"));
-  FilesAccess access(core, server_login() ? server_login()->user : std::move(user));
+  if (server_login()) user = server_login()->user;
+  FilesAccess access(core, std::move(user));
   access.tls_ = std::move(service.tls);
   for (const NodeConfig& node : service.nodes)
     access.nodes_.push_back({node, node.service_address("webhdfs"), node.service_address("hdfs")});

@@ -81,7 +81,7 @@ EmergencyRun::EmergencyRun(const RunOptions& options)
   for (const ServiceDescriptor& service : all_services())
     if (service.make_emergency_workload != nullptr)
       workloads_.push_back(service.make_emergency_workload(*cluster_, verdict_, shape.nodes));
-  operator_ = std::make_unique<Operator>(*cluster_, verdict_, workloads_);
+  operator_ = std::make_unique<Operator>(*cluster_, workloads_);
 }
 
 std::vector<size_t> EmergencyRun::members() {

@@ -13,9 +13,8 @@ static bool is_refusal(const Error& error) {
          error.code == ErrorCode::not_found;
 }
 
-Operator::Operator(SimulatedCluster& cluster, Verdict& verdict, const Workloads& workloads)
+Operator::Operator(SimulatedCluster& cluster, const Workloads& workloads)
     : cluster_(cluster),
-      verdict_(verdict),
       workloads_(workloads),
       random_(cluster.simulation().stream(85)),
       next_spare_(cluster.founders()) {}

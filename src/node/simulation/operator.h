@@ -12,7 +12,7 @@ class Operator {
   using Workloads = std::vector<std::unique_ptr<EmergencyWorkload>>;
 
   /// All must outlive it.
-  Operator(SimulatedCluster& cluster, Verdict& verdict, const Workloads& workloads);
+  Operator(SimulatedCluster& cluster, const Workloads& workloads);
 
   /// Each returns when its change has begun, or was refused. add() and replace() return the new node.
   Task<std::optional<size_t>> add();
@@ -32,7 +32,6 @@ class Operator {
   void stop_removed();
 
   SimulatedCluster& cluster_;
-  Verdict& verdict_;
   const Workloads& workloads_;
   sim::SeededRandom random_;
   Destruction destruction_;
