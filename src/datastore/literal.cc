@@ -234,6 +234,13 @@ void append_sized(Bytes& out, BytesView element) {
   writer.raw(element);
 }
 
+/// Omitted fields of user-defined types take four bytes each, so a short literal can stand for a large value.
+Status check_literal_size(const DataType& type, BytesView value) {
+  constexpr size_t user_literal_bytes_max = 16 << 20;
+  if (value.size() <= user_literal_bytes_max || !type.mentions(TypeKind::udt)) return {};
+  return fail(ErrorCode::too_large, "A literal with user types is above the limit of {} bytes", user_literal_bytes_max);
+}
+
 std::string_view literal_name(const Term& term) {
   switch (term.kind) {
     case Term::Kind::list:
@@ -264,6 +271,7 @@ Result<Bytes> collection_bytes(const DataType& type, const Term& term, std::stri
   for (size_t i = 0; i < term.items.size(); ++i) {
     TRY(Bytes element, element_bytes(type.arguments()[i % each], term.items[i], what, literal));
     append_sized(bytes, element);
+    TRY_STATUS(check_literal_size(type, bytes));
   }
   return bytes;
 }
@@ -286,6 +294,29 @@ Result<Bytes> tuple_bytes(const DataType& type, const Term& term, std::string_vi
     }
     TRY(Bytes field, to_bytes(type.arguments()[i], term.items[i], what));
     append_sized(bytes, field);
+    TRY_STATUS(check_literal_size(type, bytes));
+  }
+  return bytes;
+}
+
+Result<Bytes> user_type_bytes(const DataType& type, const Term& term, std::string_view what) {
+  std::vector<const Term*> given(type.arguments().size());
+  for (size_t i = 0; i < term.items.size(); ++i) {
+    const auto position = type.find_field(term.names[i]);
+    if (!position)
+      return fail(ErrorCode::invalid_argument, "Unknown field '{}' in value of user defined type {}", term.names[i],
+                  type.names().name);
+    given[*position] = &term.items[i];
+  }
+  Bytes bytes;
+  for (size_t i = 0; i < given.size(); ++i) {
+    if (given[i] == nullptr || given[i]->kind == Term::Kind::null) {
+      ByteWriter(bytes).u32_be(0xffffffffU);
+      continue;
+    }
+    TRY(const Bytes field, to_bytes(type.arguments()[i], *given[i], what));
+    append_sized(bytes, field);
+    TRY_STATUS(check_literal_size(type, bytes));
   }
   return bytes;
 }
@@ -332,6 +363,7 @@ Result<Bytes> to_bytes(const DataType& type, const Term& term, std::string_view 
     case Term::Kind::tuple:
     case Term::Kind::udt: {
       if (type.kind() == TypeKind::tuple) return tuple_bytes(type, term, what);
+      if (type.is_user_type() && term.kind == Term::Kind::udt) return user_type_bytes(type, term, what);
       TRY(Bytes bytes, collection_bytes(type, term, what));
       return type.kind() == TypeKind::list ? std::move(bytes) : normalize(type, bytes);
     }
@@ -395,7 +427,8 @@ Result<Bytes> from_text(const DataType& type, std::string_view text) {
     case TypeKind::list:
     case TypeKind::set:
     case TypeKind::map:
-    case TypeKind::tuple: {
+    case TypeKind::tuple:
+    case TypeKind::udt: {
       TRY(Term term, cql::parse_term(text));
       return to_bytes(type, term, "value");
     }

@@ -71,6 +71,21 @@ std::string print_tuple(const DataType& type, BytesView value) {
   return text + ")";
 }
 
+std::string print_user_type(const DataType& type, BytesView value) {
+  const std::vector<std::string>& names = type.names().fields;
+  std::string text;
+  ByteReader in(value);
+  for (size_t i = 0; i < names.size() && !in.at_end(); ++i) {
+    const auto size = static_cast<int32_t>(in.u32_be());
+    if (size < 0) continue;
+    if (!text.empty()) text += ", ";
+    text += cql::quote_identifier(names[i]) + ": ";
+    text += print(type.arguments()[i], in.raw(static_cast<uint32_t>(size)), true);
+  }
+  if (text.empty()) text = cql::quote_identifier(names[0]) + ": null";  // {} would be a set
+  return "{" + text + "}";
+}
+
 /// `value` is valid.
 std::string print(const DataType& type, BytesView value, bool quotes) {
   switch (type.kind()) {
@@ -85,6 +100,8 @@ std::string print(const DataType& type, BytesView value, bool quotes) {
       return print_collection(type, value);
     case TypeKind::tuple:
       return print_tuple(type, value);
+    case TypeKind::udt:
+      return print_user_type(type, value);
     default:
       break;
   }
@@ -125,15 +142,17 @@ std::string print(const DataType& type, BytesView value, bool quotes) {
   }
 }
 
-/// ttl() of a collection is a list<int> with nulls, which is not valid as a stored value. None for other values.
-std::optional<std::string> print_ttl_list(const DataType& type, BytesView value) {
-  if (type.kind() != TypeKind::list || type.element().kind() != TypeKind::int_) return std::nullopt;
+/// ttl() and writetime() give lists with nulls, which are not valid as stored values. None for other values.
+std::optional<std::string> print_stamp_list(const DataType& type, BytesView value) {
+  if (type.kind() != TypeKind::list) return std::nullopt;
+  const TypeKind kind = type.element().kind();
+  if (kind != TypeKind::int_ && kind != TypeKind::bigint) return std::nullopt;
   ByteReader in(value);
   std::vector<std::string> items;
   for (uint32_t left = in.u32_be(); left > 0; --left) {
     const auto size = static_cast<int32_t>(in.u32_be());
-    if (in.failed() || (size != -1 && size != 4)) return std::nullopt;
-    items.push_back(size == -1 ? "null" : std::to_string(static_cast<int32_t>(in.u32_be())));
+    if (in.failed() || (size != -1 && size != (kind == TypeKind::int_ ? 4 : 8))) return std::nullopt;
+    items.push_back(size == -1 ? "null" : to_text(kind, in.raw(static_cast<uint32_t>(size))));
   }
   if (in.failed() || !in.at_end()) return std::nullopt;
   return fmt::format("[{}]", fmt::join(items, ", "));
@@ -147,7 +166,7 @@ std::string to_text(const DataType& type, BytesView value) {
 }
 
 std::string to_display(const DataType& type, BytesView value) {
-  if (!validate(type, value)) return print_ttl_list(type, value).value_or("0x" + to_hex(value));
+  if (!validate(type, value)) return print_stamp_list(type, value).value_or("0x" + to_hex(value));
   return print(type, value, false);
 }
 

@@ -11,6 +11,8 @@
 //                   each + 1, then 00; all of that inverted for negative numbers
 //   collection      01 before each element (or pair), 00 at the end
 //   tuple           for each field 00 if null, else 01 and the field
+//   udt             as a tuple without the null fields at its end, and that escaped like a blob: ALTER TYPE ADD changes
+//                   no key, and a node that does not know a new field yet can skip it
 #include <algorithm>
 
 #include "datastore/number.h"
@@ -89,6 +91,8 @@ class Encoder {
         return collection(type, in);
       case TypeKind::tuple:
         return tuple(type, in);
+      case TypeKind::udt:
+        return user_type(type, in);
       default:
         return escaped(value);
     }
@@ -168,6 +172,20 @@ class Encoder {
     }
   }
 
+  void user_type(const DataType& type, ByteReader& in) {
+    Bytes fields;
+    size_t end = 0;  // of the last field that is not null
+    for (const DataType& part : type.arguments()) {
+      if (in.at_end()) break;
+      const auto size = static_cast<int32_t>(in.u32_be());
+      fields.push_back(size < 0 ? '\0' : '\1');
+      if (size < 0) continue;
+      Encoder(fields).value(part, in.raw(static_cast<uint32_t>(size)));
+      end = fields.size();
+    }
+    escaped(BytesView(fields).substr(0, end));
+  }
+
   ByteWriter out_;
   Bytes& bytes_;
 };
@@ -221,6 +239,8 @@ class Decoder {
         return collection(type);
       case TypeKind::tuple:
         return tuple(type);
+      case TypeKind::udt:
+        return user_type(type);
       default:
         return escaped();
     }
@@ -338,13 +358,22 @@ class Decoder {
 
   void tuple(const DataType& type) {
     for (const DataType& part : type.arguments()) {
-      if (in_.failed()) return;
+      if (in_.failed() || (type.is_user_type() && in_.at_end())) return;
       if (present()) {
         element(part);
       } else {
         out_.u32_be(0xffffffffU);
       }
     }
+  }
+
+  void user_type(const DataType& type) {
+    Bytes fields;
+    Decoder(in_, flip_ != 0, fields).escaped();
+    if (fields.empty()) fields.push_back('\0');  // drivers read a value without any field as null
+    ByteReader in(fields);
+    Decoder(in, false, bytes_).tuple(type);
+    if (in.failed()) in_.fail();
   }
 
   ByteReader& in_;

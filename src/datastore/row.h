@@ -30,7 +30,8 @@ struct Cell {
   uint32_t column = 0;  // Column::id: never reused within a table
   Kind kind = Kind::live;
   bool has_path = false;
-  BytesView path;  // set: the element; map: the key; list: a timeuuid that orders the elements
+  /// set: the element; map: the key; list: a timeuuid that orders the elements; udt: the field's position in 2 bytes
+  BytesView path;
   int64_t timestamp_us = 0;
   uint32_t ttl_s = 0;   // expiring only
   int64_t local_s = 0;  // expiring: when it expires; tombstone: when it was made

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/hash.h"
+#include "datastore/keyspace_types.h"
 #include "datastore/schema.pb.h"
 
 namespace asterism::datastore {
@@ -20,11 +21,13 @@ static void to_proto(const Column& column, pb::Column& out) {
   out.set_descending(column.descending);
 }
 
-static Result<Column> from_proto(const pb::Column& in) {
+static Result<Column> from_proto(const pb::Column& in, const UserTypes& types) {
   Column column;
   column.id = in.id();
   column.name = in.name();
-  TRY(column.type, DataType::parse(in.type()));
+  TRY(column.type, DataType::parse(in.type(), &types));
+  // Snapshots hold this spelling. It nests deeper where frozen<> was implied, and must be readable too.
+  if (column.type.mentions(TypeKind::udt)) TRY_STATUS(DataType::parse(column.type.to_string(), &types));
   if (in.kind() > static_cast<uint32_t>(ColumnKind::regular))
     return fail(ErrorCode::invalid_argument, "column {} is of unknown kind {}", in.name(), in.kind());
   column.kind = static_cast<ColumnKind>(in.kind());
@@ -67,14 +70,14 @@ static std::vector<uint32_t> dropped_ids(const Table& table) {
   return dropped;
 }
 
-static Result<Table> from_proto(const pb::Table& in) {
+static Result<Table> from_proto(const pb::Table& in, const Schema& schema) {
   Table table;
   table.number = in.number();
   table.id = in.id();
   table.keyspace = in.keyspace();
   table.name = in.name();
   for (const auto& entry : in.columns()) {
-    TRY(Column column, from_proto(entry));
+    TRY(Column column, from_proto(entry, schema.types(in.keyspace())));
     table.columns.push_back(std::move(column));
   }
   table.options = from_proto_map(in.options());
@@ -92,6 +95,46 @@ static void to_proto(const Keyspace& keyspace, pb::Keyspace& out) {
 
 static Keyspace from_proto(const pb::Keyspace& in) {
   return {in.name(), from_proto_map(in.replication()), in.durable_writes(), {}};
+}
+
+static Result<AlterTableCommand> from_proto(const pb::SchemaCommand::AlterTable& in, const Schema& schema) {
+  AlterTableCommand alter{.keyspace = in.keyspace(),
+                          .table = in.table(),
+                          .add = {},
+                          .drop = {in.drop().begin(), in.drop().end()},
+                          .dropped_us = in.dropped_us(),
+                          .rename = from_proto_map(in.rename()),
+                          .options = from_proto_map(in.options())};
+  for (const auto& entry : in.add()) {
+    TRY(Column column, from_proto(entry, schema.types(in.keyspace())));
+    alter.add.push_back(std::move(column));
+  }
+  return alter;
+}
+
+static void to_proto(const FieldDefinition& field, pb::Field& out) {
+  out.set_name(field.name);
+  out.set_type(field.type);
+}
+
+static FieldDefinition from_proto(const pb::Field& in) { return {.name = in.name(), .type = in.type()}; }
+
+static void to_proto(const TypeDefinition& definition, pb::UserType& out) {
+  out.set_keyspace(definition.keyspace);
+  out.set_name(definition.name);
+  for (const FieldDefinition& field : definition.fields) to_proto(field, *out.add_fields());
+}
+
+static TypeDefinition from_proto(const pb::UserType& in) {
+  TypeDefinition definition{.keyspace = in.keyspace(), .name = in.name(), .fields = {}};
+  for (const auto& field : in.fields()) definition.fields.push_back(from_proto(field));
+  return definition;
+}
+
+static AlterTypeCommand from_proto(const pb::SchemaCommand::AlterType& in) {
+  AlterTypeCommand alter{.keyspace = in.keyspace(), .name = in.name(), .rename = from_proto_map(in.rename())};
+  if (in.has_add()) alter.add = from_proto(in.add());
+  return alter;
 }
 
 // Table, Keyspace.
@@ -195,6 +238,12 @@ const Keyspace* Schema::keyspace(std::string_view name) const {
   return it == keyspaces_.end() ? nullptr : &it->second;
 }
 
+const UserTypes& Schema::types(std::string_view keyspace_name) const {
+  static const UserTypes none;
+  const Keyspace* found = keyspace(keyspace_name);
+  return found == nullptr ? none : found->types;
+}
+
 TablePtr Schema::table(std::string_view keyspace_name, std::string_view name) const {
   const Keyspace* found = keyspace(keyspace_name);
   if (found == nullptr) return nullptr;
@@ -264,28 +313,23 @@ Status Schema::change(BytesView command) {
       return {};
     }
     case pb::SchemaCommand::kCreateTable: {
-      TRY(Table table, from_proto(parsed.create_table()));
+      TRY(Table table, from_proto(parsed.create_table(), *this));
       return create_table_now(std::move(table));
     }
     case pb::SchemaCommand::kAlterTable: {
-      const auto& in = parsed.alter_table();
-      AlterTableCommand alter{in.keyspace(),
-                              in.table(),
-                              {},
-                              {in.drop().begin(), in.drop().end()},
-                              in.dropped_us(),
-                              from_proto_map(in.rename()),
-                              from_proto_map(in.options())};
-      for (const auto& entry : in.add()) {
-        TRY(Column column, from_proto(entry));
-        alter.add.push_back(std::move(column));
-      }
+      TRY(const AlterTableCommand alter, from_proto(parsed.alter_table(), *this));
       return alter_table_now(alter);
     }
     case pb::SchemaCommand::kDropTable:
       return replace_number(parsed.drop_table().keyspace(), parsed.drop_table().table(), false);
     case pb::SchemaCommand::kTruncate:
       return replace_number(parsed.truncate().keyspace(), parsed.truncate().table(), true);
+    case pb::SchemaCommand::kCreateType:
+      return create_type_now(from_proto(parsed.create_type()));
+    case pb::SchemaCommand::kAlterType:
+      return alter_type_now(from_proto(parsed.alter_type()));
+    case pb::SchemaCommand::kDropType:
+      return drop_type_now(parsed.drop_type().keyspace(), parsed.drop_type().name());
     case pb::SchemaCommand::COMMAND_NOT_SET:
       break;
   }
@@ -358,6 +402,7 @@ Status Schema::create_table_now(Table table) {
     return fail(ErrorCode::already_exists, "Table '{}.{}' already exists", table.keyspace, table.name);
   if (table.partition_key_size() == 0)
     return fail(ErrorCode::invalid_argument, "Table '{}.{}' has no partition key", table.keyspace, table.name);
+  TRY_STATUS(check_user_type_columns(table));
   table.number = next_table_++;
   table.next_column = 1;
   sort_columns(table.columns);
@@ -381,7 +426,7 @@ Status Schema::alter_table_now(const AlterTableCommand& alter) {
     if (it == changed.columns.end()) return fail(ErrorCode::not_found, "Column {} was not found in table", name);
     if (it->is_key()) return fail(ErrorCode::invalid_argument, "Cannot drop PRIMARY KEY column {}", name);
     std::erase_if(changed.dropped, [&](const auto& dropped) { return dropped.name == name; });
-    changed.dropped.push_back({name, it->type.to_string(), alter.dropped_us, it->kind});
+    changed.dropped.push_back({name, without_user_types(it->type).to_string(), alter.dropped_us, it->kind});
     changed.columns.erase(it);
   }
   changed.dropped_ids = dropped_ids(changed);
@@ -392,9 +437,35 @@ Status Schema::alter_table_now(const AlterTableCommand& alter) {
     it->name = to;
   }
   for (const auto& [option, value] : alter.options) changed.options[option] = value;
+  TRY_STATUS(check_user_type_columns(changed));
   sort_columns(changed.columns);
   put(std::make_shared<const Table>(std::move(changed)));
   return {};
+}
+
+Result<Keyspace*> Schema::keyspace_for_types(const std::string& name) {
+  TRY_STATUS(cluster_.check_active(types_feature_level));
+  const auto found = keyspaces_.find(name);
+  if (found == keyspaces_.end()) return fail(ErrorCode::not_found, "Keyspace '{}' doesn't exist", name);
+  return &found->second;
+}
+
+Status Schema::create_type_now(const TypeDefinition& definition) {
+  TRY(Keyspace* const keyspace, keyspace_for_types(definition.keyspace));
+  return add_user_type(definition, keyspace->types);
+}
+
+Status Schema::alter_type_now(const AlterTypeCommand& alter) {
+  TRY(Keyspace* const keyspace, keyspace_for_types(alter.keyspace));
+  TRY(Keyspace altered, with_altered_type(*keyspace, alter));
+  keyspace->types = std::move(altered.types);
+  for (const auto& [name, table] : altered.tables) put(table);
+  return {};
+}
+
+Status Schema::drop_type_now(const std::string& keyspace_name, const std::string& name) {
+  TRY(Keyspace* const keyspace, keyspace_for_types(keyspace_name));
+  return drop_user_type(*keyspace, name);
 }
 
 /// Dropping takes the table's number away; truncating also gives it a new one, so that no old row can come back.
@@ -416,6 +487,7 @@ Bytes Schema::snapshot() const {
   pb::SchemaSnapshot out;
   for (const auto& [name, keyspace] : keyspaces_) {
     to_proto(keyspace, *out.add_keyspaces());
+    for (const DataType& type : in_dependency_order(keyspace.types)) to_proto(definition_of(type), *out.add_types());
     for (const auto& [table_name, table] : keyspace.tables) to_proto(*table, *out.add_tables());
   }
   out.set_next_table(next_table_);
@@ -430,8 +502,13 @@ Status Schema::restore(BytesView snapshot) {
   by_number_.clear();
   keyspaces_.clear();
   for (const auto& entry : in.keyspaces()) keyspaces_.emplace(entry.name(), from_proto(entry));
+  for (const auto& entry : in.types()) {
+    const auto keyspace = keyspaces_.find(entry.keyspace());
+    if (keyspace == keyspaces_.end()) return fail(ErrorCode::corrupt, "a type without its keyspace");
+    TRY_STATUS(add_user_type(from_proto(entry), keyspace->second.types));
+  }
   for (const auto& entry : in.tables()) {
-    TRY(Table table, from_proto(entry));
+    TRY(Table table, from_proto(entry, *this));
     if (!keyspaces_.contains(table.keyspace)) return fail(ErrorCode::corrupt, "a table without its keyspace");
     table.dropped_ids = dropped_ids(table);
     put(std::make_shared<const Table>(std::move(table)));
@@ -454,7 +531,7 @@ static bool has_each_position_once(const Table& table, ColumnKind kind) {
   return positions.size() == count;
 }
 
-Status Schema::check_creation(BytesView command) {
+Status Schema::check_creation(BytesView command) const {
   pb::SchemaCommand parsed;
   const bool read = parsed.ParseFromArray(command.data(), static_cast<int>(command.size()));
   if (read && parsed.has_create_keyspace()) {
@@ -463,7 +540,7 @@ Status Schema::check_creation(BytesView command) {
     return check_replication(keyspace.replication);
   }
   if (read && parsed.has_create_table()) {
-    TRY(const Table table, from_proto(parsed.create_table()));
+    TRY(const Table table, from_proto(parsed.create_table(), *this));
     if (table.id.size() != 16 || !is_valid_name(table.name) || table.partition_key_size() == 0)
       return fail(ErrorCode::invalid_argument, "a table without a valid name, an id or a partition key");
     if (!has_each_position_once(table, ColumnKind::partition_key) ||
@@ -471,9 +548,15 @@ Status Schema::check_creation(BytesView command) {
       return fail(ErrorCode::invalid_argument, "the positions of a table's key columns must count from 0");
     if (std::ranges::any_of(table.dropped, [](const auto& column) { return column.kind > ColumnKind::regular; }))
       return fail(ErrorCode::invalid_argument, "a dropped column is of an unknown kind");
+    return check_user_type_columns(table);
+  }
+  if (read && parsed.has_create_type()) {
+    TRY_STATUS(cluster_.check_active(types_feature_level));
+    const TypeDefinition definition = from_proto(parsed.create_type());
+    TRY_STATUS(make_user_type(definition, types(definition.keyspace)));
     return {};
   }
-  return fail(ErrorCode::invalid_argument, "it makes neither a keyspace nor a table");
+  return fail(ErrorCode::invalid_argument, "it makes neither a keyspace nor a table nor a type");
 }
 
 Bytes Schema::create_keyspace(const Keyspace& keyspace) {
@@ -528,6 +611,29 @@ Bytes Schema::drop_table(const std::string& keyspace, const std::string& name) {
 Bytes Schema::truncate(const std::string& keyspace, const std::string& name) {
   pb::SchemaCommand command;
   return name_command(command, *command.mutable_truncate(), keyspace, name);
+}
+
+Bytes Schema::create_type(const TypeDefinition& definition) {
+  pb::SchemaCommand command;
+  to_proto(definition, *command.mutable_create_type());
+  return serialized(command);
+}
+
+Bytes Schema::alter_type(const AlterTypeCommand& alter) {
+  pb::SchemaCommand command;
+  auto& out = *command.mutable_alter_type();
+  out.set_keyspace(alter.keyspace);
+  out.set_name(alter.name);
+  if (alter.add) to_proto(*alter.add, *out.mutable_add());
+  to_proto_map(alter.rename, *out.mutable_rename());
+  return serialized(command);
+}
+
+Bytes Schema::drop_type(const std::string& keyspace, const std::string& name) {
+  pb::SchemaCommand command;
+  command.mutable_drop_type()->set_keyspace(keyspace);
+  command.mutable_drop_type()->set_name(name);
+  return serialized(command);
 }
 
 }  // namespace asterism::datastore

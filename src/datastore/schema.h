@@ -1,4 +1,4 @@
-// Keyspaces and tables, as the metadata log has them. Deterministic; read freely by all code on the core.
+// Keyspaces, their types and tables, as the metadata log has them. Deterministic; read freely by all code on the core.
 #pragma once
 
 #include <boost/unordered/unordered_flat_map.hpp>
@@ -12,8 +12,12 @@
 #include "cluster/cluster_state.h"
 #include "cluster/metadata_log.h"
 #include "datastore/type.h"
+#include "datastore/user_types.h"
 
 namespace asterism::datastore {
+
+/// Commands that create, alter and drop user-defined types.
+inline constexpr FeatureLevel types_feature_level = 10;
 
 enum class ColumnKind : uint8_t { partition_key = 0, clustering = 1, static_ = 2, regular = 3 };
 
@@ -67,6 +71,7 @@ struct Keyspace {
   Replication replication;
   bool durable_writes = true;  // false: a write is acknowledged when the operating system has it (Durability::relaxed)
   std::map<std::string, TablePtr> tables;
+  UserTypes types = {};
 
   /// Replicas over all datacenters.
   size_t replication_factor() const;
@@ -89,6 +94,12 @@ struct AlterTableCommand {
   std::map<std::string, std::string> options;
 };
 
+struct AlterTypeCommand {
+  std::string keyspace, name;
+  std::optional<FieldDefinition> add = {};
+  std::map<std::string, std::string> rename = {};  // all at once, so two fields can swap their names
+};
+
 /// Section "schema". Shards belong to keyspaces: their scope in ClusterState is the keyspace's name.
 class Schema final : public MetadataSection {
  public:
@@ -106,6 +117,8 @@ class Schema final : public MetadataSection {
   const std::map<std::string, Keyspace, std::less<>>& keyspaces() const { return keyspaces_; }
   const ClusterState& cluster() const { return cluster_; }
   const Keyspace* keyspace(std::string_view name) const;
+  /// Empty where there is no such keyspace.
+  const UserTypes& types(std::string_view keyspace) const;
   TablePtr table(std::string_view keyspace, std::string_view name) const;
   /// By its number; null where there is none (any more).
   TablePtr table(uint32_t number) const;
@@ -136,9 +149,12 @@ class Schema final : public MetadataSection {
   static Bytes create_table(const Table& table);
   static Bytes alter_table(const AlterTableCommand& command);
   static Bytes drop_table(const std::string& keyspace, const std::string& name);
-  /// Whether it is a command that makes a keyspace or a table, and nothing else. Errors: invalid_argument, with what
-  /// is wrong with it.
-  static Status check_creation(BytesView command);
+  static Bytes create_type(const TypeDefinition& definition);
+  static Bytes alter_type(const AlterTypeCommand& command);
+  static Bytes drop_type(const std::string& keyspace, const std::string& name);
+  /// Whether it is a command that makes a keyspace, a type or a table, and nothing else. Errors: invalid_argument or
+  /// too_large, with what is wrong with it; unsupported for a type below types_feature_level.
+  Status check_creation(BytesView command) const;
   static Bytes truncate(const std::string& keyspace, const std::string& name);
 
  private:
@@ -146,6 +162,10 @@ class Schema final : public MetadataSection {
   Status create_keyspace_now(Keyspace keyspace);
   Status create_table_now(Table table);
   Status alter_table_now(const AlterTableCommand& command);
+  Result<Keyspace*> keyspace_for_types(const std::string& name);
+  Status create_type_now(const TypeDefinition& definition);
+  Status alter_type_now(const AlterTypeCommand& command);
+  Status drop_type_now(const std::string& keyspace, const std::string& name);
   Status replace_number(const std::string& keyspace, const std::string& name, bool keep);
   void name_datacenters(std::map<std::string, std::string>& replication) const;
   void put(TablePtr table);

@@ -218,28 +218,28 @@ TEST(Schema, CreationsAreToldFromOtherCommands) {
   Keyspace keyspace;
   keyspace.name = "ks";
   keyspace.replication = {{"class", "SimpleStrategy"}, {"replication_factor", "1"}};
-  EXPECT_TRUE(Schema::check_creation(Schema::create_keyspace(keyspace)));
-  EXPECT_TRUE(Schema::check_creation(Schema::create_table(table("t"))));
+  EXPECT_TRUE(Rig().schema.check_creation(Schema::create_keyspace(keyspace)));
+  EXPECT_TRUE(Rig().schema.check_creation(Schema::create_table(table("t"))));
   Table nameless = table("");
-  EXPECT_FALSE(Schema::check_creation(Schema::create_table(nameless)));
+  EXPECT_FALSE(Rig().schema.check_creation(Schema::create_table(nameless)));
   keyspace.replication["replication_factor"] = "many";
-  EXPECT_FALSE(Schema::check_creation(Schema::create_keyspace(keyspace)));
+  EXPECT_FALSE(Rig().schema.check_creation(Schema::create_keyspace(keyspace)));
   for (const Bytes& other : {Schema::drop_keyspace("ks"), Schema::drop_table("ks", "t"), Schema::truncate("ks", "t"),
                              Schema::alter_keyspace(keyspace), Bytes(), Bytes("x")})
-    EXPECT_FALSE(Schema::check_creation(other));
+    EXPECT_FALSE(Rig().schema.check_creation(other));
 }
 
 TEST(Schema, CreationsHaveNamesAndKeysThatCqlCouldHaveMade) {
   Keyspace long_named = simple("1");
   long_named.name = std::string(70'000, 'x');
-  EXPECT_FALSE(Schema::check_creation(Schema::create_keyspace(long_named)));
-  EXPECT_FALSE(Schema::check_creation(Schema::create_table(table(long_named.name))));
+  EXPECT_FALSE(Rig().schema.check_creation(Schema::create_keyspace(long_named)));
+  EXPECT_FALSE(Rig().schema.check_creation(Schema::create_table(table(long_named.name))));
   for (const ColumnKind kind : {ColumnKind::partition_key, ColumnKind::clustering}) {
     for (const uint32_t position : {0u, 3u, UINT32_MAX}) {
       Table odd = table("t");
       odd.columns[0].kind = kind;
       odd.columns[0].position = position;
-      EXPECT_FALSE(Schema::check_creation(Schema::create_table(odd))) << position;
+      EXPECT_FALSE(Rig().schema.check_creation(Schema::create_table(odd))) << position;
     }
   }
 }
@@ -247,9 +247,9 @@ TEST(Schema, CreationsHaveNamesAndKeysThatCqlCouldHaveMade) {
 TEST(Schema, ADroppedColumnIsOfAKnownKind) {
   Table odd = table("t");
   odd.dropped = {{"d", "int", 1, ColumnKind::regular}};
-  EXPECT_TRUE(Schema::check_creation(Schema::create_table(odd)));
+  EXPECT_TRUE(Rig().schema.check_creation(Schema::create_table(odd)));
   odd.dropped[0].kind = static_cast<ColumnKind>(4);
-  EXPECT_FALSE(Schema::check_creation(Schema::create_table(odd)));
+  EXPECT_FALSE(Rig().schema.check_creation(Schema::create_table(odd)));
 }
 
 TEST(Schema, GarbageCommandsAreRefused) {

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
-#include "base/ascii.h"
 #include "base/assert.h"
+#include "datastore/cql/lexer.h"
+#include "datastore/cql/parser.h"
 
 namespace asterism::datastore {
 
@@ -16,7 +18,7 @@ struct KindInfo {
   uint16_t protocol_id;
 };
 
-constexpr std::array<KindInfo, 24> kinds = {{
+constexpr std::array<KindInfo, 25> kinds = {{
     {TypeKind::ascii, "ascii", 0x01},       {TypeKind::bigint, "bigint", 0x02},
     {TypeKind::blob, "blob", 0x03},         {TypeKind::boolean, "boolean", 0x04},
     {TypeKind::counter, "counter", 0x05},   {TypeKind::date, "date", 0x11},
@@ -29,6 +31,7 @@ constexpr std::array<KindInfo, 24> kinds = {{
     {TypeKind::uuid, "uuid", 0x0c},         {TypeKind::varint, "varint", 0x0e},
     {TypeKind::list, "list", 0x20},         {TypeKind::set, "set", 0x22},
     {TypeKind::map, "map", 0x21},           {TypeKind::tuple, "tuple", 0x31},
+    {TypeKind::udt, "user type", 0x30},
 }};
 
 constexpr bool kinds_are_in_order() {
@@ -41,15 +44,26 @@ static_assert(kinds_are_in_order());
 
 bool takes_arguments(TypeKind kind) { return kind >= TypeKind::list; }
 
+/// Null if `name` is no built-in type.
+const KindInfo* find_kind(std::string_view name) {
+  const auto* info = std::ranges::find(kinds, name == "varchar" ? "text" : name, &KindInfo::name);
+  return info == kinds.end() ? nullptr : info;
+}
+
+std::string quote_type_name(const std::string& name) {
+  if (find_kind(name) != nullptr || name == "frozen") return '"' + name + '"';
+  return cql::quote_identifier(name);
+}
+
 /// Reads the CQL spelling of a type.
 class TypeParser {
  public:
-  explicit TypeParser(std::string_view text) : text_(text), whole_(text) {}
+  TypeParser(std::string_view text, const UserTypes* user_types)
+      : lexer_(text), token_(lexer_.next()), whole_(text), user_types_(user_types) {}
 
   Result<DataType> whole() {
     TRY(DataType type, one(1));
-    skip_space();
-    if (!text_.empty()) return fail(ErrorCode::invalid_argument, "Unknown type {}", whole_);
+    if (token_.kind != cql::Token::Kind::end) return fail(ErrorCode::invalid_argument, "Unknown type {}", whole_);
     return type;
   }
 
@@ -58,15 +72,28 @@ class TypeParser {
     if (depth > max_type_depth) {
       return fail(ErrorCode::too_large, "Types may not nest deeper than {} levels", max_type_depth);
     }
-    std::string_view written;
-    std::string name = word(written);
-    if (name == "varchar") return DataType(TypeKind::text);
-    if (name == "frozen") return frozen(depth);
-    const auto* info =
-        std::find_if(kinds.begin(), kinds.end(), [&](const KindInfo& kind) { return kind.name == name; });
-    if (name.empty() || info == kinds.end()) return fail(ErrorCode::invalid_argument, "Unknown type {}", whole_);
-    if (!takes_arguments(info->kind)) return DataType(info->kind);
-    return with_arguments(info->kind, depth);
+    const bool quoted = token_.kind == cql::Token::Kind::quoted;
+    TRY(const std::string name, word());
+    if (accept('.')) return qualified_user_type(name);
+    if (quoted) return user_type(name);
+    const KindInfo* info = find_kind(name);
+    if (info != nullptr && !takes_arguments(info->kind)) return DataType(info->kind);
+    if (info != nullptr && token_.is('<')) return with_arguments(info->kind, depth);
+    if (name == "frozen" && token_.is('<')) return frozen(depth);
+    return user_type(name);
+  }
+
+  Result<DataType> user_type(const std::string& name) const {
+    if (user_types_ != nullptr && user_types_->contains(name)) return user_types_->at(name);
+    return fail(ErrorCode::invalid_argument, "Unknown type {}", whole_);
+  }
+
+  Result<DataType> qualified_user_type(const std::string& keyspace) {
+    TRY(const std::string name, word());
+    auto type = user_type(name);
+    if (type && type->names().keyspace == keyspace) return type;
+    return fail(ErrorCode::invalid_argument,
+                "Unknown type {}.{}; user types can only be used in the keyspace they are defined in", keyspace, name);
   }
 
   Result<DataType> frozen(int depth) {
@@ -115,26 +142,14 @@ class TypeParser {
     return DataType::list(std::move(arguments[0]));
   }
 
-  void skip_space() {
-    while (!text_.empty() && (text_[0] == ' ' || text_[0] == '\t' || text_[0] == '\n' || text_[0] == '\r')) {
-      text_.remove_prefix(1);
-    }
-  }
-  std::string word(std::string_view& written) {
-    skip_space();
-    size_t end = 0;
-    while (end < text_.size() && ((to_lower(text_[end]) >= 'a' && to_lower(text_[end]) <= 'z') || text_[end] == '_'))
-      ++end;
-    written = text_.substr(0, end);
-    text_.remove_prefix(end);
-    std::string folded(written);
-    std::transform(folded.begin(), folded.end(), folded.begin(), to_lower);
-    return folded;
+  Result<std::string> word() {
+    if (token_.kind != cql::Token::Kind::word && token_.kind != cql::Token::Kind::quoted)
+      return fail(ErrorCode::invalid_argument, "Unknown type {}", whole_);
+    return std::exchange(token_, lexer_.next()).content();
   }
   bool accept(char c) {
-    skip_space();
-    if (text_.empty() || text_[0] != c) return false;
-    text_.remove_prefix(1);
+    if (!token_.is(c)) return false;
+    token_ = lexer_.next();
     return true;
   }
   Status expect(char c) {
@@ -142,13 +157,15 @@ class TypeParser {
     return fail(ErrorCode::invalid_argument, "Unknown type {}", whole_);
   }
 
-  std::string_view text_;
+  cql::Lexer lexer_;
+  cql::Token token_;
   std::string_view whole_;
+  const UserTypes* user_types_;
 };
 
-/// Finds an unfrozen collection inside a collection that stays unfrozen.
+/// Finds an unfrozen collection or user-defined type inside a collection that stays unfrozen.
 const DataType* unfrozen_inside(const DataType& type) {
-  if (!type.is_multi_cell()) return nullptr;
+  if (!type.is_collection() || type.frozen()) return nullptr;
   for (const DataType& argument : type.arguments()) {
     if (argument.is_multi_cell()) return &argument;
   }
@@ -162,8 +179,22 @@ uint16_t protocol_id(TypeKind kind) { return kinds[static_cast<size_t>(kind)].pr
 
 DataType::DataType(TypeKind kind) : kind_(kind) { ASSERT(!takes_arguments(kind)); }
 
-DataType::DataType(TypeKind kind, bool frozen, std::vector<DataType> arguments)
-    : kind_(kind), frozen_(frozen), arguments_(std::make_shared<const std::vector<DataType>>(std::move(arguments))) {}
+DataType::DataType(TypeKind kind, bool frozen, std::vector<DataType> arguments, UserTypeNames names)
+    : kind_(kind), frozen_(frozen) {
+  static_assert(kinds.size() <= 8 * sizeof(Parts::kinds));
+  auto parts = std::make_shared<Parts>();
+  parts->kinds = bit_of(kind);
+  for (const DataType& argument : arguments) {
+    parts->kinds |= argument.parts_ ? argument.parts_->kinds : bit_of(argument.kind_);
+    parts->depth = std::max(parts->depth, argument.depth() + 1);
+    parts->expanded_bytes += argument.expanded_bytes();
+  }
+  parts->expanded_bytes += names.keyspace.size() + names.name.size();
+  for (const std::string& field : names.fields) parts->expanded_bytes += field.size();
+  parts->arguments = std::move(arguments);
+  parts->names = std::move(names);
+  parts_ = std::move(parts);
+}
 
 DataType DataType::list(DataType element, bool frozen) {
   DataType type(TypeKind::list, false, {std::move(element)});
@@ -186,43 +217,70 @@ DataType DataType::tuple(std::vector<DataType> fields) {
   return DataType(TypeKind::tuple, true, std::move(fields));
 }
 
-Result<DataType> DataType::parse(std::string_view text) {
-  TRY(DataType type, TypeParser(text).whole());
+DataType DataType::user(UserTypeNames names, std::vector<DataType> fields) {
+  ASSERT(!fields.empty() && fields.size() == names.fields.size());
+  return DataType(TypeKind::udt, false, std::move(fields), std::move(names));
+}
+
+Result<DataType> DataType::parse(std::string_view text, const UserTypes* user_types) {
+  TRY(DataType type, TypeParser(text, user_types).whole());
   if (const DataType* inner = unfrozen_inside(type)) {
-    return fail(ErrorCode::invalid_argument, "Non-frozen collections are not allowed inside collections: {}",
-                inner->to_string());
+    return fail(ErrorCode::invalid_argument, "Non-frozen {} are not allowed inside collections: {}",
+                inner->is_user_type() ? "UDTs" : "collections", inner->to_string());
   }
+  if (type.mentions(TypeKind::udt)) TRY_STATUS(check_expansion(type));
   return type;
 }
 
 DataType DataType::freeze() const {
-  if (!is_collection() || frozen_) return *this;
+  if (!is_multi_cell()) return *this;
+  if (is_user_type()) {
+    DataType frozen = *this;
+    frozen.frozen_ = true;
+    return frozen;
+  }
   std::vector<DataType> inner;
-  inner.reserve(arguments_->size());
-  for (const DataType& argument : *arguments_) inner.push_back(argument.freeze());
+  inner.reserve(arguments().size());
+  for (const DataType& argument : arguments()) inner.push_back(argument.freeze());
   return DataType(kind_, true, std::move(inner));
 }
 
-bool DataType::arguments_mention(TypeKind kind) const {
-  return std::ranges::any_of(*arguments_, [&](const DataType& type) { return type.mentions(kind); });
+std::optional<size_t> DataType::find_field(std::string_view name) const {
+  const std::vector<std::string>& fields = names().fields;
+  const auto found = std::ranges::find(fields, name);
+  if (found == fields.end()) return std::nullopt;
+  return static_cast<size_t>(found - fields.begin());
 }
 
 std::string DataType::to_string() const {
   std::string text(datastore::to_string(kind_));
-  if (!arguments_) return text;
-  text += '<';
-  for (size_t i = 0; i < arguments_->size(); ++i) {
-    if (i > 0) text += ", ";
-    text += (*arguments_)[i].to_string();
+  if (!parts_) return text;
+  if (is_user_type()) {
+    text = quote_type_name(names().name);
+  } else {
+    text += '<';
+    for (size_t i = 0; i < arguments().size(); ++i) {
+      if (i > 0) text += ", ";
+      text += arguments()[i].to_string();
+    }
+    text += '>';
   }
-  text += '>';
   return frozen_ ? "frozen<" + text + ">" : text;
 }
 
 bool operator==(const DataType& a, const DataType& b) {
   if (a.kind_ != b.kind_ || a.frozen_ != b.frozen_) return false;
-  if (a.arguments_ == b.arguments_) return true;
-  return std::ranges::equal(a.arguments(), b.arguments());
+  if (a.parts_ == b.parts_) return true;
+  return a.names() == b.names() && std::ranges::equal(a.arguments(), b.arguments());
+}
+
+Status check_expansion(const DataType& type) {
+  if (type.depth() > max_type_depth)
+    return fail(ErrorCode::too_large, "Types may not nest deeper than {} levels", max_type_depth);
+  if (type.expanded_bytes() > max_expanded_type_bytes)
+    return fail(ErrorCode::too_large, "A type would expand to {} bytes, above the limit of {}", type.expanded_bytes(),
+                max_expanded_type_bytes);
+  return {};
 }
 
 }  // namespace asterism::datastore

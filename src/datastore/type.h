@@ -7,7 +7,9 @@
 #pragma once
 
 #include <initializer_list>
+#include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -43,6 +45,7 @@ enum class TypeKind : uint8_t {
   set,
   map,
   tuple,
+  udt,  // user-defined
 };
 
 /// The word CQL uses, such as "bigint" or "text".
@@ -54,11 +57,25 @@ uint16_t protocol_id(TypeKind kind);
 /// How deep types may nest: list<list<int>> has depth 3. parse() refuses more.
 inline constexpr int max_type_depth = 16;
 
+/// Largest DataType::expanded_bytes() of a type that is or contains a user-defined type. parse() refuses more.
+inline constexpr size_t max_expanded_type_bytes = 64 << 10;
+
 /// Longest unscaled value of a varint or decimal, so that no conversion takes longer than a few milliseconds.
 inline constexpr size_t max_number_size_bytes = 4096;
 
+class DataType;
+/// The user-defined types of one keyspace by name, not frozen.
+using UserTypes = std::map<std::string, DataType, std::less<>>;
+
+struct UserTypeNames {
+  std::string keyspace, name;
+  std::vector<std::string> fields;
+  bool operator==(const UserTypeNames&) const = default;
+};
+
 /// A type. Copies share the type's arguments; equality is structural. Keeps the two rules of Cassandra: whatever is
 /// inside a frozen type or a tuple is itself frozen, and a tuple is always frozen.
+/// The fields of a user-defined type stay as they were declared, but each is stored as one value.
 class DataType {
  public:
   /// text
@@ -70,28 +87,41 @@ class DataType {
   static DataType set(DataType element, bool frozen = false);
   static DataType map(DataType key, DataType value, bool frozen = false);
   static DataType tuple(std::vector<DataType> fields);
+  /// Not frozen. ASSERTs that there are fields, each with a name.
+  static DataType user(UserTypeNames names, std::vector<DataType> fields);
 
   /// From CQL, such as "map<text, frozen<list<int>>>". Keywords fold case; varchar means text. Refuses what Cassandra
   /// refuses: unfrozen collections within collections, counters and durations in the wrong places.
-  static Result<DataType> parse(std::string_view text);
+  static Result<DataType> parse(std::string_view text, const UserTypes* user_types = nullptr);
 
   TypeKind kind() const { return kind_; }
   bool frozen() const { return frozen_; }
   bool is_collection() const { return kind_ == TypeKind::list || kind_ == TypeKind::set || kind_ == TypeKind::map; }
-  /// A collection whose elements are cells of their own.
-  bool is_multi_cell() const { return is_collection() && !frozen_; }
-  /// list, set: the element; map: key, value; tuple: the fields; otherwise empty.
+  bool is_user_type() const { return kind_ == TypeKind::udt; }
+  /// Tuples and user-defined types, whose values have the same form. Fields that a value lacks at its end are null.
+  bool has_fields() const { return kind_ == TypeKind::tuple || is_user_type(); }
+  /// A collection or user-defined type whose elements or fields are cells of their own.
+  bool is_multi_cell() const { return kind_ >= TypeKind::list && !frozen_; }
+  /// list, set: the element; map: key, value; tuple, udt: the fields; otherwise empty.
   std::span<const DataType> arguments() const {
-    return arguments_ ? std::span<const DataType>(*arguments_) : std::span<const DataType>();
+    return parts_ ? std::span<const DataType>(parts_->arguments) : std::span<const DataType>();
   }
-  const DataType& element() const { return (*arguments_)[0]; }
-  const DataType& key() const { return (*arguments_)[0]; }
-  const DataType& value() const { return (*arguments_)[1]; }
+  const DataType& element() const { return parts_->arguments[0]; }
+  const DataType& key() const { return parts_->arguments[0]; }
+  const DataType& value() const { return parts_->arguments[1]; }
+  /// Of a user-defined type only.
+  const UserTypeNames& names() const { return parts_->names; }
+  std::optional<size_t> find_field(std::string_view name) const;
+
+  /// 1 for a type without arguments.
+  int depth() const { return parts_ ? parts_->depth : 1; }
+  /// The size with every nested type written out, as in result metadata: 8 bytes for each type, and all names.
+  size_t expanded_bytes() const { return parts_ ? parts_->expanded_bytes : bytes_per_type; }
 
   /// The same type within frozen<>; types without arguments stay as they are.
   DataType freeze() const;
   /// True if `kind` appears anywhere in the type.
-  bool mentions(TypeKind kind) const { return kind_ == kind || (arguments_ && arguments_mention(kind)); }
+  bool mentions(TypeKind kind) const { return kind_ == kind || (parts_ && (parts_->kinds & bit_of(kind)) != 0); }
 
   /// As in system_schema.columns.type: "map<text, frozen<list<int>>>", "frozen<tuple<int, text>>".
   std::string to_string() const;
@@ -99,13 +129,25 @@ class DataType {
   friend bool operator==(const DataType& a, const DataType& b);
 
  private:
-  DataType(TypeKind kind, bool frozen, std::vector<DataType> arguments);
-  bool arguments_mention(TypeKind kind) const;
+  static constexpr size_t bytes_per_type = 8;
+  struct Parts {
+    std::vector<DataType> arguments;
+    uint32_t kinds = 0;  // bit_of() each kind in the type, however deep
+    int depth = 1;
+    size_t expanded_bytes = bytes_per_type;
+    UserTypeNames names;
+  };
+
+  DataType(TypeKind kind, bool frozen, std::vector<DataType> arguments, UserTypeNames names = {});
+  static uint32_t bit_of(TypeKind kind) { return 1U << static_cast<unsigned>(kind); }
 
   TypeKind kind_ = TypeKind::text;
   bool frozen_ = false;
-  std::shared_ptr<const std::vector<DataType>> arguments_;
+  std::shared_ptr<const Parts> parts_;
 };
+
+/// Errors: too_large, beyond max_type_depth or max_expanded_type_bytes.
+Status check_expansion(const DataType& type);
 
 /// True where the empty byte string is a value of the type although it encodes none, as for int; text and blob too.
 bool allows_empty(TypeKind kind);
@@ -135,7 +177,7 @@ void encode_ordered(const DataType& type, BytesView value, bool descending, Byte
 
 /// Takes one encoding off `in`, and makes `out` the value: exactly what was encoded, except that values that have
 /// several spellings come back in one (decimal without trailing zeros behind the point, shortest varint, boolean 1,
-/// the canonical NaN, tuples with all fields spelled out).
+/// the canonical NaN, tuples with all fields spelled out, user-defined types without null fields at their end).
 Status decode_ordered(const DataType& type, ByteReader& in, bool descending, Bytes& out);
 
 }  // namespace asterism::datastore

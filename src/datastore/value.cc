@@ -175,6 +175,7 @@ int compare_tuples(const DataType& type, BytesView a, BytesView b) {
     return true;
   };
   for (const DataType& part : type.arguments()) {
+    if (left.at_end() && right.at_end()) break;
     BytesView x;
     BytesView y;
     bool has_x = next(left, x);
@@ -310,6 +311,7 @@ Status validate(const DataType& type, BytesView value) {
     case TypeKind::map:
       return validate_collection(type, value);
     case TypeKind::tuple:
+    case TypeKind::udt:
       return validate_tuple(type, value);
     case TypeKind::time:
       return validate_time(value);
@@ -348,13 +350,13 @@ Status validate(const DataType& type, BytesView value) {
 
 Bytes normalize(const DataType& type, BytesView value) {
   if (type.is_collection()) return normalize_collection(type, value);
-  if (type.kind() == TypeKind::tuple) return normalize_tuple(type, value);
+  if (type.has_fields()) return normalize_tuple(type, value);
   if (type.kind() == TypeKind::varint) return Bytes(shortest_varint(value));
   return Bytes(value);
 }
 
 int compare(const DataType& type, BytesView a, BytesView b) {
-  if (type.kind() == TypeKind::tuple) return compare_tuples(type, a, b);
+  if (type.has_fields()) return compare_tuples(type, a, b);
   if (a.empty() || b.empty()) return static_cast<int>(!a.empty()) - static_cast<int>(!b.empty());
   size_t size = fixed_size(type.kind());
   if (size != 0 && (a.size() != size || b.size() != size)) return a.compare(b);

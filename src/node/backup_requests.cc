@@ -138,7 +138,7 @@ BackupRequests::Answer BackupRequests::tell_schema(HttpRequest) {
 }
 
 BackupRequests::Answer BackupRequests::create(HttpRequest request) {
-  CO_TRY_STATUS(datastore::Schema::check_creation(request.body));
+  CO_TRY_STATUS(node_.schema().check_creation(request.body));
   auto done =
       co_await node_.metadata().propose(datastore::Schema::section_name, request.body, executor_.now() + decide_limit);
   audit(request, "RESTORE SCHEMA", done ? Status() : Status(fail(done.error())));

@@ -100,7 +100,7 @@ bool mentions_variables(const Term& term) {
   if (term.kind == Term::Kind::marker || term.kind == Term::Kind::function || term.kind == Term::Kind::operation) {
     return true;
   }
-  if (is_parenthesized(term)) return true;
+  if (is_parenthesized(term) || term.kind == Term::Kind::udt) return true;
   for (const Term& item : term.items) {
     if (mentions_variables(item)) return true;
   }
@@ -122,11 +122,13 @@ std::string term_text(const Term& term) {
     case Term::Kind::list:
     case Term::Kind::set:
     case Term::Kind::map:
+    case Term::Kind::udt:
     case Term::Kind::tuple: {
       const char* brackets = term.kind == Term::Kind::list ? "[]" : term.kind == Term::Kind::tuple ? "()" : "{}";
       std::string text(1, brackets[0]);
       for (size_t i = 0; i < term.items.size(); ++i) {
         if (i > 0) text += term.kind == Term::Kind::map && i % 2 == 1 ? ": " : ", ";
+        if (term.kind == Term::Kind::udt) text += term.names[i] + ": ";
         text += term_text(term.items[i]);
       }
       return text + brackets[1];

@@ -142,6 +142,29 @@ struct Truncate {
   QualifiedName table;
 };
 
+struct FieldDeclaration {
+  std::string name;
+  TypeName type;
+};
+struct CreateType {
+  QualifiedName type;
+  bool if_not_exists = false;
+  std::vector<FieldDeclaration> fields;
+};
+struct AlterType {
+  enum class Action : uint8_t { add, rename, alter_field };
+  QualifiedName type;
+  bool if_exists = false;
+  Action action = Action::add;
+  bool field_if_exists = false;  // ADD IF NOT EXISTS, RENAME IF EXISTS
+  FieldDeclaration field;        // add, alter_field
+  std::vector<std::pair<std::string, std::string>> rename;
+};
+struct DropType {
+  QualifiedName type;
+  bool if_exists = false;
+};
+
 /// Statements that are understood far enough to be refused precisely.
 struct Unsupported {
   std::string what;  // "CREATE MATERIALIZED VIEW"
@@ -378,7 +401,7 @@ struct Describe {
 
 struct Statement {
   std::variant<Select, Insert, Update, Delete, Batch, Use, CreateKeyspace, AlterKeyspace, DropKeyspace, CreateTable,
-               AlterTable, DropTable, Truncate, RoleStatement, Describe, Unsupported>
+               AlterTable, DropTable, Truncate, CreateType, AlterType, DropType, RoleStatement, Describe, Unsupported>
       body;
   std::vector<BindMarker> markers;
 };

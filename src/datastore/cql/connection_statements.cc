@@ -161,6 +161,7 @@ Task<void> Connection::run_execute(wire::Execute& request, int16_t stream, Ran& 
   const std::string keyspace(batch.keyspace.value_or(keyspace_));
   std::vector<BatchEntry> entries;
   entries.reserve(batch.statements.size());
+  size_t user_type_bytes = 0;  // of the plans that are made for this batch
   for (auto& statement : batch.statements) {
     const auto* before = entries.empty() ? nullptr : &batch.statements[entries.size() - 1];
     PlanPtr plan;
@@ -174,6 +175,11 @@ Task<void> Connection::run_execute(wire::Execute& request, int16_t stream, Ran& 
       auto made = make_plan(statement.text_or_id, keyspace, server_.statements_.catalog());
       if (!made) co_return send(std::move(made.error()), stream);
       plan = std::move(*made);
+      user_type_bytes += plan->user_type_bytes;
+      if (user_type_bytes > user_type_bytes_max)
+        co_return send(
+            invalid("The user types of a batch's markers expand to more than {} bytes", user_type_bytes_max).error(),
+            stream);
     }
     entries.push_back({std::move(plan), std::move(statement.values)});
   }

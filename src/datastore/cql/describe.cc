@@ -49,6 +49,14 @@ std::string definition(const Table& table, std::string_view verb) {
   return text + ")";
 }
 
+std::string create_type_statement(const datastore::DataType& type) {
+  std::vector<std::string> fields;
+  for (const datastore::FieldDefinition& field : definition_of(type).fields)
+    fields.push_back(fmt::format("    {} {}", quote_identifier(field.name), field.type));
+  return fmt::format("CREATE TYPE {}.{} (\n{}\n);", quote_identifier(type.names().keyspace), type.to_string(),
+                     fmt::join(fields, ",\n"));
+}
+
 std::string uuid_text(const Bytes& id) { return datastore::to_text(datastore::TypeKind::uuid, id); }
 
 std::vector<std::string> properties(const Table& table, bool internals) {
@@ -101,6 +109,7 @@ class Describer {
   Answer<std::string> named_keyspace() const;
   Answer<void> one_keyspace();
   Answer<void> one_table();
+  Answer<void> one_type();
   Answer<void> anything();
   Answer<void> nothing_of(const char* what) const;
   void lists();
@@ -154,6 +163,8 @@ void Describer::add_keyspace(const std::string& name, bool with_tables) {
   }
   add(name, "keyspace", name, std::move(text));
   if (!with_tables) return;
+  for (const datastore::DataType& type : in_dependency_order(schema_.types(name)))
+    add(name, "type", type.names().name, create_type_statement(type));
   for (const auto& [table_name, table] : tables_of(name)) add_table(*table);
 }
 
@@ -178,6 +189,15 @@ Answer<void> Describer::one_table() {
   auto it = tables.find(statement_.name.name);
   if (it == tables.end()) return invalid("Table '{}' not found in keyspace '{}'", statement_.name.name, keyspace);
   add_table(*it->second);
+  return {};
+}
+
+Answer<void> Describer::one_type() {
+  TRY(const std::string keyspace, named_keyspace());
+  const datastore::UserTypes& types = schema_.types(keyspace);
+  const auto found = types.find(statement_.name.name);
+  if (found == types.end()) return nothing_of("User defined type");
+  add(keyspace, "type", found->first, create_type_statement(found->second));
   return {};
 }
 
@@ -206,8 +226,10 @@ Answer<void> Describer::nothing_of(const char* what) const {
 void Describer::lists() {
   for (const auto& keyspace : keyspace_names()) {
     if (statement_.kind == Describe::Kind::keyspaces) add(keyspace, "keyspace", keyspace);
-    if (statement_.kind != Describe::Kind::tables) continue;
     if (!context_.keyspace.empty() && keyspace != context_.keyspace) continue;
+    if (statement_.kind == Describe::Kind::types)
+      for (const auto& [name, type] : schema_.types(keyspace)) add(keyspace, "type", name);
+    if (statement_.kind != Describe::Kind::tables) continue;
     for (const auto& [name, table] : tables_of(keyspace)) add(keyspace, "table", name);
   }
 }
@@ -244,7 +266,7 @@ Answer<DescribeResult> Describer::run() {
       done = anything();
       break;
     case Kind::type:
-      done = nothing_of("User defined type");
+      done = one_type();
       break;
     case Kind::function:
       done = nothing_of("User defined function");

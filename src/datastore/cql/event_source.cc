@@ -43,13 +43,30 @@ void table_changes(const std::string& keyspace, const Tables& before, const Tabl
   }
 }
 
+/// A type is announced before the tables that use it, and dropped after them.
+void content_changes(const std::string& keyspace, const Keyspace& before, const Keyspace& after,
+                     std::vector<wire::SchemaChange>& out) {
+  for (const datastore::DataType& type : in_dependency_order(after.types)) {
+    const std::string& name = type.names().name;
+    const auto old = before.types.find(name);
+    if (old == before.types.end())
+      out.push_back({Change::created, Target::type, keyspace, name, {}});
+    else if (old->second != type)
+      out.push_back({Change::updated, Target::type, keyspace, name, {}});
+  }
+  table_changes(keyspace, before.tables, after.tables, out);
+  for (const auto& [name, type] : before.types)
+    if (!after.types.contains(name)) out.push_back({Change::dropped, Target::type, keyspace, name, {}});
+}
+
 }  // namespace
 
 std::vector<wire::SchemaChange> schema_changes(const Keyspaces& before, const Keyspaces& after) {
   std::vector<wire::SchemaChange> changes;
+  const Keyspace empty;
   for (const auto& [name, keyspace] : before) {
     if (after.contains(name)) continue;
-    table_changes(name, keyspace.tables, {}, changes);
+    content_changes(name, keyspace, empty, changes);
     changes.push_back({Change::dropped, Target::keyspace, name, {}, {}});
   }
   for (const auto& [name, keyspace] : after) {
@@ -58,7 +75,7 @@ std::vector<wire::SchemaChange> schema_changes(const Keyspaces& before, const Ke
       changes.push_back({Change::created, Target::keyspace, name, {}, {}});
     else if (it->second.replication != keyspace.replication || it->second.durable_writes != keyspace.durable_writes)
       changes.push_back({Change::updated, Target::keyspace, name, {}, {}});
-    table_changes(name, it == before.end() ? Tables{} : it->second.tables, keyspace.tables, changes);
+    content_changes(name, it == before.end() ? empty : it->second, keyspace, changes);
   }
   return changes;
 }

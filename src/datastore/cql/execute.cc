@@ -109,8 +109,9 @@ Task<Outcome> StatementExecutor::change_schema(const Plan& plan, const QueryOpti
       const bool fine = (code == ErrorCode::already_exists && step->exists_is_fine) ||
                         (code == ErrorCode::not_found && step->missing_is_fine);
       if (fine) co_return Outcome{wire::VoidResult(), {}};
-      if (code == ErrorCode::already_exists && !std::holds_alternative<AlterTable>(schema_plan.statement))
-        co_return refused(already_exists(plan.keyspace, plan.table));
+      const bool creates = std::holds_alternative<CreateKeyspace>(schema_plan.statement) ||
+                           std::holds_alternative<CreateTable>(schema_plan.statement);
+      if (code == ErrorCode::already_exists && creates) co_return refused(already_exists(plan.keyspace, plan.table));
       co_return refused(to_error(applied.error()));
     }
   }

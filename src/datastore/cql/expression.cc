@@ -9,11 +9,20 @@ namespace asterism::cql {
 
 using datastore::validate;
 
-void MarkerSpecs::set(uint32_t marker, std::string keyspace, std::string table, std::string name,
-                      const DataType& type) {
+Answer<void> MarkerSpecs::set(uint32_t marker, std::string keyspace, std::string table, std::string name,
+                              const DataType& type) {
   ASSERT(marker < specs_.size());
   if (const std::string& own = markers_[marker].name; !own.empty()) name = own;
-  specs_[marker] = {std::move(keyspace), std::move(table), std::move(name), wire_type_of(type)};
+  TRY(wire::WireType expanded, expand(type));
+  specs_[marker] = {std::move(keyspace), std::move(table), std::move(name), std::move(expanded)};
+  return {};
+}
+
+Answer<wire::WireType> MarkerSpecs::expand(const DataType& type) {
+  if (type.mentions(TypeKind::udt)) user_type_bytes_ += type.expanded_bytes();
+  if (user_type_bytes_ > user_type_bytes_max)
+    return invalid("The user types of markers and results expand to more than {} bytes", user_type_bytes_max);
+  return wire::wire_type_of(type);
 }
 
 // ---------------------------------------------------------------------------------------------------- evaluation
@@ -37,7 +46,7 @@ Answer<wire::Value> Expression::evaluate(const Bindings& bindings) const {
       return bound;
     }
     case Kind::collection:
-      return evaluate_collection(bindings);
+      return literal == Term::Kind::udt ? evaluate_fields(bindings) : evaluate_collection(bindings);
     case Kind::function:
       return evaluate_call(bindings);
   }
@@ -73,6 +82,23 @@ Answer<wire::Value> Expression::evaluate_collection(const Bindings& bindings) co
     }
   }
   TRY(Bytes made, answer(to_bytes(type, term, what)));
+  if (type.mentions(TypeKind::udt)) TRY_STATUS(bindings.functions.charge(made.size()));
+  return wire::Value::of(bindings.arena.keep(std::move(made)));
+}
+
+Answer<wire::Value> Expression::evaluate_fields(const Bindings& bindings) const {
+  std::vector<MaybeView> values(type.arguments().size());
+  for (size_t i = 0; i < items.size(); ++i) {
+    TRY(const wire::Value value, items[i].evaluate(bindings));
+    // The assignment of a column that is not frozen deletes all fields first, so unset is null there.
+    if (value.kind == wire::Value::Kind::unset && type.frozen()) {
+      return invalid("Invalid unset value for field '{}' of user defined type {}", type.names().fields[fields[i]],
+                     type.names().name);
+    }
+    values[fields[i]] = value.kind == wire::Value::Kind::value ? MaybeView(value.bytes) : std::nullopt;
+  }
+  Bytes made = join_collection(TypeKind::udt, values);
+  TRY_STATUS(bindings.functions.charge(made.size()));
   return wire::Value::of(bindings.arena.keep(std::move(made)));
 }
 
@@ -93,7 +119,7 @@ std::string_view bare_name(std::string_view name) {
 /// Types each term once, however many calls are around it.
 class TermArguments {
  public:
-  explicit TermArguments(const datastore::Table* table) : table_(table) {}
+  TermArguments(const datastore::Table* table, const MarkerSpecs& specs) : table_(table), specs_(specs) {}
 
   Argument of(const Term& term) {
     if (term.items.empty()) return find(term);
@@ -116,8 +142,9 @@ class TermArguments {
       return inner;
     }
     Argument found{.term = &term};
+    if (term.kind == Term::Kind::udt) return found;
     if (term.kind == Term::Kind::hint) {
-      const auto type = DataType::parse(term.text);
+      const auto type = specs_.parse_type(term.text);
       if (type) return {.kind = Argument::Kind::typed, .type = *type, .term = &term};
       return found;
     }
@@ -142,16 +169,18 @@ class TermArguments {
   }
 
   const datastore::Table* table_;
+  const MarkerSpecs& specs_;
   std::map<const Term*, Argument> known_;
 };
 
 class ExpressionMaker {
  public:
-  ExpressionMaker(const datastore::Table* table, MarkerSpecs& specs) : specs_(specs), arguments_(table) {}
+  ExpressionMaker(const datastore::Table* table, MarkerSpecs& specs) : specs_(specs), arguments_(table, specs) {}
   Answer<Expression> make(const Term& term, const Receiver& receiver);
 
  private:
   Answer<Expression> make_collection(const Term& term, const Receiver& receiver);
+  Answer<Expression> make_fields(const Term& term, const Receiver& receiver);
   Answer<Expression> make_call(const Term& term, const Receiver& receiver);
 
   MarkerSpecs& specs_;
@@ -195,6 +224,27 @@ Answer<Expression> ExpressionMaker::make_collection(const Term& term, const Rece
   return made;
 }
 
+/// Also a constant literal is built at each execution, where the bytes of its omitted fields count as work.
+Answer<Expression> ExpressionMaker::make_fields(const Term& term, const Receiver& receiver) {
+  const DataType& type = receiver.type;
+  if (!type.is_user_type())
+    return invalid("Invalid user type literal for {} of type {}", receiver.name, type.to_string());
+  Expression made;
+  made.kind = Expression::Kind::collection;
+  made.type = type;
+  made.literal = term.kind;
+  for (size_t i = 0; i < term.items.size(); ++i) {
+    const std::string& name = term.names[i];
+    const auto position = type.find_field(name);
+    if (!position) return invalid("Unknown field '{}' in value of user defined type {}", name, type.names().name);
+    const Receiver field{receiver.table, receiver.name + "." + name, type.arguments()[*position]};
+    TRY(Expression item, make(term.items[i], field));
+    made.items.push_back(std::move(item));
+    made.fields.push_back(static_cast<uint16_t>(*position));
+  }
+  return made;
+}
+
 Answer<Expression> ExpressionMaker::make_call(const Term& term, const Receiver& receiver) {
   const std::vector<Argument> arguments = arguments_.of_items(term);
   const Call wanted{
@@ -227,16 +277,16 @@ Answer<Expression> ExpressionMaker::make(const Term& term, const Receiver& recei
     case Term::Kind::marker:
       made.kind = Expression::Kind::marker;
       made.marker = term.marker;
-      specs_.set(term.marker, receiver.table ? receiver.table->keyspace : "",
-                 receiver.table ? receiver.table->name : "", receiver.name, receiver.type);
+      TRY_STATUS(specs_.set(term.marker, receiver.table ? receiver.table->keyspace : "",
+                            receiver.table ? receiver.table->name : "", receiver.name, receiver.type));
       return made;
     case Term::Kind::udt:
-      return invalid("Invalid user type literal for {} of type {}", receiver.name, receiver.type.to_string());
+      return make_fields(term, receiver);
     case Term::Kind::operation:
     case Term::Kind::function:
       return make_call(term, receiver);
     case Term::Kind::hint: {
-      TRY(DataType type, answer(DataType::parse(term.text)));
+      TRY(DataType type, specs_.parse_type(term.text));
       if (!is_assignable(receiver.type, type)) {
         return invalid("Cannot assign value of type {} to {} of type {}", type.to_string(), receiver.name,
                        receiver.type.to_string());
@@ -267,6 +317,8 @@ Answer<Expression> make_expression(const Term& term, const Receiver& receiver, M
   return ExpressionMaker(receiver.table, specs).make(term, receiver);
 }
 
-Argument term_argument(const Term& term, const datastore::Table* table) { return TermArguments(table).of(term); }
+Argument term_argument(const Term& term, const datastore::Table* table, const MarkerSpecs& specs) {
+  return TermArguments(table, specs).of(term);
+}
 
 }  // namespace asterism::cql

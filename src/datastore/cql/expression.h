@@ -38,8 +38,9 @@ struct Expression {
   DataType type;
   std::string what;                       // the receiver's name, for errors
   Bytes bytes;                            // constant
-  Term::Kind literal = Term::Kind::list;  // collection: list, set, map or tuple of `items`
+  Term::Kind literal = Term::Kind::list;  // collection: list, set, map, tuple or udt of `items`
   std::vector<Expression> items;          // also the function's arguments
+  std::vector<uint16_t> fields;           // udt: the position of each item in the type
   std::shared_ptr<const ScalarFunction> function;
 
   bool is_bare_marker() const { return kind == Kind::marker; }
@@ -48,6 +49,7 @@ struct Expression {
  private:
   Answer<wire::Value> evaluate_call(const Bindings& bindings) const;
   Answer<wire::Value> evaluate_collection(const Bindings& bindings) const;
+  Answer<wire::Value> evaluate_fields(const Bindings& bindings) const;
 };
 
 /// What few statements have: a plan without it is no larger for it. Null where there is none.
@@ -61,12 +63,22 @@ inline Answer<RareExpression> rare(Answer<Expression> expression) {
 class MarkerSpecs {
  public:
   explicit MarkerSpecs(const std::vector<BindMarker>& markers) : markers_(markers), specs_(markers.size()) {}
-  void set(uint32_t marker, std::string keyspace, std::string table, std::string name, const DataType& type);
+  Answer<void> set(uint32_t marker, std::string keyspace, std::string table, std::string name, const DataType& type);
   std::vector<wire::ColumnSpec> take() { return std::move(specs_); }
+
+  /// The type of a marker or result column for metadata. Errors: invalid, beyond user_type_bytes_max in all.
+  Answer<wire::WireType> expand(const DataType& type);
+  size_t user_type_bytes() const { return user_type_bytes_; }
+
+  /// The types that hints may name: those of the keyspace of the table that is being planned.
+  void set_user_types(const datastore::UserTypes& types) { user_types_ = &types; }
+  Answer<DataType> parse_type(std::string_view text) const { return answer(DataType::parse(text, user_types_)); }
 
  private:
   const std::vector<BindMarker>& markers_;
   std::vector<wire::ColumnSpec> specs_;
+  const datastore::UserTypes* user_types_ = nullptr;
+  size_t user_type_bytes_ = 0;
 };
 
 /// What a term is received by.
@@ -80,6 +92,6 @@ struct Receiver {
 Answer<Expression> make_expression(const Term& term, const Receiver& receiver, MarkerSpecs& specs);
 
 /// What is known of the term's type before it has a receiver. The term must outlive the result.
-Argument term_argument(const Term& term, const datastore::Table* table);
+Argument term_argument(const Term& term, const datastore::Table* table, const MarkerSpecs& specs);
 
 }  // namespace asterism::cql

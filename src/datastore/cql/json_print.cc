@@ -100,6 +100,23 @@ Answer<void> print_json_map(const DataType& type, BytesView value, std::string& 
   return {};
 }
 
+/// A name that would be folded to lower case when it is read gets quotes of its own.
+std::string json_key(const std::string& name) { return name == folded(name) ? name : fmt::format("\"{}\"", name); }
+
+Answer<void> print_json_fields(const DataType& type, BytesView value, std::string& out) {
+  auto fields = split_collection(type, value);
+  fields.resize(type.arguments().size());
+  out += '{';
+  for (size_t i = 0; i < fields.size(); ++i) {
+    if (i > 0) out += ", ";
+    TRY_STATUS(print_json_string(json_key(type.names().fields[i]), out));
+    out += ": ";
+    TRY_STATUS(print_json(type.arguments()[i], fields[i], out));
+  }
+  out += '}';
+  return {};
+}
+
 }  // namespace
 
 Answer<void> print_json(const DataType& type, MaybeView value, std::string& out) {
@@ -109,6 +126,7 @@ Answer<void> print_json(const DataType& type, MaybeView value, std::string& out)
     return {};
   }
   const TypeKind kind = type.kind();
+  if (kind == TypeKind::udt) return print_json_fields(type, *value, out);
   if (kind == TypeKind::map) return print_json_map(type, *value, out);
   if (!type.arguments().empty()) return print_json_array(type, *value, out);
   if (is_text(kind) || is_missing(kind, value)) return print_json_string(*value, out);
@@ -120,9 +138,7 @@ Answer<void> print_json(const DataType& type, MaybeView value, std::string& out)
 }
 
 FunctionPtr json_row_function(std::vector<std::string> names, const std::vector<DataType>& types) {
-  for (std::string& name : names) {
-    if (name != folded(name)) name = fmt::format("\"{}\"", name);
-  }
+  for (std::string& name : names) name = json_key(name);
   auto body = [names = std::move(names), types](const FunctionContext&, Values values) -> Answer<MaybeBytes> {
     std::string out = "{";
     for (size_t i = 0; i < values.size(); ++i) {

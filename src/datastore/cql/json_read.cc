@@ -25,6 +25,12 @@ std::unexpected<wire::ErrorResponse> unexpected_json(const DataType& type, std::
   return invalid("Expected a value of type {}, but got {}", type.to_string(), found);
 }
 
+/// A key is folded to lower case unless it has quotes of its own, as a name in CQL is.
+std::string name_of_json_key(std::string_view key) {
+  const bool has_quotes = key.size() >= 2 && key.starts_with('"') && key.ends_with('"');
+  return has_quotes ? std::string(key.substr(1, key.size() - 2)) : folded(key);
+}
+
 /// Sets and maps come out in the order of the text.
 class JsonConverter {
  public:
@@ -79,7 +85,7 @@ class JsonConverter {
 
   Answer<Bytes> from_array(const DataType& type, const boost::json::array& array) const {
     const auto types = type.arguments();
-    if (types.empty() || type.kind() == TypeKind::map) return unexpected_json(type, "a list");
+    if (types.empty() || type.is_user_type() || type.kind() == TypeKind::map) return unexpected_json(type, "a list");
     const bool tuple = type.kind() == TypeKind::tuple;
     if (tuple && array.size() > types.size()) return invalid("Tuple contains extra items (expected {})", types.size());
     if (tuple && array.size() < types.size()) return invalid("Tuple is missing items (expected {})", types.size());
@@ -93,6 +99,7 @@ class JsonConverter {
   }
 
   Answer<Bytes> from_object(const DataType& type, const boost::json::object& object) const {
+    if (type.is_user_type()) return from_fields(type, object);
     if (type.kind() != TypeKind::map) return unexpected_json(type, "a map");
     std::vector<MaybeBytes> items;
     for (const auto& member : object) {
@@ -105,6 +112,18 @@ class JsonConverter {
     return join_collection(TypeKind::map, items);
   }
 
+  Answer<Bytes> from_fields(const DataType& type, const boost::json::object& object) const {
+    std::vector<MaybeBytes> fields(type.arguments().size());
+    TRY_STATUS(context_.charge(fields.size() * sizeof(MaybeBytes)));  // omitted fields cost time and memory too
+    for (const auto& member : object) {
+      const std::string name = name_of_json_key(member.key());
+      const auto position = type.find_field(name);
+      if (!position) return invalid("Unknown field '{}' in value of user defined type {}", name, type.names().name);
+      TRY(fields[*position], convert(type.arguments()[*position], member.value()));
+    }
+    return join_collection(TypeKind::udt, fields);
+  }
+
   const FunctionContext& context_;
 };
 
@@ -113,12 +132,6 @@ Answer<MaybeBytes> value_of_json(const DataType& type, const JsonValue& json, co
   if (!value || type.arguments().empty()) return value;
   TRY_STATUS(answer(validate(type, *value)));
   return normalize(type, *value);
-}
-
-/// A key is folded to lower case unless it has quotes of its own, as a name in CQL is.
-std::string json_column_name(std::string_view key) {
-  const bool has_quotes = key.size() >= 2 && key.starts_with('"') && key.ends_with('"');
-  return has_quotes ? std::string(key.substr(1, key.size() - 2)) : folded(key);
 }
 
 }  // namespace
@@ -138,7 +151,7 @@ Answer<std::vector<JsonColumn>> read_json_row(const datastore::Table& table, Byt
   if (!json->is_object()) return invalid("Could not decode JSON string as a map");
   std::vector<JsonColumn> row(table.columns.size());
   for (const auto& member : json->get_object()) {
-    const std::string name = json_column_name(member.key());
+    const std::string name = name_of_json_key(member.key());
     const datastore::Column* column = table.find(name);
     if (column == nullptr) return invalid("JSON values map contains unrecognized column: {}", name);
     auto value = value_of_json(column->type, member.value(), context);

@@ -30,7 +30,8 @@ Bytes default_mask(const DataType& type) {
       return Bytes(16, '\0');
     case TypeKind::timeuuid:
       return make_timeuuid(timeuuid_ticks(0), 0x8080808080808080);  // min_timeuuid(0)
-    case TypeKind::tuple: {
+    case TypeKind::tuple:
+    case TypeKind::udt: {
       std::vector<MaybeBytes> fields;
       for (const DataType& field : type.arguments()) fields.emplace_back(default_mask(field));
       return join_collection(TypeKind::tuple, fields);

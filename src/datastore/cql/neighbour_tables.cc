@@ -35,7 +35,7 @@ datastore::DataType type_of_column(const wire::ColumnSpec& column) {
   return type ? std::move(*type) : datastore::DataType(datastore::TypeKind::blob);
 }
 
-/// Collections and tuples are written as CQL's literals.
+/// Collections, tuples and user-defined types are written as CQL's literals.
 Result<Bytes> bound_value(const wire::ColumnSpec& marker, std::string_view text) {
   const datastore::DataType type = type_of_column(marker);
   if (type.arguments().empty()) return datastore::from_text(type, text);

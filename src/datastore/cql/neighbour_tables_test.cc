@@ -29,6 +29,15 @@ TEST_F(TablesOfNeighbours, ValuesAreTexts) {
   EXPECT_EQ(run("INSERT INTO ks.v (k, a) VALUES (?, ?)", {"k"}).error().code, ErrorCode::invalid_argument);
 }
 
+TEST_F(TablesOfNeighbours, UserTypesAreLiterals) {
+  replicas.propose(ClusterState::section_name, ClusterState::raise_level_command(datastore::types_feature_level));
+  ASSERT_TRUE(run("CREATE TYPE ks.p (x int, y text)"));
+  ASSERT_TRUE(run("CREATE TABLE ks.v (k frozen<p> PRIMARY KEY, u p)"));
+  const Values row{"{x: 1}", "{x: 2, y: 'a'}"};
+  ASSERT_TRUE(run("INSERT INTO ks.v (k, u) VALUES (?, ?)", row));
+  EXPECT_EQ(run("SELECT * FROM ks.v WHERE k = {x: 1}").value().rows, std::vector<Values>{row});
+}
+
 TEST_F(TablesOfNeighbours, RowsComeInPages) {
   constexpr size_t count = NeighbourTables::page_rows + 1;
   for (size_t i = 0; i < count; ++i) ASSERT_TRUE(run("INSERT INTO ks.t (k, v) VALUES (?, 'v')", {std::to_string(i)}));

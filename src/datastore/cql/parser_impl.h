@@ -129,6 +129,13 @@ class Parser {
   bool option_map(Term& out);
   bool describe(Describe& out);
 
+  // Statements about user-defined types (parser_types.cc).
+  bool create_type(CreateType& out);
+  bool alter_type(AlterType& out);
+  bool drop_type(DropType& out);
+  bool user_type_name(QualifiedName& out);
+  bool field_declaration(FieldDeclaration& out);
+
   // Statements about users (parser_roles.cc).
   bool create_role(CreateRole& out, bool user);
   bool alter_role(AlterRole& out, bool user);

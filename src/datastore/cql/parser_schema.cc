@@ -24,6 +24,7 @@ bool Parser::create(Statement& out) {
     out.body = RoleStatement{std::move(body)};
     return ok;
   }
+  if (accept(Keyword::k_type)) return create_type(out.body.emplace<CreateType>());
   return unsupported("CREATE", out);
 }
 
@@ -49,6 +50,7 @@ bool Parser::alter(Statement& out) {
     out.body = RoleStatement{std::move(body)};
     return ok;
   }
+  if (accept(Keyword::k_type)) return alter_type(out.body.emplace<AlterType>());
   return unsupported("ALTER", out);
 }
 
@@ -74,6 +76,7 @@ bool Parser::drop(Statement& out) {
     out.body = RoleStatement{std::move(body)};
     return ok;
   }
+  if (accept(Keyword::k_type)) return drop_type(out.body.emplace<DropType>());
   return unsupported("DROP", out);
 }
 
@@ -281,7 +284,6 @@ bool Parser::unsupported(std::string_view verb, Statement& out) {
       body.what += " MATERIALIZED";
     }
     switch (token_.keyword) {
-      case Keyword::k_type:
       case Keyword::k_index:
       case Keyword::k_view:
       case Keyword::k_function:

@@ -191,8 +191,13 @@ bool Parser::selector_parentheses(Selector& out) {
 bool Parser::is_hint() const {
   Lexer ahead = lexer_;
   const Token first = ahead.next();
-  const Token second = ahead.next();
-  return second.is('<') || (is_type_name(first.keyword) && second.is(')'));
+  Token after = ahead.next();
+  if (after.is('<') || (is_type_name(first.keyword) && after.is(')'))) return true;
+  if (after.is('.') && ahead.next().is_name()) after = ahead.next();
+  if (!first.is_name() || !after.is(')')) return false;
+  // A name in parentheses is a user-defined type if a value follows, and a column otherwise.
+  const Token value = ahead.next();
+  return value.is('{') || value.is(':') || value.is(Keyword::k_null) || value.kind == Token::Kind::question;
 }
 
 /// (int) ? or (int) a

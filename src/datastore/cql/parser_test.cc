@@ -339,9 +339,6 @@ TEST(Schema, AlterTable) {
 
 TEST(Schema, UnsupportedStatementsAreNamed) {
   const std::pair<std::string_view, std::string_view> cases[] = {
-      {"CREATE TYPE ks.address (street text)", "CREATE TYPE"},
-      {"ALTER TYPE a ADD b int", "ALTER TYPE"},
-      {"DROP TYPE IF EXISTS a", "DROP TYPE"},
       {"CREATE INDEX ON t (c)", "CREATE INDEX"},
       {"CREATE CUSTOM INDEX IF NOT EXISTS i ON t (c) USING 'x' WITH OPTIONS = {'a': 'b'}", "CREATE INDEX"},
       {"DROP INDEX i", "DROP INDEX"},
@@ -355,9 +352,9 @@ TEST(Schema, UnsupportedStatementsAreNamed) {
       {"ADD IDENTITY 'x' TO ROLE r", "ADD IDENTITY"},
   };
   for (auto [text, what] : cases) EXPECT_EQ(parsed<Unsupported>(text).what, what) << text;
-  auto type = parsed<Unsupported>("CREATE TYPE IF NOT EXISTS ks.address (street text)");
-  EXPECT_EQ(type.name.keyspace, "ks");
-  EXPECT_EQ(type.name.name, "address");
+  auto index = parsed<Unsupported>("DROP INDEX IF EXISTS ks.address");
+  EXPECT_EQ(index.name.keyspace, "ks");
+  EXPECT_EQ(index.name.name, "address");
 }
 
 template <class Body>

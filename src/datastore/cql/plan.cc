@@ -9,13 +9,6 @@
 
 namespace asterism::cql {
 
-wire::WireType wire_type_of(const DataType& type) {
-  wire::WireType made;
-  made.id = static_cast<wire::TypeId>(datastore::protocol_id(type.kind()));
-  for (const DataType& argument : type.arguments()) made.parameters.push_back(wire_type_of(argument));
-  return made;
-}
-
 namespace {
 
 /// Drivers read these before they know what their user may do. What others have prepared is not among them.
@@ -33,6 +26,7 @@ class Planner {
     plan_->schema_version = catalog_.schema.version_index();
     TRY_STATUS(std::visit([this](const auto& body) { return make(body); }, statement_.body));
     plan_->bind_markers = specs_.take();
+    plan_->user_type_bytes = specs_.user_type_bytes();
     for (const BindMarker& marker : statement_.markers) plan_->marker_names.push_back(marker.name);
     return PlanPtr(std::move(plan_));
   }
@@ -67,6 +61,7 @@ class Planner {
       return invalid("table {} does not exist", name.name);
     }
     if (!is_read_by_everybody(keyspace, name.name)) need(permission, table_resource(keyspace, name.name));
+    specs_.set_user_types(catalog_.schema.types(keyspace));
     plan_->keyspace = std::move(keyspace);
     plan_->table = name.name;
     return target;
@@ -83,8 +78,8 @@ class Planner {
     TRY(Target target, resolve(select.table, Permission::read));
     TRY(auto planned, plan_select(select, target.table, target.virtual_table, specs_));
     for (const Selection& selection : planned->selections) {
-      plan_->result.columns.push_back(
-          {target.table->keyspace, target.table->name, selection.name, wire_type_of(selection.type)});
+      TRY(wire::WireType type, specs_.expand(selection.type));
+      plan_->result.columns.push_back({target.table->keyspace, target.table->name, selection.name, std::move(type)});
     }
     plan_->result.column_count = static_cast<uint32_t>(plan_->result.columns.size());
     TRY(plan_->encoded_result, answer(wire::EncodedMetadata::create(plan_->result, wire::max_version)));
@@ -153,6 +148,13 @@ class Planner {
       plan_->table = resolved.table.name;
       need_for(resolved);
       planned->statement = std::move(resolved);
+    } else if constexpr (requires { statement.type; }) {
+      SchemaStatement resolved = statement;
+      TRY(resolved.type.keyspace, resolve_keyspace(statement.type));
+      plan_->keyspace = resolved.type.keyspace;
+      plan_->table = resolved.type.name;
+      need_for(resolved);
+      planned->statement = std::move(resolved);
     } else {
       plan_->keyspace = statement.name;
       need_for(statement);
@@ -170,6 +172,9 @@ class Planner {
   void need_for(const AlterTable& statement) { need_for_table(Permission::alter, statement.table); }
   void need_for(const DropTable& statement) { need_for_table(Permission::drop, statement.table); }
   void need_for(const Truncate& statement) { need_for_table(Permission::write, statement.table); }
+  void need_for(const CreateType& statement) { need(Permission::create, keyspace_resource(statement.type.keyspace)); }
+  void need_for(const AlterType& statement) { need(Permission::alter, keyspace_resource(statement.type.keyspace)); }
+  void need_for(const DropType& statement) { need(Permission::drop, keyspace_resource(statement.type.keyspace)); }
   void need_for_table(Permission permission, const QualifiedName& table) {
     need(permission, table_resource(table.keyspace, table.name));
   }

@@ -21,6 +21,9 @@ namespace asterism::cql {
 template <class T>
 using Answer = std::expected<T, wire::ErrorResponse>;
 
+/// Largest Plan::user_type_bytes of one request.
+inline constexpr size_t user_type_bytes_max = 2 << 20;
+
 /// What a plan is made against.
 struct Catalog {
   const datastore::Schema& schema;
@@ -58,8 +61,10 @@ struct Plan {
   wire::ResultMetadata result;
   /// Names of the markers in the order of the text, for requests that bind by name; empty for "?".
   std::vector<std::string> marker_names;
-  /// The keyspace and table that it is about; empty for USE, and the table's for batches of several.
+  /// The keyspace and table or type that it is about; empty for USE, and the table's for batches of several.
   std::string keyspace, table;
+  /// The sum of DataType::expanded_bytes() over the markers and result columns with user-defined types.
+  size_t user_type_bytes = 0;
 
   bool is_current(const datastore::Schema& schema) const { return schema_version == schema.version_index(); }
   bool is_select() const { return body.index() == 0; }
@@ -74,8 +79,5 @@ Answer<PlanPtr> make_plan(const Statement& statement, std::string_view keyspace,
 
 /// Parses as well; errors of the parser are SyntaxException.
 Answer<PlanPtr> make_plan(std::string_view text, std::string_view keyspace, const Catalog& catalog);
-
-/// The [option] that describes a type in metadata.
-wire::WireType wire_type_of(const datastore::DataType& type);
 
 }  // namespace asterism::cql

@@ -5,6 +5,7 @@
 
 #include "datastore/cql/function.h"
 #include "datastore/cql/parser.h"
+#include "datastore/cql/plan_types.h"
 #include "datastore/cql/properties.h"
 #include "datastore/cql/where.h"
 #include "datastore/literal.h"
@@ -40,10 +41,19 @@ SchemaChange changed(SchemaChange::Change change, const std::string& keyspace, c
   return {change, table.empty() ? SchemaChange::Target::keyspace : SchemaChange::Target::table, keyspace, table, {}};
 }
 
+Answer<DataType> column_type(const ColumnDefinition& definition, const datastore::UserTypes& user_types) {
+  TRY(DataType type, answer(DataType::parse(definition.type.text, &user_types)));
+  // For new columns only: as in Cassandra, ALTER TYPE may add such a field later.
+  if (type.is_user_type() && !type.frozen() && std::ranges::any_of(type.arguments(), &DataType::is_multi_cell))
+    return invalid("Non-frozen UDTs with nested non-frozen collections are not supported");
+  return type;
+}
+
 /// Builds the table of a CREATE TABLE.
 class TableMaker {
  public:
-  explicit TableMaker(const CreateTable& statement) : statement_(statement) {}
+  TableMaker(const CreateTable& statement, const datastore::UserTypes& user_types)
+      : statement_(statement), user_types_(user_types) {}
 
   Answer<datastore::Table> run() {
     table_.keyspace = statement_.table.keyspace;
@@ -91,7 +101,7 @@ class TableMaker {
       if (!columns_.emplace(definition.name, &definition).second) {
         return invalid("Duplicate column '{}' declaration for table '{}'", definition.name, table_.name);
       }
-      TRY(DataType type, answer(DataType::parse(definition.type.text)));
+      TRY(DataType type, column_type(definition, user_types_));
       column_types_.emplace(definition.name, std::move(type));
     }
     return {};
@@ -106,7 +116,7 @@ class TableMaker {
     }
     const DataType& type = column_types_.at(name);
     if (found->second->is_static) return invalid("Static column '{}' cannot be part of the PRIMARY KEY", name);
-    if (type.is_multi_cell())
+    if (type.is_collection() && !type.frozen())
       return invalid("Invalid non-frozen collection type {} for PRIMARY KEY column '{}'", type.to_string(), name);
     if (type.kind() == TypeKind::counter)
       return invalid("counter type is not supported for PRIMARY KEY column '{}'", name);
@@ -165,6 +175,7 @@ class TableMaker {
   }
 
   const CreateTable& statement_;
+  const datastore::UserTypes& user_types_;
   datastore::Table table_;
   std::map<std::string, const ColumnDefinition*> columns_;
   std::map<std::string, DataType> column_types_;
@@ -234,7 +245,7 @@ class StepMaker {
       if (statement.if_not_exists) return SchemaStep();
       return std::unexpected(already_exists(keyspace, name));
     }
-    TRY(datastore::Table table, TableMaker(statement).run());
+    TRY(datastore::Table table, TableMaker(statement, schema_.types(keyspace)).run());
     if (table.id.empty()) table.id = random_uuid(random_);
     for (const auto& [other_name, other] : schema_.keyspaces())
       for (const auto& [table_name, there] : other.tables)
@@ -300,6 +311,12 @@ class StepMaker {
     return SchemaStep{Schema::truncate(keyspace, name), std::nullopt, false, false};
   }
 
+  template <class TypeStatement>
+  Answer<SchemaStep> operator()(const TypeStatement& statement) {
+    TRY_STATUS(refuse_system(statement.type.keyspace));
+    return make_type_step(statement, schema_);
+  }
+
  private:
   Answer<void> refuse_system(const std::string& keyspace) const {
     if (!catalog_.virtual_tables.has_keyspace(keyspace)) return {};
@@ -316,7 +333,7 @@ class StepMaker {
       }
       Column column;
       column.name = definition.name;
-      TRY(column.type, answer(DataType::parse(definition.type.text)));
+      TRY(column.type, column_type(definition, schema_.types(table.keyspace)));
       if (definition.is_static && table.clustering_size() == 0) {
         return invalid(
             "Static columns are only useful (and thus allowed) if the table has at least one clustering column");
@@ -325,7 +342,7 @@ class StepMaker {
       for (const auto& dropped : table.dropped) {
         if (dropped.name != column.name) continue;
         auto old = DataType::parse(dropped.type);
-        if (!old || old->freeze() != column.type.freeze()) {
+        if (!old || old->freeze() != without_user_types(column.type).freeze()) {
           return invalid("Cannot re-add previously dropped column '{}' of type {}, incompatible with previous type {}",
                          column.name, column.type.to_string(), dropped.type);
         }
@@ -385,6 +402,8 @@ std::string changed_resource(const SchemaPlan& plan) {
       [](const auto& statement) {
         if constexpr (requires { statement.table; }) {
           return table_resource(statement.table.keyspace, statement.table.name);
+        } else if constexpr (requires { statement.type; }) {
+          return keyspace_resource(statement.type.keyspace);
         } else {
           return keyspace_resource(statement.name);
         }
@@ -421,7 +440,8 @@ Bytes access_command(const SchemaPlan& plan, const Principal* principal) {
 
 std::string summary(const SchemaPlan& plan) {
   static constexpr std::string_view verbs[] = {"CREATE KEYSPACE", "ALTER KEYSPACE", "DROP KEYSPACE", "CREATE TABLE",
-                                               "ALTER TABLE",     "DROP TABLE",     "TRUNCATE"};
+                                               "ALTER TABLE",     "DROP TABLE",     "TRUNCATE",      "CREATE TYPE",
+                                               "ALTER TYPE",      "DROP TYPE"};
   static_assert(std::size(verbs) == std::variant_size_v<decltype(SchemaPlan::statement)>);
   return fmt::format("{} {}", verbs[plan.statement.index()], resource_name(changed_resource(plan)));
 }

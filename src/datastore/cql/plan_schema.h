@@ -13,7 +13,9 @@ namespace asterism::cql {
 
 /// Holds the statement: it is checked against the schema of the moment when it runs.
 struct SchemaPlan {
-  std::variant<CreateKeyspace, AlterKeyspace, DropKeyspace, CreateTable, AlterTable, DropTable, Truncate> statement;
+  std::variant<CreateKeyspace, AlterKeyspace, DropKeyspace, CreateTable, AlterTable, DropTable, Truncate, CreateType,
+               AlterType, DropType>
+      statement;
 };
 
 struct SchemaStep {

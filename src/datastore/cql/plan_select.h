@@ -12,7 +12,18 @@ namespace asterism::cql {
 
 /// One value of a result row, computed from a row of the table.
 struct Selection {
-  enum class Kind : uint8_t { column, constant, function, writetime, maxwritetime, ttl, element, slice, aggregate };
+  enum class Kind : uint8_t {
+    column,
+    constant,
+    function,
+    writetime,
+    maxwritetime,
+    ttl,
+    element,
+    slice,
+    field,
+    aggregate
+  };
   Kind kind = Kind::column;
   DataType type;
   std::string name;                // of the result column
@@ -20,8 +31,11 @@ struct Selection {
   Expression constant;             // constant; the key of element
   RareExpression from, to;         // slice; null where it is open
   FunctionPtr function;
-  std::vector<Selection> arguments;  // of function; the one operand of the kinds from writetime to slice
+  std::vector<Selection> arguments;  // of function; the one operand of the kinds from writetime to field
   size_t aggregate = 0;              // index into SelectPlan::aggregates
+  size_t field = 0;                  // its position in the operand's type
+
+  bool is_part() const { return kind == Kind::element || kind == Kind::slice || kind == Kind::field; }
 };
 
 struct AggregateCall {

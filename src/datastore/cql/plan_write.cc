@@ -4,6 +4,7 @@
 #include <set>
 
 #include "datastore/cql/json_read.h"
+#include "datastore/cql/properties.h"
 
 namespace asterism::cql {
 
@@ -67,6 +68,20 @@ Answer<Expression> plan_element_key(const Column& column, const Term& key, const
   return make_expression(key, {&table, fmt::format("{}({})", part, column.name), type}, specs);
 }
 
+/// SET column.field = value; with a null value also DELETE column.field.
+Answer<ColumnChange> plan_field(const Column& column, const std::string& field, const Term& value, const Table& table,
+                                MarkerSpecs& specs) {
+  const auto position = column.type.find_field(field);
+  if (!position) return invalid("UDT column {} does not have a field named {}", column.name, field);
+  ColumnChange change;
+  change.kind = ColumnChange::Kind::field;
+  change.column = &column;
+  change.field = static_cast<uint16_t>(*position);
+  const Receiver receiver{&table, column.name + "." + field, column.type.arguments()[*position].freeze()};
+  TRY(change.value, make_expression(value, receiver, specs));
+  return change;
+}
+
 Answer<ColumnChange> plan_assignment(const Assignment& assignment, const Table& table, MarkerSpecs& specs) {
   TRY(const Column* column, find_column(table, assignment.column));
   if (column->is_key()) return invalid("PRIMARY KEY part {} found in SET part", column->name);
@@ -76,8 +91,10 @@ Answer<ColumnChange> plan_assignment(const Assignment& assignment, const Table& 
   const DataType& type = column->type;
   using Kind = Assignment::Kind;
   if (assignment.kind == Kind::field) {
-    return invalid("Invalid operation ({}.{} = ...) for non-UDT column {}", column->name, assignment.field,
-                   column->name);
+    if (type.is_user_type() && !type.frozen())
+      return plan_field(*column, assignment.field, assignment.value, table, specs);
+    return invalid("Invalid operation ({0}.{1} = ...) for {2} column {0}", column->name, assignment.field,
+                   type.is_user_type() ? "frozen UDT" : "non-UDT");
   }
   if (assignment.kind != Kind::set) {
     if (!type.is_collection()) {
@@ -124,7 +141,8 @@ Answer<void> check_changes(const std::vector<ColumnChange>& changes) {
     for (size_t j = i + 1; j < changes.size(); ++j) {
       if (changes[i].column != changes[j].column) continue;
       const bool sets = changes[i].kind == ColumnChange::Kind::set || changes[j].kind == ColumnChange::Kind::set;
-      if (sets) return invalid("Multiple incompatible setting of column {}", changes[i].column->name);
+      const bool same_field = changes[i].kind == ColumnChange::Kind::field && changes[i].field == changes[j].field;
+      if (sets || same_field) return bad_syntax("Multiple incompatible setting of column {}", changes[i].column->name);
     }
   }
   return {};
@@ -257,7 +275,10 @@ Answer<WritePlanPtr> plan_delete(const Delete& statement, TablePtr table, Marker
     change.value.type = column->type;
     change.value.what = column->name;
     if (!deletion.field.empty()) {
-      return invalid("Invalid field deletion operation for non-UDT column {}", column->name);
+      if (!column->type.is_user_type())
+        return invalid("Invalid field deletion operation for non-UDT column {}", column->name);
+      if (column->type.frozen()) return invalid("Frozen UDT column {} does not support field deletions", column->name);
+      TRY(change, plan_field(*column, deletion.field, Term(), *table, specs));
     }
     if (deletion.key) {
       if (!column->type.is_collection()) {

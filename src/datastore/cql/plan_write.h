@@ -9,10 +9,11 @@
 
 namespace asterism::cql {
 
-/// A change of one column, or of elements of one collection.
+/// A change of one column, of elements of one collection, or of one field.
 struct ColumnChange {
-  enum class Kind : uint8_t { set, append, prepend, remove, element };
+  enum class Kind : uint8_t { set, append, prepend, remove, element, field };
   Kind kind = Kind::set;
+  uint16_t field = 0;  // its position in the type
   const Column* column = nullptr;
   RareExpression key;  // element
   Expression value;    // null deletes
@@ -20,7 +21,7 @@ struct ColumnChange {
   /// Whether the collection must be read first: a list to find elements, a set or map to find what is stored in other
   /// spellings of the same keys. So equal values are one element, even if written as 1.50 and as 1.5.
   bool reads() const {
-    if (!column->type.is_multi_cell()) return false;
+    if (!column->type.is_multi_cell() || column->type.is_user_type()) return false;
     if (column->type.kind() == TypeKind::list) return kind == Kind::element || kind == Kind::remove;
     return kind != Kind::set && datastore::has_spellings(column->type.key());
   }

@@ -31,8 +31,10 @@ void append_type(const wire::WireType& type, ByteWriter& out) {
 
 size_t estimated_bytes(const PreparedStatement& statement) {
   constexpr size_t plan_base = 2048, plan_column = 256;
+  constexpr size_t per_type_byte = 16;  // a WireType is so much larger than DataType::expanded_bytes() counts it
   const size_t columns = statement.plan->bind_markers.size() + statement.plan->result.columns.size();
-  return plan_base + 2 * statement.text.size() + statement.keyspace.size() + plan_column * columns;
+  return plan_base + 2 * statement.text.size() + statement.keyspace.size() + plan_column * columns +
+         per_type_byte * statement.plan->user_type_bytes;
 }
 
 bool named(const QualifiedName& name) { return !name.keyspace.empty(); }
@@ -47,6 +49,8 @@ struct IsQualified {
   bool operator()(const Body& body) const {
     if constexpr (requires { body.table; }) {
       return named(body.table);
+    } else if constexpr (requires { body.type; }) {
+      return named(body.type);
     } else {
       return true;  // about keyspaces
     }

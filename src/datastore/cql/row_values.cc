@@ -116,7 +116,29 @@ static void keep_latest_spellings(const DataType& by, std::vector<const Cell*>& 
   cells = std::move(latest);
 }
 
+void RowValues::set_fields(const Column& column, std::span<const Cell> cells, int64_t now_s) {
+  std::vector<MaybeView> fields;
+  std::vector<Stamp> stamps;
+  for (const Cell& cell : cells) {
+    if (!cell.is_live(now_s) || cell.path.size() != sizeof(uint16_t)) continue;
+    const auto field = load_big_endian<uint16_t>(cell.path.data());
+    if (field >= column.type.arguments().size()) continue;  // added after the statement was planned
+    fields.resize(column.type.arguments().size());
+    fields[field] = cell.value;
+    if (stamps_.empty()) continue;
+    stamps.push_back(cell_stamp(cell, now_s));
+    stamps.back().field = field;
+  }
+  if (fields.empty()) return;
+  if (!stamps_.empty()) stamps_[index_of(column)] = std::move(stamps);
+  assembled_.resize(values_.size());
+  Bytes& value = assembled_[index_of(column)];
+  value = join_collection(TypeKind::udt, fields);
+  values_[index_of(column)] = value;
+}
+
 void RowValues::set_collection(const Column& column, std::span<const Cell> cells, int64_t now_s) {
+  if (column.type.is_user_type()) return set_fields(column, cells, now_s);
   const TypeKind kind = column.type.kind();
   const bool spelled = kind != TypeKind::list && has_spellings(column.type.key());
   std::vector<const Cell*> live;

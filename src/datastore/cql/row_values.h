@@ -12,6 +12,7 @@ namespace asterism::cql {
 struct Stamp {
   int64_t timestamp_us = 0;
   std::optional<int32_t> ttl_s;  // what is left
+  uint16_t field = 0;            // in a user-defined type that is not frozen
 };
 
 /// Views point into the partition that the row came from, or into what the row holds itself.
@@ -60,6 +61,7 @@ class RowValues final : public ColumnValues {
   std::optional<size_t> next_regular(uint32_t id);
   size_t index_of(const Column& column) const { return static_cast<size_t>(&column - table_->columns.data()); }
   void set_collection(const Column& column, std::span<const datastore::Cell> cells, int64_t now_s);
+  void set_fields(const Column& column, std::span<const datastore::Cell> cells, int64_t now_s);
 
   const Table* table_;
   size_t partition_columns_, clustering_columns_;
@@ -67,6 +69,7 @@ class RowValues final : public ColumnValues {
   size_t next_regular_ = 0;        // where the next cell's column is looked for first
   boost::container::small_vector<MaybeView, 8> values_;
   std::vector<std::vector<Stamp>> stamps_;
+  std::vector<Bytes> assembled_;  // by column: user-defined types that are not frozen; reused for each row
   datastore::Row decoded_;        // its memory serves row after row
   std::shared_ptr<Arena> arena_;  // where something had to be kept
 };

@@ -63,7 +63,7 @@ Answer<Selection> SelectionMaker::make(const Selector& selector, const DataType*
     case Selector::Kind::slice:
       return part(selector);
     case Selector::Kind::term: {
-      const Argument own = term_argument(*selector.constant, &table_);
+      const Argument own = term_argument(*selector.constant, &table_, specs_);
       const DataType* type = wanted;
       if (own.kind == Argument::Kind::typed && (wanted == nullptr || !own.parenthesized)) type = &*own.type;
       if (type == nullptr) {
@@ -78,7 +78,7 @@ Answer<Selection> SelectionMaker::make(const Selector& selector, const DataType*
       return made;
     }
     case Selector::Kind::field:
-      return invalid("Invalid field selection: {} is not a user type", selector.arguments.at(0).name);
+      return field(selector);
     case Selector::Kind::operation:
       return function(selector);
     case Selector::Kind::hint:
@@ -95,8 +95,9 @@ Answer<Selection> SelectionMaker::make(const Selector& selector, const DataType*
 Answer<Selection> SelectionMaker::stamp(const Selector& selector) {
   if (selector.arguments.size() != 1) return invalid("{} expects the name of a column", selector.name);
   TRY(Selection argument, make(selector.arguments[0], nullptr));
-  const bool is_part = argument.kind == Selection::Kind::element || argument.kind == Selection::Kind::slice;
-  const Column* found = is_part ? argument.arguments[0].column : argument.column;
+  const Selection* whole = &argument;
+  while (whole->is_part()) whole = &whole->arguments[0];
+  const Column* found = whole->column;
   if (found == nullptr) return invalid("{} expects the name of a column", selector.name);
   if (found->is_key()) {
     return invalid("Cannot use selection function {} on PRIMARY KEY part {}", selector.name, found->name);
@@ -142,7 +143,7 @@ Answer<Selection> SelectionMaker::aggregate(const Selector& selector) {
 }
 
 Answer<Selection> SelectionMaker::hint(const Selector& selector) {
-  TRY(const DataType type, answer(DataType::parse(selector.type.text)));
+  TRY(const DataType type, specs_.parse_type(selector.type.text));
   TRY(Selection made, make(selector.arguments.at(0), &type));
   if (!is_assignable(type, made.type)) {
     return invalid("Cannot assign value {} of type {} to type {}", made.name, made.type.to_string(), type.to_string());
@@ -203,6 +204,22 @@ Answer<Selection> SelectionMaker::part(const Selector& selector) {
   return made;
 }
 
+Answer<Selection> SelectionMaker::field(const Selector& selector) {
+  TRY(Selection whole, make(selector.arguments.at(0), nullptr));
+  const DataType& type = whole.type;
+  if (!type.is_user_type())
+    return invalid("Invalid field selection: {} of type {} is not a user type", whole.name, type.to_string());
+  const auto position = type.find_field(selector.name);
+  if (!position) return invalid("{} of type {} has no field {}", whole.name, type.to_string(), selector.name);
+  Selection made;
+  made.kind = Selection::Kind::field;
+  made.field = *position;
+  made.type = type.arguments()[*position].freeze();
+  made.name = std::move(whole.name) + "." + selector.name;
+  made.arguments.push_back(std::move(whole));
+  return made;
+}
+
 Answer<Selection> SelectionMaker::function(const Selector& selector) {
   Selection made;
   made.kind = Selection::Kind::function;
@@ -212,7 +229,7 @@ Answer<Selection> SelectionMaker::function(const Selector& selector) {
   for (size_t i = 0; i < selector.arguments.size(); ++i) {
     const Selector& argument = selector.arguments[i];
     if (argument.kind == Selector::Kind::term) {
-      arguments.push_back(term_argument(*argument.constant, &table_));
+      arguments.push_back(term_argument(*argument.constant, &table_, specs_));
       continue;
     }
     TRY(made.arguments[i], make(argument, nullptr));

@@ -21,6 +21,7 @@ class SelectionMaker {
   Answer<Selection> cast(const Selector& selector);
   /// An element or a slice.
   Answer<Selection> part(const Selector& selector);
+  Answer<Selection> field(const Selector& selector);
 
   SelectPlan& plan_;
   const Table& table_;

@@ -41,6 +41,8 @@ class SelectionValues {
       case Selection::Kind::element:
       case Selection::Kind::slice:
         return part(selection);
+      case Selection::Kind::field:
+        return field(selection);
       case Selection::Kind::aggregate:
         return aggregates_.at(selection.aggregate);
     }
@@ -70,21 +72,44 @@ class SelectionValues {
     };
     if (!selection.type.is_collection()) return value_of(stamps[0]);
     std::vector<MaybeBytes> items;
-    for (const Stamp& each : stamps) items.push_back(value_of(each));
+    if (const DataType& type = selection.arguments[0].type; type.is_user_type()) {
+      items.resize(type.arguments().size());
+      for (const Stamp& each : stamps) items[each.field] = value_of(each);
+    } else {
+      for (const Stamp& each : stamps) items.push_back(value_of(each));
+    }
     return join_collection(TypeKind::list, items);
   }
 
-  /// Of the cells that hold a column, or an element or a slice of a column.
+  /// Of the cells that hold a column, or a part of a column.
   Answer<std::span<const Stamp>> stamps_of(const Selection& selection) {
     if (selection.kind == Selection::Kind::column) return row_.stamps_of(*selection.column);
-    const Column& column = *selection.arguments[0].column;
-    const BytesView value = row_.value_of(column).value_or(BytesView());
-    TRY_STATUS(bindings_.functions.charge(value.size()));
-    TRY(const ElementRange range, find_elements(selection, split_collection(column.type, value)));
-    const std::span<const Stamp> stamps = row_.stamps_of(column);
+    const Selection& whole = selection.arguments[0];
+    TRY(const std::span<const Stamp> stamps, stamps_of(whole));
+    if (selection.kind == Selection::Kind::field) return field_stamps(selection, stamps);
+    TRY(const MaybeBytes value, of(whole));
+    const auto items = split_collection(whole.type, value ? BytesView(*value) : BytesView());
+    TRY(const ElementRange range, find_elements(selection, items));
     if (range.count == 0) return stamps.first(0);
     // A frozen collection is one cell, whose stamp is that of all its elements.
     return stamps.size() <= 1 ? stamps : stamps.subspan(range.first, range.count);
+  }
+
+  /// Chooses from the stamps of the value that has the field.
+  Answer<std::span<const Stamp>> field_stamps(const Selection& selection, std::span<const Stamp> stamps) {
+    if (selection.arguments[0].type.is_multi_cell()) {
+      const auto found = std::ranges::find(stamps, selection.field, &Stamp::field);
+      return found == stamps.end() ? stamps.first(0) : std::span<const Stamp>(found, 1);
+    }
+    TRY(const MaybeBytes value, field(selection));
+    return value ? stamps : stamps.first(0);
+  }
+
+  Answer<MaybeBytes> field(const Selection& selection) {
+    TRY(const MaybeBytes value, of(selection.arguments[0]));
+    if (!value) return std::nullopt;
+    const auto fields = split_collection(selection.arguments[0].type, *value);
+    return selection.field < fields.size() ? MaybeBytes(fields[selection.field]) : std::nullopt;
   }
 
   Answer<MaybeBytes> part(const Selection& selection) {

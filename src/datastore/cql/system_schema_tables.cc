@@ -1,5 +1,6 @@
 // system_schema and system_virtual_schema: what the node has, as tables.
 #include "datastore/cql/system_rows.h"
+#include "datastore/cql/values.h"
 
 namespace asterism::cql {
 
@@ -79,6 +80,25 @@ Rows keyspaces_rows(const Schema& schema, const VirtualTables& tables, const Tab
   return rows;
 }
 
+Rows types_rows(const Schema& schema, const Table& of) {
+  Rows rows;
+  for (const auto& [keyspace_name, keyspace] : schema.keyspaces()) {
+    for (const auto& [name, type] : keyspace.types) {
+      std::vector<MaybeBytes> names, types;
+      for (const datastore::FieldDefinition& field : definition_of(type).fields) {
+        names.emplace_back(field.name);
+        types.emplace_back(field.type);
+      }
+      RowMaker row(of);
+      row.text("keyspace_name", keyspace_name).text("type_name", name);
+      row.raw("field_names", join_collection(TypeKind::list, names));
+      row.raw("field_types", join_collection(TypeKind::list, types));
+      rows.push_back(row.take());
+    }
+  }
+  return rows;
+}
+
 void table_row(const Table& table, const Table& of, Rows& rows) {
   RowMaker row(of);
   row.text("keyspace_name", table.keyspace).text("table_name", table.name).raw("id", table.id);
@@ -152,14 +172,13 @@ const std::vector<std::string>& columns_columns() {
   return columns;
 }
 
-/// User-defined types, functions, views, indexes and triggers: there are none, but drivers ask.
+/// Functions, views, indexes and triggers: there are none, but drivers ask.
 void add_empty_tables(VirtualTables& tables) {
   auto none = [](const Table&) { return Rows(); };
   auto add = [&](const char* name, std::vector<std::string> columns) {
     columns.insert(columns.begin(), "p keyspace_name text");
     tables.add(function_table("system_schema", name, std::move(columns), none));
   };
-  add("types", {"c type_name text", "field_names frozen<list<text>>", "field_types frozen<list<text>>"});
   add("functions", {"c function_name text", "c argument_types frozen<list<text>>", "argument_names frozen<list<text>>",
                     "body text", "called_on_null_input boolean", "language text", "return_type text"});
   add("aggregates", {"c aggregate_name text", "c argument_types frozen<list<text>>", "final_func text", "initcond text",
@@ -210,6 +229,10 @@ void add_schema_tables(VirtualTables& tables, const Schema& schema) {
                             {"p keyspace_name text", "c table_name text", "c column_name text",
                              "dropped_time timestamp", "kind text", "type text"},
                             for_each_table(schema, tables, dropped_rows)));
+  tables.add(function_table(
+      "system_schema", "types",
+      {"p keyspace_name text", "c type_name text", "field_names frozen<list<text>>", "field_types frozen<list<text>>"},
+      [&schema](const Table& of) { return types_rows(schema, of); }));
   add_empty_tables(tables);
   add_virtual_schema(tables);
 }

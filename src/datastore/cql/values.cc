@@ -116,8 +116,7 @@ std::string cast_to_text(TypeKind from, BytesView value) {
 std::vector<MaybeView> split_collection(const DataType& type, BytesView value) {
   std::vector<MaybeView> items;
   ByteReader in(value);
-  const bool tuple = type.kind() == TypeKind::tuple;
-  uint64_t left = tuple ? type.arguments().size() : in.u32_be();
+  uint64_t left = type.has_fields() ? type.arguments().size() : in.u32_be();
   if (type.kind() == TypeKind::map) left *= 2;
   for (; left > 0 && !in.failed() && !(in.at_end()); --left) {
     const auto size = static_cast<int32_t>(in.u32_be());
@@ -136,7 +135,7 @@ Bytes join_collection(TypeKind kind, std::span<const MaybeView> items) {
   Bytes value;
   ByteWriter out(value);
   const size_t count = kind == TypeKind::map ? items.size() / 2 : items.size();
-  if (kind != TypeKind::tuple) out.u32_be(static_cast<uint32_t>(count));
+  if (kind != TypeKind::tuple && kind != TypeKind::udt) out.u32_be(static_cast<uint32_t>(count));
   for (const MaybeView& item : items) {
     out.u32_be(item ? static_cast<uint32_t>(item->size()) : null_size);
     if (item) out.raw(*item);
@@ -146,6 +145,19 @@ Bytes join_collection(TypeKind kind, std::span<const MaybeView> items) {
 
 Bytes join_collection(TypeKind kind, std::span<const MaybeBytes> items) {
   return join_collection(kind, std::vector<MaybeView>(items.begin(), items.end()));
+}
+
+Bytes without_trailing_nulls(const DataType& type, BytesView value) {
+  const auto types = type.arguments();
+  if (types.empty()) return Bytes(value);
+  std::vector<MaybeBytes> items;
+  for (const MaybeView& item : split_collection(type, value)) {
+    const DataType& item_type = types[items.size() % types.size()];
+    items.push_back(item ? without_trailing_nulls(item_type, *item) : MaybeBytes());
+  }
+  while (!items.empty() && !items.back()) items.pop_back();
+  if (type.has_fields() && items.empty()) items.emplace_back();  // drivers read a value without any field as null
+  return join_collection(type.kind(), items);
 }
 
 }  // namespace asterism::cql

@@ -61,11 +61,17 @@ Status check_operator_shape(const Relation& relation, const Column& column) {
     }
     return {};
   }
+  if (type.is_user_type() && !type.frozen()) {
+    return fail(ErrorCode::invalid_argument, "Non-frozen UDT column '{}' ({}) cannot be restricted by any relation",
+                column.name, type.to_string());
+  }
   if (type.is_multi_cell()) {
     return fail(ErrorCode::invalid_argument, "Collection column '{}' ({}) cannot be restricted by a '{}' relation",
                 column.name, type.to_string(), to_string(relation.op));
   }
   if (is_inequality(relation.op) && type.mentions(TypeKind::duration)) {
+    if (type.is_user_type())
+      return fail(ErrorCode::invalid_argument, "Slice restrictions are not supported on UDTs containing durations");
     return fail(ErrorCode::invalid_argument, "Slice restrictions are not supported on {} columns",
                 type.kind() == TypeKind::duration ? "duration" : "collections containing durations");
   }

@@ -118,6 +118,10 @@ Result<DataType> convert(const WireType& type, int depth) {
     case TypeId::tuple:
       if (!arguments.empty()) return DataType::tuple(std::move(arguments));
       break;
+    case TypeId::udt:
+      if (arguments.empty()) break;
+      return DataType::user({.keyspace = type.keyspace, .name = type.name, .fields = type.field_names},
+                            std::move(arguments));
     case TypeId::custom:
       for (const LaterType& later : later_types)
         if (later.class_name == type.name) return convert({later.id}, depth);
@@ -135,6 +139,11 @@ Result<DataType> convert(const WireType& type, int depth) {
 WireType wire_type_of(const DataType& type) {
   WireType wire{static_cast<TypeId>(datastore::protocol_id(type.kind()))};
   for (const DataType& argument : type.arguments()) wire.parameters.push_back(wire_type_of(argument));
+  if (type.is_user_type()) {
+    wire.keyspace = type.names().keyspace;
+    wire.name = type.names().name;
+    wire.field_names = type.names().fields;
+  }
   return wire;
 }
 

@@ -41,7 +41,7 @@ enum class TypeId : uint16_t {
   tuple = 0x31,
 };
 
-/// A type as a peer describes it. Wider than DataType: a client meets user-defined and custom types too. Whether a type
+/// A type as a peer describes it. Wider than DataType: a client meets custom types too. Whether a type
 /// is frozen is not on the wire.
 struct WireType {
   TypeId id = TypeId::blob;
@@ -58,7 +58,7 @@ inline constexpr int wire_type_depth_max = 32;
 
 WireType wire_type_of(const datastore::DataType& type);
 /// Frozen inside, as every collection within another type must be; not frozen itself unless a tuple.
-/// Errors: unsupported (user-defined, a custom one that is none of ours, a tuple without fields), too_large (deeper
+/// Errors: unsupported (a custom type that is none of ours, a tuple or udt without fields), too_large (deeper
 /// than max_type_depth), invalid_argument (as encode_type).
 Result<datastore::DataType> data_type_of(const WireType& type);
 

@@ -283,6 +283,10 @@ Answer<void> WriteBuilder::change_column(const ColumnChange& change, Target& tar
 Answer<void> WriteBuilder::change_collection(const ColumnChange& change, wire::Value value, Target& target) {
   const Column& column = *change.column;
   const bool null = value.kind == wire::Value::Kind::null;
+  if (change.kind == Kind::field) {
+    set_field(column, change.field, null ? MaybeView() : value.bytes, target);
+    return {};
+  }
   if (change.kind == Kind::set) {
     // An assignment's deletion is a moment older than the elements that take the place of the old ones, be they those
     // of a later statement in the same batch.
@@ -290,6 +294,10 @@ Answer<void> WriteBuilder::change_collection(const ColumnChange& change, wire::V
     target.row.collections.push_back({column.id, {timestamp_us, context_.now_s}});
   }
   if (null) return {};
+  if (column.type.is_user_type()) {
+    set_fields(column, value.bytes, target);
+    return {};
+  }
   if (change.kind != Kind::remove) {
     add_items(change, value.bytes, target);
     return {};
@@ -298,10 +306,34 @@ Answer<void> WriteBuilder::change_collection(const ColumnChange& change, wire::V
   for (const MaybeView& item : split_collection(change.value.type, value.bytes)) {
     Cell removed = tombstone(column);
     removed.has_path = true;
-    removed.path = item.value_or(BytesView());
+    removed.path = element_path(column, item.value_or(BytesView()));
     target.row.cells.push_back(removed);
   }
   return {};
+}
+
+/// Null fields need no cells: the assignment deletes the whole column first.
+void WriteBuilder::set_fields(const Column& column, BytesView value, Target& target) {
+  const auto fields = split_collection(column.type, value);
+  for (size_t i = 0; i < fields.size(); ++i)
+    if (fields[i]) set_field(column, static_cast<uint16_t>(i), fields[i], target);
+}
+
+void WriteBuilder::set_field(const Column& column, uint16_t field, MaybeView value, Target& target) {
+  Bytes path;
+  ByteWriter(path).u16_be(field);
+  Cell made = value ? cell(column) : tombstone(column);
+  made.has_path = true;
+  made.path = bindings_.arena.keep(std::move(path));
+  made.value = value.value_or(BytesView());
+  target.row.cells.push_back(made);
+}
+
+/// The path of a set's element or a map's key.
+BytesView WriteBuilder::element_path(const Column& column, BytesView element) {
+  const DataType& type = column.type.key();
+  if (!type.mentions(TypeKind::udt)) return element;
+  return bindings_.arena.keep(without_trailing_nulls(type, element));
 }
 
 /// Every element that the row changes goes from where it is stored in another spelling. As with an assignment, what
@@ -356,7 +388,7 @@ void WriteBuilder::add_items(const ColumnChange& change, BytesView value, Target
       made.path = list_path(time_us, static_cast<uint32_t>(i));
       made.value = item;
     } else {
-      made.path = item;
+      made.path = element_path(column, item);
       if (kind == TypeKind::map && ++i < items.size()) made.value = items[i].value_or(BytesView());
     }
     target.row.cells.push_back(made);
@@ -404,6 +436,7 @@ Answer<void> WriteBuilder::change_element(const ColumnChange& change, wire::Valu
   made.path = key.bytes;
   if (!list && column.type.key().mentions(TypeKind::varint))
     made.path = bindings_.arena.keep(normalize(column.type.key(), key.bytes));
+  if (!list) made.path = element_path(column, made.path);
   if (!deletes) made.value = value.bytes;
   if (list) {
     const auto stored = stored_cells(column, target);

@@ -70,6 +70,9 @@ class WriteBuilder {
   Answer<void> remove_from_list(const ColumnChange& change, BytesView value, Target& target);
   void remove_other_spellings(const Column& column, Target& target);
   void add_items(const ColumnChange& change, BytesView value, Target& target);
+  void set_fields(const Column& column, BytesView value, Target& target);
+  void set_field(const Column& column, uint16_t field, MaybeView value, Target& target);
+  BytesView element_path(const Column& column, BytesView element);
   datastore::Cell cell(const Column& column) const;
   datastore::Cell tombstone(const Column& column) const;
   BytesView list_path(int64_t time_us, uint32_t index);
