@@ -8,6 +8,8 @@
 
 #include "cli/printable.h"
 #include "datastore/calendar.h"
+#include "datastore/cql/parser.h"
+#include "datastore/cql/values.h"
 #include "datastore/literal.h"
 
 namespace asterism {
@@ -54,6 +56,20 @@ std::string print_tuple(const DataType& type, BytesView value, Style style) {
   return "(" + text + ")";
 }
 
+std::string print_user_type(const DataType& type, BytesView value, Style style) {
+  auto fields = cql::split_collection(type, value);
+  fields.resize(type.arguments().size());
+  std::string text;
+  for (size_t i = 0; i < fields.size(); ++i) {
+    if (i > 0) text += ", ";
+    const std::string name = cql::quote_identifier(type.names().fields[i]);
+    text += style == Style::shown ? printable(name) : name;
+    text += ": ";
+    text += fields[i] ? print(type.arguments()[i], *fields[i], true, style) : "null";
+  }
+  return "{" + text + "}";
+}
+
 /// `value` is valid.
 std::string print(const DataType& type, BytesView value, bool nested, Style style) {
   switch (type.kind()) {
@@ -70,6 +86,8 @@ std::string print(const DataType& type, BytesView value, bool nested, Style styl
       return print_collection(type, value, style);
     case TypeKind::tuple:
       return print_tuple(type, value, style);
+    case TypeKind::udt:
+      return print_user_type(type, value, style);
     default:
       break;
   }

@@ -5,6 +5,8 @@
 #include <cmath>
 
 #include "cli/output.h"
+#include "datastore/cql/lexer.h"
+#include "datastore/cql/values.h"
 #include "datastore/literal.h"
 
 namespace asterism {
@@ -58,6 +60,21 @@ void append_tuple(const DataType& type, BytesView value, std::string& out) {
       to_json(part, in.raw(static_cast<uint32_t>(size)), out);
   }
   out += ']';
+}
+
+void append_user_type(const DataType& type, BytesView value, std::string& out) {
+  auto fields = cql::split_collection(type, value);
+  fields.resize(type.arguments().size());
+  for (size_t i = 0; i < fields.size(); ++i) {
+    out += i == 0 ? '{' : ',';
+    append_json_string(type.names().fields[i], out);
+    out += ':';
+    if (fields[i])
+      to_json(type.arguments()[i], *fields[i], out);
+    else
+      out += "null";
+  }
+  out += '}';
 }
 
 std::unexpected<Error> wrong_json(const DataType& type, std::string_view what) {
@@ -133,14 +150,35 @@ Result<Bytes> from_array(const DataType& type, const boost::json::array& array, 
 }
 
 Result<Bytes> key_from(const DataType& type, std::string_view text, const ValueForms& forms) {
-  if (!type.is_collection() && type.kind() != TypeKind::tuple) return from_string(type, text, forms);
+  if (type.arguments().empty()) return from_string(type, text, forms);
   JsonParser parser;
   const boost::json::value* value = parser.parse(text);
   if (value == nullptr) return wrong_json(type, "a key that is no JSON");
   return element_of(type, *value, forms);
 }
 
+/// By the name as it is, or else as CQL reads it.
+std::optional<size_t> field_of_key(const DataType& type, std::string_view key) {
+  if (const auto position = type.find_field(key)) return position;
+  const cql::Token token = cql::Lexer(key).next();
+  if (!token.is_name() || token.text.size() != key.size()) return std::nullopt;
+  return type.find_field(token.content());
+}
+
+Result<Bytes> from_fields(const DataType& type, const boost::json::object& object, const ValueForms& forms) {
+  std::vector<cql::MaybeBytes> fields(type.arguments().size());
+  for (const auto& member : object) {
+    const std::string_view key(member.key().data(), member.key().size());
+    const auto position = field_of_key(type, key);
+    if (!position) return fail(ErrorCode::invalid_argument, "{} has no field {}", type.to_string(), key);
+    if (member.value().is_null()) continue;
+    TRY(fields[*position], from_json(type.arguments()[*position], member.value(), forms));
+  }
+  return cql::join_collection(TypeKind::udt, fields);
+}
+
 Result<Bytes> from_object(const DataType& type, const boost::json::object& object, const ValueForms& forms) {
+  if (type.is_user_type()) return from_fields(type, object, forms);
   if (type.kind() != TypeKind::map) return wrong_json(type, "an object");
   Bytes bytes;
   ByteWriter(bytes).u32_be(static_cast<uint32_t>(object.size()));
@@ -179,6 +217,8 @@ void to_json(const DataType& type, BytesView value, std::string& out) {
       return append_collection(type, value, out);
     case tuple:
       return append_tuple(type, value, out);
+    case udt:
+      return append_user_type(type, value, out);
     default:
       break;
   }
@@ -223,7 +263,7 @@ Result<Bytes> from_json(const DataType& type, const boost::json::value& value, c
   }
   const std::string_view text(value.get_string().data(), value.get_string().size());
   if (text.starts_with(JsonParser::number_mark)) return from_number(type, text.substr(1), forms);
-  if (type.is_collection() || type.kind() == TypeKind::tuple) return wrong_json(type, "a string");
+  if (!type.arguments().empty()) return wrong_json(type, "a string");
   return from_string(type, text, forms);
 }
 

@@ -26,7 +26,7 @@ constexpr auto other_words = std::to_array<std::string_view>(
      "ON", "ORDER BY", "PARTITION", "PASSWORD", "PER PARTITION LIMIT", "PERMISSIONS", "PRIMARY KEY", "ROLE", "ROLES",
      "SELECT", "SET", "STATIC", "SUPERUSER", "TABLE", "TIMESTAMP", "TO", "TOKEN", "TTL", "UPDATE", "USING", "VALUES",
      "WHERE", "WITH", "WRITETIME"});
-constexpr auto types = std::to_array<std::string_view>(
+constexpr auto type_keywords = std::to_array<std::string_view>(
     {"ascii", "bigint", "blob", "boolean", "date", "decimal", "double", "duration", "float", "inet", "int", "list",
      "map", "set", "smallint", "text", "time", "timestamp", "timeuuid", "tinyint", "tuple", "uuid", "varint"});
 constexpr auto levels = std::to_array<std::string_view>(
@@ -245,7 +245,7 @@ Completion complete_cql(std::string_view statement, const SchemaNames& names, co
   } else {
     add_columns(typed, names, keyspace, candidates);
     candidates.keywords(other_words);
-    if (first.is(Keyword::k_create) || first.is(Keyword::k_alter)) candidates.keywords(types);
+    if (first.is(Keyword::k_create) || first.is(Keyword::k_alter)) candidates.keywords(type_keywords);
   }
   return out;
 }

@@ -187,7 +187,7 @@ void add_restore(CLI::App& app, Chosen& chosen) {
       ->add_option("--replicas", options.replicas,
                    "In each datacenter, of keyspaces that are missing (as many as they had)")
       ->check(CLI::Range(1, 64));
-  restore->add_flag("--schema-only", options.schema_only, "Make keyspaces and tables that are missing, and no rows");
+  restore->add_flag("--schema-only", options.schema_only, "Make missing keyspaces, types and tables, and no rows");
   restore->add_option("--concurrency", options.concurrency, "Bundles of 256 KiB under way at once")
       ->check(CLI::Range(1, 256))
       ->capture_default_str();

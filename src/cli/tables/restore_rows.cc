@@ -56,7 +56,7 @@ Result<ColumnMap> ColumnMap::make(const Table& saved, const Table& to) {
       return fail(ErrorCode::invalid_argument, "{}.{} has no column {}, which the snapshot's has: ALTER TABLE adds it",
                   to.keyspace, to.name, column.name);
     const bool alike =
-        column.type == found->type && column.kind == found->kind &&
+        extends(found->type, column.type) && column.kind == found->kind &&
         (!column.is_key() || (column.position == found->position && column.descending == found->descending));
     if (!alike)
       return fail(

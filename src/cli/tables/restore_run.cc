@@ -6,6 +6,7 @@
 
 #include "cli/output.h"
 #include "cli/progress_bar.h"
+#include "cli/tables/restore_types.h"
 #include "datastore/replica.h"
 #include "node/backup_requests.h"
 
@@ -57,10 +58,13 @@ Task<Status> RestoreRun::run(std::vector<std::unique_ptr<SavedNode>> parts) {
 
 Task<Status> RestoreRun::check(std::vector<std::unique_ptr<SavedNode>> parts) {
   folders_ = std::move(parts);
+  is_backup_ = true;
   CO_TRY(nodes_, BackupNodes::open(core_, options_.data));
   CO_TRY_STATUS(co_await read_target());
   for (const std::string& name : chosen_keyspaces())
     if (!target_schema_->keyspace(name)) CO_TRY_STATUS(keyspace_to_make(name));
+  CO_TRY_STATUS(choose_tables());
+  CO_TRY_STATUS(types_to_make());
   co_return Status{};
 }
 
@@ -186,12 +190,33 @@ Task<Status> RestoreRun::read_target() {
   co_return Status{};
 }
 
-Result<Keyspace> RestoreRun::keyspace_to_make(const std::string& name) const {
+/// From the folder with the newest schema.
+const Keyspace& RestoreRun::saved_keyspace(const std::string& name) const {
   const SavedNode* best = nullptr;
   for (const auto& folder : folders_)
     if (folder->schema().keyspace(name) && (!best || folder->manifest().applied > best->manifest().applied))
       best = folder.get();
-  Keyspace made = *best->schema().keyspace(name);
+  ASSERT(best != nullptr);
+  return *best->schema().keyspace(name);
+}
+
+/// With --table only the types of that table count.
+Result<std::vector<datastore::TypeDefinition>> RestoreRun::types_to_make() const {
+  std::vector<datastore::TypeDefinition> all;
+  for (const std::string& keyspace : chosen_keyspaces()) {
+    std::vector<TablePtr> tables;
+    for (const TableName& name : tables_)
+      if (name.first == keyspace) tables.push_back(saved_table(name));
+    datastore::UserTypes wanted;
+    if (options_.table.empty()) wanted = saved_keyspace(keyspace).types;
+    TRY(const auto missing, missing_types(std::move(wanted), tables, target_schema_->types(keyspace)));
+    all.insert(all.end(), missing.begin(), missing.end());
+  }
+  return all;
+}
+
+Result<Keyspace> RestoreRun::keyspace_to_make(const std::string& name) const {
+  Keyspace made = saved_keyspace(name);
   made.tables.clear();
   if (options_.replicas > 0) {
     made.replication = {{"class", "NetworkTopologyStrategy"},
@@ -251,8 +276,13 @@ Task<Status> RestoreRun::make_keyspace(std::string name) {
 }
 
 Task<Status> RestoreRun::make_missing() {
+  CO_TRY(const auto types, types_to_make());
   if (is_backup_)
     for (const std::string& name : chosen_keyspaces()) CO_TRY_STATUS(co_await make_keyspace(name));
+  for (const datastore::TypeDefinition& type : types) {
+    CO_TRY_STATUS(co_await make_keyspace(type.keyspace));
+    CO_TRY_STATUS(co_await create(Schema::create_type(type), printable("type " + type.keyspace + "." + type.name)));
+  }
   bool made = false;
   for (const TableName& name : tables_) {
     if (target_schema_->table(name.first, name.second)) continue;

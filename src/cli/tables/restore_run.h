@@ -1,4 +1,4 @@
-// One restore: reads folders of a snapshot, makes missing keyspaces and tables, and writes every version there
+// One restore: reads folders of a snapshot, makes missing keyspaces, types and tables, and writes every version there
 // is to the replicas that the cluster has now.
 #pragma once
 
@@ -39,7 +39,7 @@ class RestoreRun {
   /// The same with the parts of a backup in the place of the folders. It also creates keyspaces without tables, and
   /// gives no keyspace more replicas than the cluster has nodes.
   Task<Status> run(std::vector<std::unique_ptr<SavedNode>> parts);
-  /// Before run(): fails as that would if a keyspace cannot be created, and changes nothing.
+  /// Before run(): fails as that would if a keyspace or type cannot be created, and changes nothing.
   Task<Status> check(std::vector<std::unique_ptr<SavedNode>> parts);
   uint64_t rows() const { return rows_; }
   /// Where the restored keyspaces depart from the saved.
@@ -64,6 +64,8 @@ class RestoreRun {
   void fit_replication(datastore::Keyspace& keyspace);
   Task<Status> create(Bytes command, const std::string& what);
   Result<datastore::Keyspace> keyspace_to_make(const std::string& name) const;
+  Result<std::vector<datastore::TypeDefinition>> types_to_make() const;
+  const datastore::Keyspace& saved_keyspace(const std::string& name) const;
   datastore::TablePtr saved_table(const TableName& name) const;
   Status map_tables();
   Task<Status> write_tables();

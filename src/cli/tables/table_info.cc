@@ -8,7 +8,9 @@
 #include "cli/tables/text_value.h"
 #include "datastore/cql/lexer.h"
 #include "datastore/cql/parser.h"
+#include "datastore/cql/values.h"
 #include "datastore/literal.h"
+#include "datastore/user_types.h"
 
 namespace asterism {
 namespace {
@@ -21,10 +23,37 @@ constexpr int32_t schema_page_rows = 5000;
 
 std::string text_of(const std::optional<Bytes>& cell) { return cell.value_or(""); }
 
-Result<TableColumn> column_of(const SystemRow& row) {
+std::vector<std::string> list_of_texts(const std::optional<Bytes>& cell) {
+  std::vector<std::string> texts;
+  if (!cell) return texts;
+  for (const cql::MaybeView& item : cql::split_collection(datastore::DataType::list(datastore::TypeKind::text), *cell))
+    texts.emplace_back(item.value_or(""));
+  return texts;
+}
+
+Task<Result<datastore::UserTypes>> read_user_types(CqlClient& client, std::string keyspace,
+                                                   cql::CqlQueryOptions options, Instant deadline) {
+  const std::string text =
+      "SELECT type_name, field_names, field_types FROM system_schema.types WHERE keyspace_name = " +
+      cql::quote_string(keyspace);
+  CO_TRY(const auto rows, co_await client.query_all(text, deadline, options));
+  std::vector<datastore::TypeDefinition> definitions;
+  for (const SystemRow& row : rows) {
+    if (row.size() != 3) co_return fail(ErrorCode::corrupt, "the node's system_schema.types is malformed");
+    datastore::TypeDefinition definition{.keyspace = keyspace, .name = text_of(row[0]), .fields = {}};
+    const std::vector<std::string> names = list_of_texts(row[1]);
+    const std::vector<std::string> types = list_of_texts(row[2]);
+    for (size_t i = 0; i < std::min(names.size(), types.size()); ++i)
+      definition.fields.push_back({.name = names[i], .type = types[i]});
+    definitions.push_back(std::move(definition));
+  }
+  co_return datastore::make_user_types(std::move(definitions));
+}
+
+Result<TableColumn> column_of(const SystemRow& row, const datastore::UserTypes& types) {
   TableColumn column;
   column.name = text_of(row[0]);
-  TRY(column.type, datastore::DataType::parse(text_of(row[1])));
+  TRY(column.type, datastore::DataType::parse(text_of(row[1]), &types));
   const std::string kind = text_of(row[2]);
   if (kind == "partition_key") column.kind = TableColumn::Kind::partition;
   if (kind == "clustering") column.kind = TableColumn::Kind::clustering;
@@ -101,8 +130,12 @@ Task<Result<TableInfo>> read_table(CqlClient& client, std::string keyspace, std:
       "{}",
       cql::quote_string(info.keyspace), cql::quote_string(info.table));
   CO_TRY(const auto rows, co_await client.query_all(text, deadline, options));
+  datastore::UserTypes types;  // read when a column needs them
   for (const SystemRow& row : rows) {
-    CO_TRY(TableColumn column, column_of(row));
+    if (!column_of(row, types)) {
+      CO_TRY(types, co_await read_user_types(client, info.keyspace, options, deadline));
+    }
+    CO_TRY(TableColumn column, column_of(row, types));
     info.columns.push_back(std::move(column));
   }
   if (info.columns.empty())
