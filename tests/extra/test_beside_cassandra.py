@@ -14,6 +14,7 @@ from cassandra.query import SimpleStatement, tuple_factory
 from cluster import wait_until
 from random_cql import RandomCql, replace_values
 from random_expressions import RandomExpressions
+from random_types import RandomTypes
 
 FIRST, SEEDS = int(os.environ.get("ASTERISM_SEED", 1)), int(os.environ.get("ASTERISM_SEEDS", 20))
 STATEMENTS = 400  # of each seed
@@ -78,7 +79,7 @@ def same(ours, theirs):
 
 
 @pytest.mark.parametrize("seed", range(FIRST, FIRST + SEEDS))
-@pytest.mark.parametrize("generator", [RandomCql, RandomExpressions])
+@pytest.mark.parametrize("generator", [RandomCql, RandomExpressions, RandomTypes])
 def test_answers_are_the_same(sides, generator, seed):
     ours, theirs = sides
     cql = generator(seed)
@@ -97,6 +98,8 @@ def test_answers_are_the_same(sides, generator, seed):
             return "?"
 
         text, page = replace_values(cql.statement(), write), cql.choose.choice((2, 3, 5000))
+        if text.startswith("DESCRIBE"):
+            values = None  # Asterism does not prepare it
         answers = ours.answer(text, page, values), theirs.answer(text, page, values)
         if not same(*answers):
             different.append(f"{text}\n  with {values}, in pages of {page}\n  ours   {answers[0]}\n  theirs {answers[1]}")
