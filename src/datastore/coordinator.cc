@@ -5,6 +5,7 @@
 
 #include "datastore/defects.h"
 #include "datastore/merge_results.h"
+#include "datastore/tally.h"
 #include "runtime/run_to_end.h"
 #include "runtime/timeout.h"
 
@@ -14,13 +15,6 @@ constexpr size_t part_bytes = 64 << 10;      // of a batch: what a replica takes
 constexpr size_t max_shards_at_once = 1024;  // of a range read; a request may name four times as many
 constexpr size_t long_answer_bytes = 32 << 10;
 constexpr Duration first_ping_poll = 5ms;
-
-static RequestFailure failure(RequestFailure::Kind kind, std::string message) {
-  RequestFailure out;
-  out.kind = kind;
-  out.message = std::move(message);
-  return out;
-}
 
 Coordinator::Coordinator(CoordinatorOptions options, Member& member, const Schema& schema, ReplicaService& replicas,
                          Replica& replica, Hints& hints)
@@ -79,115 +73,6 @@ const Shard* Coordinator::find_own(const std::string& keyspace, int64_t token, C
   const Shard* shard = cluster_.find(keyspace, token);
   if (!one_is_enough || shard == nullptr || shard->moving()) return nullptr;
   return shard->replicas.size() == 1 && shard->replicas.front() == options_.self ? shard : nullptr;
-}
-
-static RequestFailure failure_of(const Error& error) {
-  switch (error.code) {
-    case ErrorCode::overloaded:
-      return failure(RequestFailure::Kind::overloaded, error.message);
-    case ErrorCode::timeout:
-      return failure(RequestFailure::Kind::timeout, error.message);
-    case ErrorCode::invalid_argument:
-    case ErrorCode::not_found:
-    case ErrorCode::too_large:
-    case ErrorCode::unsupported:
-      return failure(RequestFailure::Kind::invalid, error.message);
-    default:
-      // What went wrong inside may name files of this node: that is for its log.
-      return failure(RequestFailure::Kind::failure, to_string(error.code));
-  }
-}
-
-static std::string full_disks(std::vector<NodeId> nodes, const ClusterState& cluster) {
-  std::ranges::sort(nodes);
-  std::vector<std::string> names;
-  names.reserve(nodes.size());
-  for (NodeId node : nodes) names.push_back(cluster.name_of(node));
-  return fmt::format("on {} {}", fmt::join(names, ", "), disk_is_full);
-}
-
-/// Counts the answers that a request waits for. Shared by the waiting request and the tasks that talk to replicas,
-/// some of which end after it.
-struct Tally {
-  struct Quota : Quorum {
-    uint32_t received = 0, outstanding = 0;
-
-    bool counts(NodeId node) const { return std::ranges::find(nodes, node) != nodes.end(); }
-    bool reached() const { return received >= required; }
-  };
-  boost::container::small_vector<Quota, 2> quotas;
-  std::vector<NodeId> failed, full;
-  uint32_t outstanding = 0, timeouts = 0;
-  bool wrong_epoch = false, overloaded = false, gone = false;
-  WaitQueue changed;
-
-  /// At least so many of each quorum, whatever the level says.
-  void expect(const Requirement& requirement, uint32_t least = 0) {
-    for (const Quorum& quorum : requirement.quorums)
-      quotas.push_back({{quorum.nodes, std::max(quorum.required, least)}});
-  }
-  void asked(NodeId node) {
-    ++outstanding;
-    for (Quota& quota : quotas) quota.outstanding += quota.counts(node);
-  }
-  void answered(NodeId node, bool well) {
-    --outstanding;
-    for (Quota& quota : quotas) {
-      if (!quota.counts(node)) continue;
-      --quota.outstanding;
-      quota.received += well;
-    }
-  }
-  bool reached() const { return std::ranges::all_of(quotas, &Quota::reached); }
-  bool hopeless() const {
-    return std::ranges::any_of(quotas,
-                               [](const Quota& quota) { return quota.received + quota.outstanding < quota.required; });
-  }
-  /// The first that was not reached.
-  const Quota& missed() const {
-    const auto found = std::ranges::find(quotas, false, &Quota::reached);
-    return found != quotas.end() ? *found : quotas.back();
-  }
-  void count_error(NodeId node, const Error& error) {
-    wrong_epoch |= error.code == ErrorCode::wrong_epoch;
-    overloaded |= error.code == ErrorCode::overloaded;
-    gone |= error.code == ErrorCode::not_found;
-    if (error.code == ErrorCode::no_space) full.push_back(node);
-    // A connection that broke says as little as silence.
-    const bool unknown = error.code == ErrorCode::timeout || error.code == ErrorCode::closed ||
-                         error.code == ErrorCode::unavailable || error.code == ErrorCode::wrong_epoch;
-    if (unknown)
-      ++timeouts;
-    else
-      failed.push_back(node);
-  }
-  RequestFailure describe(Consistency consistency, const ClusterState& cluster) const {
-    RequestFailure out;
-    const uint32_t received = missed().received, required = missed().required;
-    const auto failures = static_cast<uint32_t>(failed.size());
-    out.kind = gone                                              ? RequestFailure::Kind::invalid
-               : overloaded && received == 0                     ? RequestFailure::Kind::overloaded
-               : failures > 0 && failures + received >= required ? RequestFailure::Kind::failure
-                                                                 : RequestFailure::Kind::timeout;
-    out.consistency = consistency;
-    out.required = required;
-    out.received = received;
-    for (NodeId node : failed) {
-      const NodeInfo* known = cluster.node(node);
-      out.failed.push_back(known != nullptr ? known->host : "");
-    }
-    out.message = gone ? "the table was dropped" : "too few replicas answered";
-    if (!gone && !full.empty()) out.message = "too few replicas took the write: " + full_disks(full, cluster);
-    return out;
-  }
-};
-
-static RequestFailure unavailable(Consistency consistency, uint32_t required, uint32_t alive) {
-  RequestFailure out = failure(RequestFailure::Kind::unavailable, "too few replicas are up");
-  out.consistency = consistency;
-  out.required = required;
-  out.received = alive;
-  return out;
 }
 
 // Writes.
@@ -317,9 +202,7 @@ Task<Served<void>> Coordinator::write_once(const TablePtr& table, const Writes& 
     co_return co_await write_parts(std::move(parts).take(), consistency, deadline);
   }
   const Requirement& requirement = routed->requirement;
-  for (const Quorum& quorum : requirement.quorums)
-    if (const uint32_t alive = count_up(quorum.nodes, liveness_); alive < quorum.required)
-      co_return std::unexpected(unavailable(consistency, quorum.required, alive));
+  if (auto lack = too_few_up(requirement, consistency, liveness_)) co_return std::unexpected(std::move(*lack));
 
   auto state = std::make_shared<WriteState>();
   state->hint_counts = consistency == Consistency::any;
@@ -408,12 +291,6 @@ Task<Served<void>> Coordinator::write(TablePtr table, Mutation mutation, Consist
 }
 
 // Batches.
-
-/// It is not true that nothing was done.
-static void something_done(RequestFailure& failed) {
-  if (failed.kind == RequestFailure::Kind::unavailable) failed.kind = RequestFailure::Kind::timeout;
-  if (failed.kind == RequestFailure::Kind::overloaded) failed.kind = RequestFailure::Kind::failure;
-}
 
 Task<Served<void>> Coordinator::write_parts(std::vector<Part> parts, Consistency consistency, Instant deadline) {
   if (parts.size() == 1) {
@@ -662,9 +539,7 @@ Task<Served<ReadPage>> Coordinator::read_once(const TablePtr& table, ReadCommand
   std::vector<NodeId> up;
   for (NodeId node : requirement.all_counted())
     if (liveness_.up(node)) up.push_back(node);
-  for (const Quorum& quorum : requirement.quorums)
-    if (const uint32_t alive = count_up(quorum.nodes, liveness_); alive < quorum.required)
-      co_return std::unexpected(unavailable(consistency, quorum.required, alive));
+  if (auto lack = too_few_up(requirement, consistency, liveness_)) co_return std::unexpected(std::move(*lack));
   sort_nearest_first(up, options_.self, cluster_.ring().places());
 
   auto state = std::make_shared<ReadState>();
