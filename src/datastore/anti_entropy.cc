@@ -289,11 +289,11 @@ static uint64_t count_missed(const std::vector<std::vector<Bytes>>& repairs, int
 }
 
 /// Brings what two replicas hold in a token range together, a page at a time.
-Task<Status> AntiEntropy::exchange(const RequestView& view, TablePtr table, NodeId peer, TokenRange range,
+Task<Status> AntiEntropy::exchange(const RequestView& view, uint32_t table, NodeId peer, TokenRange range,
                                    Instant deadline, bool gently) {
-  for (const auto& [from, to] : key_runs(table->number, range)) {
+  for (const auto& [from, to] : key_runs(table, range)) {
     ReadCommand command;
-    command.table = table->number;
+    command.table = table;
     command.single = false;
     command.from = from;
     command.to = to;
@@ -315,7 +315,7 @@ Task<Status> AntiEntropy::exchange(const RequestView& view, TablePtr table, Node
       const uint64_t missed = gently ? 0 : count_missed(merged.repairs, command.now_s);
       CO_TRY_STATUS(co_await bring_together(view, peer, std::move(merged.repairs), deadline, gently));
       // Replicas delete the rows of a dropped table one after the other.
-      if (schema_.table(table->number) != nullptr) counters_.repaired += missed;
+      if (schema_.table(table) != nullptr) counters_.repaired += missed;
       if (gently) co_await rest(began, moved_bytes);
       more = !merged.merged.complete;
       command.from = std::move(merged.merged.next);
@@ -324,15 +324,15 @@ Task<Status> AntiEntropy::exchange(const RequestView& view, TablePtr table, Node
   co_return Status{};
 }
 
-Task<Status> AntiEntropy::repair_with(const Shard& shard, TablePtr table, NodeId peer, Instant deadline, bool gently) {
+Task<Status> AntiEntropy::repair_with(const Shard& shard, uint32_t table, NodeId peer, Instant deadline, bool gently) {
   const RequestView view = view_of(shard);
   const TokenRange range = shard.range;  // the shard itself may go away meanwhile
   ++counters_.compared;
   const ShardId id = shard.id;
-  const int64_t until_s = purger_.until_s(shard, table->number);
-  CO_TRY(const Hashes own, co_await hashes(self_, view, table->number, range, until_s, deadline));
-  CO_TRY(const Hashes theirs, co_await hashes(peer, view, table->number, range, until_s, deadline));
-  purger_.found(id, table->number, std::min(own.first_s, theirs.first_s));
+  const int64_t until_s = purger_.until_s(shard, table);
+  CO_TRY(const Hashes own, co_await hashes(self_, view, table, range, until_s, deadline));
+  CO_TRY(const Hashes theirs, co_await hashes(peer, view, table, range, until_s, deadline));
+  purger_.found(id, table, std::min(own.first_s, theirs.first_s));
   if (own.leaves == theirs.leaves) co_return Status{};
   ++counters_.differing;
   for (size_t leaf = 0; leaf < leaves; ++leaf)
@@ -347,17 +347,13 @@ Task<Status> AntiEntropy::repair_shard(ShardId id, bool all_peers, Instant deadl
     const uint64_t differing = counters_.differing;
     const Shard* shard = cluster_.shard(id);
     if (shard == nullptr || !shard->holds(self_)) co_return Status{};
-    const Keyspace* keyspace = schema_.keyspace(shard->scope);
-    if (keyspace == nullptr) co_return Status{};
-    std::vector<TablePtr> tables;
-    for (const auto& [name, table] : keyspace->tables) tables.push_back(table);
-    for (const TablePtr& table : tables) {
+    for (uint32_t table : replicated_tables(schema_, shard->scope)) {
       // The shard may change or go away in every step.
       shard = cluster_.shard(id);
       if (shard == nullptr) co_return Status{};
       if (shard->replicas.size() == 1) {
-        CO_TRY(const Hashes own, co_await own_hashes(table->number, shard->range, purge_nothing));
-        purger_.found(id, table->number, own.first_s);
+        CO_TRY(const Hashes own, co_await own_hashes(table, shard->range, purge_nothing));
+        purger_.found(id, table, own.first_s);
         continue;
       }
       for (NodeId peer : std::vector<NodeId>(shard->replicas)) {
@@ -377,11 +373,9 @@ Task<Status> AntiEntropy::repair_shard(ShardId id, bool all_peers, Instant deadl
 }
 
 Task<Status> AntiEntropy::compare_all(const Shard& shard, NodeId peer, Instant deadline) {
-  const Keyspace* keyspace = schema_.keyspace(shard.scope);
-  if (keyspace == nullptr) co_return Status{};
-  std::vector<TablePtr> tables;
-  for (const auto& [name, table] : keyspace->tables) tables.push_back(table);
-  for (const TablePtr& table : tables) CO_TRY_STATUS(co_await repair_with(shard, table, peer, deadline, true));
+  if (schema_.keyspace(shard.scope) == nullptr) co_return Status{};
+  const std::vector<uint32_t> tables = replicated_tables(schema_, shard.scope);
+  for (uint32_t table : tables) CO_TRY_STATUS(co_await repair_with(shard, table, peer, deadline, true));
   // A replica that was asked for nothing has closed no epoch.
   if (!tables.empty()) co_return Status{};
   CO_TRY(const Hashes none, co_await hashes(peer, view_of(shard), 0, shard.range, purge_nothing, deadline));

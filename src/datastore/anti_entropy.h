@@ -88,14 +88,14 @@ class AntiEntropy {
   Task<void> rounds();
   bool looks_after(const Shard& shard) const;
   Task<Status> repair_shard(ShardId id, bool all_peers, Instant deadline);
-  Task<Status> repair_with(const Shard& shard, TablePtr table, NodeId peer, Instant deadline, bool gently = false);
+  Task<Status> repair_with(const Shard& shard, uint32_t table, NodeId peer, Instant deadline, bool gently = false);
   Task<void> rest(Instant began, uint64_t moved_bytes);
   Task<Status> deliver(const RequestView& view, NodeId to, Bytes mutation, Instant deadline);
   Task<Status> bring_together(const RequestView& view, NodeId peer, std::vector<std::vector<Bytes>> repairs,
                               Instant deadline, bool gently);
   Task<Status> compare_all(const Shard& shard, NodeId peer, Instant deadline);
   Task<Status> close_epochs(const RequestView& view);
-  Task<Status> exchange(const RequestView& view, TablePtr table, NodeId peer, TokenRange range, Instant deadline,
+  Task<Status> exchange(const RequestView& view, uint32_t table, NodeId peer, TokenRange range, Instant deadline,
                         bool gently = false);
   /// Of what one replica has of a table in a range, without what was deleted or expired by `until_s`.
   struct Hashes {

@@ -22,6 +22,21 @@ enum class Consistency : uint16_t {
   local_one = 10,
 };
 
+constexpr bool is_serial(Consistency level) {
+  return level == Consistency::serial || level == Consistency::local_serial;
+}
+
+/// The quorum that a serial level decides by; any other level as it is.
+constexpr Consistency quorum_of(Consistency level) {
+  if (!is_serial(level)) return level;
+  return level == Consistency::serial ? Consistency::quorum : Consistency::local_quorum;
+}
+
+/// Whether a write that has reached the quorum has reached `level` too, wherever the replicas are.
+constexpr bool quorum_implies(Consistency quorum, Consistency level) {
+  return level == quorum || level == Consistency::any;
+}
+
 /// By number, as the protocol and CQL spell them.
 inline constexpr std::array<std::string_view, 11> consistency_names = {
     "ANY",          "ONE",         "TWO",    "THREE",        "QUORUM",   "ALL",

@@ -17,7 +17,7 @@ constexpr size_t long_answer_bytes = 32 << 10;
 constexpr Duration first_ping_poll = 5ms;
 
 Coordinator::Coordinator(CoordinatorOptions options, Member& member, const Schema& schema, ReplicaService& replicas,
-                         Replica& replica, Hints& hints)
+                         Replica& replica, Hints& hints, PaxosAcceptor& acceptor, CounterLeader& counter_leader)
     : options_(std::move(options)),
       executor_(member.ports.executor),
       rpc_(member.rpc),
@@ -27,6 +27,8 @@ Coordinator::Coordinator(CoordinatorOptions options, Member& member, const Schem
       liveness_(member.liveness),
       replicas_(replicas),
       hints_(hints),
+      counter_leader_(counter_leader),
+      paxos_(member, *this, acceptor),
       batches_(
           options_.self, member.ports.executor, member.ports.random, member.rpc, member.cluster, member.liveness,
           replica, [this](Bytes mutation) { return write_from_batch(std::move(mutation)); },
@@ -35,12 +37,6 @@ Coordinator::Coordinator(CoordinatorOptions options, Member& member, const Schem
       tasks_(member.ports.executor) {}
 
 Coordinator::~Coordinator() { tasks_.cancel(); }
-
-/// The replicas of a request, and what they have to be told of the cluster.
-struct Coordinator::Route {
-  Requirement requirement;
-  RequestView view;
-};
 
 RequestView Coordinator::view_of(std::span<const Shard* const> shards) const {
   RequestView view;
@@ -66,10 +62,25 @@ Result<Coordinator::Route> Coordinator::route(const std::string& keyspace, int64
   return Route{std::move(requirement), view_of({&shard, 1})};
 }
 
+Served<Coordinator::Route> Coordinator::route_to_live(const Table& table, int64_t token,
+                                                      Consistency consistency) const {
+  Result<Route> routed = route(table.keyspace, token, consistency, true);
+  if (!routed) return std::unexpected(failure_of(routed.error()));
+  if (auto lack = too_few_up(routed->requirement, consistency, liveness_)) return std::unexpected(std::move(*lack));
+  return std::move(*routed);
+}
+
+Task<bool> Coordinator::waited_for_first_ping(const RequestFailure& failed, Instant deadline) {
+  const bool may_pass = failed.kind == RequestFailure::Kind::unavailable && liveness_.awaits_first_ping();
+  if (!may_pass || executor_.now() + first_ping_poll >= deadline) co_return false;
+  co_await sleep_for(first_ping_poll);
+  co_return true;
+}
+
 /// The shard, where no other node has a say in what becomes of the request: most need no route then.
 const Shard* Coordinator::find_own(const std::string& keyspace, int64_t token, Consistency consistency) const {
-  const bool one_is_enough = consistency != Consistency::two && consistency != Consistency::three &&
-                             consistency != Consistency::serial && consistency != Consistency::local_serial;
+  const bool one_is_enough =
+      consistency != Consistency::two && consistency != Consistency::three && !is_serial(consistency);
   const Shard* shard = cluster_.find(keyspace, token);
   if (!one_is_enough || shard == nullptr || shard->moving()) return nullptr;
   return shard->replicas.size() == 1 && shard->replicas.front() == options_.self ? shard : nullptr;
@@ -82,6 +93,7 @@ struct Coordinator::Writes {
   Bytes one;
   std::vector<Bytes> many;
   bool of_client = true;
+  WriteRules rules = {};
 
   int64_t token() const { return MutationView::token_of(many.empty() ? one : many.front()); }
   /// Whether all of it belongs to the shard.
@@ -167,8 +179,11 @@ struct Coordinator::WriteState : Tally {
 };
 
 Task<void> Coordinator::write_to(std::shared_ptr<WriteState> state, NodeId node, bool counts) {
+  const WriteRules& rules = state->writes.rules;
   Status written;
-  if (node == options_.self) {
+  if (node == rules.stored_at) {
+    written = Status();
+  } else if (node == options_.self) {
     written =
         co_await with_deadline(state->deadline, Writes::own(replicas_, state->view, state->writes, state->deadline));
   } else if (!liveness_.up(node)) {
@@ -177,7 +192,7 @@ Task<void> Coordinator::write_to(std::shared_ptr<WriteState> state, NodeId node,
     auto reply = co_await Writes::send(rpc_, node, state->view, state->writes, state->deadline);
     if (!reply) written = fail(reply.error());
   }
-  const bool hint = !written && written.error().code != ErrorCode::not_found && node != options_.self;
+  const bool hint = !written && written.error().code != ErrorCode::not_found && node != options_.self && rules.hints;
   if (hint && state->hint_counts) {
     if (Status hinted = co_await Writes::hint(hints_, node, state->writes); hinted) written = {};
   }
@@ -201,12 +216,17 @@ Task<Served<void>> Coordinator::write_once(const TablePtr& table, const Writes& 
     for (const Bytes& mutation : writes.many) parts.add(table, mutation);
     co_return co_await write_parts(std::move(parts).take(), consistency, deadline);
   }
-  const Requirement& requirement = routed->requirement;
+  Requirement& requirement = routed->requirement;
+  const bool own_is_enough = requirement.enough(options_.self);
+  if (writes.rules.also) {
+    CO_TRY(const Route second, route_to_live(*table, writes.token(), *writes.rules.also));
+    requirement.add(second.requirement);
+  }
   if (auto lack = too_few_up(requirement, consistency, liveness_)) co_return std::unexpected(std::move(*lack));
 
   auto state = std::make_shared<WriteState>();
   state->hint_counts = consistency == Consistency::any;
-  state->own_awaited = !state->hint_counts && requirement.enough(options_.self);
+  state->own_awaited = !state->hint_counts && own_is_enough;
   state->expect(requirement, 1);
   const std::vector<NodeId> counted = requirement.all_counted();
   for (NodeId node : counted) state->asked(node);
@@ -224,15 +244,9 @@ Task<Served<void>> Coordinator::write_once(const TablePtr& table, const Writes& 
   co_return std::unexpected(std::move(failed));
 }
 
-static RequestFailure too_large(const Bytes& mutation) {
-  return failure(RequestFailure::Kind::invalid,
-                 fmt::format("Mutation of {} bytes is too large for the maximum size of {}", mutation.size(),
-                             Mutation::max_bytes));
-}
-
-Task<Served<void>> Coordinator::write_encoded(TablePtr table, Bytes mutation, Consistency consistency,
-                                              Instant deadline) {
-  return write_until(std::move(table), {std::move(mutation), {}}, consistency, deadline);
+Task<Served<void>> Coordinator::write_encoded(TablePtr table, Bytes mutation, Consistency consistency, Instant deadline,
+                                              WriteRules rules) {
+  return write_until(std::move(table), {.one = std::move(mutation), .many = {}, .rules = rules}, consistency, deadline);
 }
 
 Task<Served<void>> Coordinator::write_versions(TablePtr table, std::vector<Bytes> mutations, Consistency consistency,
@@ -249,11 +263,14 @@ Task<Served<void>> Coordinator::write_versions(TablePtr table, std::vector<Bytes
 Task<Served<void>> Coordinator::write_until(TablePtr table, Writes writes, Consistency consistency, Instant deadline) {
   counters_.writes += std::max<size_t>(1, writes.many.size());
   auto permit = requests_.try_acquire();
-  if (!permit) co_return std::unexpected(failure(RequestFailure::Kind::overloaded, "too many requests are under way"));
-  if (writes.one.size() > Mutation::max_bytes) co_return std::unexpected(too_large(writes.one));
+  if (!permit) co_return std::unexpected(too_many_requests());
+  if (writes.one.size() > Mutation::max_bytes)
+    co_return std::unexpected(too_large(writes.one.size(), Mutation::max_bytes));
   for (const Bytes& mutation : writes.many)
-    if (mutation.size() > Mutation::max_bytes) co_return std::unexpected(too_large(mutation));
+    if (mutation.size() > Mutation::max_bytes)
+      co_return std::unexpected(too_large(mutation.size(), Mutation::max_bytes));
   if (const Shard* own = find_own(table->keyspace, writes.token(), consistency); own && writes.within(*own)) {
+    if (writes.rules.stored_at == options_.self) co_return Served<void>{};
     const RequestView view = view_of({&own, 1});
     Status written = co_await with_deadline(deadline, Writes::own(replicas_, view, std::move(writes), deadline));
     if (written) co_return Served<void>{};
@@ -268,15 +285,9 @@ Task<Served<void>> Coordinator::write_until(TablePtr table, Writes writes, Consi
     bool retry = false;
     auto served = co_await write_once(table, writes, consistency, deadline, retry);
     if (served) co_return served;
-    if (served.error().kind == RequestFailure::Kind::unavailable) {
-      // The missing replica may be a joining node of which this one has just learned.
-      if (liveness_.awaits_first_ping() && executor_.now() + first_ping_poll < deadline) {
-        co_await sleep_for(first_ping_poll);
-        continue;
-      }
-      // Replicas got an earlier attempt, and may have taken it.
-      if (sent_before) served.error().kind = RequestFailure::Kind::timeout;
-    }
+    if (co_await waited_for_first_ping(served.error(), deadline)) continue;
+    // Replicas got an earlier attempt, and may have taken it.
+    if (sent_before) something_done(served.error());
     sent_before = true;
     if (!retry || !co_await metadata_.applied(known + 1, deadline)) {
       ++counters_.failures;
@@ -288,6 +299,15 @@ Task<Served<void>> Coordinator::write_until(TablePtr table, Writes writes, Consi
 Task<Served<void>> Coordinator::write(TablePtr table, Mutation mutation, Consistency consistency, Instant deadline) {
   if (mutation.empty()) return finished(Served<void>{});
   return write_encoded(std::move(table), std::move(mutation).take(), consistency, deadline);
+}
+
+Task<Served<void>> Coordinator::write_if(const ConditionalWrite& write) {
+  if (const Status active = cluster_.check_active(paxos_feature_level); !active)
+    co_return std::unexpected(failure_of(active.error()));
+  // Half of the permits stay for the commits of those that wait.
+  auto permit = requests_.available() > options_.max_requests / 2 ? requests_.try_acquire() : std::nullopt;
+  if (!permit) co_return std::unexpected(too_many_requests());
+  co_return co_await paxos_.write_if(write);
 }
 
 // Batches.
@@ -654,11 +674,19 @@ Task<Served<ReadPage>> Coordinator::reconcile(std::shared_ptr<ReadState> first, 
   co_return std::unexpected(std::move(failed));
 }
 
+Task<Served<ReadPage>> Coordinator::read_serial(const TablePtr& table, const ReadCommand& command, Consistency serial,
+                                                Instant deadline) {
+  ASSERT(command.single);
+  // There are no conditional writes to wait for.
+  if (cluster_.level() < paxos_feature_level) return read(table, command, quorum_of(serial), deadline);
+  return paxos_.read(table, command, serial, deadline);
+}
+
 Task<Served<ReadPage>> Coordinator::read(const TablePtr& table, const ReadCommand& command, Consistency consistency,
                                          Instant deadline) {
   ++counters_.reads;
   auto permit = requests_.try_acquire();
-  if (!permit) co_return std::unexpected(failure(RequestFailure::Kind::overloaded, "too many requests are under way"));
+  if (!permit) co_return std::unexpected(too_many_requests());
   const bool may_be_own = command.single && consistency != Consistency::any;
   if (const Shard* own = may_be_own ? find_own(table->keyspace, command.token, consistency) : nullptr) {
     ReplicaRead reading = replicas_.reading(command);
@@ -667,6 +695,7 @@ Task<Served<ReadPage>> Coordinator::read(const TablePtr& table, const ReadComman
     // What cannot be read yet is waited for below.
     if (done) co_return page_of(reading);
   }
+  if (is_serial(consistency)) co_return co_await read_serial(table, command, consistency, deadline);
   ReadCommand asked = command;
   while (true) {
     const uint64_t known = metadata_.applied_index();

@@ -7,7 +7,9 @@
 
 #include "cluster/member.h"
 #include "datastore/batch_log.h"
+#include "datastore/counter_leader.h"
 #include "datastore/hints.h"
+#include "datastore/paxos_proposer.h"
 #include "datastore/replica_service.h"
 #include "datastore/routing.h"
 #include "datastore/table_service.h"
@@ -22,11 +24,18 @@ struct CoordinatorOptions {
   Defects defects;
 };
 
+/// How the commit of a conditional write and the sums of counters differ from other writes.
+struct WriteRules {
+  std::optional<Consistency> also = {};  // a second level to reach
+  bool hints = true;
+  NodeId stored_at = {};  // a replica that has the mutation already
+};
+
 /// Used by one core.
 class Coordinator final : public TableService {
  public:
   Coordinator(CoordinatorOptions options, Member& member, const Schema& schema, ReplicaService& replicas,
-              Replica& replica, Hints& hints);
+              Replica& replica, Hints& hints, PaxosAcceptor& acceptor, CounterLeader& counter_leader);
   ~Coordinator() override;
 
   /// Begins to finish logged batches from before the restart, and those that other nodes leave behind.
@@ -35,6 +44,9 @@ class Coordinator final : public TableService {
   Task<Served<void>> write(TablePtr table, Mutation mutation, Consistency consistency, Instant deadline) override;
   Task<Served<void>> write_batch(std::vector<TableMutation> mutations, bool logged, Consistency consistency,
                                  Instant deadline) override;
+  Task<Served<void>> write_if(const ConditionalWrite& write) override;
+  Task<Served<void>> increment(std::vector<TableMutation> increments, Consistency consistency,
+                               Instant deadline) override;
   Task<Served<ReadPage>> read(const TablePtr& table, const ReadCommand& command, Consistency consistency,
                               Instant deadline) override;
   void prefetch(const ReadCommand& command) override { replicas_.prefetch(command); }
@@ -57,13 +69,23 @@ class Coordinator final : public TableService {
     uint64_t writes = 0, reads = 0, failures = 0, digest_mismatches = 0, read_repairs = 0, speculations = 0;
   };
   const Counters& counters() const { return counters_; }
+  PaxosProposer& paxos() { return paxos_; }
 
  private:
+  friend class PaxosProposer;
   struct WriteState;
   struct ReadState;
-  struct Route;
+  /// The replicas of a request, and what they have to be told of the cluster.
+  struct Route {
+    Requirement requirement;
+    RequestView view;
+  };
 
   Result<Route> route(const std::string& keyspace, int64_t token, Consistency consistency, bool write) const;
+  /// Of a write; fails if too few replicas are up.
+  Served<Route> route_to_live(const Table& table, int64_t token, Consistency consistency) const;
+  /// True, after a pause, if a replica that is missing may be a joining node of which this one has just learned.
+  Task<bool> waited_for_first_ping(const RequestFailure& failed, Instant deadline);
   const Shard* find_own(const std::string& keyspace, int64_t token, Consistency consistency) const;
   void spoil(Requirement& requirement) const;
   RequestView view_of(std::span<const Shard* const> shards) const;
@@ -79,9 +101,19 @@ class Coordinator final : public TableService {
   /// Must not be cancelled: until a restart, nothing else removes or finishes the batch that it has logged.
   Task<Served<void>> write_logged(std::vector<TableMutation> mutations, Consistency consistency, Instant deadline);
   Task<void> write_to(std::shared_ptr<WriteState> state, NodeId node, bool counts);
-  Task<Served<void>> write_encoded(TablePtr table, Bytes mutation, Consistency consistency, Instant deadline);
+  Task<Served<void>> write_encoded(TablePtr table, Bytes mutation, Consistency consistency, Instant deadline,
+                                   WriteRules rules = {});
   Task<bool> write_from_batch(Bytes mutation);
 
+  struct Sums {
+    NodeId leader;
+    Bytes mutation;
+  };
+  Task<Served<void>> increment_partition(const TableMutation& increments, Consistency consistency, Instant deadline);
+  Task<Served<Sums>> add_at_a_leader(const TableMutation& increments, Consistency consistency, Instant deadline);
+
+  Task<Served<ReadPage>> read_serial(const TablePtr& table, const ReadCommand& command, Consistency serial,
+                                     Instant deadline);
   Task<Served<ReadPage>> read_once(const TablePtr& table, ReadCommand& command, Consistency consistency,
                                    Instant deadline, bool& retry);
   void ask(const std::shared_ptr<ReadState>& state, NodeId node, bool digest_only);
@@ -100,6 +132,8 @@ class Coordinator final : public TableService {
   Liveness& liveness_;
   ReplicaService& replicas_;
   Hints& hints_;
+  CounterLeader& counter_leader_;
+  PaxosProposer paxos_;
   BatchLog batches_;
   Counters counters_;
   Semaphore requests_;

@@ -25,11 +25,26 @@ inline constexpr Defect range_tombstones_not_repaired{"range_tombstones_not_repa
 inline constexpr Defect forget_double_write{"forget_double_write"};
 /// Tombstones are forgotten at once, although a replica may lack them.
 inline constexpr Defect purge_before_all_know{"purge_before_all_know"};
+/// An acceptor votes for a ballot below the one that it has promised.
+inline constexpr Defect paxos_breaks_promise{"paxos_breaks_promise"};
+/// A proposer does not commit the proposal that acceptors report.
+inline constexpr Defect paxos_ignores_pending{"paxos_ignores_pending"};
+/// Conditions are checked against the rows of the first promise.
+inline constexpr Defect paxos_trusts_one_replica{"paxos_trusts_one_replica"};
+/// A conditional write has its coordinator's time, even if the one before has a later timestamp.
+inline constexpr Defect paxos_trusts_clock{"paxos_trusts_clock"};
+/// A counter's leader ignores increments that are not durable yet.
+inline constexpr Defect counter_reads_only_store{"counter_reads_only_store"};
+/// All replicas add to the same cell of a counter.
+inline constexpr Defect counter_shares_cell{"counter_shares_cell"};
 
-inline constexpr Defect of_tables[] = {quorum_off_by_one,   drop_hint,
-                                       drop_unknown_tables, repair_ignores_tombstones,
-                                       accept_wrong_epoch,  acknowledge_before_durable,
-                                       stale_read_repair,   range_tombstones_not_repaired,
-                                       forget_double_write, purge_before_all_know};
+inline constexpr Defect of_tables[] = {quorum_off_by_one,        drop_hint,
+                                       drop_unknown_tables,      repair_ignores_tombstones,
+                                       accept_wrong_epoch,       acknowledge_before_durable,
+                                       stale_read_repair,        range_tombstones_not_repaired,
+                                       forget_double_write,      purge_before_all_know,
+                                       paxos_breaks_promise,     paxos_ignores_pending,
+                                       paxos_trusts_one_replica, paxos_trusts_clock,
+                                       counter_reads_only_store, counter_shares_cell};
 
 }  // namespace asterism::defect

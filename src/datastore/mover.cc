@@ -10,7 +10,7 @@ constexpr Duration propose_limit = 10s;
 constexpr size_t shards_at_once = 4;
 
 Mover::Mover(Member& member, const Schema& schema, AntiEntropy& anti_entropy, Hints& hints, Coordinator& coordinator,
-             Replica& replica)
+             CounterLeader& counter_leader, Replica& replica)
     : self_(member.options.self),
       executor_(member.ports.executor),
       metadata_(member.metadata),
@@ -19,6 +19,7 @@ Mover::Mover(Member& member, const Schema& schema, AntiEntropy& anti_entropy, Hi
       anti_entropy_(anti_entropy),
       hints_(hints),
       coordinator_(coordinator),
+      counter_leader_(counter_leader),
       replica_(replica),
       log_(member.options.log.child("mover")),
       tasks_(member.ports.executor) {}
@@ -164,24 +165,33 @@ Task<void> Mover::say_ready() {
   co_await propose(ClusterState::ready_command(self_));
 }
 
+bool Mover::stores_former_counters() const {
+  for (ShardId id : chosen(&Mover::has_left)) {
+    const Shard& shard = *cluster_.shard(id);
+    for (uint32_t number : replicated_tables(schema_, shard.scope)) {
+      const TablePtr table = schema_.table(number);
+      if (table == nullptr || !table->has_counters()) continue;
+      for (const auto& [from, to] : key_runs(number, shard.range))
+        if (replica_.stores_between(from, to).value_or(true)) return true;
+    }
+  }
+  return false;
+}
+
 /// Deletes the rows of shards that moved away, once no change is under way any more. False: not all.
 Task<bool> Mover::drop_former() {
+  if (stores_former_counters() && !co_await counter_leader_.change_id()) co_return false;
   for (ShardId id : chosen(&Mover::has_left)) {
     const Shard* shard = cluster_.shard(id);
     if (shard == nullptr) continue;
-    std::vector<uint32_t> tables;
-    if (const Keyspace* keyspace = schema_.keyspace(shard->scope))
-      for (const auto& [name, table] : keyspace->tables) tables.push_back(table->number);
-    for (uint32_t table : tables) {
+    for (uint32_t table : replicated_tables(schema_, shard->scope)) {
       shard = cluster_.shard(id);
       if (shard == nullptr || !has_left(*shard)) break;
       for (auto& [from, to] : key_runs(table, shard->range)) {
         // Another change may bring the shard back at any time.
         shard = cluster_.shard(id);
         if (cluster_.change() || shard == nullptr || !has_left(*shard)) co_return false;
-        auto it = replica_.iterate({from, to, false});
-        it.seek_first();
-        if (from >= to || !it.valid()) continue;
+        if (!replica_.stores_between(from, to).value_or(true)) continue;
         if (!co_await replica_.drop_range(from, to)) co_return false;
         ++counters_.dropped_ranges;
       }

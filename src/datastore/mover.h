@@ -15,7 +15,7 @@ namespace asterism::datastore {
 class Mover {
  public:
   Mover(Member& member, const Schema& schema, AntiEntropy& anti_entropy, Hints& hints, Coordinator& coordinator,
-        Replica& replica);
+        CounterLeader& counter_leader, Replica& replica);
 
   /// Whether no other service keeps this node in the cluster.
   using MayLeave = std::function<Task<bool>()>;
@@ -36,6 +36,7 @@ class Mover {
   Task<void> tell_caught_up();
   Task<bool> propose(Bytes command);
   Task<void> say_ready();
+  bool stores_former_counters() const;
   Task<bool> drop_former();
   bool leaving() const;
   std::vector<ShardId> chosen(bool (Mover::*choice)(const Shard&) const) const;
@@ -50,6 +51,7 @@ class Mover {
   AntiEntropy& anti_entropy_;
   Hints& hints_;
   Coordinator& coordinator_;
+  CounterLeader& counter_leader_;
   Replica& replica_;
   Log log_;
   MayLeave may_leave_;

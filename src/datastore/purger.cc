@@ -75,12 +75,11 @@ bool Purger::steady(const Shard& shard, Instant since) const {
 /// The tables of which something may go, and up to when.
 std::vector<std::pair<uint32_t, int64_t>> Purger::due(const Shard& shard, const Firsts& firsts, int64_t until_s) const {
   std::vector<std::pair<uint32_t, int64_t>> tables;
-  const Keyspace* keyspace = schema_.keyspace(shard.scope);
-  if (keyspace == nullptr) return tables;
-  for (const auto& [name, table] : keyspace->tables) {
-    const int64_t table_until_s = until_s - grace_s(*table);
-    const auto first = firsts.find(table->number);
-    if (first != firsts.end() && first->second <= table_until_s) tables.emplace_back(table->number, table_until_s);
+  for (uint32_t number : replicated_tables(schema_, shard.scope)) {
+    const TablePtr table = schema_.table(number);
+    const int64_t table_until_s = until_s - (table != nullptr ? grace_s(*table) : options_.paxos_grace / 1s);
+    const auto first = firsts.find(number);
+    if (first != firsts.end() && first->second <= table_until_s) tables.emplace_back(number, table_until_s);
   }
   return tables;
 }
@@ -104,12 +103,53 @@ Task<void> Purger::compared(Shard shard, Instant began) {
   const int64_t now_us = executor_.clock().wall_now().us;
   const auto before = [now_us](Duration time) { return (now_us - time.count() / 1000) / 1'000'000 - 1; };
   if (due(shard, firsts, before(now - began)).empty()) co_return;
-  const auto oldest = co_await ask_all(shard, now + purge_rpc_timeout);
+  const auto proposed_s = co_await commit_proposals(shard, now + purge_rpc_timeout);
+  if (!proposed_s) co_return log_.debug("shard {} is not purged yet: {}", shard.id, proposed_s.error().to_string());
+  const auto oldest = co_await ask_all(shard, executor_.now() + purge_rpc_timeout);
   if (!oldest) co_return log_.debug("shard {} is not purged yet: {}", shard.id, oldest.error().to_string());
-  permits_[shard.id] = {shard.epoch, now, before(std::max(now - began, *oldest)), false};
+  permits_[shard.id] = {shard.epoch, now, std::min(before(std::max(now - began, *oldest)), *proposed_s - 1), false};
   const auto gone = [this](ShardId id) { return cluster_.shard(id) == nullptr; };
   std::erase_if(permits_, [&](const auto& entry) { return gone(entry.first); });
   std::erase_if(firsts_, [&](const auto& entry) { return gone(entry.first); });
+}
+
+/// A pending proposal of Paxos is a write that may still arrive; after a comparison this replica has all of them.
+/// Returns when the oldest was made, and commits those that their proposers have left, for the next purge.
+Task<Result<int64_t>> Purger::commit_proposals(const Shard& shard, Instant deadline) {
+  int64_t oldest_s = INT64_MAX;
+  for (uint32_t number : replicated_tables(schema_, shard.scope)) {
+    const TablePtr table = schema_.table(number);
+    if (table == nullptr) continue;
+    for (const auto& [from, to] : key_runs(paxos_table_of(number), shard.range)) {
+      if (from >= to) continue;
+      auto states = replica_.iterate({.lower = from, .upper = to, .fill_cache = false});
+      CO_TRY(const int64_t proposed_s, co_await commit_proposals(table, std::move(states), deadline));
+      oldest_s = std::min(oldest_s, proposed_s);
+    }
+  }
+  co_return oldest_s;
+}
+
+Task<Result<int64_t>> Purger::commit_proposals(TablePtr table, KeyValueStore::Iterator states, Instant deadline) {
+  int64_t oldest_s = INT64_MAX;
+  const Ballot left_before = executor_.clock().wall_now().us - 2 * paxos_round_limit / 1us;
+  size_t keys = 0;
+  for (states.seek_first(); states.valid(); states.next()) {
+    if (++keys % keys_at_once == 0) co_await long_turn();
+    CO_TRY(const PaxosState state, PaxosState::decode(states.value()));
+    if (!state.pending) continue;
+    oldest_s = std::min(oldest_s, state.pending->id.timestamp_us / 1'000'000);
+    if (state.accepted > left_before) continue;
+    CO_TRY(const KeyParts parts, split_key(states.key()));
+    ReadCommand partition;
+    partition.table = table->number;
+    partition.token = parts.token;
+    partition.partition_key = parts.partition_key;
+    // If this fails, the proposal holds back the next purge too.
+    co_await coordinator_.paxos().read(table, std::move(partition), Consistency::all, deadline);
+  }
+  CO_TRY_STATUS(states.status());
+  co_return oldest_s;
 }
 
 /// How old the oldest write is that waits on any member. Replicas note that they have been compared.
@@ -164,10 +204,9 @@ Status Purger::check(const RequestView& view) const {
 
 std::vector<std::pair<Bytes, Bytes>> Purger::ranges_of(const Shard& shard) const {
   std::vector<std::pair<Bytes, Bytes>> ranges;
-  if (const Keyspace* keyspace = schema_.keyspace(shard.scope))
-    for (const auto& [name, table] : keyspace->tables)
-      for (auto& range : key_runs(table->number, shard.range))
-        if (range.first < range.second) ranges.push_back(std::move(range));
+  for (uint32_t table : replicated_tables(schema_, shard.scope))
+    for (auto& range : key_runs(table, shard.range))
+      if (range.first < range.second) ranges.push_back(std::move(range));
   return ranges;
 }
 
@@ -175,10 +214,8 @@ std::vector<std::pair<Bytes, Bytes>> Purger::ranges_of(const Shard& shard) const
 Result<bool> Purger::stores_left_rows(const Shard& shard) const {
   if (shard.holds(self_)) return false;
   for (const auto& [from, to] : ranges_of(shard)) {
-    auto it = replica_.iterate({from, to, false});
-    it.seek_first();
-    TRY_STATUS(it.status());
-    if (it.valid()) return true;
+    TRY(const bool stores, replica_.stores_between(from, to));
+    if (stores) return true;
   }
   return false;
 }
@@ -230,8 +267,9 @@ Task<void> Purger::sweep_all() {
     to_sweep_.erase(to_sweep_.begin());
     if (Status swept = co_await sweep(shard, table); !swept)
       log_.debug("shard {} is purged later: {}", shard, swept.error().to_string());
-    service_.purge_points().erase_if(
-        [this](ShardId id, uint32_t of) { return cluster_.shard(id) == nullptr || schema_.table(of) == nullptr; });
+    service_.purge_points().erase_if([this](ShardId id, uint32_t of) {
+      return cluster_.shard(id) == nullptr || schema_.table(owning_table(of)) == nullptr;
+    });
   }
 }
 
@@ -270,7 +308,8 @@ Task<Status> Purger::sweep(ShardId id, uint32_t table) {
   const int64_t until_s = service_.purge_points().until_s(id, epoch, table);
   const auto holds = [&] {
     const Shard* now = cluster_.shard(id);
-    return now != nullptr && now->epoch == epoch && !cluster_.change() && schema_.table(table) != nullptr &&
+    return now != nullptr && now->epoch == epoch && !cluster_.change() &&
+           schema_.table(owning_table(table)) != nullptr &&
            service_.purge_points().until_s(id, epoch, table) == until_s;
   };
   // What was taken before it was known what to leave out has to be seen.

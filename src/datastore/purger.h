@@ -12,6 +12,8 @@ namespace asterism::datastore {
 struct PurgerOptions {
   /// Counts where a table's gc_grace_seconds are fewer: clocks differ, and requests may be late.
   Duration least_grace = std::chrono::minutes(1);
+  /// For the Paxos state of a partition after its last use. Clocks must differ by less.
+  Duration paxos_grace = std::chrono::hours(3);
   /// Between a comparison of replicas and what it permits: whatever saw one of them before it is over by then.
   Duration delay = std::chrono::minutes(1);
   /// Between two purges of a shard.
@@ -59,6 +61,8 @@ class Purger {
   int64_t grace_s(const Table& table) const;
   bool steady(const Shard& shard, Instant since) const;
   std::vector<std::pair<uint32_t, int64_t>> due(const Shard& shard, const Firsts& firsts, int64_t until_s) const;
+  Task<Result<int64_t>> commit_proposals(const Shard& shard, Instant deadline);
+  Task<Result<int64_t>> commit_proposals(TablePtr table, KeyValueStore::Iterator states, Instant deadline);
   Task<Result<Duration>> ask_all(const Shard& shard, Instant deadline);
   Task<void> tell(const Shard& shard, const std::vector<std::pair<uint32_t, int64_t>>& tables);
   Status check(const RequestView& view) const;

@@ -447,7 +447,7 @@ Task<Status> Replica::drop_tables(std::function<bool(uint32_t)> was_dropped) {
       continue;
     }
     const Bytes from = token_key(table, INT64_MIN).substr(0, 4), to = token_key(table + 1, INT64_MIN).substr(0, 4);
-    if (was_dropped(table)) drops.remove_range(from, to);
+    if (was_dropped(owning_table(table))) drops.remove_range(from, to);
     it.seek(to);
   }
   CO_TRY_STATUS(it.status());

@@ -100,9 +100,14 @@ class Replica {
   Result<Bytes> read(const ReadCommand& command);
   /// Said before a read of a single partition: see TableService::prefetch().
   void prefetch(const ReadCommand& command);
+  /// Both from the cache or, by it, from the store; the views hold until the next read or write.
+  Result<PartitionTop> top_of(BytesView prefix);
+  Result<BytesView> row_at(BytesView key);
   Result<std::optional<Bytes>> get(BytesView key) const { return store_.get(key); }
   KeyValueStore::Iterator iterate(KeyValueStore::Bounds bounds) const { return store_.iterate(std::move(bounds)); }
 
+  /// Whether any key lies in [from, to).
+  Result<bool> stores_between(const Bytes& from, const Bytes& to) const;
   uint64_t file_bytes_between(BytesView from, BytesView to) const { return store_.file_bytes_between(from, to); }
 
   /// Removes all rows of the tables whose numbers were dropped, those of writes under way included. A crash may bring
@@ -144,9 +149,6 @@ class Replica {
   }
   static RowCache::Key top_key(BytesView prefix);
   static RowCache::Key row_key(BytesView key);
-  /// Both from the cache or, by it, from the store; the views hold until the cache changes.
-  Result<PartitionTop> top_of(BytesView prefix);
-  Result<BytesView> row_at(BytesView key);
   void clear_caches();
   /// Evicts entries over the limit. Call after insertions, once no view into the caches is in use.
   void trim_caches();

@@ -52,6 +52,14 @@ Result<PartitionTop> Replica::top_of(BytesView prefix) {
   return PartitionTop::decode(loaded_);
 }
 
+Result<bool> Replica::stores_between(const Bytes& from, const Bytes& to) const {
+  if (from >= to) return false;
+  auto it = iterate({.lower = from, .upper = to, .fill_cache = false});
+  it.seek_first();
+  TRY_STATUS(it.status());
+  return it.valid();
+}
+
 Result<BytesView> Replica::row_at(BytesView key) {
   const RowCache::Key at = row_key(key);
   if (auto cached = cache_.find(at)) return *cached;

@@ -5,7 +5,7 @@
 
 namespace asterism::datastore {
 
-static Durability durability_of(const Keyspace& keyspace) {
+Durability durability_of(const Keyspace& keyspace) {
   return keyspace.durable_writes ? Durability::synced : Durability::relaxed;
 }
 
@@ -199,7 +199,7 @@ Result<Durability> ReplicaService::strictest_durability(const std::vector<Bytes>
   for (const Bytes& mutation : mutations) {
     const uint32_t table = MutationView::table_of(mutation);
     if (table == checked) continue;
-    const Keyspace* keyspace = schema_.keyspace_of(table);
+    const Keyspace* keyspace = schema_.keyspace_of(owning_table(table));
     if (keyspace == nullptr) return fail(ErrorCode::not_found, "the table was dropped");
     if (keyspace->durable_writes) durability = Durability::synced;
     checked = table;

@@ -26,6 +26,8 @@ inline constexpr RpcMethod oldest_waiting = 109;
 inline constexpr RpcMethod purge = 110;
 inline constexpr RpcMethod write_batch = 111;   // of a client, from batch_feature_level on
 inline constexpr RpcMethod has_all_rows = 112;  // fails while the node is being rebuilt
+inline constexpr RpcMethod paxos = 113;
+inline constexpr RpcMethod increment = 114;
 }  // namespace rpc_method
 
 /// What a request believes of the cluster. A replica waits until it knows as much, and refuses where the shards have
@@ -38,6 +40,8 @@ struct RequestView {
   void encode(ByteWriter& out) const;
   static Result<RequestView> decode(ByteReader& in);
 };
+
+Durability durability_of(const Keyspace& keyspace);
 
 /// Where a replica stores its fence.
 Bytes fence_key();
@@ -83,6 +87,10 @@ class ReplicaService {
   PurgePoints& purge_points() { return purge_points_; }
   /// Refuses where the request does not belong here. Errors: wrong_epoch, timeout.
   Task<Status> admit(const RequestView& view, Instant deadline);
+  /// The steps of admit(). know() waits beyond the deadline while the fence is lost.
+  bool knows(const RequestView& view) const;
+  Task<Status> know(const RequestView& view, Instant deadline);
+  Status check(const RequestView& view, bool (Shard::*serves)(NodeId) const) const;
 
   static Bytes encode_write(const RequestView& view, BytesView mutation);
   static Bytes encode_mutations(const RequestView& view, const std::vector<Bytes>& mutations);
@@ -94,12 +102,9 @@ class ReplicaService {
   static Bytes encode_read(const RequestView& view, const ReadCommand& command, bool digest_only);
 
  private:
-  bool knows(const RequestView& view) const;
-  Task<Status> know(const RequestView& view, Instant deadline);
   Task<Status> write_known(const RequestView& view, Bytes mutation);
   Task<Status> write_later(const RequestView& view, Bytes mutation, Instant deadline);
   Task<Status> store_fence(uint64_t index);
-  Status check(const RequestView& view, bool (Shard::*serves)(NodeId) const) const;
   Status check_readable(const ReadCommand& command) const;
   Result<Durability> strictest_durability(const std::vector<Bytes>& mutations) const;
   Status leave_out_purged(const RequestView& view, std::vector<Bytes>& mutations) const;

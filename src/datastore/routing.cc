@@ -73,6 +73,11 @@ Result<Requirement> require(Consistency consistency, const Shard& shard, bool wr
   return now;
 }
 
+void Requirement::add(const Requirement& other) {
+  quorums.insert(quorums.end(), other.quorums.begin(), other.quorums.end());
+  std::erase_if(others, [&](NodeId node) { return !contains(other.others, node); });
+}
+
 bool Requirement::enough(NodeId node) const {
   return std::ranges::all_of(quorums, [&](const Quorum& quorum) {
     return quorum.required == 0 || (quorum.required == 1 && contains(quorum.nodes, node));

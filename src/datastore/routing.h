@@ -25,6 +25,8 @@ struct Requirement {
   size_t present = 0;          // the first so many are of the replicas that there are
   std::vector<NodeId> others;  // replicas that get writes, but do not count (other datacenters)
 
+  /// Demands the quorums of another level of the same shard too.
+  void add(const Requirement& other);
   /// Whether that node's answer alone is enough.
   bool enough(NodeId node) const;
   /// All nodes whose answers count, each once; those that count twice first.

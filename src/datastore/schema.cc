@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/hash.h"
+#include "datastore/counter_tables.h"
 #include "datastore/keyspace_types.h"
 #include "datastore/schema.pb.h"
 
@@ -548,6 +549,7 @@ Status Schema::check_creation(BytesView command) const {
       return fail(ErrorCode::invalid_argument, "the positions of a table's key columns must count from 0");
     if (std::ranges::any_of(table.dropped, [](const auto& column) { return column.kind > ColumnKind::regular; }))
       return fail(ErrorCode::invalid_argument, "a dropped column is of an unknown kind");
+    TRY_STATUS(check_counters(table, cluster_));
     return check_user_type_columns(table);
   }
   if (read && parsed.has_create_type()) {

@@ -54,6 +54,8 @@ struct Table {
   size_t partition_key_size() const { return count(ColumnKind::partition_key); }
   size_t clustering_size() const { return count(ColumnKind::clustering); }
   bool has_static() const { return count(ColumnKind::static_) > 0; }
+  /// Then all its columns outside the key are counters.
+  bool has_counters() const { return columns.back().type.kind() == TypeKind::counter; }
   /// The i-th column of the partition key, of the clustering key.
   const Column& partition_column(size_t i) const { return columns[i]; }
   const Column& clustering_column(size_t i) const { return columns[partition_key_size() + i]; }
@@ -62,6 +64,11 @@ struct Table {
   int64_t number_option(const std::string& name, int64_t otherwise) const;
 };
 using TablePtr = std::shared_ptr<const Table>;
+
+/// The number under which the Paxos states of a table's partitions are stored (paxos_state.h).
+constexpr uint32_t paxos_table_of(uint32_t table) { return table | 0x8000'0000; }
+/// The inverse; the number of a table stays as it is.
+constexpr uint32_t owning_table(uint32_t number) { return number & ~paxos_table_of(0); }
 
 /// "class": "SimpleStrategy" or "NetworkTopologyStrategy", and its options.
 using Replication = std::map<std::string, std::string>;

@@ -14,10 +14,13 @@ TableParts::TableParts(Member& member, Replica& its_replica, Options options)
       schema(member.cluster),
       service(member, schema, replica),
       hints(for_member(HintsOptions(), member), member, schema, replica),
-      coordinator(for_member(options.coordinator, member), member, schema, service, replica, hints),
+      acceptor(member, schema, service, replica),
+      counter_leader(member, service, replica),
+      coordinator(for_member(options.coordinator, member), member, schema, service, replica, hints, acceptor,
+                  counter_leader),
       purger(for_member(options.purger, member), member, schema, service, replica, coordinator),
       anti_entropy(for_member(options.repair, member), member, schema, service, replica, purger),
-      mover(member, schema, anti_entropy, hints, coordinator, replica),
+      mover(member, schema, anti_entropy, hints, coordinator, counter_leader, replica),
       backup(member, schema, replica, service) {
   member.metadata.state().add_section(Schema::section_name, schema);
 }
@@ -31,6 +34,16 @@ static void report_caches(MetricsPage& page, const Replica& replica) {
   page.counter("asterism_slice_cache_hits_total", "Parts of slices found in the slice cache.", slices.hits());
   page.counter("asterism_slice_cache_misses_total", "Parts of slices read from the store.", slices.misses());
   page.gauge("asterism_slice_cache_bytes", "Bytes of the slice cache.", static_cast<double>(slices.bytes()));
+}
+
+static void report_paxos(MetricsPage& page, const PaxosProposer::Counters& paxos) {
+  const char* help = "Conditional writes coordinated here, by whether their conditions held.";
+  page.counter("asterism_paxos_writes_total", help, paxos.applied, {{"applied", "true"}});
+  page.counter("asterism_paxos_writes_total", help, paxos.not_applied, {{"applied", "false"}});
+  page.counter("asterism_paxos_reads_total", "Serial reads coordinated here.", paxos.reads);
+  page.counter("asterism_paxos_refused_total", "Ballots that were refused for a higher one.", paxos.refused);
+  page.counter("asterism_paxos_recovered_total", "Unfinished proposals that a later request committed.",
+               paxos.recovered);
 }
 
 Holdings TableParts::holdings() const {
@@ -76,6 +89,7 @@ void TableParts::report(MetricsPage& page) {
   page.counter("asterism_mover_dropped_ranges_total", "Ranges deleted after they moved away.", moves.dropped_ranges);
   page.counter("asterism_mover_bytes_total", "Bytes of rows that travelled for shards that move here.",
                compared.moved_bytes);
+  report_paxos(page, coordinator.paxos().counters());
   report_caches(page, replica);
 }
 

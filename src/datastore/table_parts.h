@@ -29,6 +29,8 @@ struct TableParts {
   Schema schema;
   ReplicaService service;
   Hints hints;
+  PaxosAcceptor acceptor;
+  CounterLeader counter_leader;
   Coordinator coordinator;
   Purger purger;
   AntiEntropy anti_entropy;

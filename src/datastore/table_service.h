@@ -2,6 +2,8 @@
 #pragma once
 
 #include <expected>
+#include <functional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,6 +31,7 @@ struct RequestFailure {
   std::vector<std::string> failed;  // the hosts of the replicas that refused
   bool data_present = false;        // reads: the replica asked for data answered
   bool of_batch_log = false;        // timeout: none of the mutations was sent
+  bool of_commit = false;           // a conditional write is decided, and the next serial read shows it
   std::string message;
 };
 /// The message of a failure ends so where replicas refused a write because their disks are full.
@@ -42,6 +45,23 @@ struct TableMutation {
   Mutation mutation;
 };
 
+/// What a conditional write changes.
+struct Decision {
+  Mutation mutation;
+  int64_t newest_us = 0;  // the next conditional write of the partition gets a later timestamp
+};
+
+struct ConditionalWrite {
+  TablePtr table;
+  ReadCommand read;  // of one partition
+  Consistency serial = Consistency::serial;
+  Consistency commit = Consistency::quorum;
+  Instant deadline;
+  /// Gets all pages of `read`, and the timestamp for the changes. Yields nothing if the conditions do not hold; it may
+  /// then be called again with newer rows, and the last call counts.
+  std::function<std::optional<Decision>(std::span<ReadPage> pages, int64_t timestamp_us)> decide;
+};
+
 /// Writes and reads with tunable consistency. Deadlines are enforced inside.
 class TableService {
  public:
@@ -52,9 +72,16 @@ class TableService {
   /// Several mutations. Logged: all of them or, where this node dies in between, all of them later.
   virtual Task<Served<void>> write_batch(std::vector<TableMutation> mutations, bool logged, Consistency consistency,
                                          Instant deadline) = 0;
+  /// Reads and writes a partition in one step, linearizable with its other conditional writes and serial reads.
+  /// `write` must outlive the task.
+  virtual Task<Served<void>> write_if(const ConditionalWrite& write) = 0;
+  /// Adds to counters. The mutations have only live cells without paths, whose values are the increments as bigint.
+  /// Each increment is added at most once.
+  virtual Task<Served<void>> increment(std::vector<TableMutation> increments, Consistency consistency,
+                                       Instant deadline) = 0;
   /// Reads one partition, or a range of tokens over as many shards as it takes to fill row_limit. Replicas that differ
   /// are repaired before it returns. A page may hold fewer rows than the limit although more follow: `complete` tells.
-  /// Table and command must outlive the task.
+  /// Serial levels are for one partition. Table and command must outlive the task.
   virtual Task<Served<ReadPage>> read(const TablePtr& table, const ReadCommand& command, Consistency consistency,
                                       Instant deadline) = 0;
   /// A read of this partition comes soon: what this node's caches hold of it is fetched from memory meanwhile.

@@ -60,6 +60,15 @@ RequestFailure failure_of(const Error& error) {
   }
 }
 
+RequestFailure too_large(size_t mutation_bytes, size_t limit) {
+  return failure(RequestFailure::Kind::invalid,
+                 fmt::format("Mutation of {} bytes is too large for the maximum size of {}", mutation_bytes, limit));
+}
+
+RequestFailure too_many_requests() {
+  return failure(RequestFailure::Kind::overloaded, "too many requests are under way");
+}
+
 std::string full_disks(std::vector<NodeId> nodes, const ClusterState& cluster) {
   std::ranges::sort(nodes);
   std::vector<std::string> names;

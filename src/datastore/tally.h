@@ -56,6 +56,8 @@ struct Tally {
 
 RequestFailure failure(RequestFailure::Kind kind, std::string message);
 RequestFailure failure_of(const Error& error);
+RequestFailure too_large(size_t mutation_bytes, size_t limit);
+RequestFailure too_many_requests();
 /// The failure `unavailable`, if a quorum has too few replicas that are up.
 std::optional<RequestFailure> too_few_up(const Requirement& requirement, Consistency consistency,
                                          const Liveness& liveness);

@@ -44,6 +44,7 @@ void Node::Parts::make_parts() {
   datastore::TableParts::Options options;
   options.coordinator.datacenter = config.place.datacenter;
   options.purger.least_grace = tuning.purge_least_grace;
+  options.purger.paxos_grace = tuning.purge_paxos_grace;
   options.purger.delay = tuning.purge_delay;
   options.purger.again_after = options.repair.again_after = tuning.repair_again_after;
   options.repair.pause = tuning.repair_pause;
@@ -177,12 +178,15 @@ Task<Status> Node::Parts::skip_needless_rebuild() {
 
 /// A replica that lost its rows answers no reads until it has compared itself with every other replica.
 Task<void> Node::Parts::rebuild() {
+  const Instant votes_counted = ports.executor.now() + datastore::paxos_round_limit;
   // With the rows it lost how much of the metadata it had promised to know.
   while (!co_await member->metadata.barrier(ports.executor.now() + metadata_patience)) co_await sleep_for(100ms);
   if (Status renewed = co_await tables->service.renew_fence(); !renewed) co_return;  // no write succeeds any more
   co_await record_losses();
+  if (!tables->schema.keyspaces().empty()) co_await sleep_until(votes_counted);
   while (true) {
     Status rebuilt = co_await tables->anti_entropy.rebuild(ports.executor.now() + std::chrono::hours(1));
+    if (rebuilt) rebuilt = co_await tables->counter_leader.change_id();
     if (rebuilt) rebuilt = co_await store->flush();
     if (rebuilt) rebuilt = co_await clear_mark(ports.disk, rebuilding_mark);
     if (rebuilt) break;

@@ -90,6 +90,7 @@ struct NodeTuning {
   Duration repair_again_after = std::chrono::minutes(10);
   /// See PurgerOptions.
   Duration purge_least_grace = std::chrono::minutes(1);
+  Duration purge_paxos_grace = std::chrono::hours(3);
   Duration purge_delay = std::chrono::minutes(1);
   /// Further sections of the metadata log by name, the same on every node. They outlive the node.
   std::map<std::string, MetadataSection*> sections;

@@ -12,6 +12,7 @@ from cassandra.policies import ConstantReconnectionPolicy, FallthroughRetryPolic
 from cassandra.query import SimpleStatement, tuple_factory
 
 from cluster import wait_until
+from random_conditions import RandomConditions, RandomCounters
 from random_cql import RandomCql, replace_values
 from random_expressions import RandomExpressions
 from random_types import RandomTypes
@@ -79,7 +80,7 @@ def same(ours, theirs):
 
 
 @pytest.mark.parametrize("seed", range(FIRST, FIRST + SEEDS))
-@pytest.mark.parametrize("generator", [RandomCql, RandomExpressions, RandomTypes])
+@pytest.mark.parametrize("generator", [RandomCql, RandomExpressions, RandomTypes, RandomConditions, RandomCounters])
 def test_answers_are_the_same(sides, generator, seed):
     ours, theirs = sides
     cql = generator(seed)

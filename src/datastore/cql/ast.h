@@ -262,11 +262,12 @@ struct Relation {
   bool in_marker = false;
   std::vector<std::string> columns;
   std::optional<Term> key;
+  std::string field;  // columns[0].field, in IF only
   std::vector<Term> values;
   Position at;
 };
 
-/// One conjunct of IF: column or element against constants.
+/// One conjunct of IF: a column, an element or a field against constants.
 using Condition = Relation;
 
 struct Insert {

@@ -83,6 +83,12 @@ struct BatchEntry {
   std::vector<wire::Value> values;
 };
 
+/// An INSERT, UPDATE or DELETE with its values.
+struct BoundWrite {
+  const WritePlan* plan = nullptr;
+  std::span<const wire::Value> values;
+};
+
 /// How changes of schemas and users take effect.
 class SchemaChanges {
  public:
@@ -122,6 +128,9 @@ class StatementExecutor {
   Task<Outcome> store(Answer<std::vector<datastore::TableMutation>> mutations, bool logged,
                       const QueryOptions& options);
   Task<Outcome> batch(const Plan& plan, const QueryOptions& options);
+  Task<Outcome> write_batch(const BatchPlan& batch, std::vector<BoundWrite> writes, const QueryOptions& options);
+  Task<Outcome> write_conditionally(std::vector<BoundWrite> writes, bool is_batch, const QueryOptions& options);
+  Task<Outcome> write_counters(std::vector<BoundWrite> writes, const QueryOptions& options);
   Task<Outcome> change_schema(const Plan& plan, const QueryOptions& options);
 
   Catalog catalog_;

@@ -41,6 +41,37 @@ Task<Served<void>> MemoryTables::write_batch(std::vector<datastore::TableMutatio
   co_return Served<void>();
 }
 
+Task<Served<void>> MemoryTables::write_if(const datastore::ConditionalWrite& write) {
+  CO_TRY(ReadPage page, co_await read(write.table, write.read, write.serial, write.deadline));
+  if (const auto decision = write.decide({&page, 1}, paxos_us + 1)) {
+    store(decision->mutation);
+    paxos_us = decision->newest_us;
+  }
+  co_return Served<void>();
+}
+
+/// As if each row had another leader.
+Task<Served<void>> MemoryTables::increment(std::vector<datastore::TableMutation> increments, datastore::Consistency,
+                                           Instant) {
+  if (failure) co_return std::unexpected(*failure);
+  for (const auto& each : increments) {
+    const MutationView view = *MutationView::decode(each.mutation.encoded());
+    Mutation sums(view.table, view.token, view.partition_key);
+    for (const auto& change : view.changes) {
+      const Bytes path = std::to_string(++leaders_);
+      datastore::Row row;
+      EXPECT_TRUE(decode_row(change.value, row));
+      for (datastore::Cell& cell : row.cells) {
+        cell.has_path = true;
+        cell.path = path;
+      }
+      change.place == Place::row ? sums.add_row(change.clustering, row) : sums.add_static(row);
+    }
+    store(sums);
+  }
+  co_return Served<void>();
+}
+
 ReadResult MemoryTables::collect(const ReadCommand& command) const {
   ReadResult result;
   std::vector<std::pair<BytesView, BytesView>> wanted;
@@ -144,14 +175,15 @@ std::string Fixture::print(const Plan& planned, Outcome& outcome, std::optional<
   EXPECT_TRUE(response.has_value()) << response.error().message;
   const auto& rows = std::get<wire::Rows>(response->message);
   if (paging_state) *paging_state = rows.metadata.paging_state;
-  const auto& select = *std::get<std::shared_ptr<const SelectPlan>>(planned.body);
+  const auto* select = std::get_if<std::shared_ptr<const SelectPlan>>(&planned.body);
   wire::RowCursor cursor(rows);
   std::vector<std::optional<BytesView>> row;
   std::string text;
   while (cursor.next(row)) {
     for (size_t i = 0; i < row.size(); ++i) {
       text += i > 0 ? "|" : "";
-      text += row[i] ? datastore::to_display(select.selections[i].type, *row[i]) : "null";
+      const DataType type = select ? (*select)->selections[i].type : *wire::data_type_of(rows.metadata.columns[i].type);
+      text += row[i] ? datastore::to_display(type, *row[i]) : "null";
     }
     text += "\n";
   }

@@ -342,11 +342,6 @@ TEST_F(Execute, ErrorsOfConditions) {
   EXPECT_EQ(run("INSERT INTO t (k, j, a) VALUES (1, 2, 3)"), "error: Some clustering keys are missing: b");
   EXPECT_EQ(run("INSERT INTO t (k, a, b) VALUES (1, 2, 3)"), "error: Some partition key parts are missing: j");
   EXPECT_EQ(run("INSERT INTO t (k, j) VALUES (1)"), "error: Unmatched column names/values");
-  EXPECT_EQ(run("UPDATE t SET v = 1 WHERE k = 1 AND j = 1 AND a = 1 AND b = 1 IF v = 2"),
-            "error: Lightweight transactions are not supported yet");
-  for (const char* conditional : {"INSERT INTO t (k, j, a, b) VALUES (1, 2, 3, 4) IF NOT EXISTS",
-                                  "UPDATE t SET v = 1 WHERE k = 1 AND j = 1 AND a = 1 AND b = 1 IF EXISTS"})
-    EXPECT_EQ(run(conditional), "error: Lightweight transactions are not supported yet");
   EXPECT_EQ(error_of("SELECT FROM").code, wire::CqlErrorCode::syntax_error);
 }
 
@@ -459,18 +454,6 @@ TEST_F(Execute, StaticContentAloneComesFirstInTheTablesOrderAndLastAgainstIt) {
   EXPECT_EQ(run("SELECT b FROM up WHERE a IN (1, 2, 3) ORDER BY b DESC"), "3\n1\nnull\n");
   EXPECT_EQ(run("SELECT b FROM down WHERE a IN (1, 2, 3) ORDER BY b DESC"), "null\n3\n1\n");
   EXPECT_EQ(run("SELECT b FROM down WHERE a IN (1, 2, 3) ORDER BY b"), "1\n3\nnull\n");
-}
-
-TEST_F(Execute, UnsupportedStatementsCannotBePrepared) {
-  run("CREATE TABLE t (k int PRIMARY KEY, v int)");
-  for (const char* text :
-       {"INSERT INTO t (k) VALUES (?) IF NOT EXISTS", "UPDATE t SET v = ? WHERE k = ? IF EXISTS",
-        "DELETE FROM t WHERE k = ? IF EXISTS", "BEGIN BATCH INSERT INTO t (k) VALUES (?) IF NOT EXISTS APPLY BATCH",
-        "CREATE TABLE c (k int PRIMARY KEY, n counter)", "ALTER TABLE t ADD n counter"}) {
-    const auto made = make_plan(text, keyspace_, executor_.catalog());
-    ASSERT_FALSE(made.has_value()) << text;
-    EXPECT_TRUE(made.error().message.ends_with("not supported yet")) << made.error().message;
-  }
 }
 
 /// Another client's statement is committed between the check of a schema change and its own commit.

@@ -41,11 +41,15 @@ class MemoryTables final : public datastore::TableService {
                                       Instant) override;
   Task<datastore::Served<void>> write_batch(std::vector<datastore::TableMutation> mutations, bool logged,
                                             datastore::Consistency, Instant) override;
+  Task<datastore::Served<void>> write_if(const datastore::ConditionalWrite& write) override;
+  Task<datastore::Served<void>> increment(std::vector<datastore::TableMutation> increments, datastore::Consistency,
+                                          Instant) override;
   Task<datastore::Served<datastore::ReadPage>> read(const TablePtr& table, const datastore::ReadCommand& command,
                                                     datastore::Consistency, Instant) override;
 
   std::optional<datastore::RequestFailure> failure;  // of every request, while set
   uint32_t most_rows = UINT32_MAX;                   // of one page, whatever was asked for
+  int64_t paxos_us = 1'800'000'000'000'000;          // the newest timestamp of conditional writes
   int reads = 0;
   Instant deadline;  // of the latest
 
@@ -54,6 +58,7 @@ class MemoryTables final : public datastore::TableService {
   datastore::ReadResult collect(const datastore::ReadCommand& command) const;
 
   std::map<Bytes, Bytes> values_;
+  int leaders_ = 0;
 };
 
 class Fixture : public ::testing::Test, public SchemaChanges {

@@ -1,6 +1,7 @@
 #include "datastore/cql/execute.h"
 #include "datastore/cql/warnings.h"
 #include "datastore/cql/write_builder.h"
+#include "datastore/tally.h"
 
 namespace asterism::cql {
 
@@ -46,11 +47,14 @@ class WriteRun {
       if (!page) co_return std::unexpected(to_error(page.error(), std::nullopt));
       pages_.push_front(std::move(*page));
       const auto& partitions = pages_.front().partitions;
-      CO_TRY_STATUS(answer(builder.add_read(read, partitions.empty() ? nullptr : &partitions[0])));
+      const datastore::LivePartition* partition = partitions.empty() ? nullptr : &partitions.front();
+      const bool has_row = partition != nullptr && !partition->rows.empty();
+      CO_TRY_STATUS(answer(builder.add_read(read, partition, has_row ? &partition->rows.front() : nullptr)));
     }
     co_return builder.apply(mutations_);
   }
 
+  Answer<std::vector<datastore::TableMutation>> take() { return mutations_.take(); }
   /// Stores the changes. The run need not outlive the task.
   Task<Outcome> store() { return executor_.store(mutations_.take(), false, options_); }
   /// The same for a batch, whose answer may carry warnings. The run must outlive the task.
@@ -82,7 +86,7 @@ class WriteRun {
 };
 
 static std::optional<wire::ErrorResponse> check_write_level(wire::Consistency consistency) {
-  if (consistency != wire::Consistency::serial && consistency != wire::Consistency::local_serial) return std::nullopt;
+  if (!is_serial(consistency)) return std::nullopt;
   return invalid("You must use conditional updates for serializable writes").error();
 }
 
@@ -109,8 +113,10 @@ Task<Outcome> StatementExecutor::store(Answer<std::vector<datastore::TableMutati
 
 // No coroutine where it need not read first, as most: what it builds from is gone while it waits.
 Task<Outcome> StatementExecutor::write(const Plan& plan, const QueryOptions& options) {
-  if (auto error = check_write_level(options.consistency)) return finished(Outcome{std::move(*error), {}});
   const WritePlan& statement = *std::get<std::shared_ptr<const WritePlan>>(plan.body);
+  if (statement.is_conditional()) return write_conditionally({{&statement, options.values}}, false, options);
+  if (auto error = check_write_level(options.consistency)) return finished(Outcome{std::move(*error), {}});
+  if (statement.of_counters) return write_counters({{&statement, options.values}}, options);
   if (statement.reads()) return read_and_write(statement, options);
   WriteRun run(*this, options);
   if (auto added = run.add_at_once(statement, options.values); !added)
@@ -125,9 +131,50 @@ Task<Outcome> StatementExecutor::read_and_write(const WritePlan& statement, cons
   co_return co_await run.store();
 }
 
+/// Increments first and deletions then, so a deletion wins as it does in other batches. Clients' clocks have no say.
+Task<Outcome> StatementExecutor::write_counters(std::vector<BoundWrite> writes, const QueryOptions& options) {
+  if (options.consistency == Consistency::any) {
+    const std::string& table = writes.front().plan->table->name;
+    co_return Outcome{invalid("Consistency level ANY is not yet supported for counter table {}", table).error(), {}};
+  }
+  const auto mutations_of = [&](WritePlan::Kind kind) -> Answer<std::vector<datastore::TableMutation>> {
+    WriteRun run(*this, options);
+    run.set_timestamp(next_timestamp_us());
+    for (const BoundWrite& write : writes)
+      if (write.plan->kind == kind) TRY_STATUS(run.add_at_once(*write.plan, write.values));
+    return run.take();
+  };
+  auto deletions = mutations_of(WritePlan::Kind::delete_);
+  if (!deletions) co_return Outcome{std::move(deletions.error()), {}};
+  auto increments = mutations_of(WritePlan::Kind::update);
+  if (!increments) co_return Outcome{std::move(increments.error()), {}};
+  const bool adds = !increments->empty();
+
+  auto served = co_await tables_.increment(std::move(*increments), options.consistency, options.deadline);
+  if (served && !deletions->empty()) {
+    deletions = mutations_of(WritePlan::Kind::delete_);  // with a timestamp after those of the sums
+    if (!deletions) co_return Outcome{std::move(deletions.error()), {}};
+    served = co_await tables_.write_batch(std::move(*deletions), false, options.consistency, options.deadline);
+    if (!served && adds) something_done(served.error());
+  }
+  if (!served) co_return Outcome{to_error(served.error(), wire::WriteType::counter), {}};
+  co_return Outcome{wire::VoidResult(), {}};
+}
+
 Task<Outcome> StatementExecutor::batch(const Plan& plan, const QueryOptions& options) {
-  if (auto error = check_write_level(options.consistency)) co_return Outcome{std::move(*error), {}};
   const BatchPlan& batch = *std::get<std::shared_ptr<const BatchPlan>>(plan.body);
+  std::vector<BoundWrite> writes;
+  writes.reserve(batch.writes.size());
+  for (const WritePlanPtr& write : batch.writes) writes.push_back({.plan = write.get(), .values = options.values});
+  return write_batch(batch, std::move(writes), options);
+}
+
+Task<Outcome> StatementExecutor::write_batch(const BatchPlan& batch, std::vector<BoundWrite> writes,
+                                             const QueryOptions& options) {
+  if (batch.is_conditional()) co_return co_await write_conditionally(std::move(writes), true, options);
+  if (auto error = check_write_level(options.consistency)) co_return Outcome{std::move(*error), {}};
+  if (!writes.empty() && writes.front().plan->of_counters)
+    co_return co_await write_counters(std::move(writes), options);
   WriteRun run(*this, options);
   if (batch.timestamp) {
     auto value = batch.timestamp->evaluate(run.bindings(options.values));
@@ -139,9 +186,8 @@ Task<Outcome> StatementExecutor::batch(const Plan& plan, const QueryOptions& opt
       run.set_timestamp(load_big_endian<int64_t>(value->bytes.data()));
     }
   }
-  for (const auto& write : batch.writes) {
-    auto added =
-        write->reads() ? co_await run.read_and_add(*write, options.values) : run.add_at_once(*write, options.values);
+  for (const auto& [write, values] : writes) {
+    auto added = write->reads() ? co_await run.read_and_add(*write, values) : run.add_at_once(*write, values);
     if (!added) co_return Outcome{std::move(added.error()), {}};
   }
   co_return co_await run.store_batch(batch.kind == Batch::Kind::logged);
@@ -149,8 +195,10 @@ Task<Outcome> StatementExecutor::batch(const Plan& plan, const QueryOptions& opt
 
 Task<Outcome> StatementExecutor::execute_batch(wire::BatchType type, std::vector<BatchEntry> entries,
                                                QueryOptions options) {
-  if (auto error = check_write_level(options.consistency)) co_return Outcome{std::move(*error), {}};
-  if (type == wire::BatchType::counter) co_return Outcome{invalid("Counters are not supported yet").error(), {}};
+  BatchPlan batch;
+  if (type == wire::BatchType::unlogged) batch.kind = Batch::Kind::unlogged;
+  if (type == wire::BatchType::counter) batch.kind = Batch::Kind::counter;
+  std::vector<BoundWrite> writes;
   for (const BatchEntry& entry : entries) {
     if (auto error = refusal(*entry.plan, options.principal)) co_return Outcome{std::move(*error), {}};
     if (!entry.plan->is_write()) {
@@ -160,14 +208,11 @@ Task<Outcome> StatementExecutor::execute_batch(wire::BatchType type, std::vector
     if (entry.values.size() != entry.plan->bind_markers.size()) {
       co_return Outcome{invalid("Invalid amount of bind variables").error(), {}};
     }
+    batch.writes.push_back(std::get<WritePlanPtr>(entry.plan->body));
+    writes.push_back({.plan = batch.writes.back().get(), .values = entry.values});
   }
-  WriteRun run(*this, options);
-  for (const BatchEntry& entry : entries) {
-    const WritePlan& write = *std::get<std::shared_ptr<const WritePlan>>(entry.plan->body);
-    auto added = write.reads() ? co_await run.read_and_add(write, entry.values) : run.add_at_once(write, entry.values);
-    if (!added) co_return Outcome{std::move(added.error()), {}};
-  }
-  co_return co_await run.store_batch(type == wire::BatchType::logged);
+  if (auto valid = check_batch(batch); !valid) co_return Outcome{std::move(valid.error()), {}};
+  co_return co_await write_batch(batch, std::move(writes), options);
 }
 
 }  // namespace asterism::cql

@@ -166,9 +166,16 @@ bool Parser::conditions(bool& exists, std::vector<Condition>& out) {
     }
   }
   do {
-    if (!column_relation(out)) return false;
+    if (!(peek().is('.') ? field_condition(out) : column_relation(out))) return false;
   } while (accept(Keyword::k_and));
   return true;
+}
+
+bool Parser::field_condition(std::vector<Condition>& out) {
+  Condition condition;
+  condition.at = token_.at;
+  if (!name(condition.columns.emplace_back()) || !expect('.') || !name(condition.field)) return false;
+  return relation_end(out, std::move(condition));
 }
 
 bool Parser::relation(std::vector<Relation>& out) {

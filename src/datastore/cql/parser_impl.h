@@ -102,6 +102,7 @@ class Parser {
   bool where(std::vector<Relation>& out);
   bool conditions(bool& exists, std::vector<Condition>& out);
   bool relation(std::vector<Relation>& out);
+  bool field_condition(std::vector<Condition>& out);
   bool column_relation(std::vector<Relation>& out);
   bool tuple_relation(std::vector<Relation>& out);
   bool relation_end(std::vector<Relation>& out, Relation relation);

@@ -105,13 +105,13 @@ class Planner {
     requires std::is_same_v<Write, Insert> || std::is_same_v<Write, Update> || std::is_same_v<Write, Delete>
   Answer<void> make(const Write& write) {
     TRY(WritePlanPtr planned, plan_write(write));
+    need_for(*planned);
     if (!planned->json) find_key_markers(planned->where);
     plan_->body = std::move(planned);
     return {};
   }
 
   Answer<void> make(const Batch& batch) {
-    if (batch.kind == Batch::Kind::counter) return invalid("Counters are not supported yet");
     if (batch.using_.ttl) return invalid("Global TTL on the BATCH statement is not supported.");
     auto planned = std::make_shared<BatchPlan>();
     planned->kind = batch.kind;
@@ -124,8 +124,10 @@ class Planner {
         return invalid("Timestamp must be set either on BATCH or individual statements");
       }
       if (planned->writes.empty() && !write->json) find_key_markers(write->where);
+      need_for(*write);
       planned->writes.push_back(std::move(write));
     }
+    TRY_STATUS(check_batch(*planned));
     plan_->body = std::move(planned);
     return {};
   }
@@ -165,6 +167,10 @@ class Planner {
     return {};
   }
 
+  /// The answer to a conditional write has rows.
+  void need_for(const WritePlan& write) {
+    if (write.is_conditional()) need(Permission::read, table_resource(write.table->keyspace, write.table->name));
+  }
   void need_for(const CreateKeyspace&) { need(Permission::create, std::string(data_resources)); }
   void need_for(const AlterKeyspace& statement) { need(Permission::alter, keyspace_resource(statement.name)); }
   void need_for(const DropKeyspace& statement) { need(Permission::drop, keyspace_resource(statement.name)); }

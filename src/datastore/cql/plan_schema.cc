@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "datastore/counter_tables.h"
 #include "datastore/cql/function.h"
 #include "datastore/cql/parser.h"
 #include "datastore/cql/plan_types.h"
@@ -246,6 +247,7 @@ class StepMaker {
       return std::unexpected(already_exists(keyspace, name));
     }
     TRY(datastore::Table table, TableMaker(statement, schema_.types(keyspace)).run());
+    TRY_STATUS(answer(check_counters(table, schema_.cluster())));
     if (table.id.empty()) table.id = random_uuid(random_);
     for (const auto& [other_name, other] : schema_.keyspaces())
       for (const auto& [table_name, there] : other.tables)
@@ -284,6 +286,7 @@ class StepMaker {
       case AlterTable::Action::drop_compact_storage:
         return invalid("Cannot DROP COMPACT STORAGE on table without COMPACT STORAGE");
     }
+    TRY_STATUS(answer(check_counters(*table, command)));
     SchemaStep step;
     step.change = changed(SchemaChange::Change::updated, keyspace, name);
     if (!command.add.empty() || !command.drop.empty() || !command.rename.empty() || !command.options.empty()) {
@@ -415,15 +418,7 @@ std::string changed_resource(const SchemaPlan& plan) {
 
 Answer<void> refuse_unsupported(const SchemaPlan& plan) {
   const auto* create = std::get_if<CreateTable>(&plan.statement);
-  const auto* alter = std::get_if<AlterTable>(&plan.statement);
-  if (!create && !alter) return {};
   if (create && create->compact_storage) return invalid("COMPACT STORAGE tables are not allowed");
-  for (const ColumnDefinition& column : create ? create->columns : alter->add) {
-    const auto type = DataType::parse(column.type.text);
-    const bool key = create && (std::ranges::count(create->partition_key, column.name) > 0 ||
-                                std::ranges::count(create->clustering_key, column.name) > 0);
-    if (type && type->kind() == TypeKind::counter && !key) return invalid("Counter columns are not supported yet");
-  }
   return {};
 }
 

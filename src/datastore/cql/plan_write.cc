@@ -10,9 +10,11 @@ namespace asterism::cql {
 
 namespace {
 
-constexpr const char* no_transactions = "Lightweight transactions are not supported yet";
-
 Answer<void> plan_using(const Using& using_, WritePlan& plan, MarkerSpecs& specs) {
+  if (using_.timestamp && plan.is_conditional())
+    return invalid("Cannot provide custom timestamp for conditional updates");
+  if (using_.timestamp && plan.of_counters) return invalid("Cannot provide custom timestamp for counter updates");
+  if (using_.ttl && plan.of_counters) return invalid("Cannot provide custom TTL for counter updates");
   if (plan.kind != WritePlan::Kind::delete_) plan.default_ttl_s = plan.table->number_option("default_time_to_live", 0);
   if (using_.timestamp) {
     TRY(plan.timestamp, rare(plan_timestamp(*using_.timestamp, plan.table.get(), specs)));
@@ -23,10 +25,18 @@ Answer<void> plan_using(const Using& using_, WritePlan& plan, MarkerSpecs& specs
   return {};
 }
 
-Answer<void> refuse_counters(const Table& table) {
-  for (const Column& column : table.columns) {
-    if (column.type.kind() == TypeKind::counter) return invalid("Counters are not supported yet");
+bool is_on_row(const ColumnCondition& condition) { return condition.column->kind != ColumnKind::static_; }
+
+Answer<void> plan_if(bool if_exists, const std::vector<Condition>& conditions, WritePlan& plan, MarkerSpecs& specs) {
+  if (plan.of_counters && (if_exists || !conditions.empty()))
+    return invalid("Conditional updates are not supported on counter tables");
+  if (if_exists) plan.must_exist = true;
+  std::vector<ColumnCondition> on_static;
+  for (const Condition& condition : conditions) {
+    TRY(ColumnCondition planned, plan_condition(condition, *plan.table, specs));
+    (is_on_row(planned) ? plan.conditions : on_static).push_back(std::move(planned));
   }
+  std::ranges::move(on_static, std::back_inserter(plan.conditions));
   return {};
 }
 
@@ -40,6 +50,7 @@ std::vector<std::string> missing_clustering(const WritePlan& plan) {
 }
 
 bool only_static(const WritePlan& plan) {
+  if (std::ranges::any_of(plan.conditions, is_on_row)) return false;
   return !plan.changes.empty() && std::ranges::all_of(plan.changes, [](const ColumnChange& change) {
     return change.column->kind == ColumnKind::static_;
   });
@@ -82,9 +93,26 @@ Answer<ColumnChange> plan_field(const Column& column, const std::string& field, 
   return change;
 }
 
+Answer<ColumnChange> plan_increment(const Assignment& assignment, const Column& column, const Table& table,
+                                    MarkerSpecs& specs) {
+  using Kind = Assignment::Kind;
+  if (assignment.kind == Kind::set) {
+    return invalid("Cannot set the value of counter column {} (counters can only be incremented/decremented, not set)",
+                   column.name);
+  }
+  if (assignment.kind != Kind::append && assignment.kind != Kind::remove)
+    return invalid("Invalid operation ({}) for counter column {}", shape(assignment), column.name);
+  ColumnChange change;
+  change.kind = assignment.kind == Kind::append ? ColumnChange::Kind::increment : ColumnChange::Kind::decrement;
+  change.column = &column;
+  TRY(change.value, make_expression(assignment.value, {&table, column.name, column.type}, specs));
+  return change;
+}
+
 Answer<ColumnChange> plan_assignment(const Assignment& assignment, const Table& table, MarkerSpecs& specs) {
   TRY(const Column* column, find_column(table, assignment.column));
   if (column->is_key()) return invalid("PRIMARY KEY part {} found in SET part", column->name);
+  if (column->type.kind() == TypeKind::counter) return plan_increment(assignment, *column, table, specs);
   ColumnChange change;
   change.column = column;
   Receiver receiver{&table, column->name, column->type};
@@ -98,7 +126,9 @@ Answer<ColumnChange> plan_assignment(const Assignment& assignment, const Table& 
   }
   if (assignment.kind != Kind::set) {
     if (!type.is_collection()) {
-      return invalid("Invalid operation ({}) for non collection column {}", shape(assignment), column->name);
+      const bool adds = assignment.kind == Kind::append || assignment.kind == Kind::remove;
+      return invalid("Invalid operation ({}) for non {} column {}", shape(assignment), adds ? "counter" : "collection",
+                     column->name);
     }
     if (!type.is_multi_cell()) {
       return invalid("Invalid operation ({}) for frozen collection column {}", shape(assignment), column->name);
@@ -159,6 +189,7 @@ Answer<WritePlanPtr> plan_insert_json(const Insert& insert, const TablePtr& tabl
   auto plan = std::make_shared<WritePlan>();
   plan->table = table;
   plan->addresses_rows = true;
+  if (insert.if_not_exists) plan->must_exist = false;
   plan->json_default_unset = insert.json_default_unset;
   TRY(plan->json, rare(make_expression(*insert.json, {table.get(), "[json]", TypeKind::text}, specs)));
   // A wrong literal fails at PREPARE already.
@@ -184,14 +215,14 @@ Answer<Expression> plan_timestamp(const Term& term, const Table* table, MarkerSp
 }
 
 Answer<WritePlanPtr> plan_insert(const Insert& insert, TablePtr table, MarkerSpecs& specs) {
-  TRY_STATUS(refuse_counters(*table));
-  if (insert.if_not_exists) return invalid("{}", no_transactions);
+  if (table->has_counters()) return invalid("INSERT statements are not allowed on counter tables, use UPDATE instead");
   if (insert.json) return plan_insert_json(insert, table, specs);
   if (insert.columns.size() != insert.values.size()) return invalid("Unmatched column names/values");
   if (insert.columns.empty()) return invalid("No columns provided to INSERT");
   auto plan = std::make_shared<WritePlan>();
   plan->kind = WritePlan::Kind::insert;
   plan->table = table;
+  if (insert.if_not_exists) plan->must_exist = false;
   std::vector<Relation> keys;
   std::set<std::string> seen;
   for (size_t i = 0; i < insert.columns.size(); ++i) {
@@ -231,11 +262,11 @@ Answer<WritePlanPtr> plan_insert(const Insert& insert, TablePtr table, MarkerSpe
 }
 
 Answer<WritePlanPtr> plan_update(const Update& update, TablePtr table, MarkerSpecs& specs) {
-  if (update.if_exists || !update.conditions.empty()) return invalid("{}", no_transactions);
-  TRY_STATUS(refuse_counters(*table));
   auto plan = std::make_shared<WritePlan>();
   plan->kind = WritePlan::Kind::update;
   plan->table = table;
+  plan->of_counters = table->has_counters();
+  TRY_STATUS(plan_if(update.if_exists, update.conditions, *plan, specs));
   for (const Assignment& assignment : update.assignments) {
     TRY(ColumnChange change, plan_assignment(assignment, *table, specs));
     add_change(std::move(change), *plan);
@@ -260,11 +291,11 @@ Answer<WritePlanPtr> plan_update(const Update& update, TablePtr table, MarkerSpe
 }
 
 Answer<WritePlanPtr> plan_delete(const Delete& statement, TablePtr table, MarkerSpecs& specs) {
-  if (statement.if_exists || !statement.conditions.empty()) return invalid("{}", no_transactions);
-  TRY_STATUS(refuse_counters(*table));
   auto plan = std::make_shared<WritePlan>();
   plan->kind = WritePlan::Kind::delete_;
   plan->table = table;
+  plan->of_counters = table->has_counters();
+  TRY_STATUS(plan_if(statement.if_exists, statement.conditions, *plan, specs));
   for (const Deletion& deletion : statement.deletions) {
     TRY(const Column* column, find_column(*table, deletion.column));
     if (column->is_key()) {
@@ -304,6 +335,12 @@ Answer<WritePlanPtr> plan_delete(const Delete& statement, TablePtr table, Marker
     return WritePlanPtr(std::move(plan));
   }
   plan->addresses_rows = missing.empty();
+  if (plan->is_conditional() && !missing.empty()) {
+    return invalid(
+        "DELETE statements must restrict all PRIMARY KEY columns with equality relations in order to {} non static "
+        "columns",
+        std::ranges::any_of(plan->conditions, is_on_row) ? "use IF condition on" : "delete");
+  }
   if (!plan->changes.empty() && !missing.empty()) {
     if (std::ranges::any_of(plan->where.clustering, &Restriction::is_slice)) {
       return invalid("Range deletions are not supported for specific columns");
@@ -311,6 +348,23 @@ Answer<WritePlanPtr> plan_delete(const Delete& statement, TablePtr table, Marker
     return invalid("Some clustering keys are missing: {}", fmt::join(missing, ", "));
   }
   return WritePlanPtr(std::move(plan));
+}
+
+Answer<void> check_batch(const BatchPlan& batch) {
+  const auto counters = static_cast<size_t>(std::ranges::count_if(batch.writes, &WritePlan::of_counters));
+  const bool has_others = counters < batch.writes.size();
+  if (batch.kind == Batch::Kind::counter && has_others)
+    return invalid("Cannot include non-counter statement in a counter batch");
+  if (counters > 0 && has_others) return invalid("Counter and non-counter mutations cannot exist in the same batch");
+  if (counters > 0 && batch.kind == Batch::Kind::logged)
+    return invalid("Cannot include a counter statement in a logged batch");
+  if (counters > 0 && batch.timestamp) return invalid("Cannot provide custom timestamp for counter BATCH");
+  if (!batch.is_conditional()) return {};
+  if (batch.timestamp) return invalid("Cannot provide custom timestamp for conditional BATCH");
+  const auto is_elsewhere = [&](const WritePlanPtr& write) { return write->table != batch.writes.front()->table; };
+  if (std::ranges::any_of(batch.writes, is_elsewhere))
+    return invalid("Batch with conditions cannot span multiple tables");
+  return {};
 }
 
 }  // namespace asterism::cql

@@ -5,13 +5,13 @@
 #include <memory>
 #include <vector>
 
-#include "datastore/cql/where.h"
+#include "datastore/cql/condition.h"
 
 namespace asterism::cql {
 
 /// A change of one column, of elements of one collection, or of one field.
 struct ColumnChange {
-  enum class Kind : uint8_t { set, append, prepend, remove, element, field };
+  enum class Kind : uint8_t { set, append, prepend, remove, element, field, increment, decrement };
   Kind kind = Kind::set;
   uint16_t field = 0;  // its position in the type
   const Column* column = nullptr;
@@ -40,7 +40,11 @@ struct WritePlan {
   bool json_default_unset = false;
   /// The text of INSERT JSON. Then `changes` is empty, and marker i of `where` stands for the table's column i.
   RareExpression json;
+  bool of_counters = false;
+  std::optional<bool> must_exist;           // IF EXISTS, IF NOT EXISTS
+  std::vector<ColumnCondition> conditions;  // those on static columns last
 
+  bool is_conditional() const { return must_exist.has_value() || !conditions.empty(); }
   /// Whether it changes something by what is stored.
   bool reads() const { return std::ranges::any_of(changes, &ColumnChange::reads); }
 };
@@ -49,12 +53,17 @@ struct BatchPlan {
   Batch::Kind kind = Batch::Kind::logged;
   RareExpression timestamp;
   std::vector<std::shared_ptr<const WritePlan>> writes;
+
+  bool is_conditional() const { return std::ranges::any_of(writes, &WritePlan::is_conditional); }
 };
 
 using WritePlanPtr = std::shared_ptr<const WritePlan>;
 Answer<WritePlanPtr> plan_insert(const Insert& insert, TablePtr table, MarkerSpecs& specs);
 Answer<WritePlanPtr> plan_update(const Update& update, TablePtr table, MarkerSpecs& specs);
 Answer<WritePlanPtr> plan_delete(const Delete& statement, TablePtr table, MarkerSpecs& specs);
+
+/// Whether the statements may be one batch. Errors: invalid.
+Answer<void> check_batch(const BatchPlan& batch);
 
 Answer<Expression> plan_timestamp(const Term& term, const Table* table, MarkerSpecs& specs);
 

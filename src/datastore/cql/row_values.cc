@@ -79,6 +79,7 @@ void RowValues::set_cells(const datastore::Row& row, int64_t now_s) {
     if (column != nullptr && cell.has_path) {
       // /restore/rows can store an element in a column of another type. It is skipped like a cell of an unknown column.
       if (column->type.is_multi_cell()) set_collection(*column, {&row.cells[i], end - i}, now_s);
+      if (column->type.kind() == TypeKind::counter) set_counter(*column, {&row.cells[i], end - i});
     } else if (column != nullptr && cell.is_live(now_s)) {
       const size_t index = index_of(*column);
       values_[index] = cell.value;
@@ -114,6 +115,20 @@ static void keep_latest_spellings(const DataType& by, std::vector<const Cell*>& 
   }
   std::erase_if(latest, [&](const Cell* cell) { return !cell->is_live(now_s); });
   cells = std::move(latest);
+}
+
+void RowValues::set_counter(const Column& column, std::span<const Cell> cells) {
+  uint64_t sum = 0;
+  Stamp newest{.timestamp_us = INT64_MIN, .ttl_s = {}};
+  for (const Cell& cell : cells) {
+    sum += ByteReader(cell.value).u64_be();
+    newest.timestamp_us = std::max(newest.timestamp_us, cell.timestamp_us);
+  }
+  if (!stamps_.empty()) stamps_[index_of(column)] = {newest};
+  assembled_.resize(values_.size());
+  Bytes& value = assembled_[index_of(column)];
+  value = long_value(static_cast<int64_t>(sum));
+  values_[index_of(column)] = value;
 }
 
 void RowValues::set_fields(const Column& column, std::span<const Cell> cells, int64_t now_s) {

@@ -61,6 +61,7 @@ class RowValues final : public ColumnValues {
   std::optional<size_t> next_regular(uint32_t id);
   size_t index_of(const Column& column) const { return static_cast<size_t>(&column - table_->columns.data()); }
   void set_collection(const Column& column, std::span<const datastore::Cell> cells, int64_t now_s);
+  void set_counter(const Column& column, std::span<const datastore::Cell> cells);
   void set_fields(const Column& column, std::span<const datastore::Cell> cells, int64_t now_s);
 
   const Table* table_;
@@ -69,7 +70,7 @@ class RowValues final : public ColumnValues {
   size_t next_regular_ = 0;        // where the next cell's column is looked for first
   boost::container::small_vector<MaybeView, 8> values_;
   std::vector<std::vector<Stamp>> stamps_;
-  std::vector<Bytes> assembled_;  // by column: user-defined types that are not frozen; reused for each row
+  std::vector<Bytes> assembled_;  // by column: counters and user-defined types that are not frozen; reused for each row
   datastore::Row decoded_;        // its memory serves row after row
   std::shared_ptr<Arena> arena_;  // where something had to be kept
 };

@@ -68,8 +68,8 @@ Task<Outcome> StatementExecutor::select(const Plan& plan, const QueryOptions& op
 Answer<void> SelectRun::prepare() {
   consistency_ = static_cast<Consistency>(options_.consistency);
   if (consistency_ == Consistency::any) return invalid("ANY ConsistencyLevel is only supported for writes");
-  if (consistency_ == Consistency::serial) consistency_ = Consistency::quorum;
-  if (consistency_ == Consistency::local_serial) consistency_ = Consistency::local_quorum;
+  // Paxos is for single partitions.
+  if (plan_.where.partitions != WherePlan::Partitions::keys) consistency_ = quorum_of(consistency_);
   if (plan_.needs_stamps) row_.keep_stamps();
   TRY_STATUS(prepare_limits());
   TRY(filters_, bind_filters(plan_.where, bindings_));

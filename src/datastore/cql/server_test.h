@@ -26,6 +26,13 @@ class SlowTables final : public datastore::TableService {
     co_await pause();
     co_return co_await tables.write_batch(std::move(mutations), logged, consistency, deadline);
   }
+  Task<datastore::Served<void>> write_if(const datastore::ConditionalWrite& write) override {
+    return tables.write_if(write);
+  }
+  Task<datastore::Served<void>> increment(std::vector<datastore::TableMutation> increments,
+                                          datastore::Consistency consistency, Instant deadline) override {
+    return tables.increment(std::move(increments), consistency, deadline);
+  }
   Task<datastore::Served<datastore::ReadPage>> read(const datastore::TablePtr& table,
                                                     const datastore::ReadCommand& command,
                                                     datastore::Consistency consistency, Instant deadline) override {

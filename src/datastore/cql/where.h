@@ -106,6 +106,9 @@ struct BoundFilter {
 Answer<std::vector<BoundFilter>> bind_filters(const WherePlan& where, const Bindings& bindings);
 bool matches(const BoundFilter& filter, const ColumnValues& row);
 
+/// Whether a comparison is true of two values for which compare() gives `order`.
+bool holds(Operator op, int order);
+
 /// "Undefined column name …".
 Answer<const Column*> find_column(const Table& table, std::string_view name);
 

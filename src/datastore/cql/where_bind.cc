@@ -285,10 +285,10 @@ Answer<std::vector<BoundFilter>> bind_filters(const WherePlan& where, const Bind
   return filters;
 }
 
-namespace {
-
 bool holds(Operator op, int order) {
   switch (op) {
+    case Operator::not_equal:
+      return order != 0;
     case Operator::less:
       return order < 0;
     case Operator::less_equal:
@@ -301,6 +301,8 @@ bool holds(Operator op, int order) {
       return order == 0;
   }
 }
+
+namespace {
 
 bool matches_collection(const BoundFilter& filter, BytesView value) {
   const DataType& type = filter.condition->column().type;

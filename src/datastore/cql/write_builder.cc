@@ -142,6 +142,11 @@ bool WriteBuilder::touches(bool static_row) const {
       changes_, [&](const ColumnChange& change) { return (change.column->kind == ColumnKind::static_) == static_row; });
 }
 
+bool WriteBuilder::deletes_range() const {
+  const bool deletes_rows = plan_.kind == WritePlan::Kind::delete_ && changes_.empty();
+  return deletes_rows && (!plan_.addresses_rows || plan_.table->clustering_size() == 0);
+}
+
 std::vector<WriteBuilder::Read> WriteBuilder::reads() const {
   bool static_row = false;
   bool rows = false;
@@ -156,16 +161,14 @@ std::vector<WriteBuilder::Read> WriteBuilder::reads() const {
   return found;
 }
 
-Status WriteBuilder::add_read(const Read& read, const datastore::LivePartition* partition) {
-  const Row* row = nullptr;
-  if (partition != nullptr && !read.clustering) row = &partition->static_row;
-  if (partition != nullptr && read.clustering && !partition->rows.empty()) {
-    Row& kept = kept_rows_.emplace_front();
-    TRY_STATUS(partition->read(partition->rows[0], kept));
-    row = &kept;
-  }
-  stored_[{read.key, read.clustering}] = row;
-  return {};
+Status WriteBuilder::add_read(const Read& read, const datastore::LivePartition* partition,
+                              const datastore::LivePartition::StoredRow* row) {
+  const Row*& stored = stored_[{read.key, read.clustering}];
+  stored = partition != nullptr && !read.clustering ? &partition->static_row : nullptr;
+  if (partition == nullptr || row == nullptr) return {};
+  Row& kept = kept_rows_.emplace_front();
+  stored = &kept;
+  return partition->read(*row, kept);
 }
 
 const Row* WriteBuilder::stored_row(const PartitionKey& key, std::optional<BytesView> clustering) const {
@@ -265,6 +268,7 @@ Cell WriteBuilder::tombstone(const Column& column) const {
 Answer<void> WriteBuilder::change_column(const ColumnChange& change, Target& target) {
   TRY(wire::Value value, change.value.evaluate(bindings_));
   if (value.kind == wire::Value::Kind::unset) return {};
+  if (plan_.of_counters) return change_counter(change, value, target);
   const Column& column = *change.column;
   if (column.type.is_multi_cell()) {
     if (change.kind == Kind::element) return change_element(change, value, target);
@@ -277,6 +281,31 @@ Answer<void> WriteBuilder::change_column(const ColumnChange& change, Target& tar
   Cell made = cell(column);
   made.value = value.bytes;
   target.row.cells.push_back(made);
+  return {};
+}
+
+/// A counter is stored as several cells (datastore/counter_leader.h), so it is deleted as a collection is.
+Answer<void> WriteBuilder::change_counter(const ColumnChange& change, wire::Value value, Target& target) {
+  const Column& column = *change.column;
+  if (plan_.kind == WritePlan::Kind::delete_) {
+    target.row.collections.push_back({column.id, {timestamp_us_, context_.now_s}});
+    return {};
+  }
+  if (value.kind == wire::Value::Kind::null || value.bytes.size() != sizeof(int64_t))
+    return invalid("Invalid null value for counter increment");
+  auto increment = load_big_endian<uint64_t>(value.bytes.data());
+  if (change.kind == Kind::decrement) {
+    if (static_cast<int64_t>(increment) == INT64_MIN)
+      return invalid("The negation of {} overflows supported counter precision (signed 8 bytes integer)", INT64_MIN);
+    increment = -increment;
+  }
+  // Changes of one column follow one another.
+  std::vector<Cell>& cells = target.row.cells;
+  if (cells.empty() || cells.back().column != column.id)
+    cells.push_back(cell(column));
+  else
+    increment += load_big_endian<uint64_t>(cells.back().value.data());
+  cells.back().value = bindings_.arena.keep(long_value(static_cast<int64_t>(increment)));
   return {};
 }
 

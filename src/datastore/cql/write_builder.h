@@ -39,6 +39,13 @@ class WriteBuilder {
 
   /// Evaluates keys, timestamp and TTL.
   Answer<void> prepare();
+  const PartitionKeys& keys() const { return keys_; }
+  /// Empty unless the plan addresses rows.
+  const ClusteringKeys& rows() const { return rows_; }
+  bool touches(bool static_row) const;
+  /// Replaces the timestamp that prepare() found. As in Cassandra, the deletion of a range or a partition then spares
+  /// what its batch writes.
+  void set_paxos_timestamp(int64_t timestamp_us) { timestamp_us_ = timestamp_us - (deletes_range() ? 1 : 0); }
 
   /// The rows whose collections must be known before apply(): none for most writes.
   struct Read {
@@ -46,9 +53,10 @@ class WriteBuilder {
     std::optional<Bytes> clustering;  // none: the static row
   };
   std::vector<Read> reads() const;
-  /// What reads()[i] found; the partition must outlive apply().
+  /// What reads()[i] found, or null; the partition must outlive apply().
   /// Errors: corrupt.
-  Status add_read(const Read& read, const datastore::LivePartition* partition);
+  Status add_read(const Read& read, const datastore::LivePartition* partition,
+                  const datastore::LivePartition::StoredRow* row);
 
   Answer<void> apply(MutationSet& out);
 
@@ -65,6 +73,7 @@ class WriteBuilder {
   /// Takes keys and changes from the text of INSERT JSON. The keys replace the request's bound values.
   Answer<void> bind_json();
   Answer<void> change_column(const ColumnChange& change, Target& target);
+  Answer<void> change_counter(const ColumnChange& change, wire::Value value, Target& target);
   Answer<void> change_collection(const ColumnChange& change, wire::Value value, Target& target);
   Answer<void> change_element(const ColumnChange& change, wire::Value value, Target& target);
   Answer<void> remove_from_list(const ColumnChange& change, BytesView value, Target& target);
@@ -73,6 +82,7 @@ class WriteBuilder {
   void set_fields(const Column& column, BytesView value, Target& target);
   void set_field(const Column& column, uint16_t field, MaybeView value, Target& target);
   BytesView element_path(const Column& column, BytesView element);
+  bool deletes_range() const;
   datastore::Cell cell(const Column& column) const;
   datastore::Cell tombstone(const Column& column) const;
   BytesView list_path(int64_t time_us, uint32_t index);
@@ -80,7 +90,6 @@ class WriteBuilder {
   Answer<void> fill(bool static_row, Target& target);
   Answer<void> apply_rows(datastore::Mutation& mutation, const PartitionKey& key);
   Answer<void> apply_range_deletion(datastore::Mutation& mutation);
-  bool touches(bool static_row) const;
   const datastore::Row* stored_row(const PartitionKey& key, std::optional<BytesView> clustering) const;
 
   const WritePlan& plan_;
