@@ -66,6 +66,9 @@ add_test(NAME extra.otp CONFIGURATIONS extra
 set_tests_properties(extra.otp PROPERTIES TIMEOUT 300 LABELS extra RESOURCE_LOCK cluster SKIP_RETURN_CODE 77
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 python_test(fault.faults 240 fault tests/fault/test_faults.py)
+add_executable(check_history fault/check_history.cc)
+target_link_libraries(check_history PRIVATE asterism_runtime)
+python_test(fault.conditional 180 fault tests/fault/test_conditional.py)
 python_test(fault.crashes 90 fault tests/fault/test_crashes.py)
 python_test(fault.restarts 120 fault tests/fault/test_restarts.py)
 python_test(fault.damage 240 fault tests/fault/test_damage.py)
@@ -81,8 +84,8 @@ python_test(fault.members 240 fault tests/fault/test_members.py)
 python_test(fault.datacenters 120 fault tests/fault/test_datacenters.py)
 python_test(fault.emergencies 600 fault tests/fault/test_emergencies.py)
 python_test(fault.balance 360 fault tests/fault/test_balance.py)
-# Both give their bridge the same addresses (lib/namespaces.py).
-set_tests_properties(fault.faults swarms.clients PROPERTIES RESOURCE_LOCK bridge)
+# They give their bridge the same addresses (lib/namespaces.py).
+set_tests_properties(fault.faults fault.conditional swarms.clients PROPERTIES RESOURCE_LOCK bridge)
 # It compares latencies of some milliseconds.
 set_tests_properties(fault.overload PROPERTIES RUN_SERIAL ON)
 
@@ -151,7 +154,7 @@ set_tests_properties(long.million_files PROPERTIES TIMEOUT 3600 LABELS long RESO
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
 add_test(NAME fault.long CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/fault/test_faults.py tests/fault/test_crashes.py
-                 tests/fault/test_overload.py
+                 tests/fault/test_overload.py tests/fault/test_conditional.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 # With Transmission by the DHT, too.
 add_test(NAME long.swarms CONFIGURATIONS long
@@ -224,6 +227,6 @@ add_test(NAME extra.bare_debian CONFIGURATIONS extra
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.bare_debian PROPERTIES TIMEOUT 7200 LABELS extra RESOURCE_LOCK cluster)
 set_tests_properties(fault.long PROPERTIES TIMEOUT 3600 LABELS long RESOURCE_LOCK cluster
-                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_LONG=1")
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR};ASTERISM_LONG=1")
 set_tests_properties(extra.cqlsh PROPERTIES TIMEOUT 300 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")

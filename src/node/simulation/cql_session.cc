@@ -131,6 +131,14 @@ class CqlSession final : public Session {
     CqlReply reply;
     co_return co_await ask(std::move(text), {}, {}, limit, reply);
   }
+  Task<Answer> query(std::string text, datastore::Consistency level, Duration limit, Rows& rows) override {
+    CqlQueryOptions options;
+    options.consistency = level;
+    CqlReply reply;
+    Answer answer = co_await ask(std::move(text), {}, std::move(options), limit, reply);
+    if (answer.done()) rows = reply.rows();
+    co_return answer;
+  }
 
   void move() override { move_to(cluster_.some_node(random_)); }
   void move_to(size_t node) override {

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <numeric>
 
+#include "node/simulation/conditional_load.h"
 #include "node/simulation/definitions.h"
 #include "node/simulation/disk_damage.h"
 #include "node/simulation/liveness_check.h"
@@ -56,7 +57,7 @@ NodeTuning tuning_for(Random& random, Defects defects) {
 bool choose_purges(Random& random, LoadPlan& load, NodeTuning& tuning, sim::FaultPlan& faults) {
   if (!random.chance(purges_share)) return false;
   load.grace_s = static_cast<uint32_t>(random.between(5, 9));
-  tuning.purge_least_grace = std::chrono::seconds(*load.grace_s);
+  tuning.purge_least_grace = tuning.purge_paxos_grace = std::chrono::seconds(*load.grace_s);
   tuning.purge_delay = sim::random_between(random, 3s, 6s);
   faults.clock_step = Duration{0};
   return true;
@@ -351,6 +352,7 @@ void Run::all() {
   cluster_ = std::make_unique<SimulatedCluster>(simulation_, shape, journal_);
   load_ = std::make_unique<Load>(*cluster_, journal_, verdict_, plan);
   workloads_.push_back(std::make_unique<RegisterLoad>(*cluster_, verdict_, register_plan));
+  if (!member_plan.upgrades()) workloads_.push_back(std::make_unique<ConditionalLoad>(*cluster_, verdict_, plan));
   if (has_services_) add_service_workload(simulation_.stream(83));
   if (has_definitions) {
     auto definitions = std::make_unique<DefinitionLoad>(*cluster_, verdict_);

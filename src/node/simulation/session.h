@@ -79,6 +79,9 @@ class Session {
   virtual Task<Answer> truncate(TableName name, Duration limit) = 0;
   /// Any other statement without values or rows.
   virtual Task<Answer> change(std::string text, Duration limit) = 0;
+  using Rows = std::vector<std::vector<std::optional<Bytes>>>;
+  /// Any statement without values. `rows` is its first page.
+  virtual Task<Answer> query(std::string text, datastore::Consistency level, Duration limit, Rows& rows) = 0;
   /// Goes to another node now, at random or that one.
   virtual void move() = 0;
   virtual void move_to(size_t node) = 0;
