@@ -18,6 +18,16 @@ constexpr Duration run_time = 1s, full_disk_patience = 2s;
 constexpr size_t type_offset = wire::envelope_header_size, count_offset = type_offset + 1;
 constexpr uint8_t prepared_kind = 1, no_batch_flags = 0;
 
+/// The timestamp is one more bound value, behind those of the row.
+void append_with_timestamp(BytesView values, int64_t timestamp_us, Bytes& out) {
+  const uint16_t count = ByteReader(values).u16_be();
+  ByteWriter writer(out);
+  writer.u16_be(static_cast<uint16_t>(count + 1));
+  writer.raw(values.substr(sizeof count));
+  writer.u32_be(sizeof timestamp_us);
+  writer.u64_be(static_cast<uint64_t>(timestamp_us));
+}
+
 }  // namespace
 
 BatchSender::BatchSender(RealCore& core, CqlCluster& cluster, BatchSenderOptions options,
@@ -30,7 +40,7 @@ BatchSender::BatchSender(RealCore& core, CqlCluster& cluster, BatchSenderOptions
       bytes_(bytes_under_way_max),
       deliveries_(core.executor()),
       tasks_(core.executor()) {
-  options_.statement += " USING TIMESTAMP ?";
+  if (!options_.adds_to_counters) options_.statement += " USING TIMESTAMP ?";
 }
 
 Task<Status> BatchSender::open(std::vector<RingNode> ring) {
@@ -106,13 +116,10 @@ std::optional<size_t> BatchSender::add(int64_t token, BytesView values, int64_t 
   }
   Run& run = nodes_[at].run;
   const size_t offset = run.values.size();
-  // The timestamp is one more bound value, behind those of the row.
-  const uint16_t count = ByteReader(values).u16_be();
-  ByteWriter writer(run.values);
-  writer.u16_be(static_cast<uint16_t>(count + 1));
-  writer.raw(values.substr(sizeof count));
-  writer.u32_be(sizeof timestamp_us);
-  writer.u64_be(static_cast<uint64_t>(timestamp_us));
+  if (options_.adds_to_counters)
+    run.values += values;
+  else
+    append_with_timestamp(values, timestamp_us, run.values);
   run.rows.push_back(
       {token, static_cast<uint32_t>(offset), static_cast<uint32_t>(run.values.size() - offset), stretch});
   if (run.rows.size() < nodes_[at].run_rows && run.values.size() < run_bytes_max / nodes_.size()) return std::nullopt;
@@ -185,12 +192,18 @@ void BatchSender::give_up(Error error) {
   if (!failure_) failure_ = std::move(error);
 }
 
+void BatchSender::give_up_counting(std::string_view cause) {
+  give_up(
+      {ErrorCode::unavailable, fmt::format("it is unknown whether some rows were added to the counters: {}", cause)});
+}
+
 /// False: another attempt may succeed.
 Task<bool> BatchSender::attempt(Node& node, const Batch& batch) {
   const auto client = node.client;
   const auto reply = co_await client->call_encoded(batch.envelope, core_.executor().now() + options_.request_limit);
   if (!reply) {
     if (reply.error().code == ErrorCode::timeout) node.avoid_until = core_.executor().now() + avoid_for;
+    if (options_.adds_to_counters) give_up_counting(reply.error().message);
     co_return false;
   }
   const wire::ErrorResponse* error = reply->error();
@@ -208,6 +221,9 @@ Task<bool> BatchSender::attempt(Node& node, const Batch& batch) {
     co_return false;
   }
   if (!may_succeed_later(error->code)) give_up(error_of(*error));
+  const bool added_nothing =
+      error->code == wire::CqlErrorCode::unavailable || error->code == wire::CqlErrorCode::overloaded;
+  if (options_.adds_to_counters && !added_nothing) give_up_counting(latest_error_);
   co_return false;
 }
 

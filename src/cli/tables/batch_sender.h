@@ -11,6 +11,9 @@ namespace asterism {
 
 struct BatchSenderOptions {
   std::string statement;  // an INSERT without USING; it is prepared everywhere
+  /// The statement is an UPDATE of counters instead. It has no timestamp, and is not repeated if it may have been
+  /// applied.
+  bool adds_to_counters = false;
   cql::wire::Consistency consistency = cql::wire::Consistency::local_quorum;
   uint32_t batches_under_way_max = 64;
   uint32_t batch_rows_max = 100;
@@ -91,6 +94,7 @@ class BatchSender {
   Task<void> deliver(size_t first, Batch batch, Permits permits);
   Task<bool> attempt(Node& node, const Batch& batch);
   Node* choose(size_t first, uint32_t attempt);
+  void give_up_counting(std::string_view cause);
   void give_up(Error error);
 
   RealCore& core_;

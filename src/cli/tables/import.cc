@@ -62,7 +62,9 @@ int run_import(ImportArguments& given) {
   if (*done || (given.options.json && run.begun())) print_line(run.summary());
   if (*done) return 0;
   print_error(done->error().message);
-  if (file_exists(given.options.progress_path()) && done->error().code != ErrorCode::already_exists)
+  if (run.added_to_counters())
+    print_error("rows that were sent stay added to the counters: another import would add them again");
+  else if (file_exists(given.options.progress_path()) && done->error().code != ErrorCode::already_exists)
     print_error("how far it came is kept: go on with --resume");
   return 1;
 }

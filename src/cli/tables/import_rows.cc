@@ -272,7 +272,7 @@ ImportRun::Step ImportRun::reject(uint64_t line, uint64_t column, const std::str
     if (column > 0) place += fmt::format(":{}", column);
     if (!name.empty()) place += fmt::format(": column {}", printable(name));
     std::string advice = "Mend it";
-    if (!options_.from_stdin()) advice += " and go on with --resume";
+    if (!options_.from_stdin() && !table_.has_counters()) advice += " and go on with --resume";
     if (!jsonl_ && !resumed_ && rows_ == 0 && names_line_ == 0)
       advice = "Say --header if this line names the columns. " + advice;
     bad_row_ =

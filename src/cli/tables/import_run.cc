@@ -107,6 +107,11 @@ Status ImportRun::read_record() {
   record_.settings = settings();
   record_.timestamp_us = core_.clock().wall_now().us;
   const bool there = !options_.from_stdin() && file_exists(path);
+  if (table_.has_counters() && (there || options_.resume))
+    return fail(ErrorCode::already_exists,
+                "an import into counters cannot be resumed, because rows could be added twice: TRUNCATE the table and "
+                "delete {} to start over",
+                path);
   if (there && !options_.resume)
     return fail(ErrorCode::already_exists,
                 "{} says that an import of this file was not finished: go on with --resume, or delete it to start over",
@@ -207,6 +212,7 @@ Task<Status> ImportRun::run() {
   record_.form = form_;
   BatchSenderOptions sending;
   sending.statement = encoder_->statement();
+  sending.adds_to_counters = encoder_->adds_to_counters();
   sending.consistency = options_.consistency;
   sending.batches_under_way_max = options_.concurrency;
   sender_ = std::make_unique<BatchSender>(core_, *cluster_, std::move(sending), [this](const BatchPart& part) {

@@ -51,6 +51,7 @@ class ImportRun {
   bool begun() const { return begun_.ns != 0; }
   /// The summary, as words or as JSON.
   std::string summary() const;
+  bool added_to_counters() const { return sender_ && table_.has_counters(); }
 
  private:
   // Before the first row (import_run.cc).

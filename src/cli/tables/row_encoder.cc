@@ -130,7 +130,34 @@ Result<RowEncoder> RowEncoder::create(const TableInfo& table, std::vector<TableC
       encoder.partition_.push_back(static_cast<size_t>(at - encoder.columns_.begin()));
   }
   encoder.statement_ = fmt::format("INSERT INTO {} ({}) VALUES ({})", table.quoted_name(), names, marks);
+  if (table.has_counters()) {
+    TRY(encoder.statement_, encoder.counter_statement());
+  }
   return encoder;
+}
+
+Result<std::string> RowEncoder::counter_statement() const {
+  std::vector<std::string> counters, key;
+  for (const Column& each : columns_)
+    (each.key ? key : counters).push_back(cql::quote_identifier(each.column.name) + (each.key ? " = ?" : " += ?"));
+  if (counters.empty()) return fail(ErrorCode::invalid_argument, "no field is a counter of {}", table_.quoted_name());
+  return fmt::format("UPDATE {} SET {} WHERE {}", table_.quoted_name(), fmt::join(counters, ", "),
+                     fmt::join(key, " AND "));
+}
+
+/// As the markers of an UPDATE are.
+void RowEncoder::move_key_to_end() {
+  const Bytes in_field_order = values_;
+  values_.resize(sizeof(uint16_t));
+  for (const bool key : {false, true}) {
+    ByteReader in(BytesView(in_field_order).substr(sizeof(uint16_t)));
+    for (size_t at = 0; at < columns_.size(); ++at) {
+      const uint32_t size = in.u32_be();
+      const BytesView value = in.raw(size == unset_value ? 0 : size);
+      if (columns_[at].key != key) continue;
+      size == unset_value ? put_null(at) : put(at, value);
+    }
+  }
 }
 
 bool RowEncoder::wrong(size_t at, std::string reason) {
@@ -191,13 +218,14 @@ bool RowEncoder::put_text(size_t at, BytesView text) {
   return put(at, *bytes);
 }
 
-bool RowEncoder::check_key() {
+bool RowEncoder::finish_row() {
   size_t size = 0;
   for (size_t at : partition_) size += columns_[at].size;
   if (partition_.size() == 1 && size == 0) return wrong(partition_[0], "the partition key is empty");
   for (size_t at = 0; at < columns_.size(); ++at)
     if (columns_[at].key && (columns_[at].size > key_bytes_max || size > key_bytes_max))
       return wrong(at, "keys have 65,535 bytes at most");
+  if (adds_to_counters()) move_key_to_end();
   return true;
 }
 
@@ -232,7 +260,7 @@ bool RowEncoder::encode_fields(const std::vector<CsvField>& fields) {
   for (size_t at = 0; at < fields.size(); ++at) {
     if (!(is_null(fields[at]) ? put_null(at) : put_text(at, fields[at].text))) return false;
   }
-  return check_key();
+  return finish_row();
 }
 
 /// Finds the member of each column, first by the same name. False: one is no column's, or the second of one.
@@ -286,7 +314,7 @@ bool RowEncoder::encode_json(BytesView text) {
     if (!bytes) return wrong(at, bytes.error().message);
     put(at, *bytes);
   }
-  return check_key();
+  return finish_row();
 }
 
 int64_t RowEncoder::token() const {

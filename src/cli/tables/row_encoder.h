@@ -40,8 +40,9 @@ class RowEncoder {
   /// Errors: invalid_argument where a column of the primary key is missing.
   static Result<RowEncoder> create(const TableInfo& table, std::vector<TableColumn> columns, RowEncoderOptions options);
 
-  /// INSERT with a marker for each column.
+  /// INSERT with a marker for each column; for counters an UPDATE that adds the values.
   const std::string& statement() const { return statement_; }
+  bool adds_to_counters() const { return table_.has_counters(); }
   size_t column_count() const { return columns_.size(); }
 
   /// Makes values() and token() of the row.
@@ -72,7 +73,9 @@ class RowEncoder {
   Result<Bytes> read_field(const datastore::DataType& type, BytesView text);
   bool put(size_t at, BytesView bytes);
   bool wrong(size_t at, std::string reason);
-  bool check_key();
+  bool finish_row();
+  Result<std::string> counter_statement() const;
+  void move_key_to_end();
 
   std::vector<Column> columns_;
   std::vector<size_t> partition_;  // indexes of the partition key's columns, in its order

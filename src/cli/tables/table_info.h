@@ -21,6 +21,7 @@ struct TableInfo {
   std::string keyspace, table;
   std::vector<TableColumn> columns;  // the partition key, the clustering columns, then the others by name
 
+  bool has_counters() const { return columns.back().type.kind() == datastore::TypeKind::counter; }
   std::string quoted_name() const;
   std::vector<std::string> partition_key() const;  // quoted
 };

@@ -1,0 +1,60 @@
+"""Counters and conditional writes in the shell, the console, export and import, snapshots and backups."""
+
+import json
+import urllib.request
+
+import pytest
+
+from cluster import Cluster, command
+from test_user_type_commands import KEYSPACE, cql, run
+
+CONTENT = """
+CREATE TABLE hits (page text, day int, seen counter, liked counter, PRIMARY KEY (page, day));
+UPDATE hits SET seen += 5 WHERE page = 'a' AND day = 1;
+UPDATE hits SET seen += 2, liked -= 1 WHERE page = 'a' AND day = 2;
+CREATE TABLE locks (name text PRIMARY KEY, owner text);
+INSERT INTO locks (name, owner) VALUES ('door', 'ada') IF NOT EXISTS;"""
+TAKE = "INSERT INTO shop.locks (name, owner) VALUES ('door', 'bob') IF NOT EXISTS"
+
+
+@pytest.fixture
+def shop(tmp_path):
+    with Cluster(tmp_path / "data") as cluster:
+        cql(cluster, KEYSPACE + CONTENT)
+        yield cluster
+
+
+def hits(cluster):
+    return [(row["seen"], row["liked"]) for row in cql(cluster, "SELECT * FROM shop.hits")]
+
+
+def test_console(shop):
+    url = "http://{address}:{http}/cql".format(**shop.nodes[0])
+    request = urllib.request.Request(url, json.dumps({"statement": TAKE}).encode(), {"Content-Type": "application/json"})
+    with urllib.request.urlopen(request, timeout=10) as answer:
+        assert json.load(answer)["rows"] == [["false", "door", "ada"]]
+
+
+@pytest.mark.parametrize("name", ["rows.csv", "rows.json"])
+def test_import_adds_to_counters(shop, tmp_path, name):
+    run(shop, "export", "shop.hits", tmp_path / name)
+    run(shop, "import", "shop.hits", tmp_path / name)
+    resumed = command("import", "shop.hits", tmp_path / name, "--resume", "--data", shop.data)
+    assert resumed.returncode == 1 and "twice" in resumed.stderr
+    assert hits(shop) == [(10, None), (4, -2)]
+
+
+@pytest.mark.parametrize("kind", ["snapshot", "backup"])
+def test_a_restore_counts_nothing_twice(shop, tmp_path, kind):
+    if kind == "backup":
+        run(shop, "backup", tmp_path / "saved")
+        saved = [tmp_path / "saved", "--replace"]
+    else:
+        run(shop, "snapshot", "create", "saved")
+        saved = list(shop.data.glob("n*/data/snapshots/saved"))
+    cql(shop, "DROP KEYSPACE shop")
+    for _ in range(2):
+        run(shop, "restore", *saved)
+    cql(shop, "UPDATE shop.hits SET seen += 1 WHERE page = 'a' AND day = 1")
+    assert hits(shop) == [(6, None), (2, -1)]
+    assert cql(shop, TAKE) == [{"[applied]": False, "name": "door", "owner": "ada"}]
