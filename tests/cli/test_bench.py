@@ -161,3 +161,10 @@ def test_wrong_usage(cluster):
     assert run(cluster, "bench", "--seconds", "0").returncode == 2
     refused = run(cluster, "bench", "write", "127.0.0.9:1", "--seconds", "1")
     assert refused.returncode == 1 and "127.0.0.9:1" in refused.stderr
+
+
+@pytest.mark.parametrize("what", ["lwt", "counter", "indexed"])
+def test_conditions_counters_and_indexes(cluster, what):
+    found = bench(cluster, what, "--seconds", 1, "--rows", 100, "--concurrency", 8)
+    assert found["errors"] == 0 and list(found["kinds"]) == [what]
+    assert found["rows_read"] == (10 * found["operations"] if what == "indexed" else 0)

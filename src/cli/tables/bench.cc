@@ -39,8 +39,9 @@ void add_bench(CLI::App& app, Chosen& chosen) {
   CLI::App* bench = app.add_subcommand("bench", "Load a cluster with reads and writes, and measure what it does");
   bench
       ->add_option("what", options.what,
-                   "write, read, mixed (half of each), slice (100 rows of a partition) or scan (100 along the ring)")
-      ->check(CLI::IsMember({"write", "read", "mixed", "slice", "scan"}))
+                   "write, read, mixed (half of each), slice (100 rows of a partition), scan (100 along the ring), lwt "
+                   "(a write with IF), counter, or indexed (10 rows by an index)")
+      ->check(CLI::IsMember({"write", "read", "mixed", "slice", "scan", "lwt", "counter", "indexed"}))
       ->capture_default_str();
   bench->add_option("address", options.access.address, "The node to ask first (any of the cluster in --data)");
   bench->add_option("--seconds", options.seconds, "For how long")->check(CLI::Range(1, 86'400))->capture_default_str();

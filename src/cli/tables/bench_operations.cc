@@ -49,14 +49,26 @@ Bytes BenchRun::request(BenchKind kind, uint64_t key, int64_t token) const {
   out.raw(id);
   out.u16_be(static_cast<uint16_t>(options_.consistency));
   out.u8(with_values | skip_metadata);
-  out.u16_be(static_cast<uint16_t>(1 + (slices() ? 1 : 0) + (kind == BenchKind::write ? 1 : 0)));
-  if (slices()) {
-    put_value(out, key_bytes(key / partition_rows));
-    put_value(out, key_bytes(key % (kind == BenchKind::slice ? partition_rows - scan_rows + 1 : partition_rows)));
-  } else {
-    put_value(out, key_bytes(kind == BenchKind::scan ? static_cast<uint64_t>(token) : key));
-  }
-  if (kind == BenchKind::write) put_value(out, some_value());
+  const auto put_values = [&out](std::initializer_list<BytesView> values) {
+    out.u16_be(static_cast<uint16_t>(values.size()));
+    for (BytesView value : values) put_value(out, value);
+  };
+  if (kind == BenchKind::slice)
+    put_values({key_bytes(key / partition_rows), key_bytes(key % (partition_rows - scan_rows + 1))});
+  else if (kind == BenchKind::scan)
+    put_values({key_bytes(static_cast<uint64_t>(token))});
+  else if (kind == BenchKind::lwt)
+    put_values({some_value(), key_bytes(key)});
+  else if (kind == BenchKind::indexed)
+    put_values({key_bytes(key / rows_per_tag)});
+  else if (kind != BenchKind::write)
+    put_values({key_bytes(key)});
+  else if (slices())
+    put_values({key_bytes(key / partition_rows), key_bytes(key % partition_rows), some_value()});
+  else if (kind_ == BenchKind::indexed)
+    put_values({key_bytes(key / rows_per_tag), key_bytes(key), some_value()});
+  else
+    put_values({key_bytes(key), some_value()});
   wire::end_envelope(begin, bytes);
   return bytes;
 }
@@ -81,10 +93,7 @@ BenchRun::Connection* BenchRun::choose(int64_t token) {
 }
 
 BenchKind BenchRun::choose_kind() {
-  if (options_.what == "write") return BenchKind::write;
-  if (options_.what == "read") return BenchKind::read;
-  if (slices()) return BenchKind::slice;
-  if (options_.what == "scan") return BenchKind::scan;
+  if (options_.what != "mixed") return kind_;
   return core_.random().chance(0.5) ? BenchKind::write : BenchKind::read;
 }
 
@@ -92,10 +101,12 @@ BenchKind BenchRun::choose_kind() {
 std::string BenchRun::problem_of(BenchKind kind, const Result<cql::CqlReply>& reply) {
   if (!reply) return reply.error().code == ErrorCode::timeout ? "no answer within 10 s" : "the connection ended";
   if (const wire::ErrorResponse* error = reply->error()) return cql_error_name(error->code);
-  if (kind == BenchKind::write) return "";
+  if (kind == BenchKind::write || kind == BenchKind::counter) return "";
   const auto* rows = reply->get<wire::Rows>();
   if (rows == nullptr) return "an answer without rows";
+  if (kind == BenchKind::lwt) return rows->cells.ends_with('\1') ? "" : "a write was not applied";
   rows_read_ += rows->row_count;
+  if (kind == BenchKind::indexed && rows->row_count == 0) return "the index found no row";
   if (kind == BenchKind::read && rows->row_count != 1) return "a row was not there";
   return "";
 }

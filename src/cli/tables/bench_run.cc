@@ -34,21 +34,46 @@ std::string duration_text(Duration time) {
                      : fmt::format("{:.2f} s", ms / 1000);
 }
 
+/// In statements, {0} is the table and {1} the number of rows to read.
+struct BenchTable {
+  const char *name, *columns, *insert;
+};
+constexpr BenchTable bench_rows{"rows", "key bigint PRIMARY KEY, value blob",
+                                "INSERT INTO {0} (key, value) VALUES (?, ?)"};
+constexpr BenchTable bench_slices{"slices", "part bigint, key bigint, value blob, PRIMARY KEY (part, key)",
+                                  "INSERT INTO {0} (part, key, value) VALUES (?, ?, ?)"};
+constexpr BenchTable bench_counters{"counters", "key bigint PRIMARY KEY, n counter", nullptr};
+constexpr BenchTable bench_tagged{"tagged", "key bigint PRIMARY KEY, tag bigint, value blob",
+                                  "INSERT INTO {0} (tag, key, value) VALUES (?, ?, ?)"};
+
+struct BenchWork {
+  const char* name;
+  BenchTable table;
+  const char* statement;
+};
+/// By BenchKind.
+constexpr std::array<BenchWork, bench_kinds> bench_works{{
+    {"write", bench_rows, bench_rows.insert},
+    {"read", bench_rows, "SELECT key, value FROM {0} WHERE key = ?"},
+    {"slice", bench_slices, "SELECT key, value FROM {0} WHERE part = ? AND key >= ? LIMIT {1}"},
+    {"scan", bench_rows, "SELECT key, value FROM {0} WHERE token(key) >= ? LIMIT {1}"},
+    {"lwt", bench_rows, "UPDATE {0} SET value = ? WHERE key = ? IF EXISTS"},
+    {"counter", bench_counters, "UPDATE {0} SET n = n + 1 WHERE key = ?"},
+    {"indexed", bench_tagged, "SELECT key, value FROM {0} WHERE tag = ?"},
+}};
+
+const BenchWork& work_of(BenchKind kind) { return bench_works[static_cast<size_t>(kind)]; }
+
+BenchKind bench_kind_named(std::string_view name) {
+  const auto* found = std::ranges::find(bench_works, name, &BenchWork::name);
+  return found == bench_works.end() ? BenchKind::read : static_cast<BenchKind>(found - bench_works.begin());
+}
+
 }  // namespace
 
-const char* to_string(BenchKind kind) {
-  switch (kind) {
-    case BenchKind::write:
-      return "write";
-    case BenchKind::read:
-      return "read";
-    case BenchKind::slice:
-      return "slice";
-    case BenchKind::scan:
-      break;
-  }
-  return "scan";
-}
+const char* to_string(BenchKind kind) { return work_of(kind).name; }
+
+const char* BenchRun::table() const { return work_of(kind_).table.name; }
 
 BenchFigures& BenchFigures::operator+=(const BenchFigures& other) {
   time += other.time;
@@ -59,6 +84,7 @@ BenchFigures& BenchFigures::operator+=(const BenchFigures& other) {
 BenchRun::BenchRun(RealCore& core, const BenchOptions& options)
     : core_(core),
       options_(options),
+      kind_(bench_kind_named(options.what)),
       bar_(!options.json),
       patience_(core.executor()),
       workers_(core.executor()),
@@ -122,17 +148,11 @@ Task<Status> BenchRun::connect() {
 Task<Status> BenchRun::open_connection(Connection& connection) {
   CO_TRY(std::shared_ptr<cql::CqlClient> client,
          co_await cluster_->connect_to(connection.address, connect_limit, bench_version));
-  std::map<BenchKind, std::string> texts;
-  if (slices()) {
-    texts = {{BenchKind::write, "INSERT INTO {}.{} (part, key, value) VALUES (?, ?, ?)"},
-             {BenchKind::slice, "SELECT key, value FROM {}.{} WHERE part = ? AND key >= ? LIMIT {}"}};
-  } else {
-    texts = {{BenchKind::write, "INSERT INTO {}.{} (key, value) VALUES (?, ?)"},
-             {BenchKind::read, "SELECT key, value FROM {}.{} WHERE key = ?"},
-             {BenchKind::scan, "SELECT key, value FROM {}.{} WHERE token(key) >= ? LIMIT {}"}};
-  }
+  std::map<BenchKind, std::string> texts{{kind_, work_of(kind_).statement}};
+  if (reads()) texts.emplace(BenchKind::write, work_of(kind_).table.insert);
+  const std::string name = fmt::format("{}.{}", keyspace, table());
   for (const auto& [kind, text] : texts) {
-    CO_TRY(const auto reply, co_await client->prepare(fmt::format(fmt::runtime(text), keyspace, table(), scan_rows),
+    CO_TRY(const auto reply, co_await client->prepare(fmt::format(fmt::runtime(text), name, scan_rows),
                                                       core_.executor().now() + connect_limit));
     if (reply.error()) co_return fail(error_of(*reply.error()));
     const auto* prepared = reply.get<wire::Prepared>();
@@ -166,9 +186,10 @@ Task<Status> BenchRun::make_tables() {
                   keyspace, replicas)));
   CO_TRY_STATUS(
       co_await statement(fmt::format("ALTER KEYSPACE {} WITH durable_writes = {}", keyspace, !options_.relaxed)));
-  co_return co_await statement(fmt::format("CREATE TABLE IF NOT EXISTS {}.{} ({})", keyspace, table(),
-                                           slices() ? "part bigint, key bigint, value blob, PRIMARY KEY (part, key)"
-                                                    : "key bigint PRIMARY KEY, value blob"));
+  CO_TRY_STATUS(co_await statement(
+      fmt::format("CREATE TABLE IF NOT EXISTS {}.{} ({})", keyspace, table(), work_of(kind_).table.columns)));
+  if (kind_ != BenchKind::indexed) co_return Status{};
+  co_return co_await statement(fmt::format("CREATE INDEX IF NOT EXISTS ON {}.{} (tag) USING 'sai'", keyspace, table()));
 }
 
 Task<void> BenchRun::drop_tables() {

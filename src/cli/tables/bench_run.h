@@ -16,13 +16,13 @@
 
 namespace asterism {
 
-enum class BenchKind : uint8_t { write, read, slice, scan };
-inline constexpr size_t bench_kinds = 4;
+enum class BenchKind : uint8_t { write, read, slice, scan, lwt, counter, indexed };
+inline constexpr size_t bench_kinds = 7;
 const char* to_string(BenchKind kind);
 
 struct BenchOptions {
   CqlAccessOptions access;
-  std::string what = "mixed";  // write, read, mixed (half of each), slice or scan
+  std::string what = "mixed";  // a BenchKind, or mixed: half writes, half reads
   uint32_t seconds = 10;
   uint32_t connections = 0;  // 0: two to each node
   uint32_t concurrency = 64;
@@ -55,6 +55,7 @@ class BenchRun {
   static constexpr const char* keyspace = "asterism_bench";
   static constexpr uint32_t scan_rows = 100;         // of a slice or scan
   static constexpr uint32_t partition_rows = 1'000;  // where slices are read
+  static constexpr uint32_t rows_per_tag = 10;       // that an indexed read finds
 
   BenchRun(RealCore& core, const BenchOptions& options);
   ~BenchRun();
@@ -86,10 +87,10 @@ class BenchRun {
   Task<Status> measure();
   void await_last_answers();
   Task<void> drop_tables();
-  bool reads() const { return options_.what != "write"; }
+  bool reads() const { return kind_ != BenchKind::write && kind_ != BenchKind::counter; }
   /// Rows lie in partitions of many, in a table of their own.
-  bool slices() const { return options_.what == "slice"; }
-  const char* table() const { return slices() ? "slices" : "rows"; }
+  bool slices() const { return kind_ == BenchKind::slice; }
+  const char* table() const;
 
   // Operations (bench_operations.cc).
   Task<void> work();
@@ -106,6 +107,7 @@ class BenchRun {
 
   RealCore& core_;
   const BenchOptions& options_;
+  const BenchKind kind_;  // read, if mixed
   std::unique_ptr<CqlCluster> cluster_;
   std::unique_ptr<ServerLoad> load_;
   size_t nodes_ = 0;
