@@ -1,7 +1,8 @@
 """Random conditional writes, and random statements on counters.
 
-Left out is what is known to differ: increments of a counter that was deleted, writetime(), and rows that no INSERT made
-in tables with static columns."""
+Left out is what is known to differ: increments of a counter that was deleted, writetime(), rows that no INSERT made in
+tables with static columns, and elements of frozen maps. An invalid comparison stands alone, as Cassandra evaluates several
+conditions in no fixed order."""
 
 from random_cql import SCALARS, RandomCql, Table, arguments
 
@@ -42,7 +43,7 @@ class RandomConditions(Unstamped):
         if kind == "clear":
             return f"TRUNCATE {table.name}"
         if kind == "write":
-            return self.conditional(table)
+            return self.conditional(table, alone=True)
         inside = [self.conditional(table)]
         for _ in range(self.choose.randrange(3)):
             inside.append(self.conditional(table) if self.often(0.5) else self.unconditional(table))
@@ -56,29 +57,33 @@ class RandomConditions(Unstamped):
         write = self.write(table, "")
         return self.insert(table, "") if self.may_add_row(table, write) else write
 
-    def conditional(self, table: Table) -> str:
+    def conditional(self, table: Table, alone: bool = False) -> str:
         write = self.write(table, " USING TIMESTAMP 5" if self.often(0.01) else "")
         if write.startswith("INSERT"):
             return f"{write} IF NOT EXISTS"
         if self.often(0.25) or self.may_add_row(table, write):
             return f"{write} IF EXISTS"
-        return f"{write} IF {' AND '.join(self.condition(table) for _ in range(self.choose.choice((1, 1, 1, 2))))}"
+        count = self.choose.choice((1, 1, 1, 2))
+        return f"{write} IF {' AND '.join(self.condition(table, alone and count == 1) for _ in range(count))}"
 
     def operand(self, kind: str) -> str:
         return "null" if self.often(0.15) else self.value(kind)
 
-    def condition(self, table: Table) -> str:
+    def condition(self, table: Table, alone: bool) -> str:
         subject = self.choose.choice(table.static + table.regular or table.partition)
         kind = table.types[subject]
         if "<" in kind and not kind.startswith("tuple") and self.often(0.5):
             key, value = arguments(kind)[0], arguments(kind)[-1]
-            if self.often(0.4):
+            if self.often(0.4) or kind.startswith("frozen<map"):
                 return self.choose.choice([f"{subject} CONTAINS {self.value(value)}", f"{subject} CONTAINS KEY {self.value(key)}"])
             subject += f"[{self.number('int', 0, 3) if 'list' in kind else self.value(key)}]"
             kind = value
         if self.often(0.15):
             return f"{subject} IN ({', '.join(self.operand(kind) for _ in range(self.choose.randrange(4)))})"
-        return f"{subject} {self.choose.choice(('=', '=', '!=', '!=', '<', '<=', '>', '>='))} {self.operand(kind)}"
+        operand = self.operand(kind)
+        is_nothing = operand == "null" or "[]" in operand or "{}" in operand
+        operators = 2 * ["=", "!="] + (["<", "<=", ">", ">="] if alone or not is_nothing else [])
+        return f"{subject} {self.choose.choice(operators)} {operand}"
 
 
 class RandomCounters(Unstamped):

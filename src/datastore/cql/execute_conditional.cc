@@ -82,7 +82,7 @@ Answer<void> ConditionalRun::add(const BoundWrite& write) {
     first_ = &plan;
     key_ = builder.keys().front();
   }
-  writes_static_ |= builder.touches(true);
+  writes_static_ |= plan.is_conditional() && builder.touches(true);
   writes_rows_ |= plan.where.restricts_clustering || plan.addresses_rows;
   return add_conditions(plan, bindings, plan.addresses_rows ? RowKey(builder.rows().front()) : std::nullopt);
 }

@@ -286,7 +286,8 @@ class StepMaker {
       case AlterTable::Action::drop_compact_storage:
         return invalid("Cannot DROP COMPACT STORAGE on table without COMPACT STORAGE");
     }
-    TRY_STATUS(answer(check_counters(*table, command)));
+    if (const Status fits = check_counters(*table, command); !fits)
+      return command.add.empty() ? invalid("{}", fits.error().message) : bad_config("{}", fits.error().message);
     SchemaStep step;
     step.change = changed(SchemaChange::Change::updated, keyspace, name);
     if (!command.add.empty() || !command.drop.empty() || !command.rename.empty() || !command.options.empty()) {
