@@ -8,6 +8,7 @@
 #include "datastore/cql/parser.h"
 #include "datastore/duration.h"
 #include "datastore/number.h"
+#include "datastore/vector_value.h"
 
 namespace asterism::datastore {
 
@@ -276,6 +277,22 @@ Result<Bytes> collection_bytes(const DataType& type, const Term& term, std::stri
   return bytes;
 }
 
+Result<Bytes> vector_bytes(const DataType& type, const Term& term, std::string_view what) {
+  if (term.items.size() != type.dimension()) {
+    return fail(ErrorCode::invalid_argument,
+                "Invalid vector literal for {} of type {}; expected {} elements, but given {}", what, type.to_string(),
+                type.dimension(), term.items.size());
+  }
+  Bytes bytes;
+  for (const Term& item : term.items) {
+    TRY(const Bytes element, element_bytes(type.element(), item, what, "vector"));
+    append_vector_element(type, element, bytes);
+    TRY_STATUS(check_literal_size(type, bytes));
+  }
+  TRY_STATUS(validate(type, bytes));  // an element of fixed size must not be empty
+  return bytes;
+}
+
 Result<Bytes> tuple_bytes(const DataType& type, const Term& term, std::string_view what) {
   if (term.kind != Term::Kind::tuple) {
     return fail(ErrorCode::invalid_argument, "Invalid {} literal for {} of type {}", literal_name(term), what,
@@ -364,6 +381,7 @@ Result<Bytes> to_bytes(const DataType& type, const Term& term, std::string_view 
     case Term::Kind::udt: {
       if (type.kind() == TypeKind::tuple) return tuple_bytes(type, term, what);
       if (type.is_user_type() && term.kind == Term::Kind::udt) return user_type_bytes(type, term, what);
+      if (type.is_vector() && term.kind == Term::Kind::list) return vector_bytes(type, term, what);
       TRY(Bytes bytes, collection_bytes(type, term, what));
       return type.kind() == TypeKind::list ? std::move(bytes) : normalize(type, bytes);
     }
@@ -428,6 +446,7 @@ Result<Bytes> from_text(const DataType& type, std::string_view text) {
     case TypeKind::set:
     case TypeKind::map:
     case TypeKind::tuple:
+    case TypeKind::vector:
     case TypeKind::udt: {
       TRY(Term term, cql::parse_term(text));
       return to_bytes(type, term, "value");

@@ -7,6 +7,7 @@
 #include "datastore/duration.h"
 #include "datastore/literal.h"
 #include "datastore/number.h"
+#include "datastore/vector_value.h"
 
 namespace asterism::datastore {
 
@@ -58,6 +59,12 @@ std::string print_collection(const DataType& type, BytesView value) {
   return text;
 }
 
+std::string print_vector(const DataType& type, BytesView value) {
+  std::vector<std::string> items;
+  for (const BytesView element : split_vector(type, value)) items.push_back(print(type.element(), element, true));
+  return fmt::format("[{}]", fmt::join(items, ", "));
+}
+
 std::string print_tuple(const DataType& type, BytesView value) {
   std::string text = "(";
   ByteReader in(value);
@@ -98,6 +105,8 @@ std::string print(const DataType& type, BytesView value, bool quotes) {
     case TypeKind::set:
     case TypeKind::map:
       return print_collection(type, value);
+    case TypeKind::vector:
+      return print_vector(type, value);
     case TypeKind::tuple:
       return print_tuple(type, value);
     case TypeKind::udt:

@@ -11,12 +11,14 @@
 //                   each + 1, then 00; all of that inverted for negative numbers
 //   collection      01 before each element (or pair), 00 at the end
 //   tuple           for each field 00 if null, else 01 and the field
+//   vector          its elements
 //   udt             as a tuple without the null fields at its end, and that escaped like a blob: ALTER TYPE ADD changes
 //                   no key, and a node that does not know a new field yet can skip it
 #include <algorithm>
 
 #include "datastore/number.h"
 #include "datastore/type.h"
+#include "datastore/vector_value.h"
 
 namespace asterism::datastore {
 
@@ -93,6 +95,8 @@ class Encoder {
         return tuple(type, in);
       case TypeKind::udt:
         return user_type(type, in);
+      case TypeKind::vector:
+        return vector(type, value);
       default:
         return escaped(value);
     }
@@ -172,6 +176,10 @@ class Encoder {
     }
   }
 
+  void vector(const DataType& type, BytesView elements) {
+    for (const BytesView element : split_vector(type, elements)) value(type.element(), element);
+  }
+
   void user_type(const DataType& type, ByteReader& in) {
     Bytes fields;
     size_t end = 0;  // of the last field that is not null
@@ -241,6 +249,8 @@ class Decoder {
         return tuple(type);
       case TypeKind::udt:
         return user_type(type);
+      case TypeKind::vector:
+        return vector(type);
       default:
         return escaped();
     }
@@ -364,6 +374,14 @@ class Decoder {
       } else {
         out_.u32_be(0xffffffffU);
       }
+    }
+  }
+
+  void vector(const DataType& type) {
+    for (uint32_t i = 0; i < type.dimension() && !in_.failed(); ++i) {
+      Bytes decoded;
+      Decoder(in_, flip_ != 0, decoded).value(type.element());
+      append_vector_element(type, decoded, bytes_);
     }
   }
 

@@ -28,7 +28,8 @@ static Result<Column> from_proto(const pb::Column& in, const UserTypes& types) {
   column.name = in.name();
   TRY(column.type, DataType::parse(in.type(), &types));
   // Snapshots hold this spelling. It nests deeper where frozen<> was implied, and must be readable too.
-  if (column.type.mentions(TypeKind::udt)) TRY_STATUS(DataType::parse(column.type.to_string(), &types));
+  if (column.type.mentions(TypeKind::udt) || column.type.mentions(TypeKind::vector))
+    TRY_STATUS(DataType::parse(column.type.to_string(), &types));
   if (in.kind() > static_cast<uint32_t>(ColumnKind::regular))
     return fail(ErrorCode::invalid_argument, "column {} is of unknown kind {}", in.name(), in.kind());
   column.kind = static_cast<ColumnKind>(in.kind());
@@ -281,10 +282,18 @@ Result<Bytes> Schema::apply(uint64_t index, BytesView command) {
   return Bytes{};
 }
 
+static bool declares_vectors(const pb::SchemaCommand& command) {
+  const auto is_vector = [](const auto& declared) { return spells_vector(declared.type()); };
+  return std::ranges::any_of(command.create_table().columns(), is_vector) ||
+         std::ranges::any_of(command.alter_table().add(), is_vector) ||
+         std::ranges::any_of(command.create_type().fields(), is_vector) || is_vector(command.alter_type().add());
+}
+
 Status Schema::change(BytesView command) {
   pb::SchemaCommand parsed;
   if (!parsed.ParseFromArray(command.data(), static_cast<int>(command.size())))
     return fail(ErrorCode::invalid_argument, "malformed schema command");
+  if (declares_vectors(parsed)) TRY_STATUS(cluster_.check_active(vectors_feature_level));
   switch (parsed.command_case()) {
     case pb::SchemaCommand::kCreateKeyspace:
       return create_keyspace_now(from_proto(parsed.create_keyspace()));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <utility>
 
 #include "base/assert.h"
@@ -18,7 +19,7 @@ struct KindInfo {
   uint16_t protocol_id;
 };
 
-constexpr std::array<KindInfo, 25> kinds = {{
+constexpr std::array<KindInfo, 26> kinds = {{
     {TypeKind::ascii, "ascii", 0x01},       {TypeKind::bigint, "bigint", 0x02},
     {TypeKind::blob, "blob", 0x03},         {TypeKind::boolean, "boolean", 0x04},
     {TypeKind::counter, "counter", 0x05},   {TypeKind::date, "date", 0x11},
@@ -31,7 +32,7 @@ constexpr std::array<KindInfo, 25> kinds = {{
     {TypeKind::uuid, "uuid", 0x0c},         {TypeKind::varint, "varint", 0x0e},
     {TypeKind::list, "list", 0x20},         {TypeKind::set, "set", 0x22},
     {TypeKind::map, "map", 0x21},           {TypeKind::tuple, "tuple", 0x31},
-    {TypeKind::udt, "user type", 0x30},
+    {TypeKind::udt, "user type", 0x30},     {TypeKind::vector, "vector", 0x00},
 }};
 
 constexpr bool kinds_are_in_order() {
@@ -51,6 +52,7 @@ const KindInfo* find_kind(std::string_view name) {
 }
 
 std::string quote_type_name(const std::string& name) {
+  if (name == "vector") return name;  // not reserved, and stored without quotes by earlier releases
   if (find_kind(name) != nullptr || name == "frozen") return '"' + name + '"';
   return cql::quote_identifier(name);
 }
@@ -78,6 +80,7 @@ class TypeParser {
     if (quoted) return user_type(name);
     const KindInfo* info = find_kind(name);
     if (info != nullptr && !takes_arguments(info->kind)) return DataType(info->kind);
+    if (name == "vector" && accept('<')) return vector(depth);
     if (info != nullptr && token_.is('<')) return with_arguments(info->kind, depth);
     if (name == "frozen" && token_.is('<')) return frozen(depth);
     return user_type(name);
@@ -107,6 +110,17 @@ class TypeParser {
     }
     if (inner.kind() == TypeKind::tuple) return inner;
     return inner.freeze();
+  }
+
+  Result<DataType> vector(int depth) {
+    TRY(const DataType element, one(depth + 1));
+    TRY_STATUS(expect(','));
+    const cql::Token number = std::exchange(token_, lexer_.next());
+    if (number.kind != cql::Token::Kind::integer) return fail(ErrorCode::invalid_argument, "Unknown type {}", whole_);
+    int64_t dimension = INT64_MAX;  // stays if the number is out of range
+    std::from_chars(number.text.begin(), number.text.end(), dimension);
+    TRY_STATUS(expect('>'));
+    return DataType::vector(element, dimension);
   }
 
   Result<DataType> with_arguments(TypeKind kind, int depth) {
@@ -172,6 +186,10 @@ const DataType* unfrozen_inside(const DataType& type) {
   return nullptr;
 }
 
+std::unexpected<Error> too_many_scalars() {
+  return fail(ErrorCode::too_large, "A type with vectors may not have more than {} elements", max_vector_scalars);
+}
+
 }  // namespace
 
 std::string_view to_string(TypeKind kind) { return kinds[static_cast<size_t>(kind)].name; }
@@ -179,7 +197,7 @@ uint16_t protocol_id(TypeKind kind) { return kinds[static_cast<size_t>(kind)].pr
 
 DataType::DataType(TypeKind kind) : kind_(kind) { ASSERT(!takes_arguments(kind)); }
 
-DataType::DataType(TypeKind kind, bool frozen, std::vector<DataType> arguments, UserTypeNames names)
+DataType::DataType(TypeKind kind, bool frozen, std::vector<DataType> arguments, UserTypeNames names, uint32_t dimension)
     : kind_(kind), frozen_(frozen) {
   static_assert(kinds.size() <= 8 * sizeof(Parts::kinds));
   auto parts = std::make_shared<Parts>();
@@ -188,11 +206,13 @@ DataType::DataType(TypeKind kind, bool frozen, std::vector<DataType> arguments, 
     parts->kinds |= argument.parts_ ? argument.parts_->kinds : bit_of(argument.kind_);
     parts->depth = std::max(parts->depth, argument.depth() + 1);
     parts->expanded_bytes += argument.expanded_bytes();
+    parts->scalars += argument.scalars() * std::max(dimension, 1U);
   }
   parts->expanded_bytes += names.keyspace.size() + names.name.size();
   for (const std::string& field : names.fields) parts->expanded_bytes += field.size();
   parts->arguments = std::move(arguments);
   parts->names = std::move(names);
+  parts->dimension = dimension;
   parts_ = std::move(parts);
 }
 
@@ -217,6 +237,18 @@ DataType DataType::tuple(std::vector<DataType> fields) {
   return DataType(TypeKind::tuple, true, std::move(fields));
 }
 
+Result<DataType> DataType::vector(const DataType& element, int64_t dimension) {
+  if (dimension <= 0)
+    return fail(ErrorCode::invalid_argument, "vectors may only have positive dimensions; given {}", dimension);
+  if (element.kind() == TypeKind::counter)
+    return fail(ErrorCode::invalid_argument, "Counters are not allowed inside vectors");
+  if (std::cmp_greater(dimension, max_vector_scalars / element.scalars())) return too_many_scalars();
+  if (element.expanded_bytes() > max_vector_element_type_bytes)
+    return fail(ErrorCode::too_large, "The element type of a vector would expand to {} bytes, above the limit of {}",
+                element.expanded_bytes(), max_vector_element_type_bytes);
+  return DataType(TypeKind::vector, true, {element.freeze()}, {}, static_cast<uint32_t>(dimension));
+}
+
 DataType DataType::user(UserTypeNames names, std::vector<DataType> fields) {
   ASSERT(!fields.empty() && fields.size() == names.fields.size());
   return DataType(TypeKind::udt, false, std::move(fields), std::move(names));
@@ -228,7 +260,7 @@ Result<DataType> DataType::parse(std::string_view text, const UserTypes* user_ty
     return fail(ErrorCode::invalid_argument, "Non-frozen {} are not allowed inside collections: {}",
                 inner->is_user_type() ? "UDTs" : "collections", inner->to_string());
   }
-  if (type.mentions(TypeKind::udt)) TRY_STATUS(check_expansion(type));
+  if (type.mentions(TypeKind::udt) || type.mentions(TypeKind::vector)) TRY_STATUS(check_expansion(type));
   return type;
 }
 
@@ -255,6 +287,7 @@ std::optional<size_t> DataType::find_field(std::string_view name) const {
 std::string DataType::to_string() const {
   std::string text(datastore::to_string(kind_));
   if (!parts_) return text;
+  if (is_vector()) return fmt::format("vector<{}, {}>", element().to_string(), dimension());
   if (is_user_type()) {
     text = quote_type_name(names().name);
   } else {
@@ -271,7 +304,18 @@ std::string DataType::to_string() const {
 bool operator==(const DataType& a, const DataType& b) {
   if (a.kind_ != b.kind_ || a.frozen_ != b.frozen_) return false;
   if (a.parts_ == b.parts_) return true;
-  return a.names() == b.names() && std::ranges::equal(a.arguments(), b.arguments());
+  return a.dimension() == b.dimension() && a.names() == b.names() && std::ranges::equal(a.arguments(), b.arguments());
+}
+
+bool spells_vector(std::string_view type) {
+  cql::Lexer lexer(type);
+  bool after_vector = false;
+  for (cql::Token token = lexer.next(); token.kind != cql::Token::Kind::end; token = lexer.next()) {
+    if (token.kind == cql::Token::Kind::error) return false;  // no type at all
+    if (after_vector && token.is('<')) return true;
+    after_vector = token.kind == cql::Token::Kind::word && token.content() == "vector";
+  }
+  return false;
 }
 
 Status check_expansion(const DataType& type) {
@@ -280,6 +324,7 @@ Status check_expansion(const DataType& type) {
   if (type.expanded_bytes() > max_expanded_type_bytes)
     return fail(ErrorCode::too_large, "A type would expand to {} bytes, above the limit of {}", type.expanded_bytes(),
                 max_expanded_type_bytes);
+  if (type.scalars() > max_vector_scalars) return too_many_scalars();
   return {};
 }
 

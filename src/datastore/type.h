@@ -46,12 +46,13 @@ enum class TypeKind : uint8_t {
   map,
   tuple,
   udt,  // user-defined
+  vector,
 };
 
 /// The word CQL uses, such as "bigint" or "text".
 std::string_view to_string(TypeKind kind);
 
-/// The [option] id of CQL binary protocol section 4.2.5.2. text is 0x000D (varchar).
+/// The [option] id of CQL binary protocol section 4.2.5.2. text is 0x000D (varchar), a vector 0 (custom).
 uint16_t protocol_id(TypeKind kind);
 
 /// How deep types may nest: list<list<int>> has depth 3. parse() refuses more.
@@ -59,6 +60,11 @@ inline constexpr int max_type_depth = 16;
 
 /// Largest DataType::expanded_bytes() of a type that is or contains a user-defined type. parse() refuses more.
 inline constexpr size_t max_expanded_type_bytes = 64 << 10;
+
+/// Largest DataType::scalars() of a type that is or contains a vector.
+inline constexpr size_t max_vector_scalars = 64 << 10;
+/// Largest DataType::expanded_bytes() of a vector's element: the name of its class must fit a string of the protocol.
+inline constexpr size_t max_vector_element_type_bytes = 4 << 10;
 
 /// Longest unscaled value of a varint or decimal, so that no conversion takes longer than a few milliseconds.
 inline constexpr size_t max_number_size_bytes = 4096;
@@ -74,7 +80,7 @@ struct UserTypeNames {
 };
 
 /// A type. Copies share the type's arguments; equality is structural. Keeps the two rules of Cassandra: whatever is
-/// inside a frozen type or a tuple is itself frozen, and a tuple is always frozen.
+/// inside a frozen type is itself frozen, and tuples and vectors are always frozen.
 /// The fields of a user-defined type stay as they were declared, but each is stored as one value.
 class DataType {
  public:
@@ -87,6 +93,8 @@ class DataType {
   static DataType set(DataType element, bool frozen = false);
   static DataType map(DataType key, DataType value, bool frozen = false);
   static DataType tuple(std::vector<DataType> fields);
+  /// Errors: invalid_argument (no positive dimension, counters), too_large (the limits above).
+  static Result<DataType> vector(const DataType& element, int64_t dimension);
   /// Not frozen. ASSERTs that there are fields, each with a name.
   static DataType user(UserTypeNames names, std::vector<DataType> fields);
 
@@ -98,17 +106,20 @@ class DataType {
   bool frozen() const { return frozen_; }
   bool is_collection() const { return kind_ == TypeKind::list || kind_ == TypeKind::set || kind_ == TypeKind::map; }
   bool is_user_type() const { return kind_ == TypeKind::udt; }
+  bool is_vector() const { return kind_ == TypeKind::vector; }
   /// Tuples and user-defined types, whose values have the same form. Fields that a value lacks at its end are null.
   bool has_fields() const { return kind_ == TypeKind::tuple || is_user_type(); }
   /// A collection or user-defined type whose elements or fields are cells of their own.
   bool is_multi_cell() const { return kind_ >= TypeKind::list && !frozen_; }
-  /// list, set: the element; map: key, value; tuple, udt: the fields; otherwise empty.
+  /// list, set, vector: the element; map: key, value; tuple, udt: the fields; otherwise empty.
   std::span<const DataType> arguments() const {
     return parts_ ? std::span<const DataType>(parts_->arguments) : std::span<const DataType>();
   }
   const DataType& element() const { return parts_->arguments[0]; }
   const DataType& key() const { return parts_->arguments[0]; }
   const DataType& value() const { return parts_->arguments[1]; }
+  /// The number of elements of a vector; 0 for other types.
+  uint32_t dimension() const { return parts_ ? parts_->dimension : 0; }
   /// Of a user-defined type only.
   const UserTypeNames& names() const { return parts_->names; }
   std::optional<size_t> find_field(std::string_view name) const;
@@ -117,6 +128,8 @@ class DataType {
   int depth() const { return parts_ ? parts_->depth : 1; }
   /// The size with every nested type written out, as in result metadata: 8 bytes for each type, and all names.
   size_t expanded_bytes() const { return parts_ ? parts_->expanded_bytes : bytes_per_type; }
+  /// The number of scalars in a value that has no nulls, and one entry in each collection.
+  size_t scalars() const { return parts_ ? parts_->scalars : 1; }
 
   /// The same type within frozen<>; types without arguments stay as they are.
   DataType freeze() const;
@@ -136,9 +149,12 @@ class DataType {
     int depth = 1;
     size_t expanded_bytes = bytes_per_type;
     UserTypeNames names;
+    uint32_t dimension = 0;
+    size_t scalars = 0;
   };
 
-  DataType(TypeKind kind, bool frozen, std::vector<DataType> arguments, UserTypeNames names = {});
+  DataType(TypeKind kind, bool frozen, std::vector<DataType> arguments, UserTypeNames names = {},
+           uint32_t dimension = 0);
   static uint32_t bit_of(TypeKind kind) { return 1U << static_cast<unsigned>(kind); }
 
   TypeKind kind_ = TypeKind::text;
@@ -146,7 +162,10 @@ class DataType {
   std::shared_ptr<const Parts> parts_;
 };
 
-/// Errors: too_large, beyond max_type_depth or max_expanded_type_bytes.
+/// Whether the CQL text of a type has vector<…>. Does not look into user-defined types.
+bool spells_vector(std::string_view type);
+
+/// Errors: too_large, beyond max_type_depth, max_expanded_type_bytes or max_vector_scalars.
 Status check_expansion(const DataType& type);
 
 /// True where the empty byte string is a value of the type although it encodes none, as for int; text and blob too.

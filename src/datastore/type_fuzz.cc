@@ -1,6 +1,7 @@
 // Arbitrary bytes as a type and values of it: whatever validate() accepts must survive every other function.
 #include <cstdlib>
 
+#include "datastore/cql/type_class.h"
 #include "datastore/literal.h"
 #include "datastore/type.h"
 
@@ -13,8 +14,14 @@ void require(bool condition) {
   if (!condition) std::abort();
 }
 
+DataType user_type_of(std::vector<DataType> fields) {
+  UserTypeNames names{.keyspace = "ks", .name = "u", .fields = {}};
+  for (size_t i = 0; i < fields.size(); ++i) names.fields.push_back(fmt::format("f{}", i));
+  return DataType::user(std::move(names), std::move(fields)).freeze();
+}
+
 DataType read_type(ByteReader& in, int depth) {
-  auto kind = static_cast<TypeKind>(in.u8() % 24);
+  auto kind = static_cast<TypeKind>(in.u8() % (static_cast<int>(TypeKind::vector) + 1));
   if (kind < TypeKind::list) return DataType(kind);
   if (depth == 0) return DataType(TypeKind::int_);
   switch (kind) {
@@ -26,9 +33,14 @@ DataType read_type(ByteReader& in, int depth) {
       DataType key = read_type(in, depth - 1);
       return DataType::map(std::move(key), read_type(in, depth - 1), true);
     }
+    case TypeKind::vector: {
+      const DataType element = read_type(in, depth - 1);
+      return DataType::vector(element, in.u8() % 4 + 1).value_or(element);
+    }
     default: {
       std::vector<DataType> fields;
       for (int i = in.u8() % 4; i >= 0; --i) fields.push_back(read_type(in, depth - 1));
+      if (kind == TypeKind::udt) return user_type_of(std::move(fields));
       return DataType::tuple(std::move(fields));
     }
   }
@@ -74,6 +86,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   DataType type = read_type(in, 4);
   auto parsed = DataType::parse(type.to_string());
   require(!parsed || *parsed == type);
+  require(cql::wire::type_of_class(cql::wire::class_of_type(type)) == type);
   size_t split = in.u16_be();
   BytesView a = in.raw(std::min<size_t>(split, in.remaining()));
   BytesView b = in.rest();
@@ -85,6 +98,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     Bytes decoded;
     if (decode_ordered(type, raw, (split & 1) != 0, decoded)) to_text(type, decoded);
     (void)DataType::parse(value);
+    (void)cql::wire::type_of_class(value);
     (void)from_text(type, value);
     if (validate(type, value)) check_one(type, value);
   }

@@ -108,6 +108,7 @@ void collect_user_types(const DataType& type, UserTypes& found) {
 
 bool extends(const DataType& later, const DataType& earlier) {
   if (later.kind() != earlier.kind() || later.frozen() != earlier.frozen()) return false;
+  if (later.dimension() != earlier.dimension()) return false;
   if (!later.is_user_type()) return std::ranges::equal(later.arguments(), earlier.arguments(), extends);
   const size_t count = earlier.arguments().size();
   if (later.names().name != earlier.names().name || later.arguments().size() < count) return false;
@@ -120,6 +121,7 @@ DataType without_user_types(const DataType& type) {
   std::vector<DataType> parts;
   for (const DataType& part : type.arguments()) parts.push_back(without_user_types(part));
   if (type.has_fields()) return DataType::tuple(std::move(parts));
+  if (type.is_vector()) return *DataType::vector(parts[0], type.dimension());  // no larger than `type`
   if (type.kind() == TypeKind::map) return DataType::map(parts[0], parts[1], type.frozen());
   if (type.kind() == TypeKind::set) return DataType::set(parts[0], type.frozen());
   return DataType::list(parts[0], type.frozen());

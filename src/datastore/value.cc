@@ -8,6 +8,7 @@
 #include "datastore/duration.h"
 #include "datastore/number.h"
 #include "datastore/type.h"
+#include "datastore/vector_value.h"
 
 namespace asterism::datastore {
 
@@ -283,6 +284,7 @@ bool allows_empty(TypeKind kind) {
     case TypeKind::list:
     case TypeKind::set:
     case TypeKind::map:
+    case TypeKind::vector:
       return false;
     default:
       return true;
@@ -313,6 +315,8 @@ Status validate(const DataType& type, BytesView value) {
     case TypeKind::tuple:
     case TypeKind::udt:
       return validate_tuple(type, value);
+    case TypeKind::vector:
+      return validate_vector(type, value);
     case TypeKind::time:
       return validate_time(value);
     case TypeKind::timeuuid:
@@ -351,6 +355,7 @@ Status validate(const DataType& type, BytesView value) {
 Bytes normalize(const DataType& type, BytesView value) {
   if (type.is_collection()) return normalize_collection(type, value);
   if (type.has_fields()) return normalize_tuple(type, value);
+  if (type.is_vector()) return normalize_vector(type, value);
   if (type.kind() == TypeKind::varint) return Bytes(shortest_varint(value));
   return Bytes(value);
 }
@@ -389,6 +394,8 @@ int compare(const DataType& type, BytesView a, BytesView b) {
     case TypeKind::set:
     case TypeKind::map:
       return compare_collections(type, a, b);
+    case TypeKind::vector:
+      return compare_vectors(type, a, b);
     default:
       return a.compare(b);
   }

@@ -11,6 +11,7 @@
 #include "datastore/cql/parser.h"
 #include "datastore/cql/values.h"
 #include "datastore/literal.h"
+#include "datastore/vector_value.h"
 
 namespace asterism {
 namespace {
@@ -43,6 +44,13 @@ std::string print_collection(const DataType& type, BytesView value, Style style)
     if (type.kind() == TypeKind::map) text += ": " + print(type.value(), in.raw(in.u32_be()), true, style);
   }
   return text + (list ? ']' : '}');
+}
+
+std::string print_vector(const DataType& type, BytesView value, Style style) {
+  std::vector<std::string> items;
+  for (const BytesView element : split_vector(type, value))
+    items.push_back(print(type.element(), element, true, style));
+  return fmt::format("[{}]", fmt::join(items, ", "));
 }
 
 std::string print_tuple(const DataType& type, BytesView value, Style style) {
@@ -84,6 +92,8 @@ std::string print(const DataType& type, BytesView value, bool nested, Style styl
     case TypeKind::set:
     case TypeKind::map:
       return print_collection(type, value, style);
+    case TypeKind::vector:
+      return print_vector(type, value, style);
     case TypeKind::tuple:
       return print_tuple(type, value, style);
     case TypeKind::udt:

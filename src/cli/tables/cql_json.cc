@@ -8,6 +8,7 @@
 #include "datastore/cql/lexer.h"
 #include "datastore/cql/values.h"
 #include "datastore/literal.h"
+#include "datastore/vector_value.h"
 
 namespace asterism {
 namespace {
@@ -46,6 +47,15 @@ void append_collection(const DataType& type, BytesView value, std::string& out) 
     to_json(type.value(), in.raw(in.u32_be()), out);
   }
   out += map ? '}' : ']';
+}
+
+void append_vector(const DataType& type, BytesView value, std::string& out) {
+  char before = '[';
+  for (const BytesView element : split_vector(type, value)) {
+    out += std::exchange(before, ',');
+    to_json(type.element(), element, out);
+  }
+  out += ']';
 }
 
 void append_tuple(const DataType& type, BytesView value, std::string& out) {
@@ -124,7 +134,19 @@ Result<Bytes> element_of(const DataType& type, const boost::json::value& value, 
   return from_json(type, value, forms);
 }
 
+Result<Bytes> vector_from_array(const DataType& type, const boost::json::array& array, const ValueForms& forms) {
+  if (array.size() != type.dimension()) return wrong_json(type, "an array of " + plural(array.size(), "element"));
+  Bytes bytes;
+  for (const boost::json::value& value : array) {
+    TRY(const Bytes element, element_of(type.element(), value, forms));
+    append_vector_element(type, element, bytes);
+  }
+  TRY_STATUS(validate(type, bytes));  // an element of fixed size must not be empty
+  return bytes;
+}
+
 Result<Bytes> from_array(const DataType& type, const boost::json::array& array, const ValueForms& forms) {
+  if (type.is_vector()) return vector_from_array(type, array, forms);
   Bytes bytes;
   if (type.kind() == TypeKind::tuple) {
     if (array.size() > type.arguments().size())
@@ -215,6 +237,8 @@ void to_json(const DataType& type, BytesView value, std::string& out) {
     case set:
     case map:
       return append_collection(type, value, out);
+    case vector:
+      return append_vector(type, value, out);
     case tuple:
       return append_tuple(type, value, out);
     case udt:

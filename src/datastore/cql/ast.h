@@ -349,6 +349,7 @@ struct Ordering {
   std::string column;
   bool descending = false;
   Position at;
+  std::optional<Term> nearest_to = {};  // ANN OF
 };
 struct Select {
   QualifiedName table;

@@ -19,7 +19,7 @@ Answer<void> MarkerSpecs::set(uint32_t marker, std::string keyspace, std::string
 }
 
 Answer<wire::WireType> MarkerSpecs::expand(const DataType& type) {
-  if (type.mentions(TypeKind::udt)) user_type_bytes_ += type.expanded_bytes();
+  if (type.mentions(TypeKind::udt) || type.mentions(TypeKind::vector)) user_type_bytes_ += type.expanded_bytes();
   if (user_type_bytes_ > user_type_bytes_max)
     return invalid("The user types of markers and results expand to more than {} bytes", user_type_bytes_max);
   return wire::wire_type_of(type);
@@ -190,6 +190,7 @@ class ExpressionMaker {
 Answer<Expression> ExpressionMaker::make_collection(const Term& term, const Receiver& receiver) {
   const DataType& type = receiver.type;
   const bool fits = (type.kind() == TypeKind::list && term.kind == Term::Kind::list) ||
+                    (type.is_vector() && term.kind == Term::Kind::list) ||
                     (type.kind() == TypeKind::set && term.kind == Term::Kind::set) ||
                     (type.kind() == TypeKind::map && term.kind == Term::Kind::map) ||
                     (type.kind() == TypeKind::tuple && term.kind == Term::Kind::tuple);

@@ -89,13 +89,15 @@ class JsonConverter {
     const bool tuple = type.kind() == TypeKind::tuple;
     if (tuple && array.size() > types.size()) return invalid("Tuple contains extra items (expected {})", types.size());
     if (tuple && array.size() < types.size()) return invalid("Tuple is missing items (expected {})", types.size());
+    if (type.is_vector() && array.size() != type.dimension())
+      return invalid("List had incorrect size: expected {} but given {}", type.dimension(), array.size());
     std::vector<MaybeBytes> items;
     for (size_t i = 0; i < array.size(); ++i) {
       TRY(MaybeBytes item, convert(types[i % types.size()], array[i]));
       if (!item && !tuple) return invalid("Invalid null element in {}", to_string(type.kind()));
       items.push_back(std::move(item));
     }
-    return join_collection(type.kind(), items);
+    return type.is_vector() ? join_vector(type, items) : join_collection(type.kind(), items);
   }
 
   Answer<Bytes> from_object(const DataType& type, const boost::json::object& object) const {

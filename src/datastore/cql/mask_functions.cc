@@ -30,6 +30,8 @@ Bytes default_mask(const DataType& type) {
       return Bytes(16, '\0');
     case TypeKind::timeuuid:
       return make_timeuuid(timeuuid_ticks(0), 0x8080808080808080);  // min_timeuuid(0)
+    case TypeKind::vector:
+      return join_vector(type, std::vector<MaybeBytes>(type.dimension(), default_mask(type.element())));
     case TypeKind::tuple:
     case TypeKind::udt: {
       std::vector<MaybeBytes> fields;

@@ -7,6 +7,7 @@
 #include "datastore/cql/mask_functions.h"
 #include "datastore/cql/math_functions.h"
 #include "datastore/cql/operator_functions.h"
+#include "datastore/cql/similarity.h"
 #include "datastore/cql/time_arithmetic.h"
 
 namespace asterism::cql {
@@ -42,7 +43,7 @@ Answer<Overloads> cast_functions(const Call& call) {
 /// Each gives the overloads for a call, or none where the name is not one of its own.
 constexpr Answer<Overloads> (*function_families[])(const Call&) = {
     cast_functions, floor_functions,    mask_functions, collection_functions,
-    math_functions, operator_functions, json_functions,
+    math_functions, operator_functions, json_functions, similarity_functions,
 };
 
 Answer<Overloads> candidates_for(const Call& call) {

@@ -51,6 +51,10 @@ bool Parser::select_tail(Select& out) {
       Ordering& ordering = out.order_by.emplace_back();
       ordering.at = token_.at;
       if (!name(ordering.column)) return false;
+      if (token_.kind == Token::Kind::word && token_.content() == "ann") {
+        advance();
+        if (!expect(Keyword::k_of) || !term(ordering.nearest_to.emplace())) return false;
+      }
       ordering.descending = accept(Keyword::k_desc);
       if (!ordering.descending) accept(Keyword::k_asc);
     } while (accept(','));

@@ -63,7 +63,7 @@ struct Plan {
   std::vector<std::string> marker_names;
   /// The keyspace and table or type that it is about; empty for USE, and the table's for batches of several.
   std::string keyspace, table;
-  /// The sum of DataType::expanded_bytes() over the markers and result columns with user-defined types.
+  /// The sum of DataType::expanded_bytes() over the markers and result columns with user-defined types or vectors.
   size_t user_type_bytes = 0;
 
   bool is_current(const datastore::Schema& schema) const { return schema_version == schema.version_index(); }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "datastore/cql/json_print.h"
+#include "datastore/cql/nearest.h"
 #include "datastore/cql/selection.h"
 
 namespace asterism::cql {
@@ -23,7 +24,8 @@ class SelectPlanner {
     TRY_STATUS(group_by());
     TRY_STATUS(limits());
     TRY_STATUS(distinct());
-    TRY_STATUS(order_by());
+    TRY(plan_->nearest, plan_nearest(select_, *plan_, specs_));
+    if (!plan_->nearest) TRY_STATUS(order_by());
     plan_->fingerprint = fingerprint(true);
     plan_->stable_fingerprint = fingerprint(!select_.selectors.empty());
     if (select_.json) select_as_json();

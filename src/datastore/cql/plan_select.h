@@ -43,6 +43,8 @@ struct AggregateCall {
   std::vector<Selection> argument;  // one, or none for count(*)
 };
 
+struct NearestPlan;
+
 struct SelectPlan {
   TablePtr table;
   const VirtualTable* virtual_table = nullptr;
@@ -61,6 +63,7 @@ struct SelectPlan {
     bool descending = false;
   };
   std::vector<Order> order_by;
+  std::shared_ptr<const NearestPlan> nearest;  // ORDER BY … ANN OF; then `order_by` is empty
   RareExpression limit, per_partition_limit;
   std::vector<Selection> selections;
   /// Tells paging states of different queries apart.

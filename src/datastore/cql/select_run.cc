@@ -81,6 +81,11 @@ Answer<void> SelectRun::prepare() {
         "remove the ORDER BY or the IN and sort client side, or disable paging for this query");
   }
   if (options_.paging_state) TRY_STATUS(resume_page());
+  if (plan_.nearest) {
+    if (options_.paging_state) return bad_paging_state();  // ANN gives one page
+    TRY(nearest_, NearestRows::create(plan_, bindings_, remaining_));
+    sorts_ = true;
+  }
 
   if (options_.new_metadata_id) {
     wire::ResultMetadata changed = whole_.result;
@@ -466,6 +471,7 @@ Answer<void> SelectRun::emit(const RowValues& row, const std::vector<MaybeBytes>
 }
 
 Answer<void> SelectRun::collect(const RowValues& row) {
+  if (nearest_) return nearest_->offer(row);
   Bytes order;
   for (const auto& [column, descending] : plan_.order_by) {
     // Static content without rows has no clustering values and comes first in the table's own order.
@@ -483,6 +489,10 @@ Answer<void> SelectRun::collect(const RowValues& row) {
 }
 
 Answer<void> SelectRun::emit_sorted() {
+  if (nearest_) {
+    for (const auto& [score, row] : nearest_->rows()) TRY_STATUS(emit(row, {}));
+    return {};
+  }
   std::vector<size_t> order(collected_.size());
   for (size_t i = 0; i < order.size(); ++i) order[i] = i;
   std::ranges::sort(order, [&](size_t a, size_t b) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "datastore/cql/execute.h"
+#include "datastore/cql/nearest.h"
 #include "datastore/cql/paging.h"
 #include "datastore/cql/plan_select.h"
 
@@ -67,7 +68,7 @@ class SelectRun {
   std::vector<BoundFilter> filters_;
   uint32_t per_partition_limit_ = UINT32_MAX;
   uint32_t remaining_ = UINT32_MAX;
-  bool sorts_ = false;  // several partitions and ORDER BY
+  bool sorts_ = false;  // several partitions and ORDER BY, or ANN
 
   // Where the run is.
   size_t stage_ = 0;
@@ -86,6 +87,7 @@ class SelectRun {
   Bytes group_key_;
   std::vector<std::unique_ptr<Aggregate>> aggregates_;
   std::vector<std::pair<Bytes, std::vector<MaybeBytes>>> collected_;
+  std::unique_ptr<NearestRows> nearest_;  // for ANN, instead of collected_
 
   Bytes out_;
   std::optional<wire::RowsWriter> writer_;

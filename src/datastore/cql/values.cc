@@ -6,6 +6,7 @@
 #include <cmath>
 
 #include "datastore/literal.h"
+#include "datastore/vector_value.h"
 
 namespace asterism::cql {
 
@@ -114,6 +115,10 @@ std::string cast_to_text(TypeKind from, BytesView value) {
 }
 
 std::vector<MaybeView> split_collection(const DataType& type, BytesView value) {
+  if (type.is_vector()) {
+    const std::vector<BytesView> elements = split_vector(type, value);
+    return {elements.begin(), elements.end()};
+  }
   std::vector<MaybeView> items;
   ByteReader in(value);
   uint64_t left = type.has_fields() ? type.arguments().size() : in.u32_be();
@@ -147,6 +152,12 @@ Bytes join_collection(TypeKind kind, std::span<const MaybeBytes> items) {
   return join_collection(kind, std::vector<MaybeView>(items.begin(), items.end()));
 }
 
+Bytes join_vector(const DataType& type, std::span<const MaybeBytes> items) {
+  Bytes value;
+  for (const MaybeBytes& item : items) append_vector_element(type, *item, value);
+  return value;
+}
+
 Bytes without_trailing_nulls(const DataType& type, BytesView value) {
   const auto types = type.arguments();
   if (types.empty()) return Bytes(value);
@@ -155,6 +166,7 @@ Bytes without_trailing_nulls(const DataType& type, BytesView value) {
     const DataType& item_type = types[items.size() % types.size()];
     items.push_back(item ? without_trailing_nulls(item_type, *item) : MaybeBytes());
   }
+  if (type.is_vector()) return join_vector(type, items);
   while (!items.empty() && !items.back()) items.pop_back();
   if (type.has_fields() && items.empty()) items.emplace_back();  // drivers read a value without any field as null
   return join_collection(type.kind(), items);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "datastore/cql/notation.h"
+#include "datastore/cql/type_class.h"
 
 namespace asterism::cql::wire {
 
@@ -123,9 +124,7 @@ Result<DataType> convert(const WireType& type, int depth) {
       return DataType::user({.keyspace = type.keyspace, .name = type.name, .fields = type.field_names},
                             std::move(arguments));
     case TypeId::custom:
-      for (const LaterType& later : later_types)
-        if (later.class_name == type.name) return convert({later.id}, depth);
-      break;
+      return type_of_class(type.name);
     default:
       for (uint8_t kind = 0; kind < static_cast<uint8_t>(TypeKind::list); ++kind)
         if (datastore::protocol_id(static_cast<TypeKind>(kind)) == static_cast<uint16_t>(type.id))
@@ -137,6 +136,7 @@ Result<DataType> convert(const WireType& type, int depth) {
 }  // namespace
 
 WireType wire_type_of(const DataType& type) {
+  if (type.is_vector()) return {.id = TypeId::custom, .name = class_of_type(type)};
   WireType wire{static_cast<TypeId>(datastore::protocol_id(type.kind()))};
   for (const DataType& argument : type.arguments()) wire.parameters.push_back(wire_type_of(argument));
   if (type.is_user_type()) {
