@@ -34,6 +34,7 @@ Coordinator::Coordinator(CoordinatorOptions options, Member& member, const Schem
           replica, [this](Bytes mutation) { return write_from_batch(std::move(mutation)); },
           member.options.log.child("coordinator")),
       requests_(options_.max_requests),
+      traces_(options_.self, member.ports.clock, member.ports.random, rpc_, cluster_, liveness_),
       tasks_(member.ports.executor) {}
 
 Coordinator::~Coordinator() { tasks_.cancel(); }
@@ -413,6 +414,11 @@ struct Coordinator::ReadState : Tally, std::enable_shared_from_this<ReadState> {
   bool data_present() const {
     return std::ranges::any_of(answers, [](const Answer& answer) { return !answer.digest_only; });
   }
+  void trace_answers(Trace& trace) const {
+    for (const Answer& answer : answers)
+      trace.add(answer.digest_only ? "Replica has answered with a digest" : "Replica has answered with data",
+                answer.node);
+  }
   /// What comes of it holds the core for long.
   bool has_long_answer() const {
     return std::ranges::any_of(answers, [](const Answer& answer) { return answer.bytes.size() >= long_answer_bytes; });
@@ -579,6 +585,7 @@ Task<Served<ReadPage>> Coordinator::read_once(const TablePtr& table, ReadCommand
     }
   }
   co_await gather(*state, spare);
+  if (command.trace != nullptr) state->trace_answers(*command.trace);
   if (!state->ready()) {
     retry = state->wrong_epoch;
     RequestFailure failed = state->describe(consistency, cluster_);
@@ -589,6 +596,7 @@ Task<Served<ReadPage>> Coordinator::read_once(const TablePtr& table, ReadCommand
   if (state->has_long_answer()) co_await long_turn();
   if (!state->equal() && !options_.defects.has(defect::stale_read_repair)) {
     ++counters_.digest_mismatches;
+    if (command.trace != nullptr) command.trace->add("Digest mismatch: repairing the replicas");
     co_return co_await reconcile(state, *route, deadline, retry);
   }
   const auto data = std::ranges::find(state->answers, false, &ReadState::Answer::digest_only);

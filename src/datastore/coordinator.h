@@ -13,6 +13,7 @@
 #include "datastore/replica_service.h"
 #include "datastore/routing.h"
 #include "datastore/table_service.h"
+#include "datastore/trace_store.h"
 #include "runtime/channel.h"
 
 namespace asterism::datastore {
@@ -70,6 +71,7 @@ class Coordinator final : public TableService {
   };
   const Counters& counters() const { return counters_; }
   PaxosProposer& paxos() { return paxos_; }
+  TraceStore& traces() { return traces_; }
 
  private:
   friend class PaxosProposer;
@@ -138,6 +140,7 @@ class Coordinator final : public TableService {
   Counters counters_;
   Semaphore requests_;
   Duration usual_read_ = 2ms;  // smoothed time in which replicas answer reads
+  TraceStore traces_;
   TaskGroup tasks_;
 };
 

@@ -10,6 +10,8 @@
 
 namespace asterism::datastore {
 
+class Trace;
+
 /// Changes of one partition. Encoded: table u32, token u64, partition key, then (place, clustering key, value) each;
 /// `value` is what encode_row or encode_head gives. A replica stores the changes as they are: merging makes it right.
 class Mutation {
@@ -91,6 +93,8 @@ struct ReadCommand {
   /// Columns that the table has no more (Table::dropped_ids): a row with nothing else is not live. Not encoded, for
   /// each node has the schema.
   std::vector<uint32_t> dropped_columns;
+  /// Where the coordinator records which replicas answered. Not encoded; valid only until the read returns.
+  Trace* trace = nullptr;
 
   Bytes encode() const;
   static Result<ReadCommand> decode(ByteReader& in);

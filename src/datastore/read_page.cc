@@ -22,6 +22,7 @@ Result<ReadPage> live_page(const ReadCommand& command, Bytes encoded_result) {
     live.key = partition.key;
     if (!partition.head.empty()) {
       TRY(live.head, decode_head(partition.head));
+      page.tombstones += static_cast<uint32_t>(live.head.ranges.size()) + (live.head.deletion.none() ? 0 : 1);
     }
     if (!partition.static_row.empty()) {
       TRY_STATUS(decode_row(partition.static_row, live.static_row));
@@ -31,8 +32,9 @@ Result<ReadPage> live_page(const ReadCommand& command, Bytes encoded_result) {
     ReadResultReader::Row row;
     while (in.next(row)) {
       if (!nothing_deleted || !row_is_always_live(row.row)) {
-        TRY(const bool is_live,
-            row_is_live(row.row, live.head.deletion_of(row.clustering), command.now_s, command.dropped_columns));
+        const DeletionTime covering = live.head.deletion_of(row.clustering);
+        TRY(const bool is_live, row_is_live(row.row, covering, command.now_s, command.dropped_columns));
+        if (!is_live && covering.none()) ++page.tombstones;
         if (!is_live) continue;
       }
       // In few steps to the size of a page.

@@ -29,6 +29,7 @@ struct LivePartition {
 struct ReadPage {
   std::vector<LivePartition, FrameAllocator<LivePartition>> partitions;  // those with anything live
   bool complete = true;
+  uint32_t tombstones = 0;  // deletions of partitions and ranges, and deleted or expired rows, that the read passed
   Bytes next;
   Bytes storage;  // what the partitions point into; not to be changed
 };

@@ -311,7 +311,7 @@ bool spells_vector(std::string_view type) {
   cql::Lexer lexer(type);
   bool after_vector = false;
   for (cql::Token token = lexer.next(); token.kind != cql::Token::Kind::end; token = lexer.next()) {
-    if (token.kind == cql::Token::Kind::error) return false;  // no type at all
+    if (token.kind == cql::Token::Kind::bad) return false;  // no type at all
     if (after_vector && token.is('<')) return true;
     after_vector = token.kind == cql::Token::Kind::word && token.content() == "vector";
   }

@@ -47,11 +47,11 @@ ClientFaces::ClientFaces(Node& node, NodePorts ports, NodeEnvironment* environme
       cql_(cql_options(node.config()), ports.executor, ports.clients(), statements_, prepared_, node.cluster(),
            node.schema(), node.liveness(), node.metadata().state(),
            cql::CqlAccess{node.access(), authenticator_, node.config().authentication, &limits_}, roles_,
-           log_.child("cql")),
+           node.tables().traces(), log_.child("cql")),
       guard_(node.http_guard()),
       console_(node, ports.executor, environment, statements_, roles_, authenticator_, limits_, guard_) {
-  cql::add_system_tables(virtual_tables_,
-                         {node.config().id, node.config().cluster_name, node.cluster(), node.schema(), prepared_});
+  cql::add_system_tables(virtual_tables_, {node.config().id, node.config().cluster_name, node.cluster(), node.schema(),
+                                           prepared_, &node.tables().traces()});
   add_system_views(virtual_tables_, cql_, node.schema(), shown_settings(node.config()));
   if (environment == nullptr) return;
   joins_ = std::make_unique<JoinRequests>(node, ports_.executor, ports_.clock, *environment);

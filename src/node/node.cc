@@ -330,7 +330,7 @@ Task<std::vector<std::pair<std::string, std::string>>> Node::verify_services(Ins
   co_return all;
 }
 
-datastore::TableService& Node::tables() { return parts_->tables->coordinator; }
+datastore::Coordinator& Node::tables() { return parts_->tables->coordinator; }
 datastore::AntiEntropy& Node::anti_entropy() { return parts_->tables->anti_entropy; }
 const datastore::Purger& Node::purger() const { return parts_->tables->purger; }
 datastore::Hints& Node::hints() { return parts_->tables->hints; }

@@ -160,7 +160,7 @@ class Node {
   Liveness& liveness();
   Rpc& rpc();
   raft::Host& raft_host();
-  datastore::TableService& tables();
+  datastore::Coordinator& tables();
   datastore::AntiEntropy& anti_entropy();
   const datastore::Purger& purger() const;
   datastore::Hints& hints();

@@ -185,11 +185,11 @@ def test_settings_and_source(types):
     (types.folder / "some.cql").write_text("SELECT k FROM shell.types WHERE k = 1;\nDESCRIBE CLUSTER\n")
     said = types(f"SOURCE '{types.folder}/some.cql'")
     assert "(1 rows)" in said and "Cluster: asterism" in said
-    # Requests are not traced; that must not keep anybody waiting.
     said = types("TRACING ON\nSELECT k FROM shell.types WHERE k = 1;\n"
                  "INSERT INTO shell.types (k, c) VALUES (3, now());\nTRACING OFF\n"
                  "SELECT c FROM shell.types WHERE k = 3;")
     assert said.count("(1 rows)") == 2
+    assert said.count("Request complete") == 2 and "Executing single-partition query on shell.types" in said
 
 
 @pytest.mark.parametrize("text, error", [

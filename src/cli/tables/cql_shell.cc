@@ -4,6 +4,7 @@
 #include <charconv>
 #include <csignal>
 
+#include "base/ascii.h"
 #include "base/utf8.h"
 #include "cli/output.h"
 #include "cli/tables/cql_access.h"
@@ -34,6 +35,7 @@ constexpr const char* help_text =
   CONSISTENCY [QUORUM]               how many replicas must answer; without a level: says it
   PAGING [50 | OFF]                  rows on a page
   EXPAND [ON | OFF | AUTO]           a line for each value; AUTO: where rows are wider than the terminal
+  TRACING [ON | OFF]                 shows the steps of each request, and when they were done
   SOURCE 'file.cql'                  runs the statements of a file
   HELP, EXIT, QUIT
 
@@ -264,6 +266,7 @@ bool CqlShell::run_statement(const StatementSplitter::Statement& statement, cons
   cql::CqlQueryOptions options;
   options.consistency = options_.consistency;
   options.page_size = person ? page_size_ : script_page_size;
+  options.tracing = tracing_;
   Page page;
   Duration took{0};
   while (!leaving_) {
@@ -272,17 +275,20 @@ bool CqlShell::run_statement(const StatementSplitter::Statement& statement, cons
     took += core_.executor().now() - begun;
     if (!reply && person) return refuse(reply.error().message);
     if (!reply) return refuse(fmt::format("{}:{}: {}", source, statement.line, reply.error().message));
+    const auto* rows = reply->get<wire::Rows>();
+    if (!rows) show_trace(*reply);
     if (reply->error()) return report(*reply->error(), statement, source);
     note_change(*reply);
-    const auto* rows = reply->get<wire::Rows>();
     if (!rows) return true;
     show_rows(*rows, page);
     const bool more = rows->metadata.paging_state.has_value();
     if (more) options.paging_state = *rows->metadata.paging_state;
+    if (more) show_trace(*reply);
     if (!more || (person && !wants_more())) {
       if (!page.statements)
         say(fmt::format("{}({}{})  {}", page.expanded ? "" : "\n", plural(page.rows, "row"), more ? " so far" : "",
                         dim(milliseconds(took))));
+      if (!more) show_trace(*reply);
       return true;
     }
   }
@@ -336,6 +342,30 @@ bool CqlShell::set_paging(std::string_view word) {
   return true;
 }
 
+bool CqlShell::set_tracing(std::string_view word) {
+  const std::string wanted = folded(word);
+  if (!wanted.empty() && wanted != "on" && wanted != "off") return refuse("TRACING takes ON or OFF");
+  if (wanted == "on" && options_.json) return refuse("TRACING ON does not go with --json, which prints only rows");
+  if (!wanted.empty()) tracing_ = wanted == "on";
+  say(tracing_ ? "Tracing is on." : "Tracing is off.");
+  return true;
+}
+
+void CqlShell::show_trace(const CqlReply& traced) {
+  if (!tracing_) return;
+  const auto& id = traced.response.extras.tracing_id;
+  if (!id) return print_error("no trace: the cluster's feature level is too low");
+  const std::string uuid = to_text(datastore::TypeKind::uuid, Bytes(id->begin(), id->end()));
+  const auto events = ask(
+      "SELECT source_elapsed AS microseconds, source, activity FROM system_traces.events WHERE session_id = " + uuid,
+      {});
+  if (!events) return print_error("no trace: " + events.error().message);
+  if (events->error()) return print_error("no trace: " + printable(events->error()->message));
+  say("\nTracing session " + uuid);
+  Page page;
+  if (const auto* rows = events->get<wire::Rows>()) show_rows(*rows, page);
+}
+
 bool CqlShell::run_source(std::string_view argument) {
   const std::string path(argument);
   if (path.empty()) return refuse("SOURCE takes a file: SOURCE 'statements.cql'");
@@ -363,6 +393,7 @@ bool CqlShell::run_command(const std::string& command, const StatementSplitter::
   if (command == "CONSISTENCY") return set_consistency(argument);
   if (command == "EXPAND") return set_expand(argument);
   if (command == "PAGING") return set_paging(argument);
+  if (command == "TRACING") return set_tracing(argument);
   if (command == "SOURCE") return run_source(argument);
   const std::string where = source.empty() ? "" : fmt::format("{}:{}: ", source, statement.line);
   if (command == "COPY")

@@ -46,6 +46,9 @@ class CqlShell {
   bool set_consistency(std::string_view word);
   bool set_expand(std::string_view word);
   bool set_paging(std::string_view word);
+  bool set_tracing(std::string_view word);
+  /// Does nothing unless tracing is on.
+  void show_trace(const cql::CqlReply& traced);
   bool run_source(std::string_view argument);
   void show_rows(const cql::wire::Rows& rows, Page& page);
   void show_table(const std::vector<datastore::DataType>& types, const cql::wire::Rows& rows, Page& page);
@@ -66,6 +69,7 @@ class CqlShell {
   Expand expand_ = Expand::automatic;
   int32_t page_size_ = 100;  // 0: all at once
   int sources_ = 0;          // SOURCE within SOURCE
+  bool tracing_ = false;
   bool leaving_ = false, interrupted_ = false, watching_ = false;
   std::optional<Instant> names_read_;
   SchemaNames names_;

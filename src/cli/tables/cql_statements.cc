@@ -18,8 +18,8 @@ constexpr auto commands = std::to_array<std::string_view>(
     {"HELP", "EXIT", "QUIT", "CONSISTENCY", "EXPAND", "PAGING", "SOURCE", "COPY", "TRACING", "CAPTURE", "LOGIN"});
 constexpr auto first_words = std::to_array<std::string_view>(
     {"ALTER", "BEGIN BATCH", "BEGIN UNLOGGED BATCH", "CONSISTENCY", "CREATE", "DELETE", "DESCRIBE", "DROP", "EXIT",
-     "EXPAND", "GRANT", "HELP", "INSERT", "LIST", "PAGING", "QUIT", "REVOKE", "SELECT", "SOURCE", "TRUNCATE", "UPDATE",
-     "USE"});
+     "EXPAND", "GRANT", "HELP", "INSERT", "LIST", "PAGING", "QUIT", "REVOKE", "SELECT", "SOURCE", "TRACING", "TRUNCATE",
+     "UPDATE", "USE"});
 constexpr auto other_words = std::to_array<std::string_view>(
     {"ALLOW FILTERING", "AND", "APPLY BATCH;", "AS", "ASC", "BY", "CLUSTERING ORDER", "CONTAINS", "DESC", "DISTINCT",
      "EXISTS", "FROM", "FROZEN", "GROUP BY", "IF", "IN", "INSERT", "INTO", "KEY", "KEYSPACE", "LIMIT", "LOGIN", "NOT",
@@ -231,6 +231,8 @@ Completion complete_cql(std::string_view statement, const SchemaNames& names, co
     candidates.keywords(levels);
   } else if (same_word(first, "EXPAND")) {
     candidates.keywords(std::to_array<std::string_view>({"ON", "OFF", "AUTO"}));
+  } else if (same_word(first, "TRACING")) {
+    candidates.keywords(std::to_array<std::string_view>({"ON", "OFF"}));
   } else if (same_word(first, "PAGING")) {
     candidates.keywords(std::to_array<std::string_view>({"OFF"}));
   } else if (previous.is(Keyword::k_use) || previous.is(Keyword::k_keyspace)) {

@@ -108,9 +108,9 @@ Result<int16_t> CqlClient::free_stream() {
   return stream;
 }
 
-Task<Result<CqlReply>> CqlClient::call(const wire::RequestMessage& message, Instant deadline) {
+Task<Result<CqlReply>> CqlClient::call(const wire::RequestMessage& message, Instant deadline, bool tracing) {
   CO_TRY(const int16_t stream, free_stream());
-  CO_TRY_STATUS(wire::encode_request({message, false, {}}, options_.version, stream, unsent_));
+  CO_TRY_STATUS(wire::encode_request({message, tracing, {}}, options_.version, stream, unsent_));
   co_return co_await answer_on(stream, deadline);
 }
 
@@ -137,7 +137,7 @@ Task<Result<CqlReply>> CqlClient::answer_on(int16_t stream, Instant deadline) {
 Task<Result<CqlReply>> CqlClient::query(std::string text, Instant deadline, std::vector<CqlValue> values,
                                         CqlQueryOptions options) {
   const wire::RequestMessage message = wire::Query{text, parameters_of(options, values)};
-  co_return co_await call(message, deadline);
+  co_return co_await call(message, deadline, options.tracing);
 }
 
 Task<Result<CqlReply>> CqlClient::prepare(std::string text, Instant deadline, std::string keyspace) {
@@ -152,7 +152,7 @@ Task<Result<CqlReply>> CqlClient::execute(wire::Prepared prepared, std::vector<C
   options.keyspace.clear();
   const wire::RequestMessage message =
       wire::Execute{prepared.id, prepared.result_metadata_id, parameters_of(options, values)};
-  co_return co_await call(message, deadline);
+  co_return co_await call(message, deadline, options.tracing);
 }
 
 Task<Result<CqlReply>> CqlClient::batch(wire::BatchType type, std::vector<Statement> statements, Instant deadline,
@@ -166,7 +166,7 @@ Task<Result<CqlReply>> CqlClient::batch(wire::BatchType type, std::vector<Statem
   request.timestamp_us = options.timestamp_us;
   if (!options.keyspace.empty()) request.keyspace = options.keyspace;
   const wire::RequestMessage message = std::move(request);
-  co_return co_await call(message, deadline);
+  co_return co_await call(message, deadline, options.tracing);
 }
 
 Task<Result<std::vector<std::vector<std::optional<Bytes>>>>> CqlClient::query_all(std::string text, Instant deadline,

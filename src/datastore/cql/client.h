@@ -47,6 +47,7 @@ struct CqlQueryOptions {
   std::optional<int64_t> timestamp_us = {};
   bool skip_metadata = false;
   std::string keyspace = {};  // v5
+  bool tracing = false;
 };
 
 /// Requests may be under way at once; each answer finds its own. An ERROR of the server is a reply, not an Error.
@@ -76,7 +77,7 @@ class CqlClient {
   Task<Result<std::vector<std::vector<std::optional<Bytes>>>>> query_all(std::string text, Instant deadline,
                                                                          CqlQueryOptions options = {});
   /// Any request. What it points to must live until it is sent, which is before this returns.
-  Task<Result<CqlReply>> call(const wire::RequestMessage& message, Instant deadline);
+  Task<Result<CqlReply>> call(const wire::RequestMessage& message, Instant deadline, bool tracing = false);
   /// A request that is encoded already: one whole envelope in the client's version, whose stream is set here.
   Task<Result<CqlReply>> call_encoded(Bytes envelope, Instant deadline);
 

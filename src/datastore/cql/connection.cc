@@ -327,6 +327,7 @@ Task<void> Connection::run_request(std::unique_ptr<Work> work, Pipeline::Ticket 
   // has_room() guessed what the requests before this one would answer.
   while (full()) co_await pipeline_.progress();
   Ran ran{.begun = server_.executor_.now()};
+  if (work->request->tracing) ran.trace = begin_trace(message);
   bool statement = true;
   if (pipeline_.closed()) {
     statement = false;  // The client is gone, and the statement has not begun.
@@ -338,8 +339,9 @@ Task<void> Connection::run_request(std::unique_ptr<Work> work, Pipeline::Ticket 
     co_await run_batch(*batch, stream, ran);
   } else {
     statement = false;
-    run_prepare(std::get<wire::Prepare>(message), stream);
+    run_prepare(std::get<wire::Prepare>(message), stream, ran);
   }
+  if (ran.trace) end_trace(*ran.trace, message);
   auto& counters = server_.counters_;
   const Instant ended = server_.executor_.now();
   if (statement) {
@@ -353,6 +355,18 @@ Task<void> Connection::run_request(std::unique_ptr<Work> work, Pipeline::Ticket 
   ticket.answered();
 }
 
+[[gnu::noinline]] std::unique_ptr<Trace> Connection::begin_trace(const wire::RequestMessage& request) {
+  std::unique_ptr<Trace> trace = server_.traces_.begin();
+  if (trace) trace_options(*trace, request);
+  return trace;
+}
+
+[[gnu::noinline]] void Connection::end_trace(const Trace& trace, const wire::RequestMessage& request) {
+  server_.traces_.keep(trace, {.role = principal_ ? principal_->role() : "",
+                               .client_host = pipeline_.stream().remote_address().host,
+                               .request = traced_request_name(request)});
+}
+
 void Connection::send_event(const wire::Event& event) {
   if (pipeline_.closed() || (events_ & event_bit(type_of(event))) == 0) return;
   ++server_.counters_.events_sent;
@@ -363,11 +377,10 @@ void Connection::send_error(CqlErrorCode code, std::string text, int16_t stream)
   send(wire::ErrorResponse{code, std::move(text), {}}, stream);
 }
 
-void Connection::send(wire::ResponseMessage message, int16_t stream, std::vector<std::string> warnings) {
+void Connection::send(wire::ResponseMessage message, int16_t stream, wire::ResponseExtras extras) {
   if (pipeline_.closed()) return;
   if (auto* error = std::get_if<wire::ErrorResponse>(&message)) ++server_.counters_.errors[error->code];
-  wire::Response response{std::move(message), {}};
-  response.extras.warnings = std::move(warnings);
+  const wire::Response response{std::move(message), std::move(extras)};
   auto status = wire::encode_response(response, version(), stream, pipeline_.output());
   if (!status) return send_error(CqlErrorCode::server_error, status.error().to_string(), stream);
   pipeline_.flush();

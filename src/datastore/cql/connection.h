@@ -3,6 +3,7 @@
 
 #include "datastore/cql/message.h"
 #include "datastore/cql/server.h"
+#include "datastore/cql/tracing.h"
 #include "gateway/pipeline.h"
 
 namespace asterism::cql {
@@ -21,6 +22,7 @@ struct Ran {
   Instant begun;
   StatementKind kind = StatementKind::other;
   bool failed = true;
+  std::unique_ptr<Trace> trace = {};  // null unless the request is traced
 };
 
 /// Reads requests and starts them in a pipeline. A request that has been started runs to its end even where the client
@@ -59,6 +61,8 @@ class Connection final : private Recipient {
   void dismiss();
   void start(std::unique_ptr<Work> work);
   Task<void> run_request(std::unique_ptr<Work> work, Pipeline::Ticket ticket);
+  std::unique_ptr<Trace> begin_trace(const wire::RequestMessage& request);
+  void end_trace(const Trace& trace, const wire::RequestMessage& request);
   /// Lets the client read why it is closed before it is.
   Task<void> part();
 
@@ -66,17 +70,20 @@ class Connection final : private Recipient {
   Task<void> run_query(wire::Query& query, int16_t stream, Ran& ran);
   Task<void> run_execute(wire::Execute& request, int16_t stream, Ran& ran);
   Task<void> run_batch(wire::Batch& batch, int16_t stream, Ran& ran);
-  void run_prepare(const wire::Prepare& request, int16_t stream);
+  void run_prepare(const wire::Prepare& request, int16_t stream, Ran& ran);
   Task<void> run_role_statement(const RoleStatement& statement, std::string_view keyspace, int16_t stream, Ran& ran);
   void audit_change(const Plan& plan, const Outcome& outcome) const;
   const Principal* principal() const { return principal_ ? &*principal_ : nullptr; }
   Answer<PreparedPtr> find_prepared(BytesView id);
-  Answer<QueryOptions> options_for(const Plan& plan, wire::QueryParameters& parameters, int16_t stream, Instant begun);
+  Answer<QueryOptions> options_for(const Plan& plan, wire::QueryParameters& parameters, int16_t stream, const Ran& ran);
   void describe_to_client(const Describe& statement, std::string_view keyspace, int16_t stream, Ran& ran);
   void deliver(Outcome&& outcome, int16_t stream, Ran& ran);
+  /// send() and send_envelope() for a request that may be traced.
+  void reply(wire::ResponseMessage message, int16_t stream, const Ran& ran, std::vector<std::string> warnings = {});
+  void reply_rows(RowsResult&& rows, const Ran& ran);
 
   // Answers (connection.cc).
-  void send(wire::ResponseMessage message, int16_t stream, std::vector<std::string> warnings = {});
+  void send(wire::ResponseMessage message, int16_t stream, wire::ResponseExtras extras = {});
   void send_error(wire::CqlErrorCode code, std::string text, int16_t stream);
   /// That a statement without rows is done.
   void send_done(int16_t stream);

@@ -44,7 +44,7 @@ wire::ErrorResponse unprepared(BytesView id) {
 }  // namespace
 
 Answer<QueryOptions> Connection::options_for(const Plan& plan, wire::QueryParameters& parameters, int16_t stream,
-                                             Instant begun) {
+                                             const Ran& ran) {
   Answer<QueryOptions> made;  // filled where the caller wants it
   QueryOptions& options = *made;
   options.consistency = parameters.consistency;
@@ -63,12 +63,13 @@ Answer<QueryOptions> Connection::options_for(const Plan& plan, wire::QueryParame
   options.paging_state = parameters.paging_state;
   options.timestamp_us = parameters.timestamp_us;
   options.now_in_seconds = parameters.now_in_seconds;
-  options.deadline = begun + limit_of(plan, server_.options_);
+  options.deadline = ran.begun + limit_of(plan, server_.options_);
   options.read_limit = server_.options_.read_timeout;
   options.recipient = this;
   options.version = version();
   options.stream = stream;
   options.principal = principal();
+  options.trace = ran.trace.get();
   return made;
 }
 
@@ -76,16 +77,19 @@ Answer<QueryOptions> Connection::options_for(const Plan& plan, wire::QueryParame
 [[gnu::noinline]] Task<void> Connection::run_query(wire::Query& query, int16_t stream, Ran& ran) {
   const std::string keyspace(query.parameters.keyspace.value_or(keyspace_));
   auto statement = parse_text(query.text);
-  if (!statement) co_return send(std::move(statement.error()), stream);
+  if (!statement) co_return reply(std::move(statement.error()), stream, ran);
+  // Statements about roles may hold passwords, and so may those that cannot be parsed.
+  if (ran.trace && !std::holds_alternative<RoleStatement>(statement->body))
+    trace_statement(*ran.trace, query.text, "Parsed the statement");
   if (auto* description = std::get_if<Describe>(&statement->body))
     co_return describe_to_client(*description, keyspace, stream, ran);
   if (auto* roles = std::get_if<RoleStatement>(&statement->body))
     co_return co_await run_role_statement(*roles, keyspace, stream, ran);
   auto plan = make_plan(*statement, keyspace, server_.statements_.catalog());
-  if (!plan) co_return send(std::move(plan.error()), stream);
+  if (!plan) co_return reply(std::move(plan.error()), stream, ran);
   ran.kind = kind_of(**plan);
-  auto options = options_for(**plan, query.parameters, stream, ran.begun);
-  if (!options) co_return send(std::move(options.error()), stream);
+  auto options = options_for(**plan, query.parameters, stream, ran);
+  if (!options) co_return reply(std::move(options.error()), stream, ran);
   Outcome outcome = co_await server_.statements_.execute(**plan, *options);
   if (ran.kind == StatementKind::schema) audit_change(**plan, outcome);
   deliver(std::move(outcome), stream, ran);
@@ -109,22 +113,23 @@ Task<void> Connection::run_role_statement(const RoleStatement& statement, std::s
   deliver(co_await server_.roles_.execute(statement, std::move(request)), stream, ran);
 }
 
-void Connection::run_prepare(const wire::Prepare& request, int16_t stream) {
+void Connection::run_prepare(const wire::Prepare& request, int16_t stream, Ran& ran) {
   std::string keyspace(request.keyspace.value_or(keyspace_));
   auto statement = parse_text(request.text);
-  if (!statement) return send(std::move(statement.error()), stream);
+  if (!statement) return reply(std::move(statement.error()), stream, ran);
   if (std::holds_alternative<Describe>(statement->body))
-    return send_error(CqlErrorCode::invalid, "DESCRIBE statements cannot be prepared", stream);
+    return reply(invalid("DESCRIBE statements cannot be prepared").error(), stream, ran);
   // What is prepared can be read in system.prepared_statements, and these may hold passwords.
   if (std::holds_alternative<RoleStatement>(statement->body))
-    return send_error(CqlErrorCode::invalid, "Statements about roles cannot be prepared", stream);
+    return reply(invalid("Statements about roles cannot be prepared").error(), stream, ran);
+  if (ran.trace) trace_statement(*ran.trace, request.text, "Parsed the statement");
   if (is_fully_qualified(*statement)) keyspace.clear();
   auto plan = make_plan(*statement, keyspace, server_.statements_.catalog());
-  if (!plan) return send(std::move(plan.error()), stream);
+  if (!plan) return reply(std::move(plan.error()), stream, ran);
   auto prepared = server_.prepared_.put(std::move(keyspace), std::string(request.text), std::move(*plan));
-  send(wire::Prepared{prepared->id, prepared->result_metadata_id, prepared->plan->bind_markers,
-                      prepared->plan->partition_key_indexes, prepared->plan->result},
-       stream);
+  reply(wire::Prepared{prepared->id, prepared->result_metadata_id, prepared->plan->bind_markers,
+                       prepared->plan->partition_key_indexes, prepared->plan->result},
+        stream, ran);
 }
 
 Answer<PreparedPtr> Connection::find_prepared(BytesView id) {
@@ -138,11 +143,12 @@ Answer<PreparedPtr> Connection::find_prepared(BytesView id) {
 
 Task<void> Connection::run_execute(wire::Execute& request, int16_t stream, Ran& ran) {
   auto prepared = find_prepared(request.id);
-  if (!prepared) co_return send(std::move(prepared.error()), stream);
+  if (!prepared) co_return reply(std::move(prepared.error()), stream, ran);
   const PreparedStatement& statement = **prepared;
   ran.kind = kind_of(*statement.plan);
-  auto options = options_for(*statement.plan, request.parameters, stream, ran.begun);
-  if (!options) co_return send(std::move(options.error()), stream);
+  if (ran.trace) trace_statement(*ran.trace, statement.text, "Found the prepared statement");
+  auto options = options_for(*statement.plan, request.parameters, stream, ran);
+  if (!options) co_return reply(std::move(options.error()), stream, ran);
   if (statement.plan->is_select()) {
     if (version() < wire::Version::v5)
       options->skip_metadata = request.parameters.skip_metadata && !statement.columns_changed;
@@ -169,17 +175,17 @@ Task<void> Connection::run_execute(wire::Execute& request, int16_t stream, Ran& 
       plan = entries.back().plan;
     } else if (statement.prepared) {
       auto prepared = find_prepared(statement.text_or_id);
-      if (!prepared) co_return send(std::move(prepared.error()), stream);
+      if (!prepared) co_return reply(std::move(prepared.error()), stream, ran);
       plan = (*prepared)->plan;
     } else {
       auto made = make_plan(statement.text_or_id, keyspace, server_.statements_.catalog());
-      if (!made) co_return send(std::move(made.error()), stream);
+      if (!made) co_return reply(std::move(made.error()), stream, ran);
       plan = std::move(*made);
       user_type_bytes += plan->user_type_bytes;
       if (user_type_bytes > user_type_bytes_max)
-        co_return send(
+        co_return reply(
             invalid("The user types of a batch's markers expand to more than {} bytes", user_type_bytes_max).error(),
-            stream);
+            stream, ran);
     }
     entries.push_back({std::move(plan), std::move(statement.values)});
   }
@@ -192,34 +198,55 @@ Task<void> Connection::run_execute(wire::Execute& request, int16_t stream, Ran& 
   options.version = version();
   options.stream = stream;
   options.principal = principal();
+  options.trace = ran.trace.get();
   deliver(co_await server_.statements_.execute_batch(batch.type, std::move(entries), std::move(options)), stream, ran);
 }
 
 void Connection::describe_to_client(const Describe& statement, std::string_view keyspace, int16_t stream, Ran& ran) {
   auto result = describe(statement, {server_.statements_.catalog(), server_.cluster_, server_.options_.cluster_name,
                                      std::string(keyspace)});
-  if (!result) return send(std::move(result.error()), stream);
+  if (!result) return reply(std::move(result.error()), stream, ran);
   Bytes envelope;
   auto writer = wire::RowsWriter::create(result->metadata, version(), stream, envelope);
-  if (!writer) return send(to_error(writer.error()), stream);
+  if (!writer) return reply(to_error(writer.error()), stream, ran);
   for (const auto& row : result->rows)
     for (const auto& cell : row) writer->cell(cell);
-  if (auto status = writer->finish(); !status) return send(to_error(status.error()), stream);
+  if (auto status = writer->finish(); !status) return reply(to_error(status.error()), stream, ran);
   ran.failed = false;
-  send_envelope(std::move(envelope));
+  reply_rows({.envelope = std::move(envelope), .row_count = result->rows.size()}, ran);
 }
 
 void Connection::deliver(Outcome&& outcome, int16_t stream, Ran& ran) {
   ran.failed = std::holds_alternative<wire::ErrorResponse>(outcome.body);
-  if (auto* rows = std::get_if<RowsResult>(&outcome.body)) return send_envelope(std::move(rows->envelope));
-  if (std::holds_alternative<wire::VoidResult>(outcome.body) && outcome.warnings.empty()) return send_done(stream);
+  if (auto* rows = std::get_if<RowsResult>(&outcome.body)) return reply_rows(std::move(*rows), ran);
+  if (std::holds_alternative<wire::VoidResult>(outcome.body) && outcome.warnings.empty() && !ran.trace)
+    return send_done(stream);
   if (auto* keyspace = std::get_if<wire::SetKeyspace>(&outcome.body)) keyspace_ = keyspace->keyspace;
   std::visit(
       [&](auto& message) {
         if constexpr (!std::is_same_v<std::decay_t<decltype(message)>, RowsResult>)
-          send(std::move(message), stream, std::move(outcome.warnings));
+          reply(std::move(message), stream, ran, std::move(outcome.warnings));
       },
       outcome.body);
+}
+
+void Connection::reply(wire::ResponseMessage message, int16_t stream, const Ran& ran,
+                       std::vector<std::string> warnings) {
+  wire::ResponseExtras extras;
+  extras.warnings = std::move(warnings);
+  if (ran.trace) {
+    trace_answer(*ran.trace, message);
+    extras.tracing_id = ran.trace->id();
+  }
+  send(std::move(message), stream, std::move(extras));
+}
+
+void Connection::reply_rows(RowsResult&& rows, const Ran& ran) {
+  if (ran.trace) {
+    ran.trace->add(fmt::format("Answering with {} rows", rows.row_count));
+    add_tracing_id(ran.trace->id(), rows.envelope);
+  }
+  send_envelope(std::move(rows.envelope));
 }
 
 }  // namespace asterism::cql

@@ -6,6 +6,7 @@
 #include "datastore/cql/plan_schema.h"
 #include "datastore/cql/plan_write.h"
 #include "datastore/cql/system_tables.h"
+#include "datastore/cql/tracing.h"
 #include "datastore/cql/warnings.h"
 
 namespace asterism::cql {
@@ -99,6 +100,7 @@ Task<Outcome> StatementExecutor::change_schema(const Plan& plan, const QueryOpti
     Bytes record = then.empty()
                        ? MetadataState::encode_record(section, step->command)
                        : MetadataState::encode_records(section, step->command, AccessState::section_name, then);
+    if (options.trace != nullptr) options.trace->add("Proposing the change to the metadata log");
     auto applied = co_await changes_.propose(std::move(record), options.deadline);
     if (!applied) {
       const ErrorCode code = applied.error().code;

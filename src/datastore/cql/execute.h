@@ -53,13 +53,14 @@ struct QueryOptions {
   Duration read_limit{0};
   /// A SELECT does not begin while it is full, and reads no more once it is gone. Must outlive the execution.
   Recipient* recipient = nullptr;
+  /// Null unless the request is traced. Must outlive the execution.
+  datastore::Trace* trace = nullptr;
 
   // How rows are written.
   wire::Version version = wire::Version::v4;
   int16_t stream = 0;
   bool skip_metadata = false;
   std::optional<Bytes> new_metadata_id;  // v5: announces changed columns (and then metadata is not skipped)
-  std::optional<std::array<uint8_t, 16>> tracing_id;
 };
 
 /// A whole RESULT envelope, ready to be framed.

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "datastore/cql/paging.h"
 #include "datastore/cql/plan_schema.h"
+#include "datastore/cql/virtual_read.h"
 
 namespace asterism::cql::testing {
 namespace execute_test {
@@ -774,12 +775,13 @@ TEST_F(Execute, FailuresOfRequests) {
 class Numbers final : public VirtualTable {
  public:
   const TablePtr& table() const override { return table_; }
-  std::vector<VirtualRow> rows() const override {
+  Task<datastore::Served<datastore::ReadPage>> read(const datastore::ReadCommand& command,
+                                                    const QueryOptions&) const override {
     std::vector<VirtualRow> rows;
     for (int i = 0; i < 10; ++i) {
       rows.push_back({Bytes(i % 2 ? "odd" : "even"), int_value(i), i == 4 ? MaybeBytes() : Bytes("n")});
     }
-    return rows;
+    co_return read_virtual(*table_, rows, command);
   }
 
  private:

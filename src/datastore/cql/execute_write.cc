@@ -1,4 +1,5 @@
 #include "datastore/cql/execute.h"
+#include "datastore/cql/tracing.h"
 #include "datastore/cql/warnings.h"
 #include "datastore/cql/write_builder.h"
 #include "datastore/tally.h"
@@ -96,6 +97,7 @@ Task<Outcome> StatementExecutor::store(Answer<std::vector<datastore::TableMutati
   const Consistency consistency = options.consistency;
   if (mutations->empty()) co_return Outcome{wire::VoidResult(), {}};
   co_await next_stage();
+  if (options.trace != nullptr) trace_mutations(*options.trace, *mutations, catalog_.schema.cluster());
   if (mutations->size() == 1) {
     auto& only = mutations->front();
     auto written =

@@ -14,6 +14,7 @@ namespace {
 /// Drivers read these before they know what their user may do. What others have prepared is not among them.
 bool is_read_by_everybody(std::string_view keyspace, std::string_view table) {
   if (keyspace == "system") return table != "prepared_statements";
+  if (keyspace == "system_traces") return true;  // its tables hide the traces of other roles
   return keyspace == "system_schema" || keyspace == "system_virtual_schema";
 }
 

@@ -3,7 +3,8 @@
 #include <algorithm>
 
 #include "datastore/cql/selection_value.h"
-#include "datastore/cql/virtual_read.h"
+#include "datastore/cql/tracing.h"
+#include "datastore/cql/warnings.h"
 
 namespace asterism::cql {
 
@@ -122,6 +123,7 @@ Answer<void> SelectRun::prepare_reads() {
   ReadCommand& command = commands_.emplace_back();
   command.table = plan_.table->number;
   command.now_s = now_s_;
+  command.trace = options_.trace;
   command.dropped_columns = plan_.table->dropped_ids;
   command.reversed = plan_.reversed;
   // The store counts rows before filters and groups do.
@@ -225,7 +227,8 @@ Task<Served<ReadPage>> SelectRun::read(const ReadCommand& command) {
     gone.message = "the client is gone";
     return finished(Served<ReadPage>(std::unexpected(std::move(gone))));
   }
-  if (plan_.virtual_table != nullptr) return finished(Served<ReadPage>(read_virtual(*plan_.virtual_table, command)));
+  if (options_.trace != nullptr) trace_read(*options_.trace, *plan_.table, command);
+  if (plan_.virtual_table != nullptr) return plan_.virtual_table->read(command, options_);
   if (reads_++ > 0 || waited_) return read_on(command);
   return executor_.tables_.read(plan_.table, command, consistency_, options_.deadline);
 }
@@ -292,8 +295,11 @@ void SelectRun::leave_partition() {
 Answer<SelectRun::Flow> SelectRun::consume(const ReadPage& page) {
   Flow flow = Flow::go_on;
   functions_.work_bytes = 0;
+  tombstones_ += page.tombstones;
+  if (options_.trace != nullptr) trace_page(*options_.trace, page);
   if (gives_every_row()) writer_->reserve(page.storage.size());  // about what is written of it
   for (const LivePartition& partition : page.partitions) {
+    live_rows_ += partition.rows.size();
     bool continues = false;
     if (!page.complete && &partition == &page.partitions.back()) {
       continues = commands_[stage_].single || page.next.starts_with(datastore::partition_prefix(
@@ -517,8 +523,9 @@ std::vector<std::string> SelectRun::warnings() const {
 
 Outcome SelectRun::finish() {
   wire::ResponseExtras extras;
-  extras.tracing_id = options_.tracing_id;
   extras.warnings = warnings();
+  if (tombstones_ > tombstone_warn_threshold)
+    extras.warnings.push_back(tombstone_warning(*plan_.table, live_rows_, tombstones_));
   Bytes state;
   if (more_) state = paging_state();
   RowsResult result;

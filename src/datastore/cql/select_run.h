@@ -80,7 +80,8 @@ class SelectRun {
   size_t computed_bytes_ = 0;  // of the result
   bool more_ = false;
   uint32_t reads_ = 0;
-  bool waited_ = false;  // for a slow client, whose time does not count against the read's
+  uint64_t live_rows_ = 0, tombstones_ = 0;  // in all pages that were read
+  bool waited_ = false;                      // for a slow client, whose time does not count against the read's
 
   RowValues row_;
   std::optional<RowValues> group_;  // the group's first row

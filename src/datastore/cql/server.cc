@@ -23,7 +23,8 @@ const char* to_string(StatementKind kind) {
 
 CqlServer::CqlServer(CqlServerOptions options, Executor& executor, Network& network, StatementExecutor& statements,
                      PreparedCache& prepared, const ClusterState& cluster, const datastore::Schema& schema,
-                     Liveness& liveness, MetadataState& metadata, CqlAccess access, RoleStatements& roles, Log log)
+                     Liveness& liveness, MetadataState& metadata, CqlAccess access, RoleStatements& roles,
+                     datastore::TraceStore& traces, Log log)
     : options_(std::move(options)),
       executor_(executor),
       network_(network),
@@ -33,6 +34,7 @@ CqlServer::CqlServer(CqlServerOptions options, Executor& executor, Network& netw
       schema_(schema),
       access_(access),
       roles_(roles),
+      traces_(traces),
       log_(std::move(log)),
       admission_(options_.admission, executor),
       tasks_(executor),

@@ -11,6 +11,7 @@
 #include "datastore/cql/execute.h"
 #include "datastore/cql/prepared_cache.h"
 #include "datastore/cql/roles.h"
+#include "datastore/trace_store.h"
 #include "gateway/admission.h"
 #include "gateway/request_limits.h"
 #include "gateway/traffic.h"
@@ -91,7 +92,7 @@ class CqlServer {
  public:
   CqlServer(CqlServerOptions options, Executor& executor, Network& network, StatementExecutor& statements,
             PreparedCache& prepared, const ClusterState& cluster, const datastore::Schema& schema, Liveness& liveness,
-            MetadataState& metadata, CqlAccess access, RoleStatements& roles, Log log);
+            MetadataState& metadata, CqlAccess access, RoleStatements& roles, datastore::TraceStore& traces, Log log);
   CqlServer(const CqlServer&) = delete;
   /// Closes every connection and cancels every request.
   ~CqlServer();
@@ -134,6 +135,7 @@ class CqlServer {
   const datastore::Schema& schema_;
   CqlAccess access_;
   RoleStatements& roles_;
+  datastore::TraceStore& traces_;
   Log log_;
   CqlCounters counters_;
   Admission admission_;

@@ -65,7 +65,7 @@ class ServerTest : public ::testing::Test, public SchemaChanges {
     NodeInfo self{NodeId{1}, "n1", machine_.host(), 7000, {{"cql", 9042}}, {"dc1", "r1"}, Bytes(16, '\1'), {}};
     NodeInfo peer{NodeId{2}, "n2", peer_machine_.host(), 7000, {{"cql", 9043}}, {"dc1", "r2"}, Bytes(16, '\2'), {}};
     apply(ClusterState::section_name, ClusterState::bootstrap_command({self, peer}, 4));
-    add_system_tables(virtual_tables_, {NodeId{1}, "constellation", cluster_, schema_, prepared_});
+    add_system_tables(virtual_tables_, {NodeId{1}, "constellation", cluster_, schema_, prepared_, &traces_});
     rpc_.set_peer(NodeId{2}, peer.rpc_address());
     liveness_.watch(NodeId{2});
   }
@@ -74,9 +74,9 @@ class ServerTest : public ::testing::Test, public SchemaChanges {
   void serve(CqlServerOptions options = {}, bool login_required = false) {
     options.self = NodeId{1};
     options.cluster_name = "constellation";
-    server_ = std::make_unique<CqlServer>(options, machine_.executor(), machine_.network(), statements_, prepared_,
-                                          cluster_, schema_, liveness_, metadata_,
-                                          CqlAccess{access_, authenticator_, login_required, &limits_}, roles_, Log());
+    server_ = std::make_unique<CqlServer>(
+        options, machine_.executor(), machine_.network(), statements_, prepared_, cluster_, schema_, liveness_,
+        metadata_, CqlAccess{access_, authenticator_, login_required, &limits_}, roles_, traces_, Log());
     ASSERT_TRUE(server_->listen(address_).has_value());
   }
 
@@ -177,6 +177,7 @@ class ServerTest : public ::testing::Test, public SchemaChanges {
   RoleStatements roles_{Catalog{schema_, virtual_tables_}, access_, *this, authenticator_};
   Rpc rpc_{{NodeId{1}, "constellation"}, machine_.executor(), machine_.network(), machine_.random(), Log()};
   Liveness liveness_{NodeId{1}, machine_.executor(), rpc_, Log()};
+  datastore::TraceStore traces_{NodeId{1}, machine_.clock(), machine_.random(), rpc_, cluster_, liveness_};
   std::unique_ptr<CqlServer> server_;
 
  private:

@@ -66,8 +66,7 @@ RowMaker& RowMaker::option(std::string_view column, std::string_view text) {
   return value ? raw(column, std::move(*value)) : *this;
 }
 
-std::unique_ptr<VirtualTable> function_table(std::string keyspace, std::string name, std::vector<std::string> columns,
-                                             FunctionTable::Function function) {
+datastore::TablePtr declare_table(std::string keyspace, std::string name, const std::vector<std::string>& columns) {
   std::vector<VirtualColumn> made;
   for (std::string_view text : columns) {
     auto kind = datastore::ColumnKind::regular;
@@ -78,7 +77,12 @@ std::unique_ptr<VirtualTable> function_table(std::string keyspace, std::string n
     ASSERT(space != std::string_view::npos);
     made.push_back({std::string(text.substr(0, space)), std::string(text.substr(space + 1)), kind, false});
   }
-  return std::make_unique<FunctionTable>(make_virtual_table(std::move(keyspace), std::move(name), std::move(made)),
+  return make_virtual_table(std::move(keyspace), std::move(name), std::move(made));
+}
+
+std::unique_ptr<VirtualTable> function_table(std::string keyspace, std::string name, std::vector<std::string> columns,
+                                             FunctionTable::Function function) {
+  return std::make_unique<FunctionTable>(declare_table(std::move(keyspace), std::move(name), columns),
                                          std::move(function));
 }
 

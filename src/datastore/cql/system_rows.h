@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "datastore/cql/virtual_table.h"
+#include "datastore/cql/virtual_read.h"
 
 namespace asterism::cql {
 
@@ -32,14 +32,17 @@ class RowMaker {
   VirtualRow row_;
 };
 
-/// A virtual table whose rows a function makes.
+/// A virtual table whose rows a function makes, once for each page.
 class FunctionTable final : public VirtualTable {
  public:
   using Function = std::function<std::vector<VirtualRow>(const datastore::Table&)>;
   FunctionTable(datastore::TablePtr table, Function function)
       : table_(std::move(table)), function_(std::move(function)) {}
   const datastore::TablePtr& table() const override { return table_; }
-  std::vector<VirtualRow> rows() const override { return function_(*table_); }
+  Task<datastore::Served<datastore::ReadPage>> read(const datastore::ReadCommand& command,
+                                                    const QueryOptions&) const override {
+    return finished(datastore::Served<datastore::ReadPage>(read_virtual(*table_, function_(*table_), command)));
+  }
 
  private:
   datastore::TablePtr table_;
@@ -47,6 +50,8 @@ class FunctionTable final : public VirtualTable {
 };
 
 /// A column is its name and type, behind "p " for the partition key and "c " for clustering columns.
+datastore::TablePtr declare_table(std::string keyspace, std::string name, const std::vector<std::string>& columns);
+/// The columns are those of declare_table().
 std::unique_ptr<VirtualTable> function_table(std::string keyspace, std::string name, std::vector<std::string> columns,
                                              FunctionTable::Function function);
 

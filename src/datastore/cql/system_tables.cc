@@ -1,6 +1,7 @@
 #include "datastore/cql/system_tables.h"
 
 #include "datastore/cql/system_rows.h"
+#include "datastore/cql/trace_tables.h"
 #include "datastore/literal.h"
 
 namespace asterism::cql {
@@ -99,18 +100,6 @@ Rows prepared_rows(const SystemTablesSource& source, const Table& table) {
 
 Rows no_rows(const Table&) { return {}; }
 
-void add_traces(VirtualTables& tables) {
-  tables.add(
-      function_table("system_traces", "sessions",
-                     {"p session_id uuid", "client inet", "command text", "coordinator inet", "coordinator_port int",
-                      "duration int", "parameters map<text, text>", "request text", "started_at timestamp"},
-                     no_rows));
-  tables.add(function_table("system_traces", "events",
-                            {"p session_id uuid", "c event_id timeuuid", "activity text", "source inet",
-                             "source_elapsed int", "source_port int", "thread text"},
-                            no_rows));
-}
-
 }  // namespace
 
 void add_system_tables(VirtualTables& tables, SystemTablesSource source) {
@@ -138,7 +127,7 @@ void add_system_tables(VirtualTables& tables, SystemTablesSource source) {
   tables.add(function_table("system", "prepared_statements",
                             {"p prepared_id blob", "logged_keyspace text", "query_string text"},
                             [source](const Table& table) { return prepared_rows(source, table); }));
-  add_traces(tables);
+  add_trace_tables(tables, source.traces, source.cluster);
   add_schema_tables(tables, source.schema);
 }
 

@@ -7,12 +7,13 @@
 #include "cluster/cluster_state.h"
 #include "datastore/cql/prepared_cache.h"
 #include "datastore/cql/virtual_table.h"
+#include "datastore/trace_store.h"
 
 namespace asterism::cql {
 
 /// What clients are told. 4.1 is the newest version whose schema tables every driver reads and that offers protocol v5:
 /// the Python driver picks SchemaParserV4, the Java driver Cassandra4SchemaQueries, gocql its v4 queries and cqlsh
-/// DESCRIBE on the server (all from 4.0 on). 5.0 would promise vectors, masks and SAI, which are not here.
+/// DESCRIBE on the server (all from 4.0 on). 5.0 would promise masked columns, which are not here.
 inline constexpr std::string_view release_version = "4.1.0";
 inline constexpr std::string_view cql_version = "3.4.7";
 inline constexpr std::string_view partitioner = "org.apache.cassandra.dht.Murmur3Partitioner";
@@ -24,6 +25,7 @@ struct SystemTablesSource {
   const ClusterState& cluster;
   const datastore::Schema& schema;
   const PreparedCache& prepared;
+  datastore::TraceStore* traces = nullptr;  // null: system_traces is empty
 };
 
 /// Adds the tables. A node that is not a member yet has an empty system.local.

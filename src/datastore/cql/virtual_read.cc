@@ -73,9 +73,7 @@ Bytes make_row(const datastore::Table& table, const VirtualRow& values, ColumnKi
 
 }  // namespace
 
-ReadPage read_virtual(const VirtualTable& virtual_table, const ReadCommand& command) {
-  const datastore::Table& table = *virtual_table.table();
-  const std::vector<VirtualRow> rows = virtual_table.rows();
+ReadPage read_virtual(const datastore::Table& table, const std::vector<VirtualRow>& rows, const ReadCommand& command) {
   std::vector<Entry> entries;
   for (const VirtualRow& row : rows) {
     Entry entry = make_entry(table, row);

@@ -6,6 +6,8 @@
 
 namespace asterism::cql {
 
-datastore::ReadPage read_virtual(const VirtualTable& table, const datastore::ReadCommand& command);
+/// `rows` may come in any order; key columns must not be null, and each primary key must appear once.
+datastore::ReadPage read_virtual(const datastore::Table& table, const std::vector<VirtualRow>& rows,
+                                 const datastore::ReadCommand& command);
 
 }  // namespace asterism::cql

@@ -7,9 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "datastore/schema.h"
+#include "datastore/table_service.h"
 
 namespace asterism::cql {
+
+struct QueryOptions;
 
 /// The values of one row in the order of Table::columns; collections as one serialized value each.
 using VirtualRow = std::vector<std::optional<Bytes>>;
@@ -20,9 +22,9 @@ class VirtualTable {
   virtual ~VirtualTable() = default;
   /// Its columns, in the order that Table wants. Stays the same for the life of the object.
   virtual const datastore::TablePtr& table() const = 0;
-  /// All rows, in any order; key columns must not be null and each primary key must appear once. The executor sorts
-  /// them. Called once for each page.
-  virtual std::vector<VirtualRow> rows() const = 0;
+  /// One page, which read_virtual() makes of rows. The arguments must outlive the task.
+  virtual Task<datastore::Served<datastore::ReadPage>> read(const datastore::ReadCommand& command,
+                                                            const QueryOptions& options) const = 0;
 };
 
 /// The virtual tables of a node, by keyspace and name.

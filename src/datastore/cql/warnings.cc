@@ -52,4 +52,9 @@ std::vector<std::string> replication_warnings(const datastore::Keyspace& keyspac
   return warnings;
 }
 
+std::string tombstone_warning(const datastore::Table& table, uint64_t live_rows, uint64_t tombstones) {
+  return fmt::format("Read {} live rows and {} tombstone cells for query on {}.{} (see tombstone_warn_threshold)",
+                     live_rows, tombstones, table.keyspace, table.name);
+}
+
 }  // namespace asterism::cql

@@ -18,4 +18,8 @@ std::vector<std::string> batch_warnings(std::span<const datastore::TableMutation
 /// Warns where the keyspace wants more replicas than there are nodes.
 std::vector<std::string> replication_warnings(const datastore::Keyspace& keyspace, const ClusterState& cluster);
 
+/// A read that passes more tombstones for one page gets tombstone_warning().
+inline constexpr uint64_t tombstone_warn_threshold = 1000;
+std::string tombstone_warning(const datastore::Table& table, uint64_t live_rows, uint64_t tombstones);
+
 }  // namespace asterism::cql
