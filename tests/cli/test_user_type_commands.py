@@ -1,4 +1,4 @@
-"""User-defined types in the shell, the console, export and import, snapshots and backups."""
+"""User-defined types and vectors in the shell, the console, export and import, snapshots and backups."""
 
 import json
 import urllib.request
@@ -16,6 +16,8 @@ CREATE TYPE id (n int, part text);
 CREATE TYPE area (corner frozen<point>, seen frozen<set<timestamp>>);
 CREATE TABLE t (k frozen<id>, c frozen<point>, a area, m map<frozen<point>, frozen<area>>, PRIMARY KEY (k, c));
 INSERT INTO t (k, c, a, m) VALUES ({n: 1}, {x: 1}, {corner: {"Label": 'it''s, "so"'}, seen: {1000}}, {{x: 2}: {seen: {}}});
+ALTER TABLE t ADD (v vector<float, 2>, w vector<frozen<point>, 1>);
+UPDATE t SET v = [1, -0.5], w = [{x: 3}] WHERE k = {n: 1} AND c = {x: 1};
 ALTER TYPE point ADD y decimal;
 INSERT INTO t (k, c, a) VALUES ({n: 1}, {x: 1, y: 2.5}, {corner: {x: null}});"""
 ROWS = "SELECT * FROM shop.t WHERE k = {n: 1}"
@@ -57,14 +59,16 @@ def restore(request, shop, tmp_path):
 def test_shell(shop):
     assert '{x: 1, "Label": null, y: 2.5}' in run(shop, "cql", "-e", ROWS)
     assert cql(shop, ROWS)[0]["c"] == {"x": 1, "Label": None, "y": None}
+    assert "[1.0, -0.5]" in run(shop, "cql", "-e", ROWS)
+    assert cql(shop, "SELECT v, w FROM shop.t")[0] == {"v": [1, -0.5], "w": [{"x": 3, "Label": None, "y": None}]}
 
 
 def test_console(shop):
     url = "http://{address}:{http}/cql".format(**shop.nodes[0])
-    request = urllib.request.Request(url, json.dumps({"statement": "SELECT c FROM shop.t"}).encode(),
+    request = urllib.request.Request(url, json.dumps({"statement": "SELECT c, w FROM shop.t"}).encode(),
                                      {"Content-Type": "application/json"})
     with urllib.request.urlopen(request, timeout=10) as answer:
-        assert json.load(answer)["rows"] == [["{x: 1}"], ["{x: 1, y: 2.5}"]]
+        assert json.load(answer)["rows"] == [["{x: 1}", "[{x: 3}]"], ["{x: 1, y: 2.5}", None]]
 
 
 @pytest.mark.parametrize("name", ["rows.csv", "rows.json"])

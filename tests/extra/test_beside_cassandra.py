@@ -16,6 +16,7 @@ from random_conditions import RandomConditions, RandomCounters
 from random_cql import RandomCql, replace_values
 from random_expressions import RandomExpressions
 from random_types import RandomTypes
+from random_vectors import RandomVectors
 
 FIRST, SEEDS = int(os.environ.get("ASTERISM_SEED", 1)), int(os.environ.get("ASTERISM_SEEDS", 20))
 STATEMENTS = 400  # of each seed
@@ -80,7 +81,8 @@ def same(ours, theirs):
 
 
 @pytest.mark.parametrize("seed", range(FIRST, FIRST + SEEDS))
-@pytest.mark.parametrize("generator", [RandomCql, RandomExpressions, RandomTypes, RandomConditions, RandomCounters])
+@pytest.mark.parametrize("generator", [RandomCql, RandomExpressions, RandomTypes, RandomConditions, RandomCounters,
+                                       RandomVectors])
 def test_answers_are_the_same(sides, generator, seed):
     ours, theirs = sides
     cql = generator(seed)

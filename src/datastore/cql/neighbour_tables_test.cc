@@ -29,6 +29,14 @@ TEST_F(TablesOfNeighbours, ValuesAreTexts) {
   EXPECT_EQ(run("INSERT INTO ks.v (k, a) VALUES (?, ?)", {"k"}).error().code, ErrorCode::invalid_argument);
 }
 
+TEST_F(TablesOfNeighbours, VectorsAreLiterals) {
+  replicas.propose(ClusterState::section_name, ClusterState::raise_level_command(datastore::vectors_feature_level));
+  ASSERT_TRUE(run("CREATE TABLE ks.v (k vector<text, 1> PRIMARY KEY, v vector<float, 2>)"));
+  const Values row{"['a']", "[1.0, 2.5]"};
+  ASSERT_TRUE(run("INSERT INTO ks.v (k, v) VALUES (?, ?)", row));
+  EXPECT_EQ(run("SELECT * FROM ks.v WHERE k = ['a']").value().rows, std::vector<Values>{row});
+}
+
 TEST_F(TablesOfNeighbours, UserTypesAreLiterals) {
   replicas.propose(ClusterState::section_name, ClusterState::raise_level_command(datastore::types_feature_level));
   ASSERT_TRUE(run("CREATE TYPE ks.p (x int, y text)"));

@@ -55,7 +55,7 @@ void trace_page(Trace& trace, const datastore::ReadPage& page) {
 
 void trace_mutations(Trace& trace, std::span<const datastore::TableMutation> mutations, const ClusterState& cluster) {
   for (const auto& [table, mutation] : mutations) {
-    const auto view = datastore::MutationView::decode(mutation.encoded());
+    const auto view = datastore::MutationView::split(mutation.encoded());
     const Shard* shard = view ? cluster.find(table->keyspace, view->token) : nullptr;
     if (shard == nullptr) continue;  // the write will fail, and report why
     trace.add(fmt::format("Writing a mutation of {}.{} to the replicas {}", table->keyspace, table->name,
