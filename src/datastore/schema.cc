@@ -8,6 +8,7 @@
 #include "datastore/counter_tables.h"
 #include "datastore/keyspace_types.h"
 #include "datastore/schema.pb.h"
+#include "datastore/type_levels.h"
 
 namespace asterism::datastore {
 
@@ -282,18 +283,11 @@ Result<Bytes> Schema::apply(uint64_t index, BytesView command) {
   return Bytes{};
 }
 
-static bool declares_vectors(const pb::SchemaCommand& command) {
-  const auto is_vector = [](const auto& declared) { return spells_vector(declared.type()); };
-  return std::ranges::any_of(command.create_table().columns(), is_vector) ||
-         std::ranges::any_of(command.alter_table().add(), is_vector) ||
-         std::ranges::any_of(command.create_type().fields(), is_vector) || is_vector(command.alter_type().add());
-}
-
 Status Schema::change(BytesView command) {
   pb::SchemaCommand parsed;
   if (!parsed.ParseFromArray(command.data(), static_cast<int>(command.size())))
     return fail(ErrorCode::invalid_argument, "malformed schema command");
-  if (declares_vectors(parsed)) TRY_STATUS(cluster_.check_active(vectors_feature_level));
+  TRY_STATUS(check_type_levels(parsed, *this));
   switch (parsed.command_case()) {
     case pb::SchemaCommand::kCreateKeyspace:
       return create_keyspace_now(from_proto(parsed.create_keyspace()));

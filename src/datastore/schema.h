@@ -18,8 +18,6 @@ namespace asterism::datastore {
 
 /// Commands that create, alter and drop user-defined types.
 inline constexpr FeatureLevel types_feature_level = 10;
-/// Columns and fields whose types have vectors.
-inline constexpr FeatureLevel vectors_feature_level = 11;
 
 enum class ColumnKind : uint8_t { partition_key = 0, clustering = 1, static_ = 2, regular = 3 };
 

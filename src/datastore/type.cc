@@ -307,17 +307,6 @@ bool operator==(const DataType& a, const DataType& b) {
   return a.dimension() == b.dimension() && a.names() == b.names() && std::ranges::equal(a.arguments(), b.arguments());
 }
 
-bool spells_vector(std::string_view type) {
-  cql::Lexer lexer(type);
-  bool after_vector = false;
-  for (cql::Token token = lexer.next(); token.kind != cql::Token::Kind::end; token = lexer.next()) {
-    if (token.kind == cql::Token::Kind::bad) return false;  // no type at all
-    if (after_vector && token.is('<')) return true;
-    after_vector = token.kind == cql::Token::Kind::word && token.content() == "vector";
-  }
-  return false;
-}
-
 Status check_expansion(const DataType& type) {
   if (type.depth() > max_type_depth)
     return fail(ErrorCode::too_large, "Types may not nest deeper than {} levels", max_type_depth);

@@ -56,7 +56,7 @@ std::string_view to_string(TypeKind kind);
 uint16_t protocol_id(TypeKind kind);
 
 /// How deep types may nest: list<list<int>> has depth 3. parse() refuses more.
-inline constexpr int max_type_depth = 16;
+inline constexpr int max_type_depth = 32;
 
 /// Largest DataType::expanded_bytes() of a type that is or contains a user-defined type. parse() refuses more.
 inline constexpr size_t max_expanded_type_bytes = 64 << 10;
@@ -161,9 +161,6 @@ class DataType {
   bool frozen_ = false;
   std::shared_ptr<const Parts> parts_;
 };
-
-/// Whether the CQL text of a type has vector<…>. Does not look into user-defined types.
-bool spells_vector(std::string_view type);
 
 /// Errors: too_large, beyond max_type_depth, max_expanded_type_bytes or max_vector_scalars.
 Status check_expansion(const DataType& type);

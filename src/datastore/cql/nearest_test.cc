@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "datastore/cql/execute_test.h"
+#include "datastore/type_levels.h"
 
 namespace asterism::cql::testing::nearest_test {
 

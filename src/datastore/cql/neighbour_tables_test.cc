@@ -1,6 +1,7 @@
 #include "datastore/cql/neighbour_tables.h"
 
 #include "datastore/simulated_replicas.h"
+#include "datastore/type_levels.h"
 
 namespace asterism::cql {
 namespace neighbour_tables_test {

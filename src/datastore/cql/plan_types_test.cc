@@ -25,6 +25,18 @@ class TypeStatements : public Fixture {
   void change(std::string_view statement) { EXPECT_EQ(run(statement), "applied") << statement; }
 };
 
+TEST_F(TypeStatements, DeepTypesNeedALaterLevel) {
+  change("CREATE TYPE d2 (x int)");
+  for (int depth = 3; depth <= 16; ++depth) change(fmt::format("CREATE TYPE d{} (x frozen<d{}>)", depth, depth - 1));
+  change("CREATE TABLE t (k int PRIMARY KEY, v d16)");
+  const auto deeper = {"CREATE TYPE d17 (x frozen<d16>)", "ALTER TYPE d2 ADD y tuple<int>",
+                       "ALTER TABLE t ADD w tuple<d16>",
+                       "CREATE TYPE spelled (x tuple<tuple<tuple<tuple<tuple<tuple<tuple<tuple<int>>>>>>>>)"};
+  for (const char* statement : deeper) EXPECT_TRUE(run(statement).contains("feature level")) << statement;
+  ASSERT_TRUE(cluster_.apply(2, ClusterState::raise_level_command(newest_feature_level)));
+  for (const char* statement : deeper) change(statement);
+}
+
 TEST_F(TypeStatements, EachFieldIsACell) {
   change("CREATE TABLE t (k int PRIMARY KEY, u p, f frozen<p>)");
   run("INSERT INTO t (k, u, f) VALUES (1, {x: 1}, {x: 2}) USING TIMESTAMP 10");
