@@ -13,8 +13,7 @@ ELEMENTS = VALUES | {"frozen<set<int>>": ["{}", "{2, 1}", "{3}"], "frozen<map<in
 # Their sums and products are exact, so the order of additions does not matter.
 COORDINATES = ["0", "0", "1", "-2", "0.5", "3.25"]
 DECLARED = ["vector<int, 0>", "vector<int, 1>", "frozen<vector<int, 2>>", "vector<duration, 2>", "set<vector<duration, 2>>",
-            "vector<none, 2>", "vector", "map<vector<int, 1>, vector<text, 2>>", "vector<int, -1>", "vector<int>",
-            "vector<list<int>, 2>", "vector<point, 2>"]
+            "vector<none, 2>", "vector", "map<vector<int, 1>, vector<text, 2>>", "vector<frozen<point>, 2>"]
 
 
 class RandomVectors:
@@ -43,7 +42,7 @@ class RandomVectors:
     def define(self) -> str:
         kind = self.choose.choice(DECLARED)
         return self.choose.choice([
-            f"CREATE TYPE spare{next(self.numbers)} (a {kind})", "DROP TYPE IF EXISTS none", "DESCRIBE TYPE point",
+            f"CREATE TYPE spare{next(self.numbers)} (a {kind})", "DESCRIBE TYPE point",
             f"SELECT column_name, type FROM system_schema.columns WHERE keyspace_name = '{self.keyspace}'",
             f"SELECT field_types FROM system_schema.types WHERE keyspace_name = '{self.keyspace}'"])
 

@@ -4,6 +4,7 @@
 #include "datastore/cql/connection.h"
 #include "datastore/cql/describe.h"
 #include "datastore/cql/parser.h"
+#include "datastore/cql/plan_write.h"
 #include "datastore/cql/roles.h"
 
 namespace asterism::cql {
@@ -39,6 +40,16 @@ wire::ErrorResponse unprepared(BytesView id) {
                       "the internal cache)",
                       to_hex(id)),
           wire::UnpreparedDetail{Bytes(id)}};
+}
+
+/// Whether clients must prepare the statement again. gocql decodes rows by the columns that PREPARE gave, even if the
+/// answer describes others.
+bool columns_differ(const Plan& before, const Plan& now) {
+  if (before.bind_markers != now.bind_markers || before.result.columns != now.result.columns) return true;
+  if (!now.is_write()) return false;
+  const Table& old_table = *std::get<WritePlanPtr>(before.body)->table;
+  const Table& new_table = *std::get<WritePlanPtr>(now.body)->table;
+  return !std::ranges::equal(old_table.columns, new_table.columns, {}, &Column::id, &Column::id);
 }
 
 }  // namespace
@@ -138,6 +149,7 @@ Answer<PreparedPtr> Connection::find_prepared(BytesView id) {
   if (prepared->plan->is_current(server_.schema_)) return prepared;
   auto plan = make_plan(prepared->text, prepared->keyspace, server_.statements_.catalog());
   if (!plan) return std::unexpected(std::move(plan.error()));
+  if (columns_differ(*prepared->plan, **plan)) return std::unexpected(unprepared(id));
   return server_.prepared_.put(prepared->keyspace, prepared->text, std::move(*plan));
 }
 

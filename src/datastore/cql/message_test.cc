@@ -191,11 +191,11 @@ TEST(RequestSection4_1, RefusesWhatTheSpecificationForbids) {
                       "80"
                       "00016b"))
       << "keyspace flag in v4";
-  EXPECT_TRUE(refused(Version::v5, Opcode::query,
-                      "0000000153"
-                      "0001"
-                      "80000000"))
-      << "unknown flag";
+  EXPECT_FALSE(refused(Version::v5, Opcode::query,
+                       "0000000153"
+                       "0001"
+                       "80000000"))
+      << "an undefined flag is ignored";
   EXPECT_TRUE(refused(Version::v4, Opcode::query,
                       "ffffffff"
                       "0001"

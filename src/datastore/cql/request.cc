@@ -27,6 +27,8 @@ constexpr uint32_t prepare_with_keyspace = 0x01;
 constexpr int32_t null_length = -1;
 constexpr int32_t unset_length = -2;
 constexpr size_t value_size_min = 4;
+/// No version gives them a meaning. They are ignored, as in Cassandra.
+constexpr uint32_t undefined_flags = ~uint32_t{0x1ff};
 constexpr size_t name_size_min = 2;
 constexpr size_t batch_statement_size_min = 5;  // kind, empty id, no values
 
@@ -155,6 +157,7 @@ class RequestReader {
 
   Status check_flags(uint32_t flags, uint32_t allowed) const {
     if (version_ < Version::v5) allowed &= ~v5_flags;
+    allowed |= undefined_flags;
     if (flags & ~allowed) return fail(ErrorCode::invalid_argument, "Unknown flags {:#x}", flags & ~allowed);
     return {};
   }

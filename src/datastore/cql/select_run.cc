@@ -271,7 +271,8 @@ Task<Answer<void>> SelectRun::read_all() {
       ++stage_;
       next_.clear();
     }
-    if (page_full() && !plan_.aggregated() && stage_ < commands_.size() && remaining_ > 0) {
+    // As in Cassandra, a full page of a scan is never the last one.
+    if (page_full() && !plan_.aggregated() && (stage_ < commands_.size() || !single) && remaining_ > 0) {
       more_ = true;
       break;
     }

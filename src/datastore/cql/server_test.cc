@@ -383,6 +383,10 @@ TEST_F(ServerTest, ColumnsThatChangedAfterPrepareAreDescribed) {
   EXPECT_TRUE(rows_of(*client).no_metadata);
   EXPECT_TRUE(rows_of(*old_client).no_metadata);
   ask(*client, "ALTER TABLE ks.t ADD w text");
+  const CqlReply stale = reply_of(old_client->execute(prepared, {}, soon()));
+  ASSERT_TRUE(stale.error());
+  EXPECT_EQ(stale.error()->code, CqlErrorCode::unprepared);
+  reply_of(connect()->prepare("SELECT * FROM ks.t", soon()));
   auto changed = rows_of(*client);
   EXPECT_FALSE(changed.no_metadata);
   EXPECT_EQ(changed.columns.size(), 3u);
