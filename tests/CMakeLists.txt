@@ -203,6 +203,17 @@ add_test(NAME extra.beside_cassandra CONFIGURATIONS extra
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.beside_cassandra PROPERTIES TIMEOUT 1800 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism" SKIP_REGULAR_EXPRESSION "[0-9] skipped")
+# They run where ASTERISM_GOCQL and ASTERISM_PYTHON_DRIVER name checkouts of the drivers.
+add_test(NAME extra.gocql CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/extra/drivers/suite.py gocql
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+add_test(NAME extra.python_driver CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/extra/drivers/suite.py python
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+add_test(NAME extra.mappers CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_mappers.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(extra.gocql extra.python_driver extra.mappers PROPERTIES TIMEOUT 3600 LABELS extra
+                     RESOURCE_LOCK cluster SKIP_RETURN_CODE 77
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
 add_test(NAME extra.newcomer CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_newcomer.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
