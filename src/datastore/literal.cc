@@ -285,6 +285,7 @@ Result<Bytes> vector_bytes(const DataType& type, const Term& term, std::string_v
   }
   Bytes bytes;
   for (const Term& item : term.items) {
+    if (item.kind == Term::Kind::null) return fail(ErrorCode::invalid_argument, "null is not supported inside vectors");
     TRY(const Bytes element, element_bytes(type.element(), item, what, "vector"));
     append_vector_element(type, element, bytes);
     TRY_STATUS(check_literal_size(type, bytes));

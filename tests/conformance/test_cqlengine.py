@@ -9,7 +9,7 @@ from cql import connect
 
 class Post(models.Model):
     __keyspace__ = "cqlengine"
-    __options__ = {"comment": "posts", "gc_grace_seconds": "3600"}
+    __options__ = {"comment": "posts", "gc_grace_seconds": 3600}
     author = columns.Text(partition_key=True)
     number = columns.Integer(primary_key=True, clustering_order="DESC")
     motto = columns.Text(static=True)

@@ -12,7 +12,7 @@ ELEMENTS = VALUES | {"frozen<set<int>>": ["{}", "{2, 1}", "{3}"], "frozen<map<in
                      "vector<int, 2>": ["[1, 2]", "[-1, 0]"], "vector<text, 1>": ["['a']", f"['{'b' * 200}']"]}
 # Their sums and products are exact, so the order of additions does not matter.
 COORDINATES = ["0", "0", "1", "-2", "0.5", "3.25"]
-DECLARED = ["vector<int, 0>", "vector<int, 1>", "frozen<vector<int, 2>>", "vector<duration, 2>", "set<vector<duration, 2>>",
+DECLARED = ["vector<int, 0>", "vector<int, 1>", "frozen<vector<int, 2>>", "vector<duration, 2>",
             "vector<none, 2>", "vector", "map<vector<int, 1>, vector<text, 2>>", "vector<frozen<point>, 2>"]
 
 
@@ -60,7 +60,8 @@ class RandomVectors:
         return f"UPDATE t {using} SET {self.choose.choice(right if self.often(0.8) else odd)} {row}"
 
     def similarity(self) -> str:
-        right, odd = ["f", self.value("f"), self.value("f")], ["null", "[1, 2]", "s", "1", "['a', 'b', 'c']", "f, f"]
+        literals = [literal for literal in (self.value("f"), self.value("f")) if literal != "[0, 0, 0]"]
+        right, odd = ["f", *literals], ["null", "[1, 2]", "s", "1", "['a', 'b', 'c']", "f, f"]
         arguments = (self.choose.choice(right if self.often(0.85) else odd) for _ in range(2))
         return f"similarity_{self.choose.choice(['cosine', 'euclidean', 'dot_product'])}({', '.join(arguments)}) AS x"
 

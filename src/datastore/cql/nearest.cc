@@ -37,8 +37,10 @@ Answer<std::unique_ptr<NearestRows>> NearestRows::create(const SelectPlan& plan,
                    nearest_rows_max, limit);
   }
   TRY(const wire::Value target, nearest.target.evaluate(bindings));
-  if (target.kind != wire::Value::Kind::value)
-    return invalid("Unsupported null or unset value for column {}", nearest.column->name);
+  if (target.kind == wire::Value::Kind::null)
+    return invalid("Unsupported null value for column {}", nearest.column->name);
+  if (target.kind == wire::Value::Kind::unset)
+    return invalid("Unsupported unset value for column {}", nearest.column->name);
   if (!is_finite_vector(target.bytes)) return invalid("The vector of ANN OF has a non-finite value");
   if (nearest.similarity == Similarity::cosine && is_zero_vector(target.bytes))
     return invalid("Zero vectors cannot be indexed or queried with cosine similarity");

@@ -35,7 +35,9 @@ struct Nearest : Fixture {
 TEST_F(Nearest, GivesTheBestRowsInOnePage) {
   tables_.most_rows = 2;
   EXPECT_EQ(run("SELECT c, v FROM t ORDER BY v ANN OF [1, 0] LIMIT 2"), "3|[9.0, 0.0]\n2|[3.0, 3.0]\n");
-  EXPECT_EQ(run_paged("SELECT c FROM t ORDER BY v ANN OF [1, 0] LIMIT 1000", 1), "3\n2\n1\n0\n");
+  QueryOptions small_pages;
+  small_pages.page_size = 1;
+  EXPECT_EQ(run("SELECT c FROM t ORDER BY v ANN OF [1, 0] LIMIT 1000", small_pages), "3\n2\n1\n0\n");
   EXPECT_EQ(run("SELECT c FROM t WHERE k = 0 ORDER BY v ANN OF [1, 0] LIMIT 1"), "2\n");
   EXPECT_EQ(run("SELECT c FROM t WHERE c < 2 ORDER BY v ANN OF [1, 0] LIMIT 1 ALLOW FILTERING"), "1\n");
 }

@@ -23,12 +23,11 @@ constexpr uint32_t batch_flags = with_serial_consistency | with_timestamp | v5_f
 constexpr uint32_t query_flags =
     with_values | with_skip_metadata | with_page_size | with_paging_state | with_names | batch_flags;
 constexpr uint32_t prepare_with_keyspace = 0x01;
+constexpr uint32_t undefined_flags = ~query_flags;  // ignored, as in Cassandra
 
 constexpr int32_t null_length = -1;
 constexpr int32_t unset_length = -2;
 constexpr size_t value_size_min = 4;
-/// No version gives them a meaning. They are ignored, as in Cassandra.
-constexpr uint32_t undefined_flags = ~uint32_t{0x1ff};
 constexpr size_t name_size_min = 2;
 constexpr size_t batch_statement_size_min = 5;  // kind, empty id, no values
 
