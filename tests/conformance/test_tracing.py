@@ -3,9 +3,10 @@
 from datetime import timedelta
 
 import pytest
+from cassandra import Unavailable
 from cassandra.query import BatchStatement
 
-from cluster import command
+from cluster import command, nodes_agree, wait_until
 from cql import CL, connect, execute_concurrent_with_args
 
 
@@ -22,6 +23,7 @@ def test_each_kind_of_request(cluster, version):
         for statement, request, event in [
                 (insert, "Execute CQL3 prepared query", "Writing a mutation of tracing.t"),
                 (BatchStatement().add(insert), "Execute batch of CQL3 queries", "Writing a mutation of tracing.t"),
+                ("DELETE FROM t WHERE k = 3 AND c = 0 IF EXISTS", "Execute CQL3 query", "CAS precondition does not match"),
                 ("SELECT * FROM t WHERE k = 1", "Execute CQL3 query", "Read 1 live rows")]:
             result = session.execute(statement, trace=True)
             trace = result.get_query_trace()
@@ -58,3 +60,18 @@ def test_warning_about_tombstones(session):
     session.execute("DELETE FROM t WHERE k = 2 AND c > 5000")
     warning, = session.execute(select).response_future.warnings
     assert warning.startswith("Read 1 live rows and 1001 tombstone cells")
+
+
+def test_a_trace_is_lost_with_its_coordinator(cluster):
+    with connect(cluster, only=2) as driver:
+        ids = driver.connect().execute("SELECT key FROM system.local", trace=True).response_future.get_query_trace_ids()
+    select = "SELECT * FROM system_traces.events WHERE session_id = %s"
+    with connect(cluster, only=0) as driver:
+        session = driver.connect()
+        assert session.execute(select, ids)
+        cluster.kill(2)
+        with pytest.raises(Unavailable):
+            session.execute(select, ids)
+        cluster.start(2)
+        wait_until(lambda: nodes_agree(cluster), 30, "the node's return")
+        assert not session.execute(select, ids)

@@ -44,7 +44,7 @@ wire::ErrorResponse unprepared(BytesView id) {
 
 /// Whether clients must prepare the statement again. gocql decodes rows by the columns that PREPARE gave, even if the
 /// answer describes others.
-bool columns_differ(const Plan& before, const Plan& now) {
+[[gnu::cold]] bool columns_differ(const Plan& before, const Plan& now) {
   if (before.bind_markers != now.bind_markers || before.result.columns != now.result.columns) return true;
   if (!now.is_write()) return false;
   const Table& old_table = *std::get<WritePlanPtr>(before.body)->table;
@@ -242,8 +242,8 @@ void Connection::deliver(Outcome&& outcome, int16_t stream, Ran& ran) {
       outcome.body);
 }
 
-void Connection::reply(wire::ResponseMessage message, int16_t stream, const Ran& ran,
-                       std::vector<std::string> warnings) {
+[[gnu::noinline]] void Connection::reply(wire::ResponseMessage message, int16_t stream, const Ran& ran,
+                                         std::vector<std::string> warnings) {
   wire::ResponseExtras extras;
   extras.warnings = std::move(warnings);
   if (ran.trace) {
@@ -254,10 +254,7 @@ void Connection::reply(wire::ResponseMessage message, int16_t stream, const Ran&
 }
 
 void Connection::reply_rows(RowsResult&& rows, const Ran& ran) {
-  if (ran.trace) {
-    ran.trace->add(fmt::format("Answering with {} rows", rows.row_count));
-    add_tracing_id(ran.trace->id(), rows.envelope);
-  }
+  if (ran.trace) trace_rows(*ran.trace, rows.row_count, rows.envelope);
   send_envelope(std::move(rows.envelope));
 }
 

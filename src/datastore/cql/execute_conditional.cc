@@ -5,6 +5,7 @@
 #include "datastore/cql/execute.h"
 #include "datastore/cql/row_values.h"
 #include "datastore/cql/write_builder.h"
+#include "datastore/trace.h"
 
 namespace asterism::cql {
 
@@ -188,6 +189,8 @@ std::optional<datastore::Decision> ConditionalRun::decide(std::span<datastore::R
 
 Answer<std::optional<datastore::Decision>> ConditionalRun::decide_for(const FoundRows& found, int64_t timestamp_us) {
   TRY(const bool applies, conditions_hold(found));
+  if (options_.trace != nullptr)
+    options_.trace->add(applies ? "CAS precondition is met" : "CAS precondition does not match current values");
   if (!applies) {
     TRY(const std::vector<RowValues> rows, rows_to_show(found));
     TRY(outcome_.body, result(false, rows));
@@ -284,6 +287,7 @@ Task<Outcome> StatementExecutor::write_conditionally(std::vector<BoundWrite> wri
       .commit = options.consistency,
       .deadline = options.deadline,
       .decide = [&run](auto pages, int64_t timestamp_us) { return run.decide(pages, timestamp_us); }};
+  if (options.trace != nullptr) options.trace->add("Beginning Paxos");
   const auto served = co_await tables_.write_if(write);
   if (served) co_return run.take_outcome();
   const auto type = served.error().of_commit ? wire::WriteType::simple : wire::WriteType::cas;

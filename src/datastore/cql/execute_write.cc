@@ -152,6 +152,7 @@ Task<Outcome> StatementExecutor::write_counters(std::vector<BoundWrite> writes, 
   if (!increments) co_return Outcome{std::move(increments.error()), {}};
   const bool adds = !increments->empty();
 
+  if (options.trace != nullptr) trace_mutations(*options.trace, *increments, catalog_.schema.cluster());
   auto served = co_await tables_.increment(std::move(*increments), options.consistency, options.deadline);
   if (served && !deletions->empty()) {
     deletions = mutations_of(WritePlan::Kind::delete_);  // with a timestamp after those of the sums

@@ -70,12 +70,13 @@ void trace_answer(Trace& trace, const wire::ResponseMessage& answer) {
     trace.add("Answering that the request has succeeded");
 }
 
-void add_tracing_id(const datastore::TraceId& id, Bytes& envelope) {
+void trace_rows(Trace& trace, uint64_t row_count, Bytes& envelope) {
+  trace.add(fmt::format("Answering with {} rows", row_count));
   constexpr size_t flags_offset = 1;
   constexpr size_t length_offset = 5;
   ASSERT(envelope.size() >= wire::envelope_header_size && (envelope[flags_offset] & wire::flag::tracing) == 0);
   envelope[flags_offset] |= wire::flag::tracing;
-  envelope.insert(wire::envelope_header_size, Bytes(id.begin(), id.end()));
+  envelope.insert(wire::envelope_header_size, Bytes(trace.id().begin(), trace.id().end()));
   store_big_endian(envelope.data() + length_offset,
                    static_cast<uint32_t>(envelope.size() - wire::envelope_header_size));
 }

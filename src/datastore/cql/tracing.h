@@ -14,17 +14,17 @@ using datastore::Trace;
 const char* traced_request_name(const wire::RequestMessage& request);
 
 /// Records consistency levels and page size, but neither the statement nor its values.
-void trace_options(Trace& trace, const wire::RequestMessage& request);
+[[gnu::cold]] void trace_options(Trace& trace, const wire::RequestMessage& request);
 /// The text must hold no password.
-void trace_statement(Trace& trace, std::string_view text, std::string_view activity);
+[[gnu::cold]] void trace_statement(Trace& trace, std::string_view text, std::string_view activity);
 
-void trace_read(Trace& trace, const datastore::Table& table, const datastore::ReadCommand& command);
-void trace_page(Trace& trace, const datastore::ReadPage& page);
-void trace_mutations(Trace& trace, std::span<const datastore::TableMutation> mutations, const ClusterState& cluster);
+[[gnu::cold]] void trace_read(Trace& trace, const datastore::Table& table, const datastore::ReadCommand& command);
+[[gnu::cold]] void trace_page(Trace& trace, const datastore::ReadPage& page);
+[[gnu::cold]] void trace_mutations(Trace& trace, std::span<const datastore::TableMutation> mutations,
+                                   const ClusterState& cluster);
 /// Of an error only the code is recorded: its text may quote a password.
-void trace_answer(Trace& trace, const wire::ResponseMessage& answer);
-
-/// `envelope` is one whole response that is not compressed and has no tracing id.
-void add_tracing_id(const datastore::TraceId& id, Bytes& envelope);
+[[gnu::cold]] void trace_answer(Trace& trace, const wire::ResponseMessage& answer);
+/// Also puts the trace's id into `envelope`, which is one whole response that is not compressed.
+[[gnu::cold]] void trace_rows(Trace& trace, uint64_t row_count, Bytes& envelope);
 
 }  // namespace asterism::cql
