@@ -19,6 +19,7 @@ constexpr Duration first_ping_poll = 5ms;
 Coordinator::Coordinator(CoordinatorOptions options, Member& member, const Schema& schema, ReplicaService& replicas,
                          Replica& replica, Hints& hints, PaxosAcceptor& acceptor, CounterLeader& counter_leader)
     : options_(std::move(options)),
+      member_(member),
       executor_(member.ports.executor),
       rpc_(member.rpc),
       metadata_(member.metadata),

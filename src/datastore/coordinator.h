@@ -9,6 +9,7 @@
 #include "datastore/batch_log.h"
 #include "datastore/counter_leader.h"
 #include "datastore/hints.h"
+#include "datastore/index/search.h"
 #include "datastore/paxos_proposer.h"
 #include "datastore/replica_service.h"
 #include "datastore/routing.h"
@@ -50,6 +51,13 @@ class Coordinator final : public TableService {
                                Instant deadline) override;
   Task<Served<ReadPage>> read(const TablePtr& table, const ReadCommand& command, Consistency consistency,
                               Instant deadline) override;
+  Task<Served<ReadPage>> search(const TablePtr& table, const ReadCommand& command, std::span<const IndexLookup> lookups,
+                                Consistency consistency, Instant deadline) override {
+    if (is_serial(consistency)) return read(table, command, consistency, deadline);
+    ++counters_.reads;
+    return search_indexes({member_, schema_, options_.datacenter, *this}, table, command, lookups, consistency,
+                          deadline);
+  }
   void prefetch(const ReadCommand& command) override { replicas_.prefetch(command); }
 
   /// Versions of rows from another cluster or from this one's past: encoded mutations of one table, which
@@ -126,6 +134,7 @@ class Coordinator final : public TableService {
   Result<Route> route_read(const TablePtr& table, ReadCommand& command, Consistency consistency) const;
 
   CoordinatorOptions options_;
+  Member& member_;
   Executor& executor_;
   Rpc& rpc_;
   MetadataService& metadata_;

@@ -37,6 +37,10 @@ inline constexpr Defect paxos_trusts_clock{"paxos_trusts_clock"};
 inline constexpr Defect counter_reads_only_store{"counter_reads_only_store"};
 /// All replicas add to the same cell of a counter.
 inline constexpr Defect counter_shares_cell{"counter_shares_cell"};
+/// Mutations that are replayed after a crash get no entries in indexes.
+inline constexpr Defect replay_without_indexes{"replay_without_indexes"};
+/// A search returns a row that matches on one replica although the others differ.
+inline constexpr Defect trust_index_match{"trust_index_match"};
 
 inline constexpr Defect of_tables[] = {quorum_off_by_one,        drop_hint,
                                        drop_unknown_tables,      repair_ignores_tombstones,
@@ -45,6 +49,7 @@ inline constexpr Defect of_tables[] = {quorum_off_by_one,        drop_hint,
                                        forget_double_write,      purge_before_all_know,
                                        paxos_breaks_promise,     paxos_ignores_pending,
                                        paxos_trusts_one_replica, paxos_trusts_clock,
-                                       counter_reads_only_store, counter_shares_cell};
+                                       counter_reads_only_store, counter_shares_cell,
+                                       replay_without_indexes,   trust_index_match};
 
 }  // namespace asterism::defect

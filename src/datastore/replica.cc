@@ -40,7 +40,9 @@ Replica::Replica(ReplicaOptions options, Executor& executor, KeyValueStore& stor
       flushed_at_open_(store.flushed_position()),
       cache_(options.row_cache_bytes, cache_uses_),
       slices_(options.slice_cache_bytes, cache_uses_),
-      tasks_(executor) {}
+      tasks_(executor) {
+  if (Status loaded = indexes_.load(); !loaded) stop(loaded.error());
+}
 
 Replica::~Replica() = default;
 
@@ -255,7 +257,9 @@ Status Replica::add_to(KeyValueStore::Batch& batch, uint8_t kind, BytesView payl
       key_.append(change.clustering);
       TRY_STATUS(add_change(batch, key_, prefix_size, change));
     }
-    return {};
+    if (indexes_.all().empty()) return {};
+    if (wal_ == nullptr && options_.defects.has(defect::replay_without_indexes)) return {};
+    return indexes_.add_entries(batch, changes_);
   }
   if (kind == static_cast<uint8_t>(ReplicaRecord::drop)) {
     ByteReader in(payload);
@@ -401,7 +405,8 @@ Task<void> Replica::keep_short() {
 
 Task<Status> Replica::shorten() {
   const bool nothing_new = pending_.empty() && store_.applied_position() == store_.flushed_position();
-  if (!nothing_new) {
+  // Work on indexes fills the store without records in the log.
+  if (!nothing_new || store_.should_flush()) {
     CO_TRY_STATUS(co_await store_.flush());
     ++counters_.flushes;
   }

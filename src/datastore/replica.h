@@ -7,6 +7,7 @@
 
 #include "base/defects.h"
 #include "base/log.h"
+#include "datastore/index/stored_indexes.h"
 #include "datastore/read_result.h"
 #include "datastore/row_cache.h"
 #include "datastore/schema.h"
@@ -54,6 +55,7 @@ struct PartitionTop {
 /// Used by one core. Reads see exactly what is stored as its write asked for: durable, or relaxed.
 class Replica {
  public:
+  /// Reads the states of indexes from the store: check failure() before the replay.
   Replica(ReplicaOptions options, Executor& executor, KeyValueStore& store, Log log);
   ~Replica();
 
@@ -118,6 +120,8 @@ class Replica {
     uint64_t writes = 0, applied_batches = 0, reads = 0, flushes = 0;
   };
   const Counters& counters() const { return counters_; }
+  StoredIndexes& indexes() { return indexes_; }
+  const StoredIndexes& indexes() const { return indexes_; }
   const RowCache& cache() const { return cache_; }
   const SliceCache& slices() const { return slices_; }
   uint64_t pending_bytes() const { return pending_bytes_; }
@@ -180,6 +184,7 @@ class Replica {
   Counters counters_;
   std::optional<Error> failure_;
   WaitQueue work_;
+  StoredIndexes indexes_{store_, work_};
   TaskGroup tasks_;
 };
 

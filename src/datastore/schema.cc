@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "datastore/counter_tables.h"
+#include "datastore/index/rules.h"
 #include "datastore/keyspace_types.h"
 #include "datastore/schema.pb.h"
 #include "datastore/type_levels.h"
@@ -49,6 +50,24 @@ static std::map<std::string, std::string> from_proto_map(const Map& in) {
   return {in.begin(), in.end()};
 }
 
+static void to_proto(const Index& index, pb::Index& out) {
+  out.set_name(index.name);
+  out.set_column(index.column);
+  out.set_target(static_cast<uint32_t>(index.target));
+  out.set_class_name(index.class_name);
+  to_proto_map(index.options, *out.mutable_options());
+}
+
+static Result<Index> from_proto(const pb::Index& in) {
+  if (in.target() > static_cast<uint32_t>(IndexTarget::full))
+    return fail(ErrorCode::invalid_argument, "index {} has the unknown target {}", in.name(), in.target());
+  return Index{.name = in.name(),
+               .column = in.column(),
+               .target = static_cast<IndexTarget>(in.target()),
+               .class_name = in.class_name(),
+               .options = from_proto_map(in.options())};
+}
+
 static void to_proto(const Table& table, pb::Table& out) {
   out.set_number(table.number);
   out.set_id(table.id);
@@ -57,6 +76,7 @@ static void to_proto(const Table& table, pb::Table& out) {
   for (const Column& column : table.columns) to_proto(column, *out.add_columns());
   to_proto_map(table.options, *out.mutable_options());
   out.set_next_column(table.next_column);
+  for (const Index& index : table.indexes) to_proto(index, *out.add_indexes());
   for (const auto& dropped : table.dropped) {
     auto& entry = *out.add_dropped();
     entry.set_name(dropped.name);
@@ -85,6 +105,10 @@ static Result<Table> from_proto(const pb::Table& in, const Schema& schema) {
   }
   table.options = from_proto_map(in.options());
   table.next_column = in.next_column();
+  for (const auto& entry : in.indexes()) {
+    TRY(Index index, from_proto(entry));
+    table.indexes.push_back(std::move(index));
+  }
   for (const auto& entry : in.dropped())
     table.dropped.push_back({entry.name(), entry.type(), entry.dropped_us(), static_cast<ColumnKind>(entry.kind())});
   return table;
@@ -188,10 +212,12 @@ size_t Keyspace::replication_factor() const {
   return sum;
 }
 
+bool fits_name(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
+}
+
 bool is_valid_name(std::string_view name) {
-  return !name.empty() && name.size() <= 48 && std::ranges::all_of(name, [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
-  });
+  return !name.empty() && name.size() <= 48 && std::ranges::all_of(name, fits_name);
 }
 
 Status check_replication(std::map<std::string, std::string>& replication) {
@@ -334,6 +360,15 @@ Status Schema::change(BytesView command) {
       return alter_type_now(from_proto(parsed.alter_type()));
     case pb::SchemaCommand::kDropType:
       return drop_type_now(parsed.drop_type().keyspace(), parsed.drop_type().name());
+    case pb::SchemaCommand::kCreateIndex: {
+      const auto& create = parsed.create_index();
+      TRY(Index index, from_proto(create.index()));
+      return create_index_now(table(create.keyspace(), create.table()), std::move(index));
+    }
+    case pb::SchemaCommand::kDropIndex: {
+      const auto& drop = parsed.drop_index();
+      return drop_index_now(table(drop.keyspace(), drop.table()), drop.index().name());
+    }
     case pb::SchemaCommand::COMMAND_NOT_SET:
       break;
   }
@@ -407,6 +442,7 @@ Status Schema::create_table_now(Table table) {
   if (table.partition_key_size() == 0)
     return fail(ErrorCode::invalid_argument, "Table '{}.{}' has no partition key", table.keyspace, table.name);
   TRY_STATUS(check_user_type_columns(table));
+  TRY_STATUS(check_restored_indexes(table));
   table.number = next_table_++;
   table.next_column = 1;
   sort_columns(table.columns);
@@ -418,6 +454,7 @@ Status Schema::create_table_now(Table table) {
 Status Schema::alter_table_now(const AlterTableCommand& alter) {
   TablePtr old = table(alter.keyspace, alter.table);
   if (!old) return fail(ErrorCode::not_found, "Table '{}.{}' doesn't exist", alter.keyspace, alter.table);
+  TRY_STATUS(check_indexed_columns_stay(*old, alter));
   Table changed = *old;
   for (Column column : alter.add) {
     if (changed.find(column.name))
@@ -470,6 +507,38 @@ Status Schema::alter_type_now(const AlterTypeCommand& alter) {
 Status Schema::drop_type_now(const std::string& keyspace_name, const std::string& name) {
   TRY(Keyspace* const keyspace, keyspace_for_types(keyspace_name));
   return drop_user_type(*keyspace, name);
+}
+
+Status Schema::check_restored_indexes(const Table& restored) const {
+  if (restored.indexes.empty()) return {};
+  TRY_STATUS(cluster_.check_active(indexes_feature_level));
+  const Keyspace* existing = keyspace(restored.keyspace);
+  for (const Index& index : restored.indexes) {
+    const TablePtr other = existing != nullptr ? table_of_index(*existing, index.name) : nullptr;
+    if (other && other->name != restored.name)
+      return fail(ErrorCode::invalid_argument, "Index '{}' already exists on table {}", index.name, other->name);
+  }
+  return check_indexes(restored);
+}
+
+Status Schema::create_index_now(const TablePtr& old, Index index) {
+  TRY_STATUS(cluster_.check_active(indexes_feature_level));
+  if (!old) return fail(ErrorCode::not_found, "The table of index '{}' doesn't exist", index.name);
+  if (table_of_index(*keyspace(old->keyspace), index.name))
+    return fail(ErrorCode::already_exists, "Index '{}' already exists", index.name);
+  Table changed = *old;
+  TRY_STATUS(add_index(changed, std::move(index)));
+  put(std::make_shared<const Table>(std::move(changed)));
+  return {};
+}
+
+Status Schema::drop_index_now(const TablePtr& old, const std::string& name) {
+  if (!old || std::ranges::count(old->indexes, name, &Index::name) == 0)
+    return fail(ErrorCode::not_found, "Index '{}' doesn't exist", name);
+  Table changed = *old;
+  std::erase_if(changed.indexes, [&](const Index& index) { return index.name == name; });
+  put(std::make_shared<const Table>(std::move(changed)));
+  return {};
 }
 
 /// Dropping takes the table's number away; truncating also gives it a new one, so that no old row can come back.
@@ -553,6 +622,7 @@ Status Schema::check_creation(BytesView command) const {
     if (std::ranges::any_of(table.dropped, [](const auto& column) { return column.kind > ColumnKind::regular; }))
       return fail(ErrorCode::invalid_argument, "a dropped column is of an unknown kind");
     TRY_STATUS(check_counters(table, cluster_));
+    TRY_STATUS(check_restored_indexes(table));
     return check_user_type_columns(table);
   }
   if (read && parsed.has_create_type()) {
@@ -616,6 +686,24 @@ Bytes Schema::drop_table(const std::string& keyspace, const std::string& name) {
 Bytes Schema::truncate(const std::string& keyspace, const std::string& name) {
   pb::SchemaCommand command;
   return name_command(command, *command.mutable_truncate(), keyspace, name);
+}
+
+Bytes Schema::create_index(const Table& table, const Index& index) {
+  pb::SchemaCommand command;
+  auto& out = *command.mutable_create_index();
+  out.set_keyspace(table.keyspace);
+  out.set_table(table.name);
+  to_proto(index, *out.mutable_index());
+  return serialized(command);
+}
+
+Bytes Schema::drop_index(const Table& table, const std::string& name) {
+  pb::SchemaCommand command;
+  auto& out = *command.mutable_drop_index();
+  out.set_keyspace(table.keyspace);
+  out.set_table(table.name);
+  out.mutable_index()->set_name(name);
+  return serialized(command);
 }
 
 Bytes Schema::create_type(const TypeDefinition& definition) {

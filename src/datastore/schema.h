@@ -11,6 +11,7 @@
 #include "cluster/balance.h"
 #include "cluster/cluster_state.h"
 #include "cluster/metadata_log.h"
+#include "datastore/index/index.h"
 #include "datastore/type.h"
 #include "datastore/user_types.h"
 
@@ -18,6 +19,8 @@ namespace asterism::datastore {
 
 /// Commands that create, alter and drop user-defined types.
 inline constexpr FeatureLevel types_feature_level = 10;
+/// Commands that create and drop indexes, their entries in the store, and searches between nodes.
+inline constexpr FeatureLevel indexes_feature_level = 11;
 
 enum class ColumnKind : uint8_t { partition_key = 0, clustering = 1, static_ = 2, regular = 3 };
 
@@ -48,6 +51,7 @@ struct Table {
   uint32_t next_column = 1;
   std::vector<DroppedColumn> dropped;
   std::vector<uint32_t> dropped_ids;  // of every column that there was, ascending: its cells may be stored still
+  std::vector<Index> indexes;         // by name
 
   const Column* find(std::string_view column) const;
   const Column* find(uint32_t column_id) const;
@@ -85,6 +89,8 @@ struct Keyspace {
   PlacementRule rule() const;
 };
 
+/// A letter, digit or underscore.
+bool fits_name(char c);
 /// Of a keyspace or a table: 1 to 48 letters, digits and underscores.
 bool is_valid_name(std::string_view name);
 
@@ -159,8 +165,10 @@ class Schema final : public MetadataSection {
   static Bytes create_type(const TypeDefinition& definition);
   static Bytes alter_type(const AlterTypeCommand& command);
   static Bytes drop_type(const std::string& keyspace, const std::string& name);
+  static Bytes create_index(const Table& table, const Index& index);
+  static Bytes drop_index(const Table& table, const std::string& name);
   /// Whether it is a command that makes a keyspace, a type or a table, and nothing else. Errors: invalid_argument or
-  /// too_large, with what is wrong with it; unsupported for a type below types_feature_level.
+  /// too_large, with what is wrong with it; unsupported for a type or an index below its feature level.
   Status check_creation(BytesView command) const;
   static Bytes truncate(const std::string& keyspace, const std::string& name);
 
@@ -173,6 +181,9 @@ class Schema final : public MetadataSection {
   Status create_type_now(const TypeDefinition& definition);
   Status alter_type_now(const AlterTypeCommand& command);
   Status drop_type_now(const std::string& keyspace, const std::string& name);
+  Status check_restored_indexes(const Table& table) const;
+  Status create_index_now(const TablePtr& old, Index index);
+  Status drop_index_now(const TablePtr& old, const std::string& name);
   Status replace_number(const std::string& keyspace, const std::string& name, bool keep);
   void name_datacenters(std::map<std::string, std::string>& replication) const;
   void put(TablePtr table);

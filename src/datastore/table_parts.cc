@@ -21,7 +21,9 @@ TableParts::TableParts(Member& member, Replica& its_replica, Options options)
       purger(for_member(options.purger, member), member, schema, service, replica, coordinator),
       anti_entropy(for_member(options.repair, member), member, schema, service, replica, purger),
       mover(member, schema, anti_entropy, hints, coordinator, counter_leader, replica),
-      backup(member, schema, replica, service) {
+      backup(member, schema, replica, service),
+      searches(member, schema, service, replica),
+      index_keeper(member, schema, replica.indexes()) {
   member.metadata.state().add_section(Schema::section_name, schema);
 }
 
@@ -91,6 +93,8 @@ void TableParts::report(MetricsPage& page) {
                compared.moved_bytes);
   report_paxos(page, coordinator.paxos().counters());
   report_caches(page, replica);
+  searches.report(page);
+  index_keeper.report(page);
 }
 
 }  // namespace asterism::datastore

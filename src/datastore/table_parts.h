@@ -5,6 +5,8 @@
 #include "cluster/member.h"
 #include "datastore/anti_entropy.h"
 #include "datastore/coordinator.h"
+#include "datastore/index/keeper.h"
+#include "datastore/index/search_service.h"
 #include "datastore/mover.h"
 #include "datastore/table_backup.h"
 #include "gateway/service.h"
@@ -36,6 +38,8 @@ struct TableParts {
   AntiEntropy anti_entropy;
   Mover mover;
   TableBackup backup;
+  SearchService searches;
+  IndexKeeper index_keeper;
 };
 
 }  // namespace asterism::datastore

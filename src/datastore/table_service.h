@@ -84,6 +84,13 @@ class TableService {
   /// Serial levels are for one partition. Table and command must outlive the task.
   virtual Task<Served<ReadPage>> read(const TablePtr& table, const ReadCommand& command, Consistency consistency,
                                       Instant deadline) = 0;
+  /// As read(), but may leave out rows that one of the lookups does not find, and give more rows than row_limit. The
+  /// caller still filters. There is at least one lookup, and they outlive the task. A range must have an end.
+  virtual Task<Served<ReadPage>> search(const TablePtr& table, const ReadCommand& command,
+                                        std::span<const IndexLookup> /*lookups*/, Consistency consistency,
+                                        Instant deadline) {
+    return read(table, command, consistency, deadline);
+  }
   /// A read of this partition comes soon: what this node's caches hold of it is fetched from memory meanwhile.
   virtual void prefetch(const ReadCommand& /*command*/) {}
 };

@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "datastore/cql/index_views.h"
 #include "node/member_requests.h"
 #include "node/node_rpc.h"
 #include "node/shard_report.h"
@@ -53,6 +54,7 @@ ClientFaces::ClientFaces(Node& node, NodePorts ports, NodeEnvironment* environme
   cql::add_system_tables(virtual_tables_, {node.config().id, node.config().cluster_name, node.cluster(), node.schema(),
                                            prepared_, &node.tables().traces()});
   add_system_views(virtual_tables_, cql_, node.schema(), shown_settings(node.config()));
+  add_index_views(virtual_tables_, node.schema(), node.replica().indexes());
   if (environment == nullptr) return;
   joins_ = std::make_unique<JoinRequests>(node, ports_.executor, ports_.clock, *environment);
   backups_ = std::make_unique<BackupRequests>(node, ports_.executor, *environment);

@@ -145,6 +145,12 @@ Task<Status> Node::Parts::open_once(bool& retry) {
   replica_options.max_pending_bytes = tuning.pending_bytes;
   replica_options.lost_rows = hole_accepted;
   replica = std::make_unique<datastore::Replica>(replica_options, ports.executor, *store, log.child("replica"));
+  if (const std::optional<Error> unreadable = replica->failure()) {
+    close_storage();
+    retry = unreadable->code == ErrorCode::corrupt;
+    if (retry) CO_TRY_STATUS(co_await set_mark(ports.disk, damaged_mark));
+    co_return fail(*unreadable);
+  }
 
   Network& network = isolation ? *isolation : ports.network;
   MemberOptions options = member_options();

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "datastore/index/index.h"
 #include "gateway/permission.h"
 
 namespace asterism::cql {
@@ -163,6 +164,25 @@ struct AlterType {
 struct DropType {
   QualifiedName type;
   bool if_exists = false;
+};
+
+struct CreateIndex {
+  struct Column {
+    std::string name;
+    datastore::IndexTarget target = datastore::IndexTarget::simple;
+  };
+  std::string name;  // empty: derived from the table and the column
+  QualifiedName table;
+  bool custom = false;
+  bool if_not_exists = false;
+  std::vector<Column> columns;
+  std::optional<std::string> class_name;  // USING
+  Options options;
+};
+struct DropIndex {
+  QualifiedName index;
+  bool if_exists = false;
+  std::string indexed_table;  // set by the planner, which checks the permission on it; empty without such an index
 };
 
 /// Statements that are understood far enough to be refused precisely.
@@ -403,7 +423,8 @@ struct Describe {
 
 struct Statement {
   std::variant<Select, Insert, Update, Delete, Batch, Use, CreateKeyspace, AlterKeyspace, DropKeyspace, CreateTable,
-               AlterTable, DropTable, Truncate, CreateType, AlterType, DropType, RoleStatement, Describe, Unsupported>
+               AlterTable, DropTable, Truncate, CreateType, AlterType, DropType, CreateIndex, DropIndex, RoleStatement,
+               Describe, Unsupported>
       body;
   std::vector<BindMarker> markers;
 };

@@ -4,6 +4,7 @@
 #include "datastore/cql/parser.h"
 #include "datastore/cql/system_rows.h"
 #include "datastore/cql/system_tables.h"
+#include "datastore/index/rules.h"
 #include "datastore/literal.h"
 
 namespace asterism::cql {
@@ -110,6 +111,8 @@ class Describer {
   Answer<void> one_keyspace();
   Answer<void> one_table();
   Answer<void> one_type();
+  bool add_named_index(const std::string& keyspace);
+  Answer<void> one_index();
   Answer<void> anything();
   Answer<void> nothing_of(const char* what) const;
   void lists();
@@ -147,6 +150,8 @@ void Describer::add_table(const Table& table) {
   const bool made = schema_.keyspace(table.keyspace) == nullptr && !is_system_keyspace(table.keyspace);
   add(table.keyspace, "table", table.name,
       made ? describe_virtual(table) : create_statement(table, statement_.internals));
+  for (const datastore::Index& index : table.indexes)
+    add(table.keyspace, "index", index.name, create_statement(table, index));
 }
 
 void Describer::add_keyspace(const std::string& name, bool with_tables) {
@@ -201,6 +206,23 @@ Answer<void> Describer::one_type() {
   return {};
 }
 
+/// False: the keyspace has no index of the statement's name.
+bool Describer::add_named_index(const std::string& keyspace) {
+  const std::string& name = statement_.name.name;
+  const Keyspace* found = schema_.keyspace(keyspace);
+  const datastore::TablePtr table = found != nullptr ? table_of_index(*found, name) : nullptr;
+  if (!table) return false;
+  const auto index = std::ranges::find(table->indexes, name, &datastore::Index::name);
+  add(keyspace, "index", name, create_statement(*table, *index));
+  return true;
+}
+
+Answer<void> Describer::one_index() {
+  TRY(const std::string keyspace, named_keyspace());
+  if (add_named_index(keyspace)) return {};
+  return invalid("Table for existing index '{}' not found in '{}'", statement_.name.name, keyspace);
+}
+
 Answer<void> Describer::anything() {
   const std::string& name = statement_.name.name;
   if (statement_.name.keyspace.empty()) {
@@ -213,6 +235,7 @@ Answer<void> Describer::anything() {
   TRY(const std::string keyspace, named_keyspace());
   auto tables = tables_of(keyspace);
   auto it = tables.find(name);
+  if (it == tables.end() && add_named_index(keyspace)) return {};
   if (it == tables.end()) return invalid("'{}' not found in keyspace '{}'", name, keyspace);
   add_table(*it->second);
   return {};
@@ -275,7 +298,7 @@ Answer<DescribeResult> Describer::run() {
       done = nothing_of("User defined aggregate");
       break;
     case Kind::index:
-      done = nothing_of("Table for existing index");
+      done = one_index();
       break;
     case Kind::materialized_view:
       done = nothing_of("Materialized view");
@@ -307,6 +330,24 @@ std::string create_statement(const Table& table, bool internals) {
     text += fmt::format("\nALTER TABLE {}.{} DROP {} USING TIMESTAMP {};", quote_identifier(table.keyspace),
                         quote_identifier(table.name), quote_identifier(dropped.name), dropped.dropped_us);
   return text;
+}
+
+std::string target_text(const datastore::Index& index) {
+  if (index.target == datastore::IndexTarget::simple) return quote_identifier(index.column);
+  return fmt::format("{}({})", to_string(index.target), quote_identifier(index.column));
+}
+
+std::string create_statement(const Table& table, const datastore::Index& index) {
+  std::string text =
+      fmt::format("CREATE {}INDEX {} ON {}.{} ({})", index.is_sai() ? "CUSTOM " : "", quote_identifier(index.name),
+                  quote_identifier(table.keyspace), quote_identifier(table.name), target_text(index));
+  if (index.is_sai()) text += " USING " + quote_string(index.class_name);
+  std::vector<std::string> options;
+  options.reserve(index.options.size());
+  for (const auto& [name, value] : index.options)
+    options.push_back(fmt::format("{}: {}", quote_string(name), quote_string(value)));
+  if (!options.empty()) text += fmt::format(" WITH OPTIONS = {{{}}}", join(options));
+  return text + ";";
 }
 
 std::string describe_virtual(const Table& table) {

@@ -12,6 +12,10 @@ namespace asterism::cql {
 std::string create_statement(const datastore::Keyspace& keyspace);
 /// "CREATE TABLE … ;". With `internals` its id and dropped columns too. Running the statement makes an equal table.
 std::string create_statement(const datastore::Table& table, bool internals = false);
+/// "CREATE INDEX … ;" for one of the table's indexes.
+std::string create_statement(const datastore::Table& table, const datastore::Index& index);
+/// What that statement has in parentheses: "keys(tags)".
+std::string target_text(const datastore::Index& index);
 /// What stands in for CREATE TABLE of a virtual table: the same within a comment.
 std::string describe_virtual(const datastore::Table& table);
 

@@ -21,7 +21,7 @@ bool same_column(const Column& a, const Column& b) {
 
 /// TRUNCATE changes a table's number only, which clients do not see.
 bool same_table(const Table& a, const Table& b) {
-  return a.options == b.options && a.dropped.size() == b.dropped.size() &&
+  return a.options == b.options && a.indexes == b.indexes && a.dropped.size() == b.dropped.size() &&
          std::ranges::equal(a.columns, b.columns, same_column);
 }
 

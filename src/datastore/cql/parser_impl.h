@@ -137,6 +137,11 @@ class Parser {
   bool user_type_name(QualifiedName& out);
   bool field_declaration(FieldDeclaration& out);
 
+  // Statements about indexes (parser_indexes.cc).
+  bool create_index(CreateIndex& out);
+  bool indexed_column(CreateIndex::Column& out);
+  bool drop_index(DropIndex& out);
+
   // Statements about users (parser_roles.cc).
   bool create_role(CreateRole& out, bool user);
   bool alter_role(AlterRole& out, bool user);

@@ -25,6 +25,7 @@ bool Parser::create(Statement& out) {
     return ok;
   }
   if (accept(Keyword::k_type)) return create_type(out.body.emplace<CreateType>());
+  if (token_.is(Keyword::k_index) || token_.is(Keyword::k_custom)) return create_index(out.body.emplace<CreateIndex>());
   return unsupported("CREATE", out);
 }
 
@@ -77,6 +78,7 @@ bool Parser::drop(Statement& out) {
     return ok;
   }
   if (accept(Keyword::k_type)) return drop_type(out.body.emplace<DropType>());
+  if (accept(Keyword::k_index)) return drop_index(out.body.emplace<DropIndex>());
   return unsupported("DROP", out);
 }
 
@@ -278,13 +280,11 @@ bool Parser::unsupported(std::string_view verb, Statement& out) {
   bool schema = verb == "CREATE" || verb == "ALTER" || verb == "DROP";
   if (schema) {
     if (accept(Keyword::k_or) && !expect(Keyword::k_replace)) return false;
-    accept(Keyword::k_custom);
     if (accept(Keyword::k_materialized)) {
       if (!token_.is(Keyword::k_view)) return mismatched("K_VIEW");
       body.what += " MATERIALIZED";
     }
     switch (token_.keyword) {
-      case Keyword::k_index:
       case Keyword::k_view:
       case Keyword::k_function:
       case Keyword::k_aggregate:
@@ -302,7 +302,7 @@ bool Parser::unsupported(std::string_view verb, Statement& out) {
       body.name = {"", token_.content(), token_.at};
     } else if (token_.is_name() && !qualified(body.name)) {
       return false;
-    } else if (!token_.is_name() && body.name.name.empty() && !token_.is(Keyword::k_on)) {
+    } else if (!token_.is_name() && body.name.name.empty()) {
       return no_alternative();
     }
   } else if (token_.kind == Token::Kind::end) {

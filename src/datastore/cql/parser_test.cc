@@ -339,9 +339,6 @@ TEST(Schema, AlterTable) {
 
 TEST(Schema, UnsupportedStatementsAreNamed) {
   const std::pair<std::string_view, std::string_view> cases[] = {
-      {"CREATE INDEX ON t (c)", "CREATE INDEX"},
-      {"CREATE CUSTOM INDEX IF NOT EXISTS i ON t (c) USING 'x' WITH OPTIONS = {'a': 'b'}", "CREATE INDEX"},
-      {"DROP INDEX i", "DROP INDEX"},
       {"CREATE MATERIALIZED VIEW v AS SELECT * FROM t WHERE a IS NOT NULL PRIMARY KEY (a)", "CREATE MATERIALIZED VIEW"},
       {"DROP MATERIALIZED VIEW v", "DROP MATERIALIZED VIEW"},
       {"CREATE OR REPLACE FUNCTION f (x int) RETURNS NULL ON NULL INPUT RETURNS int LANGUAGE java AS $$ a; b $$",
@@ -352,9 +349,9 @@ TEST(Schema, UnsupportedStatementsAreNamed) {
       {"ADD IDENTITY 'x' TO ROLE r", "ADD IDENTITY"},
   };
   for (auto [text, what] : cases) EXPECT_EQ(parsed<Unsupported>(text).what, what) << text;
-  auto index = parsed<Unsupported>("DROP INDEX IF EXISTS ks.address");
-  EXPECT_EQ(index.name.keyspace, "ks");
-  EXPECT_EQ(index.name.name, "address");
+  auto view = parsed<Unsupported>("DROP MATERIALIZED VIEW IF EXISTS ks.address");
+  EXPECT_EQ(view.name.keyspace, "ks");
+  EXPECT_EQ(view.name.name, "address");
 }
 
 template <class Body>

@@ -6,6 +6,7 @@
 #include "datastore/cql/plan_schema.h"
 #include "datastore/cql/plan_select.h"
 #include "datastore/cql/plan_write.h"
+#include "datastore/index/rules.h"
 
 namespace asterism::cql {
 
@@ -168,6 +169,20 @@ class Planner {
     return {};
   }
 
+  Answer<void> make(const DropIndex& statement) {
+    DropIndex resolved = statement;
+    TRY(resolved.index.keyspace, resolve_keyspace(statement.index));
+    const datastore::Keyspace* keyspace = catalog_.schema.keyspace(resolved.index.keyspace);
+    if (const TablePtr table = keyspace ? table_of_index(*keyspace, statement.index.name) : nullptr) {
+      resolved.indexed_table = table->name;
+      need(Permission::alter, table_resource(table->keyspace, table->name));
+    }
+    plan_->keyspace = resolved.index.keyspace;
+    plan_->table = resolved.indexed_table;
+    plan_->body = std::make_shared<const SchemaPlan>(std::move(resolved));
+    return {};
+  }
+
   /// The answer to a conditional write has rows.
   void need_for(const WritePlan& write) {
     if (write.is_conditional()) need(Permission::read, table_resource(write.table->keyspace, write.table->name));
@@ -182,6 +197,7 @@ class Planner {
   void need_for(const CreateType& statement) { need(Permission::create, keyspace_resource(statement.type.keyspace)); }
   void need_for(const AlterType& statement) { need(Permission::alter, keyspace_resource(statement.type.keyspace)); }
   void need_for(const DropType& statement) { need(Permission::drop, keyspace_resource(statement.type.keyspace)); }
+  void need_for(const CreateIndex& statement) { need_for_table(Permission::alter, statement.table); }
   void need_for_table(Permission permission, const QualifiedName& table) {
     need(permission, table_resource(table.keyspace, table.name));
   }

@@ -6,6 +6,7 @@
 #include "datastore/counter_tables.h"
 #include "datastore/cql/function.h"
 #include "datastore/cql/parser.h"
+#include "datastore/cql/plan_indexes.h"
 #include "datastore/cql/plan_types.h"
 #include "datastore/cql/properties.h"
 #include "datastore/cql/where.h"
@@ -315,6 +316,13 @@ class StepMaker {
     return SchemaStep{Schema::truncate(keyspace, name), std::nullopt, false, false};
   }
 
+  Answer<SchemaStep> operator()(const CreateIndex& statement) {
+    TRY_STATUS(refuse_system(statement.table.keyspace));
+    return make_index_step(statement, schema_);
+  }
+
+  Answer<SchemaStep> operator()(const DropIndex& statement) { return make_index_step(statement, schema_); }
+
   template <class TypeStatement>
   Answer<SchemaStep> operator()(const TypeStatement& statement) {
     TRY_STATUS(refuse_system(statement.type.keyspace));
@@ -406,6 +414,8 @@ std::string changed_resource(const SchemaPlan& plan) {
       [](const auto& statement) {
         if constexpr (requires { statement.table; }) {
           return table_resource(statement.table.keyspace, statement.table.name);
+        } else if constexpr (requires { statement.indexed_table; }) {
+          return table_resource(statement.index.keyspace, statement.indexed_table);
         } else if constexpr (requires { statement.type; }) {
           return keyspace_resource(statement.type.keyspace);
         } else {
@@ -437,7 +447,7 @@ Bytes access_command(const SchemaPlan& plan, const Principal* principal) {
 std::string summary(const SchemaPlan& plan) {
   static constexpr std::string_view verbs[] = {"CREATE KEYSPACE", "ALTER KEYSPACE", "DROP KEYSPACE", "CREATE TABLE",
                                                "ALTER TABLE",     "DROP TABLE",     "TRUNCATE",      "CREATE TYPE",
-                                               "ALTER TYPE",      "DROP TYPE"};
+                                               "ALTER TYPE",      "DROP TYPE",      "CREATE INDEX",  "DROP INDEX"};
   static_assert(std::size(verbs) == std::variant_size_v<decltype(SchemaPlan::statement)>);
   return fmt::format("{} {}", verbs[plan.statement.index()], resource_name(changed_resource(plan)));
 }

@@ -193,6 +193,8 @@ class SelectPlanner {
   Answer<void> order_by() {
     if (select_.order_by.empty()) return {};
     const Table& table = *plan_->table;
+    if (plan_->where.uses_index)
+      return invalid("ORDER BY with 2ndary indexes is not supported, except for ANN queries.");
     if (plan_->where.partitions != WherePlan::Partitions::keys) {
       return invalid("ORDER BY is only supported when the partition key is restricted by an EQ or an IN.");
     }

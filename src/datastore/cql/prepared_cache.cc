@@ -40,6 +40,7 @@ size_t estimated_bytes(const PreparedStatement& statement) {
 bool named(const QualifiedName& name) { return !name.keyspace.empty(); }
 
 struct IsQualified {
+  bool operator()(const DropIndex& statement) const { return !statement.index.keyspace.empty(); }
   bool operator()(const Batch& batch) const {
     return std::ranges::all_of(batch.statements, [](const auto& statement) {
       return std::visit([](const auto& inner) { return named(inner.table); }, statement);

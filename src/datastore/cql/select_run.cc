@@ -5,6 +5,7 @@
 #include "datastore/cql/selection_value.h"
 #include "datastore/cql/tracing.h"
 #include "datastore/cql/warnings.h"
+#include "datastore/cql/where_index.h"
 
 namespace asterism::cql {
 
@@ -18,6 +19,7 @@ namespace {
 
 /// Rows asked for at a time where the page does not bound them.
 constexpr uint32_t internal_page_rows = 5000;
+constexpr uint32_t least_search_rows = 16;
 /// What may wait for the next stage: answers that many requests hold meanwhile must not fill the memory.
 constexpr size_t small_page_bytes = 4096;
 /// Then others get the core: each may be short, of many keys.
@@ -74,6 +76,7 @@ Answer<void> SelectRun::prepare() {
   if (plan_.needs_stamps) row_.keep_stamps();
   TRY_STATUS(prepare_limits());
   TRY(filters_, bind_filters(plan_.where, bindings_));
+  if (plan_.where.uses_index) lookups_ = index_lookups(*plan_.table, filters_);
   TRY_STATUS(prepare_reads());
   sorts_ = !plan_.order_by.empty() && commands_.size() > 1;
   if (sorts_ && options_.page_size > 0) {
@@ -208,6 +211,14 @@ Bytes SelectRun::paging_state() const {
 
 // ----------------------------------------------------------------------------------------------------------- reading
 
+/// Most rows that an index finds pass the filters. If they do not, each search asks for twice as many as the last.
+uint32_t SelectRun::rows_to_search() const {
+  uint32_t wanted = remaining_;
+  if (options_.page_size > 0) wanted = std::min(wanted, static_cast<uint32_t>(options_.page_size) - emitted_);
+  const uint32_t least = least_search_rows << std::min(reads_, 16U);
+  return std::min(std::max(wanted, least), internal_page_rows);
+}
+
 const ReadCommand& SelectRun::next_command() {
   ReadCommand& command = commands_[stage_];
   if (!next_.empty()) command = resume(std::move(command), next_);
@@ -215,6 +226,8 @@ const ReadCommand& SelectRun::next_command() {
   if (gives_every_row()) {
     rows = std::min(rows, remaining_);
     if (options_.page_size > 0) rows = std::min(rows, static_cast<uint32_t>(options_.page_size) - emitted_);
+  } else if (!lookups_.empty() && !plan_.aggregated()) {
+    rows = rows_to_search();
   }
   command.row_limit = rows;
   return command;
@@ -229,13 +242,15 @@ Task<Served<ReadPage>> SelectRun::read(const ReadCommand& command) {
   }
   if (options_.trace != nullptr) trace_read(*options_.trace, *plan_.table, command);
   if (plan_.virtual_table != nullptr) return plan_.virtual_table->read(command, options_);
-  if (reads_++ > 0 || waited_) return read_on(command);
+  if (reads_++ > 0 || waited_ || !lookups_.empty()) return read_on(command);
   return executor_.tables_.read(plan_.table, command, consistency_, options_.deadline);
 }
 
 Task<Served<ReadPage>> SelectRun::read_on(const ReadCommand& command) {
   const Instant deadline = std::max(options_.deadline, executor_.clock_.now() + options_.read_limit);
   if (reads_ % reads_in_turn == 0 || functions_.work_bytes > work_bytes_in_turn) co_await long_turn();
+  if (!lookups_.empty())
+    co_return co_await executor_.tables_.search(plan_.table, command, lookups_, consistency_, deadline);
   co_return co_await executor_.tables_.read(plan_.table, command, consistency_, deadline);
 }
 

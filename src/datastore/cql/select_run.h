@@ -25,6 +25,7 @@ class SelectRun {
   Answer<void> resume_page();
   Task<datastore::Served<datastore::ReadPage>> read(const datastore::ReadCommand& command);
   Task<datastore::Served<datastore::ReadPage>> read_on(const datastore::ReadCommand& command);
+  uint32_t rows_to_search() const;
   /// What is left of the one at hand.
   const datastore::ReadCommand& next_command();
   void leave_partition();
@@ -66,6 +67,7 @@ class SelectRun {
 
   boost::container::small_vector<datastore::ReadCommand, 1> commands_;
   std::vector<BoundFilter> filters_;
+  std::vector<datastore::IndexLookup> lookups_;
   uint32_t per_partition_limit_ = UINT32_MAX;
   uint32_t remaining_ = UINT32_MAX;
   bool sorts_ = false;  // several partitions and ORDER BY, or ANN

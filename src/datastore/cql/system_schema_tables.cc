@@ -1,4 +1,5 @@
 // system_schema and system_virtual_schema: what the node has, as tables.
+#include "datastore/cql/describe.h"
 #include "datastore/cql/system_rows.h"
 #include "datastore/cql/values.h"
 
@@ -149,6 +150,21 @@ void dropped_rows(const Table& table, const Table& of, Rows& rows) {
   }
 }
 
+void index_rows(const Table& table, const Table& of, Rows& rows) {
+  for (const datastore::Index& index : table.indexes) {
+    std::map<std::string, std::string> options = index.options;
+    options["target"] = target_text(index);
+    if (index.is_sai()) options["class_name"] = index.class_name;
+    RowMaker row(of);
+    row.text("keyspace_name", table.keyspace)
+        .text("table_name", table.name)
+        .text("index_name", index.name)
+        .text("kind", index.is_sai() ? "CUSTOM" : "COMPOSITES")
+        .text_map("options", options);
+    rows.push_back(row.take());
+  }
+}
+
 /// A table of system_schema with rows for each table.
 FunctionTable::Function for_each_table(const Schema& schema, const VirtualTables& tables,
                                        void (*make)(const Table&, const Table&, Rows&)) {
@@ -172,7 +188,7 @@ const std::vector<std::string>& columns_columns() {
   return columns;
 }
 
-/// Functions, views, indexes and triggers: there are none, but drivers ask.
+/// Functions, views and triggers: there are none, but drivers ask.
 void add_empty_tables(VirtualTables& tables) {
   auto none = [](const Table&) { return Rows(); };
   auto add = [&](const char* name, std::vector<std::string> columns) {
@@ -185,7 +201,6 @@ void add_empty_tables(VirtualTables& tables) {
                      "return_type text", "state_func text", "state_type text"});
   add("views", with_options({"c view_name text", "base_table_id uuid", "base_table_name text",
                              "include_all_columns boolean", "where_clause text"}));
-  add("indexes", {"c table_name text", "c index_name text", "kind text", "options frozen<map<text, text>>"});
   add("triggers", {"c table_name text", "c trigger_name text", "options frozen<map<text, text>>"});
 }
 
@@ -233,6 +248,10 @@ void add_schema_tables(VirtualTables& tables, const Schema& schema) {
       "system_schema", "types",
       {"p keyspace_name text", "c type_name text", "field_names frozen<list<text>>", "field_types frozen<list<text>>"},
       [&schema](const Table& of) { return types_rows(schema, of); }));
+  tables.add(function_table("system_schema", "indexes",
+                            {"p keyspace_name text", "c table_name text", "c index_name text", "kind text",
+                             "options frozen<map<text, text>>"},
+                            for_each_table(schema, tables, index_rows)));
   add_empty_tables(tables);
   add_virtual_schema(tables);
 }

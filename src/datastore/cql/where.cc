@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "datastore/cql/parser.h"
+#include "datastore/cql/where_index.h"
 
 namespace asterism::cql {
 
@@ -304,6 +305,7 @@ Answer<void> Sorter::sort_clustering() {
       if (!allow_filtering) {
         return invalid("Clustering columns can only be restricted with CONTAINS with a secondary index or filtering");
       }
+      plan.clustering_is_prefix = false;
       plan.filters.push_back(std::move(condition));
       continue;
     }
@@ -319,6 +321,7 @@ Answer<void> Sorter::sort_clustering() {
       continue;
     }
     if (use == WhereUse::select && allow_filtering) {
+      plan.clustering_is_prefix = false;
       plan.filters.push_back(std::move(condition));
       continue;
     }
@@ -339,6 +342,16 @@ Answer<void> Sorter::sort_clustering() {
     plan.fixed_clustering = 0;
   }
   return {};
+}
+
+Answer<void> check_filters(const WherePlan& plan, bool allow_filtering) {
+  const auto is_partition_in = [](const Restriction& each) {
+    return each.op == Operator::in && each.column().kind == ColumnKind::partition_key;
+  };
+  if (plan.uses_index && (plan.partition_in || std::ranges::any_of(plan.filters, is_partition_in)))
+    return invalid("Select on indexed columns and with IN clause for the PRIMARY KEY are not supported");
+  if (plan.filters.empty() || allow_filtering || (plan.uses_index && indexes_serve_all(plan))) return {};
+  return invalid("{}", needs_filtering);
 }
 
 }  // namespace
@@ -375,16 +388,18 @@ Answer<WherePlan> make_where(const std::vector<Relation>& relations, const Table
                              bool allow_filtering, MarkerSpecs& specs) {
   Sorter sorter;
   sorter.use = use;
-  sorter.allow_filtering = allow_filtering;
   sorter.plan.table = table;
   sorter.plan.partition_columns = table->partition_key_size();
   sorter.plan.clustering_columns = table->clustering_size();
   std::vector<Restriction> all;
   for (const Relation& relation : relations) {
     TRY(Restriction condition, type_relation(relation, table, specs));
+    if (use == WhereUse::select) condition.index = index_for(*table, condition);
     all.push_back(std::move(condition));
   }
   TRY_STATUS(check_combination(all));
+  const bool has_index = std::ranges::any_of(all, [](const Restriction& each) { return each.index != nullptr; });
+  sorter.allow_filtering = allow_filtering || has_index;
   std::vector<Restriction> others;
   for (Restriction& condition : all) {
     if (condition.target == Relation::Target::token) {
@@ -404,8 +419,9 @@ Answer<WherePlan> make_where(const std::vector<Relation>& relations, const Table
   }
   TRY_STATUS(sorter.sort_partition());
   TRY_STATUS(sorter.sort_clustering());
-  if (!others.empty() && !allow_filtering) return invalid("{}", needs_filtering);
   for (auto& condition : others) sorter.plan.filters.push_back(std::move(condition));
+  sorter.plan.uses_index = has_index && !sorter.plan.filters.empty();
+  TRY_STATUS(check_filters(sorter.plan, allow_filtering));
   sorter.plan.key_values = key_values(sorter.plan);
   return std::move(sorter.plan);
 }

@@ -29,6 +29,7 @@ struct Restriction {
   std::vector<Alternative> alternatives;
   bool in_marker = false;  // alternatives[0].parts[0] is bound to the list of all of them
   RareExpression key;
+  const datastore::Index* index = nullptr;  // that serves it in a SELECT; owned by the table
 
   bool is_slice() const { return op != Operator::equal && op != Operator::in && !is_contains(); }
   bool is_contains() const { return op == Operator::contains || op == Operator::contains_key; }
@@ -55,7 +56,9 @@ struct WherePlan {
   std::vector<Restriction> filters;     // everything else
   size_t fixed_clustering = 0;          // clustering columns that = or IN fix, counted from the first
   bool restricts_clustering = false;
-  bool partition_in = false;  // IN on the partition key
+  bool partition_in = false;         // IN on the partition key
+  bool clustering_is_prefix = true;  // within one partition, slices could express all clustering restrictions
+  bool uses_index = false;           // in Cassandra's sense: there are filters, and an index serves some restriction
   bool fixed_by_equal(const Column& column) const;
   /// Whether each slice is one row.
   bool names_whole_keys() const { return fixed_clustering == clustering_columns; }
@@ -102,6 +105,7 @@ struct BoundFilter {
   const Restriction* condition = nullptr;
   Alternatives alternatives;
   MaybeView key;
+  std::optional<Bytes> lower_case;  // of the wanted text, if the restriction's index ignores case
 };
 Answer<std::vector<BoundFilter>> bind_filters(const WherePlan& where, const Bindings& bindings);
 bool matches(const BoundFilter& filter, const ColumnValues& row);

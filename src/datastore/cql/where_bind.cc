@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "datastore/cql/where.h"
+#include "datastore/index/lower_case.h"
 #include "datastore/partition.h"
 
 namespace asterism::cql {
@@ -280,6 +281,8 @@ Answer<std::vector<BoundFilter>> bind_filters(const WherePlan& where, const Bind
       TRY(wire::Value key, condition.key->evaluate(bindings));
       TRY(filter.key.emplace(), required(condition, key));
     }
+    if (condition.index != nullptr && condition.index->ignores_case())
+      filter.lower_case = datastore::lower_case(filter.alternatives[0][0]);
     filters.push_back(std::move(filter));
   }
   return filters;
@@ -304,6 +307,10 @@ bool holds(Operator op, int order) {
 
 namespace {
 
+int compare_to_wanted(const BoundFilter& filter, const DataType& type, BytesView value, BytesView wanted) {
+  return filter.lower_case ? datastore::lower_case(value).compare(*filter.lower_case) : compare(type, value, wanted);
+}
+
 bool matches_collection(const BoundFilter& filter, BytesView value) {
   const DataType& type = filter.condition->column().type;
   const BytesView wanted = filter.alternatives[0][0];
@@ -319,7 +326,7 @@ bool matches_collection(const BoundFilter& filter, BytesView value) {
     const bool by_value = map && filter.condition->op == Operator::contains;
     const size_t at = by_value ? i + 1 : i;
     const DataType& element = by_value ? type.value() : type.arguments()[0];
-    if (at < items.size() && items[at] && compare(element, *items[at], wanted) == 0) return true;
+    if (at < items.size() && items[at] && compare_to_wanted(filter, element, *items[at], wanted) == 0) return true;
   }
   return false;
 }
@@ -337,7 +344,7 @@ bool matches(const BoundFilter& filter, const ColumnValues& row) {
     for (size_t i = 0; i < alternative.size() && order == 0; ++i) {
       const MaybeView value = row.value_of(*condition.columns[i]);
       if (!value) return false;
-      order = compare(condition.columns[i]->type, *value, alternative[i]);
+      order = compare_to_wanted(filter, condition.columns[i]->type, *value, alternative[i]);
     }
     if (holds(condition.op, order)) return true;
   }

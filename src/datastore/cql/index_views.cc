@@ -1,0 +1,70 @@
+#include "datastore/cql/index_views.h"
+
+#include "datastore/cql/system_rows.h"
+#include "datastore/cql/values.h"
+
+namespace asterism::cql {
+
+namespace {
+
+struct IndexBuild {
+  const datastore::Table& table;
+  const datastore::Index& index;
+  bool built = false;
+  double progress = 0;
+};
+
+std::vector<IndexBuild> index_builds(const datastore::Schema& schema, const datastore::StoredIndexes& indexes) {
+  std::vector<IndexBuild> builds;
+  for (const auto& [keyspace_name, keyspace] : schema.keyspaces()) {
+    for (const auto& [name, table] : keyspace.tables) {
+      for (const datastore::Index& index : table->indexes) {
+        builds.push_back({.table = *table, .index = index});
+        const datastore::IndexState* state = indexes.find(datastore::TermMaker(*table, index));
+        if (state == nullptr) continue;  // the build has not begun
+        builds.back().built = state->built();
+        builds.back().progress = state->progress();
+      }
+    }
+  }
+  return builds;
+}
+
+/// As in Cassandra, the column table_name holds the keyspace.
+std::vector<VirtualRow> built_index_rows(std::span<const IndexBuild> builds, const datastore::Table& of) {
+  std::vector<VirtualRow> rows;
+  for (const IndexBuild& build : builds)
+    if (build.built)
+      rows.push_back(RowMaker(of).text("table_name", build.table.keyspace).text("index_name", build.index.name).take());
+  return rows;
+}
+
+std::vector<VirtualRow> index_progress_rows(std::span<const IndexBuild> builds, const datastore::Table& of) {
+  std::vector<VirtualRow> rows;
+  for (const IndexBuild& build : builds) {
+    RowMaker row(of);
+    row.text("keyspace_name", build.table.keyspace)
+        .text("index_name", build.index.name)
+        .text("table_name", build.table.name)
+        .text("column_name", build.index.column)
+        .boolean("is_building", !build.built)
+        .raw("progress", store_float(build.progress, TypeKind::double_));
+    rows.push_back(row.take());
+  }
+  return rows;
+}
+
+}  // namespace
+
+void add_index_views(VirtualTables& tables, const datastore::Schema& schema, const datastore::StoredIndexes& indexes) {
+  const auto builds = [&schema, &indexes] { return index_builds(schema, indexes); };
+  tables.add(function_table("system", "IndexInfo", {"p table_name text", "c index_name text", "value blob"},
+                            [builds](const datastore::Table& of) { return built_index_rows(builds(), of); }));
+  if (!tables.has_keyspace("system_views")) return;  // users have a keyspace of that name
+  tables.add(function_table("system_views", "indexes",
+                            {"p keyspace_name text", "c index_name text", "column_name text", "is_building boolean",
+                             "progress double", "table_name text"},
+                            [builds](const datastore::Table& of) { return index_progress_rows(builds(), of); }));
+}
+
+}  // namespace asterism::cql
