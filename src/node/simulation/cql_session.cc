@@ -78,7 +78,10 @@ class CqlSession final : public Session {
     const std::string columns = request.also.empty() ? "c, v" : "c, v, " + request.also;
     std::string text = fmt::format("SELECT {} FROM {} WHERE k = ?", columns, request.table.to_string());
     std::vector<CqlValue> values{request.key};
-    if (request.from == request.to) {
+    if (!request.where.empty()) {
+      text = fmt::format("SELECT {} FROM {} WHERE {}", columns, request.table.to_string(), request.where);
+      values.clear();
+    } else if (request.from == request.to) {
       text += " AND c = ?";
       values.push_back(int_value(request.from));
     } else {

@@ -7,6 +7,7 @@
 #include "node/simulation/conditional_load.h"
 #include "node/simulation/definitions.h"
 #include "node/simulation/disk_damage.h"
+#include "node/simulation/indexed_rows.h"
 #include "node/simulation/liveness_check.h"
 #include "node/simulation/load.h"
 #include "node/simulation/members.h"
@@ -25,6 +26,7 @@ constexpr uint64_t entry_bytes_most = 256 << 10;
 constexpr double members_share = 0.35;      // of runs in which members change
 constexpr double purges_share = 0.3;        // of runs in which deletions are forgotten
 constexpr double definitions_share = 0.35;  // of runs in which definitions and rights come and go
+constexpr double indexes_share = 0.35;      // of runs in which an index is searched
 
 /// Faults of kinds that say nothing of how hard a run was.
 bool is_fault(sim::Fault fault) {
@@ -359,6 +361,8 @@ void Run::all() {
     definitions->start_early();
     workloads_.push_back(std::move(definitions));
   }
+  if (!member_plan.upgrades() && simulation_.stream(121).chance(indexes_share))
+    workloads_.push_back(std::make_unique<IndexedRowLoad>(*cluster_, verdict_));
   std::string story = fmt::format("{} nodes; {}; {}", nodes_, plan.describe(), member_plan.describe());
   for (const auto& workload : workloads_) story += "; " + workload->describe();
   simulation_.tell(sim::Simulation::no_machine, story);

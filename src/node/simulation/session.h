@@ -41,7 +41,8 @@ struct ReadRequest {
   uint32_t limit = 0;      // 0: none
   uint32_t page_rows = 0;  // 0: the client's choice
   datastore::Consistency level = datastore::Consistency::quorum;
-  std::string also = {};  // one more column to read
+  std::string also = {};   // one more column to read
+  std::string where = {};  // if set, the whole restriction, in place of the key and the bounds
 };
 
 struct SeenRow {
