@@ -15,6 +15,7 @@ from cluster import wait_until
 from random_conditions import RandomConditions, RandomCounters
 from random_cql import RandomCql, replace_values
 from random_expressions import RandomExpressions
+from random_indexes import RandomIndexes
 from random_types import RandomTypes
 from random_vectors import RandomVectors
 
@@ -58,6 +59,11 @@ class Side:
         except Exception as error:
             return type(error).__name__, str(error)
 
+    def has_built_indexes(self):
+        keyspace = self.session.keyspace
+        defined = self.answer(f"SELECT count(*) FROM system_schema.indexes WHERE keyspace_name = '{keyspace}'")
+        return self.answer(f"""SELECT count(*) FROM system."IndexInfo" WHERE table_name = '{keyspace}'""") == defined
+
     @cache
     def value(self, kind, literal):
         """As the driver has it."""
@@ -82,7 +88,7 @@ def same(ours, theirs):
 
 @pytest.mark.parametrize("seed", range(FIRST, FIRST + SEEDS))
 @pytest.mark.parametrize("generator", [RandomCql, RandomExpressions, RandomTypes, RandomConditions, RandomCounters,
-                                       RandomVectors])
+                                       RandomVectors, RandomIndexes])
 def test_answers_are_the_same(sides, generator, seed):
     ours, theirs = sides
     cql = generator(seed)
@@ -90,6 +96,7 @@ def test_answers_are_the_same(sides, generator, seed):
         side.begin(f"random_{seed}")
         for table in cql.tables:
             assert len(side.answer(table.statement())) == 3, table.statement()
+        wait_until(side.has_built_indexes, 30, "the builds of indexes")
     different = []
     for _ in range(STATEMENTS):
         values = [] if cql.often(0.4) else None
