@@ -501,7 +501,7 @@ Task<Result<std::vector<Difference>>> AntiEntropy::verify(Instant deadline, Dura
   std::vector<Suspect> suspects;
   for (const auto& [id, shard] : cluster_.shards())
     if (const Keyspace* keyspace = schema_.keyspace(shard.scope))
-      for (const auto& [name, table] : keyspace->tables) suspects.push_back({id, table->number, {}});
+      for (const TablePtr& table : keyspace->tables_and_views()) suspects.push_back({id, table->number, {}});
   Instant until;
   for (int look = 1;; ++look) {
     const Instant began = executor_.now();

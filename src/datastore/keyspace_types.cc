@@ -25,6 +25,9 @@ std::vector<std::string> tables_using(const Keyspace& keyspace, const TypeNames&
   std::vector<std::string> names;
   for (const auto& [name, table] : keyspace.tables)
     if (std::ranges::any_of(table->columns, uses)) names.push_back(name);
+  // Views have the types of their base tables, but other keys.
+  for (const auto& [name, view] : keyspace.views)
+    if (kind && std::ranges::any_of(view->columns, uses)) names.push_back(name);
   return names;
 }
 
@@ -97,6 +100,7 @@ Result<Keyspace> with_altered_type(Keyspace keyspace, const AlterTypeCommand& al
     const TypeDefinition definition = name == alter.name ? altered : definition_of(type);
     TRY(keyspace.types[name], make_user_type(definition, keyspace.types));
   }
+  for (const auto& [name, view] : keyspace.views) TRY_STATUS(with_user_types(*view, keyspace.types));
   for (const std::string& name : tables_using(keyspace, dependents)) {
     TRY(Table table, with_user_types(*keyspace.tables[name], keyspace.types));
     keyspace.tables[name] = std::make_shared<const Table>(std::move(table));

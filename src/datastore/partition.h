@@ -25,6 +25,11 @@ Bytes partition_prefix(uint32_t table, int64_t token, BytesView partition_key);
 /// The same at the end of `out`.
 void append_partition_prefix(uint32_t table, int64_t token, BytesView partition_key, Bytes& out);
 
+/// The partition key's bytes for its columns' values: the one value, or Cassandra's composite.
+Bytes make_partition_key(std::span<const BytesView> values);
+/// The inverse. Errors: corrupt.
+Result<std::vector<BytesView>> split_partition_key(BytesView key, size_t columns);
+
 struct KeyParts {
   uint32_t table = 0;
   int64_t token = 0;

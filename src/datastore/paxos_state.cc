@@ -94,6 +94,7 @@ std::vector<uint32_t> replicated_tables(const Schema& schema, std::string_view k
     numbers.push_back(table->number);
     if (schema.cluster().level() >= paxos_feature_level) numbers.push_back(paxos_table_of(table->number));
   }
+  for (const auto& [name, view] : found->views) numbers.push_back(view->number);
   return numbers;
 }
 

@@ -51,7 +51,7 @@ struct PaxosState {
   bool operator==(const PaxosState&) const = default;
 };
 
-/// The numbers under which replicas store the keyspace's shards: of its tables, and of their Paxos states.
+/// The numbers under which replicas store the keyspace's shards: of its tables, their Paxos states, and views.
 std::vector<uint32_t> replicated_tables(const Schema& schema, std::string_view keyspace);
 
 }  // namespace asterism::datastore

@@ -11,6 +11,8 @@ void purge_row(Row& row, const DeletionTime& hidden_by, int64_t until_s) {
   if (row.deletion.local_s <= until_s) row.deletion = {};
   std::erase_if(row.collections, [until_s](const auto& entry) { return entry.deletion.local_s <= until_s; });
   std::erase_if(row.cells, goes);
+  // A later marker brings all cells again.
+  if (row.needs_marker && !row.has_marker) row.cells.clear();
 }
 
 PartitionHead purge_head(PartitionHead& head, int64_t until_s) {

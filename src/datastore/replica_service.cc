@@ -189,7 +189,18 @@ Task<Status> ReplicaService::write_known(const RequestView& view, Bytes mutation
   const Keyspace* keyspace = schema_.keyspace_of(table);
   if (keyspace == nullptr) return finished(Status(fail(ErrorCode::not_found, "the table was dropped")));
   load_.add(table, MutationView::token_of(mutation), RingLoad::work_of_write(mutation.size()));
+  if (!keyspace->views.empty()) return store(view, {std::move(mutation)}, durability_of(*keyspace));
   return replica_.write(std::move(mutation), durability_of(*keyspace));
+}
+
+Task<Status> ReplicaService::store(const RequestView& view, std::vector<Bytes> mutations, Durability durability) {
+  uint32_t checked = 0;  // no table has this number
+  for (const Bytes& mutation : mutations) {
+    const uint32_t number = MutationView::table_of(mutation);
+    const TablePtr table = std::exchange(checked, number) == number ? nullptr : schema_.table(number);
+    if (table != nullptr && !table->views.empty()) return view_writer_(view, std::move(mutations), durability);
+  }
+  return replica_.write_many(std::move(mutations), durability);
 }
 
 /// Errors: not_found (a table is gone).
@@ -214,7 +225,7 @@ Task<Status> ReplicaService::write_batch(const RequestView& view, std::vector<By
   for (const Bytes& mutation : mutations)
     load_.add(MutationView::table_of(mutation), MutationView::token_of(mutation),
               RingLoad::work_of_write(mutation.size()));
-  co_return co_await replica_.write_many(std::move(mutations), durability);
+  co_return co_await store(view, std::move(mutations), durability);
 }
 
 Task<Status> ReplicaService::write_repair(const RequestView& view, std::vector<Bytes> mutations, Instant deadline) {
@@ -222,7 +233,7 @@ Task<Status> ReplicaService::write_repair(const RequestView& view, std::vector<B
   CO_TRY_STATUS(check(view, &Shard::holds));
   CO_TRY(const Durability durability, strictest_durability(mutations));
   if (!purge_points_.empty()) CO_TRY_STATUS(leave_out_purged(view, mutations));
-  co_return co_await replica_.write_many(std::move(mutations), durability);
+  co_return co_await store(view, std::move(mutations), durability);
 }
 
 /// Otherwise replicas that forget at different moments would go on to remind one another.

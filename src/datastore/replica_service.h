@@ -79,6 +79,9 @@ class ReplicaService {
   void fence_lost() { fence_ = unknown_fence; }
   /// This node knows again at least as much of the metadata as it ever promised: makes that its fence.
   Task<Status> renew_fence();
+  /// Stores, in place of Replica::write_many(), mutations of which some belong to tables with views.
+  using ViewWriter = std::function<Task<Status>(const RequestView&, std::vector<Bytes>, Durability)>;
+  void set_view_writer(ViewWriter writer) { view_writer_ = std::move(writer); }
   /// While rebuilding, reads are refused: rows are missing here that were acknowledged.
   void set_rebuilding(bool rebuilding) { rebuilding_ = rebuilding; }
   bool rebuilding() const { return rebuilding_; }
@@ -104,6 +107,7 @@ class ReplicaService {
  private:
   Task<Status> write_known(const RequestView& view, Bytes mutation);
   Task<Status> write_later(const RequestView& view, Bytes mutation, Instant deadline);
+  Task<Status> store(const RequestView& view, std::vector<Bytes> mutations, Durability durability);
   Task<Status> store_fence(uint64_t index);
   Status check_readable(const ReadCommand& command) const;
   Result<Durability> strictest_durability(const std::vector<Bytes>& mutations) const;
@@ -120,6 +124,7 @@ class ReplicaService {
   Replica& replica_;
   RingLoad load_;
   PurgePoints purge_points_;
+  ViewWriter view_writer_;
   Defects defects_;
   bool rebuilding_ = false;
   static constexpr uint64_t unknown_fence = UINT64_MAX;

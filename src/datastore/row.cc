@@ -5,9 +5,9 @@
 
 namespace asterism::datastore {
 
-// Encoding. Row: flags (1 marker, 2 deletion), marker stamp, deletion, count of collections, each column and deletion,
-// count of cells, each: column, flags (kind in bits 0-1, bit 2 path), stamp, path, value. Timestamps are zigzag
-// varints.
+// Encoding. Row: flags (1 marker, 2 deletion, 4 needs_marker), marker stamp, deletion, count of collections, each
+// column and deletion, count of cells, each: column, flags (kind in bits 0-1, bit 2 path), stamp, path, value.
+// Timestamps are zigzag varints.
 
 namespace {
 
@@ -78,7 +78,7 @@ static void get_stamp(ByteReader& in, Cell& cell) {
 
 void encode_row(const Row& row, Bytes& bytes) {
   PieceWriter out(bytes);
-  out.u8(static_cast<uint8_t>((row.has_marker ? 1 : 0) | (row.deletion.none() ? 0 : 2)));
+  out.u8(static_cast<uint8_t>((row.has_marker ? 1 : 0) | (row.deletion.none() ? 0 : 2) | (row.needs_marker ? 4 : 0)));
   if (row.has_marker) {
     out.u8(static_cast<uint8_t>(row.marker.kind));
     put_stamp(out, row.marker);
@@ -187,7 +187,8 @@ Status decode_row(BytesView bytes, Row& row) {
   row.cells.clear();
   ByteReader in(bytes);
   const uint8_t flags = in.u8();
-  bool valid = flags <= 3;
+  bool valid = flags <= 7;
+  row.needs_marker = (flags & 4) != 0;
   if (flags & 1) {
     row.has_marker = true;
     valid &= get_kind(in.u8(), row.marker);
@@ -241,7 +242,7 @@ const Cell& reconcile(const Cell& a, const Cell& b) {
 
 bool Row::is_live(int64_t now_s, std::span<const uint32_t> dropped) const {
   if (has_marker && marker.is_live(now_s)) return true;
-  return std::ranges::any_of(cells, [&](const Cell& cell) {
+  return !needs_marker && std::ranges::any_of(cells, [&](const Cell& cell) {
     return cell.is_live(now_s) && std::ranges::find(dropped, cell.column) == dropped.end();
   });
 }
@@ -292,6 +293,7 @@ static std::vector<Cell> merge_cells(const std::vector<Cell>& a, const std::vect
 Row merge_rows(const Row& a, const Row& b) {
   Row merged;
   merged.has_marker = a.has_marker || b.has_marker;
+  merged.needs_marker = a.needs_marker || b.needs_marker;
   if (a.has_marker && b.has_marker) {
     merged.marker = reconcile(a.marker, b.marker);
   } else if (merged.has_marker) {

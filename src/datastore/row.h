@@ -57,8 +57,9 @@ struct CollectionDeletion {
 
 /// A version of a row, of the static row, or of a part of either.
 struct Row {
-  bool has_marker = false;  // INSERT makes a row exist even where every regular column is null
-  Cell marker;              // timestamp, ttl and expiry; no column, path or value
+  bool has_marker = false;    // INSERT makes a row exist even where every regular column is null
+  bool needs_marker = false;  // of materialized views: without a live marker the row is dead, whatever its cells are
+  Cell marker;                // timestamp, ttl and expiry; no column, path or value
   DeletionTime deletion;
   std::vector<CollectionDeletion> collections;  // ascending by column
   std::vector<Cell> cells;                      // ascending by before(), one for each place
@@ -89,8 +90,8 @@ template <class Take>
 bool read_plain_row(BytesView bytes, Take&& take) {
   ByteReader in(bytes);
   const uint8_t flags = in.u8();
-  if (flags > 1) return false;
-  if (flags == 1) {
+  if (flags > 1 && flags != 5) return false;
+  if (flags != 0) {
     if (in.u8() != 0) return false;
     in.varint();
   }

@@ -10,6 +10,7 @@
 #include "datastore/keyspace_types.h"
 #include "datastore/schema.pb.h"
 #include "datastore/type_levels.h"
+#include "datastore/view/rules.h"
 
 namespace asterism::datastore {
 
@@ -77,6 +78,7 @@ static void to_proto(const Table& table, pb::Table& out) {
   to_proto_map(table.options, *out.mutable_options());
   out.set_next_column(table.next_column);
   for (const Index& index : table.indexes) to_proto(index, *out.add_indexes());
+  for (const View& view : table.views) to_proto(view, *out.add_views());
   for (const auto& dropped : table.dropped) {
     auto& entry = *out.add_dropped();
     entry.set_name(dropped.name);
@@ -105,6 +107,7 @@ static Result<Table> from_proto(const pb::Table& in, const Schema& schema) {
   }
   table.options = from_proto_map(in.options());
   table.next_column = in.next_column();
+  for (const auto& entry : in.views()) table.views.push_back(from_proto(entry));
   for (const auto& entry : in.indexes()) {
     TRY(Index index, from_proto(entry));
     table.indexes.push_back(std::move(index));
@@ -202,6 +205,13 @@ static void sort_columns(std::vector<Column>& columns) {
 constexpr const char* simple_strategy = "SimpleStrategy";
 constexpr const char* topology_strategy = "NetworkTopologyStrategy";
 constexpr const char* replication_factor = "replication_factor";
+
+std::vector<TablePtr> Keyspace::tables_and_views() const {
+  std::vector<TablePtr> all;
+  for (const auto* named : {&tables, &views})
+    for (const auto& entry : *named) all.push_back(entry.second);
+  return all;
+}
 
 size_t Keyspace::replication_factor() const {
   size_t sum = 0;
@@ -337,7 +347,7 @@ Status Schema::change(BytesView command) {
       auto it = keyspaces_.find(parsed.drop_keyspace());
       if (it == keyspaces_.end())
         return fail(ErrorCode::not_found, "Keyspace '{}' doesn't exist", parsed.drop_keyspace());
-      for (const auto& [name, table] : it->second.tables) by_number_.erase(table->number);
+      for (const TablePtr& table : it->second.tables_and_views()) by_number_.erase(table->number);
       cluster_.drop_shards(it->second.name);
       keyspaces_.erase(it);
       return {};
@@ -368,6 +378,11 @@ Status Schema::change(BytesView command) {
     case pb::SchemaCommand::kDropIndex: {
       const auto& drop = parsed.drop_index();
       return drop_index_now(table(drop.keyspace(), drop.table()), drop.index().name());
+    }
+    case pb::SchemaCommand::kChangeView: {
+      const auto& of_view = parsed.change_view();
+      return change_view_now(static_cast<ViewChange>(of_view.change()), table(of_view.keyspace(), of_view.table()),
+                             from_proto(of_view.view()));
     }
     case pb::SchemaCommand::COMMAND_NOT_SET:
       break;
@@ -430,6 +445,7 @@ void Schema::name_datacenters(std::map<std::string, std::string>& replication) c
 void Schema::put(TablePtr table) {
   Keyspace& keyspace = keyspaces_.find(table->keyspace)->second;
   keyspace.tables[table->name] = table;
+  put_views(*table, keyspace);
   const uint32_t number = table->number;
   by_number_[number] = {std::move(table), &keyspace};
 }
@@ -437,13 +453,16 @@ void Schema::put(TablePtr table) {
 Status Schema::create_table_now(Table table) {
   auto keyspace = keyspaces_.find(table.keyspace);
   if (keyspace == keyspaces_.end()) return fail(ErrorCode::not_found, "Keyspace '{}' doesn't exist", table.keyspace);
-  if (keyspace->second.tables.contains(table.name))
+  if (keyspace->second.tables.contains(table.name) || keyspace->second.views.contains(table.name))
     return fail(ErrorCode::already_exists, "Table '{}.{}' already exists", table.keyspace, table.name);
   if (table.partition_key_size() == 0)
     return fail(ErrorCode::invalid_argument, "Table '{}.{}' has no partition key", table.keyspace, table.name);
   TRY_STATUS(check_user_type_columns(table));
   TRY_STATUS(check_restored_indexes(table));
+  if (const Status views = check_views(table); !views)
+    return fail(ErrorCode::invalid_argument, "{}", views.error().message);
   table.number = next_table_++;
+  for (View& view : table.views) view.number = next_table_++;
   table.next_column = 1;
   sort_columns(table.columns);
   for (Column& column : table.columns) column.id = table.next_column++;
@@ -456,6 +475,7 @@ Status Schema::alter_table_now(const AlterTableCommand& alter) {
   if (!old) return fail(ErrorCode::not_found, "Table '{}.{}' doesn't exist", alter.keyspace, alter.table);
   TRY_STATUS(check_indexed_columns_stay(*old, alter));
   Table changed = *old;
+  TRY_STATUS(alter_views(changed, alter));
   for (Column column : alter.add) {
     if (changed.find(column.name))
       return fail(ErrorCode::already_exists, "Column with name '{}' already exists", column.name);
@@ -546,9 +566,11 @@ Status Schema::replace_number(const std::string& keyspace_name, const std::strin
   TablePtr old = table(keyspace_name, name);
   if (!old) return fail(ErrorCode::not_found, "Table '{}.{}' doesn't exist", keyspace_name, name);
   by_number_.erase(old->number);
+  remove_views(*old);
   if (keep) {
     Table changed = *old;
     changed.number = next_table_++;
+    for (View& view : changed.views) view.number = next_table_++;
     put(std::make_shared<const Table>(std::move(changed)));
   } else {
     keyspaces_.find(keyspace_name)->second.tables.erase(name);
@@ -584,6 +606,8 @@ Status Schema::restore(BytesView snapshot) {
     TRY(Table table, from_proto(entry, *this));
     if (!keyspaces_.contains(table.keyspace)) return fail(ErrorCode::corrupt, "a table without its keyspace");
     table.dropped_ids = dropped_ids(table);
+    for (const View& view : table.views)
+      if (!names_only_columns_of(table, view)) return fail(ErrorCode::corrupt, "a view with an unknown column");
     put(std::make_shared<const Table>(std::move(table)));
   }
   next_table_ = std::max(first_table, in.next_table());
@@ -622,6 +646,7 @@ Status Schema::check_creation(BytesView command) const {
     if (std::ranges::any_of(table.dropped, [](const auto& column) { return column.kind > ColumnKind::regular; }))
       return fail(ErrorCode::invalid_argument, "a dropped column is of an unknown kind");
     TRY_STATUS(check_counters(table, cluster_));
+    if (!table.views.empty()) TRY_STATUS(cluster_.check_active(views_feature_level));
     TRY_STATUS(check_restored_indexes(table));
     return check_user_type_columns(table);
   }

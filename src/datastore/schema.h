@@ -14,6 +14,7 @@
 #include "datastore/index/index.h"
 #include "datastore/type.h"
 #include "datastore/user_types.h"
+#include "datastore/view/view.h"
 
 namespace asterism::datastore {
 
@@ -52,6 +53,8 @@ struct Table {
   std::vector<DroppedColumn> dropped;
   std::vector<uint32_t> dropped_ids;  // of every column that there was, ascending: its cells may be stored still
   std::vector<Index> indexes;         // by name
+  std::vector<View> views;
+  std::string base;  // if this table stores a view: the name of its base table
 
   const Column* find(std::string_view column) const;
   const Column* find(uint32_t column_id) const;
@@ -83,10 +86,12 @@ struct Keyspace {
   bool durable_writes = true;  // false: a write is acknowledged when the operating system has it (Durability::relaxed)
   std::map<std::string, TablePtr> tables;
   UserTypes types = {};
+  std::map<std::string, TablePtr> views = {};  // derived from Table::views
 
   /// Replicas over all datacenters.
   size_t replication_factor() const;
   PlacementRule rule() const;
+  std::vector<TablePtr> tables_and_views() const;
 };
 
 /// A letter, digit or underscore.
@@ -113,6 +118,8 @@ struct AlterTypeCommand {
   std::map<std::string, std::string> rename = {};  // all at once, so two fields can swap their names
 };
 
+enum class ViewChange : uint8_t { create = 0, alter = 1, drop = 2 };
+
 /// Section "schema". Shards belong to keyspaces: their scope in ClusterState is the keyspace's name.
 class Schema final : public MetadataSection {
  public:
@@ -133,7 +140,8 @@ class Schema final : public MetadataSection {
   /// Empty where there is no such keyspace.
   const UserTypes& types(std::string_view keyspace) const;
   TablePtr table(std::string_view keyspace, std::string_view name) const;
-  /// By its number; null where there is none (any more).
+  TablePtr view(std::string_view keyspace, const std::string& name) const;
+  /// A table or a view by its number; null where there is none (any more).
   TablePtr table(uint32_t number) const;
   /// The keyspace of the table with this number; null where there is no such table.
   const Keyspace* keyspace_of(uint32_t number) const;
@@ -167,6 +175,8 @@ class Schema final : public MetadataSection {
   static Bytes drop_type(const std::string& keyspace, const std::string& name);
   static Bytes create_index(const Table& table, const Index& index);
   static Bytes drop_index(const Table& table, const std::string& name);
+  /// To alter, only the name and the changed options of `view` count; to drop, only its name.
+  static Bytes change_view(ViewChange change, const Table& base, const View& view);
   /// Whether it is a command that makes a keyspace, a type or a table, and nothing else. Errors: invalid_argument or
   /// too_large, with what is wrong with it; unsupported for a type or an index below its feature level.
   Status check_creation(BytesView command) const;
@@ -184,6 +194,12 @@ class Schema final : public MetadataSection {
   Status check_restored_indexes(const Table& table) const;
   Status create_index_now(const TablePtr& old, Index index);
   Status drop_index_now(const TablePtr& old, const std::string& name);
+  // view/schema_views.cc
+  Status change_view_now(ViewChange change, const TablePtr& base, View view);
+  Status check_views(const Table& base) const;
+  void put_views(const Table& base, Keyspace& keyspace);
+  void remove_views(const Table& base);
+
   Status replace_number(const std::string& keyspace, const std::string& name, bool keep);
   void name_datacenters(std::map<std::string, std::string>& replication) const;
   void put(TablePtr table);

@@ -94,7 +94,7 @@ Task<ShardSizes::Told> ShardSizes::own() const {
     const Keyspace* keyspace = shard != nullptr ? schema_.keyspace(shard->scope) : nullptr;
     if (keyspace == nullptr) continue;
     uint64_t& bytes = told.sizes[shard->id];
-    for (const auto& [name, table] : keyspace->tables)
+    for (const TablePtr& table : keyspace->tables_and_views())
       for (const auto& [from, to] : key_runs(table->number, shard->range))
         bytes += replica_.file_bytes_between(from, to);
   }

@@ -23,7 +23,9 @@ TableParts::TableParts(Member& member, Replica& its_replica, Options options)
       mover(member, schema, anti_entropy, hints, coordinator, counter_leader, replica),
       backup(member, schema, replica, service),
       searches(member, schema, service, replica),
-      index_keeper(member, schema, replica.indexes()) {
+      index_keeper(member, schema, replica.indexes()),
+      view_writer(member, schema, service, replica, coordinator),
+      view_keeper(options.repair.again_after, member, schema, replica, coordinator, view_writer) {
   member.metadata.state().add_section(Schema::section_name, schema);
 }
 
@@ -95,6 +97,7 @@ void TableParts::report(MetricsPage& page) {
   report_caches(page, replica);
   searches.report(page);
   index_keeper.report(page);
+  view_keeper.report(page);
 }
 
 }  // namespace asterism::datastore

@@ -9,6 +9,7 @@
 #include "datastore/index/search_service.h"
 #include "datastore/mover.h"
 #include "datastore/table_backup.h"
+#include "datastore/view/keeper.h"
 #include "gateway/service.h"
 
 namespace asterism::datastore {
@@ -40,6 +41,8 @@ struct TableParts {
   TableBackup backup;
   SearchService searches;
   IndexKeeper index_keeper;
+  ViewWriter view_writer;
+  ViewKeeper view_keeper;
 };
 
 }  // namespace asterism::datastore

@@ -55,6 +55,7 @@ ClientFaces::ClientFaces(Node& node, NodePorts ports, NodeEnvironment* environme
                                            prepared_, &node.tables().traces()});
   add_system_views(virtual_tables_, cql_, node.schema(), shown_settings(node.config()));
   add_index_views(virtual_tables_, node.schema(), node.replica().indexes());
+  add_built_views(virtual_tables_, node.schema(), node.replica());
   if (environment == nullptr) return;
   joins_ = std::make_unique<JoinRequests>(node, ports_.executor, ports_.clock, *environment);
   backups_ = std::make_unique<BackupRequests>(node, ports_.executor, *environment);

@@ -268,6 +268,7 @@ Task<Status> Node::start_all() {
   CO_TRY_STATUS(parts.tables->coordinator.start());
   parts.tables->anti_entropy.start();
   parts.tables->index_keeper.start();
+  parts.tables->view_keeper.start();
   parts.tables->mover.start([&parts] { return parts.may_leave(); });
   parts.tasks.spawn(parts.mark_levels());
   parts.tasks.spawn(parts.keep_marking_log_end());

@@ -18,6 +18,7 @@ from random_expressions import RandomExpressions
 from random_indexes import RandomIndexes
 from random_types import RandomTypes
 from random_vectors import RandomVectors
+from random_views import RandomViews
 
 FIRST, SEEDS = int(os.environ.get("ASTERISM_SEED", 1)), int(os.environ.get("ASTERISM_SEEDS", 20))
 STATEMENTS = 400  # of each seed
@@ -88,7 +89,7 @@ def same(ours, theirs):
 
 @pytest.mark.parametrize("seed", range(FIRST, FIRST + SEEDS))
 @pytest.mark.parametrize("generator", [RandomCql, RandomExpressions, RandomTypes, RandomConditions, RandomCounters,
-                                       RandomVectors, RandomIndexes])
+                                       RandomVectors, RandomIndexes, RandomViews])
 def test_answers_are_the_same(sides, generator, seed):
     ours, theirs = sides
     cql = generator(seed)

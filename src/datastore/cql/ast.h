@@ -187,7 +187,7 @@ struct DropIndex {
 
 /// Statements that are understood far enough to be refused precisely.
 struct Unsupported {
-  std::string what;  // "CREATE MATERIALIZED VIEW"
+  std::string what;  // "CREATE FUNCTION"
   QualifiedName name;
 };
 
@@ -385,6 +385,23 @@ struct Select {
   bool allow_filtering = false;
 };
 
+struct CreateView {
+  QualifiedName view, base;
+  std::vector<Selector> selectors;  // empty: *
+  std::vector<Relation> where;
+  CreateTable shape;  // IF NOT EXISTS, the key, its order and the options
+};
+// The planner sets `base` of these two, and checks the permission on it. Its name is empty without such a view.
+struct AlterView {
+  QualifiedName view, base;
+  bool if_exists = false;
+  Options options;
+};
+struct DropView {
+  QualifiedName view, base;
+  bool if_exists = false;
+};
+
 struct Batch {
   enum class Kind : uint8_t { logged, unlogged, counter };
   Kind kind = Kind::logged;
@@ -423,8 +440,8 @@ struct Describe {
 
 struct Statement {
   std::variant<Select, Insert, Update, Delete, Batch, Use, CreateKeyspace, AlterKeyspace, DropKeyspace, CreateTable,
-               AlterTable, DropTable, Truncate, CreateType, AlterType, DropType, CreateIndex, DropIndex, RoleStatement,
-               Describe, Unsupported>
+               AlterTable, DropTable, Truncate, CreateType, AlterType, DropType, CreateIndex, DropIndex, CreateView,
+               AlterView, DropView, RoleStatement, Describe, Unsupported>
       body;
   std::vector<BindMarker> markers;
 };

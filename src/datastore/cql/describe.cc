@@ -2,10 +2,12 @@
 
 #include "datastore/cql/answer.h"
 #include "datastore/cql/parser.h"
+#include "datastore/cql/plan_views.h"
 #include "datastore/cql/system_rows.h"
 #include "datastore/cql/system_tables.h"
 #include "datastore/index/rules.h"
 #include "datastore/literal.h"
+#include "datastore/view/rules.h"
 
 namespace asterism::cql {
 
@@ -73,6 +75,19 @@ std::vector<std::string> properties(const Table& table, bool internals) {
   return found;
 }
 
+std::string create_view_statement(const Table& base, const datastore::View& view) {
+  const Table table = table_of_view(base, view);
+  std::vector<std::string> columns;
+  columns.reserve(table.columns.size());
+  for (const Column& column : table.columns) columns.push_back(quote_identifier(column.name));
+  const bool has_all = view.selected.empty() && !base.has_static();
+  return fmt::format(
+      "CREATE MATERIALIZED VIEW {0}.{1} AS\n    SELECT {2}\n    FROM {0}.{3}\n    WHERE {4}\n    {5}\n WITH {6};",
+      quote_identifier(base.keyspace), quote_identifier(view.name), has_all ? "*" : join(columns),
+      quote_identifier(base.name), where_clause(base, view), primary_key(table),
+      fmt::join(properties(table, false), "\n    AND "));
+}
+
 std::string virtual_keyspace_text(const std::string& name) {
   return fmt::format(
       "/*\nWarning: Keyspace {0} is a virtual keyspace and cannot be recreated with CQL.\nStructure, for "
@@ -113,6 +128,7 @@ class Describer {
   Answer<void> one_type();
   bool add_named_index(const std::string& keyspace);
   Answer<void> one_index();
+  Answer<void> one_view();
   Answer<void> anything();
   Answer<void> nothing_of(const char* what) const;
   void lists();
@@ -152,6 +168,8 @@ void Describer::add_table(const Table& table) {
       made ? describe_virtual(table) : create_statement(table, statement_.internals));
   for (const datastore::Index& index : table.indexes)
     add(table.keyspace, "index", index.name, create_statement(table, index));
+  for (const datastore::View& view : table.views)
+    add(table.keyspace, "materialized_view", view.name, create_view_statement(table, view));
 }
 
 void Describer::add_keyspace(const std::string& name, bool with_tables) {
@@ -223,6 +241,15 @@ Answer<void> Describer::one_index() {
   return invalid("Table for existing index '{}' not found in '{}'", statement_.name.name, keyspace);
 }
 
+Answer<void> Describer::one_view() {
+  TRY(const std::string keyspace, named_keyspace());
+  const datastore::TablePtr view = schema_.view(keyspace, statement_.name.name);
+  if (!view) return nothing_of("Materialized view");
+  const datastore::TablePtr base = schema_.table(keyspace, view->base);
+  add(keyspace, "materialized_view", view->name, create_view_statement(*base, definition_of(*base, *view)));
+  return {};
+}
+
 Answer<void> Describer::anything() {
   const std::string& name = statement_.name.name;
   if (statement_.name.keyspace.empty()) {
@@ -235,6 +262,7 @@ Answer<void> Describer::anything() {
   TRY(const std::string keyspace, named_keyspace());
   auto tables = tables_of(keyspace);
   auto it = tables.find(name);
+  if (schema_.view(keyspace, name)) return one_view();
   if (it == tables.end() && add_named_index(keyspace)) return {};
   if (it == tables.end()) return invalid("'{}' not found in keyspace '{}'", name, keyspace);
   add_table(*it->second);
@@ -301,7 +329,7 @@ Answer<DescribeResult> Describer::run() {
       done = one_index();
       break;
     case Kind::materialized_view:
-      done = nothing_of("Materialized view");
+      done = one_view();
       break;
   }
   if (!done) return std::unexpected(std::move(done.error()));

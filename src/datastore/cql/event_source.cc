@@ -55,6 +55,7 @@ void content_changes(const std::string& keyspace, const Keyspace& before, const 
       out.push_back({Change::updated, Target::type, keyspace, name, {}});
   }
   table_changes(keyspace, before.tables, after.tables, out);
+  table_changes(keyspace, before.views, after.views, out);
   for (const auto& [name, type] : before.types)
     if (!after.types.contains(name)) out.push_back({Change::dropped, Target::type, keyspace, name, {}});
 }

@@ -245,33 +245,6 @@ std::vector<FunctionPtr> find_functions(std::string_view name, const datastore::
   return found;
 }
 
-Bytes make_partition_key(std::span<const BytesView> values) {
-  if (values.size() == 1) return Bytes(values[0]);
-  Bytes key;
-  ByteWriter out(key);
-  for (BytesView value : values) {
-    out.u16_be(static_cast<uint16_t>(value.size()));
-    out.raw(value);
-    out.u8(0);
-  }
-  return key;
-}
-
-Result<std::vector<BytesView>> split_partition_key(BytesView key, size_t columns) {
-  std::vector<BytesView> values;
-  if (columns == 1) {
-    values.push_back(key);
-    return values;
-  }
-  ByteReader in(key);
-  for (size_t i = 0; i < columns; ++i) {
-    values.push_back(in.raw(in.u16_be()));
-    in.u8();
-  }
-  if (in.failed() || !in.at_end()) return fail(ErrorCode::corrupt, "a partition key is malformed");
-  return values;
-}
-
 Bytes make_timeuuid(uint64_t ticks, uint64_t low) {
   Bytes bytes;
   ByteWriter out(bytes);

@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "datastore/cql/answer.h"
 #include "datastore/cql/values.h"
+#include "datastore/partition.h"
 #include "ports/random.h"
 
 namespace asterism::cql {
@@ -63,10 +64,8 @@ std::vector<FunctionPtr> find_functions(std::string_view name, const datastore::
 /// cast(x as type), also the function castas<type>. Null where the conversion is not offered.
 FunctionPtr find_cast(const DataType& from, const DataType& to);
 
-/// The partition key's bytes for its columns' values: the one value, or Cassandra's composite.
-Bytes make_partition_key(std::span<const BytesView> values);
-/// The inverse. Errors: corrupt.
-Result<std::vector<BytesView>> split_partition_key(BytesView key, size_t columns);
+using datastore::make_partition_key;
+using datastore::split_partition_key;
 
 /// A version 1 UUID: 100 ns intervals since 1582-10-15 and the low eight bytes.
 Bytes make_timeuuid(uint64_t ticks, uint64_t low);

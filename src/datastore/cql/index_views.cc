@@ -2,6 +2,7 @@
 
 #include "datastore/cql/system_rows.h"
 #include "datastore/cql/values.h"
+#include "datastore/view/keeper.h"
 
 namespace asterism::cql {
 
@@ -65,6 +66,19 @@ void add_index_views(VirtualTables& tables, const datastore::Schema& schema, con
                             {"p keyspace_name text", "c index_name text", "column_name text", "is_building boolean",
                              "progress double", "table_name text"},
                             [builds](const datastore::Table& of) { return index_progress_rows(builds(), of); }));
+}
+
+void add_built_views(VirtualTables& tables, const datastore::Schema& schema, const datastore::Replica& replica) {
+  const auto built = [&schema, &replica](const datastore::Table& of) {
+    std::vector<VirtualRow> rows;
+    for (const auto& [keyspace_name, keyspace] : schema.keyspaces())
+      for (const auto& [name, view] : keyspace.views)
+        if (is_view_built(replica, view->number))
+          rows.push_back(RowMaker(of).text("keyspace_name", keyspace_name).text("view_name", name).take());
+    return rows;
+  };
+  tables.add(function_table("system", "built_views",
+                            {"p keyspace_name text", "c view_name text", "status_replicated boolean"}, built));
 }
 
 }  // namespace asterism::cql

@@ -142,6 +142,11 @@ class Parser {
   bool indexed_column(CreateIndex::Column& out);
   bool drop_index(DropIndex& out);
 
+  // Statements about materialized views, from VIEW on (parser_views.cc).
+  bool create_view(CreateView& out);
+  bool alter_view(AlterView& out);
+  bool drop_view(DropView& out);
+
   // Statements about users (parser_roles.cc).
   bool create_role(CreateRole& out, bool user);
   bool alter_role(AlterRole& out, bool user);

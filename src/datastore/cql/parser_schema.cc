@@ -26,6 +26,7 @@ bool Parser::create(Statement& out) {
   }
   if (accept(Keyword::k_type)) return create_type(out.body.emplace<CreateType>());
   if (token_.is(Keyword::k_index) || token_.is(Keyword::k_custom)) return create_index(out.body.emplace<CreateIndex>());
+  if (accept(Keyword::k_materialized)) return create_view(out.body.emplace<CreateView>());
   return unsupported("CREATE", out);
 }
 
@@ -52,6 +53,7 @@ bool Parser::alter(Statement& out) {
     return ok;
   }
   if (accept(Keyword::k_type)) return alter_type(out.body.emplace<AlterType>());
+  if (accept(Keyword::k_materialized)) return alter_view(out.body.emplace<AlterView>());
   return unsupported("ALTER", out);
 }
 
@@ -79,6 +81,7 @@ bool Parser::drop(Statement& out) {
   }
   if (accept(Keyword::k_type)) return drop_type(out.body.emplace<DropType>());
   if (accept(Keyword::k_index)) return drop_index(out.body.emplace<DropIndex>());
+  if (accept(Keyword::k_materialized)) return drop_view(out.body.emplace<DropView>());
   return unsupported("DROP", out);
 }
 
@@ -280,12 +283,7 @@ bool Parser::unsupported(std::string_view verb, Statement& out) {
   bool schema = verb == "CREATE" || verb == "ALTER" || verb == "DROP";
   if (schema) {
     if (accept(Keyword::k_or) && !expect(Keyword::k_replace)) return false;
-    if (accept(Keyword::k_materialized)) {
-      if (!token_.is(Keyword::k_view)) return mismatched("K_VIEW");
-      body.what += " MATERIALIZED";
-    }
     switch (token_.keyword) {
-      case Keyword::k_view:
       case Keyword::k_function:
       case Keyword::k_aggregate:
       case Keyword::k_trigger:

@@ -339,8 +339,6 @@ TEST(Schema, AlterTable) {
 
 TEST(Schema, UnsupportedStatementsAreNamed) {
   const std::pair<std::string_view, std::string_view> cases[] = {
-      {"CREATE MATERIALIZED VIEW v AS SELECT * FROM t WHERE a IS NOT NULL PRIMARY KEY (a)", "CREATE MATERIALIZED VIEW"},
-      {"DROP MATERIALIZED VIEW v", "DROP MATERIALIZED VIEW"},
       {"CREATE OR REPLACE FUNCTION f (x int) RETURNS NULL ON NULL INPUT RETURNS int LANGUAGE java AS $$ a; b $$",
        "CREATE FUNCTION"},
       {"DROP FUNCTION f", "DROP FUNCTION"},
@@ -349,9 +347,9 @@ TEST(Schema, UnsupportedStatementsAreNamed) {
       {"ADD IDENTITY 'x' TO ROLE r", "ADD IDENTITY"},
   };
   for (auto [text, what] : cases) EXPECT_EQ(parsed<Unsupported>(text).what, what) << text;
-  auto view = parsed<Unsupported>("DROP MATERIALIZED VIEW IF EXISTS ks.address");
-  EXPECT_EQ(view.name.keyspace, "ks");
-  EXPECT_EQ(view.name.name, "address");
+  auto function = parsed<Unsupported>("DROP FUNCTION IF EXISTS ks.address");
+  EXPECT_EQ(function.name.keyspace, "ks");
+  EXPECT_EQ(function.name.name, "address");
 }
 
 template <class Body>

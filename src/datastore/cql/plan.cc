@@ -57,12 +57,14 @@ class Planner {
     Target target;
     target.virtual_table = catalog_.virtual_tables.find(keyspace, name.name);
     target.table = target.virtual_table ? target.virtual_table->table() : catalog_.schema.table(keyspace, name.name);
+    if (!target.table) target.table = catalog_.schema.view(keyspace, name.name);
     if (!target.table) {
       const bool known = catalog_.schema.keyspace(keyspace) || catalog_.virtual_tables.has_keyspace(keyspace);
       if (!known) return invalid("keyspace {} does not exist", keyspace);
       return invalid("table {} does not exist", name.name);
     }
-    if (!is_read_by_everybody(keyspace, name.name)) need(permission, table_resource(keyspace, name.name));
+    const std::string& guarded = target.table->base.empty() ? name.name : target.table->base;
+    if (!is_read_by_everybody(keyspace, name.name)) need(permission, table_resource(keyspace, guarded));
     specs_.set_user_types(catalog_.schema.types(keyspace));
     plan_->keyspace = std::move(keyspace);
     plan_->table = name.name;
@@ -73,6 +75,7 @@ class Planner {
     TRY(Target target, resolve(name, Permission::write));
     if (target.virtual_table)
       return invalid("Modification is not supported by table {}.{}", plan_->keyspace, name.name);
+    if (!target.table->base.empty()) return invalid("Cannot directly modify a materialized view");
     return target.table;
   }
 
@@ -180,6 +183,24 @@ class Planner {
     plan_->keyspace = resolved.index.keyspace;
     plan_->table = resolved.indexed_table;
     plan_->body = std::make_shared<const SchemaPlan>(std::move(resolved));
+    return {};
+  }
+
+  Answer<void> make(const CreateView& statement) { return make_for_view(statement); }
+  Answer<void> make(const AlterView& statement) { return make_for_view(statement); }
+  Answer<void> make(const DropView& statement) { return make_for_view(statement); }
+  template <class ViewStatement>
+  Answer<void> make_for_view(ViewStatement statement) {
+    if (!statement_.markers.empty())
+      return invalid("Bind variables are not allowed in CREATE MATERIALIZED VIEW statements");
+    TRY(statement.view.keyspace, resolve_keyspace(statement.view));
+    if (statement.base.keyspace.empty()) statement.base.keyspace = statement.view.keyspace;
+    const TablePtr view = catalog_.schema.view(statement.view.keyspace, statement.view.name);
+    if (view && statement.base.name.empty()) statement.base.name = view->base;
+    if (!statement.base.name.empty()) need_for_table(Permission::alter, statement.base);
+    plan_->keyspace = statement.view.keyspace;
+    plan_->table = statement.view.name;
+    plan_->body = std::make_shared<const SchemaPlan>(std::move(statement));
     return {};
   }
 

@@ -67,6 +67,8 @@ Answer<SchemaStep> make_index_step(const CreateIndex& statement, const datastore
   const datastore::Keyspace* keyspace = schema.keyspace(statement.table.keyspace);
   if (keyspace == nullptr) return invalid("Keyspace '{}' doesn't exist", statement.table.keyspace);
   const TablePtr table = schema.table(keyspace->name, statement.table.name);
+  if (schema.view(keyspace->name, statement.table.name))
+    return invalid("Secondary indexes on materialized views aren't supported");
   if (!table) return invalid("Table '{}' doesn't exist", statement.table.name);
   if (table_of_index(*keyspace, statement.name)) {
     if (statement.if_not_exists) return SchemaStep();

@@ -8,6 +8,7 @@
 #include "datastore/cql/parser.h"
 #include "datastore/cql/plan_indexes.h"
 #include "datastore/cql/plan_types.h"
+#include "datastore/cql/plan_views.h"
 #include "datastore/cql/properties.h"
 #include "datastore/cql/where.h"
 #include "datastore/literal.h"
@@ -243,7 +244,7 @@ class StepMaker {
     const auto& [keyspace, name, at] = statement.table;
     TRY_STATUS(refuse_system(keyspace));
     if (schema_.keyspace(keyspace) == nullptr) return invalid("Keyspace '{}' doesn't exist", keyspace);
-    if (schema_.table(keyspace, name)) {
+    if (schema_.table(keyspace, name) || schema_.view(keyspace, name)) {
       if (statement.if_not_exists) return SchemaStep();
       return std::unexpected(already_exists(keyspace, name));
     }
@@ -260,6 +261,8 @@ class StepMaker {
   Answer<SchemaStep> operator()(const AlterTable& statement) {
     const auto& [keyspace, name, at] = statement.table;
     TRY_STATUS(refuse_system(keyspace));
+    if (schema_.view(keyspace, name))
+      return invalid("Cannot use ALTER TABLE on a materialized view; use ALTER MATERIALIZED VIEW instead");
     const TablePtr table = schema_.table(keyspace, name);
     if (!table) {
       if (statement.if_exists) return SchemaStep();
@@ -300,10 +303,15 @@ class StepMaker {
   Answer<SchemaStep> operator()(const DropTable& statement) {
     const auto& [keyspace, name, at] = statement.table;
     TRY_STATUS(refuse_system(keyspace));
-    if (!schema_.table(keyspace, name)) {
+    if (schema_.view(keyspace, name))
+      return invalid("Cannot use DROP TABLE on a materialized view. Please use DROP MATERIALIZED VIEW instead.");
+    const TablePtr table = schema_.table(keyspace, name);
+    if (!table) {
       if (statement.if_exists) return SchemaStep();
       return invalid("Table '{}.{}' doesn't exist", keyspace, name);
     }
+    if (!table->views.empty())
+      return invalid("Cannot drop a table when materialized views still depend on it ({})", table->views.front().name);
     return SchemaStep{Schema::drop_table(keyspace, name), changed(SchemaChange::Change::dropped, keyspace, name), false,
                       statement.if_exists};
   }
@@ -312,6 +320,8 @@ class StepMaker {
     const auto& [keyspace, name, at] = statement.table;
     if (catalog_.virtual_tables.find(keyspace, name)) return invalid("Cannot truncate virtual tables");
     TRY_STATUS(refuse_system(keyspace));
+    if (schema_.view(keyspace, name))
+      return invalid("Cannot TRUNCATE materialized view directly; must truncate base table instead");
     if (!schema_.table(keyspace, name)) return invalid("table {} does not exist", name);
     return SchemaStep{Schema::truncate(keyspace, name), std::nullopt, false, false};
   }
@@ -322,6 +332,10 @@ class StepMaker {
   }
 
   Answer<SchemaStep> operator()(const DropIndex& statement) { return make_index_step(statement, schema_); }
+
+  Answer<SchemaStep> operator()(const CreateView& statement) { return make_view_step(statement, schema_, random_); }
+  Answer<SchemaStep> operator()(const AlterView& statement) { return make_view_step(statement, schema_); }
+  Answer<SchemaStep> operator()(const DropView& statement) { return make_view_step(statement, schema_); }
 
   template <class TypeStatement>
   Answer<SchemaStep> operator()(const TypeStatement& statement) {
@@ -416,6 +430,8 @@ std::string changed_resource(const SchemaPlan& plan) {
           return table_resource(statement.table.keyspace, statement.table.name);
         } else if constexpr (requires { statement.indexed_table; }) {
           return table_resource(statement.index.keyspace, statement.indexed_table);
+        } else if constexpr (requires { statement.view; }) {
+          return table_resource(statement.view.keyspace, statement.view.name);
         } else if constexpr (requires { statement.type; }) {
           return keyspace_resource(statement.type.keyspace);
         } else {
@@ -445,9 +461,21 @@ Bytes access_command(const SchemaPlan& plan, const Principal* principal) {
 }
 
 std::string summary(const SchemaPlan& plan) {
-  static constexpr std::string_view verbs[] = {"CREATE KEYSPACE", "ALTER KEYSPACE", "DROP KEYSPACE", "CREATE TABLE",
-                                               "ALTER TABLE",     "DROP TABLE",     "TRUNCATE",      "CREATE TYPE",
-                                               "ALTER TYPE",      "DROP TYPE",      "CREATE INDEX",  "DROP INDEX"};
+  static constexpr std::string_view verbs[] = {"CREATE KEYSPACE",
+                                               "ALTER KEYSPACE",
+                                               "DROP KEYSPACE",
+                                               "CREATE TABLE",
+                                               "ALTER TABLE",
+                                               "DROP TABLE",
+                                               "TRUNCATE",
+                                               "CREATE TYPE",
+                                               "ALTER TYPE",
+                                               "DROP TYPE",
+                                               "CREATE INDEX",
+                                               "DROP INDEX",
+                                               "CREATE MATERIALIZED VIEW",
+                                               "ALTER MATERIALIZED VIEW",
+                                               "DROP MATERIALIZED VIEW"};
   static_assert(std::size(verbs) == std::variant_size_v<decltype(SchemaPlan::statement)>);
   return fmt::format("{} {}", verbs[plan.statement.index()], resource_name(changed_resource(plan)));
 }

@@ -14,7 +14,7 @@ namespace asterism::cql {
 /// Holds the statement: it is checked against the schema of the moment when it runs.
 struct SchemaPlan {
   std::variant<CreateKeyspace, AlterKeyspace, DropKeyspace, CreateTable, AlterTable, DropTable, Truncate, CreateType,
-               AlterType, DropType, CreateIndex, DropIndex>
+               AlterType, DropType, CreateIndex, DropIndex, CreateView, AlterView, DropView>
       statement;
 };
 

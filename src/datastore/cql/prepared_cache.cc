@@ -50,6 +50,8 @@ struct IsQualified {
   bool operator()(const Body& body) const {
     if constexpr (requires { body.table; }) {
       return named(body.table);
+    } else if constexpr (requires { body.view; }) {
+      return named(body.view);
     } else if constexpr (requires { body.type; }) {
       return named(body.type);
     } else {

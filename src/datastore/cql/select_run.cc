@@ -71,8 +71,9 @@ Task<Outcome> StatementExecutor::select(const Plan& plan, const QueryOptions& op
 Answer<void> SelectRun::prepare() {
   consistency_ = static_cast<Consistency>(options_.consistency);
   if (consistency_ == Consistency::any) return invalid("ANY ConsistencyLevel is only supported for writes");
-  // Paxos is for single partitions.
-  if (plan_.where.partitions != WherePlan::Partitions::keys) consistency_ = quorum_of(consistency_);
+  // Paxos is for single partitions of tables.
+  if (is_serial(consistency_) && (plan_.where.partitions != WherePlan::Partitions::keys || !plan_.table->base.empty()))
+    consistency_ = quorum_of(consistency_);
   if (plan_.needs_stamps) row_.keep_stamps();
   TRY_STATUS(prepare_limits());
   TRY(filters_, bind_filters(plan_.where, bindings_));

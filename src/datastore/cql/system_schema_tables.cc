@@ -1,7 +1,9 @@
 // system_schema and system_virtual_schema: what the node has, as tables.
 #include "datastore/cql/describe.h"
+#include "datastore/cql/plan_views.h"
 #include "datastore/cql/system_rows.h"
 #include "datastore/cql/values.h"
+#include "datastore/view/rules.h"
 
 namespace asterism::cql {
 
@@ -51,10 +53,10 @@ constexpr OptionColumn option_columns[] = {
 
 using VisitTable = std::function<void(const Table&)>;
 
-/// The tables that system_schema lists: those of users and those that Cassandra keeps itself.
+/// The tables that system_schema lists: those of users, their views, and those that Cassandra keeps itself.
 void each_real_table(const Schema& schema, const VirtualTables& tables, const VisitTable& visit) {
   for (const auto& [name, keyspace] : schema.keyspaces())
-    for (const auto& [table_name, table] : keyspace.tables) visit(*table);
+    for (const datastore::TablePtr& table : keyspace.tables_and_views()) visit(*table);
   for (const auto& [name, in_keyspace] : tables.keyspaces())
     if (is_system_keyspace(name))
       for (const auto& [table_name, table] : in_keyspace) visit(*table->table());
@@ -100,10 +102,8 @@ Rows types_rows(const Schema& schema, const Table& of) {
   return rows;
 }
 
-void table_row(const Table& table, const Table& of, Rows& rows) {
-  RowMaker row(of);
-  row.text("keyspace_name", table.keyspace).text("table_name", table.name).raw("id", table.id);
-  row.text_set("flags", {"compound"});
+void set_id_and_options(const Table& table, RowMaker& row) {
+  row.text("keyspace_name", table.keyspace).raw("id", table.id);
   for (const auto& column : option_columns) {
     auto option = table.options.find(column.name);
     if (option != table.options.end())
@@ -111,7 +111,27 @@ void table_row(const Table& table, const Table& of, Rows& rows) {
     else if (column.otherwise != nullptr)
       row.option(column.name, column.otherwise);
   }
+}
+
+void table_row(const Table& table, const Table& of, Rows& rows) {
+  if (!table.base.empty()) return;  // a view
+  RowMaker row(of);
+  set_id_and_options(table, row);
+  row.text("table_name", table.name).text_set("flags", {"compound"});
   rows.push_back(row.take());
+}
+
+void view_rows(const Table& base, const Table& of, Rows& rows) {
+  for (const datastore::View& view : base.views) {
+    RowMaker row(of);
+    set_id_and_options(table_of_view(base, view), row);
+    row.text("view_name", view.name)
+        .raw("base_table_id", base.id)
+        .text("base_table_name", base.name)
+        .boolean("include_all_columns", view.selected.empty())
+        .text("where_clause", where_clause(base, view));
+    rows.push_back(row.take());
+  }
 }
 
 std::string_view kind_name(ColumnKind kind) {
@@ -188,7 +208,7 @@ const std::vector<std::string>& columns_columns() {
   return columns;
 }
 
-/// Functions, views and triggers: there are none, but drivers ask.
+/// Functions and triggers: there are none, but drivers ask.
 void add_empty_tables(VirtualTables& tables) {
   auto none = [](const Table&) { return Rows(); };
   auto add = [&](const char* name, std::vector<std::string> columns) {
@@ -199,8 +219,6 @@ void add_empty_tables(VirtualTables& tables) {
                     "body text", "called_on_null_input boolean", "language text", "return_type text"});
   add("aggregates", {"c aggregate_name text", "c argument_types frozen<list<text>>", "final_func text", "initcond text",
                      "return_type text", "state_func text", "state_type text"});
-  add("views", with_options({"c view_name text", "base_table_id uuid", "base_table_name text",
-                             "include_all_columns boolean", "where_clause text"}));
   add("triggers", {"c table_name text", "c trigger_name text", "options frozen<map<text, text>>"});
 }
 
@@ -252,6 +270,10 @@ void add_schema_tables(VirtualTables& tables, const Schema& schema) {
                             {"p keyspace_name text", "c table_name text", "c index_name text", "kind text",
                              "options frozen<map<text, text>>"},
                             for_each_table(schema, tables, index_rows)));
+  tables.add(function_table("system_schema", "views",
+                            with_options({"p keyspace_name text", "c view_name text", "base_table_id uuid",
+                                          "base_table_name text", "include_all_columns boolean", "where_clause text"}),
+                            for_each_table(schema, tables, view_rows)));
   add_empty_tables(tables);
   add_virtual_schema(tables);
 }

@@ -2,64 +2,21 @@
 
 #include <ranges>
 
-#include "datastore/cql/execute.h"
-#include "datastore/defects.h"
+#include "datastore/cql_replicas_test.h"
 #include "datastore/index/lower_case.h"
-#include "datastore/simulated_replicas.h"
-#include "runtime/sim/seeded_random.h"
 
 namespace asterism::datastore {
 namespace search_test {
 
 using ::testing::SizeIs;
-using Rows = std::vector<std::vector<std::optional<Bytes>>>;
 
-/// CQL on three replicas that get no hints. Table `a` gets indexes; `b` has the same rows and is filtered.
-class Indexes : public ::testing::Test, public SimulatedReplicas {
+/// Table `a` gets indexes; `b` has the same rows and is filtered.
+class Indexes : public CqlReplicas {
  protected:
-  Indexes() : SimulatedReplicas(7, defect::drop_hint) {
-    propose(ClusterState::section_name, ClusterState::raise_level_command(indexes_feature_level));
+  Indexes() {
     for (size_t i = 0; i < machines; ++i) node(i).index_keeper.start();
   }
 
-  /// After a schema change it lets every node build its indexes.
-  Rows query(const std::string& text, size_t at = 0, int32_t page_size = 5000) {
-    const cql::VirtualTables none;
-    const auto changes = cql::make_schema_changes(node(at).metadata);
-    cql::StatementExecutor executor({node(at).schema, none}, node(at).coordinator, *changes,
-                                    machine(at).executor().clock(), random_);
-    const auto plan = cql::make_plan(text, "ks", executor.catalog());
-    EXPECT_TRUE(plan) << text << ": " << plan.error().message;
-    Rows rows;
-    for (std::optional<Bytes> state; plan;) {
-      cql::QueryOptions options;
-      options.consistency = level_;
-      options.page_size = page_size;
-      options.paging_state = state;
-      options.timestamp_us = clock += 2;
-      options.now_in_seconds = now_s_;
-      options.deadline = machine(at).executor().now() + 5s;
-      const cql::Outcome outcome = run(at, executor.execute(**plan, options));
-      if (const auto* error = std::get_if<cql::wire::ErrorResponse>(&outcome.body))
-        ADD_FAILURE() << text << ": " << error->message;
-      if (std::holds_alternative<cql::wire::SchemaChange>(outcome.body)) simulation.run_for(1s);
-      if (!std::holds_alternative<cql::RowsResult>(outcome.body)) break;
-      const cql::wire::Response response = std::get<cql::RowsResult>(outcome.body).decoded();
-      const auto& page = std::get<cql::wire::Rows>(response.message);
-      cql::wire::RowCursor cursor(page);
-      for (std::vector<std::optional<BytesView>> row; cursor.next(row);) rows.emplace_back(row.begin(), row.end());
-      state = page.metadata.paging_state;
-      if (!state) break;
-    }
-    return rows;
-  }
-
-  /// Replaces each # by a digit below `limit`.
-  std::string with_digits(std::string text, uint64_t limit) {
-    for (char& c : text)
-      if (c == '#') c = static_cast<char>('0' + random_.below(limit));
-    return text;
-  }
   /// @ stands for the table.
   void on_both(std::string text, size_t at = 0) {
     const size_t place = text.find('@');
@@ -88,10 +45,6 @@ class Indexes : public ::testing::Test, public SimulatedReplicas {
   }
   const IndexState& only_index() { return node(0).replica.indexes().all().begin()->second.state; }
   void flush() { ASSERT_TRUE(run(0, const_cast<KeyValueStore&>(node(0).replica.indexes().store()).flush())); }
-
-  sim::SeededRandom random_{1};
-  Consistency level_ = Consistency::quorum;
-  std::optional<int32_t> now_s_;
 };
 
 TEST_F(Indexes, FindWhatFilteringFindsAlthoughReplicasDiffer) {

@@ -4,6 +4,9 @@ namespace asterism::simulation {
 
 constexpr Duration indexed_patience = 3s, indexed_insist_limit = 60s;
 constexpr const char* create_group_index = "CREATE INDEX IF NOT EXISTS by_group ON indexed.t (g) USING 'sai'";
+constexpr const char* create_group_view =
+    "CREATE MATERIALIZED VIEW IF NOT EXISTS indexed.groups AS SELECT * FROM indexed.t "
+    "WHERE g IS NOT NULL AND k IS NOT NULL AND c IS NOT NULL PRIMARY KEY (g, k, c)";
 
 Task<void> IndexedRowLoad::insist(std::string_view what, std::function<Task<Answer>()> request) {
   const Instant until = cluster_.simulation().now() + indexed_insist_limit;
@@ -45,6 +48,7 @@ Task<void> IndexedRowLoad::rebuild_index() {
   for (; goes_on(); co_await sleep_for(500ms)) {
     if (random_.chance(0.05)) co_await session.change("DROP INDEX indexed.by_group", indexed_patience);
     co_await session.change(create_group_index, indexed_patience);
+    if (random_.chance(0.1)) co_await session.change(create_group_view, indexed_patience);
   }
 }
 
@@ -94,8 +98,21 @@ Task<Answer> IndexedRowLoad::search(Session& session, size_t group, Consistency 
   co_return answer;
 }
 
+Task<Answer> IndexedRowLoad::compare_view(Session& session) {
+  std::map<std::string, Session::Rows> found{{"t", {}}, {"groups", {}}};
+  for (auto& [table, its_rows] : found) {
+    Answer answer =
+        co_await session.query("SELECT c, g, v FROM indexed." + table, Consistency::quorum, indexed_patience, its_rows);
+    if (!answer.done()) co_return answer;
+    std::ranges::sort(its_rows);
+  }
+  co_return found["t"] == found["groups"] ? Answer{Ending::done} : Answer{Ending::refused, "it differs from its table"};
+}
+
 Task<void> IndexedRowLoad::final_check() {
   Session& session = add_session(nodes_, 0, random_.next());
+  co_await insist("CREATE MATERIALIZED VIEW", [&] { return session.change(create_group_view, indexed_patience); });
+  co_await insist("a view", [&] { return compare_view(session); });
   co_await insist("CREATE INDEX", [&] { return session.change(create_group_index, indexed_patience); });
   for (size_t node = 0; node < nodes_.nodes(); ++node) {
     if (!nodes_.present(node)) continue;

@@ -1,5 +1,5 @@
 // Rows that move between the values of an indexed column, while the index is dropped and built again. A search at
-// QUORUM must give what reads of all rows at QUORUM could give.
+// QUORUM must give what reads of all rows at QUORUM could give. A view by that column must equal the table in the end.
 #pragma once
 
 #include <array>
@@ -26,6 +26,7 @@ class IndexedRowLoad final : public Workload {
 
   Task<void> work(size_t client);
   Task<void> rebuild_index();
+  Task<Answer> compare_view(Session& session);
   Task<Answer> write(Session& session);
   Task<Answer> search(Session& session, size_t group, Consistency level);
   Task<void> insist(std::string_view what, std::function<Task<Answer>()> request);
