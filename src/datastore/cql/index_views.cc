@@ -2,6 +2,7 @@
 
 #include "datastore/cql/system_rows.h"
 #include "datastore/cql/values.h"
+#include "datastore/index/rules.h"
 #include "datastore/view/keeper.h"
 
 namespace asterism::cql {
@@ -20,7 +21,10 @@ std::vector<IndexBuild> index_builds(const datastore::Schema& schema, const data
   for (const auto& [keyspace_name, keyspace] : schema.keyspaces()) {
     for (const auto& [name, table] : keyspace.tables) {
       for (const datastore::Index& index : table->indexes) {
-        builds.push_back({.table = *table, .index = index});
+        const bool needs_no_build = is_vector_index(*table, index);
+        builds.push_back(
+            {.table = *table, .index = index, .built = needs_no_build, .progress = needs_no_build ? 1.0 : 0.0});
+        if (needs_no_build) continue;
         const datastore::IndexState* state = indexes.find(datastore::TermMaker(*table, index));
         if (state == nullptr) continue;  // the build has not begun
         builds.back().built = state->built();

@@ -6,7 +6,13 @@
 namespace asterism::cql {
 
 /// The function by which ANN orders the column.
-static Similarity similarity_of(const Table& /*table*/, const Column& /*column*/) { return Similarity::cosine; }
+static Similarity similarity_of(const Table& table, const Column& column) {
+  for (const datastore::Index& index : table.indexes) {
+    const auto name = index.options.find("similarity_function");
+    if (index.column == column.name && name != index.options.end()) return find_similarity(name->second).value();
+  }
+  return Similarity::cosine;
+}
 
 Answer<std::shared_ptr<const NearestPlan>> plan_nearest(const Select& select, const SelectPlan& plan,
                                                         MarkerSpecs& specs) {

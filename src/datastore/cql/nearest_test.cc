@@ -42,6 +42,14 @@ TEST_F(Nearest, GivesTheBestRowsInOnePage) {
   EXPECT_EQ(run("SELECT c FROM t WHERE c < 2 ORDER BY v ANN OF [1, 0] LIMIT 1 ALLOW FILTERING"), "1\n");
 }
 
+TEST_F(Nearest, TheIndexNamesTheSimilarityFunction) {
+  const std::string create = "CREATE INDEX ON t (v) USING 'sai' WITH OPTIONS = {'similarity_function': ";
+  EXPECT_THAT(run(create + "'near'}"), HasSubstr("was not recognized"));
+  EXPECT_EQ(run(create + "'EUCLIDEAN'}"), "applied");
+  EXPECT_EQ(run("SELECT c FROM t ORDER BY v ANN OF [1, 0] LIMIT 2"), "4\n0\n");
+  EXPECT_THAT(run("SELECT c FROM t WHERE v = [9, 0]"), HasSubstr("ALLOW FILTERING"));
+}
+
 TEST_F(Nearest, RefusesWhatHasNoOrderOrNoBound) {
   for (const char* tail : {"v ANN OF [1, 0]", "v ANN OF [1, 0] LIMIT 1001", "v ANN OF [1] LIMIT 1",
                            "c ANN OF [1] LIMIT 1", "v ANN OF [0, 0] LIMIT 1", "v ANN OF [NaN, 0] LIMIT 1",

@@ -31,7 +31,7 @@ Answer<void> take_class_and_options(const CreateIndex& statement, Index& index) 
   }
   for (const auto& [option, value] : index.options) {
     if (option == "class_name" || option == "target") return invalid("Cannot specify {} as a CUSTOM option", option);
-    if (std::ranges::count(Index::text_options, option) == 0)
+    if (std::ranges::count(Index::text_options, option) + std::ranges::count(Index::vector_options, option) == 0)
       return bad_config("Properties specified [{}] are not understood by StorageAttachedIndex", option);
   }
   return {};

@@ -227,7 +227,7 @@ const ReadCommand& SelectRun::next_command() {
   if (gives_every_row()) {
     rows = std::min(rows, remaining_);
     if (options_.page_size > 0) rows = std::min(rows, static_cast<uint32_t>(options_.page_size) - emitted_);
-  } else if (!lookups_.empty() && !plan_.aggregated()) {
+  } else if (!lookups_.empty() && !plan_.aggregated() && !nearest_) {
     rows = rows_to_search();
   }
   command.row_limit = rows;

@@ -29,6 +29,7 @@ size_t place_of_indexed(const Index& index, const Restriction& restriction) {
 bool index_serves(const Index& index, const Restriction& restriction) {
   if (restriction.target == Relation::Target::token) return false;
   if (place_of_indexed(index, restriction) == restriction.columns.size()) return false;
+  if (index.is_sai() && restriction.columns[place_of_indexed(index, restriction)]->type.is_vector()) return false;
   if (restriction.key) return index.target == IndexTarget::entries;
   if (restriction.op == Operator::contains) return index.target == IndexTarget::values;
   if (restriction.op == Operator::contains_key) return index.target == IndexTarget::keys;

@@ -18,6 +18,9 @@ const DataType& indexed_type(const DataType& of_column, IndexTarget target);
 
 struct Index {
   static constexpr std::string_view text_options[] = {"ascii", "case_sensitive", "normalize"};
+  /// All but the first tune Cassandra's approximate search, and have no effect.
+  static constexpr std::string_view vector_options[] = {"similarity_function", "construction_beam_width",
+                                                        "maximum_node_connections", "optimize_for"};
 
   std::string name;    // unique in its keyspace
   std::string column;  // cannot be renamed or dropped while the index exists

@@ -1,5 +1,6 @@
 #include "datastore/index/keeper.h"
 
+#include "datastore/index/rules.h"
 #include "runtime/timeout.h"
 
 namespace asterism::datastore {
@@ -52,6 +53,7 @@ Status IndexKeeper::follow_schema() {
   for (const auto& [keyspace_name, keyspace] : schema_.keyspaces()) {
     for (const auto& [name, table] : keyspace.tables) {
       for (const Index& index : table->indexes) {
+        if (is_vector_index(*table, index)) continue;
         const TermMaker maker(*table, index);
         wanted.emplace(maker.id(), maker);
       }

@@ -47,10 +47,25 @@ Status check_index_target(const Column& column, IndexTarget target) {
   return {};
 }
 
+Status check_vector_index(const DataType& type, const Index& index) {
+  if (type.element().kind() != TypeKind::float_)
+    return bad_index("SAI ANN indexes are only allowed on vector columns with float elements");
+  for (const auto& [option, value] : index.options) {
+    if (std::ranges::count(Index::vector_options, option) == 0)
+      return bad_index("CQL type {} cannot be analyzed.", type.to_string());
+    const std::string name = folded(value);
+    if (option == "similarity_function" && name != "cosine" && name != "euclidean" && name != "dot_product")
+      return bad_index("Similarity function {} was not recognized. Valid values are: EUCLIDEAN, DOT_PRODUCT, COSINE",
+                       value);
+  }
+  return {};
+}
+
 Status check_index_options(const Column& column, const Index& index) {
   if (!index.is_sai())
     return index.options.empty() ? Status() : bad_index("Cannot specify options for a non-CUSTOM index");
   if (!is_sai_class(index.class_name)) return bad_index("Unknown class of index {}", index.name);
+  if (column.type.is_vector()) return check_vector_index(column.type, index);
   const DataType& type = indexed_type(column.type, index.target);
   const bool is_text = type.kind() == TypeKind::text || type.kind() == TypeKind::ascii;
   for (const auto& [option, value] : index.options) {
@@ -81,6 +96,10 @@ bool is_sai_class(std::string_view name) {
   const std::string lower = folded(name);
   return lower == "sai" || lower == "storageattachedindex" ||
          name == "org.apache.cassandra.index.sai.StorageAttachedIndex";
+}
+
+bool is_vector_index(const Table& table, const Index& index) {
+  return index.is_sai() && table.find(index.column)->type.is_vector();
 }
 
 TablePtr table_of_index(const Keyspace& keyspace, std::string_view name) {

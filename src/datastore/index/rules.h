@@ -11,6 +11,9 @@ inline constexpr size_t max_index_name_bytes = 222;
 /// Whether USING names the storage-attached index, in any of its spellings.
 bool is_sai_class(std::string_view name);
 
+/// A storage-attached index on a vector. It has no entries, and only names the similarity function of ANN.
+bool is_vector_index(const Table& table, const Index& index);
+
 /// Null if no table of the keyspace has an index of that name.
 TablePtr table_of_index(const Keyspace& keyspace, std::string_view name);
 /// `wanted`, or the first of wanted_1, wanted_2, … that no index of the keyspace has.
