@@ -29,6 +29,12 @@ TableParts::TableParts(Member& member, Replica& its_replica, Options options)
   member.metadata.state().add_section(Schema::section_name, schema);
 }
 
+Task<Status> TableParts::rebuild(Instant lost_by, Instant deadline) {
+  if (!schema.keyspaces().empty()) co_await sleep_until(lost_by + paxos_round_limit);
+  CO_TRY_STATUS(co_await anti_entropy.rebuild(deadline));
+  co_return co_await counter_leader.change_id();
+}
+
 static void report_caches(MetricsPage& page, const Replica& replica) {
   const RowCache& cache = replica.cache();
   page.counter("asterism_row_cache_hits_total", "Rows found in the row cache.", cache.hits());

@@ -25,6 +25,8 @@ struct TableParts {
 
   /// Both must outlive it.
   TableParts(Member& member, Replica& replica, Options options);
+  /// Copies from the other replicas what this one had lost by `lost_by`. Errors: as AntiEntropy::rebuild().
+  Task<Status> rebuild(Instant lost_by, Instant deadline);
   void report(MetricsPage& page);
   Holdings holdings() const;
 

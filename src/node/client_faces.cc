@@ -2,7 +2,6 @@
 
 #include <boost/json.hpp>
 
-#include "datastore/cql/index_views.h"
 #include "node/member_requests.h"
 #include "node/node_rpc.h"
 #include "node/shard_report.h"

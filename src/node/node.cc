@@ -178,15 +178,13 @@ Task<Status> Node::Parts::skip_needless_rebuild() {
 
 /// A replica that lost its rows answers no reads until it has compared itself with every other replica.
 Task<void> Node::Parts::rebuild() {
-  const Instant votes_counted = ports.executor.now() + datastore::paxos_round_limit;
+  const Instant began = ports.executor.now();
   // With the rows it lost how much of the metadata it had promised to know.
   while (!co_await member->metadata.barrier(ports.executor.now() + metadata_patience)) co_await sleep_for(100ms);
   if (Status renewed = co_await tables->service.renew_fence(); !renewed) co_return;  // no write succeeds any more
   co_await record_losses();
-  if (!tables->schema.keyspaces().empty()) co_await sleep_until(votes_counted);
   while (true) {
-    Status rebuilt = co_await tables->anti_entropy.rebuild(ports.executor.now() + std::chrono::hours(1));
-    if (rebuilt) rebuilt = co_await tables->counter_leader.change_id();
+    Status rebuilt = co_await tables->rebuild(began, ports.executor.now() + std::chrono::hours(1));
     if (rebuilt) rebuilt = co_await store->flush();
     if (rebuilt) rebuilt = co_await clear_mark(ports.disk, rebuilding_mark);
     if (rebuilt) break;

@@ -1,6 +1,5 @@
-#include "datastore/cql/index_views.h"
-
 #include "datastore/cql/system_rows.h"
+#include "datastore/cql/system_views.h"
 #include "datastore/cql/values.h"
 #include "datastore/index/rules.h"
 #include "datastore/view/keeper.h"

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "datastore/cql/server.h"
+#include "datastore/replica.h"
 
 namespace asterism::cql {
 
@@ -9,5 +10,12 @@ namespace asterism::cql {
 /// every read of them. `node_settings` are shown beside the server's own.
 void add_system_views(VirtualTables& tables, const CqlServer& server, const datastore::Schema& schema,
                       std::map<std::string, std::string> node_settings);
+
+// How far this node has built its indexes and views: system."IndexInfo", system_views.indexes, system.built_views.
+
+/// Call after add_system_views(). Schema and indexes must outlive every read of the tables.
+void add_index_views(VirtualTables& tables, const datastore::Schema& schema, const datastore::StoredIndexes& indexes);
+/// Likewise.
+void add_built_views(VirtualTables& tables, const datastore::Schema& schema, const datastore::Replica& replica);
 
 }  // namespace asterism::cql

@@ -1,10 +1,6 @@
 #include "node/simulation/conditional_load.h"
 
-#include "datastore/cql/values.h"
-
 namespace asterism::simulation {
-
-using datastore::Consistency;
 
 /// A register and a list share a partition for so many requests, which keeps the search for an order short.
 constexpr int64_t requests_per_partition = 120;
@@ -16,6 +12,15 @@ static Consistency some_commit_level(Random& random) {
 }
 
 static bool was_applied(const Session::Rows& rows) { return rows.at(0).at(0) == Bytes(1, '\1'); }
+
+static int64_t bigint_of(BytesView value) { return static_cast<int64_t>(ByteReader(value).u64_be()); }
+
+static std::vector<int64_t> bigints_of_list(BytesView list) {
+  ByteReader in(list);
+  std::vector<int64_t> elements(in.u32_be());
+  for (int64_t& element : elements) element = bigint_of(in.raw(in.u32_be()));
+  return elements;
+}
 
 ConditionalLoad::ConditionalLoad(SimulatedCluster& cluster, Verdict& verdict, const LoadPlan& plan)
     : Workload(cluster, verdict, 97),
@@ -154,9 +159,7 @@ Task<Answer> ConditionalLoad::read_list(Session& session, std::string key) {
   std::string text = fmt::format("SELECT l FROM strong.conditional WHERE k = '{}'", key);
   Answer answer = co_await ask(session, std::move(text), Consistency::local_serial, rows);
   if (!answer.done()) co_return answer;
-  if (!rows.empty() && rows[0].at(0))
-    for (const cql::MaybeView& element : cql::split_collection(cql::DataType::list(cql::TypeKind::bigint), *rows[0][0]))
-      operation.read.push_back(cql::load_long(*element));
+  if (!rows.empty() && rows[0].at(0)) operation.read = bigints_of_list(*rows[0][0]);
   operation.end = now();
   lists_.push_back(std::move(operation));
   co_return answer;
@@ -168,7 +171,7 @@ Task<Answer> ConditionalLoad::read_counter(Session& session, std::string key) {
   std::string text = fmt::format("SELECT n FROM strong.counters WHERE k = '{}'", key);
   Answer answer = co_await ask(session, std::move(text), Consistency::quorum, rows);
   if (!answer.done()) co_return answer;
-  const int64_t sum = rows.empty() ? 0 : cql::load_long(rows[0].at(0).value());
+  const int64_t sum = rows.empty() ? 0 : bigint_of(rows[0].at(0).value());
   counters_.push_back({.key = key, .read = sim::increments_in(sum), .start = start, .end = now()});
   co_return answer;
 }

@@ -25,7 +25,7 @@ class ConditionalLoad : public Workload {
   Task<Answer> read_register(Session& session, std::string key);
   Task<Answer> read_list(Session& session, std::string key);
   Task<Answer> read_counter(Session& session, std::string key);
-  Task<Answer> ask(Session& session, std::string text, datastore::Consistency level, Session::Rows& rows);
+  Task<Answer> ask(Session& session, std::string text, Consistency level, Session::Rows& rows);
   Task<void> until_done(const std::function<Task<Answer>()>& request);
   Instant now() const { return cluster_.simulation().now(); }
 

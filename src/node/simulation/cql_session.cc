@@ -60,8 +60,7 @@ class CqlSession final : public Session {
     co_return co_await ask(std::move(text), std::move(values), std::move(options), limit, reply);
   }
 
-  Task<Answer> batch(std::vector<WriteRequest> requests, bool logged, datastore::Consistency level,
-                     Duration limit) override {
+  Task<Answer> batch(std::vector<WriteRequest> requests, bool logged, Consistency level, Duration limit) override {
     CqlQueryOptions options;
     options.consistency = level;
     std::vector<CqlClient::Statement> statements;
@@ -131,10 +130,10 @@ class CqlSession final : public Session {
     return change("TRUNCATE " + name.to_string(), limit);
   }
   Task<Answer> change(std::string text, Duration limit) override {
-    CqlReply reply;
-    co_return co_await ask(std::move(text), {}, {}, limit, reply);
+    Rows none;
+    co_return co_await query(std::move(text), Consistency::quorum, limit, none);
   }
-  Task<Answer> query(std::string text, datastore::Consistency level, Duration limit, Rows& rows) override {
+  Task<Answer> query(std::string text, Consistency level, Duration limit, Rows& rows) override {
     CqlQueryOptions options;
     options.consistency = level;
     CqlReply reply;

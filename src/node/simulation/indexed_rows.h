@@ -19,7 +19,6 @@ class IndexedRowLoad final : public Workload {
   Task<void> final_check() override;
 
  private:
-  using Consistency = datastore::Consistency;
   static constexpr size_t rows = 48, partitions = 16, groups = 3;
   /// The rows as searches for one group see them: a write of another group is a deletion.
   using GroupHistory = std::array<RowHistory, rows>;

@@ -7,8 +7,6 @@
 
 namespace asterism::simulation {
 
-using datastore::Consistency;
-
 static const TableName registers{"strong", "registers"}, rows{"strong", "rows"}, deletes{"strong", "deletes"},
     wide{"strong", "wide"}, expiring{"strong", "expiring"}, batched{"strong", "batched"}, weak{"weak", "rows"},
     growing{"growing", "rows"};

@@ -75,14 +75,14 @@ class Load {
   Task<void> grow(Worker& worker);
   Task<void> add_columns(Worker& worker);
   Task<void> one(Worker& worker, Kind kind);
-  Task<void> insert(Worker& worker, const TableName& table, datastore::Consistency level, uint32_t ttl_s = 0);
-  Task<void> write(Worker& worker, TableName table, std::string key, int32_t clustering, bool erase,
-                   datastore::Consistency level, uint32_t ttl_s = 0);
+  Task<void> insert(Worker& worker, const TableName& table, Consistency level, uint32_t ttl_s = 0);
+  Task<void> write(Worker& worker, TableName table, std::string key, int32_t clustering, bool erase, Consistency level,
+                   uint32_t ttl_s = 0);
   /// Deletes the rows from one to the other, or the whole partition, where `last` is its last row.
   Task<void> erase(Worker& worker, TableName table, std::string key, int32_t from, int32_t to, int32_t last,
-                   datastore::Consistency level);
-  Task<void> batch(Worker& worker, datastore::Consistency level);
-  Task<void> one_wide(Worker& worker, double luck, datastore::Consistency level);
+                   Consistency level);
+  Task<void> batch(Worker& worker, Consistency level);
+  Task<void> one_wide(Worker& worker, double luck, Consistency level);
   Task<void> check_batches(Session& session);
   std::string some_value(Worker& worker, int64_t timestamp_us);
   Task<void> read(Worker& worker, ReadRequest request, bool strong);

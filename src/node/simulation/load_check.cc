@@ -6,8 +6,6 @@
 
 namespace asterism::simulation {
 
-using datastore::Consistency;
-
 /// One table's life: created, written, truncated, then dropped or written again and kept. Only this task uses it, and
 /// each step waits for the one before, so what each request must see is known unless the fate of an earlier one is not.
 Task<void> Load::churn_table(Worker& worker, TableName name) {

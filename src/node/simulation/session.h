@@ -11,6 +11,8 @@
 
 namespace asterism::simulation {
 
+using Consistency = datastore::Consistency;
+
 /// Every table of a run: (k text, c int, v text, PRIMARY KEY (k, c)).
 struct TableName {
   std::string keyspace, table;
@@ -25,7 +27,7 @@ struct WriteRequest {
   std::optional<std::string> value = {};  // none: the row is deleted
   int64_t timestamp_us = 0;
   uint32_t ttl_s = 0;
-  datastore::Consistency level = datastore::Consistency::quorum;
+  Consistency level = Consistency::quorum;
   std::string also = {};  // a column that was added to the table and gets the value as well
   /// Of deletions: the row, the rows from `clustering` to this one, or the whole partition.
   enum class Scope : uint8_t { row, range, partition } scope = Scope::row;
@@ -40,7 +42,7 @@ struct ReadRequest {
   bool reversed = false;
   uint32_t limit = 0;      // 0: none
   uint32_t page_rows = 0;  // 0: the client's choice
-  datastore::Consistency level = datastore::Consistency::quorum;
+  Consistency level = Consistency::quorum;
   std::string also = {};   // one more column to read
   std::string where = {};  // if set, the whole restriction, in place of the key and the bounds
 };
@@ -67,8 +69,7 @@ class Session {
  public:
   virtual ~Session() = default;
   virtual Task<Answer> write(WriteRequest request, Duration limit) = 0;
-  virtual Task<Answer> batch(std::vector<WriteRequest> requests, bool logged, datastore::Consistency level,
-                             Duration limit) = 0;
+  virtual Task<Answer> batch(std::vector<WriteRequest> requests, bool logged, Consistency level, Duration limit) = 0;
   /// `rows` is whole where the answer is `done`.
   virtual Task<Answer> read(ReadRequest request, Duration limit, std::vector<SeenRow>& rows) = 0;
   virtual Task<Answer> create_keyspace(std::string name, uint32_t replicas, Duration limit) = 0;
@@ -82,7 +83,7 @@ class Session {
   virtual Task<Answer> change(std::string text, Duration limit) = 0;
   using Rows = std::vector<std::vector<std::optional<Bytes>>>;
   /// Any statement without values. `rows` is its first page.
-  virtual Task<Answer> query(std::string text, datastore::Consistency level, Duration limit, Rows& rows) = 0;
+  virtual Task<Answer> query(std::string text, Consistency level, Duration limit, Rows& rows) = 0;
   /// Goes to another node now, at random or that one.
   virtual void move() = 0;
   virtual void move_to(size_t node) = 0;
