@@ -155,7 +155,7 @@ TEST(MutationBundle, WhatIsLargeIsCutIntoPartsThatMergeToTheSame) {
   bundle.begin(30, 77, "key");
   must(bundle.add(Place::row, "c", encoded(row)));
   bundle.begin(30, 77, "key");
-  must(bundle.add(Place::row, "d", encoded(Row{true, cell(0, "", 1), {}, {}, {}})));
+  must(bundle.add(Place::row, "d", encoded(Row{true, false, cell(0, "", 1), {}, {}, {}})));
   const Bytes bytes = bundle.take();
   EXPECT_EQ(bundle.bytes(), 0u);
   ByteReader in(bytes);
