@@ -43,6 +43,14 @@ Bytes Hints::key(NodeId target, uint64_t sequence) const {
 }
 
 Status Hints::start() {
+  TRY_STATUS(load());
+  tasks_.spawn(deliver_loop());
+  return {};
+}
+
+/// Once, at the first use: a replica that updates views stores hints before its node has started.
+Status Hints::load() {
+  if (loaded_) return {};
   auto it = replica_.iterate({table_prefix(hints_table), table_prefix(hints_table + 1), false});
   for (it.seek_first(); it.valid(); it.next()) {
     ByteReader in(it.key().substr(4));
@@ -55,7 +63,7 @@ Status Hints::start() {
   }
   TRY_STATUS(it.status());
   if (waiting() == 0) since_ = executor_.now();
-  tasks_.spawn(deliver_loop());
+  loaded_ = true;
   return {};
 }
 
@@ -85,6 +93,7 @@ Task<Status> Hints::store(NodeId target, Bytes mutation) {
 Task<Status> Hints::store_all(NodeId target, std::vector<Bytes> mutations) {
   if (options_.defects.has(defect::drop_hint)) co_return Status{};
   if (refusing_) co_return fail(ErrorCode::unavailable, "this node leaves the cluster");
+  CO_TRY_STATUS(load());
   uint64_t bytes = 0;
   for (const Bytes& mutation : mutations) bytes += mutation.size() + sizeof(uint64_t);
   const size_t count = mutations.size();

@@ -47,6 +47,7 @@ class Hints {
     uint64_t waiting = 0;
     bool delivering = false;
   };
+  Status load();
   Task<void> deliver_loop();
   Task<void> deliver(NodeId target);
   Task<bool> deliver_some(NodeId target, Bytes& from);
@@ -65,6 +66,7 @@ class Hints {
   Liveness& liveness_;
   Replica& replica_;
   Log log_;
+  bool loaded_ = false;
   bool refusing_ = false;
   uint64_t next_sequence_ = 1;
   uint64_t bytes_ = 0;
