@@ -75,7 +75,8 @@ class RandomConditions(Unstamped):
         if "<" in kind and not kind.startswith("tuple") and self.often(0.5):
             key, value = arguments(kind)[0], arguments(kind)[-1]
             if self.often(0.4) or kind.startswith("frozen<map"):
-                return self.choose.choice([f"{subject} CONTAINS {self.value(value)}", f"{subject} CONTAINS KEY {self.value(key)}"])
+                return self.choose.choice([f"{subject} CONTAINS {self.value(value)}",
+                                           f"{subject} CONTAINS KEY {self.value(key)}"])
             subject += f"[{self.number('int', 0, 3) if 'list' in kind else self.value(key)}]"
             kind = value
         if self.often(0.15):
@@ -119,4 +120,5 @@ class RandomCounters(Unstamped):
         return self.choose.choice([
             self.insert(table, ""), self.update(table, " USING TTL 5"), write(table, " USING TIMESTAMP 5"),
             write(table, "") + " IF EXISTS", f"ALTER TABLE {table.name} ADD other {self.choose.choice(SCALARS)}",
-            f"ALTER TABLE {table.name} WITH default_time_to_live = 5", "CREATE TABLE mixed (k int PRIMARY KEY, n counter, v int)"])
+            f"ALTER TABLE {table.name} WITH default_time_to_live = 5",
+            "CREATE TABLE mixed (k int PRIMARY KEY, n counter, v int)"])

@@ -27,7 +27,8 @@ class RandomViews:
         filters = [f"{column} {self.choose.choice(['> 0', '= 1', 'IN (0, 2)'])}" if column == "c" and self.often(0.4)
                    else f"{column} IS NOT NULL" for column in columns]
         selected = "*" if len(columns) == 2 or self.often(0.5) else ", ".join([*columns, "m"])
-        return f"CREATE MATERIALIZED VIEW {name} AS SELECT {selected} FROM {table} WHERE {' AND '.join(filters)} PRIMARY KEY ({key})"
+        return (f"CREATE MATERIALIZED VIEW {name} AS SELECT {selected} FROM {table} "
+                f"WHERE {' AND '.join(filters)} PRIMARY KEY ({key})")
 
     def definition(self) -> str:
         name, own = self.choose.choice(["x", "y"]), f"WHERE keyspace_name = '{self.keyspace}'"
