@@ -65,7 +65,7 @@ Task<Served<Coordinator::Sums>> Coordinator::add_at_a_leader(const TableMutation
       Result<Bytes> sums = co_await counter_leader_.add_at(leaders[i], route->view, encoded, deadline);
       if (sums) co_return Sums{.leader = leaders[i], .mutation = std::move(*sums)};
       errors.count_error(leaders[i], sums.error());
-      added_nothing = sums.error().code == ErrorCode::unavailable || sums.error().code == ErrorCode::wrong_epoch;
+      added_nothing = CounterLeader::added_nothing(sums.error());
     }
     if (added_nothing && errors.wrong_epoch && co_await metadata_.applied(known + 1, deadline)) continue;
     errors.expect(route->requirement);

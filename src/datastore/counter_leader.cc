@@ -42,13 +42,13 @@ Task<Result<Bytes>> CounterLeader::serve_rpc(RpcRequest call) {
 Task<Result<Bytes>> CounterLeader::add(RequestView view, Bytes increments, Instant deadline) {
   CO_TRY(const MutationView decoded, MutationView::split(increments));
   if (service_.rebuilding()) co_return fail(ErrorCode::unavailable, "node {} is being rebuilt", member_.options.self);
+  if (const auto& stopped = replica_.failure()) co_return fail(*stopped);
   if (!id_) CO_TRY_STATUS(co_await load_id());
   CO_TRY_STATUS(co_await service_.admit(view, deadline));
 
   Result<Bytes> stored = co_await add_and_store(view, decoded, deadline);
   // Another request may have continued from these sums, and stored them.
-  if (!stored && (stored.error().code == ErrorCode::wrong_epoch || stored.error().code == ErrorCode::unavailable))
-    stored.error().code = ErrorCode::timeout;
+  if (!stored && added_nothing(stored.error())) stored.error().code = ErrorCode::timeout;
   co_return stored;
 }
 

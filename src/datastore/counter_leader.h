@@ -15,8 +15,13 @@ class CounterLeader {
   CounterLeader(Member& member, ReplicaService& service, Replica& replica);
 
   /// Has a replica, this one or another, add increments (see TableService::increment) to its own cells. Yields the
-  /// mutation that it has stored. Errors: with wrong_epoch and unavailable it has certainly added nothing.
+  /// mutation that it has stored. Errors: see added_nothing().
   Task<Result<Bytes>> add_at(NodeId leader, const RequestView& view, const Bytes& increments, Instant deadline);
+  /// Whether a replica that failed so has certainly added nothing.
+  static bool added_nothing(const Error& error) {
+    return error.code == ErrorCode::wrong_epoch || error.code == ErrorCode::unavailable ||
+           error.code == ErrorCode::no_space;
+  }
   /// From now on this replica writes other cells. Must succeed before it drops rows, and after it has lost some: it
   /// would else overwrite a sum with one that lacks increments. Errors: those of the replica.
   Task<Status> change_id();

@@ -70,6 +70,15 @@ TEST(Counters, AReplicaThatLostItsRowsWritesAnotherCell) {
   EXPECT_EQ(cluster.cells(), (Sums{5, 6, 7}));
 }
 
+TEST(Counters, AnotherReplicaLeadsIfTheNearestHasAFullDisk) {
+  CountingReplicas cluster;
+  auto& files = cluster.machine(2).disk().store();
+  files.set_capacity(files.used_bytes());
+  const std::string large(1 << 20, 'x');
+  for (int i = 0; cluster.write(2, "filler", large, Consistency::all); ++i) ASSERT_LT(i, 100);
+  EXPECT_TRUE(cluster.add(2, 5, Consistency::quorum));
+}
+
 TEST(Counters, ADeletedCounterBeginsAtZero) {
   CountingReplicas cluster;
   ASSERT_TRUE(cluster.add(0, 5) && cluster.add(1, 6));
