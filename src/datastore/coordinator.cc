@@ -306,8 +306,7 @@ Task<Served<void>> Coordinator::write(TablePtr table, Mutation mutation, Consist
 Task<Served<void>> Coordinator::write_if(const ConditionalWrite& write) {
   if (const Status active = cluster_.check_active(paxos_feature_level); !active)
     co_return std::unexpected(failure_of(active.error()));
-  // Half of the permits stay for the commits of those that wait.
-  auto permit = requests_.available() > options_.max_requests / 2 ? requests_.try_acquire() : std::nullopt;
+  auto permit = has_room_for_paxos() ? requests_.try_acquire() : std::nullopt;
   if (!permit) co_return std::unexpected(too_many_requests());
   co_return co_await paxos_.write_if(write);
 }
@@ -688,6 +687,7 @@ Task<Served<ReadPage>> Coordinator::read_serial(const TablePtr& table, const Rea
   ASSERT(command.single);
   // There are no conditional writes to wait for.
   if (cluster_.level() < paxos_feature_level) return read(table, command, quorum_of(serial), deadline);
+  if (!has_room_for_paxos()) return finished(Served<ReadPage>(std::unexpected(too_many_requests())));
   return paxos_.read(table, command, serial, deadline);
 }
 

@@ -122,6 +122,8 @@ class Coordinator final : public TableService {
   Task<Served<void>> increment_partition(const TableMutation& increments, Consistency consistency, Instant deadline);
   Task<Served<Sums>> add_at_a_leader(const TableMutation& increments, Consistency consistency, Instant deadline);
 
+  /// Half of the permits stay for the reads and commits of operations that have begun.
+  bool has_room_for_paxos() const { return requests_.available() > options_.max_requests / 2; }
   Task<Served<ReadPage>> read_serial(const TablePtr& table, const ReadCommand& command, Consistency serial,
                                      Instant deadline);
   Task<Served<ReadPage>> read_once(const TablePtr& table, ReadCommand& command, Consistency consistency,
