@@ -81,15 +81,15 @@ Result<ViewKeeper::Page> ViewKeeper::read_page(const Table& table, const Bytes& 
 
 Task<void> ViewKeeper::build_all() {
   co_await member_.metadata.know_past();
+  bool was_failing = false;
   while (true) {
     const uint64_t version = schema_.version_index();
     Status built;
     for (uint32_t view : view_numbers())
       if (Status one = co_await build(view); !one) built = std::move(one);
-    if (!built) {
-      log_.debug("a view is built later: {}", built.error().to_string());
-      co_await sleep_for(view_retry_pause);
-    }
+    if (!built && !was_failing) log_.warning("the build of a view waits: {}", built.error().to_string());
+    was_failing = !built;
+    if (!built) co_await sleep_for(view_retry_pause);
     while (built && schema_.version_index() == version) co_await member_.news.wait();
   }
 }
