@@ -198,7 +198,7 @@ Task<Status> ReplicaService::store(const RequestView& view, std::vector<Bytes> m
   for (const Bytes& mutation : mutations) {
     const uint32_t number = MutationView::table_of(mutation);
     const TablePtr table = std::exchange(checked, number) == number ? nullptr : schema_.table(number);
-    if (table != nullptr && !table->views.empty()) return view_writer_(view, std::move(mutations), durability);
+    if (table != nullptr && !table->views.empty()) return view_writer_(view, std::move(mutations));
   }
   return replica_.write_many(std::move(mutations), durability);
 }

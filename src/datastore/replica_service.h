@@ -80,7 +80,7 @@ class ReplicaService {
   /// This node knows again at least as much of the metadata as it ever promised: makes that its fence.
   Task<Status> renew_fence();
   /// Stores, in place of Replica::write_many(), mutations of which some belong to tables with views.
-  using ViewWriter = std::function<Task<Status>(const RequestView&, std::vector<Bytes>, Durability)>;
+  using ViewWriter = std::function<Task<Status>(const RequestView&, std::vector<Bytes>)>;
   void set_view_writer(ViewWriter writer) { view_writer_ = std::move(writer); }
   /// While rebuilding, reads are refused: rows are missing here that were acknowledged.
   void set_rebuilding(bool rebuilding) { rebuilding_ = rebuilding; }

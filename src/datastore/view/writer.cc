@@ -20,20 +20,20 @@ ViewWriter::ViewWriter(Member& member, const Schema& schema, ReplicaService& ser
       writes_(base_writes_max),
       publishing_(view_rows_in_flight),
       tasks_(member.ports.executor) {
-  service.set_view_writer([this](const RequestView& view, std::vector<Bytes> mutations, Durability durability) {
-    return run_to_end(tasks_, write(view, std::move(mutations), durability));
+  service.set_view_writer([this](const RequestView& view, std::vector<Bytes> mutations) {
+    return run_to_end(tasks_, write(view, std::move(mutations)));
   });
 }
 
 /// The base table comes first. A view must never get what a crash can take from the base table: its deletion of the old
 /// key could not be undone.
-Task<Status> ViewWriter::write(RequestView view, std::vector<Bytes> mutations, Durability durability) {
+Task<Status> ViewWriter::write(RequestView view, std::vector<Bytes> mutations) {
   const auto permit = writes_.try_acquire();
   if (!permit) co_return fail(ErrorCode::overloaded, "too many writes wait for their views");
   Changes changes;
   for (const Bytes& mutation : mutations) CO_TRY_STATUS(co_await look_before(mutation, changes));
   CO_TRY_STATUS(service_.check(view, &Shard::holds));
-  CO_TRY_STATUS(co_await replica_.write_many(std::move(mutations), durability));
+  CO_TRY_STATUS(co_await replica_.write_many(std::move(mutations), Durability::synced));
 
   CO_TRY_STATUS(co_await publish_rows(changes.rows));
   for (DeletedRows& range : changes.ranges) CO_TRY_STATUS(co_await publish_deletions(std::move(range)));

@@ -38,7 +38,7 @@ class ViewWriter {
     std::vector<DeletedRows> ranges;
   };
 
-  Task<Status> write(RequestView view, std::vector<Bytes> mutations, Durability durability);
+  Task<Status> write(RequestView view, std::vector<Bytes> mutations);
   Task<Status> look_before(BytesView mutation, Changes& changes);
   Status note_deletion(const MutationView& mutation, BytesView head, Changes& changes);
   Result<Bytes> stored_row(uint32_t table, const RowKey& key);

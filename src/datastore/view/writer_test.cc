@@ -128,7 +128,7 @@ TEST_F(Views, TheComparisonRepairsWhatCrashesLeave) {
   simulation.run_for(70s);
   for (size_t i = 0; i < machines; ++i) {
     EXPECT_EQ(node(i).view_keeper.repaired_rows(), 0u);
-    node(i).service.set_view_writer([this, i](const RequestView&, std::vector<Bytes> mutations, Durability) {
+    node(i).service.set_view_writer([this, i](const RequestView&, std::vector<Bytes> mutations) {
       return node(i).replica.write_many(std::move(mutations));
     });
   }
