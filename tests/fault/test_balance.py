@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import threading
 import time
@@ -10,7 +11,7 @@ import pytest
 from cassandra import DriverException
 
 from answered import status
-from cluster import ASTERISM, Cluster, command, nodes_agree, wait_until
+from cluster import ASTERISM, ROOT, Cluster, command, nodes_agree, wait_until
 from cql import Writers, connect, execute_concurrent_with_args, keyspace
 from emergency import begun
 
@@ -227,7 +228,7 @@ def test_a_step_of_the_balancer_can_be_turned_back(tmp_path, by):
         assert all(len(session.execute(select, (key,)).one().v) == BLOB for key in keys)
 
 
-NEWEST_LEVEL = 10  # newest_feature_level in src/cluster/feature_level.h
+NEWEST_LEVEL = int(re.search(r"newest_feature_level = (\d+)", (ROOT / "src/cluster/feature_level.h").read_text())[1])
 
 
 def hold_back(cluster, i, level):
