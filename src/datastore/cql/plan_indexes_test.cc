@@ -40,7 +40,7 @@ TEST_F(IndexStatements, RefuseWithAReason) {
       {"CREATE INDEX ON t (f)", "'full(f)' modifier"},
       {"CREATE INDEX ON t (keys(l))", "non-map type"},
       {"CREATE INDEX ON t (values(w))", "only support simple indexes"},
-      {"CREATE INDEX ON t (n) USING 'sai' WITH OPTIONS = {'normalize': true}", "'normalize' is not supported"},
+      {"CREATE INDEX ON t (n) USING 'sai' WITH OPTIONS = {'normalize': 1}", "Illegal value for boolean option"},
       {"CREATE CUSTOM INDEX ON t (n) USING 'org.apache.cassandra.index.sasi.SASIIndex'", "SASI indexes are not"},
       {"DROP INDEX nothing", "Index 'ks.nothing' doesn't exist"},
       {"ALTER TABLE t DROP v", "dependent secondary indexes (t_v_idx)"},

@@ -105,7 +105,8 @@ struct BoundFilter {
   const Restriction* condition = nullptr;
   Alternatives alternatives;
   MaybeView key;
-  std::optional<Bytes> lower_case;  // of the wanted text, if the restriction's index ignores case
+  datastore::TextAnalysis analysis;  // of the restriction's index
+  Bytes analysed;                    // the wanted text, if the analysis changes texts
 };
 Answer<std::vector<BoundFilter>> bind_filters(const WherePlan& where, const Bindings& bindings);
 bool matches(const BoundFilter& filter, const ColumnValues& row);

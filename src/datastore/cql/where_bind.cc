@@ -6,7 +6,6 @@
 
 #include "base/hash.h"
 #include "datastore/cql/where.h"
-#include "datastore/index/lower_case.h"
 #include "datastore/partition.h"
 
 namespace asterism::cql {
@@ -281,8 +280,8 @@ Answer<std::vector<BoundFilter>> bind_filters(const WherePlan& where, const Bind
       TRY(wire::Value key, condition.key->evaluate(bindings));
       TRY(filter.key.emplace(), required(condition, key));
     }
-    if (condition.index != nullptr && condition.index->ignores_case())
-      filter.lower_case = datastore::lower_case(filter.alternatives[0][0]);
+    if (condition.index != nullptr) filter.analysis = condition.index->analysis();
+    if (filter.analysis.changes_text()) filter.analysed = filter.analysis.apply(filter.alternatives[0][0]);
     filters.push_back(std::move(filter));
   }
   return filters;
@@ -308,7 +307,8 @@ bool holds(Operator op, int order) {
 namespace {
 
 int compare_to_wanted(const BoundFilter& filter, const DataType& type, BytesView value, BytesView wanted) {
-  return filter.lower_case ? datastore::lower_case(value).compare(*filter.lower_case) : compare(type, value, wanted);
+  if (filter.analysis.changes_text()) return filter.analysis.apply(value).compare(filter.analysed);
+  return compare(type, value, wanted);
 }
 
 bool matches_collection(const BoundFilter& filter, BytesView value) {

@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "datastore/index/text_analysis.h"
 #include "datastore/type.h"
 
 namespace asterism::datastore {
@@ -29,7 +30,7 @@ struct Index {
   std::map<std::string, std::string> options = {};
 
   bool is_sai() const { return !class_name.empty(); }
-  bool ignores_case() const;
+  TextAnalysis analysis() const;
   bool operator==(const Index&) const = default;
 };
 
@@ -38,7 +39,7 @@ struct IndexId {
   uint32_t table = 0;   // Table::number
   uint32_t column = 0;  // Column::id
   IndexTarget target = IndexTarget::simple;
-  bool ignores_case = false;
+  TextAnalysis analysis = {};
 
   void encode(ByteWriter& out) const;
   /// Makes `in` fail if the bytes are malformed.

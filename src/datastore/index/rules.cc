@@ -75,8 +75,6 @@ Status check_index_options(const Column& column, const Index& index) {
       return bad_index("CQL type {} cannot be analyzed.", type.to_string());
     const std::string flag = folded(value);
     if (flag != "true" && flag != "false") return bad_index("Illegal value for boolean option '{}': {}", option, value);
-    if (flag == "true" && option != "case_sensitive")
-      return bad_index("The index option '{}' is not supported: normalize the text before it is written", option);
   }
   return {};
 }

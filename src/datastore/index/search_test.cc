@@ -3,7 +3,6 @@
 #include <ranges>
 
 #include "datastore/cql_replicas_test.h"
-#include "datastore/index/lower_case.h"
 
 namespace asterism::datastore {
 namespace search_test {
@@ -186,9 +185,17 @@ TEST_F(Indexes, StaySmallForLongValuesAndHugeCollections) {
   EXPECT_EQ(entries(), 2u);
 }
 
-TEST(LowerCase, KnowsMoreThanAscii) {
-  EXPECT_EQ(lower_case("AbÄäŁłЖΟΔΟΣς€𐐀"), "abääłłжοδοσσ€𐐨");
-  EXPECT_EQ(lower_case("\xff\x80Z\xc3"), "\xff\x80z\xc3");
+TEST_F(Indexes, FindsTextsByTheirAnalysedForm) {
+  query("CREATE TABLE names (k int PRIMARY KEY, n text)");
+  query("INSERT INTO names (k, n) VALUES (1, 'Mu\u0308ller')");
+  query(
+      "CREATE INDEX ON names (n) USING 'sai' WITH OPTIONS = {'case_sensitive': false, 'normalize': true, 'ascii': "
+      "true}");
+  query("INSERT INTO names (k, n) VALUES (2, 'MÜLLER')");
+  query("INSERT INTO names (k, n) VALUES (3, 'Miller')");
+  simulation.run_for(10s);
+  EXPECT_THAT(query("SELECT k FROM names WHERE n = 'muller'"), SizeIs(2));
+  EXPECT_THAT(query("SELECT k FROM names WHERE n = 'Müller'"), SizeIs(2));
 }
 
 }  // namespace search_test

@@ -1,7 +1,5 @@
 #include "datastore/index/terms.h"
 
-#include "datastore/index/lower_case.h"
-
 namespace asterism::datastore {
 
 namespace {
@@ -53,9 +51,8 @@ Result<DataType> decode_standalone_type(ByteReader& in) {
 
 }  // namespace
 
-TermMaker::TermMaker(const Table& table, const Column& column, IndexTarget target, bool ignores_case)
-    : id_{.table = table.number, .column = column.id, .target = target, .ignores_case = ignores_case},
-      kind_(column.kind) {
+TermMaker::TermMaker(const Table& table, const Column& column, IndexTarget target, TextAnalysis analysis)
+    : id_{.table = table.number, .column = column.id, .target = target, .analysis = analysis}, kind_(column.kind) {
   for (const Column& other : table.columns) {
     const bool precedes = column.is_key() && other.kind == column.kind && other.position < column.position;
     if (precedes) parts_.push_back({.type = other.type, .descending = other.descending});
@@ -64,22 +61,22 @@ TermMaker::TermMaker(const Table& table, const Column& column, IndexTarget targe
 }
 
 TermMaker::TermMaker(const Table& table, const Index& index)
-    : TermMaker(table, *table.find(index.column), index.target, index.ignores_case()) {}
+    : TermMaker(table, *table.find(index.column), index.target, index.analysis()) {}
 
 Result<TermMaker> TermMaker::create(const Table& table, IndexId id) {
   const Column* column = table.find(id.column);
   const bool whole = id.target == IndexTarget::simple || id.target == IndexTarget::full;
   if (column == nullptr || (!whole && !column->type.is_collection()))
     return fail(ErrorCode::not_found, "the indexed column was dropped");
-  return TermMaker(table, *column, id.target, id.ignores_case);
+  return TermMaker(table, *column, id.target, id.analysis);
 }
 
 Bytes TermMaker::term_of(BytesView value, BytesView map_key) const {
   Bytes term(terms_begin);
   if (id_.target == IndexTarget::entries) encode_ordered(column_type().key(), map_key, false, term);
   const DataType& type = indexed_type(column_type(), id_.target);
-  if (id_.ignores_case)
-    encode_ordered(type, lower_case(value), false, term);
+  if (id_.analysis.changes_text())
+    encode_ordered(type, id_.analysis.apply(value), false, term);
   else
     encode_ordered(type, value, false, term);
   if (term.size() > max_term_bytes) return term.substr(0, max_term_bytes);

@@ -54,7 +54,7 @@ class TermMaker {
   };
 
   TermMaker() = default;
-  TermMaker(const Table& table, const Column& column, IndexTarget target, bool ignores_case);
+  TermMaker(const Table& table, const Column& column, IndexTarget target, TextAnalysis analysis);
   const DataType& column_type() const { return parts_.back().type; }
   BytesView partition_key_part(BytesView partition_key) const;
   std::vector<RowTerm> clustering_terms(BytesView clustering, const Row& row) const;
