@@ -105,6 +105,8 @@ class Replica {
   /// Both from the cache or, by it, from the store; the views hold until the next read or write.
   Result<PartitionTop> top_of(BytesView prefix);
   Result<BytesView> row_at(BytesView key);
+  /// Evicts entries over the limit. Call after insertions, once no view into the caches is in use.
+  void trim_caches();
   Result<std::optional<Bytes>> get(BytesView key) const { return store_.get(key); }
   KeyValueStore::Iterator iterate(KeyValueStore::Bounds bounds) const { return store_.iterate(std::move(bounds)); }
 
@@ -154,8 +156,6 @@ class Replica {
   static RowCache::Key top_key(BytesView prefix);
   static RowCache::Key row_key(BytesView key);
   void clear_caches();
-  /// Evicts entries over the limit. Call after insertions, once no view into the caches is in use.
-  void trim_caches();
   bool wants_flush() const;
   Task<void> keep_short();
   Task<Status> shorten();

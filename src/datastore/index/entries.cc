@@ -1,5 +1,7 @@
 #include "datastore/index/entries.h"
 
+#include "datastore/replica.h"
+
 namespace asterism::datastore {
 
 constexpr size_t entries_prefix_bytes = 14;
@@ -69,8 +71,15 @@ Result<Bytes> ListedRows::get(const Bytes& key) {
 
 Status ListedRows::load_top(BytesView prefix) {
   if (prefix == prefix_) return {};
-  TRY(encoded_head_, get(Bytes(prefix) + static_cast<char>(Place::head)));
-  TRY(static_row_, get(Bytes(prefix) + static_cast<char>(Place::static_row)));
+  if (cached_ != nullptr) {
+    TRY(const PartitionTop top, cached_->top_of(prefix));
+    encoded_head_ = top.head;
+    static_row_ = top.static_row;
+    only_row_ = top.only_row;
+  } else {
+    TRY(encoded_head_, get(Bytes(prefix) + static_cast<char>(Place::head)));
+    TRY(static_row_, get(Bytes(prefix) + static_cast<char>(Place::static_row)));
+  }
   head_ = {};
   if (!encoded_head_.empty()) {
     TRY(head_, decode_head(encoded_head_));
@@ -78,6 +87,15 @@ Status ListedRows::load_top(BytesView prefix) {
   prefix_ = prefix;
   steps_ += steps_for_bytes(encoded_head_.size() + static_row_.size());
   return {};
+}
+
+/// The top of its partition must be loaded.
+Result<Bytes> ListedRows::row_at(const Bytes& key, const KeyParts& parts) {
+  if (parts.place == Place::static_row) return static_row_;
+  if (cached_ == nullptr) return get(key);
+  if (parts.clustering.empty()) return only_row_;
+  TRY(const BytesView stored, cached_->row_at(key));
+  return Bytes(stored);
 }
 
 Result<ListedRow> ListedRows::read(BytesView listed) {
@@ -96,11 +114,7 @@ Result<ListedRow> ListedRows::read(BytesView listed) {
     return row;
   }
   TRY_STATUS(load_top(parts.prefix));
-  if (parts.place == Place::static_row) {
-    row.stored = static_row_;
-  } else {
-    TRY(row.stored, get(key));
-  }
+  TRY(row.stored, row_at(key, parts));
   if (row.stored.empty()) return row;  // purged, or moved to another node
   steps_ += steps_for_bytes(row.stored.size());
   const DeletionTime hidden_by = parts.place == Place::row ? head_.deletion_of(parts.clustering) : head_.deletion;

@@ -9,6 +9,8 @@
 
 namespace asterism::datastore {
 
+class Replica;
+
 /// Two of the store's own tables.
 inline constexpr uint32_t index_states_table = 6, index_entries_table = 7;
 
@@ -48,6 +50,8 @@ class ListedRows {
   ListedRows(const KeyValueStore& store, const TermMaker& maker) : store_(store), maker_(maker) {}
   /// Reads by one iterator from now on, which is cheaper for many keys in ascending order. All lie before `end`.
   void use_iterator(Bytes end) { rows_.emplace(store_.iterate({{}, std::move(end), false})); }
+  /// Reads through the row cache of the store's replica from now on. The caller trims the cache afterwards.
+  void use_cache(Replica& replica) { cached_ = &replica; }
 
   /// Errors: corrupt, io.
   Result<ListedRow> read(BytesView listed);
@@ -59,12 +63,15 @@ class ListedRows {
  private:
   Result<Bytes> get(const Bytes& key);
   Status load_top(BytesView prefix);
+  Result<Bytes> row_at(const Bytes& key, const KeyParts& parts);
 
   const KeyValueStore& store_;
   const TermMaker& maker_;
   std::optional<KeyValueStore::Iterator> rows_;  // at the first key from last_key_ on
   Bytes last_key_;
+  Replica* cached_ = nullptr;
   Bytes prefix_, encoded_head_, static_row_;
+  Bytes only_row_;  // from the cache
   PartitionHead head_;
   size_t steps_ = 0;
 };

@@ -22,7 +22,10 @@ class MatchReader {
   Status read_slice(int64_t now_s) {
     StoredIndexes& indexes = replica_.indexes();
     ListedRows rows(indexes.store(), maker_);
-    if (candidates_.keys.size() >= least_candidates_for_iterator) rows.use_iterator(request_.ranges.back().to);
+    if (candidates_.keys.size() >= least_candidates_for_iterator)
+      rows.use_iterator(request_.ranges.back().to);
+    else
+      rows.use_cache(replica_);
     StoredIndexes::Stale stale(maker_.id(), now_s);
     while (!done() && rows.steps() < match_slice_steps) {
       const auto candidate = candidates_.keys.extract(candidates_.keys.begin());
@@ -35,6 +38,7 @@ class MatchReader {
       else
         TRY_STATUS(add_row(entry.listed, std::move(row.stored), rows));
     }
+    replica_.trim_caches();
     // If this fails, a sweep removes the entries.
     if (indexes.find(maker_) != nullptr) std::ignore = indexes.remove_stale(stale);
     return {};
