@@ -41,6 +41,8 @@ inline constexpr Defect counter_shares_cell{"counter_shares_cell"};
 inline constexpr Defect replay_without_indexes{"replay_without_indexes"};
 /// A search returns a row that matches on one replica although the others differ.
 inline constexpr Defect trust_index_match{"trust_index_match"};
+/// A row whose key in a view changes stays under the old key too.
+inline constexpr Defect view_keeps_old_key{"view_keeps_old_key"};
 
 inline constexpr Defect of_tables[] = {quorum_off_by_one,        drop_hint,
                                        drop_unknown_tables,      repair_ignores_tombstones,
@@ -50,6 +52,7 @@ inline constexpr Defect of_tables[] = {quorum_off_by_one,        drop_hint,
                                        paxos_breaks_promise,     paxos_ignores_pending,
                                        paxos_trusts_one_replica, paxos_trusts_clock,
                                        counter_reads_only_store, counter_shares_cell,
-                                       replay_without_indexes,   trust_index_match};
+                                       replay_without_indexes,   trust_index_match,
+                                       view_keeps_old_key};
 
 }  // namespace asterism::defect

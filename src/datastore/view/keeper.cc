@@ -1,5 +1,7 @@
 #include "datastore/view/keeper.h"
 
+#include "datastore/defects.h"
+
 namespace asterism::datastore {
 
 constexpr ReplicaRead::Bounds view_page_bounds{.bytes = 1 << 20, .steps = 1024};
@@ -120,6 +122,7 @@ Task<Status> ViewKeeper::build(uint32_t view) {
 Task<void> ViewKeeper::compare_all() {
   co_await member_.metadata.know_past();
   std::optional<uint64_t> compared_writes;
+  std::map<uint32_t, Progress> interrupted;  // by view
   for (int period = 0;; period = (period + 1) % periods_without_writes) {
     while (view_numbers().empty()) co_await member_.news.wait();
     // The first one comes early: this node may have crashed between a write and its views.
@@ -127,19 +130,23 @@ Task<void> ViewKeeper::compare_all() {
     const uint64_t writes = replica_.counters().writes;
     if (compared_writes == writes && period != 0) continue;
     compared_writes = writes;
+    std::map<uint32_t, Progress> resumed = std::exchange(interrupted, {});
+    // What a resumed comparison has passed may have been written since.
+    if (!resumed.empty()) compared_writes.reset();
     for (uint32_t view : view_numbers()) {
-      Status compared = co_await compare(view, true);
-      if (compared) compared = co_await compare(view, false);
+      Progress& progress = resumed[view];
+      const Status compared = co_await compare(view, progress);
       if (compared) continue;
       log_.debug("a view is compared later: {}", compared.error().to_string());
+      if (progress != Progress()) interrupted[view] = std::move(progress);
       compared_writes.reset();
     }
   }
 }
 
-Task<Status> ViewKeeper::compare(uint32_t view, bool from_base) {
+Task<Status> ViewKeeper::compare(uint32_t view, Progress& progress) {
   if (!is_view_built(replica_, view)) co_return fail(ErrorCode::unavailable, "the view is being built");
-  Bytes next;
+  auto& [from_base, next] = progress;
   // A projection that is made with the page knows all columns of the page.
   while (const std::optional<Projection> projection = projection_of(view)) {
     const Instant began = executor_.now();
@@ -149,7 +156,11 @@ Task<Status> ViewKeeper::compare(uint32_t view, bool from_base) {
       CO_TRY_STATUS(co_await (from_base ? add_missing(*projection, row) : delete_surplus(*projection, row)));
       co_await yield_now();
     }
-    if (page.result.complete) break;
+    if (page.result.complete && !from_base) break;
+    if (page.result.complete) {
+      progress = {.from_base = false, .next = {}};
+      continue;
+    }
     next = page.result.next;
     co_await sleep_for(std::min(view_rests_per_work * (executor_.now() - began), view_rest_max));
   }
@@ -192,6 +203,7 @@ Task<Status> ViewKeeper::add_missing(const Projection& projection, const StoredR
 }
 
 Task<Status> ViewKeeper::delete_surplus(const Projection& projection, const StoredRow& of_view) {
+  if (member_.options.defects.has(defect::view_keeps_old_key)) co_return Status();
   const std::optional<RowKey> key = projection.base_key(of_view.key);
   if (!key || !of_view.row.is_live(projection.now_s)) co_return Status();
   ReadResult storage;

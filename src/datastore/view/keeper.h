@@ -26,6 +26,12 @@ class ViewKeeper {
     ReadResult result;
     std::vector<StoredRow> rows;
   };
+  /// A comparison reads the base table, then the view.
+  struct Progress {
+    bool from_base = true;
+    Bytes next;  // a storage key
+    bool operator==(const Progress&) const = default;
+  };
   enum class Shards : uint8_t { held, looked_after };
 
   std::vector<uint32_t> view_numbers() const;
@@ -34,7 +40,7 @@ class ViewKeeper {
   Task<void> build_all();
   Task<Status> build(uint32_t view);
   Task<void> compare_all();
-  Task<Status> compare(uint32_t view, bool from_base);
+  Task<Status> compare(uint32_t view, Progress& progress);
   Task<Status> add_missing(const Projection& projection, const StoredRow& of_base);
   Task<Status> delete_surplus(const Projection& projection, const StoredRow& of_view);
   Task<Result<Row>> read_everywhere(const TablePtr& table, const RowKey& key, ReadResult& storage);

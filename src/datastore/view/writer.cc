@@ -1,5 +1,6 @@
 #include "datastore/view/writer.h"
 
+#include "datastore/defects.h"
 #include "runtime/run_to_end.h"
 
 namespace asterism::datastore {
@@ -12,7 +13,8 @@ constexpr Duration view_write_limit = 2s;
 
 ViewWriter::ViewWriter(Member& member, const Schema& schema, ReplicaService& service, Replica& replica,
                        Coordinator& coordinator)
-    : executor_(member.ports.executor),
+    : defects_(member.options.defects),
+      executor_(member.ports.executor),
       schema_(schema),
       service_(service),
       replica_(replica),
@@ -111,6 +113,7 @@ Task<Status> ViewWriter::publish_rows(const std::deque<ChangedRow>& rows) {
     Row before, after;
     CO_TRY_STATUS(decode_row(row.published->value(), before));
     CO_TRY_STATUS(decode_row(stored, after));
+    if (defects_.has(defect::view_keeps_old_key)) before = Row();
     bytes += add_changes(row.table, row.key, before, after, mutations);
     *row.published = std::move(stored);
     if (mutations.size() < view_rows_in_flight / 2 && bytes < view_bytes_in_turn) continue;

@@ -47,6 +47,7 @@ class ViewWriter {
   size_t add_changes(uint32_t table, const RowKey& key, const Row& before, const Row& after,
                      std::vector<TableMutation>& out) const;
 
+  const Defects& defects_;
   Executor& executor_;
   const Schema& schema_;
   ReplicaService& service_;
