@@ -66,6 +66,11 @@ class RandomConditions(Unstamped):
         count = self.choose.choice((1, 1, 1, 2))
         return f"{write} IF {' AND '.join(self.condition(table, alone and count == 1) for _ in range(count))}"
 
+    def change(self, column: str, kind: str) -> str:
+        if kind in ("int", "bigint", "varint", "text") and self.often(0.2):
+            return f"{column} = {column} + {self.value(kind)}"
+        return super().change(column, kind)
+
     def operand(self, kind: str) -> str:
         return "null" if self.often(0.15) else self.value(kind)
 
@@ -97,6 +102,11 @@ class RandomCounters(Unstamped):
 
     def value(self, kind: str) -> str:
         return super().value("bigint" if kind == "counter" else kind)
+
+    def term(self, table: Table, column: str) -> str:
+        if table.types[column] == "counter" and self.often(0.5):
+            return self.choose.choice([f"sum({column})", f"{column} + 1", f"{column} * 0.5", f"counter_as_blob({column})"])
+        return super().term(table, column)
 
     def change(self, column: str, kind: str) -> str:
         value = self.value(kind)

@@ -156,6 +156,7 @@ std::optional<DataType> aggregate_type(std::string_view name, const DataType& ar
     case TypeKind::smallint:
     case TypeKind::int_:
     case TypeKind::bigint:
+    case TypeKind::counter:
     case TypeKind::float_:
     case TypeKind::double_:
     case TypeKind::varint:
@@ -180,6 +181,7 @@ std::unique_ptr<Aggregate> make_aggregate(std::string_view name, const DataType&
     case TypeKind::int_:
       return std::make_unique<IntegerSum>(4, average);
     case TypeKind::bigint:
+    case TypeKind::counter:
       return std::make_unique<IntegerSum>(8, average);
     case TypeKind::float_:
     case TypeKind::double_:

@@ -33,6 +33,7 @@ std::optional<DataType> widest_type(std::span<const Argument> items, size_t firs
 
 Fit Argument::fit(const DataType& parameter) const {
   if (type && type->freeze() == parameter.freeze()) return Fit::exact;
+  if (type && type->kind() == TypeKind::counter && parameter.kind() == TypeKind::bigint) return Fit::exact;
   if (parenthesized && parameter.kind() == TypeKind::tuple) return Fit::weak;
   if (kind == Kind::number && !is_number(parameter.kind()) && !is_assignable(parameter, *type)) return Fit::none;
   if (kind == Kind::typed && !is_assignable(parameter, *type)) return Fit::none;
@@ -50,6 +51,8 @@ bool is_assignable(const DataType& to, const DataType& from) {
   if (to.kind() == TypeKind::text && from.kind() == TypeKind::ascii) return true;
   if (to.kind() == TypeKind::uuid && from.kind() == TypeKind::timeuuid) return true;
   if (to.kind() == TypeKind::timestamp && from.kind() == TypeKind::bigint) return true;
+  if (to.kind() == TypeKind::bigint && from.kind() == TypeKind::counter) return true;
+  if (to.kind() == TypeKind::counter && from.kind() == TypeKind::bigint) return true;
   return to.freeze() == from.freeze();
 }
 

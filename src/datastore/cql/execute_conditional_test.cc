@@ -30,6 +30,18 @@ TEST_F(Conditions, ARefusalShowsWhatIsStored) {
   EXPECT_EQ(selected("c"), "4");
 }
 
+TEST_F(Conditions, AddToNumbersAndTexts) {
+  run("CREATE TABLE a (k int PRIMARY KEY, n int, none int, price decimal, x text)");
+  run("INSERT INTO a (k, n, price, x) VALUES (1, 5, 1.50, '')");
+  EXPECT_EQ(run("UPDATE a SET n = n + 2, none += 1, price = price - 0.25, x += 'ab', n += 10 WHERE k = 1 IF n = 5"),
+            "true\n");
+  EXPECT_EQ(run("UPDATE a SET n = n + 2 WHERE k = 1 IF n = 5"), "false|17\n");
+  EXPECT_EQ(run("SELECT n, none, price, x FROM a"), "17|null|1.25|ab\n");
+  for (const char* refused :
+       {"n += 1 WHERE k = 1", "n += null WHERE k = 1 IF EXISTS", "x -= 'a' WHERE k = 1 IF EXISTS"})
+    EXPECT_THAT(run(fmt::format("UPDATE a SET {}", refused)), HasSubstr("error: Invalid")) << refused;
+}
+
 TEST_F(Conditions, ElementsAndFields) {
   run("CREATE TYPE p (x int, y int)");
   run("CREATE TABLE e (k int PRIMARY KEY, m map<text, int>, l list<int>, u p, none set<int>, v int)");
@@ -89,6 +101,9 @@ TEST_F(CounterStatements, AddSubtractAndDelete) {
   run("UPDATE t SET n = n + 5, s += 1, n -= 2 WHERE k = 1 AND c = 1");
   run("UPDATE t SET n = n -10 WHERE k = 1 AND c = 1");
   EXPECT_EQ(selected("s, n"), "1|-7");
+  EXPECT_EQ(selected("sum(n), avg(n), n - s, n * 0.5, -n, abs(n), counter_as_blob(s)"),
+            "-7|-7|-8|-3.5|7|7|0x0000000000000001");
+  EXPECT_EQ(run("UPDATE t SET n += 2 * 3 - 6 WHERE k = 1 AND c = 1"), "ok");
   run("BEGIN COUNTER BATCH DELETE n FROM t WHERE k = 1 AND c = 1; UPDATE t SET n += 1, s += 1 WHERE k = 1 AND c = 1 "
       "APPLY BATCH");
   EXPECT_EQ(selected("s, n"), "2|null");

@@ -43,7 +43,7 @@ constexpr TypeKind simple_types[] = {TypeKind::ascii,   TypeKind::bigint,    Typ
                                      TypeKind::decimal, TypeKind::double_,   TypeKind::duration, TypeKind::float_,
                                      TypeKind::inet,    TypeKind::int_,      TypeKind::smallint, TypeKind::text,
                                      TypeKind::time,    TypeKind::timestamp, TypeKind::timeuuid, TypeKind::tinyint,
-                                     TypeKind::uuid,    TypeKind::varint};
+                                     TypeKind::uuid,    TypeKind::varint,    TypeKind::counter};
 
 std::string fold(std::string_view name) {
   std::string folded;

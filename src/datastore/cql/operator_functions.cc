@@ -136,6 +136,11 @@ Overloads negation_overloads() {
 
 }  // namespace
 
+Answer<Bytes> operate_within(TypeKind kind, char symbol, BytesView left, BytesView right,
+                             const FunctionContext& context) {
+  return operate({.name = {}, .symbol = symbol, .left = kind, .right = kind, .result = kind}, left, right, context);
+}
+
 Answer<Bytes> negated(TypeKind kind, BytesView value) {
   if (is_integer(kind)) return store_integer(static_cast<int64_t>(-__int128{load_integer(value)}), kind);
   if (is_float(kind)) return store_float(-load_float(kind, value), kind);

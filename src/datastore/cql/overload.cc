@@ -108,8 +108,9 @@ Answer<FunctionPtr> break_operator_tie(const Call& call, const Overloads& fittin
     return argument.term != nullptr && argument.term->kind == Term::Kind::marker;
   });
   if (call.receiver != nullptr && !has_marker) {
+    const DataType wanted = call.receiver->kind() == TypeKind::counter ? TypeKind::bigint : *call.receiver;
     for (const FunctionPtr& function : fitting) {
-      if (function->arguments[0] == *call.receiver && function->arguments[1] == *call.receiver) return function;
+      if (function->arguments[0] == wanted && function->arguments[1] == wanted) return function;
     }
   }
   return invalid("Ambiguous '{}' operation with args {} and {}: use type hint to disambiguate, example '(int) ?'",

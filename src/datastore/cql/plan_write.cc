@@ -109,10 +109,20 @@ Answer<ColumnChange> plan_increment(const Assignment& assignment, const Column& 
   return change;
 }
 
-Answer<ColumnChange> plan_assignment(const Assignment& assignment, const Table& table, MarkerSpecs& specs) {
+/// Only a conditional write reads and writes in one step.
+bool adds_to_stored_value(const Assignment& assignment, const Column& column, const WritePlan& plan) {
+  const TypeKind kind = column.type.kind();
+  if (!plan.is_conditional()) return false;
+  if (assignment.kind == Assignment::Kind::append) return is_number(kind) || is_text(kind);
+  return assignment.kind == Assignment::Kind::remove && is_number(kind);
+}
+
+Answer<ColumnChange> plan_assignment(const Assignment& assignment, const WritePlan& plan, MarkerSpecs& specs) {
+  const Table& table = *plan.table;
   TRY(const Column* column, find_column(table, assignment.column));
   if (column->is_key()) return invalid("PRIMARY KEY part {} found in SET part", column->name);
-  if (column->type.kind() == TypeKind::counter) return plan_increment(assignment, *column, table, specs);
+  if (column->type.kind() == TypeKind::counter || adds_to_stored_value(assignment, *column, plan))
+    return plan_increment(assignment, *column, table, specs);
   ColumnChange change;
   change.column = column;
   Receiver receiver{&table, column->name, column->type};
@@ -268,7 +278,7 @@ Answer<WritePlanPtr> plan_update(const Update& update, TablePtr table, MarkerSpe
   plan->of_counters = table->has_counters();
   TRY_STATUS(plan_if(update.if_exists, update.conditions, *plan, specs));
   for (const Assignment& assignment : update.assignments) {
-    TRY(ColumnChange change, plan_assignment(assignment, *table, specs));
+    TRY(ColumnChange change, plan_assignment(assignment, *plan, specs));
     add_change(std::move(change), *plan);
   }
   TRY_STATUS(check_changes(plan->changes));

@@ -18,9 +18,12 @@ struct ColumnChange {
   RareExpression key;  // element
   Expression value;    // null deletes
 
-  /// Whether the collection must be read first: a list to find elements, a set or map to find what is stored in other
-  /// spellings of the same keys. So equal values are one element, even if written as 1.50 and as 1.5.
+  bool adds() const { return kind == Kind::increment || kind == Kind::decrement; }
+  /// Whether the column must be read first: a number or text to add to it, a list to find elements, a set or map to
+  /// find what is stored in other spellings of the same keys. So equal values are one element, even if written as 1.50
+  /// and as 1.5.
   bool reads() const {
+    if (adds()) return column->type.kind() != TypeKind::counter;
     if (!column->type.is_multi_cell() || column->type.is_user_type()) return false;
     if (column->type.kind() == TypeKind::list) return kind == Kind::element || kind == Kind::remove;
     return kind != Kind::set && datastore::has_spellings(column->type.key());

@@ -4,6 +4,7 @@
 #include <unordered_map>
 
 #include "datastore/cql/json_read.h"
+#include "datastore/cql/operator_functions.h"
 
 namespace asterism::cql {
 
@@ -200,7 +201,8 @@ Answer<void> WriteBuilder::fill(bool static_row, Target& target) {
   for (const ColumnChange& change : changes_) {
     if ((change.column->kind == ColumnKind::static_) != static_row) continue;
     TRY_STATUS(change_column(change, target));
-    if (change.reads() && change.column->type.kind() != TypeKind::list) remove_other_spellings(*change.column, target);
+    const bool has_keys = change.column->type.kind() == TypeKind::set || change.column->type.kind() == TypeKind::map;
+    if (has_keys && change.reads()) remove_other_spellings(*change.column, target);
   }
   put_in_order(target.row);
   return {};
@@ -269,6 +271,7 @@ Answer<void> WriteBuilder::change_column(const ColumnChange& change, Target& tar
   TRY(wire::Value value, change.value.evaluate(bindings_));
   if (value.kind == wire::Value::Kind::unset) return {};
   if (plan_.of_counters) return change_counter(change, value, target);
+  if (change.adds()) return add_to_stored(change, value, target);
   const Column& column = *change.column;
   if (column.type.is_multi_cell()) {
     if (change.kind == Kind::element) return change_element(change, value, target);
@@ -306,6 +309,29 @@ Answer<void> WriteBuilder::change_counter(const ColumnChange& change, wire::Valu
   else
     increment += load_big_endian<uint64_t>(cells.back().value.data());
   cells.back().value = bindings_.arena.keep(long_value(static_cast<int64_t>(increment)));
+  return {};
+}
+
+/// As in Cassandra, a null column stays null.
+Answer<void> WriteBuilder::add_to_stored(const ColumnChange& change, wire::Value value, Target& target) {
+  const Column& column = *change.column;
+  const TypeKind kind = column.type.kind();
+  if (value.kind == wire::Value::Kind::null || is_missing(kind, value.bytes))
+    return invalid("Invalid null value for the increment of column {}", column.name);
+  std::vector<Cell>& cells = target.row.cells;
+  MaybeView current;
+  if (!cells.empty() && cells.back().column == column.id) {
+    current = cells.back().value;
+    cells.pop_back();
+  } else if (const auto stored = stored_cells(column, target); !stored.empty()) {
+    current = stored.front()->value;
+  }
+  if (is_missing(kind, current)) return {};
+  const char symbol = change.kind == Kind::increment ? '+' : '-';
+  TRY(Bytes sum, operate_within(kind, symbol, *current, value.bytes, bindings_.functions));
+  TRY_STATUS(bindings_.functions.charge(sum.size()));
+  cells.push_back(cell(column));
+  cells.back().value = bindings_.arena.keep(std::move(sum));
   return {};
 }
 
@@ -433,17 +459,28 @@ std::vector<const Cell*> WriteBuilder::stored_cells(const Column& column, const 
   return found;
 }
 
+/// As the statement's earlier changes have left them.
+std::vector<Cell> WriteBuilder::list_elements(const Column& column, const Target& target) const {
+  Row list;
+  for (const Cell* stored : stored_cells(column, target)) list.cells.push_back(*stored);
+  for (const Cell& changed : target.row.cells)
+    if (changed.column == column.id) list.cells.push_back(changed);
+  put_in_order(list);
+  std::erase_if(list.cells, [this](const Cell& each) { return !each.is_live(context_.now_s); });
+  return std::move(list.cells);
+}
+
 Answer<void> WriteBuilder::remove_from_list(const ColumnChange& change, BytesView value, Target& target) {
   const Column& column = *change.column;
   const auto unwanted = split_collection(column.type, value);
-  for (const Cell* stored : stored_cells(column, target)) {
+  for (const Cell& stored : list_elements(column, target)) {
     const bool remove = std::ranges::any_of(unwanted, [&](const MaybeView& item) {
-      return item && compare(column.type.element(), *item, stored->value) == 0;
+      return item && compare(column.type.element(), *item, stored.value) == 0;
     });
     if (!remove) continue;
     Cell removed = tombstone(column);
     removed.has_path = true;
-    removed.path = stored->path;
+    removed.path = stored.path;
     target.row.cells.push_back(removed);
   }
   return {};
@@ -458,6 +495,7 @@ Answer<void> WriteBuilder::change_element(const ColumnChange& change, wire::Valu
     return list ? invalid("Invalid null value for list index") : invalid("Invalid null map key");
   }
   if (key.kind == wire::Value::Kind::unset) {
+    if (list && plan_.kind == WritePlan::Kind::delete_) return {};
     return list ? invalid("Invalid unset value for list index") : invalid("Invalid unset map key");
   }
   Cell made = deletes ? tombstone(column) : cell(column);
@@ -468,14 +506,14 @@ Answer<void> WriteBuilder::change_element(const ColumnChange& change, wire::Valu
   if (!list) made.path = element_path(column, made.path);
   if (!deletes) made.value = value.bytes;
   if (list) {
-    const auto stored = stored_cells(column, target);
+    const std::vector<Cell> stored = list_elements(column, target);
     const char* doing = plan_.kind == WritePlan::Kind::delete_ ? "delete an element from" : "set an element on";
     if (stored.empty()) return invalid("Attempted to {} a list which is null", doing);
     const int32_t index = key.bytes.size() == 4 ? load_big_endian<int32_t>(key.bytes.data()) : -1;
     if (index < 0 || static_cast<size_t>(index) >= stored.size()) {
       return invalid("List index {} out of bound, list has size {}", index, stored.size());
     }
-    made.path = stored[static_cast<size_t>(index)]->path;
+    made.path = stored[static_cast<size_t>(index)].path;
   }
   target.row.cells.push_back(made);
   return {};

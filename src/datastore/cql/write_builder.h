@@ -74,6 +74,7 @@ class WriteBuilder {
   Answer<void> bind_json();
   Answer<void> change_column(const ColumnChange& change, Target& target);
   Answer<void> change_counter(const ColumnChange& change, wire::Value value, Target& target);
+  Answer<void> add_to_stored(const ColumnChange& change, wire::Value value, Target& target);
   Answer<void> change_collection(const ColumnChange& change, wire::Value value, Target& target);
   Answer<void> change_element(const ColumnChange& change, wire::Value value, Target& target);
   Answer<void> remove_from_list(const ColumnChange& change, BytesView value, Target& target);
@@ -87,6 +88,7 @@ class WriteBuilder {
   datastore::Cell tombstone(const Column& column) const;
   BytesView list_path(int64_t time_us, uint32_t index);
   std::vector<const datastore::Cell*> stored_cells(const Column& column, const Target& target) const;
+  std::vector<datastore::Cell> list_elements(const Column& column, const Target& target) const;
   Answer<void> fill(bool static_row, Target& target);
   Answer<void> apply_rows(datastore::Mutation& mutation, const PartitionKey& key);
   Answer<void> apply_range_deletion(datastore::Mutation& mutation);
