@@ -293,13 +293,8 @@ Task<Answer<void>> SelectRun::read_all() {
       break;
     }
   }
-  if (!more_ && group_) CO_TRY_STATUS(close_group());
+  if (plan_.aggregated() && !more_) CO_TRY_STATUS(close_last_group());
   if (sorts_) CO_TRY_STATUS(emit_sorted());
-  const bool lone_aggregate = !plan_.aggregates.empty() && plan_.group_by.empty();
-  if (lone_aggregate && emitted_ == 0 && !options_.paging_state) {
-    open_group();
-    CO_TRY_STATUS(close_group());
-  }
   co_return Answer<void>();
 }
 
@@ -388,7 +383,7 @@ Answer<SelectRun::Flow> SelectRun::offer(const LivePartition& partition, const B
   if (partition_rows_ >= per_partition_limit_) return Flow::next_partition;
   if (sorts_) {
     ++partition_rows_;
-    TRY_STATUS(collect(row_));
+    TRY_STATUS(collect(row_, {}));
     return Flow::go_on;
   }
   if (page_full()) {
@@ -404,6 +399,7 @@ Answer<SelectRun::Flow> SelectRun::offer(const LivePartition& partition, const B
 // ------------------------------------------------------------------------------------------------------------ groups
 
 Answer<SelectRun::Flow> SelectRun::offer_to_group(const LivePartition& partition, const BytesView* clustering) {
+  if (plan_.distinct && partition_seen_) return Flow::next_partition;
   Bytes key;
   ByteWriter out(key);
   for (const Column* column : plan_.group_by) {
@@ -457,9 +453,19 @@ Answer<void> SelectRun::close_group() {
     TRY(MaybeBytes result, aggregate->result());
     results.push_back(std::move(result));
   }
-  TRY_STATUS(emit(*group_, results));
+  TRY_STATUS(sorts_ ? collect(*group_, results) : emit(*group_, results));
   group_.reset();
-  --remaining_;
+  if (!sorts_) --remaining_;
+  return {};
+}
+
+Answer<void> SelectRun::close_last_group() {
+  // Without GROUP BY there is one group, even of no rows.
+  if (plan_.group_by.empty() && !group_ && !options_.paging_state) open_group();
+  if (!group_) return {};
+  TRY_STATUS(close_group());
+  // As in Cassandra, a full page of a scan is never the last one.
+  more_ = !plan_.group_by.empty() && page_full() && remaining_ > 0 && !commands_.front().single;
   return {};
 }
 
@@ -493,7 +499,7 @@ Answer<void> SelectRun::emit(const RowValues& row, const std::vector<MaybeBytes>
   return {};
 }
 
-Answer<void> SelectRun::collect(const RowValues& row) {
+Answer<void> SelectRun::collect(const RowValues& row, const std::vector<MaybeBytes>& aggregates) {
   if (nearest_) return nearest_->offer(row);
   Bytes order;
   for (const auto& [column, descending] : plan_.order_by) {
@@ -504,7 +510,7 @@ Answer<void> SelectRun::collect(const RowValues& row) {
   }
   std::vector<MaybeBytes> cells;
   for (const Selection& selection : plan_.selections) {
-    TRY(MaybeBytes value, result_cell(selection, row, {}));
+    TRY(MaybeBytes value, result_cell(selection, row, aggregates));
     cells.push_back(std::move(value));
   }
   collected_.emplace_back(std::move(order), std::move(cells));
@@ -530,8 +536,11 @@ Answer<void> SelectRun::emit_sorted() {
 }
 
 std::vector<std::string> SelectRun::warnings() const {
-  if (options_.version < wire::Version::v4 || plan_.aggregates.empty() || plan_.virtual_table) return {};
-  if (plan_.where.partitions != WherePlan::Partitions::keys) return {"Aggregation query used without partition key"};
+  if (options_.version < wire::Version::v4 || !plan_.aggregated() || plan_.virtual_table) return {};
+  const auto on_partition_key = [](const Restriction& each) { return each.column().kind == ColumnKind::partition_key; };
+  const bool is_restricted = plan_.where.partitions != WherePlan::Partitions::all ||
+                             std::ranges::any_of(plan_.where.filters, on_partition_key);
+  if (!is_restricted) return {"Aggregation query used without partition key"};
   if (plan_.where.partition_in) {
     return {"Aggregation query used on multiple partition keys (IN restriction)"};
   }

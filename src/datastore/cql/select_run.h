@@ -40,11 +40,12 @@ class SelectRun {
   void stop_before(const datastore::LivePartition& partition, const BytesView* clustering);
   void open_group();
   Answer<void> close_group();
+  Answer<void> close_last_group();
   void write_columns(const RowValues& row);
   Answer<MaybeBytes> result_cell(const Selection& selection, const RowValues& row,
                                  const std::vector<MaybeBytes>& aggregates);
   Answer<void> emit(const RowValues& row, const std::vector<MaybeBytes>& aggregates);
-  Answer<void> collect(const RowValues& row);
+  Answer<void> collect(const RowValues& row, const std::vector<MaybeBytes>& aggregates);
   Answer<void> emit_sorted();
   /// Up to the limits each row that is read becomes one of the answer.
   bool gives_every_row() const { return filters_.empty() && !plan_.aggregated() && !sorts_; }

@@ -210,9 +210,9 @@ Answer<void> check_combination(const std::vector<Restriction>& conditions) {
       if (a.op == Operator::in || b.op == Operator::in) {
         return invalid("{} cannot be restricted by more than one relation if it includes a IN", name);
       }
-      if ((a.target == Relation::Target::tuple) != (b.target == Relation::Target::tuple)) {
-        return invalid("Column \"{}\" cannot have both tuple-notation inequalities and single-column inequalities: {}",
-                       shared->name, name);
+      if (&a.column() != &b.column()) {
+        return invalid("Column \"{}\" cannot be restricted by two inequalities not starting with the same column",
+                       shared->name);
       }
       if (a.is_lower() == b.is_lower()) {
         return invalid("More than one restriction was found for the {} bound on {}", a.is_lower() ? "start" : "end",
