@@ -189,6 +189,7 @@ struct DropIndex {
 struct Unsupported {
   std::string what;  // "CREATE FUNCTION"
   QualifiedName name;
+  bool is_conditional = false;  // IF EXISTS, IF NOT EXISTS
 };
 
 // ------------------------------------------------------------------------------------------- statements about users
@@ -354,6 +355,7 @@ struct Selector {
     operation,    // arguments[0] name arguments[1], name being + - * / or %; with one argument, its negation
     hint,         // (type) arguments[0]
     parentheses,  // (arguments[0])
+    literal,      // a list, set, map or tuple of `arguments`, not all of them terms; constant->kind tells which
   };
   Kind kind = Kind::column;
   std::string name;

@@ -86,6 +86,7 @@ Task<Outcome> StatementExecutor::execute(const Plan& plan, const QueryOptions& o
   if (plan.is_batch()) return batch(plan, options);
   if (const auto* use = std::get_if<UsePlan>(&plan.body))
     return finished(Outcome{wire::SetKeyspace{use->keyspace}, {}});
+  if (std::holds_alternative<EmptyPlan>(plan.body)) return finished(Outcome{wire::VoidResult(), {}});
   return change_schema(plan, options);
 }
 

@@ -501,6 +501,55 @@ TEST_F(Execute, OrderOverSeveralPartitions) {
   EXPECT_EQ(run_paged("SELECT c FROM t WHERE k IN (1) ORDER BY c DESC", 1), "4\n1\n");
 }
 
+TEST_F(Execute, GroupsOfSeveralPartitions) {
+  run("CREATE TABLE t (k int, c int, d int, PRIMARY KEY (k, c, d))");
+  for (const char* row : {"1, 1, 1", "1, 1, 2", "1, 4, 1", "2, 2, 1", "2, 5, 1", "2, 5, 2"})
+    run(fmt::format("INSERT INTO t (k, c, d) VALUES ({})", row));
+  EXPECT_EQ(run("SELECT c, count(*) FROM t WHERE k IN (1, 2) GROUP BY k, c ORDER BY c DESC LIMIT 3"),
+            "5|2\n4|1\n2|1\n");
+  EXPECT_EQ(run("SELECT count(*) FROM t WHERE k IN (8, 9) ORDER BY c"), "0\n");
+  EXPECT_EQ(run("SELECT DISTINCT count(k) FROM t"), "2\n");
+  EXPECT_EQ(run("SELECT DISTINCT k, count(k) FROM t GROUP BY k"), "1|1\n2|1\n");
+  int pages = 0;
+  EXPECT_EQ(run_paged("SELECT k, count(*) FROM t GROUP BY k", 1, &pages), "1|3\n2|3\n");
+  EXPECT_EQ(pages, 3);
+  EXPECT_EQ(run("SELECT c, d FROM t WHERE k = 1 AND (c, d) > (1, 1) AND c <= 4"), "1|2\n4|1\n");
+}
+
+TEST_F(Execute, ChangesOfAListSeeThoseBeforeThem) {
+  run("CREATE TABLE t (k int PRIMARY KEY, l list<int>)");
+  run("INSERT INTO t (k, l) VALUES (1, [10, 20, 30, 40])");
+  run("DELETE l[1], l[1] FROM t WHERE k = 1");
+  EXPECT_EQ(selected("l"), "[10, 40]");
+  run("UPDATE t SET l += [50], l[2] = 55, l -= [10], l[0] = 41 WHERE k = 1");
+  EXPECT_EQ(selected("l"), "[41, 55]");
+  EXPECT_EQ(run("UPDATE t SET l -= [55], l[1] = 0 WHERE k = 1"), "error: List index 1 out of bound, list has size 1");
+}
+
+TEST_F(Execute, FunctionsInJavaCanOnlyBeDroppedIfTheyExist) {
+  for (const char* object : {"FUNCTION IF EXISTS f(int)", "AGGREGATE IF EXISTS ks.a", "TRIGGER IF EXISTS x ON t"})
+    EXPECT_EQ(run(fmt::format("DROP {}", object)), "ok");
+  EXPECT_EQ(run("DROP TRIGGER x ON t"),
+            "error: DROP TRIGGER is not supported: Asterism does not run functions in Java");
+  for (const char* masked :
+       {"CREATE TABLE m (k int PRIMARY KEY, n text MASKED WITH DEFAULT)", "ALTER TABLE m ALTER n DROP MASKED"})
+    EXPECT_TRUE(run(masked).contains("Masked columns are not supported")) << masked;
+}
+
+TEST_F(Execute, LiteralsOfColumns) {
+  ASSERT_TRUE(cluster_.apply(1, ClusterState::raise_level_command(newest_feature_level)));
+  run("CREATE TYPE pair (x int, y text)");
+  run("CREATE TABLE t (k int PRIMARY KEY, a int, s text, none int)");
+  run("INSERT INTO t (k, a, s) VALUES (3, 2, 'x')");
+  EXPECT_EQ(selected("[k, a, 7], {k, a, a}, {s: k + 1}, (s, none), [k, none]"),
+            "[3, 2, 7]|{2, 3}|{'x': 4}|('x', null)|null");
+  EXPECT_EQ(selected("(pair) {y: s, x: a}, (vector<int, 2>) [k, a], [(int) 1, 2]"), "{x: 2, y: 'x'}|[3, 2]|[1, 2]");
+  EXPECT_EQ(selected("max(1), count(2)"), "1|1");
+  for (const char* wrong : {"[k, s]", "(pair) {z: a}", "(vector<int, 3>) [k, a]", "[1, 2]"})
+    EXPECT_TRUE(selected(wrong).starts_with("error: ")) << wrong;
+  EXPECT_TRUE(selected(std::string(40, '[') + "k" + std::string(40, ']')).starts_with("error: "));
+}
+
 TEST_F(Execute, BoundValues) {
   run("CREATE TABLE t (k int, c text, v list<int>, w int, PRIMARY KEY (k, c))");
   PlanPtr insert = plan("INSERT INTO t (c, k, v, w) VALUES (?, ?, ?, :w) USING TTL ? AND TIMESTAMP ?");

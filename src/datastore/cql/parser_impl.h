@@ -86,7 +86,6 @@ class Parser {
   bool selector_brackets(Selector& out);
   bool selector_simple(Selector& out);
   bool selector_negative(Selector& out);
-  bool selector_parentheses(Selector& out);
   bool is_hint() const;
   bool selector_hint(Selector& out);
   bool selector_function(Selector& out, std::string keyspace);
@@ -110,6 +109,12 @@ class Parser {
   bool in_values(Relation& out);
   bool between(std::vector<Relation>& out, Relation relation);
 
+  // Literals in the select clause (parser_literals.cc).
+  bool selector_list(Selector& out);
+  bool selector_braces(Selector& out);
+  bool selector_parentheses(Selector& out);
+  bool selector_items(Selector& out, Term::Kind kind, char close);
+
   // Schema statements (parser_schema.cc).
   bool create(Statement& out);
   bool alter(Statement& out);
@@ -117,6 +122,7 @@ class Parser {
   bool create_keyspace(CreateKeyspace& out);
   bool alter_keyspace(AlterKeyspace& out);
   bool create_table(CreateTable& out);
+  bool no_mask();
   bool table_element(CreateTable& out);
   bool primary_key(CreateTable& out);
   bool table_property(CreateTable& out);

@@ -170,7 +170,12 @@ bool Parser::column_definition(ColumnDefinition& out) {
   out.at = token_.at;
   if (!name(out.name) || !type(out.type)) return false;
   out.is_static = accept(Keyword::k_static);
-  return true;
+  return no_mask();
+}
+
+bool Parser::no_mask() {
+  const bool names_mask = token_.is(Keyword::k_masked) || (token_.is(Keyword::k_drop) && peek().is(Keyword::k_masked));
+  return !names_mask || syntax_error("Masked columns are not supported: use the mask functions in SELECT");
 }
 
 bool Parser::table_element(CreateTable& out) {
@@ -232,7 +237,7 @@ bool Parser::alter_table(AlterTable& out) {
     out.action = AlterTable::Action::alter_type;
     ColumnDefinition& column = out.add.emplace_back();
     column.at = token_.at;
-    return name(column.name) && expect(Keyword::k_type) && type(column.type);
+    return name(column.name) && no_mask() && expect(Keyword::k_type) && type(column.type);
   }
   return no_alternative();
 }
@@ -294,7 +299,7 @@ bool Parser::unsupported(std::string_view verb, Statement& out) {
         return no_alternative();
     }
     advance();
-    bool condition = false;
+    bool& condition = body.is_conditional;
     if (token_.is(Keyword::k_if) && !(verb == "CREATE" ? if_not_exists(condition) : if_exists(condition))) return false;
     if (token_.kind == Token::Kind::string) {
       body.name = {"", token_.content(), token_.at};

@@ -142,6 +142,8 @@ bool Parser::selector_simple(Selector& out) {
   if (token_.is(Keyword::k_token)) return selector_function(out, "");
   if (token_.is('-') && !takes_sign(peek())) return selector_negative(out);
   if (token_.is('(')) return is_hint() ? selector_hint(out) : selector_parentheses(out);
+  if (token_.is('[')) return selector_list(out);
+  if (token_.is('{')) return selector_braces(out);
   if (!token_.is_name()) {
     out.kind = Selector::Kind::term;
     return simple_term(out.constant.emplace());
@@ -170,27 +172,6 @@ bool Parser::selector_negative(Selector& out) {
   return selector_postfix(out.arguments.emplace_back());
 }
 
-/// (a + b), or a tuple of terms
-bool Parser::selector_parentheses(Selector& out) {
-  advance();
-  Selector inner;
-  if (!selector(inner)) return false;
-  if (inner.kind != Selector::Kind::term) {
-    out.kind = Selector::Kind::parentheses;
-    out.arguments.push_back(std::move(inner));
-    return expect(')');
-  }
-  out.kind = Selector::Kind::term;
-  Term& tuple = out.constant.emplace();
-  tuple.kind = Term::Kind::tuple;
-  tuple.at = out.at;
-  tuple.items.push_back(std::move(*inner.constant));
-  while (accept(',')) {
-    if (!term(tuple.items.emplace_back())) return false;
-  }
-  return expect(')');
-}
-
 /// Whether a type follows the opening parenthesis.
 bool Parser::is_hint() const {
   Lexer ahead = lexer_;
@@ -212,8 +193,10 @@ bool Parser::selector_hint(Selector& out) {
   if (!type(out.type) || !expect(')')) return false;
   Selector inner;
   if (token_.is('(') && out.type.text.contains('<')) {
-    inner.kind = Selector::Kind::term;  // a tuple, whose first field may be a call
-    if (!simple_term(inner.constant.emplace())) return false;
+    // A tuple, even with one field.
+    inner.at = token_.at;
+    advance();
+    if (!selector(inner.arguments.emplace_back()) || !selector_items(inner, Term::Kind::tuple, ')')) return false;
   } else if (!selector_simple(inner)) {
     return false;
   }
@@ -243,8 +226,7 @@ bool Parser::selector_function(Selector& out, std::string keyspace) {
     out.kind = Selector::Kind::count_all;
     return expect(')');
   }
-  if (count && token_.kind == Token::Kind::integer && peek().is(')')) {
-    if (token_.text != "1") return syntax_error(fmt::format("Only COUNT(1) is supported, got COUNT({})", token_.text));
+  if (count && is_constant() && !token_.is(Keyword::k_null) && peek().is(')')) {
     advance();
     out.kind = Selector::Kind::count_all;
     return expect(')');

@@ -462,7 +462,6 @@ TEST(Errors, HaveCassandrasForm) {
       {"SELECT a /* FROM t", "line 1:9 mismatched input '/*' expecting K_FROM (SELECT a [/*]...)"},
       {"UPDATE t SET a = b + 1 WHERE p = 1",
        "line 1:17 Only expressions of the form X = X + <value> are supported. (...t SET a = [b]...)"},
-      {"SELECT count(2) FROM t", "line 1:13 Only COUNT(1) is supported, got COUNT(2) (SELECT count([2]...)"},
       {"SELECT * FROM ?", "line 1:14 Bind variables cannot be used for names (SELECT * FROM [?])"},
   };
   for (auto [text, expected] : cases) {

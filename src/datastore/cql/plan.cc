@@ -226,10 +226,14 @@ class Planner {
   Answer<void> make(const RoleStatement&) { return invalid("Statements about roles cannot be prepared"); }
   Answer<void> make(const Describe&) { return invalid("DESCRIBE is not supported yet"); }
   Answer<void> make(const Unsupported& statement) {
-    if (statement.what.ends_with(" FUNCTION") || statement.what.ends_with(" AGGREGATE")) {
-      return invalid("{} is not supported: Asterism does not run functions in Java", statement.what);
+    if (statement.is_conditional && statement.what.starts_with("DROP ")) {
+      plan_->body = EmptyPlan();
+      return {};
     }
-    return invalid("{} is not supported yet", statement.what);
+    const auto names = [&](std::string_view kind) { return statement.what.ends_with(kind); };
+    if (!names(" FUNCTION") && !names(" AGGREGATE") && !names(" TRIGGER"))
+      return invalid("{} is not supported", statement.what);
+    return invalid("{} is not supported: Asterism does not run functions in Java", statement.what);
   }
 
   /// Which markers are the partition key's columns, alone and compared with =.

@@ -34,6 +34,8 @@ struct SelectPlan;
 struct WritePlan;
 struct BatchPlan;
 struct SchemaPlan;
+/// Of a statement that does nothing.
+struct EmptyPlan {};
 struct UsePlan {
   std::string keyspace;
 };
@@ -45,7 +47,7 @@ struct Plan {
   /// Schema::version_index() when it was made.
   uint64_t schema_version = 0;
   std::variant<std::shared_ptr<const SelectPlan>, std::shared_ptr<const WritePlan>, std::shared_ptr<const BatchPlan>,
-               std::shared_ptr<const SchemaPlan>, UsePlan>
+               std::shared_ptr<const SchemaPlan>, UsePlan, EmptyPlan>
       body;
   /// One for each bind marker, in the order of the text. The names are Cassandra's: the column's, "[limit]",
   /// "in(col)", "value(col)", "partition key token" and so on.

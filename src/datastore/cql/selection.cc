@@ -17,6 +17,13 @@ std::string call_name(const Selector& call, std::vector<Selection>& arguments) {
   return fmt::format("system.{}({})", call.name, fmt::join(names, ", "));
 }
 
+/// Whether hints or calls within a literal decide its type: [(int) 1, 2].
+bool tells_type(const Term& term) {
+  if (term.kind == Term::Kind::hint || term.kind == Term::Kind::function) return true;
+  if (term.kind == Term::Kind::list || term.kind == Term::Kind::set) return std::ranges::any_of(term.items, tells_type);
+  return !term.items.empty() && std::ranges::all_of(term.items, tells_type);
+}
+
 }  // namespace
 
 Selection SelectionMaker::column(const Column& column) const {
@@ -62,21 +69,10 @@ Answer<Selection> SelectionMaker::make(const Selector& selector, const DataType*
     case Selector::Kind::element:
     case Selector::Kind::slice:
       return part(selector);
-    case Selector::Kind::term: {
-      const Argument own = term_argument(*selector.constant, &table_, specs_);
-      const DataType* type = wanted;
-      if (own.kind == Argument::Kind::typed && (wanted == nullptr || !own.parenthesized)) type = &*own.type;
-      if (type == nullptr) {
-        return invalid("Cannot infer type for term {} in selection clause (try using a cast to force a type)",
-                       term_text(*selector.constant));
-      }
-      Selection made;
-      made.kind = Selection::Kind::constant;
-      made.type = *type;
-      made.name = term_text(*selector.constant);
-      TRY(made.constant, make_expression(*selector.constant, {&table_, "[selection]", *type}, specs_));
-      return made;
-    }
+    case Selector::Kind::term:
+      return constant(*selector.constant, wanted);
+    case Selector::Kind::literal:
+      return literal(selector, wanted);
     case Selector::Kind::field:
       return field(selector);
     case Selector::Kind::operation:
@@ -90,6 +86,23 @@ Answer<Selection> SelectionMaker::make(const Selector& selector, const DataType*
     }
   }
   return invalid("Unknown selector");
+}
+
+Answer<Selection> SelectionMaker::constant(const Term& term, const DataType* wanted) {
+  const Argument own = term_argument(term, &table_, specs_);
+  const DataType* type = wanted;
+  if (own.kind == Argument::Kind::typed && (wanted == nullptr || !own.parenthesized)) type = &*own.type;
+  if (type == nullptr && own.type && (in_aggregate_ || tells_type(term))) type = &*own.type;
+  if (type == nullptr) {
+    return invalid("Cannot infer type for term {} in selection clause (try using a cast to force a type)",
+                   term_text(term));
+  }
+  Selection made;
+  made.kind = Selection::Kind::constant;
+  made.type = *type;
+  made.name = term_text(term);
+  TRY(made.constant, make_expression(term, {&table_, "[selection]", *type}, specs_));
+  return made;
 }
 
 Answer<Selection> SelectionMaker::stamp(const Selector& selector) {
@@ -144,10 +157,7 @@ Answer<Selection> SelectionMaker::aggregate(const Selector& selector) {
 
 Answer<Selection> SelectionMaker::hint(const Selector& selector) {
   TRY(const DataType type, specs_.parse_type(selector.type.text));
-  TRY(Selection made, make(selector.arguments.at(0), &type));
-  if (!is_assignable(type, made.type)) {
-    return invalid("Cannot assign value {} of type {} to type {}", made.name, made.type.to_string(), type.to_string());
-  }
+  TRY(Selection made, make_as(selector.arguments.at(0), type));
   if (type.arguments().empty()) made.type = type;  // a collection stays as frozen as it is
   made.name = fmt::format("({}){}", selector.type.text, made.name);
   return made;

@@ -22,6 +22,14 @@ class SelectionMaker {
   /// An element or a slice.
   Answer<Selection> part(const Selector& selector);
   Answer<Selection> field(const Selector& selector);
+  Answer<Selection> constant(const Term& term, const DataType* wanted);
+
+  // Literals with columns (selection_literal.cc).
+  Answer<Selection> literal(const Selector& selector, const DataType* wanted);
+  Answer<Selection> fields_literal(const Selector& selector, const DataType& type);
+  /// Plans those of the `items` that tell the type.
+  Answer<DataType> infer_literal(const Selector& literal, std::vector<std::optional<Selection>>& items);
+  Answer<Selection> make_as(const Selector& selector, const DataType& type);
 
   SelectPlan& plan_;
   const Table& table_;
