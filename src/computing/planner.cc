@@ -199,6 +199,12 @@ class Planner {
       const auto table =
           co_await context_.neighbours.tables->execute(job.user(), {select_statement(output) + " LIMIT 1"});
       if (!table) co_return fail(table.error().code, "the output {}: {}", output.text(), table.error().message);
+      if (std::ranges::count(table->columns, "counter", &TableAccess::Column::type) > 0) {
+        co_return fail(ErrorCode::invalid_argument,
+                       "the output {} has counters, to which a job would add twice after a failure: "
+                       "write files, and load them with asterism import",
+                       output.text());
+      }
       const bool is_empty = table->rows.empty() && !table->next;
       co_return !is_empty && repeats_last_load(job, earlier);
     }

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "computing/records/defects.h"
+#include "computing/records/fields.h"
 #include "computing/records/lines.h"
 #include "computing/tasks/input.h"
 
@@ -20,6 +21,7 @@ class Publisher {
   Task<Status> run() {
     CO_TRY(const Spec spec, spec_of(job_));
     output_ = spec.output;
+    has_escapes_ = std::ranges::count(spec.inputs, Place::Kind::table, &Place::kind) > 0;
     if (output_.kind != Place::Kind::files) co_return co_await load();
     if (context_.defects.has(defect::publish_parts_singly)) co_return co_await gather(output_.name);
     const std::string complete = job_.staging() + "/output";
@@ -154,7 +156,8 @@ class Publisher {
       rest.remove_prefix(field.size() + (more ? 1 : 0));
       // A line that is all key ends with a tab.
       if (!more && field.empty() && statement.values.size() == columns_.size()) break;
-      statement.values.push_back(field.empty() ? TableAccess::Value() : std::string(field));
+      TableAccess::Value& value = statement.values.emplace_back();
+      if (!field.empty()) value = has_escapes_ ? unescape_field(field) : Bytes(field);
     }
     if (statement.values.size() != columns_.size())
       co_return fail(ErrorCode::invalid_argument, "the line {} does not have the fields {} with tabs between them",
@@ -170,6 +173,7 @@ class Publisher {
   proto::Job& job_;
   const std::string user_ = job_.user();
   Place output_;
+  bool has_escapes_ = false;  // in fields, because the job has read a table
   std::vector<std::string> parts_, columns_;
 };
 

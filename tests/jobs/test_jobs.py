@@ -130,6 +130,13 @@ def test_a_topic_is_counted_into_a_table_and_back(jobs):
     assert "does not have the fields" in jobs.error("distinct", "-input", "/in/text", "-output", "table:blog.words")
     assert "the output table:blog.none" in jobs.error("distinct", "-input", "/in/text", "-output", "table:blog.none")
 
+    cql(r"""INSERT INTO blog.words JSON '{"word": "odd", "note": "a\tb\nC:\\new"}';"""
+        "CREATE TABLE blog.copy (word text PRIMARY KEY, times int, note text);"
+        "CREATE TABLE blog.hits (word text PRIMARY KEY, times counter)")
+    jobs.run("sort", "-input", "table:blog.words", "-output", "table:blog.copy")
+    assert "0x" + b"a\tb\nC:\\new".hex() in cql("SELECT text_as_blob(note) FROM blog.copy WHERE word = 'odd'")
+    assert "has counters" in jobs.error("wordcount", "-input", "/in/text", "-output", "table:blog.hits")
+
 
 def test_a_chain_skips_steps_whose_inputs_are_unchanged(jobs):
     (jobs.folder / "daily").write_text("# three steps\r\nwords: wordcount -input /chain/in\r\n  -output /chain/words\r\n"

@@ -4,6 +4,8 @@
 
 #include "computing/tasks/stream.h"
 
+#include "computing/records/fields.h"
+
 namespace asterism::computing {
 
 std::string select_statement(const Place& table) {
@@ -109,8 +111,7 @@ Task<Result<Bytes>> InputReader::next_of_table() {
   for (const auto& row : read.rows) {
     const size_t start = lines.size();
     for (const TableAccess::Value& value : row) {
-      for (const char c : value ? BytesView(*value) : BytesView())
-        lines += c == '\t' ? "\\t" : c == '\n' ? "\\n" : c == '\r' ? "\\r" : BytesView(&c, 1);
+      if (value) append_escaped_field(*value, lines);
       lines += &value == &row.back() ? '\n' : '\t';
     }
     if (lines.size() - start > line_bytes_max)

@@ -1,0 +1,12 @@
+// Values of a table's columns as fields of a line: \t, \n and \r stand for those characters.
+#pragma once
+
+#include "base/bytes.h"
+
+namespace asterism::computing {
+
+/// A backslash is doubled only where unescape_field() would take it for the start of an escape.
+void append_escaped_field(BytesView value, Bytes& line);
+Bytes unescape_field(BytesView field);
+
+}  // namespace asterism::computing
