@@ -61,7 +61,8 @@ class ExportRun {
   Task<Result<cql::CqlReply>> page(const TokenRange& range, const std::string& text, cql::CqlQueryOptions query);
   void append_header();
   void protect(std::string& text);
-  void append_rows(const wire::Rows& rows);
+  void append_rows(const wire::Rows& rows, Bytes& last_partition);
+  void clear_repeated_counters(std::vector<std::optional<BytesView>>& cells, Bytes& last_partition) const;
   void append_row(const std::vector<std::optional<BytesView>>& cells);
   void show();
   void stop(Error error) {
@@ -178,11 +179,12 @@ Task<Status> ExportRun::export_range(TokenRange range) {
   cql::CqlQueryOptions query;
   query.consistency = consistency_;
   query.page_size = page_rows;
+  Bytes last_partition;
   while (!failure_) {
     CO_TRY(const cql::CqlReply reply, co_await page(range, text, query));
     const auto* rows = reply.get<wire::Rows>();
     if (!rows) co_return fail(ErrorCode::corrupt, "the server answered SELECT with something else");
-    append_rows(*rows);
+    append_rows(*rows, last_partition);
     if (out_.size() >= out_bytes) CO_TRY_STATUS(write_out());
     show();
     if (!rows->metadata.paging_state) break;
@@ -219,9 +221,24 @@ void ExportRun::append_header() {
   out_ += '\n';
 }
 
-void ExportRun::append_rows(const wire::Rows& rows) {
+/// An import adds every line to the counters, so a static one is written with the first row of its partition only.
+void ExportRun::clear_repeated_counters(std::vector<std::optional<BytesView>>& cells, Bytes& last_partition) const {
+  Bytes partition;
+  for (size_t i = 0; i < columns_.size(); ++i)
+    if (columns_[i].kind == TableColumn::Kind::partition) ByteWriter(partition).sized(cells[i].value_or(""));
+  const bool is_first_row = partition != std::exchange(last_partition, partition);
+  for (size_t i = 0; i < columns_.size() && !is_first_row; ++i)
+    if (columns_[i].is_static) cells[i].reset();
+}
+
+void ExportRun::append_rows(const wire::Rows& rows, Bytes& last_partition) {
+  const auto key_columns = std::ranges::count(columns_, TableColumn::Kind::partition, &TableColumn::kind);
+  const bool can_be_added = table_.has_counters() && key_columns == std::ssize(table_.partition_key());
   std::vector<std::optional<BytesView>> cells;
-  for (wire::RowCursor cursor(rows); cursor.next(cells);) append_row(cells);
+  for (wire::RowCursor cursor(rows); cursor.next(cells);) {
+    if (can_be_added) clear_repeated_counters(cells, last_partition);
+    append_row(cells);
+  }
   rows_ += rows.row_count;
 }
 

@@ -76,6 +76,7 @@ RowEncoderOptions ImportRun::row_options() const {
   rows.forms.dates = parse_dates(form_.dates).value_or(ValueForms::Dates::unsaid);
   if (form_.blobs == "base64") rows.forms.blobs = ValueForms::Blobs::base64;
   rows.remove_text_marks = form_.marks == "removed";
+  rows.from_cqlsh = form_.escape == cqlsh_escape;
   rows.skip_unknown = options_.skip_unknown;
   return rows;
 }

@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "cli/output.h"
 #include "cli/tables/cql_json.h"
+#include "cli/tables/cqlsh_value.h"
 #include "datastore/cql/parser.h"
 
 namespace asterism {
@@ -193,6 +194,7 @@ Result<Bytes> RowEncoder::read_field(const datastore::DataType& type, BytesView 
     return fail(ErrorCode::invalid_argument, "{}; --null '{}' takes it for nothing", bytes.error().message, text);
   const boost::json::value* json = type.arguments().empty() ? nullptr : json_.parse(text);
   if (json != nullptr && json->is_structured()) return from_json(type, *json, options_.forms);
+  if (options_.from_cqlsh && !type.arguments().empty()) return read_cqlsh_value(type, text);
   return bytes;
 }
 

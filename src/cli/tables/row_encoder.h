@@ -28,6 +28,7 @@ struct RowEncoderOptions {
   bool skip_unknown = false;  // skips fields without a column, instead of failing
   std::vector<SkippedField> skipped{};
   bool remove_text_marks = false;  // of CSV: see text_mark
+  bool from_cqlsh = false;
 };
 
 /// The columns that fields with these names mean, which puts those that are none's into `options`; all of the table's

@@ -57,6 +57,7 @@ Result<TableColumn> column_of(const SystemRow& row, const datastore::UserTypes& 
   const std::string kind = text_of(row[2]);
   if (kind == "partition_key") column.kind = TableColumn::Kind::partition;
   if (kind == "clustering") column.kind = TableColumn::Kind::clustering;
+  column.is_static = kind == "static";
   if (row[3] && row[3]->size() == 4) column.position = load_big_endian<int32_t>(row[3]->data());
   return column;
 }

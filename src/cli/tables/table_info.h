@@ -15,6 +15,7 @@ struct TableColumn {
   datastore::DataType type;
   Kind kind = Kind::plain;
   int position = 0;  // within the key
+  bool is_static = false;
 };
 
 struct TableInfo {
