@@ -4,7 +4,7 @@ import {run, type Answer, type Request} from "./live";
 import {milliseconds, type Keyspace} from "./model";
 import {splitStatements} from "./statements";
 
-const consistencies = ["ONE", "TWO", "THREE", "QUORUM", "ALL", "LOCAL_ONE", "LOCAL_QUORUM", "ANY"];
+const consistencies = ["ONE", "TWO", "THREE", "QUORUM", "ALL", "LOCAL_ONE", "LOCAL_QUORUM", "ANY", "SERIAL", "LOCAL_SERIAL"];
 const historyMax = 100;
 
 function quoted(name: string): string {

@@ -44,6 +44,22 @@ def test_import_adds_to_counters(shop, tmp_path, name):
     assert hits(shop) == [(10, None), (4, -2)]
 
 
+def test_a_static_counter_is_exported_once(shop, tmp_path):
+    for table in "old", "new":
+        cql(shop, f"CREATE TABLE shop.{table} (k int, c int, total counter static, n counter, PRIMARY KEY (k, c))")
+    cql(shop, ";".join(f"UPDATE shop.old SET total += 1, n += 2 WHERE k = {i % 2} AND c = {i}" for i in range(5)))
+    run(shop, "export", "shop.old", tmp_path / "rows.csv")
+    run(shop, "import", "shop.new", tmp_path / "rows.csv")
+    assert cql(shop, "SELECT * FROM shop.new") == cql(shop, "SELECT * FROM shop.old")
+
+
+def test_the_shell_sets_the_serial_level(shop):
+    said = command("cql", "--data", shop.data, input=f"serial consistency LOCAL_SERIAL\nSERIAL CONSISTENCY\n{TAKE};")
+    assert "Serial consistency level LOCAL_SERIAL." in said.stdout and "ada" in said.stdout
+    refused = command("cql", "--data", shop.data, "-e", "SERIAL CONSISTENCY ONE")
+    assert "ONE is no serial consistency level" in refused.stderr
+
+
 @pytest.mark.parametrize("kind", ["snapshot", "backup"])
 def test_a_restore_counts_nothing_twice(shop, tmp_path, kind):
     if kind == "backup":

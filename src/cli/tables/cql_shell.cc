@@ -33,6 +33,7 @@ constexpr const char* help_text =
   SELECT …  INSERT …  CREATE …       any CQL; DESCRIBE KEYSPACES, DESCRIBE TABLE shop.orders
   USE shop                           names without a keyspace are looked up there
   CONSISTENCY [QUORUM]               how many replicas must answer; without a level: says it
+  SERIAL CONSISTENCY [LOCAL_SERIAL]  the same for statements with IF
   PAGING [50 | OFF]                  rows on a page
   EXPAND [ON | OFF | AUTO]           a line for each value; AUTO: where rows are wider than the terminal
   TRACING [ON | OFF]                 shows the steps of each request, and when they were done
@@ -100,9 +101,10 @@ std::string numbered_line(std::string_view text, uint32_t number) {
 }
 
 /// The word behind the command, where there is one.
-std::string argument_of(const std::string& statement) {
+std::string argument_of(const std::string& statement, std::string_view command) {
   cql::Lexer lexer(statement);
   lexer.next();
+  if (command.contains(' ')) lexer.next();
   const cql::Token token = lexer.next();
   return token.kind == cql::Token::Kind::string ? token.content() : std::string(token.text);
 }
@@ -265,6 +267,7 @@ bool CqlShell::run_statement(const StatementSplitter::Statement& statement, cons
   const bool person = options_.interactive && source.empty();
   cql::CqlQueryOptions options;
   options.consistency = options_.consistency;
+  options.serial_consistency = options_.serial_consistency;
   options.page_size = person ? page_size_ : script_page_size;
   options.tracing = tracing_;
   Page page;
@@ -306,6 +309,16 @@ bool CqlShell::set_consistency(std::string_view word) {
         fmt::format("{} is no consistency level: try ONE, QUORUM, LOCAL_QUORUM or ALL", printable(std::string(word))));
   options_.consistency = level;
   say(fmt::format("Consistency level set to {}.", to_string(level)));
+  return true;
+}
+
+bool CqlShell::set_serial_consistency(std::string_view word) {
+  wire::Consistency level = options_.serial_consistency;
+  if (!word.empty() && (!wire::parse(word, level) || !is_serial(level)))
+    return refuse(
+        fmt::format("{} is no serial consistency level: try SERIAL or LOCAL_SERIAL", printable(std::string(word))));
+  options_.serial_consistency = level;
+  say(fmt::format("Serial consistency level {}{}.", word.empty() ? "" : "set to ", to_string(level)));
   return true;
 }
 
@@ -381,7 +394,7 @@ bool CqlShell::run_source(std::string_view argument) {
 
 bool CqlShell::run_command(const std::string& command, const StatementSplitter::Statement& statement,
                            const std::string& source) {
-  const std::string argument = argument_of(statement.text);
+  const std::string argument = argument_of(statement.text, command);
   if (command == "EXIT" || command == "QUIT") {
     leaving_ = true;
     return true;
@@ -391,6 +404,7 @@ bool CqlShell::run_command(const std::string& command, const StatementSplitter::
     return true;
   }
   if (command == "CONSISTENCY") return set_consistency(argument);
+  if (command == "SERIAL CONSISTENCY") return set_serial_consistency(argument);
   if (command == "EXPAND") return set_expand(argument);
   if (command == "PAGING") return set_paging(argument);
   if (command == "TRACING") return set_tracing(argument);

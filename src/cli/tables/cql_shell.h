@@ -10,6 +10,7 @@ namespace asterism {
 struct CqlShellOptions {
   std::string encoding{};  // of files that have no byte order mark; empty: UTF-8
   cql::wire::Consistency consistency = cql::wire::Consistency::local_quorum;
+  cql::wire::Consistency serial_consistency = cql::wire::Consistency::serial;
   bool json = false;         // one object a row, and nothing else on standard output
   bool interactive = false;  // a person types and reads
   Duration timeout = 15s;    // of a request
@@ -44,6 +45,7 @@ class CqlShell {
                    const std::string& source);
   bool run_statement(const StatementSplitter::Statement& statement, const std::string& source);
   bool set_consistency(std::string_view word);
+  bool set_serial_consistency(std::string_view word);
   bool set_expand(std::string_view word);
   bool set_paging(std::string_view word);
   bool set_tracing(std::string_view word);

@@ -15,7 +15,7 @@ using cql::Token;
 
 // clang-format off: one word a line says no more
 constexpr auto commands = std::to_array<std::string_view>(
-    {"HELP", "EXIT", "QUIT", "CONSISTENCY", "EXPAND", "PAGING", "SOURCE", "COPY", "TRACING", "CAPTURE", "LOGIN"});
+    {"HELP", "EXIT", "QUIT", "CONSISTENCY", "EXPAND", "PAGING", "SOURCE", "COPY", "TRACING", "CAPTURE", "LOGIN", "SERIAL CONSISTENCY"});
 constexpr auto first_words = std::to_array<std::string_view>(
     {"ALTER", "BEGIN BATCH", "BEGIN UNLOGGED BATCH", "CONSISTENCY", "CREATE", "DELETE", "DESCRIBE", "DROP", "EXIT",
      "EXPAND", "GRANT", "HELP", "INSERT", "LIST", "PAGING", "QUIT", "REVOKE", "SELECT", "SOURCE", "TRACING", "TRUNCATE",
@@ -153,9 +153,11 @@ bool wants_table(const Token& token) {
 }  // namespace
 
 std::string shell_command(std::string_view statement) {
-  const Token first = Lexer(statement).next();
+  Lexer lexer(statement);
+  const Token first = lexer.next();
   if (first.kind != Token::Kind::word) return {};
   std::string word = upper(first.text);
+  if (word == "SERIAL") word += " " + upper(lexer.next().text);
   return std::ranges::find(commands, word) == commands.end() ? std::string() : word;
 }
 

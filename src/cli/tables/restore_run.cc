@@ -136,6 +136,12 @@ Status RestoreRun::choose_tables() {
                             (options_.table.empty() || options_.table == name);
         if (wanted && std::ranges::find(tables_, each) == tables_.end()) tables_.push_back(each);
       }
+  for (const auto& folder : folders_) {
+    const TablePtr view = folder->schema().view(options_.keyspace, options_.table);
+    if (view == nullptr || !tables_.empty()) continue;
+    return fail(ErrorCode::invalid_argument, "{0}.{1} is a view: it is restored with its table, {0}.{2}",
+                view->keyspace, view->name, view->base);
+  }
   std::ranges::sort(tables_);
   std::ranges::sort(known);
   known.erase(std::ranges::unique(known).begin(), known.end());
@@ -288,7 +294,10 @@ Task<Status> RestoreRun::make_missing() {
     if (target_schema_->table(name.first, name.second)) continue;
     made = true;
     CO_TRY_STATUS(co_await make_keyspace(name.first));
-    CO_TRY_STATUS(co_await create(Schema::create_table(*saved_table(name)), "table " + name.first + "." + name.second));
+    const TablePtr table = saved_table(name);
+    CO_TRY_STATUS(co_await create(Schema::create_table(*table), "table " + name.first + "." + name.second));
+    for (const auto& index : table->indexes) note(fmt::format("index {}.{} is made", name.first, index.name));
+    for (const auto& view : table->views) note(fmt::format("view {}.{} is made", name.first, view.name));
     ++tables_made_;
   }
   if (made) CO_TRY_STATUS(co_await read_target());
