@@ -208,6 +208,12 @@ add_test(NAME extra.gocql CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/ex
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 add_test(NAME extra.python_driver CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/extra/drivers/suite.py python
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+# Runs where ASTERISM_OLD_DATA names archives of folders that `asterism up` of earlier releases wrote.
+add_test(NAME extra.old_tables CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/extra/test_old_tables.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(extra.old_tables PROPERTIES TIMEOUT 900 LABELS extra RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism" SKIP_REGULAR_EXPRESSION "[0-9] skipped")
 add_test(NAME extra.mappers CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_mappers.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
