@@ -2,7 +2,8 @@
 
 ASTERISM_GOCQL or ASTERISM_PYTHON_DRIVER names the driver's checkout; without it the exit code is 77. The run fails if a
 test fails that gocql.txt or python.txt does not list. The tests expect the standard ports and dial addresses of their
-own choice, so they run in a network namespace that has only loopback."""
+own choice, so they run in a network namespace that has only loopback. The Python driver is compiled, which needs Debian's
+python3-dev, python3-venv and libev-dev."""
 
 import argparse
 import collections
@@ -33,7 +34,8 @@ GOCQL_LEFT_OUT = ("TestDocker", "TestInvalidPeerEntry")
 GOCQL_OPTIONS = ("-test.v", "-test.timeout=10m", "-cluster=127.0.0.1,127.0.0.2,127.0.0.3", "-clusterSize=3", "-rf=3",
                  "-proto=4", "-compressor=snappy", "-gocql.cversion=4.1.0", "-gocql.timeout=30s")
 GO_OUTCOMES = {"PASS": "passed", "FAIL": "failed", "SKIP": "skipped"}
-PYTHON_PACKAGES = ("ccm", "geomet", "lz4", "packaging", "pure-sasl", "pytest-timeout", "pytz", "scales")
+PYTHON_PACKAGES = ("ccm", "cryptography", "Cython", "geomet", "lz4", "numpy<2", "packaging", "pure-sasl", "pytest-timeout",
+                   "pytz", "scales", "setuptools")
 
 
 class Result(NamedTuple):
@@ -78,12 +80,17 @@ def prepare_python(checkout: Path, folder: Path) -> None:
     # The tests import this module, which no release of ccm has, and never use it with an external cluster.
     ccm, = folder.glob("venv/lib/*/site-packages/ccmlib")
     (ccm / "hcd_cluster.py").write_text("HcdCluster = None\n")
+    # The driver's wheels have these extensions, and their tests skip themselves without them.
+    subprocess.run([folder / "venv/bin/python", "setup.py", "--quiet", "build_ext", "--inplace"], cwd=folder / "driver",
+                   env=dict(os.environ, CFLAGS="-O0 -g0"), check=True)
+    subprocess.run([folder / "venv/bin/python", "-c", "import cassandra.io.libevwrapper, cassandra.row_parser"],
+                   cwd=folder / "driver", check=True)
 
 
 def run_python_file(folder: Path, file: Path) -> Iterator[Result]:
     """In a process of its own, because tests that fail leave their connections and threads behind."""
     # With a lower CASSANDRA_VERSION the tests of vectors are skipped.
-    environment = dict(os.environ, USE_CASS_EXTERNAL="1", CASSANDRA_VERSION="5.0.0", EVENT_LOOP_MANAGER="asyncore")
+    environment = dict(os.environ, USE_CASS_EXTERNAL="1", CASSANDRA_VERSION="5.0.0")
     report = folder / f"{file.stem}.xml"
     report.unlink(missing_ok=True)
     subprocess.run([folder / "venv/bin/python", "-m", "pytest", "--tb=short", f"--timeout={TEST_SECONDS}",
