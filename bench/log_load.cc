@@ -11,8 +11,8 @@
 #include "base/metrics.h"
 #include "cli/run_task.h"
 #include "messaging/kafka/client.h"
-#include "messaging/kafka/partitioner.h"
-#include "messaging/kafka/record_batch.h"
+#include "messaging/records/partitioner.h"
+#include "messaging/records/record_batch.h"
 #include "runtime/channel.h"
 
 using namespace asterism;

@@ -1,6 +1,6 @@
 #include "messaging/emergency_load.h"
 
-#include "messaging/kafka/record_batch.h"
+#include "messaging/records/record_batch.h"
 #include "messaging/workload_session.h"
 
 namespace asterism::simulation {

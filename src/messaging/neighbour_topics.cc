@@ -1,6 +1,6 @@
 #include "messaging/neighbour_topics.h"
 
-#include "messaging/kafka/partitioner.h"
+#include "messaging/records/partitioner.h"
 
 namespace asterism::messaging {
 namespace {

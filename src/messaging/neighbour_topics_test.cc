@@ -1,7 +1,7 @@
 #include "messaging/neighbour_topics.h"
 
-#include "messaging/kafka/partitioner.h"
 #include "messaging/kafka/test_broker.h"
+#include "messaging/records/partitioner.h"
 
 namespace asterism::messaging {
 namespace neighbour_topics_test {

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "messaging/error.h"
-#include "messaging/kafka/record_scan.h"
 #include "messaging/producers.h"
 #include "messaging/recent_batches.h"
+#include "messaging/records/record_scan.h"
 #include "messaging/topic_settings.h"
 #include "raft/host.h"
 

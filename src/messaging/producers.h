@@ -5,7 +5,7 @@
 #include <map>
 #include <vector>
 
-#include "messaging/kafka/record_batch.h"
+#include "messaging/records/record_batch.h"
 
 namespace asterism::messaging {
 

@@ -4,7 +4,7 @@
 
 #include "gateway/workload.h"
 #include "messaging/kafka/messages.h"
-#include "messaging/kafka/record_batch.h"
+#include "messaging/records/record_batch.h"
 
 namespace asterism::simulation {
 

@@ -10,7 +10,7 @@
 #include "cli/run_task.h"
 #include "datastore/calendar.h"
 #include "gateway/base64.h"
-#include "messaging/kafka/record_batch.h"
+#include "messaging/records/record_batch.h"
 #include "runtime/real/system_file.h"
 #include "runtime/real/terminal.h"
 

@@ -2,8 +2,8 @@
 #include "cli/demo/demo_part.h"
 #include "cli/log/commands.h"
 #include "cli/log/log_access.h"
-#include "messaging/kafka/partitioner.h"
-#include "messaging/kafka/record_batch.h"
+#include "messaging/records/partitioner.h"
+#include "messaging/records/record_batch.h"
 
 namespace asterism {
 namespace {

@@ -12,8 +12,8 @@
 #include "cli/run_task.h"
 #include "datastore/calendar.h"
 #include "gateway/base64.h"
-#include "messaging/kafka/partitioner.h"
-#include "messaging/kafka/record_batch.h"
+#include "messaging/records/partitioner.h"
+#include "messaging/records/record_batch.h"
 #include "runtime/real/system_file.h"
 #include "runtime/real/terminal.h"
 

@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "messaging/kafka/error_codes.h"
-#include "messaging/kafka/record_batch.h"
 #include "messaging/kafka/test_broker.h"
+#include "messaging/records/record_batch.h"
 
 namespace asterism::kafka {
 namespace broker_test {

@@ -1,6 +1,6 @@
 #include "base/assert.h"
 #include "messaging/kafka/messages.h"
-#include "messaging/kafka/record_scan.h"
+#include "messaging/records/record_scan.h"
 
 using namespace asterism;
 using namespace asterism::kafka;

@@ -1,8 +1,8 @@
 // Offsets, times and epochs of partitions, as clients are told them.
 #include <gtest/gtest.h>
 
-#include "messaging/kafka/record_batch.h"
 #include "messaging/kafka/test_broker.h"
+#include "messaging/records/record_batch.h"
 
 namespace asterism::kafka {
 namespace requests_data_test {

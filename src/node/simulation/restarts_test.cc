@@ -1,7 +1,7 @@
 // What a node deletes after a restart: nothing that it merely does not know yet, and all that was dropped.
 #include <gtest/gtest.h>
 
-#include "messaging/kafka/record_batch.h"
+#include "messaging/records/record_batch.h"
 #include "messaging/topics.h"
 #include "node/simulation/cluster.h"
 

@@ -1,6 +1,6 @@
 // The life of a topic with one partition, by Kafka's protocol, with some requests that must be rejected.
 #include "messaging/kafka/client.h"
-#include "messaging/kafka/record_batch.h"
+#include "messaging/records/record_batch.h"
 #include "messaging/topics.h"
 #include "node/simulation/definitions.h"
 #include "node/simulation/node_call.h"

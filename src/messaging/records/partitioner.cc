@@ -1,4 +1,4 @@
-#include "messaging/kafka/partitioner.h"
+#include "messaging/records/partitioner.h"
 
 namespace asterism::kafka {
 

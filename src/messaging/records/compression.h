@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "messaging/kafka/record_batch.h"
+#include "messaging/records/record_batch.h"
 
 namespace asterism::kafka {
 

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "messaging/kafka/compression.h"
+#include "messaging/records/compression.h"
 
 namespace asterism::kafka {
 namespace record_batch_test {

@@ -1,4 +1,4 @@
-#include "messaging/kafka/compression.h"
+#include "messaging/records/compression.h"
 
 #include <lz4frame.h>
 #include <snappy.h>

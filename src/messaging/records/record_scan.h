@@ -1,7 +1,7 @@
 // Walks the records of a batch in bounded memory: checks that consumers can read them, finds times, takes samples.
 #pragma once
 
-#include "messaging/kafka/compression.h"
+#include "messaging/records/compression.h"
 
 namespace asterism::kafka {
 

@@ -1,4 +1,4 @@
-#include "messaging/kafka/record_scan.h"
+#include "messaging/records/record_scan.h"
 
 #include <algorithm>
 

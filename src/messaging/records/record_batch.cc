@@ -1,9 +1,9 @@
-#include "messaging/kafka/record_batch.h"
+#include "messaging/records/record_batch.h"
 
 #include <algorithm>
 
 #include "base/hash.h"
-#include "messaging/kafka/compression.h"
+#include "messaging/records/compression.h"
 
 namespace asterism::kafka {
 
