@@ -116,9 +116,15 @@ Task<Status> BenchRun::run() {
   CO_TRY_STATUS(co_await connect());
   Status done = co_await make_tables();
   if (done) {
+    const Instant agreed_by = core_.executor().now() + connect_limit;
     for (Connection& connection : connections_) {
       // A node that does not answer is none to ask now; it is tried again.
-      const Status opened = co_await open_connection(connection);
+      Status opened = co_await open_connection(connection);
+      // Cassandra answers a change of the schema before its other nodes have it.
+      while (!opened && opened.error().code == ErrorCode::invalid_argument && core_.executor().now() < agreed_by) {
+        co_await sleep_for(reconnect_every);
+        opened = co_await open_connection(connection);
+      }
       if (!opened && opened.error().code == ErrorCode::invalid_argument) done = opened;
       tasks_.spawn(keep_connected(connection));
     }

@@ -15,7 +15,8 @@ using cql::Token;
 
 // clang-format off: one word a line says no more
 constexpr auto commands = std::to_array<std::string_view>(
-    {"HELP", "EXIT", "QUIT", "CONSISTENCY", "EXPAND", "PAGING", "SOURCE", "COPY", "TRACING", "CAPTURE", "LOGIN", "SERIAL CONSISTENCY"});
+    {"HELP", "EXIT", "QUIT", "CONSISTENCY", "EXPAND", "PAGING", "SOURCE", "COPY", "TRACING", "CAPTURE", "LOGIN",
+     "SERIAL CONSISTENCY"});
 constexpr auto first_words = std::to_array<std::string_view>(
     {"ALTER", "BEGIN BATCH", "BEGIN UNLOGGED BATCH", "CONSISTENCY", "CREATE", "DELETE", "DESCRIBE", "DROP", "EXIT",
      "EXPAND", "GRANT", "HELP", "INSERT", "LIST", "PAGING", "QUIT", "REVOKE", "SELECT", "SOURCE", "TRACING", "TRUNCATE",
