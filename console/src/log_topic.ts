@@ -20,6 +20,8 @@ interface Partition {
   replicas: string[];
   start?: number;
   end?: number;
+  /** The offset behind the compacted records; 0 if there are none. */
+  compacted?: number;
   bytes?: number;
 }
 interface Setting {
@@ -126,7 +128,8 @@ export class TopicView {
       h("div", {}, h("p", {class: "path"}, h("a", {href: "#log"}, "Topics"), " / ", this.title), this.problem),
       panel("Records", form, table("records", ["offset", "time", "key", "value", "headers"], this.records), this.note),
       panel("Partitions",
-        table("partitions", ["partition", "leader", "replicas", "first offset", "next offset", "size"], this.partitions)),
+        table("partitions", ["partition", "leader", "replicas", "first offset", "next offset", "size", "compacted before"],
+              this.partitions)),
       panel("Groups that read it", table("readers", ["group", "state", "members", "lag"], this.groups)),
       panel("Settings", table("topic-settings", ["setting", "value", "meaning"], this.settings)));
   }
@@ -162,7 +165,7 @@ export class TopicView {
     rows(this.partitions, partitions, "", (partition) => [
       partition.name, partition.leader || h("span", {class: "wrong"}, "none"), partition.replicas.join(", "),
       String(partition.start ?? "–"), String(partition.end ?? "–"),
-      partition.bytes === undefined ? "–" : bytes(partition.bytes)]);
+      partition.bytes === undefined ? "–" : bytes(partition.bytes), String(partition.compacted || "–")]);
     rows(this.groups, details.groups, "No consumer group has committed an offset of this topic.", (group) => [
       group.name, group.state, String(group.members), whole(group.lag)]);
     // Settings that were set come first; defaults without effect are left out.

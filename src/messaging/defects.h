@@ -19,9 +19,15 @@ inline constexpr Defect keep_deleted_partitions{"keep_deleted_partitions"};
 inline constexpr Defect store_unchecked_batches{"store_unchecked_batches"};
 /// A call that is destroyed while it waits for its turn at a partition keeps its place in the line.
 inline constexpr Defect keep_abandoned_turn{"keep_abandoned_turn"};
+/// A compaction removes tombstones that consumers have had no time to read.
+inline constexpr Defect drop_tombstones_at_once{"drop_tombstones_at_once"};
+/// A compaction cuts the log up to its first chunk, with the records that it has not copied.
+inline constexpr Defect cut_dirty_records{"cut_dirty_records"};
+/// A partition's snapshot does not say where its compacted records are.
+inline constexpr Defect snapshot_without_prefix{"snapshot_without_prefix"};
 
-inline constexpr Defect of_log[] = {acknowledge_uncommitted, forget_producers,        revoke_after_delete,
-                                    count_members_early,     keep_deleted_partitions, store_unchecked_batches,
-                                    refer_before_sync};
+inline constexpr Defect of_log[] = {
+    acknowledge_uncommitted, forget_producers,  revoke_after_delete,     count_members_early, keep_deleted_partitions,
+    store_unchecked_batches, refer_before_sync, drop_tombstones_at_once, cut_dirty_records,   snapshot_without_prefix};
 
 }  // namespace asterism::defect

@@ -18,6 +18,7 @@ enum class LogError : uint8_t {
   unsupported_batch_format,
   batch_too_large,
   invalid_record,
+  key_missing,        // in a compacted topic
   invalid_timestamp,  // it is further from now than the topic allows
   sequence_out_of_order,
   stale_producer_epoch,

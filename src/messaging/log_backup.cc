@@ -1,13 +1,15 @@
 #include "messaging/log_backup.h"
 
 #include "messaging/kafka/error_codes.h"
+#include "messaging/records/batch_packer.h"
 #include "runtime/timeout.h"
 
 namespace asterism::messaging {
 
 namespace {
 
-/// The first two begin with the partition's group as a varint. Then: nothing, answered by start and end; the offset
+/// The first two begin with the partition's group as a varint. Then: nothing, answered by start, end and the end of
+/// the compacted records, which earlier releases leave out; the offset
 /// before which records are cut, and batches. The third is an OffsetCommit request.
 constexpr RpcMethod partition_latest_offsets = 206, partition_refill = 207, coordinator_commit = 208;
 
@@ -84,10 +86,10 @@ std::unexpected<Error> written_meanwhile() {
 
 /// Whether the partition has this batch at its offset, from an attempt whose answer was lost.
 Task<bool> has_batch(Partition& partition, kafka::RecordBatch header, BytesView batch) {
-  // The attempt has cut it too.
-  if (static_cast<uint64_t>(header.next_offset()) <= partition.start()) co_return true;
+  // The attempt has cut it too, or a compaction has changed it since.
+  if (static_cast<uint64_t>(header.next_offset()) <= partition.dirty_start()) co_return true;
   Partition::Fetched stored;
-  const uint64_t offset = std::max(static_cast<uint64_t>(header.base_offset), partition.start());
+  const uint64_t offset = std::max(static_cast<uint64_t>(header.base_offset), partition.dirty_start());
   if (!co_await partition.fetch(offset, 1, stored) || stored.batches.empty()) co_return false;
   Bytes found(BytesView(stored.batches.front()));
   kafka::place_batch(found.data(), header.base_offset, header.leader_epoch);
@@ -246,30 +248,42 @@ Task<Status> LogBackup::save_topic(Topic topic, BackupWriter& out) {
   co_return Status();
 }
 
-Task<Result<TopicAccess::Offsets>> LogBackup::latest_offsets(ShardId group) {
+Task<Result<LogBackup::Offsets>> LogBackup::latest_offsets(ShardId group) {
   CO_TRY(const Bytes answer, co_await leaders_.call_leader(group, partition_latest_offsets, {}));
   ByteReader in(answer);
-  co_return TopicAccess::Offsets{.start = in.varint(), .end = in.varint()};
+  co_return Offsets{.start = in.varint(), .end = in.varint(), .compacted_end = in.at_end() ? 0 : in.varint()};
 }
 
-Task<Status> LogBackup::save_partition(ShardId group, size_t index, TopicAccess::Offsets offsets, BackupWriter& out) {
+Task<Status> LogBackup::save_partition(ShardId group, size_t index, Offsets offsets, BackupWriter& out) {
   CO_TRY_STATUS(co_await out.add({}, encode_beginning(index, offsets.start)));
   Bytes record;
   for (uint64_t next = offsets.start; next < offsets.end;) {
     const Result<Buffer> fetched = co_await leaders_.fetch_batches(group, next);
     if (!fetched) {
       // Retention may have overtaken the backup.
-      CO_TRY(const TopicAccess::Offsets now, co_await latest_offsets(group));
+      CO_TRY(const Offsets now, co_await latest_offsets(group));
       if (now.start <= next) co_return fail(fetched.error());
       co_return co_await save_partition(group, index, {.start = now.start, .end = offsets.end}, out);
     }
     if (fetched->empty()) co_return fail(ErrorCode::unavailable, "its leader lacks offset {}", next);
     for (BytesView rest = *fetched; !rest.empty();) {
       CO_TRY(const auto taken, take_batch(rest));
-      record.assign(1, batch_kind).append(taken.second);
+      const auto& [header, batch] = taken;
+      record.assign(1, batch_kind);
+      // After a compaction batches have other bounds than before.
+      if (static_cast<uint64_t>(header.base_offset) < next && next > offsets.start) {
+        CO_TRY(const Bytes clipped, kafka::clip_batch(header, batch, next));
+        record += clipped;
+      } else {
+        record += batch;
+      }
       CO_TRY_STATUS(co_await out.add({}, record));
-      next = static_cast<uint64_t>(taken.first.next_offset());
+      next = static_cast<uint64_t>(header.next_offset());
     }
+    if (next < offsets.end) continue;
+    // A compaction may have removed a key's record in favour of one that lies behind the end.
+    CO_TRY(const Offsets now, co_await latest_offsets(group));
+    offsets.end = std::max(offsets.end, now.compacted_end);
   }
   co_return Status();
 }
@@ -368,6 +382,7 @@ Task<Result<Bytes>> LogBackup::serve_latest_offsets(RpcRequest request) {
   ByteWriter out(answer);
   out.varint(partition->start());
   out.varint(partition->end());
+  out.varint(partition->compacted().end());
   co_return answer;
 }
 

@@ -22,11 +22,14 @@ class LogBackup final : public ServiceBackup {
 
  private:
   class Refill;
+  struct Offsets {
+    uint64_t start = 0, end = 0, compacted_end = 0;
+  };
 
   Task<Status> save_offsets(ShardId group, BackupWriter& out);
   Task<Status> save_topic(Topic topic, BackupWriter& out);
-  Task<Status> save_partition(ShardId group, size_t index, TopicAccess::Offsets offsets, BackupWriter& out);
-  Task<Result<TopicAccess::Offsets>> latest_offsets(ShardId group);
+  Task<Status> save_partition(ShardId group, size_t index, Offsets offsets, BackupWriter& out);
+  Task<Result<Offsets>> latest_offsets(ShardId group);
 
   Task<Status> restore_offsets(BackupRecord head);
   Task<Result<Topic>> create_topic(BackupRecord head, bool replace, BackupReader& in);

@@ -66,6 +66,7 @@ Task<json::object> LogReport::own() {
                             {"index", static_cast<int64_t>(i)},
                             {"start", static_cast<int64_t>(partition->start())},
                             {"end", static_cast<int64_t>(partition->end())},
+                            {"compacted", static_cast<int64_t>(partition->compacted().end())},
                             {"bytes", static_cast<int64_t>(partition->stored_bytes())}});
     }
   }
@@ -169,7 +170,9 @@ Task<Result<json::object>> LogReport::collect_topic(std::string name, Instant de
     for (const json::value& led : report.at("partitions").as_array()) {
       const auto index = static_cast<size_t>(led.at("index").as_int64());
       if (std::string_view(led.at("topic").as_string()) != name || index >= partitions.size()) continue;
-      for (const char* key : {"start", "end", "bytes"}) partitions[index].as_object()[key] = led.at(key);
+      // Nodes of earlier releases do not tell all of these.
+      for (const char* key : {"start", "end", "compacted", "bytes"})
+        if (const json::value* value = led.as_object().if_contains(key)) partitions[index].as_object()[key] = *value;
     }
     for (const json::value& group : report.at("groups").as_array()) {
       json::object described = describe(group, ends, [&](std::string_view read) { return read == name; });

@@ -1,5 +1,7 @@
 #include "messaging/log_service.h"
 
+#include "messaging/compaction/compactor.h"
+#include "messaging/compaction/workload.h"
 #include "messaging/defects.h"
 #include "messaging/emergency_load.h"
 #include "messaging/kafka/server.h"
@@ -26,7 +28,10 @@ class LogService final : public Service {
 
   Status listen(std::string_view, const Address& address) override { return server_.listen(address); }
   void stop() override { server_.stop(); }
-  void report(MetricsPage& page) const override { server_.report(page); }
+  void report(MetricsPage& page) const override {
+    server_.report(page);
+    compactor_.report(page);
+  }
   Task<Result<Holdings>> holdings(Instant) override {
     uint64_t partitions = 0;
     for (const auto& [name, topic] : log_.topics().all()) partitions += topic.partitions.size();
@@ -50,11 +55,20 @@ class LogService final : public Service {
   PartitionedLog log_;
   NeighbourTopics neighbour_topics_{log_};
   LogBackup backup_{log_, neighbour_topics_};
+  Compactor compactor_{log_};
   LogReport report_;
   LogConsole console_;
   LogVerifier verifier_;
   kafka::Server server_;
 };
+
+std::unique_ptr<simulation::Workload> make_log_workload(simulation::ClientView& cluster, simulation::Verdict& verdict,
+                                                        Random& plan) {
+  constexpr double compacted_share = 0.35;
+  if (!cluster.has_datacenters() && plan.chance(compacted_share))
+    return std::make_unique<simulation::CompactedLoad>(cluster, verdict, plan);
+  return std::make_unique<simulation::TopicLoad>(cluster, verdict, plan);
+}
 
 }  // namespace
 
@@ -72,7 +86,7 @@ ServiceDescriptor describe_log() {
           .memory_share = 24,
           .defects = defect::of_log,
           .make = make_service<LogService>,
-          .make_workload = simulation::make_workload<simulation::TopicLoad>,
+          .make_workload = make_log_workload,
           .make_emergency_workload = simulation::make_emergency_topics,
           .workload_weight = 2};
 }

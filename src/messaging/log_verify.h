@@ -15,10 +15,14 @@ class LogVerifier {
   Task<std::vector<std::string>> verify(Instant deadline);
 
  private:
+  struct Range {
+    uint64_t from = 0, to = 0, generation = 0;
+  };
+
   Task<Result<Bytes>> serve_digest(RpcRequest request);
-  Task<std::vector<std::string>> verify_partition(std::string what, ShardId group, Duration& patience,
-                                                  Instant deadline);
-  Task<Result<Bytes>> ask(NodeId node, ShardId group, uint64_t from, uint64_t to, Instant deadline);
+  Task<std::vector<std::string>> verify_partition(std::string what, ShardId group, Duration& patience, Instant deadline,
+                                                  int attempts);
+  Task<Result<Bytes>> ask(NodeId node, ShardId group, Range range, Instant deadline);
 
   PartitionedLog& log_;
 };

@@ -37,6 +37,8 @@ std::unexpected<Error> neighbour_error(LogError error) {
       return fail(ErrorCode::invalid_argument, "the offset is outside the partition");
     case LogError::batch_too_large:
       return fail(ErrorCode::too_large, "the records are larger than the topic's max.message.bytes");
+    case LogError::key_missing:
+      return fail(ErrorCode::invalid_argument, "a record of a compacted topic needs a key");
     case LogError::invalid_timestamp:
       return fail(ErrorCode::invalid_argument, "the topic does not allow the timestamp of a record");
     default:

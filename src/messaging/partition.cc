@@ -12,17 +12,25 @@ using kafka::RecordBatch;
 
 namespace {
 
-constexpr uint8_t snapshot_version = 1;
-/// Batches of records begin with their offset, which is never so large.
-constexpr char command_mark = '\xff';
+/// The second has a compacted prefix at its end.
+constexpr uint8_t snapshot_version = 1, compacted_snapshot_version = 2;
+/// The first byte of entries other than batches, which begin with an offset that is never so large. Then come an offset
+/// as a varint, batches, or a CompactedPrefix and the Producers of that time.
+constexpr char cut_mark = '\xff', chunk_mark = '\xfe', prefix_mark = '\xfd';
+/// Of a batch for a compacted topic, unless its max.message.bytes is more. A compaction holds whole records in memory.
+constexpr size_t compacted_records_bytes_max = 32 << 20;
 constexpr Duration overload_pause = 2ms;
 constexpr Duration catch_up_limit = 1s;
 /// How long records are unpacked before others have the core.
 constexpr Duration longest_turn = 1ms;
 constexpr uint64_t search_bytes = 1 << 20;
 
+bool is_command(BytesView payload) {
+  return payload.starts_with(cut_mark) || payload.starts_with(chunk_mark) || payload.starts_with(prefix_mark);
+}
+
 raft::EntryShape measure(BytesView payload) {
-  if (payload.starts_with(command_mark)) return {};
+  if (is_command(payload)) return {};
   const auto batch = kafka::read_batch_header(payload);
   if (!batch) return {};
   return {static_cast<uint32_t>(batch->last_offset_delta) + 1, batch->max_timestamp};
@@ -112,11 +120,14 @@ Task<Answer<int64_t>> Partition::check_records(const RecordBatch& header, BytesV
                                                const TopicSettings& settings) {
   if (defects_.has(defect::store_unchecked_batches)) co_return header.max_timestamp;
   if (header.records != int64_t{header.last_offset_delta} + 1) co_return refuse(LogError::invalid_record);
-  kafka::RecordScan scan(header, batch);
+  const size_t compacted_bytes_max = std::max<size_t>(compacted_records_bytes_max, settings.max_message_bytes);
+  kafka::RecordScan scan(header, batch,
+                         std::min(settings.compacts ? compacted_bytes_max : SIZE_MAX, kafka::records_bytes_max));
   const Status read = co_await walk(scan);
   // Java's producers divide what is too large, and send it again.
   if (!read && read.error().code == ErrorCode::too_large) co_return refuse(LogError::batch_too_large);
   if (!read || !scan.latest()) co_return refuse(LogError::invalid_record);
+  if (settings.compacts && scan.has_record_without_key()) co_return refuse(LogError::key_missing);
   if (!settings.allows_times(scan.earliest(), scan.latest()->timestamp, clock_.wall_now().us / 1000))
     co_return refuse(LogError::invalid_timestamp);
   co_return scan.latest()->timestamp;
@@ -217,44 +228,117 @@ Task<Answer<void>> Partition::cut(uint64_t offset, Instant deadline) {
   if (auto ready = co_await become_ready(deadline); !ready) co_return refuse(ready.error());
   if (offset > end()) co_return refuse(LogError::offset_out_of_range);
   if (offset <= start_) co_return Answer<void>();
-  Bytes command(1, command_mark);
+  Bytes command(1, cut_mark);
   ByteWriter(command).varint(offset);
   auto done = co_await with_deadline(deadline, host_.propose(group_, std::move(command)));
   if (!done) co_return refuse(LogError::timed_out);
   co_return Answer<void>();
 }
 
+Task<Result<raft::LogIndex>> Partition::propose_in(raft::Term term, Bytes command, Instant deadline) {
+  while (leads_in(term)) {
+    const auto done = co_await with_deadline(deadline, host_.propose(group_, command));
+    if (done) co_return done->index;
+    if (done.error().code == ErrorCode::closed) break;
+    if (done.error().code != ErrorCode::overloaded || executor_.now() >= deadline) co_return fail(done.error());
+    co_await sleep_for(overload_pause);
+  }
+  co_return fail(ErrorCode::not_leader, "the partition has another leader");
+}
+
+Task<Result<raft::LogIndex>> Partition::store_chunk(BytesView batches, raft::Term term, Instant deadline) {
+  if (log_.reserve().level() != DiskReserve::Level::untouched) co_return fail(ErrorCode::no_space, "the disk is full");
+  co_return co_await propose_in(term, Bytes(1, chunk_mark).append(batches), deadline);
+}
+
+Task<Status> Partition::switch_prefix(const CompactedPrefix& prefix, raft::Term term, Instant deadline) {
+  Bytes command(1, prefix_mark);
+  ByteWriter out(command);
+  prefix.encode(out);
+  // A new replica does not get the batches that the prefix replaces, and has to know them if they are sent again.
+  producers_.encode(out);
+  CO_TRY(std::ignore, co_await propose_in(term, std::move(command), deadline));
+  co_return Status();
+}
+
 /// Files that were deleted by hand leave a log that looks whole. Only a leader that has applied everything can tell.
 Task<void> Partition::check_first_record(Instant deadline) {
-  if (log_.first_record() <= start_ || host_.stopped() || !co_await become_ready(deadline)) co_return;
-  if (log_.first_record() > start_)
+  const auto first_missing = [this] -> std::optional<uint64_t> {
+    if (!compacted_.empty() && log_.first_index() > compacted_.chunks.front().index) return start_;
+    return log_.first_record() > dirty_start() ? std::optional(dirty_start()) : std::nullopt;
+  };
+  if (!first_missing() || host_.stopped() || !co_await become_ready(deadline)) co_return;
+  if (const auto from = first_missing())
     log_.report_damage(
-        {ErrorCode::corrupt, fmt::format("the records from {} to {} are missing", start_, log_.first_record() - 1)});
+        {ErrorCode::corrupt, fmt::format("the records from {} to {} are missing", *from, log_.first_record() - 1)});
 }
 
 Task<void> Partition::tidy(TopicSettings settings, Instant deadline) {
   log_.limit_segments(settings.segment_bytes, settings.segment_ms);
   // A restart or an error may have kept the files from being cut.
   if (start_ > log_.first_record()) log_.cut_before(start_);
+  if (compacted_.first_needed > log_.first_index()) log_.cut_before(compacted_.first_needed);
   co_await check_first_record(deadline);
-  if (!leads() || (settings.retention_ms < 0 && settings.retention_bytes < 0)) co_return;
+  if (!leads() || !settings.deletes || (settings.retention_ms < 0 && settings.retention_bytes < 0)) co_return;
+  if (log_.first_record() > dirty_start()) co_return;  // a prefix is not applied yet, or files are missing
   SegmentedLog::Retention retention;
   if (settings.retention_ms >= 0) retention.oldest_ms = clock_.wall_now().us / 1000 - settings.retention_ms;
   if (settings.retention_bytes >= 0) retention.max_bytes = static_cast<uint64_t>(settings.retention_bytes);
-  if (const auto end = co_await log_.end_of_expired(retention); end && *end > start_)
-    (void)co_await cut(*end, deadline);
+  if (const auto end = co_await end_of_expired(retention); end && *end > start_) (void)co_await cut(*end, deadline);
+}
+
+/// The oldest records are those of the prefix, wherever its chunks lie in the files.
+Task<Result<uint64_t>> Partition::end_of_expired(SegmentedLog::Retention retention) {
+  const uint64_t generation = compacted_.generation();
+  const uint64_t in_prefix = compacted_.end_of_expired(retention.oldest_ms, retention.max_bytes);
+  if (!compacted_.empty()) {
+    if (compacted_.latest_ms() >= retention.oldest_ms) retention.oldest_ms = INT64_MIN;
+    // The files have the chunks, and may have a second copy of them.
+    retention.max_bytes += std::min(2 * compacted_.bytes(), UINT64_MAX - retention.max_bytes);
+  }
+  CO_TRY(const uint64_t in_files, co_await log_.end_of_expired(retention));
+  if (compacted_.generation() != generation) co_return start_;
+  // Files that have lost their first entries to a compaction have not expired for that.
+  co_return in_files > std::max(compacted_.end(), log_.first_record()) ? in_files : in_prefix;
 }
 
 // The state machine.
 
+Status Partition::apply_command(BytesView command) {
+  ByteReader in(command.substr(1));
+  if (command.starts_with(cut_mark)) {
+    latest_cut_ = std::max(latest_cut_, in.varint());
+    start_ = std::max(start_, latest_cut_);
+    if (start_ >= compacted_.end()) compacted_ = {};
+    log_.cut_before(latest_cut_);
+  } else if (command.starts_with(prefix_mark)) {
+    CompactedPrefix prefix = CompactedPrefix::decode(in);
+    if (in.failed() || prefix.empty()) return fail(ErrorCode::corrupt, "a compacted prefix is malformed");
+    Producers earlier;
+    TRY_STATUS(earlier.decode(in));
+    producers_.add_earlier(earlier);
+    apply_prefix(std::move(prefix));
+  }
+  return {};
+}
+
+void Partition::apply_prefix(CompactedPrefix prefix) {
+  // Files that are taken without a snapshot begin at their first record, unless they have all of a prefix.
+  if (log_.adopts()) {
+    if (prefix.first_needed < log_.first_index()) return;
+    start_ = std::max(prefix.start, latest_cut_);
+  }
+  if (prefix.end() <= start_) return;  // its records were deleted while it was made
+  compacted_ = std::move(prefix);
+  log_.cut_before(compacted_.first_needed);
+}
+
 Result<Bytes> Partition::apply(const raft::Entry& entry) {
   const uint64_t first = log_.applied_end();
   log_.applied(entry.index);
-  if (log_.adopts()) start_ = std::max(start_, log_.first_record());
-  if (entry.bytes().starts_with(command_mark)) {
-    ByteReader in(entry.bytes().substr(1));
-    start_ = std::max(start_, in.varint());
-    log_.cut_before(start_);
+  if (log_.adopts() && compacted_.empty()) start_ = std::max(start_, log_.first_record());
+  if (is_command(entry.bytes())) {
+    TRY_STATUS(apply_command(entry.bytes()));
     return Bytes{};
   }
   const auto batch = kafka::read_batch_header(entry.bytes());
@@ -278,13 +362,16 @@ void Partition::remember(const raft::Entry& entry, uint64_t first, uint64_t end)
 Bytes Partition::snapshot() const {
   Bytes bytes;
   ByteWriter out(bytes);
-  out.u8(snapshot_version);
+  const bool has_prefix = !compacted_.empty() && !defects_.has(defect::snapshot_without_prefix);
+  out.u8(has_prefix ? compacted_snapshot_version : snapshot_version);
   out.varint(start_);
   producers_.encode(out);
   log_.encode_state(out);
+  if (has_prefix) compacted_.encode(out);
   return bytes;
 }
 
+/// It needs no prefix: the entry that has made the present one is among those that follow.
 Bytes Partition::start_snapshot() const {
   Bytes bytes;
   ByteWriter out(bytes);
@@ -297,12 +384,16 @@ Bytes Partition::start_snapshot() const {
 
 Status Partition::restore(BytesView snapshot) {
   ByteReader in(snapshot);
-  if (in.u8() != snapshot_version) return fail(ErrorCode::corrupt, "a partition's snapshot is of another version");
+  const uint8_t version = in.u8();
+  if (version != snapshot_version && version != compacted_snapshot_version)
+    return fail(ErrorCode::corrupt, "a partition's snapshot is of another version");
   start_ = in.varint();
   TRY_STATUS(producers_.decode(in));
   recent_of_all_.forget(this);
   recent_.clear();
-  return log_.decode_state(in);
+  TRY_STATUS(log_.decode_state(in));
+  compacted_ = version == compacted_snapshot_version ? CompactedPrefix::decode(in) : CompactedPrefix();
+  return in.failed() ? fail(ErrorCode::corrupt, "a partition's compacted prefix is malformed") : Status();
 }
 
 // Reading.
@@ -312,25 +403,47 @@ Task<Answer<void>> Partition::fetch(uint64_t offset, uint64_t max_bytes, Fetched
   if (offset > end() && !co_await with_timeout(catch_up_limit, host_.read_barrier(group_)))
     co_return refuse(LogError::not_leader);
   if (offset < start_ || offset > end()) co_return refuse(LogError::offset_out_of_range);
-  const auto add = [&](const Buffer& batch) {
-    into.batches.push_back(batch);
-    into.bytes += batch.size();
-  };
-  if (offset < end() && (recent_.empty() || offset < recent_.front().first)) {
-    auto stored = co_await log_.read(offset, max_bytes);
-    if (!stored && stored.error().code == ErrorCode::not_found)
-      co_await check_first_record(executor_.now() + catch_up_limit);
-    if (!stored) co_return refuse(offset < start_ ? LogError::offset_out_of_range : LogError::storage_failed);
-    for (const auto& batch : *stored) add(batch.payload);
-    co_return Answer<void>();
+  if (offset < compacted_.end() || (offset < end() && (recent_.empty() || offset < recent_.front().first))) {
+    const uint64_t generation = compacted_.generation();
+    const Status stored = co_await fetch_stored(offset, max_bytes, into);
+    if (stored) co_return Answer<void>();
+    // A compaction has moved the record during the read.
+    if (compacted_.generation() != generation) co_return co_await fetch(offset, max_bytes, into);
+    if (stored.error().code == ErrorCode::not_found) co_await check_first_record(executor_.now() + catch_up_limit);
+    co_return refuse(offset < start_ ? LogError::offset_out_of_range : LogError::storage_failed);
   }
   auto from = std::ranges::upper_bound(recent_, offset, {}, &Recent::end);
   for (uint64_t bytes = 0; from != recent_.end(); ++from) {
     bytes += from->batch.size();
     if (bytes > max_bytes && !into.batches.empty()) break;
-    add(from->batch);
+    into.add(from->batch);
   }
   co_return Answer<void>();
+}
+
+Task<Status> Partition::fetch_stored(uint64_t offset, uint64_t max_bytes, Fetched& into) {
+  if (offset < compacted_.end()) co_return co_await fetch_compacted(offset, max_bytes, into);
+  CO_TRY(const auto stored, co_await log_.read(offset, max_bytes));
+  for (const auto& batch : stored) into.add(batch.payload);
+  co_return Status();
+}
+
+/// From one chunk.
+Task<Status> Partition::fetch_compacted(uint64_t offset, uint64_t max_bytes, Fetched& into) {
+  const raft::LogIndex index = compacted_.chunk_of(offset).index;
+  CO_TRY(const Buffer chunk, co_await log_.read_entry(index));
+  if (!chunk.view().starts_with(chunk_mark)) co_return fail(ErrorCode::corrupt, "entry {} is no chunk", index);
+  uint64_t bytes = 0;
+  for (BytesView rest = chunk.view().substr(1); !rest.empty();) {
+    CO_TRY(const RecordBatch header, kafka::read_batch_header(rest));
+    const BytesView batch = rest.substr(0, header.bytes);
+    rest.remove_prefix(batch.size());
+    if (static_cast<uint64_t>(header.next_offset()) <= offset) continue;
+    if (bytes > 0 && bytes + batch.size() > max_bytes) break;
+    bytes += batch.size();
+    into.add(chunk.keep(batch));
+  }
+  co_return Status();
 }
 
 /// Reads on from an offset to the first record whose timestamp is at least `enough_ms`. Where there is none, returns
@@ -367,6 +480,8 @@ Task<Answer<Partition::Found>> Partition::search(uint64_t from, int64_t least_ms
 Task<Answer<Partition::Found>> Partition::find_time(int64_t timestamp_ms, Instant deadline) {
   const auto stored = co_await log_.find_time(timestamp_ms);
   if (!stored) co_return refuse(LogError::storage_failed);
+  if (const uint64_t from = compacted_.find_time(timestamp_ms, start_); from < compacted_.end())
+    co_return co_await search(from, timestamp_ms, timestamp_ms, deadline);
   // The latest batches may not be in the files yet.
   const auto recent = std::ranges::find_if(
       recent_, [&](const Recent& batch) { return measure(batch.batch).timestamp_ms >= timestamp_ms; });
@@ -376,7 +491,7 @@ Task<Answer<Partition::Found>> Partition::find_time(int64_t timestamp_ms, Instan
 
 Task<Answer<Partition::Found>> Partition::find_latest_time(Instant deadline) {
   // Bisects with the files' index of times: no batch is later than `most`.
-  int64_t latest = 0, most = INT64_MAX;
+  int64_t latest = std::max<int64_t>(compacted_.latest_ms(), 0), most = INT64_MAX;
   for (const Recent& batch : recent_) latest = std::max(latest, measure(batch.batch).timestamp_ms);
   for (bool first = true; latest < most; first = false) {
     const int64_t tried = latest + 1 + (first ? 0 : (most - latest - 1) / 2);

@@ -5,6 +5,7 @@
 #include <list>
 #include <vector>
 
+#include "messaging/compaction/prefix.h"
 #include "messaging/error.h"
 #include "messaging/producers.h"
 #include "messaging/recent_batches.h"
@@ -64,6 +65,11 @@ class Partition final : public raft::StateMachine {
   struct Fetched {
     Buffers batches;
     uint64_t bytes = 0;
+
+    void add(const Buffer& batch) {
+      batches.push_back(batch);
+      bytes += batch.size();
+    }
   };
   /// Whole batches from the one that holds `offset` on: none at the end, else one at least. Errors:
   /// offset_out_of_range, storage_failed.
@@ -95,6 +101,19 @@ class Partition final : public raft::StateMachine {
   /// Once in a while: the leader has all replicas give up what the topic's settings do not keep.
   Task<void> tidy(TopicSettings settings, Instant deadline);
 
+  /// Reads before its end are served from its chunks.
+  const CompactedPrefix& compacted() const { return compacted_; }
+  /// The first offset that is not compacted.
+  uint64_t dirty_start() const { return std::max(start_, compacted_.end()); }
+  /// The term in which become_ready() has completed last.
+  raft::Term ready_term() const { return ready_in_; }
+  bool leads_in(raft::Term term) const { return leads() && host_.raft(group_).term() == term; }
+  /// Appends compacted batches, which nobody reads until a prefix names their entry. Completes when that is applied.
+  /// Errors: not_leader (in this term), no_space, too_large, timeout.
+  Task<Result<raft::LogIndex>> store_chunk(BytesView batches, raft::Term term, Instant deadline);
+  /// Makes all replicas serve these chunks, and give up the entries that they replace. Errors: as store_chunk().
+  Task<Status> switch_prefix(const CompactedPrefix& prefix, raft::Term term, Instant deadline);
+
   const Producers& producers() const { return producers_; }
   /// 0 until its files are open, which they are after a read, a write or open_files().
   uint64_t stored_bytes() const { return log_.stored_bytes(); }
@@ -123,6 +142,12 @@ class Partition final : public raft::StateMachine {
                                                           int64_t latest_ms, Instant deadline);
   Task<Answer<void>> finish_repeated(Appending& appending, Instant deadline);
   Task<Answer<Found>> search(uint64_t from, int64_t least_ms, int64_t enough_ms, Instant deadline);
+  Task<Result<raft::LogIndex>> propose_in(raft::Term term, Bytes command, Instant deadline);
+  Task<Result<uint64_t>> end_of_expired(SegmentedLog::Retention retention);
+  Status apply_command(BytesView command);
+  void apply_prefix(CompactedPrefix prefix);
+  Task<Status> fetch_stored(uint64_t offset, uint64_t max_bytes, Fetched& into);
+  Task<Status> fetch_compacted(uint64_t offset, uint64_t max_bytes, Fetched& into);
   void remember(const raft::Entry& entry, uint64_t first, uint64_t end);
 
   const ShardId group_;
@@ -133,6 +158,8 @@ class Partition final : public raft::StateMachine {
   const Defects defects_;
   raft::KeptLog log_;
   uint64_t start_ = 0;
+  uint64_t latest_cut_ = 0;  // that this process has applied
+  CompactedPrefix compacted_;
   Producers producers_;
   std::deque<Recent> recent_;
   std::vector<Watcher*> watchers_;

@@ -55,6 +55,8 @@ class PartitionedLog {
   int32_t default_copies() const;
   /// Errors: invalid_argument, already_exists, too_large, and those of MetadataService::propose.
   Status check(const NewTopic& topic) const;
+  /// Whether all members can honour checked settings. Errors: invalid_argument.
+  Task<Status> check_level(const SettingValues& settings, Instant deadline);
   /// Completes when its partitions have leaders, or at the deadline.
   Task<Result<const Topic*>> create(NewTopic topic, Instant deadline);
   /// With its records and all rights to it, which a later one of that name must not have.

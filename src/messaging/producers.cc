@@ -1,6 +1,7 @@
 #include "messaging/producers.h"
 
 #include <algorithm>
+#include <ranges>
 
 namespace asterism::messaging {
 
@@ -33,6 +34,17 @@ void Producers::add(const kafka::RecordBatch& batch, uint64_t offset) {
 
 void Producers::copy(int64_t producer, const Producers& from) {
   if (auto it = from.producers_.find(producer); it != from.producers_.end()) producers_[producer] = it->second;
+}
+
+void Producers::add_earlier(const Producers& earlier) {
+  for (const auto& [id, then] : earlier.producers_) {
+    const auto known = producers_.find(id);
+    if (known == producers_.end() && producers_.size() < most) producers_[id] = then;
+    if (known == producers_.end() || known->second.epoch != then.epoch) continue;
+    std::deque<Batch>& latest = known->second.latest;
+    for (const Batch& batch : then.latest | std::views::reverse)
+      if (latest.size() < batches_remembered && batch.offset < latest.front().offset) latest.push_front(batch);
+  }
 }
 
 void Producers::forget(const kafka::RecordBatch& batch) {

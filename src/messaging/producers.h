@@ -27,6 +27,8 @@ class Producers {
   void add(const kafka::RecordBatch& batch, uint64_t offset);
   /// Takes over what another one knows of a producer.
   void copy(int64_t producer, const Producers& from);
+  /// Adds the batches of an earlier state that lie before all that it knows of their producers.
+  void add_earlier(const Producers& earlier);
   /// Forgets the producer where this batch is its latest.
   void forget(const kafka::RecordBatch& batch);
   void clear() { producers_.clear(); }

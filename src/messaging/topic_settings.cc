@@ -12,14 +12,13 @@ namespace asterism::messaging {
 
 namespace {
 
-constexpr std::array policies{"delete"};
+constexpr std::array policies{"compact", "delete"};
 constexpr std::array compressions{"producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"};
 constexpr std::array timestamp_types{"CreateTime", "LogAppendTime"};
 
 constexpr const char* unbounded = "9223372036854775807";
 // Why a setting has no effect.
 constexpr const char* as_sent = "No effect: batches are stored as their producers compressed them.";
-constexpr const char* no_compaction = "No effect: log compaction is not supported.";
 constexpr const char* always_synced =
     "No effect: a record is acknowledged when a majority of the replicas has it on disk.";
 constexpr const char* own_files = "No effect: the log manages its files and indexes itself.";
@@ -30,12 +29,13 @@ constexpr const char* one_format = "No effect: records are always in format 2.";
 constexpr auto settings = [] {
   using enum SettingType;
   return std::to_array<SettingKind>({
-      {"cleanup.policy", "delete", list, "Old records are deleted.", 0, 0, policies, "log.cleanup.policy", "compact"},
+      {"cleanup.policy", "delete", list, "delete: old records go; compact: the last record of each key stays.", 0, 0,
+       policies, "log.cleanup.policy"},
       {"compression.gzip.level", "-1", number, as_sent, -1, 9},
       {"compression.lz4.level", "9", number, as_sent, 1, 17},
       {"compression.type", "producer", text, as_sent, 0, 0, compressions, "compression.type"},
       {"compression.zstd.level", "3", number, as_sent, -131072, 22},
-      {"delete.retention.ms", "86400000", long_number, no_compaction},
+      {"delete.retention.ms", "86400000", long_number, "How long a tombstone stays after its first compaction."},
       {"file.delete.delay.ms", "60000", long_number, own_files},
       {"flush.messages", unbounded, long_number, always_synced, 1},
       {"flush.ms", unbounded, long_number, always_synced},
@@ -44,7 +44,7 @@ constexpr auto settings = [] {
       {"leader.replication.throttled.replicas", "", list, no_throttle},
       {"local.retention.bytes", "-2", long_number, no_tiers, -2},
       {"local.retention.ms", "-2", long_number, no_tiers, -2},
-      {"max.compaction.lag.ms", unbounded, long_number, no_compaction, 1},
+      {"max.compaction.lag.ms", unbounded, long_number, "A record that is older starts a compaction.", 1},
       {"max.message.bytes",
        "1048588",
        number,
@@ -63,8 +63,9 @@ constexpr auto settings = [] {
        "Records whose CreateTime is further from now are refused."},
       {"message.timestamp.type", "CreateTime", text, "Whether records carry the producer's time or that of the broker.",
        0, 0, timestamp_types, "log.message.timestamp.type"},
-      {"min.cleanable.dirty.ratio", "0.5", fraction, no_compaction},
-      {"min.compaction.lag.ms", "0", long_number, no_compaction},
+      {"min.cleanable.dirty.ratio", "0.5", fraction,
+       "The share of bytes that are not compacted at which a compaction starts."},
+      {"min.compaction.lag.ms", "0", long_number, "Younger records are not compacted."},
       {"min.insync.replicas", "1", number, always_synced, 1, 64, {}, "min.insync.replicas"},
       {"preallocate", "false", boolean, own_files},
       {"remote.log.copy.disable", "false", boolean, no_tiers},
@@ -207,6 +208,15 @@ TopicSettings TopicSettings::of(const SettingValues& values) {
     if (name == "segment.bytes") into.segment_bytes = static_cast<uint32_t>(to_number(value));
     if (name == "max.message.bytes") into.max_message_bytes = static_cast<uint32_t>(to_number(value));
     if (name == "message.timestamp.type") into.log_append_time = value == "LogAppendTime";
+    if (name == "cleanup.policy") {
+      into.deletes = value.contains("delete");
+      into.compacts = value.contains("compact");
+    }
+    if (name == "delete.retention.ms") into.tombstone_retention_ms = to_number(value);
+    if (name == "min.compaction.lag.ms") into.min_compaction_lag_ms = to_number(value);
+    if (name == "max.compaction.lag.ms") into.max_compaction_lag_ms = to_number(value);
+    if (name == "min.cleanable.dirty.ratio")
+      std::from_chars(value.data(), value.data() + value.size(), into.dirty_ratio);
     const bool both = name == "message.timestamp.difference.max.ms";
     if (both || name == "message.timestamp.before.max.ms")
       into.before_max_ms = std::min(into.before_max_ms, to_number(value));

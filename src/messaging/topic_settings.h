@@ -44,6 +44,9 @@ struct TopicSettings {
   uint32_t max_message_bytes = 0;
   bool log_append_time = false;
   int64_t before_max_ms = INT64_MAX, after_max_ms = INT64_MAX;
+  bool deletes = false, compacts = false;
+  int64_t tombstone_retention_ms = 0, min_compaction_lag_ms = 0, max_compaction_lag_ms = 0;
+  double dirty_ratio = 0;
 
   /// Values that were checked; the others have their defaults.
   static TopicSettings of(const SettingValues& values);

@@ -15,9 +15,18 @@ TEST(TopicSettings, EachIsTakenAtItsDefault) {
   EXPECT_EQ(TopicSettings::of({}).retention_ms, 604'800'000);
 }
 
+TEST(TopicSettings, ThePolicySaysWhichRecordsGo) {
+  const auto policy = [](const char* value) {
+    EXPECT_EQ(refusal("cleanup.policy", value), "");
+    const TopicSettings settings = TopicSettings::of({{"cleanup.policy", value}});
+    return std::pair(settings.deletes, settings.compacts);
+  };
+  EXPECT_EQ(policy("delete"), std::pair(true, false));
+  EXPECT_EQ(policy("compact"), std::pair(false, true));
+  EXPECT_EQ(policy("delete, compact"), std::pair(true, true));
+}
+
 TEST(TopicSettings, WishesThatMatterAndCannotBeGrantedAreRefused) {
-  for (const char* value : {"compact", "delete, compact"})
-    EXPECT_EQ(refusal("cleanup.policy", value), "The configuration cleanup.policy=compact is not supported");
   EXPECT_TRUE(refusal("unclean.leader.election.enable", "True").contains("not supported"));
   EXPECT_TRUE(refusal("remote.storage.enable", "true").contains("not supported"));
   EXPECT_EQ(refusal("unclean.leader.election.enable", "False"), "");

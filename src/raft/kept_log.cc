@@ -60,7 +60,7 @@ void KeptLog::begin(LogIndex index) {
 
 void KeptLog::released(LogIndex index) {
   released_ = index;
-  if (cut_record_ > first_record_) cut_before(cut_record_);
+  if (cut_record_ > first_record_ || cut_index_ > first_) cut_before(cut_record_);
 }
 
 void KeptLog::covered(LogIndex index) {
@@ -354,6 +354,25 @@ Task<Result<std::vector<KeptLog::Batch>>> KeptLog::read_batches(uint64_t record,
   co_return found;
 }
 
+Task<Result<Buffer>> KeptLog::read_entry(LogIndex index) {
+  CO_TRY_STATUS(checked(co_await open()));
+  while (changing_ && log_->end() < std::min(index, applied_).value) co_await written_.wait();
+  CO_TRY(const auto stored, checked(co_await log_->read(index.value - 1, {.max_bytes = 1, .before = applied_.value})));
+  if (stored->batches.empty()) co_return fail(ErrorCode::not_found, "entry {} is not there", index);
+  co_return decode_stored(stored->buffer, stored->batches.front()).payload;
+}
+
+Task<Result<KeptLog::SegmentStart>> KeptLog::segment_start(uint64_t record) {
+  CO_TRY_STATUS(co_await open());
+  CO_TRY(const auto holder, checked(co_await log_->find_ordinal(record)));
+  if (!holder) co_return SegmentStart{.index = first_, .record = first_record_};
+  const SegmentedLog::SegmentStart start = log_->segment_start(holder->offset);
+  CO_TRY(const auto first, checked(co_await log_->locate(start.offset, {.max_bytes = 1})));
+  if (first.empty()) co_return fail(ErrorCode::not_found, "record {} is gone", record);
+  co_return SegmentStart{
+      .index = LogIndex{start.offset + 1}, .record = first.front().batch.ordinal, .bytes_before = start.bytes_before};
+}
+
 Task<Result<std::optional<KeptLog::Batch>>> KeptLog::find_time(int64_t timestamp_ms) {
   CO_TRY_STATUS(co_await open());
   CO_TRY(const auto found, checked(co_await log_->find_time(timestamp_ms)));
@@ -383,6 +402,11 @@ void KeptLog::cut_before(uint64_t record) {
   if (!std::exchange(cutting_, true)) tasks_.spawn(carry_out_cuts());
 }
 
+void KeptLog::cut_before(LogIndex index) {
+  cut_index_ = std::max(cut_index_, index);
+  cut_before(cut_record_);
+}
+
 Task<void> KeptLog::carry_out_cuts() {
   // One that fails is tried again by the next call.
   while (std::exchange(cut_wanted_, false)) (void)checked(co_await cut());
@@ -392,10 +416,11 @@ Task<void> KeptLog::carry_out_cuts() {
 Task<Status> KeptLog::cut() {
   CO_TRY_STATUS(co_await open());
   CO_TRY(const auto found, co_await log_->find_ordinal(cut_record_));
-  if (!found) co_return Status();
+  if (!found && cut_index_ <= first_) co_return Status();
+  const uint64_t wanted = std::max(found ? found->offset : 0, cut_index_.value - 1);
   // Entries that no snapshot covers are read or appended again when the group starts.
-  if (found->offset > released_.value && on_cut_waits_) on_cut_waits_();
-  const uint64_t place = std::min(found->offset, released_.value);
+  if (wanted > released_.value && on_cut_waits_) on_cut_waits_();
+  const uint64_t place = std::min(wanted, released_.value);
   if (place <= log_->start()) co_return co_await note_start();
   CO_TRY_STATUS(co_await log_->truncate_before(place));
   if (std::exchange(damage_, std::nullopt) && on_damage_) on_damage_();

@@ -56,6 +56,8 @@ class KeptLog {
   /// Applied entries with records, from the one that holds this record on; the first one comes even where it is larger
   /// than the bound. Errors: not_found (it is gone), corrupt, io.
   Task<Result<std::vector<Batch>>> read(uint64_t record, uint64_t max_bytes);
+  /// The payload of an applied entry. Errors: as read().
+  Task<Result<Buffer>> read_entry(LogIndex index);
   /// The first applied entry with records whose timestamp is at or after this. Without payload.
   Task<Result<std::optional<Batch>>> find_time(int64_t timestamp_ms);
 
@@ -69,6 +71,14 @@ class KeptLog {
 
   /// Gives up entries that hold only records before this one, in the background, once a durable snapshot covers them.
   void cut_before(uint64_t record);
+  /// The same for the entries before this one, whatever they hold.
+  void cut_before(LogIndex index);
+  struct SegmentStart {
+    LogIndex index;
+    uint64_t record = 0, bytes_before = 0;
+  };
+  /// Of the segment that holds this record; of the last one for a record that is not written yet. Errors: as read().
+  Task<Result<SegmentStart>> segment_start(uint64_t record);
   /// The first applied record behind the segments that may go.
   Task<Result<uint64_t>> end_of_expired(SegmentedLog::Retention retention);
   /// See SegmentedLog.
@@ -188,6 +198,7 @@ class KeptLog {
   Status opening_outcome_;  // of the latest attempt
   bool opening_ = false, changing_ = false, cutting_ = false, cut_wanted_ = false;
   uint64_t cut_record_ = 0;
+  LogIndex cut_index_{1};
   LogIndex expected_first_{1}, expected_last_;  // in the files, by the snapshot that the group started from
   WaitQueue opened_, written_;
 

@@ -16,9 +16,18 @@ void DiskReserve::note_opened(uint64_t bytes) {
   in_use_ = true;
 }
 
-DiskReserve::Level DiskReserve::level() {
+uint64_t DiskReserve::free_bytes() {
   if (known_->written_bytes >= measure_free_after_bytes || clock_.now() >= known_->due) measure();
-  const uint64_t free = known_->free_bytes - std::min(known_->free_bytes, known_->written_bytes);
+  return known_->free_bytes - std::min(known_->free_bytes, known_->written_bytes);
+}
+
+uint64_t DiskReserve::spare_bytes() {
+  const uint64_t free = free_bytes();
+  return free - std::min(free, bytes());
+}
+
+DiskReserve::Level DiskReserve::level() {
+  const uint64_t free = free_bytes();
   if (free >= bytes()) return Level::untouched;
   return free >= bytes() / 2 ? Level::touched : Level::half_used;
 }

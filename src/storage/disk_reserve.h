@@ -20,6 +20,8 @@ class DiskReserve {
   enum class Level : uint8_t { untouched, touched, half_used };
   Level level();
   uint64_t bytes() const;
+  /// What can be written before the reserve is touched.
+  uint64_t spare_bytes();
   /// Whether any log has been opened.
   bool is_in_use() const { return in_use_; }
 
@@ -36,6 +38,7 @@ class DiskReserve {
     bool measuring = false;
     Instant due{};
   };
+  uint64_t free_bytes();
   void measure();
 
   Disk& disk_;

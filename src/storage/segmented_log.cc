@@ -54,6 +54,15 @@ uint64_t SegmentedLog::stored_bytes() const {
   return bytes;
 }
 
+SegmentedLog::SegmentStart SegmentedLog::segment_start(uint64_t offset) const {
+  SegmentStart found{.offset = start_};
+  for (size_t i = 0, holder = segment_of(offset); i < holder; ++i) {
+    found.offset = std::max(start_, segments_[i + 1].base);
+    found.bytes_before += segments_[i].bytes;
+  }
+  return found;
+}
+
 Task<Result<SegmentedLog::Change>> SegmentedLog::begin() {
   while (busy_) co_await free_.wait();
   if (failure_) co_return fail(*failure_);

@@ -137,6 +137,12 @@ class SegmentedLog {
 
   /// Where the segment that holds this offset ends.
   uint64_t segment_end(uint64_t offset) const { return end_of(segment_of(offset)); }
+  struct SegmentStart {
+    uint64_t offset = 0;  // not before start()
+    uint64_t bytes_before = 0;
+  };
+  /// Where that segment begins.
+  SegmentStart segment_start(uint64_t offset) const;
   /// The paths of the segments before the one that begins at `base`, and no others, sort before this.
   std::string first_path_of(uint64_t base) const { return index_path_of(base); }
 

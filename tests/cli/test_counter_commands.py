@@ -54,7 +54,7 @@ def test_a_static_counter_is_exported_once(shop, tmp_path):
 
 
 def test_the_shell_sets_the_serial_level(shop):
-    said = command("cql", "--data", shop.data, input=f"serial consistency LOCAL_SERIAL\nSERIAL CONSISTENCY\n{TAKE};")
+    said = command("cql", "--data", shop.data, "-e", f"serial consistency LOCAL_SERIAL\nSERIAL CONSISTENCY\n{TAKE};")
     assert "Serial consistency level LOCAL_SERIAL." in said.stdout and "ada" in said.stdout
     refused = command("cql", "--data", shop.data, "-e", "SERIAL CONSISTENCY ONE")
     assert "ONE is no serial consistency level" in refused.stderr

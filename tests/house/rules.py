@@ -18,6 +18,7 @@ PURE = [
     r"datastore/cql/(ast|lexer|notation|metadata|protocol|frame|message|request|response\w*|rows|wire_type|parser\w*)"
     r"\.(h|cc)",
     r"messaging/(consumer_group|stored_groups|producers|topic_settings)\.(h|cc)",
+    r"messaging/(records/\w+|compaction/(prefix|key_table))\.(h|cc)",
     r"messaging/kafka/fetch_sessions\.(h|cc)",
     r"datastore/(type|value|ordered|literal\w*|number|duration|calendar|varint|row|mutation|schema)\.(h|cc)",
     r"filesystem/(names(_records|_quota|_removed)?|piece_places)\.(h|cc)",

@@ -188,10 +188,10 @@ def test_settings_of_topics_are_kept_unless_they_cannot_be_honoured(cluster):
     client.admin.create_topics([NewTopic("settings", 1, config=settings)])["settings"].result(20)
     wait_until(lambda: all(Confluent(bootstrap(cluster, i)).partitions("settings") for i in range(3)), 20, "the topic")
     assert {name: client.setting("settings", name) for name in settings} == settings
-    with pytest.raises(confluent_kafka.KafkaException, match="INVALID_CONFIG.*compact is not supported"):
-        client.admin.create_topics([NewTopic("compacted", 1, config={"cleanup.policy": "compact"})])["compacted"].result(20)
-    with pytest.raises(confluent_kafka.KafkaException, match="INVALID_CONFIG.*compact is not supported"):
-        client.configure("settings", "cleanup.policy", "delete,compact")
+    with pytest.raises(confluent_kafka.KafkaException, match="INVALID_CONFIG.*true is not supported"):
+        client.admin.create_topics([NewTopic("tiered", 1, config={"remote.storage.enable": "true"})])["tiered"].result(20)
+    with pytest.raises(confluent_kafka.KafkaException, match="INVALID_CONFIG.*true is not supported"):
+        client.configure("settings", "unclean.leader.election.enable", "true")
 
 
 def test_settings_of_brokers_and_of_other_resources(cluster):

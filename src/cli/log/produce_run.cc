@@ -295,7 +295,7 @@ Task<Status> ProduceRun::send(size_t partition, std::vector<kafka::Record> recor
       if (response && response->topics.size() == 1 && response->topics[0].partitions.size() == 1) {
         const kafka::Error error = response->topics[0].partitions[0].error;
         if (error == kafka::Error::none) break;
-        why = check(error);
+        why = check(error, response->topics[0].partitions[0].error_message);
         if (error != kafka::Error::not_leader_or_follower && error != kafka::Error::request_timed_out) co_return why;
       }
     }

@@ -22,6 +22,7 @@ Error code_of(messaging::LogError error) {
     case LogError::batch_too_large:
       return Error::message_too_large;
     case LogError::invalid_record:
+    case LogError::key_missing:
       return Error::invalid_record;
     case LogError::invalid_timestamp:
       return Error::invalid_timestamp;

@@ -1,5 +1,6 @@
 #include "base/assert.h"
 #include "messaging/kafka/messages.h"
+#include "messaging/records/batch_packer.h"
 #include "messaging/records/record_scan.h"
 
 using namespace asterism;
@@ -35,6 +36,9 @@ void check_records(BytesView in) {
   Result<bool> more = true;
   while (more && *more) more = scan.step();
   ASSERT(!more || read_records(batch).has_value());
+  if (header->base_offset < 0 || header->base_offset >= 100) return;
+  const auto clipped = clip_batch(*header, batch, static_cast<uint64_t>(header->base_offset));
+  ASSERT(!more || read_records(*clipped)->size() == static_cast<size_t>(header->records));
 }
 
 template <class... Messages>

@@ -167,13 +167,16 @@ Task<Response> alter_topics(PartitionedLog& log, const Client& client, Request r
     const messaging::Topic* topic = find_alterable(log, client, answered);
     if (topic == nullptr) continue;
     const auto change = read_change(asked, topic->settings);
-    if (!change) {
+    const Instant deadline = log.context().executor.now() + topic_timeout;
+    Status valid = change ? Status() : fail(change.error());
+    if (change) valid = co_await log.check_level(change->set, deadline);
+    if (!valid) {
       answered.error = Error::invalid_config;
-      answered.error_message = change.error().message;
+      answered.error_message = valid.error().message;
     }
-    if (!change || request.validate_only) continue;
+    if (!valid || request.validate_only) continue;
     const Bytes command = messaging::Topics::configure(asked.name, change->set, change->reset, change->replace);
-    const Status done = co_await log.propose(command, log.context().executor.now() + topic_timeout);
+    const Status done = co_await log.propose(command, deadline);
     if (done) continue;
     answered.error = error_of(done.error());
     answered.error_message = done.error().message;

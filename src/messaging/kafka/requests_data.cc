@@ -158,6 +158,8 @@ Task<std::optional<ProduceResponse>> Broker::produce(Client& client, ProduceRequ
         begun.push_back({response.topics.size() - 1, answered.partitions.size() - 1, partition, std::move(*appending)});
       else
         result.error = rejection(client, partition->group(), records, code_of(appending.error()));
+      if (!appending && appending.error() == messaging::LogError::key_missing)
+        result.error_message = "Compacted topic cannot accept message without key";
     }
   }
   for (Begun& each : begun) {

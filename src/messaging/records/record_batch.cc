@@ -14,16 +14,6 @@ constexpr size_t at_length = 8, at_epoch = 12, at_magic = 16, at_crc = 17, at_at
                  at_max_timestamp = 35, at_producer_id = 43, at_producer_epoch = 51, at_sequence = 53;
 constexpr uint16_t compression_bits = 7, append_time_bit = 8, transactional_bit = 16, control_bit = 32;
 
-/// Numbers of records are varints in zigzag order.
-int64_t signed_varint(ByteReader& in) {
-  const uint64_t value = in.varint();
-  return static_cast<int64_t>(value >> 1) ^ -static_cast<int64_t>(value & 1);
-}
-
-void put_signed(ByteWriter& out, int64_t value) {
-  out.varint(static_cast<uint64_t>(value) << 1 ^ static_cast<uint64_t>(value >> 63));
-}
-
 std::optional<Bytes> nullable_bytes(ByteReader& in) {
   const int64_t size = signed_varint(in);
   if (size < 0) return std::nullopt;
@@ -102,7 +92,7 @@ Result<RecordBatch> read_batch_header(BytesView bytes) {
   batch.base_sequence = static_cast<int32_t>(in.u32_be());
   batch.records = static_cast<int32_t>(in.u32_be());
   batch.bytes = at_epoch + static_cast<size_t>(std::max(length, 0));
-  if (in.failed() || batch.bytes < record_batch_header_bytes || batch.records < 1 || batch.last_offset_delta < 0 ||
+  if (in.failed() || batch.bytes < record_batch_header_bytes || batch.records < 0 || batch.last_offset_delta < 0 ||
       batch.records > int64_t{batch.last_offset_delta} + 1 || (attributes & compression_bits) > 4)
     return fail(ErrorCode::corrupt, "a malformed batch of records");
   batch.compression = static_cast<Compression>(attributes & compression_bits);
@@ -165,6 +155,31 @@ Result<std::vector<Record>> read_records(BytesView bytes) {
   return records;
 }
 
+Bytes assemble_batch(const RecordBatch& header, BytesView records) {
+  auto attributes = static_cast<uint16_t>(header.compression);
+  if (header.log_append_time) attributes |= append_time_bit;
+  if (header.transactional) attributes |= transactional_bit;
+  if (header.control) attributes |= control_bit;
+  Bytes batch;
+  ByteWriter out(batch);
+  out.u64_be(static_cast<uint64_t>(header.base_offset));
+  out.u32_be(0);  // the length
+  out.u32_be(static_cast<uint32_t>(header.leader_epoch));
+  out.u8(2);      // the format
+  out.u32_be(0);  // the checksum
+  out.u16_be(attributes);
+  out.u32_be(static_cast<uint32_t>(header.last_offset_delta));
+  out.u64_be(static_cast<uint64_t>(header.base_timestamp));
+  out.u64_be(static_cast<uint64_t>(header.max_timestamp));
+  out.u64_be(static_cast<uint64_t>(header.producer_id));
+  out.u16_be(static_cast<uint16_t>(header.producer_epoch));
+  out.u32_be(static_cast<uint32_t>(header.base_sequence));
+  out.u32_be(static_cast<uint32_t>(header.records));
+  out.raw(compress(header.compression, records));
+  seal(batch);
+  return batch;
+}
+
 Bytes write_batch(const std::vector<Record>& records, Compression compression) {
   const auto last = static_cast<int64_t>(records.size()) - 1;
   const int64_t base_timestamp = records.front().timestamp;
@@ -178,24 +193,12 @@ Bytes write_batch(const std::vector<Record>& records, Compression compression) {
     body.raw(one);
     latest = std::max(latest, record.timestamp);
   }
-  Bytes batch;
-  ByteWriter out(batch);
-  out.u64_be(0);
-  out.u32_be(0);
-  out.u32_be(UINT32_MAX);
-  out.u8(2);
-  out.u32_be(0);
-  out.u16_be(static_cast<uint16_t>(compression));
-  out.u32_be(static_cast<uint32_t>(last));
-  out.u64_be(static_cast<uint64_t>(base_timestamp));
-  out.u64_be(static_cast<uint64_t>(latest));
-  out.u64_be(UINT64_MAX);
-  out.u16_be(UINT16_MAX);
-  out.u32_be(UINT32_MAX);
-  out.u32_be(static_cast<uint32_t>(records.size()));
-  out.raw(compress(compression, plain));
-  seal(batch);
-  return batch;
+  return assemble_batch({.compression = compression,
+                         .last_offset_delta = static_cast<int32_t>(last),
+                         .base_timestamp = base_timestamp,
+                         .max_timestamp = latest,
+                         .records = static_cast<int32_t>(records.size())},
+                        plain);
 }
 
 }  // namespace asterism::kafka

@@ -31,8 +31,8 @@ struct RecordBatch {
   int64_t producer_id = no_producer;
   int16_t producer_epoch = -1;
   int32_t base_sequence = -1;
-  int32_t records = 0;
-  size_t bytes = 0;  // of the whole batch
+  int32_t records = 0;  // fewer than its offsets after a compaction, or none
+  size_t bytes = 0;     // of the whole batch
 
   int64_t next_offset() const { return base_offset + last_offset_delta + 1; }
   int32_t last_sequence() const;
@@ -41,6 +41,15 @@ struct RecordBatch {
 /// Of an offset or a timestamp and what a client adds to it, which may be any number.
 inline int64_t wrapping_sum(int64_t base, int64_t delta) {
   return static_cast<int64_t>(static_cast<uint64_t>(base) + static_cast<uint64_t>(delta));
+}
+
+/// Numbers of records are varints in zigzag order.
+inline int64_t signed_varint(ByteReader& in) {
+  const uint64_t value = in.varint();
+  return static_cast<int64_t>(value >> 1) ^ -static_cast<int64_t>(value & 1);
+}
+inline void put_signed(ByteWriter& out, int64_t value) {
+  out.varint(static_cast<uint64_t>(value) << 1 ^ static_cast<uint64_t>(value >> 63));
 }
 
 /// The header of the batch that `in` begins with, which need not be there whole beyond it. Errors: corrupt; unsupported
@@ -72,6 +81,8 @@ struct Record {
 
 /// The records of a whole batch. Errors: corrupt; too_large beyond records_bytes_max.
 Result<std::vector<Record>> read_records(BytesView batch);
+/// A batch of encoded records, which it compresses. `header.bytes` does not matter.
+Bytes assemble_batch(const RecordBatch& header, BytesView records);
 /// A batch of these records, one at least; their offsets do not matter.
 Bytes write_batch(const std::vector<Record>& records, Compression compression = Compression::none);
 

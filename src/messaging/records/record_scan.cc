@@ -64,12 +64,14 @@ bool RecordScan::skip(int64_t bytes) {
 void RecordScan::begin_record(int64_t offset) {
   const Place place{offset, timestamp_};
   if (timestamp_ != -1) earliest_ = std::min(earliest_, timestamp_);
-  if (!wanted_ || offset >= wanted_->offset) {
-    if (!latest_ || timestamp_ > latest_->timestamp) latest_ = place;
-    if (wanted_ && !found_ && timestamp_ >= wanted_->timestamp) found_ = place;
-  }
-  sampling_ = wanted_ && !found_ && offset >= sampled_from_;
-  if (sampling_) samples_.emplace_back().place = place;
+  sampling_ = false;
+  if (wanted_ && offset < wanted_->offset) return;
+  if (!latest_ || timestamp_ > latest_->timestamp) latest_ = place;
+  sampling_ = samples_.size() < samples_wanted_;
+  if (sampling_)
+    samples_.emplace_back().place = place;
+  else if (wanted_ && !found_ && timestamp_ >= wanted_->timestamp)
+    found_ = place;
 }
 
 /// Adds the field whose size or count was just read to the current sample.
@@ -101,11 +103,13 @@ bool RecordScan::take(int64_t number) {
       field_ = Field::offset;
       return true;
     case Field::offset:
-      if (number != records_) return false;
+      if (number <= offset_delta_ || number > header_.last_offset_delta) return false;
+      offset_delta_ = number;
       begin_record(wrapping_sum(header_.base_offset, number));
       field_ = Field::key;
       return true;
     case Field::key:
+      has_record_without_key_ |= number < 0;
       field_ = Field::value;
       return skip(number);
     case Field::value:

@@ -11,7 +11,7 @@ class RecordScan {
   RecordScan(const RecordBatch& header, BytesView batch, size_t bytes_max = records_bytes_max);
 
   /// Walks on by Unpacker::piece_bytes at most; false behind the last record. Errors: corrupt, where the records are
-  /// not as many as the header says, one after the other, each of the size that it has; too_large.
+  /// not as many as the header says, with rising offsets within the batch, each of the size that it has; too_large.
   Result<bool> step();
 
   struct Place {
@@ -24,6 +24,7 @@ class RecordScan {
   const std::optional<Place>& latest() const { return latest_; }
   /// The earliest timestamp so far; -1, which stands for none, is left out.
   int64_t earliest() const { return earliest_; }
+  bool has_record_without_key() const { return has_record_without_key_; }
 
   static constexpr size_t sample_bytes_max = 4096;  // of a key and of a value
   static constexpr size_t sample_headers_max = 16, sample_header_bytes_max = 256;
@@ -39,8 +40,8 @@ class RecordScan {
   };
   /// Instead of look_for(): samples the records from this offset on. found() is the record behind `count` of them.
   void sample(int64_t offset, int64_t count) {
-    sampled_from_ = offset;
-    look_for(INT64_MIN, offset + count);
+    samples_wanted_ = static_cast<size_t>(count);
+    look_for(INT64_MIN, offset);
   }
   const std::vector<Sample>& samples() const { return samples_; }
 
@@ -59,8 +60,9 @@ class RecordScan {
   Unpacker unpacker_;
   std::optional<Place> wanted_, found_, latest_;
   int64_t earliest_ = INT64_MAX;
+  bool has_record_without_key_ = false;
 
-  int64_t sampled_from_ = INT64_MAX;
+  size_t samples_wanted_ = 0;
   std::vector<Sample> samples_;
   bool sampling_ = false;     // the current record is the last of samples_
   Bytes* excerpt_ = nullptr;  // gets the first `excerpt_left_` of the bytes that are passed over
@@ -73,6 +75,7 @@ class RecordScan {
   uint64_t left_ = 0;     // of the record, behind those
   int64_t headers_ = 0;   // that are left of the record
   int32_t records_ = 0;   // that have ended
+  int64_t offset_delta_ = -1;
   int64_t timestamp_ = 0;
 };
 

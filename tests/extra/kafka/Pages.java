@@ -122,8 +122,10 @@ public class Pages {
       all.add(new AlterConfigOp(entry, AlterConfigOp.OpType.SET));
     admin.incrementalAlterConfigs(Map.of(SETTINGS, all)).all().get();
     var compact = new AlterConfigOp(new ConfigEntry("cleanup.policy", "compact"), AlterConfigOp.OpType.APPEND);
+    admin.incrementalAlterConfigs(Map.of(SETTINGS, List.of(compact)), new AlterConfigsOptions().validateOnly(true)).all().get();
+    var tiers = new AlterConfigOp(new ConfigEntry("remote.storage.enable", "true"), AlterConfigOp.OpType.SET);
     refused(InvalidConfigurationException.class, "not supported",
-            () -> admin.incrementalAlterConfigs(Map.of(SETTINGS, List.of(compact))).all().get());
+            () -> admin.incrementalAlterConfigs(Map.of(SETTINGS, List.of(tiers))).all().get());
     var group = new ConfigResource(ConfigResource.Type.GROUP, GROUP);
     refused(InvalidRequestException.class, "only supported", () -> admin.describeConfigs(List.of(group)).all().get());
     try (var producer = producer("transactional.id", "t")) {

@@ -1,0 +1,93 @@
+#include "messaging/compaction/compactor.h"
+
+#include "messaging/compaction/pass.h"
+
+namespace asterism::messaging {
+
+/// How often a partition is looked at: one that is written, and one that is not.
+constexpr Duration written_visit_pause = 1s, idle_visit_pause = 15s;
+/// A compaction that fails leaves chunks behind, so the pause doubles with each failure, this many times.
+constexpr int pause_doublings_max = 8;
+constexpr Duration switch_limit = 30s;
+
+Compactor::Compactor(PartitionedLog& log) : log_(log), context_(log.context()), tasks_(context_.executor) {
+  tasks_.spawn(run());
+}
+
+Task<void> Compactor::run() {
+  while (true) {
+    co_await sleep_for(written_visit_pause);
+    const std::vector<ShardId> groups = compacted_groups();
+    std::erase_if(visits_, [&](const auto& visit) { return !std::ranges::binary_search(groups, visit.first); });
+    for (const ShardId group : groups) co_await visit(group);
+    if (groups.empty()) co_await context_.member.news.wait();
+  }
+}
+
+/// Ascending.
+std::vector<ShardId> Compactor::compacted_groups() const {
+  std::vector<ShardId> groups;
+  for (const auto& [name, topic] : log_.topics().all())
+    if (TopicSettings::of(topic.settings).compacts)
+      groups.insert(groups.end(), topic.partitions.begin(), topic.partitions.end());
+  std::ranges::sort(groups);
+  return groups;
+}
+
+/// None if its topic is not compacted any more.
+std::optional<TopicSettings> Compactor::settings_of(ShardId group) const {
+  const Topic* topic = log_.topics().topic_of(group);
+  if (topic == nullptr) return std::nullopt;
+  const TopicSettings settings = TopicSettings::of(topic->settings);
+  return settings.compacts ? std::optional(settings) : std::nullopt;
+}
+
+Task<void> Compactor::visit(ShardId group) {
+  const std::shared_ptr<Partition> partition = log_.partition(group);
+  if (partition == nullptr || !partition->leads() || context_.member.host.stopped()) co_return;
+  Visit& last = visits_[group];
+  if (context_.executor.now() < (partition->end() == last.end ? last.next : last.next_if_written)) co_return;
+  const std::optional<TopicSettings> settings = settings_of(group);
+  if (!settings) co_return;
+
+  last.end = partition->end();
+  const Result<bool> compacted = co_await compact(*partition, *settings);
+  const Instant now = context_.executor.now();
+  if (compacted) {
+    compactions_ += *compacted ? 1 : 0;
+    last.failures = 0;
+    last.next_if_written = now;
+    last.next = *compacted ? now : now + idle_visit_pause;
+    co_return;
+  }
+  if (compacted.error().code != ErrorCode::not_leader) {
+    ++failures_;
+    context_.log.warning("group {} is compacted later: {}", group, compacted.error().message);
+  }
+  last.failures = std::min(last.failures + 1, pause_doublings_max);
+  last.next = last.next_if_written = now + written_visit_pause * (1 << last.failures);
+}
+
+/// False: it was not due.
+Task<Result<bool>> Compactor::compact(Partition& partition, const TopicSettings& settings) {
+  if (partition.dirty_start() == partition.end() && partition.compacted().tombstones.empty()) co_return false;
+  if (!co_await partition.become_ready(context_.executor.now() + switch_limit))
+    co_return fail(ErrorCode::not_leader, "the partition has no leader");
+  CompactionPass pass(partition, context_.executor,
+                      {.settings = settings,
+                       .now_ms = context_.clock.wall_now().us / 1000,
+                       .key_table_bytes = 2 * third_of_memory(context_),
+                       .seed = context_.random.next(),
+                       .defects = context_.defects});
+  CO_TRY(const std::optional<CompactedPrefix> prefix, co_await pass.run());
+  if (!prefix || !settings_of(partition.group())) co_return false;
+  CO_TRY_STATUS(co_await partition.switch_prefix(*prefix, pass.term(), context_.executor.now() + switch_limit));
+  co_return true;
+}
+
+void Compactor::report(MetricsPage& page) const {
+  page.counter("asterism_log_compactions_total", "Compactions of partitions that this node led.", compactions_);
+  page.counter("asterism_log_compaction_failures_total", "Compactions that failed and are tried again.", failures_);
+}
+
+}  // namespace asterism::messaging

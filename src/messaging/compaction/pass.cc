@@ -1,0 +1,172 @@
+#include "messaging/compaction/pass.h"
+
+#include <algorithm>
+
+#include "messaging/defects.h"
+
+namespace asterism::messaging {
+
+constexpr uint64_t pass_read_bytes = 1 << 20;
+constexpr uint64_t chunk_bytes_max = 512 << 10, chunks_of_segment = 4;
+constexpr uint64_t packed_batch_bytes_max = 64 << 10;
+constexpr Duration pass_turn = 1ms, chunk_limit = 30s;
+
+CompactionPass::CompactionPass(Partition& partition, Executor& executor, Options options)
+    : partition_(partition),
+      log_(*partition.kept_log()),
+      executor_(executor),
+      options_(std::move(options)),
+      term_(partition.ready_term()),
+      generation_(partition.compacted().generation()),
+      dirty_start_(partition.dirty_start()),
+      expired_tombstones_end_(
+          partition.compacted().end_of_expired_tombstones(options_.now_ms, options_.settings.tombstone_retention_ms)),
+      chunk_bytes_(std::min(chunk_bytes_max, options_.settings.segment_bytes / chunks_of_segment)),
+      turn_began_(executor.now()) {
+  made_.start = partition.start();
+  for (const CompactedPrefix::Tombstones& each : partition.compacted().tombstones)
+    if (each.end > expired_tombstones_end_) made_.tombstones.push_back(each);
+}
+
+Task<Result<std::optional<CompactedPrefix>>> CompactionPass::run() {
+  // The files still have what the last compaction has replaced, which would count as dirty.
+  if (log_.first_index() < partition_.compacted().first_needed) co_return std::nullopt;
+  const bool has_expired_tombstones = expired_tombstones_end_ > made_.start;
+  CO_TRY(const uint64_t limit, co_await find_due_end());
+  if (limit == dirty_start_ && !has_expired_tombstones) co_return std::nullopt;
+  CO_TRY(const uint64_t end, co_await note_keys(limit));
+  if (end == dirty_start_ && !has_expired_tombstones) co_return std::nullopt;
+
+  CO_TRY_STATUS(co_await copy(end));
+  if (has_new_tombstones_) made_.note_tombstones(options_.now_ms, options_.settings.tombstone_retention_ms);
+  CO_TRY(made_.first_needed, co_await find_first_needed());
+  CO_TRY_STATUS(check_unchanged());
+  co_return std::move(made_);
+}
+
+/// Behind the records that the settings want compacted now.
+Task<Result<uint64_t>> CompactionPass::find_due_end() {
+  const TopicSettings& settings = options_.settings;
+  uint64_t old_end = partition_.end();
+  if (old_end > dirty_start_ && settings.min_compaction_lag_ms > 0) {
+    CO_TRY(const auto young, co_await log_.find_time(options_.now_ms - settings.min_compaction_lag_ms + 1));
+    if (young) old_end = std::min(old_end, young->first_record);
+  }
+  if (old_end <= dirty_start_) co_return dirty_start_;
+
+  if (settings.max_compaction_lag_ms < options_.now_ms) {
+    CO_TRY(const auto oldest, co_await log_.read(dirty_start_, 1));
+    if (!oldest.empty() && oldest.front().timestamp_ms < options_.now_ms - settings.max_compaction_lag_ms)
+      co_return old_end;
+  }
+  // As in Kafka, the segment that is being written stays as it is.
+  CO_TRY(const raft::KeptLog::SegmentStart last, co_await log_.segment_start(old_end));
+  const CompactedPrefix& prefix = partition_.compacted();
+  const auto dirty =
+      static_cast<double>(last.bytes_before - std::min(last.bytes_before, prefix.bytes_before(last.index)));
+  const bool is_due = dirty >= settings.dirty_ratio * (dirty + static_cast<double>(prefix.bytes()));
+  co_return is_due ? std::max(last.record, dirty_start_) : dirty_start_;
+}
+
+/// Returns the offset behind the records whose keys it has noted.
+Task<Result<uint64_t>> CompactionPass::note_keys(uint64_t limit) {
+  const int64_t lag_ms = options_.settings.min_compaction_lag_ms;
+  keys_.emplace(dirty_start_, limit - dirty_start_, options_.key_table_bytes, options_.seed);
+  uint64_t records = 0, without_key = 0;
+  const auto note = [&](const kafka::RecordBatch& header, const kafka::RecordView& record) {
+    if (lag_ms > 0 && header.max_timestamp > options_.now_ms - lag_ms) return false;
+    ++records;
+    if (!record.key) ++without_key;
+    return !record.key || keys_->add(*record.key, record.offset);
+  };
+  CO_TRY(const uint64_t end, co_await walk(dirty_start_, limit, note));
+
+  // A copy that fills the disk would stop the producers, and free nothing.
+  const uint64_t record_bytes = read_bytes_ / std::max<uint64_t>(records, 1);
+  const uint64_t needed = partition_.compacted().bytes() + record_bytes * (keys_->keys() + without_key);
+  if (needed > log_.reserve().spare_bytes())
+    co_return fail(ErrorCode::no_space, "the disk has no room for a copy of up to {} bytes", needed);
+  co_return end;
+}
+
+Task<Status> CompactionPass::copy(uint64_t end) {
+  packer_.emplace(made_.start, std::min(packed_batch_bytes_max, chunk_bytes_));
+  const auto pack = [this](const kafka::RecordBatch& header, const kafka::RecordView& record) {
+    if (stays(record)) packer_->add(header, record);
+    return true;
+  };
+  CO_TRY(std::ignore, co_await walk(made_.start, end, pack));
+  packer_->finish(end);
+  co_return co_await store_chunk();
+}
+
+bool CompactionPass::stays(const kafka::RecordView& record) {
+  if (!record.key) return true;  // it was written before the topic became a compacted one
+  if (keys_->is_replaced(*record.key, record.offset)) return false;
+  if (record.has_value) return true;
+  if (record.offset < expired_tombstones_end_ || options_.defects.has(defect::drop_tombstones_at_once)) return false;
+  has_new_tombstones_ |= record.offset >= dirty_start_;
+  return true;
+}
+
+/// Returns the offset at which it has ended.
+Task<Result<uint64_t>> CompactionPass::walk(uint64_t from, uint64_t to, Visit visit) {
+  has_stopped_ = false;
+  while (from < to && !has_stopped_) {
+    Partition::Fetched fetched;
+    const Answer<void> read = co_await partition_.fetch(from, pass_read_bytes, fetched);
+    CO_TRY_STATUS(check_unchanged());
+    if (!read || fetched.batches.empty()) co_return fail(ErrorCode::unavailable, "offset {} cannot be read", from);
+    for (const BytesView batch : fetched.batches) {
+      if (from == to || has_stopped_) break;
+      CO_TRY(from, co_await walk_batch(batch, from, to, visit));
+    }
+  }
+  co_return from;
+}
+
+Task<Result<uint64_t>> CompactionPass::walk_batch(BytesView batch, uint64_t from, uint64_t to, const Visit& visit) {
+  CO_TRY(const kafka::RecordBatch header, kafka::read_batch_header(batch));
+  read_bytes_ += batch.size();
+  const auto batch_end = static_cast<uint64_t>(header.next_offset());
+  if (batch_end <= from) co_return fail(ErrorCode::corrupt, "the batch with offset {} ends at {}", from, batch_end);
+  kafka::RecordReader reader(header, batch);
+  while (true) {
+    CO_TRY(const std::optional<kafka::RecordView> record, reader.next());
+    if (!record || record->offset >= std::min(to, batch_end)) co_return std::min(to, batch_end);
+    if (record->offset < from) continue;
+    has_stopped_ = !visit(header, *record);
+    if (has_stopped_) co_return record->offset;
+    from = record->offset + 1;
+    if (packer_ && packer_->bytes() >= chunk_bytes_) CO_TRY_STATUS(co_await store_chunk());
+    if (executor_.now() < turn_began_ + pass_turn) continue;
+    co_await long_turn();
+    turn_began_ = executor_.now();
+  }
+}
+
+Task<Status> CompactionPass::store_chunk() {
+  CO_TRY_STATUS(check_unchanged());
+  const kafka::BatchPacker::Packed packed = packer_->take();
+  CO_TRY(const raft::LogIndex index,
+         co_await partition_.store_chunk(packed.batches, term_, executor_.now() + chunk_limit));
+  made_.chunks.push_back(
+      {.index = index, .end = packed.end, .latest_ms = packed.latest_ms, .bytes = packed.batches.size()});
+  co_return Status();
+}
+
+/// The first chunk, or the first batch that stays dirty if that is earlier.
+Task<Result<raft::LogIndex>> CompactionPass::find_first_needed() {
+  const raft::LogIndex first_chunk = made_.chunks.front().index;
+  if (options_.defects.has(defect::cut_dirty_records)) co_return first_chunk;
+  CO_TRY(const auto dirty, co_await log_.read(made_.end(), 1));
+  if (!dirty.empty()) co_return std::min(first_chunk, dirty.front().index);
+  co_return first_chunk;
+}
+
+Status CompactionPass::check_unchanged() const {
+  if (partition_.leads_in(term_) && partition_.compacted().generation() == generation_) return {};
+  return fail(ErrorCode::not_leader, "the partition has another leader, or its compacted records were deleted");
+}
+
+}  // namespace asterism::messaging

@@ -1,0 +1,60 @@
+// One compaction of a partition, on its leader.
+#pragma once
+
+#include "messaging/compaction/key_table.h"
+#include "messaging/partition.h"
+#include "messaging/records/batch_packer.h"
+
+namespace asterism::messaging {
+
+/// Copies the records that stay into new chunks. Every error leaves the partition as it was, but for chunks that the
+/// next compaction removes.
+class CompactionPass {
+ public:
+  struct Options {
+    TopicSettings settings;
+    int64_t now_ms = 0;
+    uint64_t key_table_bytes = 0;
+    uint64_t seed = 0;
+    Defects defects{};
+  };
+
+  /// The partition must be ready to lead. It and the executor must outlive the pass.
+  CompactionPass(Partition& partition, Executor& executor, Options options);
+
+  /// The prefix for Partition::switch_prefix(); none if the settings ask for no compaction now.
+  /// Errors: no_space; not_leader, also if the prefix has changed meanwhile; others of reading and writing.
+  Task<Result<std::optional<CompactedPrefix>>> run();
+  raft::Term term() const { return term_; }
+
+ private:
+  /// False ends the walk before that record.
+  using Visit = std::function<bool(const kafka::RecordBatch&, const kafka::RecordView&)>;
+
+  Task<Result<uint64_t>> find_due_end();
+  Task<Result<uint64_t>> note_keys(uint64_t limit);
+  Task<Status> copy(uint64_t end);
+  bool stays(const kafka::RecordView& record);
+  Task<Result<uint64_t>> walk(uint64_t from, uint64_t to, Visit visit);
+  Task<Result<uint64_t>> walk_batch(BytesView batch, uint64_t from, uint64_t to, const Visit& visit);
+  Task<Status> store_chunk();
+  Task<Result<raft::LogIndex>> find_first_needed();
+  Status check_unchanged() const;
+
+  Partition& partition_;
+  raft::KeptLog& log_;
+  Executor& executor_;
+  const Options options_;
+  const raft::Term term_;
+  const uint64_t generation_, dirty_start_, expired_tombstones_end_;
+  const uint64_t chunk_bytes_;
+  std::optional<KeyTable> keys_;
+  std::optional<kafka::BatchPacker> packer_;
+  CompactedPrefix made_;
+  uint64_t read_bytes_ = 0;
+  bool has_stopped_ = false;  // the walk
+  bool has_new_tombstones_ = false;
+  Instant turn_began_;
+};
+
+}  // namespace asterism::messaging
