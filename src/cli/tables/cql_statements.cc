@@ -53,8 +53,8 @@ bool opens(const Token& token) {
                                             token.text.starts_with("$$") || token.text.starts_with("/*"));
 }
 
-bool ends_at_line(const Token& first) {
-  return !shell_command(first.text).empty() || first.is(Keyword::k_describe) || first.is(Keyword::k_desc);
+bool ends_at_line(const Token& first, std::string_view statement) {
+  return !shell_command(statement).empty() || first.is(Keyword::k_describe) || first.is(Keyword::k_desc);
 }
 
 /// Adds the words that begin with what is typed, in its case where they are keywords.
@@ -192,7 +192,7 @@ std::optional<StatementSplitter::Statement> StatementSplitter::next(bool last) {
       drop(at_ + begin + 1);
       continue;
     }
-    const size_t newline = ends_at_line(first) ? text.find('\n', begin) : std::string_view::npos;
+    const size_t newline = ends_at_line(first, text) ? text.find('\n', begin) : std::string_view::npos;
     const bool batch = first.is(Keyword::k_begin);
     bool applied = false, closed = false;
     size_t end = text.size();
