@@ -1,8 +1,8 @@
 """Random conditional writes, and random statements on counters.
 
 Left out is what is known to differ: increments of a counter that was deleted, writetime(), rows that no INSERT made in
-tables with static columns, and elements of frozen maps. An invalid comparison stands alone, as Cassandra evaluates several
-conditions in no fixed order."""
+tables with static columns, elements of frozen maps, and the order of a map's values. An invalid comparison stands alone, as
+Cassandra evaluates several conditions in no fixed order."""
 
 from random_cql import SCALARS, RandomCql, Table, arguments
 
@@ -77,18 +77,20 @@ class RandomConditions(Unstamped):
     def condition(self, table: Table, alone: bool) -> str:
         subject = self.choose.choice(table.static + table.regular or table.partition)
         kind = table.types[subject]
+        is_in_map = False
         if "<" in kind and not kind.startswith("tuple") and self.often(0.5):
             key, value = arguments(kind)[0], arguments(kind)[-1]
             if self.often(0.4) or kind.startswith("frozen<map"):
                 return self.choose.choice([f"{subject} CONTAINS {self.value(value)}",
                                            f"{subject} CONTAINS KEY {self.value(key)}"])
             subject += f"[{self.number('int', 0, 3) if 'list' in kind else self.value(key)}]"
+            is_in_map = kind.startswith("map")
             kind = value
         if self.often(0.15):
             return f"{subject} IN ({', '.join(self.operand(kind) for _ in range(self.choose.randrange(4)))})"
         operand = self.operand(kind)
         is_nothing = operand == "null" or "[]" in operand or "{}" in operand
-        operators = 2 * ["=", "!="] + (["<", "<=", ">", ">="] if alone or not is_nothing else [])
+        operators = 2 * ["=", "!="] + (["<", "<=", ">", ">="] if (alone or not is_nothing) and not is_in_map else [])
         return f"{subject} {self.choose.choice(operators)} {operand}"
 
 

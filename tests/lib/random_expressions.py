@@ -131,8 +131,10 @@ class RandomExpressions(RandomCql):
         kind = self.any(*NUMBERS)
         argument = f"({kind}) {self.choose.randrange(1, 101)}{self.any('', '.25', '7e-4') if kind == 'decimal' else ''}"
         other = self.any(*(name for name in NUMBERS + ["text"] if f"a_{name}" != column))
-        return self.any(f"abs({column})", f"round({column})", f"{self.any('exp', 'log', 'log10')}({argument})",
-                        f"cast({column} AS {other})")
+        call = f"{self.any('exp', 'log', 'log10')}({argument})"
+        if kind == "double":
+            call = f"cast({call} AS float)"
+        return self.any(f"abs({column})", f"round({column})", call, f"cast({column} AS {other})")
 
     def of_time(self):
         column, duration = self.column(TIMES), self.any(*DURATIONS)

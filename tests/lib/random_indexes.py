@@ -10,7 +10,7 @@ TARGETS = ["p", "q", "c", "d", "s", "v", "w", "n", "l", "e", "keys(m)", "values(
 CLASSES = ["", "", " USING 'sai'", " USING 'sai'", " USING 'legacy_local_table'", " USING 'nothing'"]
 OPTIONS = ["{'case_sensitive': false}", "{'case_sensitive': 'maybe'}", "{'ascii': 'false'}", "{'colour': 'red'}"]
 SPARE = """CREATE TABLE spare (k int, c text, "N" text, v int, m map<text, int>, f frozen<list<int>>, d duration,
-    PRIMARY KEY (k, c))"""
+    unindexed text, PRIMARY KEY (k, c))"""
 SPARE_TARGETS = ["k", "c", '"N"', '"N"', "v", "m", "keys(m)", "entries(m)", "full(m)", "f", "full(f)", "d", "keys(v)",
                  "nothing", "v, c"]
 
@@ -30,7 +30,7 @@ class RandomIndexes:
         for target in self.choose.sample(TARGETS, 10):
             using = " USING 'sai'" if self.often(share_of_sai) else ""
             if share_of_sai == 1 and target == "n":
-                using += " WITH OPTIONS = {'case_sensitive': false}"
+                using += " WITH OPTIONS = {'case_sensitive': false, 'normalize': true, 'ascii': true}"
             self.tables.append(Definition(f"CREATE INDEX ON t ({target}){using}"))
         self.tables.append(Definition(SPARE))
 
@@ -92,7 +92,10 @@ class RandomIndexes:
         if "nothing" in using:
             return f'CREATE CUSTOM INDEX ON spare ("N"){using}'
         if self.often(0.2):
-            return f'CREATE INDEX ON spare ("N"){using} WITH OPTIONS = {self.choose.choice(OPTIONS)}'
+            options = self.choose.choice(OPTIONS)
+            # A second index would be a second fault of the statement, and either may be reported.
+            column = "unindexed" if "colour" in options else '"N"'
+            return f"CREATE INDEX ON spare ({column}){using} WITH OPTIONS = {options}"
         condition = "IF NOT EXISTS " if self.often(0.3) else ""
         return f"CREATE INDEX {condition}{name if self.often(0.5) else ''} ON spare ({target}){using}"
 

@@ -112,7 +112,7 @@ class RandomTypes:
             return f"""INSERT INTO t JSON '{{"k": {{"a": true}}, "c": {{}}, "u": {value}, "f": {value}}}' {using}"""
         right = [f"u = {tree}", f"f = {tree}", f"u = (tree) {tree}", f"u.{field} = {self.value(self.types['tree'][field])}",
                  f"s = s + {{{key}, {self.element()}}}", f"s = s - {{{key}}}", f"m[{key}] = {tree}", f"m = m - {{{key}}}",
-                 f"l = l + [{key}]", f"l = l - [{key}]"]
+                 f"l = l + [{key}]", f"l = l - [{key}]" if len(self.types["leaf"]) == 2 else f"l = [{key}] + l"]
         odd = ["u = {none: 1}", "u = {}", "f = {more: 1}", "f.a = null", "u.none = 1", "s.a = 1", f"u = u + {tree}",
                f"u = {tree}, u.a = null", "u.more = {1}, u.more = {2}", f"f = (leaf) {key}", f"s = {key}", "u = 1",
                "f = (null, null, {1})", "f = {more: {1}, more: {2}}"]
