@@ -60,7 +60,7 @@ Configs broker_configs(PartitionedLog& log, const NodeInfo& node) {
   add("default.replication.factor", number, log.default_copies());
   add("auto.create.topics.enable", boolean, true);
   add("delete.topic.enable", boolean, true);
-  add("log.cleaner.enable", boolean, false);
+  add("log.cleaner.enable", boolean, true);
   add("log.retention.hours", number, messaging::TopicSettings::of({}).retention_ms / (1h / 1ms));
   add("socket.request.max.bytes", number, Server::request_bytes_max);
   add("max.connections", number, Server::connections_max);
