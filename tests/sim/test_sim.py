@@ -79,11 +79,14 @@ def test_planted_bugs_are_found(defect):
 def test_a_failed_seed_tells_its_story():
     _, results = sim("--plant", "quorum_off_by_one", "--seeds", 20, "--jobs", 2)
     seed = max((result for result in results if not result["ok"]), key=lambda result: result["faults"])["seed"]
-    done = subprocess.run([ASTERISM, "sim", "--plant", "quorum_off_by_one", "--seed", str(seed)],
-                          stdout=subprocess.PIPE, text=True)
-    assert done.returncode == 1
-    assert "FAILED" in done.stdout
-    assert "loses power" in done.stdout or "nothing passes" in done.stdout
+    end, whole = (subprocess.run([ASTERISM, "sim", "--plant", "quorum_off_by_one", "--seed", str(seed), *more],
+                                 stdout=subprocess.PIPE, text=True) for more in ([], ["--story"]))
+    assert end.returncode == whole.returncode == 1
+    assert "FAILED" in end.stdout
+    assert "loses power" in whole.stdout or "nothing passes" in whole.stdout
+    # Without --story it shows the last lines, which may all be later than the faults.
+    shown = end.stdout.split("(--story shows all)\n")[1].splitlines()[:80]
+    assert "\n".join(shown) in whole.stdout and len(shown) == 80
 
 
 def test_unknown_defects_are_refused():
