@@ -9,8 +9,8 @@ namespace asterism::messaging {
 namespace {
 
 /// The first two begin with the partition's group as a varint. Then: nothing, answered by start, end and the end of
-/// the compacted records, which earlier releases leave out; the offset
-/// before which records are cut, and batches. The third is an OffsetCommit request.
+/// the compacted records, which earlier releases leave out; the offset before which records are cut, and batches.
+/// The third is an OffsetCommit request.
 constexpr RpcMethod partition_latest_offsets = 206, partition_refill = 207, coordinator_commit = 208;
 
 constexpr const char *topics_part = "topics", *offsets_part = "offsets-";
@@ -263,7 +263,8 @@ Task<Status> LogBackup::save_partition(ShardId group, size_t index, Offsets offs
       // Retention may have overtaken the backup.
       CO_TRY(const Offsets now, co_await latest_offsets(group));
       if (now.start <= next) co_return fail(fetched.error());
-      co_return co_await save_partition(group, index, {.start = now.start, .end = offsets.end}, out);
+      co_return co_await save_partition(
+          group, index, {.start = now.start, .end = offsets.end, .compacted_end = now.compacted_end}, out);
     }
     if (fetched->empty()) co_return fail(ErrorCode::unavailable, "its leader lacks offset {}", next);
     for (BytesView rest = *fetched; !rest.empty();) {
@@ -271,7 +272,8 @@ Task<Status> LogBackup::save_partition(ShardId group, size_t index, Offsets offs
       const auto& [header, batch] = taken;
       record.assign(1, batch_kind);
       // After a compaction batches have other bounds than before.
-      if (static_cast<uint64_t>(header.base_offset) < next && next > offsets.start) {
+      const bool may_be_repacked = next > offsets.start || next < offsets.compacted_end;
+      if (static_cast<uint64_t>(header.base_offset) < next && may_be_repacked) {
         CO_TRY(const Bytes clipped, kafka::clip_batch(header, batch, next));
         record += clipped;
       } else {
