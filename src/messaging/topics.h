@@ -7,7 +7,7 @@
 
 #include "cluster/cluster_state.h"
 #include "gateway/permission.h"
-#include "messaging/kafka/codec.h"
+#include "messaging/records/codec.h"
 #include "messaging/topic_settings.h"
 
 namespace asterism::messaging {

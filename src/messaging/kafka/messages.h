@@ -3,7 +3,7 @@
 #pragma once
 
 #include "messaging/kafka/api.h"
-#include "messaging/kafka/codec.h"
+#include "messaging/records/codec.h"
 
 namespace asterism::kafka {
 

@@ -4,7 +4,7 @@
 
 #include "gateway/workload.h"
 #include "messaging/records/record_batch.h"
-#include "messaging/workload_session.h"
+#include "messaging/kafka/workloads/session.h"
 
 namespace asterism::simulation {
 

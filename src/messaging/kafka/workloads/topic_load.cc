@@ -1,6 +1,6 @@
-#include "messaging/workload.h"
+#include "messaging/kafka/workloads/topic_load.h"
 
-#include "messaging/workload_session.h"
+#include "messaging/kafka/workloads/session.h"
 
 namespace asterism::simulation {
 

@@ -1,4 +1,4 @@
-#include "messaging/compaction/workload.h"
+#include "messaging/kafka/workloads/compacted_load.h"
 
 namespace asterism::simulation {
 

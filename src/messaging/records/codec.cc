@@ -1,4 +1,4 @@
-#include "messaging/kafka/codec.h"
+#include "messaging/records/codec.h"
 
 #include <numeric>
 

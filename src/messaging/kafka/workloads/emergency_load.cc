@@ -1,7 +1,7 @@
-#include "messaging/emergency_load.h"
+#include "messaging/kafka/workloads/emergency_load.h"
 
 #include "messaging/records/record_batch.h"
-#include "messaging/workload_session.h"
+#include "messaging/kafka/workloads/session.h"
 
 namespace asterism::simulation {
 namespace {
