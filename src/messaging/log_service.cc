@@ -1,16 +1,16 @@
 #include "messaging/log_service.h"
 
 #include "messaging/compaction/compactor.h"
-#include "messaging/kafka/workloads/compacted_load.h"
 #include "messaging/defects.h"
-#include "messaging/kafka/workloads/emergency_load.h"
 #include "messaging/kafka/server.h"
+#include "messaging/kafka/workloads/compacted_load.h"
+#include "messaging/kafka/workloads/emergency_load.h"
+#include "messaging/kafka/workloads/topic_load.h"
 #include "messaging/log_backup.h"
 #include "messaging/log_console.h"
 #include "messaging/log_report.h"
 #include "messaging/log_verify.h"
 #include "messaging/neighbour_topics.h"
-#include "messaging/kafka/workloads/topic_load.h"
 
 namespace asterism::messaging {
 

@@ -31,26 +31,49 @@ enum class ApiKey : int16_t {
   delete_records = 21,
   init_producer_id = 22,
   offset_for_leader_epoch = 23,
+  add_partitions_to_txn = 24,
+  add_offsets_to_txn = 25,
+  end_txn = 26,
+  write_txn_markers = 27,
+  txn_offset_commit = 28,
   describe_acls = 29,
+  create_acls = 30,
+  delete_acls = 31,
   describe_configs = 32,
   alter_configs = 33,
   describe_log_dirs = 35,
   sasl_authenticate = 36,
   create_partitions = 37,
+  create_delegation_token = 38,
+  renew_delegation_token = 39,
+  expire_delegation_token = 40,
+  describe_delegation_token = 41,
   delete_groups = 42,
+  elect_leaders = 43,
   incremental_alter_configs = 44,
+  alter_partition_reassignments = 45,
+  list_partition_reassignments = 46,
   offset_delete = 47,
+  describe_user_scram_credentials = 50,
+  alter_user_scram_credentials = 51,
   describe_cluster = 60,
   describe_producers = 61,
+  describe_transactions = 65,
+  list_transactions = 66,
+  consumer_group_heartbeat = 68,
+  consumer_group_describe = 69,
 };
+
+inline constexpr int16_t never_flexible = INT16_MAX;
 
 struct Api {
   ApiKey key;
   const char* name;
-  int16_t oldest, newest;    // versions that are served
-  int16_t first_flexible;    // INT16_MAX: none is
-  int16_t oldest_announced;  // where clients draw conclusions from it
+  int16_t oldest, newest;  // versions that are served
+  int16_t first_flexible;
 
+  /// Librdkafka before 2.8 compresses nothing unless version 0 of Produce is announced.
+  int16_t oldest_announced() const { return key == ApiKey::produce ? int16_t{0} : oldest; }
   bool flexible(int16_t version) const { return version >= first_flexible; }
 };
 
@@ -69,12 +92,14 @@ enum class Error : int16_t {
   leader_not_available = 5,
   not_leader_or_follower = 6,
   request_timed_out = 7,
+  broker_not_available = 8,
   message_too_large = 10,
   offset_metadata_too_large = 12,
   coordinator_load_in_progress = 14,
   coordinator_not_available = 15,
   not_coordinator = 16,
   invalid_topic = 17,
+  not_enough_replicas = 19,
   invalid_required_acks = 21,
   illegal_generation = 22,
   inconsistent_group_protocol = 23,
@@ -97,30 +122,54 @@ enum class Error : int16_t {
   invalid_config = 40,
   invalid_request = 42,
   unsupported_for_message_format = 43,
+  policy_violation = 44,
   out_of_order_sequence_number = 45,
   duplicate_sequence_number = 46,
   invalid_producer_epoch = 47,
+  invalid_txn_state = 48,
+  invalid_producer_id_mapping = 49,
+  invalid_transaction_timeout = 50,
+  concurrent_transactions = 51,
   transactional_id_authorization_failed = 53,
   security_disabled = 54,
+  operation_not_attempted = 55,
   storage_error = 56,
   sasl_authentication_failed = 58,
   unknown_producer_id = 59,
+  reassignment_in_progress = 60,
+  delegation_token_auth_disabled = 61,
+  non_empty_group = 68,
   group_id_not_found = 69,
   fetch_session_id_not_found = 70,
   invalid_fetch_session_epoch = 71,
-  non_empty_group = 68,
   topic_deletion_disabled = 73,
   fenced_leader_epoch = 74,
   unknown_leader_epoch = 75,
   unsupported_compression_type = 76,
   member_id_required = 79,
+  preferred_leader_not_available = 80,
   group_max_size_reached = 81,
   fenced_instance_id = 82,
+  eligible_leaders_not_available = 83,
+  election_not_needed = 84,
+  no_reassignment_in_progress = 85,
   group_subscribed_to_topic = 86,
   invalid_record = 87,
+  unstable_offset_commit = 88,
   throttling_quota_exceeded = 89,
+  producer_fenced = 90,
+  resource_not_found = 91,
+  duplicate_resource = 92,
+  unacceptable_credential = 93,
   unknown_topic_id = 100,
+  transactional_id_not_found = 105,
+  fenced_member_epoch = 110,
+  unreleased_instance_id = 111,
+  unsupported_assignor = 112,
+  stale_member_epoch = 113,
   mismatched_endpoint_type = 114,
+  transaction_abortable = 120,
+  invalid_regular_expression = 128,
 };
 
 }  // namespace asterism::kafka

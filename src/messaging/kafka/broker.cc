@@ -53,8 +53,6 @@ Broker::Broker(messaging::PartitionedLog& log) : log_(log), memory_(messaging::t
 
 ServiceContext& Broker::context() const { return log_.context(); }
 
-bool Client::knows(std::string_view topic) const { return messaging::may_see(principal, topic); }
-
 /// Clients log in where they find that they can.
 bool Broker::is_announced(const Api& api) const {
   return context().logins != nullptr || (api.key != ApiKey::sasl_handshake && api.key != ApiKey::sasl_authenticate);
@@ -80,19 +78,14 @@ Error error_of(const asterism::Error& error) {
 template <class Request>
 Task<Result<Buffers>> Broker::answer(Client& client, const RequestHeader& header, BytesView body) {
   CO_TRY(Request request, decode<Request>(body, header.api_version));
-  if constexpr (requires { serve(client, std::move(request), header.api_version); }) {
-    auto response = co_await serve(client, std::move(request), header.api_version);
-    co_return count_and_frame(context().traffic, header, response);
-  } else {
-    auto response = co_await serve(client, std::move(request));
-    co_return count_and_frame(context().traffic, header, response);
-  }
+  auto response = co_await serve(client, std::move(request), header.api_version);
+  co_return count_and_frame(context().traffic, header, response);
 }
 
 Task<Result<Buffers>> Broker::serve_produce(Client& client, const RequestHeader& header, const Buffer& message,
                                             BytesView body) {
   CO_TRY(auto request, decode<ProduceRequest>(body, header.api_version));
-  auto response = co_await produce(client, std::move(request), message);
+  auto response = co_await produce(client, std::move(request), header.api_version, message);
   co_return response ? count_and_frame(context().traffic, header, *response) : Buffers();
 }
 
@@ -150,7 +143,7 @@ Task<Result<Buffers>> Broker::serve(Client& client, const Buffer& message) {
   if (header.api_version < api->oldest || header.api_version > api->newest) {
     if (api->key == ApiKey::api_versions) {
       // Clients that are newer than this learn what it understands.
-      auto response = co_await serve(client, ApiVersionsRequest());
+      auto response = co_await serve(client, ApiVersionsRequest(), 0);
       response.error = Error::unsupported_version;
       header.api_version = 0;
       co_return frame(header, response);
@@ -162,74 +155,19 @@ Task<Result<Buffers>> Broker::serve(Client& client, const Buffer& message) {
     co_return co_await serve_login(client, header, request);
   if (client.login != nullptr && api->key != ApiKey::api_versions)
     co_return fail(ErrorCode::unauthorized, "{} came before a login", api->name);
-  switch (api->key) {
-    case ApiKey::produce:
-      co_return co_await serve_produce(client, header, message, request);
-    case ApiKey::fetch:
-      co_return co_await answer<FetchRequest>(client, header, request);
-    case ApiKey::list_offsets:
-      co_return co_await answer<ListOffsetsRequest>(client, header, request);
-    case ApiKey::offset_for_leader_epoch:
-      co_return co_await answer<OffsetForLeaderEpochRequest>(client, header, request);
-    case ApiKey::init_producer_id:
-      co_return co_await answer<InitProducerIdRequest>(client, header, request);
-    case ApiKey::delete_records:
-      co_return co_await answer<DeleteRecordsRequest>(client, header, request);
-    case ApiKey::describe_log_dirs:
-      co_return co_await answer<DescribeLogDirsRequest>(client, header, request);
-    case ApiKey::describe_producers:
-      co_return co_await answer<DescribeProducersRequest>(client, header, request);
-    case ApiKey::describe_acls:
-      co_return co_await answer<DescribeAclsRequest>(client, header, request);
-    case ApiKey::api_versions:
-      co_return co_await answer<ApiVersionsRequest>(client, header, request);
-    case ApiKey::metadata:
-      co_return co_await answer<MetadataRequest>(client, header, request);
-    case ApiKey::describe_cluster:
-      co_return co_await answer<DescribeClusterRequest>(client, header, request);
-    case ApiKey::create_topics:
-      co_return co_await answer<CreateTopicsRequest>(client, header, request);
-    case ApiKey::delete_topics:
-      co_return co_await answer<DeleteTopicsRequest>(client, header, request);
-    case ApiKey::create_partitions:
-      co_return co_await answer<CreatePartitionsRequest>(client, header, request);
-    case ApiKey::describe_configs:
-      co_return co_await answer<DescribeConfigsRequest>(client, header, request);
-    case ApiKey::alter_configs:
-      co_return co_await answer<AlterConfigsRequest>(client, header, request);
-    case ApiKey::incremental_alter_configs:
-      co_return co_await answer<IncrementalAlterConfigsRequest>(client, header, request);
-    default:
-      co_return co_await serve_group(client, header, request);
-  }
+  if (api->key == ApiKey::produce) co_return co_await serve_produce(client, header, message, request);
+  co_return co_await dispatch(client, header, request);
 }
 
-Task<Result<Buffers>> Broker::serve_group(Client& client, const RequestHeader& header, BytesView request) {
+Task<Result<Buffers>> Broker::dispatch(Client& client, const RequestHeader& header, BytesView body) {
   switch (static_cast<ApiKey>(header.api_key)) {
-    case ApiKey::find_coordinator:
-      co_return co_await answer<FindCoordinatorRequest>(client, header, request);
-    case ApiKey::join_group:
-      co_return co_await answer<JoinGroupRequest>(client, header, request);
-    case ApiKey::sync_group:
-      co_return co_await answer<SyncGroupRequest>(client, header, request);
-    case ApiKey::heartbeat:
-      co_return co_await answer<HeartbeatRequest>(client, header, request);
-    case ApiKey::leave_group:
-      co_return co_await answer<LeaveGroupRequest>(client, header, request);
-    case ApiKey::offset_commit:
-      co_return co_await answer<OffsetCommitRequest>(client, header, request);
-    case ApiKey::offset_fetch:
-      co_return co_await answer<OffsetFetchRequest>(client, header, request);
-    case ApiKey::offset_delete:
-      co_return co_await answer<OffsetDeleteRequest>(client, header, request);
-    case ApiKey::describe_groups:
-      co_return co_await answer<DescribeGroupsRequest>(client, header, request);
-    case ApiKey::list_groups:
-      co_return co_await answer<ListGroupsRequest>(client, header, request);
-    case ApiKey::delete_groups:
-      co_return co_await answer<DeleteGroupsRequest>(client, header, request);
+#define ANSWER(Name, ...)  \
+  case Name##Request::api: \
+    return answer<Name##Request>(client, header, body);
+    KAFKA_ANSWERED_APIS(ANSWER)
+#undef ANSWER
     default:
-      co_return fail(ErrorCode::unsupported, "API {} is not served", header.api_key);
+      return finished<Result<Buffers>>(fail(ErrorCode::unsupported, "API {} is not served", header.api_key));
   }
 }
 

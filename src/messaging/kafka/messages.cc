@@ -71,43 +71,13 @@ void encode(FetchResponse& message, int16_t version, BufferWriter& out) {
   Encoder(out, version, find_api(static_cast<int16_t>(ApiKey::fetch))->flexible(version))(message);
 }
 
-#define BOTH_WAYS(Message)                                                  \
+#define BOTH_WAYS(Message, ...)                                             \
   template Result<Message##Request> decode(BytesView in, int16_t version);  \
   template Result<Message##Response> decode(BytesView in, int16_t version); \
   template void encode(Message##Request&, int16_t version, Bytes& out);     \
   template void encode(Message##Response&, int16_t version, Bytes& out);
 
-BOTH_WAYS(Produce)
-BOTH_WAYS(Fetch)
-BOTH_WAYS(ListOffsets)
-BOTH_WAYS(Metadata)
-BOTH_WAYS(OffsetCommit)
-BOTH_WAYS(OffsetFetch)
-BOTH_WAYS(FindCoordinator)
-BOTH_WAYS(JoinGroup)
-BOTH_WAYS(Heartbeat)
-BOTH_WAYS(LeaveGroup)
-BOTH_WAYS(SyncGroup)
-BOTH_WAYS(DescribeGroups)
-BOTH_WAYS(ListGroups)
-BOTH_WAYS(SaslHandshake)
-BOTH_WAYS(ApiVersions)
-BOTH_WAYS(CreateTopics)
-BOTH_WAYS(DeleteTopics)
-BOTH_WAYS(DeleteRecords)
-BOTH_WAYS(InitProducerId)
-BOTH_WAYS(OffsetForLeaderEpoch)
-BOTH_WAYS(DescribeConfigs)
-BOTH_WAYS(AlterConfigs)
-BOTH_WAYS(SaslAuthenticate)
-BOTH_WAYS(CreatePartitions)
-BOTH_WAYS(DeleteGroups)
-BOTH_WAYS(IncrementalAlterConfigs)
-BOTH_WAYS(OffsetDelete)
-BOTH_WAYS(DescribeCluster)
-BOTH_WAYS(DescribeAcls)
-BOTH_WAYS(DescribeLogDirs)
-BOTH_WAYS(DescribeProducers)
+KAFKA_APIS(BOTH_WAYS)
 
 #undef BOTH_WAYS
 

@@ -41,11 +41,6 @@ void check_records(BytesView in) {
   ASSERT(!more || read_records(*clipped)->size() == static_cast<size_t>(header->records));
 }
 
-template <class... Messages>
-void check_any(BytesView in, const RequestHeader& header) {
-  ((header.api_key == static_cast<int16_t>(Messages::api) ? check<Messages>(in, header.api_version) : void()), ...);
-}
-
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -55,12 +50,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (!header || find_api(header->api_key) == nullptr) return 0;
   const Api& api = *find_api(header->api_key);
   if (header->api_version < api.oldest || header->api_version > api.newest) return 0;
-  check_any<ProduceRequest, FetchRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest, OffsetFetchRequest,
-            FindCoordinatorRequest, JoinGroupRequest, HeartbeatRequest, LeaveGroupRequest, SyncGroupRequest,
-            DescribeGroupsRequest, ListGroupsRequest, SaslHandshakeRequest, ApiVersionsRequest, CreateTopicsRequest,
-            DeleteTopicsRequest, DeleteRecordsRequest, InitProducerIdRequest, OffsetForLeaderEpochRequest,
-            DescribeConfigsRequest, AlterConfigsRequest, SaslAuthenticateRequest, CreatePartitionsRequest,
-            DeleteGroupsRequest, IncrementalAlterConfigsRequest, OffsetDeleteRequest, DescribeClusterRequest,
-            DescribeAclsRequest, DescribeLogDirsRequest, DescribeProducersRequest>(in, *header);
+#define CHECK_REQUEST(Name, ...) \
+  if (api.key == Name##Request::api) check<Name##Request>(in, header->api_version);
+  KAFKA_APIS(CHECK_REQUEST)
   return 0;
 }

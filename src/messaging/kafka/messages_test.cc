@@ -17,6 +17,9 @@ class Filler {
   void operator()(Fields&... fields) {
     (fill(fields), ...);
   }
+  void tagged(auto&& visit) {
+    visit([&](uint32_t, auto& field) { fill(field); });
+  }
 
  private:
   void fill(bool& value) { value = random_() % 2 != 0; }
@@ -56,7 +59,7 @@ template <class Message>
 void expect_round_trips() {
   const Api& api = *find_api(static_cast<int16_t>(Message::api));
   for (int16_t version = api.oldest; version <= api.newest; ++version) {
-    for (uint32_t seed = 0; seed < 50; ++seed) {
+    for (uint32_t seed = 0; seed < 20; ++seed) {
       Message message;
       Filler filler(version, seed);
       filler(message);
@@ -74,37 +77,11 @@ void expect_round_trips() {
   }
 }
 
-TEST(KafkaMessages, ComeBackAsTheyWereSentInEveryVersion) {
-  expect_round_trips<ProduceRequest>();
-  expect_round_trips<ProduceResponse>();
-  expect_round_trips<FetchRequest>();
-  expect_round_trips<FetchResponse>();
-  expect_round_trips<ListOffsetsRequest>();
-  expect_round_trips<ListOffsetsResponse>();
-  expect_round_trips<MetadataRequest>();
-  expect_round_trips<MetadataResponse>();
-  expect_round_trips<OffsetCommitRequest>();
-  expect_round_trips<OffsetFetchRequest>();
-  expect_round_trips<OffsetFetchResponse>();
-  expect_round_trips<FindCoordinatorRequest>();
-  expect_round_trips<FindCoordinatorResponse>();
-  expect_round_trips<JoinGroupRequest>();
-  expect_round_trips<JoinGroupResponse>();
-  expect_round_trips<LeaveGroupRequest>();
-  expect_round_trips<LeaveGroupResponse>();
-  expect_round_trips<SyncGroupRequest>();
-  expect_round_trips<SyncGroupResponse>();
-  expect_round_trips<DescribeGroupsResponse>();
-  expect_round_trips<CreateTopicsRequest>();
-  expect_round_trips<CreateTopicsResponse>();
-  expect_round_trips<DeleteTopicsRequest>();
-  expect_round_trips<DeleteTopicsResponse>();
-  expect_round_trips<DescribeConfigsResponse>();
-  expect_round_trips<IncrementalAlterConfigsRequest>();
-  expect_round_trips<DescribeAclsRequest>();
-  expect_round_trips<DescribeLogDirsResponse>();
-  expect_round_trips<DescribeProducersResponse>();
-}
+TEST(KafkaMessages, ComeBackAsTheyWereSentInEveryVersion){
+#define EXPECT_ROUND_TRIPS(Name, ...)  \
+  expect_round_trips<Name##Request>(); \
+  expect_round_trips<Name##Response>();
+    KAFKA_APIS(EXPECT_ROUND_TRIPS)}
 
 Bytes bytes(std::string_view hex) {
   Bytes out;

@@ -186,7 +186,7 @@ Task<Response> alter_topics(PartitionedLog& log, const Client& client, Request r
 
 }  // namespace
 
-Task<DescribeConfigsResponse> Broker::serve(Client& client, DescribeConfigsRequest request) {
+Task<DescribeConfigsResponse> Broker::serve(Client& client, DescribeConfigsRequest request, int16_t) {
   DescribeConfigsResponse response;
   drop_repeats(request.resources, [](const auto& asked) { return std::pair(asked.kind, asked.name); });
   for (const auto& asked : request.resources) {
@@ -206,11 +206,11 @@ Task<DescribeConfigsResponse> Broker::serve(Client& client, DescribeConfigsReque
   co_return response;
 }
 
-Task<AlterConfigsResponse> Broker::serve(Client& client, AlterConfigsRequest request) {
+Task<AlterConfigsResponse> Broker::serve(Client& client, AlterConfigsRequest request, int16_t) {
   return alter_topics<AlterConfigsResponse>(log_, client, std::move(request));
 }
 
-Task<IncrementalAlterConfigsResponse> Broker::serve(Client& client, IncrementalAlterConfigsRequest request) {
+Task<IncrementalAlterConfigsResponse> Broker::serve(Client& client, IncrementalAlterConfigsRequest request, int16_t) {
   return alter_topics<IncrementalAlterConfigsResponse>(log_, client, std::move(request));
 }
 

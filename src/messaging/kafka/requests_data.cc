@@ -123,7 +123,8 @@ class Poll final : public messaging::Watcher {
 
 }  // namespace
 
-Task<std::optional<ProduceResponse>> Broker::produce(Client& client, ProduceRequest request, const Buffer& message) {
+Task<std::optional<ProduceResponse>> Broker::produce(Client& client, ProduceRequest request, int16_t,
+                                                     const Buffer& message) {
   const Instant deadline = deadline_in(context().executor, request.timeout_ms);
   const bool acks_known = request.acks >= -1 && request.acks <= 1;
   ProduceResponse response;
@@ -223,7 +224,7 @@ Task<bool> Broker::collect(const Client& client, const FetchRequest& request, Fe
   co_return urgent;
 }
 
-Task<FetchResponse> Broker::serve(Client& client, FetchRequest request) {
+Task<FetchResponse> Broker::serve(Client& client, FetchRequest request, int16_t) {
   FetchResponse response;
   Partition::Fetched fetched;
   const auto new_session = static_cast<int32_t>(context().random.between(1, INT32_MAX));
@@ -247,7 +248,7 @@ Task<FetchResponse> Broker::serve(Client& client, FetchRequest request) {
   co_return response;
 }
 
-Task<ListOffsetsResponse> Broker::serve(Client& client, ListOffsetsRequest request) {
+Task<ListOffsetsResponse> Broker::serve(Client& client, ListOffsetsRequest request, int16_t) {
   ListOffsetsResponse response;
   const Instant deadline = context().executor.now() + catch_up_limit;
   for (const auto& asked : request.topics) {
@@ -273,7 +274,7 @@ Task<ListOffsetsResponse> Broker::serve(Client& client, ListOffsetsRequest reque
   co_return response;
 }
 
-Task<OffsetForLeaderEpochResponse> Broker::serve(Client& client, OffsetForLeaderEpochRequest request) {
+Task<OffsetForLeaderEpochResponse> Broker::serve(Client& client, OffsetForLeaderEpochRequest request, int16_t) {
   OffsetForLeaderEpochResponse response;
   const Instant deadline = context().executor.now() + catch_up_limit;
   for (const auto& asked : request.topics) {
@@ -299,7 +300,7 @@ Task<OffsetForLeaderEpochResponse> Broker::serve(Client& client, OffsetForLeader
   co_return response;
 }
 
-Task<InitProducerIdResponse> Broker::serve(Client&, InitProducerIdRequest request) {
+Task<InitProducerIdResponse> Broker::serve(Client&, InitProducerIdRequest request, int16_t) {
   InitProducerIdResponse response;
   if (request.transactional_id) {
     response.error = Error::unsupported_version;
@@ -315,7 +316,7 @@ Task<InitProducerIdResponse> Broker::serve(Client&, InitProducerIdRequest reques
   co_return response;
 }
 
-Task<DeleteRecordsResponse> Broker::serve(Client& client, DeleteRecordsRequest request) {
+Task<DeleteRecordsResponse> Broker::serve(Client& client, DeleteRecordsRequest request, int16_t) {
   DeleteRecordsResponse response;
   const Instant deadline = deadline_in(context().executor, request.timeout_ms);
   for (const auto& asked : request.topics) {
@@ -340,7 +341,7 @@ Task<DeleteRecordsResponse> Broker::serve(Client& client, DeleteRecordsRequest r
 }
 
 /// The replicas on this node.
-Task<DescribeLogDirsResponse> Broker::serve(Client& client, DescribeLogDirsRequest request) {
+Task<DescribeLogDirsResponse> Broker::serve(Client& client, DescribeLogDirsRequest request, int16_t) {
   DescribeLogDirsResponse response;
   auto& directory = response.directories.emplace_back();
   directory.path = messaging::partitions_folder;
@@ -363,7 +364,7 @@ Task<DescribeLogDirsResponse> Broker::serve(Client& client, DescribeLogDirsReque
   co_return response;
 }
 
-Task<DescribeProducersResponse> Broker::serve(Client& client, DescribeProducersRequest request) {
+Task<DescribeProducersResponse> Broker::serve(Client& client, DescribeProducersRequest request, int16_t) {
   DescribeProducersResponse response;
   for (const auto& [name, indexes] : distinct(request.topics)) {
     auto& answered = response.topics.emplace_back();

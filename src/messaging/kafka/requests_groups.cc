@@ -13,7 +13,7 @@ using messaging::Coordinator;
 namespace {
 
 constexpr Duration find_timeout = 5s;
-constexpr int16_t many_leave_version = 3, many_keys_version = 4;
+constexpr int16_t many_leave_version = 3;
 /// Once an OffsetFetch has read so much, its further groups get an error after which clients ask for them again.
 constexpr size_t fetched_offset_bytes_max = 256 << 20;
 
@@ -29,9 +29,6 @@ Response not_coordinator() {
   return refused<Response>(Error::not_coordinator);
 }
 
-/// Needs the permission on all topics: a group may have offsets of any.
-bool may_delete(const Client& client) { return client.may(Permission::drop); }
-
 bool contains(const std::vector<std::string>& wanted, std::string_view text) {
   return wanted.empty() || std::ranges::any_of(wanted, [&](const std::string& each) {
            return std::ranges::equal(each, text, [](char a, char b) { return std::tolower(a) == std::tolower(b); });
@@ -39,41 +36,6 @@ bool contains(const std::vector<std::string>& wanted, std::string_view text) {
 }
 
 }  // namespace
-
-/// Many clients repeat this request after any error. So it names a node even for a group whose name is too long, or for
-/// a transaction, and that node refuses the next request.
-Task<FindCoordinatorResponse> Broker::serve(Client&, FindCoordinatorRequest request, int16_t version) {
-  FindCoordinatorResponse response;
-  const Instant deadline = context().executor.now() + find_timeout;
-  for (const std::string& key : request.keys) {
-    auto& answered = response.coordinators.emplace_back();
-    answered.key = key;
-    if (request.kind == CoordinatorKind::transaction && version < many_keys_version) {
-      // Librdkafka, which asks in these versions, gives up after no other error, here or in InitProducerId.
-      answered.error = Error::transactional_id_authorization_failed;
-      answered.error_message = no_transactions;
-      continue;
-    }
-    if (request.kind != CoordinatorKind::transaction && request.kind != CoordinatorKind::group) {
-      answered.error = Error::invalid_request;
-      answered.error_message = "Only coordinators of consumer groups are supported.";
-      continue;
-    }
-    NodeId found = context().self;
-    if (request.kind == CoordinatorKind::group) found = co_await log_.find_coordinator(key, deadline);
-    Address address;
-    for (const NodeInfo* node : context().member.cluster.nodes_and_joiner())
-      if (node->id == found) address = node->client_address(endpoint_name);
-    if (address.port == 0) {
-      answered.error = Error::coordinator_not_available;
-      continue;
-    }
-    answered.node_id = static_cast<int32_t>(found.value);
-    answered.host = address.host;
-    answered.port = address.port;
-  }
-  co_return response;
-}
 
 // Members.
 
@@ -90,13 +52,13 @@ Task<JoinGroupResponse> Broker::serve(Client& client, JoinGroupRequest request, 
   co_return co_await coordinator->join(std::move(request), std::move(by));
 }
 
-Task<SyncGroupResponse> Broker::serve(Client&, SyncGroupRequest request) {
+Task<SyncGroupResponse> Broker::serve(Client&, SyncGroupRequest request, int16_t) {
   const auto coordinator = log_.coordinator(request.group_id);
   if (!coordinator) co_return not_coordinator<SyncGroupResponse>();
   co_return co_await coordinator->sync(std::move(request));
 }
 
-Task<HeartbeatResponse> Broker::serve(Client&, HeartbeatRequest request) {
+Task<HeartbeatResponse> Broker::serve(Client&, HeartbeatRequest request, int16_t) {
   HeartbeatResponse response;
   const auto coordinator = log_.coordinator(request.group_id);
   response.error = coordinator ? code_of(co_await coordinator->heartbeat(std::move(request))) : Error::not_coordinator;
@@ -113,7 +75,7 @@ Task<LeaveGroupResponse> Broker::serve(Client&, LeaveGroupRequest request, int16
 
 // Offsets.
 
-Task<OffsetCommitResponse> Broker::serve(Client& client, OffsetCommitRequest request) {
+Task<OffsetCommitResponse> Broker::serve(Client& client, OffsetCommitRequest request, int16_t) {
   OffsetCommitResponse response;
   const auto refuse = [&](const OffsetCommitRequest::Topic& topic, Error error) {
     auto& answered = response.topics.emplace_back();
@@ -132,7 +94,7 @@ Task<OffsetCommitResponse> Broker::serve(Client& client, OffsetCommitRequest req
   co_return committed;
 }
 
-Task<OffsetFetchResponse> Broker::serve(Client&, OffsetFetchRequest request) {
+Task<OffsetFetchResponse> Broker::serve(Client&, OffsetFetchRequest request, int16_t) {
   OffsetFetchResponse response;
   drop_repeats(request.groups, &OffsetFetchRequest::Group::id);
   size_t fetched_bytes = 0;
@@ -163,8 +125,8 @@ Task<OffsetFetchResponse> Broker::serve(Client&, OffsetFetchRequest request) {
   co_return response;
 }
 
-Task<OffsetDeleteResponse> Broker::serve(Client& client, OffsetDeleteRequest request) {
-  if (!may_delete(client)) co_return refused<OffsetDeleteResponse>(Error::group_authorization_failed);
+Task<OffsetDeleteResponse> Broker::serve(Client& client, OffsetDeleteRequest request, int16_t) {
+  if (!client.may_in_group(Permission::drop, request.group_id)) co_return refused<OffsetDeleteResponse>(Error::group_authorization_failed);
   const auto coordinator = log_.coordinator(request.group_id);
   if (!coordinator) co_return not_coordinator<OffsetDeleteResponse>();
   co_return co_await coordinator->forget(std::move(request));
@@ -172,7 +134,7 @@ Task<OffsetDeleteResponse> Broker::serve(Client& client, OffsetDeleteRequest req
 
 // For people.
 
-Task<DescribeGroupsResponse> Broker::serve(Client& client, DescribeGroupsRequest request) {
+Task<DescribeGroupsResponse> Broker::serve(Client& client, DescribeGroupsRequest request, int16_t) {
   DescribeGroupsResponse response;
   drop_repeats(request.groups, std::identity());
   for (const std::string& id : request.groups) {
@@ -180,7 +142,7 @@ Task<DescribeGroupsResponse> Broker::serve(Client& client, DescribeGroupsRequest
       response.groups.push_back(co_await coordinator->describe(id));
       if (request.include_authorized_operations)
         response.groups.back().authorized_operations =
-            operation::read | operation::describe | (may_delete(client) ? operation::drop : 0);
+            operation::read | operation::describe | (client.may_in_group(Permission::drop, id) ? operation::drop : 0);
       continue;
     }
     response.groups.push_back(not_coordinator<DescribeGroupsResponse::Group>());
@@ -190,7 +152,7 @@ Task<DescribeGroupsResponse> Broker::serve(Client& client, DescribeGroupsRequest
 }
 
 /// Clients ask every node: each names the groups that it coordinates.
-Task<ListGroupsResponse> Broker::serve(Client&, ListGroupsRequest request) {
+Task<ListGroupsResponse> Broker::serve(Client&, ListGroupsRequest request, int16_t) {
   // During an election no node would name the groups of that coordinator.
   if (!co_await log_.wait_for_coordinators(context().executor.now() + find_timeout))
     co_return refused<ListGroupsResponse>(Error::coordinator_not_available);
@@ -205,10 +167,10 @@ Task<ListGroupsResponse> Broker::serve(Client&, ListGroupsRequest request) {
   co_return response;
 }
 
-Task<DeleteGroupsResponse> Broker::serve(Client& client, DeleteGroupsRequest request) {
+Task<DeleteGroupsResponse> Broker::serve(Client& client, DeleteGroupsRequest request, int16_t) {
   DeleteGroupsResponse response;
   for (const std::string& id : request.groups) {
-    if (!may_delete(client)) {
+    if (!client.may_in_group(Permission::drop, id)) {
       response.groups.push_back({id, Error::group_authorization_failed});
       continue;
     }

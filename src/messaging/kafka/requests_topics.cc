@@ -26,14 +26,6 @@ int32_t cluster_operations(const Client& client) {
 
 }  // namespace
 
-Task<ApiVersionsResponse> Broker::serve(Client&, ApiVersionsRequest) {
-  ApiVersionsResponse response;
-  for (const Api& api : apis())
-    if (is_announced(api))
-      response.api_keys.push_back({static_cast<int16_t>(api.key), api.oldest_announced, api.newest});
-  co_return response;
-}
-
 /// The nodes that are up. A node that sees no majority names all: it may be the one that is cut off, or has just
 /// started, and its clients must not forget the others.
 std::vector<MetadataResponse::Broker> Broker::brokers() const {
@@ -133,7 +125,7 @@ Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request, in
   co_return response;
 }
 
-Task<DescribeClusterResponse> Broker::serve(Client& client, DescribeClusterRequest request) {
+Task<DescribeClusterResponse> Broker::serve(Client& client, DescribeClusterRequest request, int16_t) {
   DescribeClusterResponse response;
   if (request.endpoint_type != response.endpoint_type) {
     response.error = Error::mismatched_endpoint_type;
@@ -148,7 +140,7 @@ Task<DescribeClusterResponse> Broker::serve(Client& client, DescribeClusterReque
   co_return response;
 }
 
-Task<CreateTopicsResponse> Broker::serve(Client& client, CreateTopicsRequest request) {
+Task<CreateTopicsResponse> Broker::serve(Client& client, CreateTopicsRequest request, int16_t) {
   CreateTopicsResponse response;
   const Instant deadline =
       context().executor.now() + std::clamp<Duration>(std::chrono::milliseconds(request.timeout_ms), 1s, 60s);
@@ -201,7 +193,7 @@ Task<CreateTopicsResponse> Broker::serve(Client& client, CreateTopicsRequest req
   co_return response;
 }
 
-Task<DeleteTopicsResponse> Broker::serve(Client& client, DeleteTopicsRequest request) {
+Task<DeleteTopicsResponse> Broker::serve(Client& client, DeleteTopicsRequest request, int16_t) {
   DeleteTopicsResponse response;
   for (const auto& asked : request.topics) {
     const Topic* topic = asked.name ? log_.topics().find(*asked.name) : log_.topics().find(asked.id);
@@ -224,7 +216,7 @@ Task<DeleteTopicsResponse> Broker::serve(Client& client, DeleteTopicsRequest req
   co_return response;
 }
 
-Task<CreatePartitionsResponse> Broker::serve(Client& client, CreatePartitionsRequest request) {
+Task<CreatePartitionsResponse> Broker::serve(Client& client, CreatePartitionsRequest request, int16_t) {
   CreatePartitionsResponse response;
   for (const auto& asked : request.topics) {
     auto& answered = response.topics.emplace_back();
@@ -254,7 +246,7 @@ Task<CreatePartitionsResponse> Broker::serve(Client& client, CreatePartitionsReq
 }
 
 /// Tools take this error to mean that they should hide their pages of ACLs.
-Task<DescribeAclsResponse> Broker::serve(Client&, DescribeAclsRequest) {
+Task<DescribeAclsResponse> Broker::serve(Client&, DescribeAclsRequest, int16_t) {
   DescribeAclsResponse response;
   response.error = Error::security_disabled;
   response.error_message = "ACLs are not supported: permissions are granted with `asterism user grant`.";

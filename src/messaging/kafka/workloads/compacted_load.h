@@ -3,8 +3,8 @@
 #pragma once
 
 #include "gateway/workload.h"
-#include "messaging/records/record_batch.h"
 #include "messaging/kafka/workloads/session.h"
+#include "messaging/records/record_batch.h"
 
 namespace asterism::simulation {
 

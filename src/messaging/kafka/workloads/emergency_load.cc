@@ -1,7 +1,7 @@
 #include "messaging/kafka/workloads/emergency_load.h"
 
-#include "messaging/records/record_batch.h"
 #include "messaging/kafka/workloads/session.h"
+#include "messaging/records/record_batch.h"
 
 namespace asterism::simulation {
 namespace {

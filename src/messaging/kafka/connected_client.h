@@ -1,0 +1,36 @@
+// What a broker knows of the client of one connection, and what that client may do.
+#pragma once
+
+#include <map>
+
+#include "gateway/access.h"
+#include "messaging/kafka/login.h"
+#include "messaging/topics.h"
+#include "ports/network.h"
+
+namespace asterism::kafka {
+
+struct Client {
+  Address address;
+  std::string id;
+  std::unique_ptr<Login> login{};        // where clients must log in, until they have
+  bool bare_login = false;               // its messages come without headers, as first clients of SASL sent them
+  std::optional<Principal> principal{};  // none where logins are off
+  /// By partition: the last sequence number of the latest batch that the client was told to send again.
+  std::map<ShardId, int32_t> retried_up_to{};
+
+  /// Rights are those of the cluster's roles: `read` to consume, `write` to produce, and so on.
+  bool may(Permission permission, std::string_view topic) const {
+    return !principal || principal->may(permission, messaging::topic_resource(topic));
+  }
+  /// As above, on all topics.
+  bool may(Permission permission) const { return !principal || principal->may(permission, messaging::topic_resources); }
+  /// A topic is visible to a client with any permission on it.
+  bool knows(std::string_view topic) const;
+  /// `read` to be a member and to commit offsets, `describe` to see it and its offsets, `drop` to delete either.
+  bool may_in_group(Permission permission, std::string_view group) const;
+  /// `write` to run transactions, `describe` to see them.
+  bool may_transact(Permission permission, std::string_view transactional_id) const;
+};
+
+}  // namespace asterism::kafka
