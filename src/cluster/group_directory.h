@@ -12,6 +12,8 @@ class DirectorySection final : public MetadataSection {
   /// Registers the section. Both must outlive it.
   DirectorySection(Member& member, const GroupSet::Options& options);
 
+  /// 0 if this node knows no group of that number.
+  ShardId find(uint32_t number) const { return ids_.contains(number) ? ids_.at(number) : ShardId{}; }
   /// The group of that number, which is created unless it exists. Errors: unsupported (the feature level, or another
   /// layout is stored), and those of MetadataService::propose.
   Task<Result<ShardId>> find_or_create(uint32_t number, Instant deadline);

@@ -54,6 +54,8 @@ GroupSet::~GroupSet() = default;
 
 uint32_t GroupSet::size() const { return parts_->options.groups; }
 
+ShardId GroupSet::id(uint32_t group) const { return parts_->directory.find(group); }
+
 bool GroupSet::is_leader(uint32_t group) const { return parts_->server.is_leader(group); }
 
 std::shared_ptr<GroupMachine> GroupSet::machine(uint32_t group) const { return parts_->server.machine(group); }

@@ -50,6 +50,8 @@ class GroupSet {
 
   uint32_t size() const;
   uint32_t group_of(BytesView key) const { return group_set::group_of(key, size()); }
+  /// In the metadata, which knows its leader. 0 before its first use.
+  ShardId id(uint32_t group) const;
   bool is_leader(uint32_t group) const;
   /// Null if this node has no replica. Its state may be stale. It must not be used after a co_await.
   std::shared_ptr<GroupMachine> machine(uint32_t group) const;

@@ -20,6 +20,9 @@ inline std::string topic_resource(std::string_view topic) {
 
 using kafka::Uuid;
 
+/// The section "transactions", markers in partitions, and offsets that wait for their transaction.
+inline constexpr FeatureLevel transactions_feature_level = 12;
+
 struct Topic {
   std::string name;
   Uuid id;
