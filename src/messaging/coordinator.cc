@@ -135,11 +135,12 @@ void Coordinator::watch_leadership() {
   });
 }
 
-Task<LogError> Coordinator::propose(GroupChange change) {
+Task<LogError> Coordinator::propose(GroupChange change, std::function<LogError()> check) {
   const Counted counted(proposed_bytes_, change.bytes());
   const Bytes bytes = change.encode();
   for (; leads(); co_await sleep_for(commit_retry_pause)) {
     if (map_.behind()) continue;  // unflushed changes take memory
+    if (const LogError error = check ? check() : LogError::none; error != LogError::none) co_return error;
     const auto done = co_await context_.member.host.propose(group_, bytes);
     if (done) co_return LogError::none;
     if (done.error().code != ErrorCode::overloaded && done.error().code != ErrorCode::unavailable) break;

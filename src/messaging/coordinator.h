@@ -57,8 +57,18 @@ class Coordinator final : public raft::MigratingMachine {
   // Also, for each offset: unknown_partition, offset_metadata_too_large, offset_rejected,
   // topic_subscribed.
 
-  Task<kafka::OffsetCommitResponse> commit(kafka::OffsetCommitRequest request);
-  Task<kafka::OffsetFetchResponse::Group> offsets(kafka::OffsetFetchRequest::Group asked);
+  /// A producer whose open transaction shall hold offsets.
+  struct InTransaction {
+    int64_t producer = 0;
+    /// Asks the transaction's coordinator whether the group is part of it. Gives the transaction's number.
+    std::function<Task<Answer<int64_t>>()> admit;
+  };
+  /// In a transaction, also: the errors of `admit`, transaction_ending.
+  Task<kafka::OffsetCommitResponse> commit(kafka::OffsetCommitRequest request, const InTransaction* in = nullptr);
+  /// Commits or drops what a transaction holds. May be repeated.
+  Task<LogError> end_transaction(std::string id, TransactionStep step);
+  /// With `stable`, also: unstable_offset.
+  Task<kafka::OffsetFetchResponse::Group> offsets(kafka::OffsetFetchRequest::Group asked, bool stable = false);
   Task<kafka::OffsetDeleteResponse> forget(kafka::OffsetDeleteRequest request);
   /// As GroupOffset::bytes() counts: for callers that gather the offsets of many groups.
   static size_t bytes_of(const kafka::OffsetFetchResponse::Group& answer);
@@ -99,6 +109,8 @@ class Coordinator final : public raft::MigratingMachine {
     size_t overhead_bytes() const { return sizeof *this - sizeof group + 2 * id.size(); }
   };
 
+  class Admission;
+
   Task<LogError> become_ready(std::string_view id);
   bool leads_in(raft::Term term) const;
   Status load_members();
@@ -113,7 +125,11 @@ class Coordinator final : public raft::MigratingMachine {
   void carry_out(Live& live);
   void give(ConsumerGroup::Output answers);
   Task<void> store(std::string id, raft::Term term);
-  Task<LogError> propose(GroupChange change);
+  /// `check` is asked right before each attempt.
+  Task<LogError> propose(GroupChange change, std::function<LogError()> check = {});
+  LogError check_commit(const kafka::OffsetCommitRequest& request, bool in_transaction);
+  kafka::OffsetCommitResponse gather(const kafka::OffsetCommitRequest& request, LogError error, GroupChange& change);
+  Status mark_unstable(kafka::OffsetFetchResponse::Group& response, bool names_all) const;
   Result<size_t> room(bool for_groups) const;
   Result<size_t> room_for_offsets(std::string_view id) const;
   Status read_all_offsets(kafka::OffsetFetchResponse::Group& response) const;
@@ -139,9 +155,10 @@ class Coordinator final : public raft::MigratingMachine {
   uint64_t next_ticket_ = 0;
   std::map<uint64_t, OneShot<kafka::JoinGroupResponse>::Sender> joins_;
   std::map<uint64_t, OneShot<kafka::SyncGroupResponse>::Sender> syncs_;
-  size_t proposed_bytes_ = 0;  // of changes that are under way
-  Timer leader_check_;         // while groups have members
-  Instant tidy_at_;            // never while it tidies
+  std::multimap<int64_t, Admission*> admissions_;  // by producer
+  size_t proposed_bytes_ = 0;                      // of changes that are under way
+  Timer leader_check_;                             // while groups have members
+  Instant tidy_at_;                                // never while it tidies
   TaskGroup tasks_;
 };
 

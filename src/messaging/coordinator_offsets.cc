@@ -18,14 +18,62 @@ kafka::OffsetFetchResponse::Partition answer_with(GroupOffset offset) {
 
 }  // namespace
 
-Task<kafka::OffsetCommitResponse> Coordinator::commit(kafka::OffsetCommitRequest request) {
+/// A commit that waits for the word of its transaction's coordinator. If that transaction ends here meanwhile, nothing
+/// would ever release its offsets.
+class Coordinator::Admission {
+ public:
+  Admission(Coordinator& coordinator, int64_t producer, std::string_view group_id)
+      : group(group_id), all_(coordinator.admissions_), place_(all_.emplace(producer, this)) {}
+  Admission(const Admission&) = delete;
+  ~Admission() { all_.erase(place_); }
+
+  const std::string_view group;
+  int64_t ended = 0;  // the highest number of a transaction
+
+ private:
+  std::multimap<int64_t, Admission*>& all_;
+  const std::multimap<int64_t, Admission*>::iterator place_;
+};
+
+LogError Coordinator::check_commit(const kafka::OffsetCommitRequest& request, bool in_transaction) {
+  // Producers before Kafka 2.5 do not say for which member they commit.
+  if (in_transaction && request.generation_id < 0 && request.member_id.empty()) return LogError::none;
+  const auto found = live_.find(request.group_id);
+  if (found == live_.end()) return request.generation_id < 0 ? LogError::none : LogError::wrong_generation;
+  const LogError error = found->second->group.check_commit(now(), request);
+  // Producers do not know this error, and the member's generation is the current one.
+  return in_transaction && error == LogError::rebalancing ? LogError::none : error;
+}
+
+Task<kafka::OffsetCommitResponse> Coordinator::commit(kafka::OffsetCommitRequest request, const InTransaction* in) {
   LogError error = co_await become_ready(request.group_id);
-  if (error == LogError::none) {
-    if (auto found = live_.find(request.group_id); found != live_.end())
-      error = found->second->group.check_commit(now(), request);
-    else if (request.generation_id >= 0)
-      error = LogError::wrong_generation;
+  GroupChange change{request.group_id, wall_ms(), false, {}, {}};
+  std::optional<Admission> admission;
+  std::function<LogError()> check;
+  if (error == LogError::none && in != nullptr) {
+    admission.emplace(*this, in->producer, request.group_id);
+    const raft::Term term = ready_in_;
+    const Answer<int64_t> number = co_await in->admit();
+    if (number) change.transaction.push_back({.producer = in->producer, .number = *number});
+    check = [&, term, number] {
+      if (!number) return number.error();
+      if (!leads_in(term)) return LogError::not_coordinator;
+      return admission->ended >= *number ? LogError::transaction_ending : check_commit(request, true);
+    };
   }
+  if (error == LogError::none) error = check ? check() : check_commit(request, false);
+  kafka::OffsetCommitResponse response = gather(request, error, change);
+  if (change.offsets.empty()) co_return response;
+  error = co_await propose(std::move(change), std::move(check));
+  for (auto& topic : response.topics)
+    for (auto& each : topic.partitions)
+      if (each.error == kafka::Error::none) each.error = kafka::code_of(error);
+  co_return response;
+}
+
+/// Adds the acceptable offsets to the change; the response has the errors of the others.
+kafka::OffsetCommitResponse Coordinator::gather(const kafka::OffsetCommitRequest& request, LogError error,
+                                                GroupChange& change) {
   size_t room_bytes = 0;
   if (error == LogError::none) {
     const Result<size_t> left = room_for_offsets(request.group_id);
@@ -34,7 +82,6 @@ Task<kafka::OffsetCommitResponse> Coordinator::commit(kafka::OffsetCommitRequest
   }
   const auto accepted = kafka::code_of(LogError::none);
   kafka::OffsetCommitResponse response;
-  GroupChange change{request.group_id, wall_ms(), false, {}, {}};
   size_t size = change.bytes();
   for (auto& asked : request.topics) {
     auto& answered = response.topics.emplace_back();
@@ -58,15 +105,17 @@ Task<kafka::OffsetCommitResponse> Coordinator::commit(kafka::OffsetCommitRequest
       change.offsets.push_back(std::move(offset));
     }
   }
-  if (change.offsets.empty()) co_return response;
-  error = co_await propose(std::move(change));
-  for (auto& topic : response.topics)
-    for (auto& each : topic.partitions)
-      if (each.error == accepted) each.error = kafka::code_of(error);
-  co_return response;
+  return response;
 }
 
-Task<kafka::OffsetFetchResponse::Group> Coordinator::offsets(kafka::OffsetFetchRequest::Group asked) {
+Task<LogError> Coordinator::end_transaction(std::string id, TransactionStep step) {
+  if (const LogError error = co_await become_ready(id); error != LogError::none) co_return error;
+  for (auto [each, end] = admissions_.equal_range(step.producer); each != end; ++each)
+    if (each->second->group == id) each->second->ended = std::max(each->second->ended, step.number);
+  co_return co_await propose({std::move(id), wall_ms(), false, {}, {}, {step}});
+}
+
+Task<kafka::OffsetFetchResponse::Group> Coordinator::offsets(kafka::OffsetFetchRequest::Group asked, bool stable) {
   kafka::OffsetFetchResponse::Group response;
   response.id = asked.id;
   LogError error = co_await become_ready(asked.id);
@@ -80,13 +129,41 @@ Task<kafka::OffsetFetchResponse::Group> Coordinator::offsets(kafka::OffsetFetchR
       for (int32_t index : wanted.partitions) answered.partitions.emplace_back().index = index;
     }
   if (error == LogError::none) {
-    const Status read = asked.topics ? read_named_offsets(response) : read_all_offsets(response);
+    Status read = asked.topics ? read_named_offsets(response) : read_all_offsets(response);
+    if (read && stable) read = mark_unstable(response, !asked.topics);
     if (!read) error = LogError::coordinator_loading;
   }
   response.error = kafka::code_of(error);
+  if (error == LogError::none) co_return response;
   for (auto& topic : response.topics)
     for (auto& each : topic.partitions) each.error = response.error;
   co_return response;
+}
+
+/// With `names_all`, it also adds the partitions that have no committed offset yet.
+Status Coordinator::mark_unstable(kafka::OffsetFetchResponse::Group& response, bool names_all) const {
+  TRY(const auto group, find_stored(response.id));
+  if (!group) return {};
+  TRY(const auto places, stored_.held_places(*group));
+  std::map<std::string, std::set<int32_t>> held;
+  for (const auto& [id, index] : places)
+    if (const Topic* topic = topics_.find(id)) held[topic->name].insert(index);
+  const kafka::Error unstable = kafka::code_of(LogError::unstable_offset);
+  for (auto& topic : response.topics) {
+    std::set<int32_t>& indexes = held[topic.name];
+    for (auto& each : topic.partitions)
+      if (indexes.erase(each.index) > 0) each = {.index = each.index, .error = unstable};
+    if (!names_all) continue;
+    for (const int32_t index : std::exchange(indexes, {}))
+      topic.partitions.push_back({.index = index, .error = unstable});
+  }
+  for (const auto& [name, indexes] : held) {
+    if (!names_all || indexes.empty()) continue;
+    response.topics.push_back({name, {}});
+    for (const int32_t index : indexes)
+      response.topics.back().partitions.push_back({.index = index, .error = unstable});
+  }
+  return {};
 }
 
 size_t Coordinator::bytes_of(const kafka::OffsetFetchResponse::Group& answer) {

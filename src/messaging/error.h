@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 
 namespace asterism::messaging {
 
@@ -22,6 +23,16 @@ enum class LogError : uint8_t {
   invalid_timestamp,  // it is further from now than the topic allows
   sequence_out_of_order,
   stale_producer_epoch,
+
+  // Transactions.
+  producer_fenced,
+  unknown_transactional_id,
+  invalid_transactional_id,
+  invalid_transaction_timeout,
+  invalid_transaction_state,
+  not_in_transaction,   // the partition or group was not added to it
+  transaction_ending,   // ask again
+  transaction_limited,  // too many partitions, groups or transactional ids
 
   // Consumer groups.
   not_coordinator,
@@ -44,6 +55,12 @@ enum class LogError : uint8_t {
   offset_metadata_too_large,
   offset_rejected,  // the group or its coordinator is full, or older nodes could not store it
   topic_subscribed,
+  unstable_offset,  // a transaction that has not ended may change it
 };
+
+template <class T>
+using Answer = std::expected<T, LogError>;
+
+inline std::unexpected<LogError> refuse(LogError error) { return std::unexpected(error); }
 
 }  // namespace asterism::messaging

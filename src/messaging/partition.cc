@@ -36,8 +36,6 @@ raft::EntryShape measure(BytesView payload) {
   return {static_cast<uint32_t>(batch->last_offset_delta) + 1, batch->max_timestamp};
 }
 
-std::unexpected<LogError> refuse(LogError error) { return std::unexpected(error); }
-
 }  // namespace
 
 /// A call's place in the line, which it leaves however it ends.

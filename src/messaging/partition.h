@@ -1,7 +1,6 @@
 // One partition of a topic: a consensus group whose entries are the batches that producers sent.
 #pragma once
 
-#include <expected>
 #include <list>
 #include <vector>
 
@@ -14,10 +13,6 @@
 #include "raft/host.h"
 
 namespace asterism::messaging {
-
-/// The outcome of a request to a partition.
-template <class T>
-using Answer = std::expected<T, LogError>;
 
 /// Hears that something was written to a partition that it watches.
 class Watcher {

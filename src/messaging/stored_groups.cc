@@ -4,6 +4,7 @@
 //   'm', id                                         the members of its generation, if it has any
 //   'o', varint length of id, id, topic, partition  a GroupOffset; the topic is 16 bytes, the partition u32, big-endian
 //   's'                                             the Sizes of all groups, if there are any
+//   't', varint length of id, id, producer          what a transaction has Held; the producer is u64, big-endian
 #include "messaging/stored_groups.h"
 
 #include "base/assert.h"
@@ -21,6 +22,7 @@ constexpr BytesView groups_begin = "g", groups_end = "h";
 constexpr BytesView members_begin = "m", members_end = "n";
 constexpr BytesView offsets_begin = "o";
 constexpr BytesView sizes_key = "s";
+constexpr BytesView held_begin = "t";
 
 Bytes group_key(std::string_view id) { return Bytes(groups_begin).append(id); }
 
@@ -38,6 +40,25 @@ Bytes offset_key(std::string_view id, StoredGroups::Place place) {
 
 /// The first key after all offsets of a group.
 Bytes offsets_end(std::string_view id) { return offset_key(id, {{UINT64_MAX, UINT64_MAX}, -1}) + '\0'; }
+
+Bytes held_key(std::string_view id, int64_t producer) {
+  Bytes key(held_begin);
+  ByteWriter out(key);
+  out.sized(id);
+  out.u64_be(static_cast<uint64_t>(producer));
+  return key;
+}
+
+std::set<StoredGroups::Place> places_of(const std::vector<GroupOffset>& offsets) {
+  std::set<StoredGroups::Place> places;
+  for (const GroupOffset& offset : offsets) places.emplace(offset.topic, offset.partition);
+  return places;
+}
+
+StoredGroups::Held without(StoredGroups::Held held, const std::set<StoredGroups::Place>& places) {
+  std::erase_if(held.offsets, [&](const GroupOffset& each) { return places.contains({each.topic, each.partition}); });
+  return held;
+}
 
 Bytes encode_stored(auto& record) {
   Bytes bytes;
@@ -118,7 +139,10 @@ Status StoredGroups::apply(GroupChange change) {
   if (change.ends && group.changed_ms > change.at_ms) return {};
   group.changed_ms = std::max(group.changed_ms, change.at_ms);
   for (Generation& generation : change.generation) TRY_STATUS(set_generation(group, std::move(generation)));
-  for (GroupOffset& offset : change.offsets) TRY_STATUS(set_offset(group, std::move(offset)));
+  if (change.transaction.empty())
+    TRY_STATUS(set_offsets(group, std::move(change.offsets)));
+  else
+    TRY_STATUS(apply_step(group, change.transaction.front(), std::move(change.offsets)));
   const bool is_empty = !group.has_members && group.sizes.offset_bytes == 0;
   if (change.ends || is_empty) {
     TRY_STATUS(remove(group));
@@ -148,6 +172,43 @@ Status StoredGroups::set_offset(Group& group, GroupOffset offset) {
   return write(std::move(key), encode_stored(offset));
 }
 
+/// Outside a transaction. They are later than those that transactions hold, which must not replace them.
+Status StoredGroups::set_offsets(Group& group, std::vector<GroupOffset> offsets) {
+  if (group.transactions > 0 && !offsets.empty()) {
+    const std::set<Place> places = places_of(offsets);
+    TRY(const auto all, all_held(group));
+    for (const Held& held : all) TRY_STATUS(replace_held(group, held, without(held, places)));
+  }
+  for (GroupOffset& offset : offsets) TRY_STATUS(set_offset(group, std::move(offset)));
+  return {};
+}
+
+Status StoredGroups::apply_step(Group& group, const TransactionStep& step, std::vector<GroupOffset> offsets) {
+  TRY(const auto found, read_stored<Held>(map_, held_key(group.id, step.producer)));
+  const Held before = found.value_or(Held());
+  if (step.number < before.number) return {};  // a repeated step of an earlier transaction
+  Held after{.producer = step.producer, .number = step.number, .offsets = {}};
+  const bool is_same = step.number == before.number;
+  if (step.kind == TransactionStep::Kind::hold) {
+    if (is_same) after.offsets = without(before, places_of(offsets)).offsets;
+    std::ranges::move(offsets, std::back_inserter(after.offsets));
+  } else if (step.kind == TransactionStep::Kind::commit && is_same) {
+    for (const GroupOffset& offset : before.offsets) TRY_STATUS(set_offset(group, offset));
+  }
+  return replace_held(group, before, std::move(after));
+}
+
+/// Either may have no offsets: then it is not stored.
+Status StoredGroups::replace_held(Group& group, const Held& before, Held after) {
+  if (before.offsets.empty() && after.offsets.empty()) return {};
+  for (const GroupOffset& offset : before.offsets) group.sizes.offset_bytes -= static_cast<int64_t>(offset.bytes());
+  for (const GroupOffset& offset : after.offsets) group.sizes.offset_bytes += static_cast<int64_t>(offset.bytes());
+  if (before.offsets.empty()) ++group.transactions;
+  if (!after.offsets.empty()) return write(held_key(group.id, after.producer), encode_stored(after));
+  --group.transactions;
+  return write(held_key(group.id, after.producer), std::nullopt);
+}
+
 Status StoredGroups::remove(const Group& group) {
   std::vector<OrderedMap::Change> removals{{group_key(group.id), std::nullopt}};
   if (group.has_members) removals.push_back({members_key(group.id), std::nullopt});
@@ -156,6 +217,8 @@ Status StoredGroups::remove(const Group& group) {
     return true;
   };
   if (group.sizes.offset_bytes > 0) TRY_STATUS(map_.scan(offset_key(group.id, {}), offsets_end(group.id), remove_key));
+  TRY(const auto all, all_held(group));
+  for (const Held& held : all) removals.push_back({held_key(group.id, held.producer), std::nullopt});
   return map_.apply(removals);
 }
 
@@ -211,6 +274,19 @@ Result<std::optional<GroupOffset>> StoredGroups::offset(std::string_view id, Pla
 
 Result<std::vector<GroupOffset>> StoredGroups::offsets(std::string_view id, Place from, size_t most) const {
   return scan_stored<GroupOffset>(map_, offset_key(id, from), offsets_end(id), most);
+}
+
+Result<std::vector<StoredGroups::Held>> StoredGroups::all_held(const Group& group) const {
+  if (group.transactions == 0) return std::vector<Held>();
+  return scan_stored<Held>(map_, held_key(group.id, 0), held_key(group.id, -1),
+                           static_cast<size_t>(group.transactions));
+}
+
+Result<std::set<StoredGroups::Place>> StoredGroups::held_places(const Group& group) const {
+  TRY(const auto all, all_held(group));
+  std::set<Place> places;
+  for (const Held& held : all) places.merge(places_of(held.offsets));
+  return places;
 }
 
 Result<StoredGroups::Sizes> StoredGroups::sizes() const {

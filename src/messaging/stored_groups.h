@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,21 +26,37 @@ struct GroupOffset {
   void fields(auto& io) {
     io(topic, partition, offset, leader_epoch, metadata);
     io.tagged([&](auto&& field) {
-      if (negative || std::is_same_v<decltype(io), kafka::Decoder&>) field(0, negative);
+      if (negative || kafka::decodes(io)) field(0, negative);
     });
   }
   /// What it counts against limits: about its size in memory. The encoding is smaller.
   size_t bytes() const;
 };
 
+/// What a producer's transaction does with a group.
+struct TransactionStep {
+  /// The numbers are stored.
+  enum class Kind : int8_t { hold = 0, commit = 1, abort = 2 };
+  Kind kind = Kind::hold;  // hold: the change's offsets wait for one of the others
+  int64_t producer = 0;
+  int64_t number = 0;  // of the transaction; it rises
+  void fields(auto& io) { io(kind, producer, number); }
+};
+
 /// One step of one group, as it is stored.
 struct GroupChange {
   std::string group;
-  int64_t at_ms = 0;                   // since the epoch
-  bool ends = false;                   // nothing stays, unless it has changed since then
-  std::vector<Generation> generation;  // one, where it is a new one
-  std::vector<GroupOffset> offsets;    // those without an offset are forgotten
-  void fields(auto& io) { io(group, at_ms, ends, generation, offsets); }
+  int64_t at_ms = 0;                           // since the epoch
+  bool ends = false;                           // nothing stays, unless it has changed since then
+  std::vector<Generation> generation;          // one, where it is a new one
+  std::vector<GroupOffset> offsets;            // those without an offset are forgotten
+  std::vector<TransactionStep> transaction{};  // one, or none
+  void fields(auto& io) {
+    io(group, at_ms, ends, generation, offsets);
+    io.tagged([&](auto&& field) {
+      if (!transaction.empty() || kafka::decodes(io)) field(0, transaction);
+    });
+  }
   /// By how much it may make what is stored grow.
   size_t bytes() const;
   Bytes encode();
@@ -62,7 +79,19 @@ class StoredGroups {
     Generation generation;  // its list of members is empty
     bool has_members = false;
     Sizes sizes;
-    void fields(auto& io) { io(id, changed_ms, generation, has_members, sizes); }
+    int32_t transactions = 0;  // that hold offsets
+    void fields(auto& io) {
+      io(id, changed_ms, generation, has_members, sizes);
+      io.tagged([&](auto&& field) {
+        if (transactions != 0 || kafka::decodes(io)) field(0, transactions);
+      });
+    }
+  };
+  /// Offsets that are committed if a transaction is.
+  struct Held {
+    int64_t producer = 0, number = 0;
+    std::vector<GroupOffset> offsets;
+    void fields(auto& io) { io(producer, number, offsets); }
   };
 
   /// The map must outlive it.
@@ -82,6 +111,8 @@ class StoredGroups {
   Result<std::optional<GroupOffset>> offset(std::string_view id, Place place) const;
   /// In the order of their places, beginning at `from`.
   Result<std::vector<GroupOffset>> offsets(std::string_view id, Place from = {}, size_t most = SIZE_MAX) const;
+  /// Those whose offsets transactions hold.
+  Result<std::set<Place>> held_places(const Group& group) const;
   /// Of all groups together.
   Result<Sizes> sizes() const;
 
@@ -94,6 +125,10 @@ class StoredGroups {
   Status apply(GroupChange change);
   Status set_generation(Group& group, Generation generation);
   Status set_offset(Group& group, GroupOffset offset);
+  Status set_offsets(Group& group, std::vector<GroupOffset> offsets);
+  Status apply_step(Group& group, const TransactionStep& step, std::vector<GroupOffset> offsets);
+  Result<std::vector<Held>> all_held(const Group& group) const;
+  Status replace_held(Group& group, const Held& before, Held after);
   Status remove(const Group& group);
   Status resize(Sizes before, Sizes after);
   Status write(Bytes key, std::optional<Bytes> value);

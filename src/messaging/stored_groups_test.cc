@@ -74,6 +74,54 @@ TEST(StoredGroups, KeepNegativeOffsetsThatClientsCommitted) {
       to_hex(GroupChange{"g", 1, false, {}, {{topic, 0, 7, 1, "a"}}}.encode()).ends_with("000000070000000102610000"));
 }
 
+using enum TransactionStep::Kind;
+
+GroupChange step(TransactionStep::Kind kind, int64_t number, std::vector<GroupOffset> offsets = {}) {
+  return {"g", 1, false, {}, std::move(offsets), {{.kind = kind, .producer = 7, .number = number}}};
+}
+
+int64_t committed(const Groups& groups, int32_t partition) {
+  return groups.offset("g", {topic, partition})->value_or(GroupOffset()).offset;
+}
+
+TEST(StoredGroups, HoldOffsetsUntilTheirTransactionEnds) {
+  Groups groups;
+  ASSERT_TRUE(groups.change(step(hold, 1, {{topic, 0, 10, 1, ""}, {topic, 1, 20, 1, ""}})));
+  ASSERT_TRUE(groups.change(step(hold, 1, {{topic, 0, 11, 1, ""}})));
+  EXPECT_EQ(committed(groups, 0), -1);
+  EXPECT_EQ(groups.held_places(**groups.find("g"))->size(), 2u);
+  ASSERT_TRUE(groups.change(step(commit, 1)));
+  EXPECT_EQ(committed(groups, 0), 11);
+  EXPECT_EQ(committed(groups, 1), 20);
+  const size_t bytes = groups.bytes();
+
+  ASSERT_TRUE(groups.change(step(hold, 2, {{topic, 0, 12, 1, ""}})));
+  ASSERT_TRUE(groups.change(step(commit, 1)));  // once more, and late
+  EXPECT_EQ(groups.held_places(**groups.find("g"))->size(), 1u);
+  ASSERT_TRUE(groups.change(step(abort, 2)));
+  EXPECT_EQ(committed(groups, 0), 11);
+  EXPECT_TRUE(groups.held_places(**groups.find("g"))->empty());
+  EXPECT_EQ(groups.bytes(), bytes);
+}
+
+TEST(StoredGroups, PreferALaterCommitToWhatATransactionHolds) {
+  Groups groups;
+  ASSERT_TRUE(groups.change(step(hold, 1, {{topic, 0, 10, 1, ""}, {topic, 1, 20, 1, ""}})));
+  ASSERT_TRUE(groups.change({"g", 2, false, {}, {{topic, 0, 5, 1, ""}}}));
+  ASSERT_TRUE(groups.change(step(commit, 1)));
+  EXPECT_EQ(committed(groups, 0), 5);
+  EXPECT_EQ(committed(groups, 1), 20);
+}
+
+TEST(StoredGroups, EndWithWhatTransactionsHold) {
+  Groups groups;
+  ASSERT_TRUE(groups.change(step(hold, 1, {{topic, 0, 10, 1, ""}})));
+  ASSERT_TRUE(groups.change({"g", 2, true, {}, {}}));
+  ASSERT_TRUE(groups.change(step(commit, 1)));
+  EXPECT_FALSE(groups.has("g"));
+  EXPECT_EQ(groups.bytes(), 0u);
+}
+
 TEST(StoredGroups, DoNotEndWhereTheyHaveChangedSince) {
   Groups groups;
   ASSERT_TRUE(groups.change({"g", 5, false, {}, {{topic, 0, 10, 1, ""}}}));

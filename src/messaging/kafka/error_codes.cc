@@ -30,6 +30,24 @@ Error code_of(messaging::LogError error) {
       return Error::out_of_order_sequence_number;
     case LogError::stale_producer_epoch:
       return Error::invalid_producer_epoch;
+    case LogError::producer_fenced:
+      return Error::producer_fenced;
+    case LogError::unknown_transactional_id:
+      return Error::invalid_producer_id_mapping;
+    case LogError::invalid_transactional_id:
+      return Error::invalid_request;
+    case LogError::invalid_transaction_timeout:
+      return Error::invalid_transaction_timeout;
+    case LogError::invalid_transaction_state:
+      return Error::invalid_txn_state;
+    case LogError::not_in_transaction:
+      return Error::transaction_abortable;
+    case LogError::transaction_ending:
+      return Error::concurrent_transactions;
+    case LogError::transaction_limited:
+      return Error::policy_violation;
+    case LogError::unstable_offset:
+      return Error::unstable_offset_commit;
     case LogError::not_coordinator:
       return Error::not_coordinator;
     case LogError::coordinator_loading:

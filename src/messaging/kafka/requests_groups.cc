@@ -107,7 +107,7 @@ Task<OffsetFetchResponse> Broker::serve(Client&, OffsetFetchRequest request, int
     }
     const auto coordinator = log_.coordinator(asked.id);
     if (coordinator && fetched_bytes < fetched_offset_bytes_max) {
-      response.groups.push_back(co_await coordinator->offsets(std::move(asked)));
+      response.groups.push_back(co_await coordinator->offsets(std::move(asked), request.require_stable));
       fetched_bytes += Coordinator::bytes_of(response.groups.back());
       continue;
     }
@@ -126,7 +126,8 @@ Task<OffsetFetchResponse> Broker::serve(Client&, OffsetFetchRequest request, int
 }
 
 Task<OffsetDeleteResponse> Broker::serve(Client& client, OffsetDeleteRequest request, int16_t) {
-  if (!client.may_in_group(Permission::drop, request.group_id)) co_return refused<OffsetDeleteResponse>(Error::group_authorization_failed);
+  if (!client.may_in_group(Permission::drop, request.group_id))
+    co_return refused<OffsetDeleteResponse>(Error::group_authorization_failed);
   const auto coordinator = log_.coordinator(request.group_id);
   if (!coordinator) co_return not_coordinator<OffsetDeleteResponse>();
   co_return co_await coordinator->forget(std::move(request));

@@ -224,4 +224,10 @@ class Decoder {
   uint64_t elements_ = 0;
 };
 
+/// For tagged(): a decoder must be told of every field, also of those that an encoder leaves out.
+template <class Io>
+constexpr bool decodes(const Io&) {
+  return std::is_same_v<Io, Decoder>;
+}
+
 }  // namespace asterism::kafka
