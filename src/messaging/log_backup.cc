@@ -1,6 +1,5 @@
 #include "messaging/log_backup.h"
 
-#include "messaging/kafka/error_codes.h"
 #include "messaging/records/batch_packer.h"
 #include "runtime/timeout.h"
 
@@ -10,7 +9,7 @@ namespace {
 
 /// The first two begin with the partition's group as a varint. Then: nothing, answered by start, end and the end of
 /// the compacted records, which earlier releases leave out; the offset before which records are cut, and batches.
-/// The third is an OffsetCommit request.
+/// The third is a SavedCommit.
 constexpr RpcMethod partition_latest_offsets = 206, partition_refill = 207, coordinator_commit = 208;
 
 constexpr const char *topics_part = "topics", *offsets_part = "offsets-";
@@ -21,17 +20,48 @@ constexpr int16_t saved_commit_version = 8;
 constexpr Duration backup_call_limit = 10s, coordinator_pause = 50ms;
 constexpr size_t refill_bytes = 1 << 20, refill_batches = 2000;
 
-Bytes encode_commit(kafka::OffsetCommitRequest request) {
+/// The offsets of a group, laid out as Kafka's OffsetCommit request of `saved_commit_version`.
+struct SavedCommit {
+  struct Partition {
+    int32_t index = 0;
+    int64_t offset = 0;
+    int32_t leader_epoch = -1;  // those of this cluster mean nothing in another
+    std::optional<std::string> metadata;
+    void fields(auto& io) { io(index, offset, leader_epoch, metadata); }
+  };
+  struct Topic {
+    std::string name;
+    std::vector<Partition> partitions;
+    void fields(auto& io) { io(name, partitions); }
+  };
+  MemberClaim by;
+  std::vector<Topic> topics;
+  void fields(auto& io) { io(by.group_id, by.generation_id, by.member_id, by.group_instance_id, topics); }
+};
+
+Bytes encode_commit(const std::string& group_id, const TopicOffsets& topic) {
+  SavedCommit saved;
+  saved.by.group_id = group_id;
+  saved.topics.push_back({.name = topic.name, .partitions = {}});
+  for (const PartitionOffset& each : topic.partitions)
+    saved.topics.back().partitions.push_back({.index = each.index, .offset = each.offset, .metadata = each.metadata});
   Bytes bytes;
-  kafka::Encoder(bytes, saved_commit_version, true, kafka::any_length)(request);
+  kafka::Encoder(bytes, saved_commit_version, true, kafka::any_length)(saved);
   return bytes;
 }
 
-Result<kafka::OffsetCommitRequest> decode_commit(BytesView bytes) {
-  kafka::OffsetCommitRequest request;
+Result<CommitRequest> decode_commit(BytesView bytes) {
+  SavedCommit saved;
   kafka::Decoder in(bytes, saved_commit_version, true, kafka::any_length);
-  in(request);
+  in(saved);
   if (!in.complete()) return fail(ErrorCode::corrupt, "the offsets of a consumer group in the backup are malformed");
+  CommitRequest request{std::move(saved.by), {}};
+  for (const SavedCommit::Topic& topic : saved.topics) {
+    request.topics.push_back({.name = topic.name, .partitions = {}});
+    for (const SavedCommit::Partition& each : topic.partitions)
+      request.topics.back().partitions.push_back(
+          {each.index, each.offset, each.leader_epoch, each.metadata.value_or("")});
+  }
   return request;
 }
 
@@ -207,22 +237,13 @@ Task<Status> LogBackup::save_offsets(ShardId group, BackupWriter& out) {
   const std::shared_ptr<Coordinator> coordinator = log_.coordinator(group);
   if (!coordinator || !co_await with_deadline(deadline(), context_.member.host.read_barrier(group)))
     co_return fail(moved);
-  std::vector<kafka::ListGroupsResponse::Group> groups;
+  std::vector<ListedGroup> groups;
   if (co_await coordinator->list(groups) != LogError::none) co_return fail(moved);
-  std::ranges::sort(groups, {}, &kafka::ListGroupsResponse::Group::id);
+  std::ranges::sort(groups, {}, &ListedGroup::id);
   for (const auto& listed : groups) {
-    const auto found = co_await coordinator->offsets({.id = listed.id, .topics = std::nullopt});
-    if (found.error != kafka::Error::none) co_return fail(moved);
-    for (const auto& topic : found.topics) {
-      kafka::OffsetCommitRequest commit;
-      commit.group_id = listed.id;
-      commit.topics.push_back({.name = topic.name, .partitions = {}});
-      // The leader epochs of this cluster mean nothing in another.
-      for (const auto& each : topic.partitions)
-        commit.topics.back().partitions.push_back(
-            {.index = each.index, .offset = each.offset, .leader_epoch = -1, .metadata = each.metadata});
-      CO_TRY_STATUS(co_await out.add(topic.name, encode_commit(std::move(commit))));
-    }
+    const auto found = co_await coordinator->offsets({.group_id = listed.id});
+    if (found.error != LogError::none) co_return fail(moved);
+    for (const auto& topic : found.topics) CO_TRY_STATUS(co_await out.add(topic.name, encode_commit(listed.id, topic)));
   }
   co_return Status();
 }
@@ -359,7 +380,7 @@ Task<Status> LogBackup::restore_records(Topic topic, BackupReader& in) {
 }
 
 Task<Status> LogBackup::restore_offsets(BackupRecord head) {
-  CO_TRY(const kafka::OffsetCommitRequest commit, decode_commit(head.value));
+  CO_TRY(const CommitRequest commit, decode_commit(head.value));
   // The topic was deleted between the two parts of the backup.
   if (log_.topics().find(head.item) == nullptr) co_return Status();
   for (const Instant until = deadline(); context_.executor.now() < until; co_await sleep_for(coordinator_pause)) {
@@ -417,22 +438,24 @@ Task<Result<Bytes>> LogBackup::serve_refill(RpcRequest request) {
 }
 
 Task<Result<Bytes>> LogBackup::serve_commit(RpcRequest request) {
-  CO_TRY(const kafka::OffsetCommitRequest commit, decode_commit(request.payload));
+  CO_TRY(const CommitRequest commit, decode_commit(request.payload));
   // The sender may have created the topic a moment ago.
   CO_TRY_STATUS(co_await context_.member.metadata.barrier(request.deadline));
   const Error elsewhere{ErrorCode::not_leader, "another node coordinates the consumer group"};
   const std::shared_ptr<Coordinator> coordinator = log_.coordinator(commit.group_id);
   if (!coordinator) co_return fail(elsewhere);
-  const kafka::OffsetCommitResponse response = co_await coordinator->commit(commit);
+  const OffsetsAnswer response = co_await coordinator->commit(commit);
   for (const auto& topic : response.topics)
     for (const auto& each : topic.partitions) {
-      const auto is = [&](LogError error) { return each.error == kafka::code_of(error); };
-      if (is(LogError::none)) continue;
-      if (is(LogError::not_coordinator) || is(LogError::coordinator_loading)) co_return fail(elsewhere);
-      co_return fail(ErrorCode::invalid_argument,
-                     "consumer group {} rejects its offsets with error {}: stop its consumers, and restore with "
-                     "--replace",
-                     commit.group_id, std::to_underlying(each.error));
+      if (each.error == LogError::none) continue;
+      if (each.error == LogError::not_coordinator || each.error == LogError::coordinator_loading)
+        co_return fail(elsewhere);
+      if (each.error == LogError::unknown_member)
+        co_return fail(ErrorCode::invalid_argument,
+                       "consumer group {} has members: stop its consumers, and restore with --replace",
+                       commit.group_id);
+      co_return fail(ErrorCode::invalid_argument, "consumer group {} rejects its offset of partition {} of topic {}",
+                     commit.group_id, each.index, topic.name);
     }
   co_return Bytes();
 }

@@ -72,7 +72,7 @@ Task<json::object> LogReport::own() {
   }
   size_t offset_bytes = 0;
   for (const auto& coordinator : log_.coordinators()) {
-    std::vector<kafka::ListGroupsResponse::Group> found;
+    std::vector<ListedGroup> found;
     if (!coordinator->leads() || co_await coordinator->list(found, groups_most) != LogError::none) continue;
     for (const auto& group : found) {
       if (groups.size() >= groups_most || offset_bytes >= offset_bytes_most) break;
@@ -85,7 +85,7 @@ Task<json::object> LogReport::own() {
           offsets.push_back(
               {{"topic", topic.name}, {"index", static_cast<int64_t>(partition.index)}, {"offset", partition.offset}});
       groups.push_back({{"name", to_utf8(group.id)},
-                        {"state", described.state},
+                        {"state", group.state},
                         {"members", described.members.size()},
                         {"offsets", std::move(offsets)}});
     }

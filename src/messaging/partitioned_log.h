@@ -4,7 +4,7 @@
 #include <unordered_map>
 
 #include "gateway/service.h"
-#include "messaging/coordinator.h"
+#include "messaging/groups/coordinator.h"
 #include "messaging/partition.h"
 #include "messaging/topics.h"
 

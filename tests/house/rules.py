@@ -17,8 +17,9 @@ PURE = [
     r"cluster/(failure_detector|ring|rpc_frame|cluster_state)\.(h|cc)",
     r"datastore/cql/(ast|lexer|notation|metadata|protocol|frame|message|request|response\w*|rows|wire_type|parser\w*)"
     r"\.(h|cc)",
-    r"messaging/(consumer_group|stored_groups|producers|topic_settings)\.(h|cc)",
+    r"messaging/(producers|topic_settings)\.(h|cc)",
     r"messaging/(records/\w+|compaction/(prefix|key_table))\.(h|cc)",
+    r"messaging/groups/(?!coordinator)\w+\.(h|cc)",
     r"messaging/kafka/fetch_sessions\.(h|cc)",
     r"datastore/(type|value|ordered|literal\w*|number|duration|calendar|varint|row|mutation|schema)\.(h|cc)",
     r"filesystem/(names(_records|_quota|_removed)?|piece_places)\.(h|cc)",
@@ -134,6 +135,18 @@ def wrong_runtimes(tree):
                 wrong.append(f"{name}: includes {include}: only cli, node/simulation, workloads and tests choose a runtime")
             if is_equipment("src/" + include):
                 wrong.append(f"{name}: includes {include}, which is equipment of tests")
+    return wrong
+
+
+def protocol_in_the_log(tree):
+    """The log does not depend on Kafka's protocol. Its descriptor starts the server, and tests may use a broker."""
+    wrong = []
+    for name in tree.sources():
+        if not name.startswith("src/messaging/") or name.startswith(("src/messaging/kafka/", "src/messaging/log_service.cc")):
+            continue
+        allowed = {"messaging/kafka/test_broker.h"} if is_equipment(name) else set()
+        wrong += [f"{name}: includes {include}: the log does not know Kafka's protocol" for include in tree.includes(name)
+                  if include.startswith("messaging/kafka/") and include not in allowed]
     return wrong
 
 

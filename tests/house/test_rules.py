@@ -16,7 +16,7 @@ def nothing(wrong):
 @pytest.mark.parametrize("rule", [
     rules.wrong_includes, rules.wrong_runtimes, rules.impure_codecs, rules.folders_without_readme, rules.wrong_map,
     rules.broken_links, rules.dead_citations, rules.wrong_sizes, rules.forbidden_words, rules.colliding_names,
-    rules.handmade_nodes], ids=lambda rule: rule.__name__)
+    rules.handmade_nodes, rules.protocol_in_the_log], ids=lambda rule: rule.__name__)
 def test_rule(tree, rule):
     nothing(rule(tree))
 

@@ -24,6 +24,14 @@ def test_upward_include(plant):
     assert rules.wrong_includes(tree) == ["src/raft/a.h: includes datastore/b.h, and datastore is above raft"]
 
 
+def test_the_log_includes_its_protocol(plant):
+    api, broker = '#include "messaging/kafka/api.h"\n', '#include "messaging/kafka/test_broker.h"\n'
+    tree = plant({"src/messaging/groups/a.h": api, "src/messaging/b_test.cc": api, "src/messaging/c_test.cc": broker,
+                  "src/messaging/log_service.cc": api, "src/messaging/kafka/d.cc": api})
+    assert [line.split(":")[0] for line in rules.protocol_in_the_log(tree)] == ["src/messaging/b_test.cc",
+                                                                                "src/messaging/groups/a.h"]
+
+
 def test_private_names_that_collide(plant):
     tree = plant({"src/raft/a.cc": "namespace {\nint f(long x) {\n}\nconstexpr int j = 1, k = 2;\n}  // namespace\n",
                   "src/raft/b.cc": "static int f(int x) {\n}\nconstexpr int k = 3;\n",

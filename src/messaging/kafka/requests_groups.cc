@@ -3,12 +3,14 @@
 #include <iterator>
 
 #include "messaging/kafka/broker.h"
+#include "messaging/kafka/commit_offsets.h"
 #include "messaging/kafka/error_codes.h"
 #include "messaging/partitioned_log.h"
 
 namespace asterism::kafka {
 
 using messaging::Coordinator;
+using messaging::LogError;
 
 namespace {
 
@@ -24,9 +26,13 @@ Response refused(Error error) {
   return response;
 }
 
-template <class Response>
-Response not_coordinator() {
-  return refused<Response>(Error::not_coordinator);
+/// The group's coordinator, if this node has it and the client has the permission on the group.
+std::expected<std::shared_ptr<Coordinator>, Error> coordinator_for(messaging::PartitionedLog& log, const Client& client,
+                                                                   Permission permission, std::string_view group) {
+  if (!client.may_in_group(permission, group)) return std::unexpected(Error::group_authorization_failed);
+  std::shared_ptr<Coordinator> coordinator = log.coordinator(group);
+  if (!coordinator) return std::unexpected(Error::not_coordinator);
+  return coordinator;
 }
 
 bool contains(const std::vector<std::string>& wanted, std::string_view text) {
@@ -35,102 +41,198 @@ bool contains(const std::vector<std::string>& wanted, std::string_view text) {
          });
 }
 
+messaging::ConsumerGroup::Joining joiner(const Client& client, const std::optional<std::string>& instance,
+                                         int16_t version, Random& random) {
+  const Uuid unique{random.next(), random.next()};
+  messaging::ConsumerGroup::Joining by;
+  by.version = version;
+  by.new_id = fmt::format("{}-{}", instance.value_or(client.id), unique.to_string());
+  by.client_id = client.id;
+  by.client_host = fmt::format("/{}", client.address.host);
+  return by;
+}
+
+int32_t operations_on_group(const Client& client, std::string_view id) {
+  int32_t operations = operation::describe;
+  if (client.may_in_group(Permission::read, id)) operations |= operation::read;
+  if (client.may_in_group(Permission::drop, id)) operations |= operation::drop;
+  return operations;
+}
+
+/// The answer to a commit or deletion of the topic's offsets that is refused as a whole.
+OffsetCommitResponse::Topic refused_topic(const auto& topic, Error error) {
+  OffsetCommitResponse::Topic answered{topic.name, {}};
+  for (const auto& each : topic.partitions) answered.partitions.push_back({each.index, error});
+  return answered;
+}
+
+void add_outcomes(const messaging::OffsetsAnswer& answer, std::vector<OffsetCommitResponse::Topic>& to) {
+  for (const messaging::TopicOffsets& topic : answer.topics) {
+    to.push_back({topic.name, {}});
+    for (const auto& each : topic.partitions) to.back().partitions.push_back({each.index, code_of(each.error)});
+  }
+}
+
+OffsetFetchResponse::Topic unfetched_topic(const OffsetFetchRequest::Topic& topic, Error error) {
+  OffsetFetchResponse::Topic answered{topic.name, {}};
+  for (const int32_t index : topic.partitions) answered.partitions.push_back({.index = index, .error = error});
+  return answered;
+}
+
+OffsetFetchResponse::Group unfetched_group(const OffsetFetchRequest::Group& asked, Error error) {
+  OffsetFetchResponse::Group answered{asked.id, {}, error};
+  // The first versions have no error but those of partitions.
+  if (asked.topics)
+    for (const auto& topic : *asked.topics) answered.topics.push_back(unfetched_topic(topic, error));
+  return answered;
+}
+
+/// Adds to `fetched_bytes` what it has read.
+Task<OffsetFetchResponse::Group> fetch_offsets(Coordinator& coordinator, const Client& client,
+                                               OffsetFetchRequest::Group asked, bool stable, size_t& fetched_bytes) {
+  OffsetFetchResponse::Group answered{asked.id, {}, Error::none};
+  messaging::OffsetsRequest request{.group_id = asked.id};
+  if (asked.topics) {
+    request.topics.emplace();
+    std::map<std::string_view, std::set<int32_t>> seen;
+    for (const auto& topic : *asked.topics) {
+      if (!client.knows(topic.name)) {
+        answered.topics.push_back(unfetched_topic(topic, Error::topic_authorization_failed));
+        continue;
+      }
+      request.topics->push_back({topic.name, {}});
+      std::set<int32_t>& known = seen[topic.name];
+      for (const int32_t index : topic.partitions)
+        if (known.insert(index).second) request.topics->back().partitions.push_back({.index = index});
+    }
+  }
+  messaging::OffsetsAnswer found = co_await coordinator.offsets(std::move(request), stable);
+  fetched_bytes += Coordinator::bytes_of(found);
+  answered.error = code_of(found.error);
+  for (messaging::TopicOffsets& topic : found.topics) {
+    if (!client.knows(topic.name)) continue;
+    answered.topics.push_back({topic.name, {}});
+    for (auto& each : topic.partitions)
+      answered.topics.back().partitions.push_back(
+          {each.index, each.offset, each.leader_epoch, std::move(each.metadata), code_of(each.error)});
+  }
+  co_return answered;
+}
+
 }  // namespace
 
 // Members.
 
 Task<JoinGroupResponse> Broker::serve(Client& client, JoinGroupRequest request, int16_t version) {
-  const auto coordinator = log_.coordinator(request.group_id);
-  if (!coordinator) co_return not_coordinator<JoinGroupResponse>();
-  const std::string& name = request.group_instance_id ? *request.group_instance_id : client.id;
-  const messaging::Uuid unique{context().random.next(), context().random.next()};
-  messaging::ConsumerGroup::Joining by;
-  by.version = version;
-  by.new_id = fmt::format("{}-{}", name, unique.to_string());
-  by.client_id = client.id;
-  by.client_host = fmt::format("/{}", client.address.host);
-  co_return co_await coordinator->join(std::move(request), std::move(by));
-}
-
-Task<SyncGroupResponse> Broker::serve(Client&, SyncGroupRequest request, int16_t) {
-  const auto coordinator = log_.coordinator(request.group_id);
-  if (!coordinator) co_return not_coordinator<SyncGroupResponse>();
-  co_return co_await coordinator->sync(std::move(request));
-}
-
-Task<HeartbeatResponse> Broker::serve(Client&, HeartbeatRequest request, int16_t) {
-  HeartbeatResponse response;
-  const auto coordinator = log_.coordinator(request.group_id);
-  response.error = coordinator ? code_of(co_await coordinator->heartbeat(std::move(request))) : Error::not_coordinator;
+  const auto coordinator = coordinator_for(log_, client, Permission::read, request.group_id);
+  if (!coordinator) co_return refused<JoinGroupResponse>(coordinator.error());
+  auto by = joiner(client, request.group_instance_id, version, context().random);
+  messaging::JoinAnswer answer = co_await (*coordinator)->join(std::move(request), std::move(by));
+  JoinGroupResponse response;
+  response.error = code_of(answer.error);
+  response.generation_id = answer.generation_id;
+  response.protocol_type = std::move(answer.protocol_type);
+  response.protocol_name = std::move(answer.protocol_name);
+  response.leader = std::move(answer.leader);
+  response.skip_assignment = answer.skip_assignment;
+  response.member_id = std::move(answer.member_id);
+  for (auto& each : answer.members)
+    response.members.push_back({each.member_id, each.group_instance_id, std::move(each.metadata)});
   co_return response;
 }
 
-Task<LeaveGroupResponse> Broker::serve(Client&, LeaveGroupRequest request, int16_t version) {
-  const auto coordinator = log_.coordinator(request.group_id);
-  if (!coordinator) co_return not_coordinator<LeaveGroupResponse>();
-  auto response = co_await coordinator->leave(std::move(request));
+Task<SyncGroupResponse> Broker::serve(Client& client, SyncGroupRequest request, int16_t) {
+  const auto coordinator = coordinator_for(log_, client, Permission::read, request.group_id);
+  if (!coordinator) co_return refused<SyncGroupResponse>(coordinator.error());
+  messaging::SyncAnswer answer = co_await (*coordinator)->sync(std::move(request));
+  co_return SyncGroupResponse{.error = code_of(answer.error),
+                              .protocol_type = std::move(answer.protocol_type),
+                              .protocol_name = std::move(answer.protocol_name),
+                              .assignment = std::move(answer.assignment)};
+}
+
+Task<HeartbeatResponse> Broker::serve(Client& client, HeartbeatRequest request, int16_t) {
+  const auto coordinator = coordinator_for(log_, client, Permission::read, request.group_id);
+  if (!coordinator) co_return refused<HeartbeatResponse>(coordinator.error());
+  co_return HeartbeatResponse{.error = code_of(co_await (*coordinator)->heartbeat(std::move(request)))};
+}
+
+Task<LeaveGroupResponse> Broker::serve(Client& client, LeaveGroupRequest request, int16_t version) {
+  const auto coordinator = coordinator_for(log_, client, Permission::read, request.group_id);
+  if (!coordinator) co_return refused<LeaveGroupResponse>(coordinator.error());
+  std::vector<messaging::LeavingMember> leaving;
+  for (const auto& each : request.members) leaving.push_back({each.member_id, each.group_instance_id});
+  const auto outcomes = co_await (*coordinator)->leave(request.group_id, std::move(leaving));
+  if (!outcomes) co_return refused<LeaveGroupResponse>(code_of(outcomes.error()));
+  LeaveGroupResponse response;
+  for (size_t i = 0; i < outcomes->size(); ++i)
+    response.members.push_back(
+        {request.members[i].member_id, request.members[i].group_instance_id, code_of((*outcomes)[i])});
   if (version < many_leave_version && !response.members.empty()) response.error = response.members[0].error;
   co_return response;
 }
 
 // Offsets.
 
-Task<OffsetCommitResponse> Broker::serve(Client& client, OffsetCommitRequest request, int16_t) {
+Task<OffsetCommitResponse> commit_offsets(messaging::PartitionedLog& log, const Client& client,
+                                          OffsetCommitRequest request, const Coordinator::InTransaction* in) {
+  const auto coordinator = coordinator_for(log, client, Permission::read, request.group_id);
   OffsetCommitResponse response;
-  const auto refuse = [&](const OffsetCommitRequest::Topic& topic, Error error) {
-    auto& answered = response.topics.emplace_back();
-    answered.name = topic.name;
-    for (const auto& each : topic.partitions) answered.partitions.push_back({each.index, error});
-  };
-  const auto coordinator = log_.coordinator(request.group_id);
-  std::erase_if(request.topics, [&](const OffsetCommitRequest::Topic& topic) {
-    const bool may = client.may(Permission::read, topic.name);
-    if (!coordinator || !may) refuse(topic, coordinator ? Error::topic_authorization_failed : Error::not_coordinator);
-    return !may;
-  });
-  if (!coordinator || request.topics.empty()) co_return response;
-  auto committed = co_await coordinator->commit(std::move(request));
-  std::ranges::move(response.topics, std::back_inserter(committed.topics));
-  co_return committed;
+  messaging::CommitRequest commit{
+      {request.group_id, request.generation_id, request.member_id, request.group_instance_id}, {}};
+  for (const OffsetCommitRequest::Topic& topic : request.topics) {
+    if (!coordinator || !client.may(Permission::read, topic.name)) {
+      response.topics.push_back(
+          refused_topic(topic, coordinator ? Error::topic_authorization_failed : coordinator.error()));
+      continue;
+    }
+    commit.topics.push_back({topic.name, {}});
+    for (const auto& each : topic.partitions)
+      commit.topics.back().partitions.push_back(
+          {each.index, each.offset, each.leader_epoch, each.metadata.value_or("")});
+  }
+  if (!commit.topics.empty()) add_outcomes(co_await (*coordinator)->commit(std::move(commit), in), response.topics);
+  co_return response;
 }
 
-Task<OffsetFetchResponse> Broker::serve(Client&, OffsetFetchRequest request, int16_t) {
+Task<OffsetCommitResponse> Broker::serve(Client& client, OffsetCommitRequest request, int16_t) {
+  return commit_offsets(log_, client, std::move(request), nullptr);
+}
+
+Task<OffsetFetchResponse> Broker::serve(Client& client, OffsetFetchRequest request, int16_t) {
   OffsetFetchResponse response;
   drop_repeats(request.groups, &OffsetFetchRequest::Group::id);
   size_t fetched_bytes = 0;
   for (auto& asked : request.groups) {
-    if (asked.topics) {
-      std::map<std::string_view, std::set<int32_t>> seen;
-      for (auto& topic : *asked.topics)
-        std::erase_if(topic.partitions,
-                      [&known = seen[topic.name]](int32_t index) { return !known.insert(index).second; });
-    }
-    const auto coordinator = log_.coordinator(asked.id);
-    if (coordinator && fetched_bytes < fetched_offset_bytes_max) {
-      response.groups.push_back(co_await coordinator->offsets(std::move(asked), request.require_stable));
-      fetched_bytes += Coordinator::bytes_of(response.groups.back());
-      continue;
-    }
-    auto& answered = response.groups.emplace_back();
-    answered.id = asked.id;
-    answered.error = coordinator ? Error::coordinator_load_in_progress : Error::not_coordinator;
-    if (!asked.topics) continue;
-    // The first versions have no error but those of partitions.
-    for (const auto& topic : *asked.topics) {
-      auto& named = answered.topics.emplace_back();
-      named.name = topic.name;
-      for (int32_t index : topic.partitions) named.partitions.push_back({index, -1, -1, "", answered.error});
-    }
+    const auto coordinator = coordinator_for(log_, client, Permission::describe, asked.id);
+    if (!coordinator)
+      response.groups.push_back(unfetched_group(asked, coordinator.error()));
+    else if (fetched_bytes >= fetched_offset_bytes_max)
+      response.groups.push_back(unfetched_group(asked, Error::coordinator_load_in_progress));
+    else
+      response.groups.push_back(
+          co_await fetch_offsets(**coordinator, client, std::move(asked), request.require_stable, fetched_bytes));
   }
   co_return response;
 }
 
 Task<OffsetDeleteResponse> Broker::serve(Client& client, OffsetDeleteRequest request, int16_t) {
-  if (!client.may_in_group(Permission::drop, request.group_id))
-    co_return refused<OffsetDeleteResponse>(Error::group_authorization_failed);
-  const auto coordinator = log_.coordinator(request.group_id);
-  if (!coordinator) co_return not_coordinator<OffsetDeleteResponse>();
-  co_return co_await coordinator->forget(std::move(request));
+  const auto coordinator = coordinator_for(log_, client, Permission::drop, request.group_id);
+  if (!coordinator) co_return refused<OffsetDeleteResponse>(coordinator.error());
+  OffsetDeleteResponse response;
+  std::vector<messaging::TopicOffsets> topics;
+  for (const OffsetDeleteRequest::Topic& topic : request.topics) {
+    if (!client.knows(topic.name)) {
+      response.topics.push_back(refused_topic(topic, Error::topic_authorization_failed));
+      continue;
+    }
+    topics.push_back({topic.name, {}});
+    for (const auto& each : topic.partitions) topics.back().partitions.push_back({.index = each.index});
+  }
+  const messaging::OffsetsAnswer answer = co_await (*coordinator)->forget(request.group_id, std::move(topics));
+  response.error = code_of(answer.error);
+  add_outcomes(answer, response.topics);
+  co_return response;
 }
 
 // For people.
@@ -139,44 +241,49 @@ Task<DescribeGroupsResponse> Broker::serve(Client& client, DescribeGroupsRequest
   DescribeGroupsResponse response;
   drop_repeats(request.groups, std::identity());
   for (const std::string& id : request.groups) {
-    if (const auto coordinator = log_.coordinator(id)) {
-      response.groups.push_back(co_await coordinator->describe(id));
-      if (request.include_authorized_operations)
-        response.groups.back().authorized_operations =
-            operation::read | operation::describe | (client.may_in_group(Permission::drop, id) ? operation::drop : 0);
+    DescribeGroupsResponse::Group& group = response.groups.emplace_back();
+    group.id = id;
+    const auto coordinator = coordinator_for(log_, client, Permission::describe, id);
+    if (!coordinator) {
+      group.error = coordinator.error();
       continue;
     }
-    response.groups.push_back(not_coordinator<DescribeGroupsResponse::Group>());
-    response.groups.back().id = id;
+    messaging::GroupDescription found = co_await (*coordinator)->describe(id);
+    group.error = code_of(found.error);
+    group.state = std::move(found.state);
+    group.protocol_type = std::move(found.protocol_type);
+    group.protocol = std::move(found.protocol);
+    for (auto& each : found.members)
+      group.members.push_back({each.member_id, each.group_instance_id, each.client_id, each.client_host,
+                               std::move(each.metadata), std::move(each.assignment)});
+    if (request.include_authorized_operations) group.authorized_operations = operations_on_group(client, id);
   }
   co_return response;
 }
 
 /// Clients ask every node: each names the groups that it coordinates.
-Task<ListGroupsResponse> Broker::serve(Client&, ListGroupsRequest request, int16_t) {
+Task<ListGroupsResponse> Broker::serve(Client& client, ListGroupsRequest request, int16_t) {
   // During an election no node would name the groups of that coordinator.
   if (!co_await log_.wait_for_coordinators(context().executor.now() + find_timeout))
     co_return refused<ListGroupsResponse>(Error::coordinator_not_available);
   ListGroupsResponse response;
-  std::vector<ListGroupsResponse::Group> found;
+  std::vector<messaging::ListedGroup> found;
   for (const auto& coordinator : log_.coordinators())
     if (coordinator->leads())
       if (const Error error = code_of(co_await coordinator->list(found)); error != Error::none) response.error = error;
-  for (auto& group : found)
-    if (contains(request.states, group.state) && contains(request.types, group.type))
-      response.groups.push_back(std::move(group));
+  for (auto& group : found) {
+    const bool is_wanted = contains(request.states, group.state) && contains(request.types, group.type);
+    if (is_wanted && client.may_in_group(Permission::describe, group.id))
+      response.groups.push_back({std::move(group.id), group.protocol_type, group.state, group.type});
+  }
   co_return response;
 }
 
 Task<DeleteGroupsResponse> Broker::serve(Client& client, DeleteGroupsRequest request, int16_t) {
   DeleteGroupsResponse response;
   for (const std::string& id : request.groups) {
-    if (!client.may_in_group(Permission::drop, id)) {
-      response.groups.push_back({id, Error::group_authorization_failed});
-      continue;
-    }
-    const auto coordinator = log_.coordinator(id);
-    response.groups.push_back({id, coordinator ? code_of(co_await coordinator->erase(id)) : Error::not_coordinator});
+    const auto coordinator = coordinator_for(log_, client, Permission::drop, id);
+    response.groups.push_back({id, coordinator ? code_of(co_await (*coordinator)->erase(id)) : coordinator.error()});
   }
   co_return response;
 }

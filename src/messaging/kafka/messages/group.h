@@ -1,6 +1,7 @@
 // Requests about consumer groups.
 #pragma once
 
+#include "messaging/groups/requests.h"
 #include "messaging/kafka/messages/common.h"
 
 namespace asterism::kafka {
@@ -119,19 +120,8 @@ struct OffsetFetchResponse {
   }
 };
 
-struct JoinGroupRequest {
+struct JoinGroupRequest : messaging::JoinRequest {
   static constexpr ApiKey api = ApiKey::join_group;
-  struct Protocol {
-    std::string name;
-    Blob metadata;
-    void fields(auto& io) { io(name, metadata); }
-  };
-  std::string group_id;
-  int32_t session_timeout_ms = 0, rebalance_timeout_ms = -1;
-  std::string member_id;
-  std::optional<std::string> group_instance_id;
-  std::string protocol_type;
-  std::vector<Protocol> protocols;
   std::optional<std::string> reason;
   void fields(auto& io) {
     io(group_id, session_timeout_ms);
@@ -179,12 +169,8 @@ struct JoinGroupResponse {
   }
 };
 
-struct HeartbeatRequest {
+struct HeartbeatRequest : messaging::MemberClaim {
   static constexpr ApiKey api = ApiKey::heartbeat;
-  std::string group_id;
-  int32_t generation_id = -1;
-  std::string member_id;
-  std::optional<std::string> group_instance_id;
   void fields(auto& io) {
     io(group_id, generation_id, member_id);
     if (io.version >= 3) io(group_instance_id);
@@ -240,18 +226,8 @@ struct LeaveGroupResponse {
   }
 };
 
-struct SyncGroupRequest {
+struct SyncGroupRequest : messaging::SyncRequest {
   static constexpr ApiKey api = ApiKey::sync_group;
-  struct Assignment {
-    std::string member_id;
-    Blob assignment;
-    void fields(auto& io) { io(member_id, assignment); }
-  };
-  std::string group_id;
-  int32_t generation_id = -1;
-  std::string member_id;
-  std::optional<std::string> group_instance_id, protocol_type, protocol_name;
-  std::vector<Assignment> assignments;
   void fields(auto& io) {
     io(group_id, generation_id, member_id);
     if (io.version >= 3) io(group_instance_id);

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "cluster/feature_level.h"
-#include "messaging/consumer_group.h"
+#include "messaging/groups/consumer_group.h"
 #include "storage/ordered_map.h"
 
 namespace asterism::messaging {

@@ -1,14 +1,8 @@
-#include "messaging/consumer_group.h"
+#include "messaging/groups/consumer_group.h"
 
 #include <algorithm>
 
-#include "messaging/kafka/error_codes.h"
-
 namespace asterism::messaging {
-
-using kafka::JoinGroupRequest;
-using kafka::JoinGroupResponse;
-using kafka::SyncGroupResponse;
 
 namespace {
 
@@ -19,12 +13,12 @@ constexpr int16_t asks_for_id_version = 4, skips_assignment_version = 9;
 
 Duration from_ms(int32_t ms) { return std::chrono::milliseconds(ms); }
 
-const JoinGroupRequest::Protocol* find_protocol(const Generation::Member& member, std::string_view name) {
-  const auto found = std::ranges::find(member.protocols, name, &JoinGroupRequest::Protocol::name);
+const GroupProtocol* find_protocol(const Generation::Member& member, std::string_view name) {
+  const auto found = std::ranges::find(member.protocols, name, &GroupProtocol::name);
   return found == member.protocols.end() ? nullptr : &*found;
 }
 
-bool says_the_same(const Generation::Member& member, const JoinGroupRequest& request) {
+bool says_the_same(const Generation::Member& member, const JoinRequest& request) {
   return std::ranges::equal(member.protocols, request.protocols, [](const auto& a, const auto& b) {
     return a.name == b.name && a.metadata.bytes == b.metadata.bytes;
   });
@@ -33,7 +27,7 @@ bool says_the_same(const Generation::Member& member, const JoinGroupRequest& req
 /// Of the node of a map or a list, beside what it holds.
 constexpr size_t node_bytes = 100;
 
-size_t metadata_bytes_of(const std::vector<JoinGroupRequest::Protocol>& protocols) {
+size_t metadata_bytes_of(const std::vector<GroupProtocol>& protocols) {
   size_t bytes = 0;
   for (const auto& protocol : protocols) bytes += protocol.name.size() + protocol.metadata.bytes.size();
   return bytes;
@@ -55,9 +49,8 @@ size_t Generation::bytes() const {
   return bytes;
 }
 
-ConsumerGroup::ConsumerGroup(std::string id, Generation stored, Instant now)
-    : id_(std::move(id)),
-      number_(stored.number),
+ConsumerGroup::ConsumerGroup(Generation stored, Instant now)
+    : number_(stored.number),
       protocol_type_(std::move(stored.protocol_type)),
       protocol_(std::move(stored.protocol)),
       leader_(std::move(stored.leader)) {
@@ -73,19 +66,19 @@ ConsumerGroup::ConsumerGroup(std::string id, Generation stored, Instant now)
 // Joining.
 
 /// Rejects names that are too long for older clients, from newer ones too: all members hear of all others.
-LogError ConsumerGroup::check_names(const Joining& by, const JoinGroupRequest& request) {
+LogError ConsumerGroup::check_names(const Joining& by, const JoinRequest& request) {
   const auto fits = [](const std::string& name) { return name.size() <= name_bytes_max; };
   const bool good = fits(by.client_id) && fits(request.group_instance_id.value_or("")) && fits(request.protocol_type) &&
                     request.protocols.size() <= protocols_max &&
-                    std::ranges::all_of(request.protocols, fits, &JoinGroupRequest::Protocol::name);
+                    std::ranges::all_of(request.protocols, fits, &GroupProtocol::name);
   return good ? LogError::none : LogError::join_too_large;
 }
 
-LogError ConsumerGroup::check_join(const JoinGroupRequest& request) const {
+LogError ConsumerGroup::check_join(const JoinRequest& request) const {
   const Duration session = from_ms(request.session_timeout_ms);
   if (session < shortest_session || session > longest_session) return LogError::invalid_session_timeout;
   if (request.protocol_type.empty() || request.protocols.empty()) return LogError::protocol_mismatch;
-  const auto others_have = [&](const JoinGroupRequest::Protocol& protocol) {
+  const auto others_have = [&](const GroupProtocol& protocol) {
     return std::ranges::all_of(members_, [&](const auto& entry) {
       return entry.first == request.member_id || find_protocol(entry.second.said, protocol.name) != nullptr;
     });
@@ -103,7 +96,7 @@ LogError ConsumerGroup::check_join(const JoinGroupRequest& request) const {
   return LogError::none;
 }
 
-void ConsumerGroup::join(Instant now, const Joining& by, JoinGroupRequest request) {
+void ConsumerGroup::join(Instant now, const Joining& by, JoinRequest request) {
   LogError error = check_names(by, request);
   if (error == LogError::none) error = check_join(request);
   if (error != LogError::none) return refuse_join(by.ticket, error, request.member_id);
@@ -125,7 +118,7 @@ void ConsumerGroup::join(Instant now, const Joining& by, JoinGroupRequest reques
   join_again(now, by, *member, std::move(request));
 }
 
-void ConsumerGroup::update(const Joining& by, Member& member, JoinGroupRequest request) {
+void ConsumerGroup::update(const Joining& by, Member& member, JoinRequest request) {
   member.said.client_id = by.client_id;
   member.said.client_host = by.client_host;
   member.said.session_ms = request.session_timeout_ms;
@@ -135,7 +128,7 @@ void ConsumerGroup::update(const Joining& by, Member& member, JoinGroupRequest r
   member.said.protocols = std::move(request.protocols);
 }
 
-void ConsumerGroup::add(Instant now, const Joining& by, std::string id, JoinGroupRequest request) {
+void ConsumerGroup::add(Instant now, const Joining& by, std::string id, JoinRequest request) {
   protocol_type_ = request.protocol_type;
   Member& member = members_[id];
   member.said.id = id;
@@ -148,7 +141,7 @@ void ConsumerGroup::add(Instant now, const Joining& by, std::string id, JoinGrou
   form(now);
 }
 
-void ConsumerGroup::join_again(Instant now, const Joining& by, Member& member, JoinGroupRequest request) {
+void ConsumerGroup::join_again(Instant now, const Joining& by, Member& member, JoinRequest request) {
   const bool same = says_the_same(member.said, request);
   const bool leads = member.said.id == leader_;
   // Its answer was lost; or it only wants to hear where the group is.
@@ -162,7 +155,7 @@ void ConsumerGroup::join_again(Instant now, const Joining& by, Member& member, J
 }
 
 /// A static member that started anew has a new id, and everything else of the one before.
-void ConsumerGroup::take_place(Instant now, const Joining& by, const std::string& old_id, JoinGroupRequest request) {
+void ConsumerGroup::take_place(Instant now, const Joining& by, const std::string& old_id, JoinRequest request) {
   auto node = members_.extract(old_id);
   Member& member = node.mapped();
   if (member.joining) refuse_join(*std::exchange(member.joining, {}), LogError::member_replaced, old_id);
@@ -242,7 +235,7 @@ void ConsumerGroup::form(Instant now) {
 std::string ConsumerGroup::choose_protocol() const {
   std::map<std::string, size_t> votes;
   for (const auto& [id, member] : members_) {
-    const auto preferred = std::ranges::find_if(member.said.protocols, [&](const JoinGroupRequest::Protocol& protocol) {
+    const auto preferred = std::ranges::find_if(member.said.protocols, [&](const GroupProtocol& protocol) {
       return std::ranges::all_of(
           members_, [&](const auto& other) { return find_protocol(other.second.said, protocol.name) != nullptr; });
     });
@@ -266,7 +259,7 @@ Generation ConsumerGroup::generation() const {
 
 // Assignments.
 
-void ConsumerGroup::sync(Instant now, uint64_t ticket, kafka::SyncGroupRequest request) {
+void ConsumerGroup::sync(Instant now, uint64_t ticket, SyncRequest request) {
   Member* member = nullptr;
   if (const LogError error =
           find_current(now, request.generation_id, request.member_id, request.group_instance_id, member);
@@ -291,7 +284,7 @@ void ConsumerGroup::sync(Instant now, uint64_t ticket, kafka::SyncGroupRequest r
     if (each.syncing) answer_sync(now, *std::exchange(each.syncing, {}), each);
 }
 
-void ConsumerGroup::assign(std::vector<kafka::SyncGroupRequest::Assignment> assignments) {
+void ConsumerGroup::assign(std::vector<SyncRequest::Assignment> assignments) {
   for (auto& each : assignments)
     if (auto member = members_.find(each.member_id); member != members_.end())
       member->second.said.assignment = std::move(each.assignment);
@@ -321,14 +314,14 @@ LogError ConsumerGroup::find_current(Instant now, int32_t generation, const std:
   return LogError::none;
 }
 
-LogError ConsumerGroup::heartbeat(Instant now, const kafka::HeartbeatRequest& request) {
+LogError ConsumerGroup::heartbeat(Instant now, const MemberClaim& request) {
   Member* member = nullptr;
   const LogError error = find_current(now, request.generation_id, request.member_id, request.group_instance_id, member);
   if (error != LogError::none) return error;
   return state_ == State::joining ? LogError::rebalancing : LogError::none;
 }
 
-LogError ConsumerGroup::check_commit(Instant now, const kafka::OffsetCommitRequest& request) {
+LogError ConsumerGroup::check_commit(Instant now, const CommitRequest& request) {
   // Tools and consumers that choose their partitions themselves have no generation.
   if (request.generation_id < 0 && members_.empty()) return LogError::none;
   Member* member = nullptr;
@@ -337,22 +330,21 @@ LogError ConsumerGroup::check_commit(Instant now, const kafka::OffsetCommitReque
   return state_ == State::syncing ? LogError::rebalancing : LogError::none;
 }
 
-kafka::LeaveGroupResponse ConsumerGroup::leave(Instant now, const kafka::LeaveGroupRequest& request) {
-  kafka::LeaveGroupResponse response;
+std::vector<LogError> ConsumerGroup::leave(Instant now, const std::vector<LeavingMember>& leaving) {
+  std::vector<LogError> outcomes;
   std::vector<std::string> gone;
-  for (const auto& each : request.members) {
+  for (const auto& each : leaving) {
     std::string id = each.member_id;
-    // Administrators name static members by their instance alone.
     if (id.empty() && each.group_instance_id)
       if (auto known = instances_.find(*each.group_instance_id); known != instances_.end()) id = known->second;
     Member* member = nullptr;
     LogError error = LogError::none;
     if (expected_.erase(id) == 0) error = find(id, each.group_instance_id, member);
     if (member != nullptr && std::ranges::find(gone, id) == gone.end()) gone.push_back(id);
-    response.members.push_back({each.member_id, each.group_instance_id, kafka::code_of(error)});
+    outcomes.push_back(error);
   }
   remove(now, gone);
-  return response;
+  return outcomes;
 }
 
 void ConsumerGroup::remove(Instant now, const std::vector<std::string>& ids) {
@@ -396,7 +388,7 @@ Instant ConsumerGroup::next_deadline() const {
 // Answers.
 
 void ConsumerGroup::answer_join(Instant now, uint64_t ticket, Member& member, bool skip_assignment) {
-  JoinGroupResponse response;
+  JoinAnswer response;
   response.generation_id = number_;
   response.protocol_type = protocol_type_;
   response.protocol_name = protocol_;
@@ -405,7 +397,7 @@ void ConsumerGroup::answer_join(Instant now, uint64_t ticket, Member& member, bo
   response.member_id = member.said.id;
   if (member.said.id == leader_)
     for (const auto& [id, each] : members_) {
-      const JoinGroupRequest::Protocol* chosen = find_protocol(each.said, protocol_);
+      const GroupProtocol* chosen = find_protocol(each.said, protocol_);
       response.members.push_back({id, each.said.instance_id, chosen ? chosen->metadata : kafka::Blob()});
     }
   touch(now, member);
@@ -413,14 +405,14 @@ void ConsumerGroup::answer_join(Instant now, uint64_t ticket, Member& member, bo
 }
 
 void ConsumerGroup::refuse_join(uint64_t ticket, LogError error, const std::string& member_id) {
-  JoinGroupResponse response;
-  response.error = kafka::code_of(error);
+  JoinAnswer response;
+  response.error = error;
   response.member_id = member_id;
   output_.joined.emplace_back(ticket, std::move(response));
 }
 
 void ConsumerGroup::answer_sync(Instant now, uint64_t ticket, Member& member) {
-  SyncGroupResponse response;
+  SyncAnswer response;
   response.protocol_type = protocol_type_;
   response.protocol_name = protocol_;
   response.assignment = member.said.assignment;
@@ -429,8 +421,8 @@ void ConsumerGroup::answer_sync(Instant now, uint64_t ticket, Member& member) {
 }
 
 void ConsumerGroup::refuse_sync(uint64_t ticket, LogError error) {
-  SyncGroupResponse response;
-  response.error = kafka::code_of(error);
+  SyncAnswer response;
+  response.error = error;
   output_.synced.emplace_back(ticket, std::move(response));
 }
 
@@ -450,9 +442,8 @@ const char* ConsumerGroup::state_name() const {
   return "Unknown";
 }
 
-kafka::DescribeGroupsResponse::Group ConsumerGroup::describe() const {
-  kafka::DescribeGroupsResponse::Group group;
-  group.id = id_;
+GroupDescription ConsumerGroup::describe() const {
+  GroupDescription group;
   group.state = state_name();
   group.protocol_type = protocol_type_;
   if (state_ == State::stable) group.protocol = protocol_;
@@ -489,33 +480,32 @@ size_t ConsumerGroup::metadata_bytes() const {
 }
 
 size_t ConsumerGroup::bytes() const {
-  size_t bytes = sizeof *this + id_.size() + protocol_type_.size() + protocol_.size() + leader_.size();
+  size_t bytes = sizeof *this + protocol_type_.size() + protocol_.size() + leader_.size();
   for (const auto& [id, expires] : expected_) bytes += node_bytes + id.size();
   for (const auto& [id, member] : members_) bytes += member.said.bytes();
   return bytes;
 }
 
-const ConsumerGroup::Member* ConsumerGroup::member_of(const JoinGroupRequest& request) const {
+const ConsumerGroup::Member* ConsumerGroup::member_of(const JoinRequest& request) const {
   const auto instance = request.group_instance_id ? instances_.find(*request.group_instance_id) : instances_.end();
   const auto member = members_.find(instance == instances_.end() ? request.member_id : instance->second);
   return member == members_.end() ? nullptr : &member->second;
 }
 
-size_t ConsumerGroup::bytes_after(const Joining& by, const JoinGroupRequest& request) const {
+size_t ConsumerGroup::bytes_after(const Joining& by, const JoinRequest& request) const {
   Generation::Member joined;
   joined.id = request.member_id.empty() ? by.new_id : request.member_id;
   joined.instance_id = request.group_instance_id;
   joined.client_id = by.client_id;
   joined.client_host = by.client_host;
-  const size_t protocol_bytes =
-      request.protocols.size() * sizeof(JoinGroupRequest::Protocol) + metadata_bytes_of(request.protocols);
+  const size_t protocol_bytes = request.protocols.size() * sizeof(GroupProtocol) + metadata_bytes_of(request.protocols);
   const size_t with_joined = bytes() + joined.bytes() + protocol_bytes;
   const Member* replaced = member_of(request);
   if (replaced == nullptr) return with_joined;
   return with_joined - replaced->said.bytes() + replaced->said.assignment.bytes.size();
 }
 
-size_t ConsumerGroup::bytes_after(const kafka::SyncGroupRequest& request) const {
+size_t ConsumerGroup::bytes_after(const SyncRequest& request) const {
   size_t after = bytes();
   const bool assigns = state_ == State::syncing && request.member_id == leader_;
   if (!assigns) return after;

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "gateway/service.h"
-#include "messaging/stored_groups.h"
+#include "messaging/groups/stored_groups.h"
 #include "messaging/topics.h"
 #include "raft/stored_map_migration.h"
 #include "runtime/one_shot.h"
@@ -48,11 +48,12 @@ class Coordinator final : public raft::MigratingMachine {
   // (consumer_group.h).
 
   /// Completes when the next generation begins.
-  Task<kafka::JoinGroupResponse> join(kafka::JoinGroupRequest request, ConsumerGroup::Joining by);
+  Task<JoinAnswer> join(JoinRequest request, ConsumerGroup::Joining by);
   /// Completes when the leader of the generation has sent the assignments, and they are stored.
-  Task<kafka::SyncGroupResponse> sync(kafka::SyncGroupRequest request);
-  Task<LogError> heartbeat(kafka::HeartbeatRequest request);
-  Task<kafka::LeaveGroupResponse> leave(kafka::LeaveGroupRequest request);
+  Task<SyncAnswer> sync(SyncRequest request);
+  Task<LogError> heartbeat(MemberClaim request);
+  /// Returns the outcome for each member.
+  Task<Answer<std::vector<LogError>>> leave(std::string id, std::vector<LeavingMember> leaving);
 
   // Also, for each offset: unknown_partition, offset_metadata_too_large, offset_rejected,
   // topic_subscribed.
@@ -63,19 +64,19 @@ class Coordinator final : public raft::MigratingMachine {
     /// Asks the transaction's coordinator whether the group is part of it. Gives the transaction's number.
     std::function<Task<Answer<int64_t>>()> admit;
   };
-  /// In a transaction, also: the errors of `admit`, transaction_ending.
-  Task<kafka::OffsetCommitResponse> commit(kafka::OffsetCommitRequest request, const InTransaction* in = nullptr);
+  /// Each offset of the answer has its error. In a transaction, also: the errors of `admit`, transaction_ending.
+  Task<OffsetsAnswer> commit(CommitRequest request, const InTransaction* in = nullptr);
   /// Commits or drops what a transaction holds. May be repeated.
   Task<LogError> end_transaction(std::string id, TransactionStep step);
   /// With `stable`, also: unstable_offset.
-  Task<kafka::OffsetFetchResponse::Group> offsets(kafka::OffsetFetchRequest::Group asked, bool stable = false);
-  Task<kafka::OffsetDeleteResponse> forget(kafka::OffsetDeleteRequest request);
+  Task<OffsetsAnswer> offsets(OffsetsRequest asked, bool stable = false);
+  Task<OffsetsAnswer> forget(std::string id, std::vector<TopicOffsets> topics);
   /// As GroupOffset::bytes() counts: for callers that gather the offsets of many groups.
-  static size_t bytes_of(const kafka::OffsetFetchResponse::Group& answer);
+  static size_t bytes_of(const OffsetsAnswer& answer);
 
-  Task<kafka::DescribeGroupsResponse::Group> describe(std::string id);
+  Task<GroupDescription> describe(std::string id);
   /// Adds its groups. May leave some out once `found` has `enough`.
-  Task<LogError> list(std::vector<kafka::ListGroupsResponse::Group>& found, size_t enough = SIZE_MAX);
+  Task<LogError> list(std::vector<ListedGroup>& found, size_t enough = SIZE_MAX);
   /// Also: unknown_group, group_not_empty.
   Task<LogError> erase(std::string id);
 
@@ -96,7 +97,7 @@ class Coordinator final : public raft::MigratingMachine {
   /// A group that has members, or whose latest step is not stored yet.
   struct Live {
     Live(std::string group_id, Generation stored, Executor& executor)
-        : id(group_id), group(std::move(group_id), std::move(stored), executor.now()), timer(executor) {}
+        : id(std::move(group_id)), group(std::move(stored), executor.now()), timer(executor) {}
     const std::string id;
     ConsumerGroup group;
     size_t bytes = 0;  // that it is charged in GroupMemory
@@ -127,13 +128,13 @@ class Coordinator final : public raft::MigratingMachine {
   Task<void> store(std::string id, raft::Term term);
   /// `check` is asked right before each attempt.
   Task<LogError> propose(GroupChange change, std::function<LogError()> check = {});
-  LogError check_commit(const kafka::OffsetCommitRequest& request, bool in_transaction);
-  kafka::OffsetCommitResponse gather(const kafka::OffsetCommitRequest& request, LogError error, GroupChange& change);
-  Status mark_unstable(kafka::OffsetFetchResponse::Group& response, bool names_all) const;
+  LogError check_commit(const CommitRequest& request, bool in_transaction);
+  OffsetsAnswer gather(const CommitRequest& request, LogError error, GroupChange& change);
+  Status mark_unstable(std::string_view id, OffsetsAnswer& response, bool names_all) const;
   Result<size_t> room(bool for_groups) const;
   Result<size_t> room_for_offsets(std::string_view id) const;
-  Status read_all_offsets(kafka::OffsetFetchResponse::Group& response) const;
-  Status read_named_offsets(kafka::OffsetFetchResponse::Group& response) const;
+  Status read_all_offsets(std::string_view id, OffsetsAnswer& response) const;
+  Status read_named_offsets(std::string_view id, OffsetsAnswer& response) const;
   Task<void> tidy(raft::Term term, bool with_offsets);
   Task<Status> tidy_groups(raft::Term term, bool with_offsets);
   Task<Status> tidy_offsets(raft::Term term, StoredGroups::Group group, size_t& reads);
@@ -153,8 +154,8 @@ class Coordinator final : public raft::MigratingMachine {
   raft::Term ready_in_;  // everything of earlier terms is applied
   std::map<std::string, std::unique_ptr<Live>, std::less<>> live_;
   uint64_t next_ticket_ = 0;
-  std::map<uint64_t, OneShot<kafka::JoinGroupResponse>::Sender> joins_;
-  std::map<uint64_t, OneShot<kafka::SyncGroupResponse>::Sender> syncs_;
+  std::map<uint64_t, OneShot<JoinAnswer>::Sender> joins_;
+  std::map<uint64_t, OneShot<SyncAnswer>::Sender> syncs_;
   std::multimap<int64_t, Admission*> admissions_;  // by producer
   size_t proposed_bytes_ = 0;                      // of changes that are under way
   Timer leader_check_;                             // while groups have members

@@ -5,7 +5,7 @@
 //   'o', varint length of id, id, topic, partition  a GroupOffset; the topic is 16 bytes, the partition u32, big-endian
 //   's'                                             the Sizes of all groups, if there are any
 //   't', varint length of id, id, producer          what a transaction has Held; the producer is u64, big-endian
-#include "messaging/stored_groups.h"
+#include "messaging/groups/stored_groups.h"
 
 #include "base/assert.h"
 #include "base/bytes.h"

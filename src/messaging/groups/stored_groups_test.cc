@@ -1,8 +1,8 @@
-#include "messaging/stored_groups.h"
+#include "messaging/groups/stored_groups.h"
 
 #include <gtest/gtest.h>
 
-#include "messaging/test_released_groups.h"
+#include "messaging/groups/test_released_groups.h"
 #include "runtime/sim/seeded_random.h"
 
 namespace asterism::messaging {

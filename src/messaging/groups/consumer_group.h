@@ -5,11 +5,11 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/time.h"
-#include "messaging/error.h"
-#include "messaging/kafka/messages.h"
+#include "messaging/groups/requests.h"
 
 namespace asterism::messaging {
 
@@ -21,7 +21,7 @@ struct Generation {
     std::optional<std::string> instance_id;  // of a static member: it keeps its place while it starts anew
     std::string client_id, client_host;
     int32_t session_ms = 0, rebalance_ms = 0;
-    std::vector<kafka::JoinGroupRequest::Protocol> protocols;  // the preferred one first
+    std::vector<GroupProtocol> protocols;  // the preferred one first
     kafka::Blob assignment;
     void fields(auto& io) {
       io(id, instance_id, client_id, client_host, session_ms, rebalance_ms, protocols, assignment);
@@ -52,7 +52,7 @@ class ConsumerGroup {
   static constexpr Duration first_quiet = 250ms, first_most = 3s;
 
   /// Goes on from what was stored: its members have one session timeout from now on to be heard of.
-  ConsumerGroup(std::string id, Generation stored, Instant now);
+  ConsumerGroup(Generation stored, Instant now);
 
   struct Joining {
     uint64_t ticket = 0;  // the answer carries it
@@ -60,19 +60,20 @@ class ConsumerGroup {
     std::string new_id;   // an unused id, for a member without one
     std::string client_id, client_host;
   };
-  void join(Instant now, const Joining& by, kafka::JoinGroupRequest request);
-  void sync(Instant now, uint64_t ticket, kafka::SyncGroupRequest request);
-  LogError heartbeat(Instant now, const kafka::HeartbeatRequest& request);
-  kafka::LeaveGroupResponse leave(Instant now, const kafka::LeaveGroupRequest& request);
+  void join(Instant now, const Joining& by, JoinRequest request);
+  void sync(Instant now, uint64_t ticket, SyncRequest request);
+  LogError heartbeat(Instant now, const MemberClaim& request);
+  /// Returns the outcome for each member.
+  std::vector<LogError> leave(Instant now, const std::vector<LeavingMember>& leaving);
   /// Whether the member that the request names may commit these offsets.
-  LogError check_commit(Instant now, const kafka::OffsetCommitRequest& request);
+  LogError check_commit(Instant now, const CommitRequest& request);
   /// Time has passed. Needed at next_deadline(), which is never() for an empty group.
   void advance(Instant now);
   Instant next_deadline() const;
 
   struct Output {
-    std::vector<std::pair<uint64_t, kafka::JoinGroupResponse>> joined;
-    std::vector<std::pair<uint64_t, kafka::SyncGroupResponse>> synced;
+    std::vector<std::pair<uint64_t, JoinAnswer>> joined;
+    std::vector<std::pair<uint64_t, SyncAnswer>> synced;
     std::optional<Generation> store;
   };
   /// What the calls since the last one have brought.
@@ -81,17 +82,17 @@ class ConsumerGroup {
   bool has_members() const { return !members_.empty(); }
   const std::string& protocol_type() const { return protocol_type_; }
   const char* state_name() const;
-  kafka::DescribeGroupsResponse::Group describe() const;
+  GroupDescription describe() const;
   /// Whether a member wants to read the topic, as far as its protocol is that of consumers.
   bool subscribed(std::string_view topic) const;
   /// Approximate size in memory.
   size_t bytes() const;
   bool is_rebalancing() const { return state_ == State::joining || state_ == State::syncing; }
   /// Whether the request is of one of the members, or of a static member that takes the place of one.
-  bool is_of_member(const kafka::JoinGroupRequest& request) const { return member_of(request) != nullptr; }
+  bool is_of_member(const JoinRequest& request) const { return member_of(request) != nullptr; }
   /// What bytes() would be if the request succeeded, about.
-  size_t bytes_after(const Joining& by, const kafka::JoinGroupRequest& request) const;
-  size_t bytes_after(const kafka::SyncGroupRequest& request) const;
+  size_t bytes_after(const Joining& by, const JoinRequest& request) const;
+  size_t bytes_after(const SyncRequest& request) const;
 
  private:
   enum class State : uint8_t { empty, joining, syncing, stable };
@@ -103,17 +104,17 @@ class ConsumerGroup {
     bool waits() const { return joining || syncing; }
   };
 
-  static LogError check_names(const Joining& by, const kafka::JoinGroupRequest& request);
-  LogError check_join(const kafka::JoinGroupRequest& request) const;
+  static LogError check_names(const Joining& by, const JoinRequest& request);
+  LogError check_join(const JoinRequest& request) const;
   size_t metadata_bytes() const;
-  const Member* member_of(const kafka::JoinGroupRequest& request) const;
+  const Member* member_of(const JoinRequest& request) const;
   LogError find(const std::string& id, const std::optional<std::string>& instance, Member*& found);
   LogError find_current(Instant now, int32_t generation, const std::string& id,
                         const std::optional<std::string>& instance, Member*& found);
-  void add(Instant now, const Joining& by, std::string id, kafka::JoinGroupRequest request);
-  void join_again(Instant now, const Joining& by, Member& member, kafka::JoinGroupRequest request);
-  void take_place(Instant now, const Joining& by, const std::string& old_id, kafka::JoinGroupRequest request);
-  void assign(std::vector<kafka::SyncGroupRequest::Assignment> assignments);
+  void add(Instant now, const Joining& by, std::string id, JoinRequest request);
+  void join_again(Instant now, const Joining& by, Member& member, JoinRequest request);
+  void take_place(Instant now, const Joining& by, const std::string& old_id, JoinRequest request);
+  void assign(std::vector<SyncRequest::Assignment> assignments);
   void rebalance(Instant now);
   void form(Instant now);
   void remove(Instant now, const std::vector<std::string>& ids);
@@ -121,14 +122,13 @@ class ConsumerGroup {
   Duration rebalance_timeout() const;
   Generation generation() const;
   static void touch(Instant now, Member& member);
-  static void update(const Joining& by, Member& member, kafka::JoinGroupRequest request);
+  static void update(const Joining& by, Member& member, JoinRequest request);
 
   void answer_join(Instant now, uint64_t ticket, Member& member, bool skip_assignment = false);
   void refuse_join(uint64_t ticket, LogError error, const std::string& member_id);
   void answer_sync(Instant now, uint64_t ticket, Member& member);
   void refuse_sync(uint64_t ticket, LogError error);
 
-  const std::string id_;
   State state_ = State::empty;
   int32_t number_ = 0;
   std::string protocol_type_, protocol_, leader_;

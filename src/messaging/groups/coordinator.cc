@@ -1,9 +1,8 @@
-#include "messaging/coordinator.h"
+#include "messaging/groups/coordinator.h"
 
 #include <iterator>
 #include <set>
 
-#include "messaging/kafka/error_codes.h"
 #include "runtime/timeout.h"
 
 namespace asterism::messaging {
@@ -19,7 +18,7 @@ constexpr size_t records_per_step = 500;
 template <class Response>
 Response refused(LogError error) {
   Response response;
-  response.error = kafka::code_of(error);
+  response.error = error;
   return response;
 }
 
@@ -313,8 +312,8 @@ Task<Status> Coordinator::pace_tidying(raft::Term term, size_t& reads) {
 
 // Requests of members.
 
-Task<kafka::JoinGroupResponse> Coordinator::join(kafka::JoinGroupRequest request, ConsumerGroup::Joining by) {
-  using Response = kafka::JoinGroupResponse;
+Task<JoinAnswer> Coordinator::join(JoinRequest request, ConsumerGroup::Joining by) {
+  using Response = JoinAnswer;
   if (const LogError error = co_await become_ready(request.group_id); error != LogError::none)
     co_return refused<Response>(error);
   const Result<Live*> found = live(request.group_id);
@@ -334,8 +333,8 @@ Task<kafka::JoinGroupResponse> Coordinator::join(kafka::JoinGroupRequest request
   co_return answered ? *answered : refused<Response>(LogError::not_coordinator);
 }
 
-Task<kafka::SyncGroupResponse> Coordinator::sync(kafka::SyncGroupRequest request) {
-  using Response = kafka::SyncGroupResponse;
+Task<SyncAnswer> Coordinator::sync(SyncRequest request) {
+  using Response = SyncAnswer;
   if (const LogError error = co_await become_ready(request.group_id); error != LogError::none)
     co_return refused<Response>(error);
   const auto found = live_.find(request.group_id);
@@ -352,35 +351,33 @@ Task<kafka::SyncGroupResponse> Coordinator::sync(kafka::SyncGroupRequest request
   co_return answered ? *answered : refused<Response>(LogError::not_coordinator);
 }
 
-Task<LogError> Coordinator::heartbeat(kafka::HeartbeatRequest request) {
+Task<LogError> Coordinator::heartbeat(MemberClaim request) {
   if (const LogError error = co_await become_ready(request.group_id); error != LogError::none) co_return error;
   const auto found = live_.find(request.group_id);
   co_return found == live_.end() ? LogError::unknown_member : found->second->group.heartbeat(now(), request);
 }
 
-Task<kafka::LeaveGroupResponse> Coordinator::leave(kafka::LeaveGroupRequest request) {
-  if (const LogError error = co_await become_ready(request.group_id); error != LogError::none)
-    co_return refused<kafka::LeaveGroupResponse>(error);
-  const Result<Live*> found = live(request.group_id);
-  if (!found) co_return refused<kafka::LeaveGroupResponse>(LogError::coordinator_loading);
+Task<Answer<std::vector<LogError>>> Coordinator::leave(std::string id, std::vector<LeavingMember> leaving) {
+  if (const LogError error = co_await become_ready(id); error != LogError::none) co_return refuse(error);
+  const Result<Live*> found = live(id);
+  if (!found) co_return refuse(LogError::coordinator_loading);
   Live& group = **found;
-  auto response = group.group.leave(now(), request);
+  std::vector<LogError> outcomes = group.group.leave(now(), leaving);
   carry_out(group);
-  co_return response;
+  co_return outcomes;
 }
 
 // Requests of people.
 
-Task<kafka::DescribeGroupsResponse::Group> Coordinator::describe(std::string id) {
-  kafka::DescribeGroupsResponse::Group described;
-  described.id = id;
+Task<GroupDescription> Coordinator::describe(std::string id) {
+  GroupDescription described;
   const LogError error = co_await become_ready(id);
-  described.error = kafka::code_of(error);
+  described.error = error;
   if (error != LogError::none) co_return described;
   if (auto found = live_.find(id); found != live_.end()) co_return found->second->group.describe();
   const auto stored = find_stored(id);
   if (!stored) {
-    described.error = kafka::code_of(LogError::coordinator_loading);
+    described.error = LogError::coordinator_loading;
     co_return described;
   }
   const std::optional<StoredGroups::Group>& group = *stored;
@@ -389,7 +386,7 @@ Task<kafka::DescribeGroupsResponse::Group> Coordinator::describe(std::string id)
   co_return described;
 }
 
-Task<LogError> Coordinator::list(std::vector<kafka::ListGroupsResponse::Group>& found, size_t enough) {
+Task<LogError> Coordinator::list(std::vector<ListedGroup>& found, size_t enough) {
   if (const LogError error = co_await become_ready("any"); error != LogError::none) co_return error;
   const raft::Term term = ready_in_;
   std::set<std::string> listed;  // members come and go between the steps

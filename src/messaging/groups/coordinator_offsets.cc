@@ -1,6 +1,5 @@
 // Offsets that consumers commit and ask for.
-#include "messaging/coordinator.h"
-#include "messaging/kafka/error_codes.h"
+#include "messaging/groups/coordinator.h"
 #include "runtime/timeout.h"
 
 namespace asterism::messaging {
@@ -9,7 +8,7 @@ namespace {
 
 constexpr Duration read_limit = 5s;
 
-kafka::OffsetFetchResponse::Partition answer_with(GroupOffset offset) {
+PartitionOffset answer_with(GroupOffset offset) {
   return {.index = offset.partition,
           .offset = offset.offset,
           .leader_epoch = offset.leader_epoch,
@@ -35,7 +34,7 @@ class Coordinator::Admission {
   const std::multimap<int64_t, Admission*>::iterator place_;
 };
 
-LogError Coordinator::check_commit(const kafka::OffsetCommitRequest& request, bool in_transaction) {
+LogError Coordinator::check_commit(const CommitRequest& request, bool in_transaction) {
   // Producers before Kafka 2.5 do not say for which member they commit.
   if (in_transaction && request.generation_id < 0 && request.member_id.empty()) return LogError::none;
   const auto found = live_.find(request.group_id);
@@ -45,7 +44,7 @@ LogError Coordinator::check_commit(const kafka::OffsetCommitRequest& request, bo
   return in_transaction && error == LogError::rebalancing ? LogError::none : error;
 }
 
-Task<kafka::OffsetCommitResponse> Coordinator::commit(kafka::OffsetCommitRequest request, const InTransaction* in) {
+Task<OffsetsAnswer> Coordinator::commit(CommitRequest request, const InTransaction* in) {
   LogError error = co_await become_ready(request.group_id);
   GroupChange change{request.group_id, wall_ms(), false, {}, {}};
   std::optional<Admission> admission;
@@ -62,26 +61,24 @@ Task<kafka::OffsetCommitResponse> Coordinator::commit(kafka::OffsetCommitRequest
     };
   }
   if (error == LogError::none) error = check ? check() : check_commit(request, false);
-  kafka::OffsetCommitResponse response = gather(request, error, change);
+  OffsetsAnswer response = gather(request, error, change);
   if (change.offsets.empty()) co_return response;
   error = co_await propose(std::move(change), std::move(check));
   for (auto& topic : response.topics)
     for (auto& each : topic.partitions)
-      if (each.error == kafka::Error::none) each.error = kafka::code_of(error);
+      if (each.error == LogError::none) each.error = error;
   co_return response;
 }
 
 /// Adds the acceptable offsets to the change; the response has the errors of the others.
-kafka::OffsetCommitResponse Coordinator::gather(const kafka::OffsetCommitRequest& request, LogError error,
-                                                GroupChange& change) {
+OffsetsAnswer Coordinator::gather(const CommitRequest& request, LogError error, GroupChange& change) {
   size_t room_bytes = 0;
   if (error == LogError::none) {
     const Result<size_t> left = room_for_offsets(request.group_id);
     room_bytes = left.value_or(0);
     if (!left) error = LogError::coordinator_loading;
   }
-  const auto accepted = kafka::code_of(LogError::none);
-  kafka::OffsetCommitResponse response;
+  OffsetsAnswer response;
   size_t size = change.bytes();
   for (auto& asked : request.topics) {
     auto& answered = response.topics.emplace_back();
@@ -90,17 +87,17 @@ kafka::OffsetCommitResponse Coordinator::gather(const kafka::OffsetCommitRequest
     for (auto& each : asked.partitions) {
       auto& result = answered.partitions.emplace_back();
       result.index = each.index;
-      result.error = kafka::code_of(error);
-      GroupOffset offset{{}, each.index, each.offset, each.leader_epoch, each.metadata.value_or(""), each.offset < 0};
+      result.error = error;
+      GroupOffset offset{{}, each.index, each.offset, each.leader_epoch, each.metadata, each.offset < 0};
       size += offset.bytes();
       if (error != LogError::none) continue;
       if (topic == nullptr || each.index < 0 || static_cast<size_t>(each.index) >= topic->partitions.size())
-        result.error = kafka::code_of(LogError::unknown_partition);
+        result.error = LogError::unknown_partition;
       else if (offset.metadata.size() > metadata_bytes_max)
-        result.error = kafka::code_of(LogError::offset_metadata_too_large);
+        result.error = LogError::offset_metadata_too_large;
       else if ((offset.negative && context_.member.cluster.level() < negative_offsets_level) || size > room_bytes)
-        result.error = kafka::code_of(LogError::offset_rejected);
-      if (result.error != accepted) continue;
+        result.error = LogError::offset_rejected;
+      if (result.error != LogError::none) continue;
       offset.topic = topic->id;
       change.offsets.push_back(std::move(offset));
     }
@@ -115,25 +112,20 @@ Task<LogError> Coordinator::end_transaction(std::string id, TransactionStep step
   co_return co_await propose({std::move(id), wall_ms(), false, {}, {}, {step}});
 }
 
-Task<kafka::OffsetFetchResponse::Group> Coordinator::offsets(kafka::OffsetFetchRequest::Group asked, bool stable) {
-  kafka::OffsetFetchResponse::Group response;
-  response.id = asked.id;
-  LogError error = co_await become_ready(asked.id);
+Task<OffsetsAnswer> Coordinator::offsets(OffsetsRequest asked, bool stable) {
+  OffsetsAnswer response;
+  LogError error = co_await become_ready(asked.group_id);
   // One that was the leader must not answer with what was committed before its successor.
   if (error == LogError::none && !co_await with_timeout(read_limit, context_.member.host.read_barrier(group_)))
     error = LogError::not_coordinator;
-  if (asked.topics)
-    for (const auto& wanted : *asked.topics) {
-      auto& answered = response.topics.emplace_back();
-      answered.name = wanted.name;
-      for (int32_t index : wanted.partitions) answered.partitions.emplace_back().index = index;
-    }
+  if (asked.topics) response.topics = std::move(*asked.topics);
   if (error == LogError::none) {
-    Status read = asked.topics ? read_named_offsets(response) : read_all_offsets(response);
-    if (read && stable) read = mark_unstable(response, !asked.topics);
+    Status read =
+        asked.topics ? read_named_offsets(asked.group_id, response) : read_all_offsets(asked.group_id, response);
+    if (read && stable) read = mark_unstable(asked.group_id, response, !asked.topics);
     if (!read) error = LogError::coordinator_loading;
   }
-  response.error = kafka::code_of(error);
+  response.error = error;
   if (error == LogError::none) co_return response;
   for (auto& topic : response.topics)
     for (auto& each : topic.partitions) each.error = response.error;
@@ -141,14 +133,14 @@ Task<kafka::OffsetFetchResponse::Group> Coordinator::offsets(kafka::OffsetFetchR
 }
 
 /// With `names_all`, it also adds the partitions that have no committed offset yet.
-Status Coordinator::mark_unstable(kafka::OffsetFetchResponse::Group& response, bool names_all) const {
-  TRY(const auto group, find_stored(response.id));
+Status Coordinator::mark_unstable(std::string_view id, OffsetsAnswer& response, bool names_all) const {
+  TRY(const auto group, find_stored(id));
   if (!group) return {};
   TRY(const auto places, stored_.held_places(*group));
   std::map<std::string, std::set<int32_t>> held;
-  for (const auto& [id, index] : places)
-    if (const Topic* topic = topics_.find(id)) held[topic->name].insert(index);
-  const kafka::Error unstable = kafka::code_of(LogError::unstable_offset);
+  for (const auto& [topic_id, index] : places)
+    if (const Topic* topic = topics_.find(topic_id)) held[topic->name].insert(index);
+  const LogError unstable = LogError::unstable_offset;
   for (auto& topic : response.topics) {
     std::set<int32_t>& indexes = held[topic.name];
     for (auto& each : topic.partitions)
@@ -166,18 +158,18 @@ Status Coordinator::mark_unstable(kafka::OffsetFetchResponse::Group& response, b
   return {};
 }
 
-size_t Coordinator::bytes_of(const kafka::OffsetFetchResponse::Group& answer) {
+size_t Coordinator::bytes_of(const OffsetsAnswer& answer) {
   const size_t overhead_bytes = GroupOffset().bytes();
   size_t bytes = 0;
   for (const auto& topic : answer.topics)
-    for (const auto& each : topic.partitions) bytes += overhead_bytes + (each.metadata ? each.metadata->size() : 0);
+    for (const auto& each : topic.partitions) bytes += overhead_bytes + each.metadata.size();
   return bytes;
 }
 
-Status Coordinator::read_all_offsets(kafka::OffsetFetchResponse::Group& response) const {
-  TRY(const auto group, find_stored(response.id));
+Status Coordinator::read_all_offsets(std::string_view id, OffsetsAnswer& response) const {
+  TRY(const auto group, find_stored(id));
   if (!group) return {};
-  TRY(auto offsets, stored_.offsets(response.id));
+  TRY(auto offsets, stored_.offsets(id));
   for (GroupOffset& offset : offsets) {
     const Topic* topic = topics_.find(offset.topic);
     if (topic == nullptr) continue;
@@ -189,35 +181,35 @@ Status Coordinator::read_all_offsets(kafka::OffsetFetchResponse::Group& response
 }
 
 /// Fills in the partitions that the response names.
-Status Coordinator::read_named_offsets(kafka::OffsetFetchResponse::Group& response) const {
-  TRY(const auto group, find_stored(response.id));
+Status Coordinator::read_named_offsets(std::string_view id, OffsetsAnswer& response) const {
+  TRY(const auto group, find_stored(id));
   if (!group) return {};
   for (auto& answered : response.topics) {
     const Topic* topic = topics_.find(answered.name);
     if (topic == nullptr) continue;
     for (auto& each : answered.partitions) {
-      TRY(auto offset, stored_.offset(response.id, {topic->id, each.index}));
+      TRY(auto offset, stored_.offset(id, {topic->id, each.index}));
       if (offset) each = answer_with(std::move(*offset));
     }
   }
   return {};
 }
 
-Task<kafka::OffsetDeleteResponse> Coordinator::forget(kafka::OffsetDeleteRequest request) {
-  kafka::OffsetDeleteResponse response;
-  LogError group_error = co_await become_ready(request.group_id);
-  const auto found = live_.find(request.group_id);
+Task<OffsetsAnswer> Coordinator::forget(std::string id, std::vector<TopicOffsets> topics) {
+  OffsetsAnswer response;
+  LogError group_error = co_await become_ready(id);
+  const auto found = live_.find(id);
   const ConsumerGroup* members =
       found == live_.end() || !found->second->group.has_members() ? nullptr : &found->second->group;
   if (group_error == LogError::none && members == nullptr) {
-    const auto stored = find_stored(request.group_id);
+    const auto stored = find_stored(id);
     if (!stored) group_error = LogError::coordinator_loading;
     if (stored && !stored->has_value()) group_error = LogError::unknown_group;
   }
-  response.error = kafka::code_of(group_error);
+  response.error = group_error;
   if (group_error != LogError::none) co_return response;
-  GroupChange change{request.group_id, wall_ms(), false, {}, {}};
-  for (const auto& asked : request.topics) {
+  GroupChange change{id, wall_ms(), false, {}, {}};
+  for (const auto& asked : topics) {
     auto& answered = response.topics.emplace_back();
     answered.name = asked.name;
     const Topic* topic = topics_.find(asked.name);
@@ -229,10 +221,10 @@ Task<kafka::OffsetDeleteResponse> Coordinator::forget(kafka::OffsetDeleteRequest
         error = LogError::topic_subscribed;
       else
         change.offsets.push_back({topic->id, each.index, -1, -1, {}});
-      answered.partitions.push_back({each.index, kafka::code_of(error)});
+      answered.partitions.push_back({.index = each.index, .error = error});
     }
   }
-  if (!change.offsets.empty()) response.error = kafka::code_of(co_await propose(std::move(change)));
+  if (!change.offsets.empty()) response.error = co_await propose(std::move(change));
   co_return response;
 }
 

@@ -1,4 +1,4 @@
-#include "messaging/consumer_group.h"
+#include "messaging/groups/consumer_group.h"
 
 #include <gtest/gtest.h>
 
@@ -6,16 +6,10 @@
 #include <random>
 #include <set>
 
-#include "messaging/stored_groups.h"
-
-#include "messaging/kafka/error_codes.h"
+#include "messaging/groups/stored_groups.h"
 
 namespace asterism::messaging {
 namespace consumer_group_test {
-
-using kafka::Error;
-using kafka::JoinGroupResponse;
-using kafka::SyncGroupResponse;
 
 constexpr int32_t session_ms = 10'000, rebalance_ms = 60'000;
 
@@ -32,10 +26,10 @@ struct Wants {
 /// A group with time in hand, and the answers by their tickets.
 class Table {
  public:
-  explicit Table(Generation stored = {}) : group("g", std::move(stored), now) {}
+  explicit Table(Generation stored = {}) : group(std::move(stored), now) {}
 
   uint64_t join(Wants wants = {}) {
-    kafka::JoinGroupRequest request;
+    JoinRequest request;
     request.group_id = "g";
     request.member_id = wants.id;
     request.group_instance_id = wants.instance;
@@ -48,8 +42,8 @@ class Table {
     collect();
     return ticket;
   }
-  uint64_t sync(const JoinGroupResponse& as, std::map<std::string, std::string> assignments = {}) {
-    kafka::SyncGroupRequest request;
+  uint64_t sync(const JoinAnswer& as, std::map<std::string, std::string> assignments = {}) {
+    SyncRequest request;
     request.member_id = as.member_id;
     request.generation_id = as.generation_id;
     for (const auto& [id, assignment] : assignments) request.assignments.push_back({id, {assignment}});
@@ -57,13 +51,11 @@ class Table {
     collect();
     return ticket;
   }
-  Error beat(const JoinGroupResponse& as, std::optional<std::string> instance = {}) {
-    return kafka::code_of(group.heartbeat(now, {"g", as.generation_id, as.member_id, std::move(instance)}));
+  LogError beat(const JoinAnswer& as, std::optional<std::string> instance = {}) {
+    return group.heartbeat(now, {"g", as.generation_id, as.member_id, std::move(instance)});
   }
-  Error leave(const std::string& id, std::optional<std::string> instance = {}) {
-    kafka::LeaveGroupRequest request;
-    request.members.push_back({id, std::move(instance), {}});
-    const Error error = group.leave(now, request).members.at(0).error;
+  LogError leave(const std::string& id, std::optional<std::string> instance = {}) {
+    const LogError error = group.leave(now, {{id, std::move(instance)}}).at(0);
     collect();
     return error;
   }
@@ -83,7 +75,7 @@ class Table {
     for (uint64_t each : tickets) assignments[joined.at(each).member_id] = joined.at(each).member_id;
     std::vector<uint64_t> waiting;
     for (uint64_t each : tickets) {
-      const JoinGroupResponse& member = joined.at(each);
+      const JoinAnswer& member = joined.at(each);
       waiting.push_back(
           sync(member, member.leader == member.member_id ? assignments : std::map<std::string, std::string>()));
     }
@@ -92,13 +84,13 @@ class Table {
     EXPECT_STREQ(group.state_name(), "Stable");
   }
   /// The answer to a join; an error where there is none yet.
-  Error error_of(uint64_t of) { return joined.contains(of) ? joined.at(of).error : Error::request_timed_out; }
+  LogError error_of(uint64_t of) { return joined.contains(of) ? joined.at(of).error : LogError::timed_out; }
 
   Instant now{1'000'000'000};
   ConsumerGroup group;
   uint64_t ticket = 0;
-  std::map<uint64_t, JoinGroupResponse> joined;
-  std::map<uint64_t, SyncGroupResponse> synced;
+  std::map<uint64_t, JoinAnswer> joined;
+  std::map<uint64_t, SyncAnswer> synced;
   std::optional<Generation> stored;
 
  private:
@@ -115,8 +107,8 @@ TEST(ConsumerGroup, OneConsumerStartsSoon) {
   const uint64_t first = table.join();
   EXPECT_FALSE(table.joined.contains(first));
   table.pass(ConsumerGroup::first_quiet);
-  const JoinGroupResponse& answer = table.joined.at(first);
-  EXPECT_EQ(answer.error, Error::none);
+  const JoinAnswer& answer = table.joined.at(first);
+  EXPECT_EQ(answer.error, LogError::none);
   EXPECT_EQ(answer.generation_id, 1);
   EXPECT_EQ(answer.protocol_name, "range");
   EXPECT_EQ(answer.leader, answer.member_id);
@@ -154,7 +146,7 @@ TEST(ConsumerGroup, NewcomersDoNotHoldUpTheFirstGenerationForEver) {
 TEST(ConsumerGroup, LaterClientsJoinWithAnIdThatTheyAskFor) {
   Table table;
   const uint64_t asked = table.join({.version = 4});
-  EXPECT_EQ(table.error_of(asked), Error::member_id_required);
+  EXPECT_EQ(table.error_of(asked), LogError::member_id_required);
   const std::string id = table.joined.at(asked).member_id;
   EXPECT_FALSE(table.group.has_members());
   const uint64_t joined = table.join({.id = id, .version = 4});
@@ -165,7 +157,7 @@ TEST(ConsumerGroup, LaterClientsJoinWithAnIdThatTheyAskFor) {
   const uint64_t lost = table.join({.version = 4});
   table.pass(std::chrono::milliseconds(session_ms));
   EXPECT_EQ(table.error_of(table.join({.id = table.joined.at(lost).member_id, .version = 4})),
-            Error::unknown_member_id);
+            LogError::unknown_member);
 }
 
 TEST(ConsumerGroup, ANewMemberBringsEverybodyTogetherAnew) {
@@ -173,18 +165,18 @@ TEST(ConsumerGroup, ANewMemberBringsEverybodyTogetherAnew) {
   const uint64_t first = table.join();
   table.pass(1s);
   table.settle({first});
-  const JoinGroupResponse one = table.joined.at(first);
-  EXPECT_EQ(table.beat(one), Error::none);
+  const JoinAnswer one = table.joined.at(first);
+  EXPECT_EQ(table.beat(one), LogError::none);
   const uint64_t second = table.join();
   EXPECT_FALSE(table.joined.contains(second));
-  EXPECT_EQ(table.beat(one), Error::rebalance_in_progress);
-  EXPECT_EQ(table.synced.at(table.sync(one)).error, Error::rebalance_in_progress);
+  EXPECT_EQ(table.beat(one), LogError::rebalancing);
+  EXPECT_EQ(table.synced.at(table.sync(one)).error, LogError::rebalancing);
   const uint64_t again = table.join({.id = one.member_id});
   EXPECT_EQ(table.joined.at(again).generation_id, 2);
   EXPECT_EQ(table.joined.at(again).members.size(), 2u);
   EXPECT_TRUE(table.joined.at(second).members.empty());
   EXPECT_EQ(table.joined.at(second).leader, one.member_id);
-  EXPECT_EQ(table.beat(one), Error::illegal_generation);
+  EXPECT_EQ(table.beat(one), LogError::wrong_generation);
   table.settle({again, second});
 }
 
@@ -193,13 +185,13 @@ TEST(ConsumerGroup, WhoIsNotHeardOfIsLeftOut) {
   const uint64_t a = table.join(), b = table.join();
   table.pass(1s);
   table.settle({a, b});
-  const JoinGroupResponse alive = table.joined.at(a), dead = table.joined.at(b);
+  const JoinAnswer alive = table.joined.at(a), dead = table.joined.at(b);
   for (int i = 0; i < 4; ++i) {
     table.pass(3s);
     table.beat(alive);
   }
-  EXPECT_EQ(table.beat(dead), Error::unknown_member_id);
-  EXPECT_EQ(table.beat(alive), Error::rebalance_in_progress);
+  EXPECT_EQ(table.beat(dead), LogError::unknown_member);
+  EXPECT_EQ(table.beat(alive), LogError::rebalancing);
   const uint64_t again = table.join({.id = alive.member_id});
   EXPECT_EQ(table.joined.at(again).members.size(), 1u);
 }
@@ -209,26 +201,26 @@ TEST(ConsumerGroup, WhoDoesNotJoinAgainInTimeIsLeftOut) {
   const uint64_t a = table.join(), b = table.join();
   table.pass(1s);
   table.settle({a, b});
-  const JoinGroupResponse slow = table.joined.at(b);
+  const JoinAnswer slow = table.joined.at(b);
   const uint64_t again = table.join({.id = table.joined.at(a).member_id, .metadata = "other topics"});
   for (int i = 0; i < 20; ++i) {  // its heart beats, but it does not come
     table.pass(3s);
     table.beat(slow);
   }
-  EXPECT_EQ(table.error_of(again), Error::none);
-  EXPECT_EQ(table.beat(slow), Error::unknown_member_id);
+  EXPECT_EQ(table.error_of(again), LogError::none);
+  EXPECT_EQ(table.beat(slow), LogError::unknown_member);
 }
 
 TEST(ConsumerGroup, AGenerationWhoseLeaderSaysNothingEnds) {
   Table table;
   const uint64_t a = table.join(), b = table.join();
   table.pass(1s);
-  const JoinGroupResponse& leader = table.joined.at(a).members.empty() ? table.joined.at(b) : table.joined.at(a);
-  const JoinGroupResponse& other = &leader == &table.joined.at(a) ? table.joined.at(b) : table.joined.at(a);
+  const JoinAnswer& leader = table.joined.at(a).members.empty() ? table.joined.at(b) : table.joined.at(a);
+  const JoinAnswer& other = &leader == &table.joined.at(a) ? table.joined.at(b) : table.joined.at(a);
   const uint64_t waiting = table.sync(other);
   EXPECT_FALSE(table.synced.contains(waiting));
   table.pass(std::chrono::milliseconds(session_ms));
-  EXPECT_EQ(table.synced.at(waiting).error, Error::rebalance_in_progress);
+  EXPECT_EQ(table.synced.at(waiting).error, LogError::rebalancing);
   const uint64_t again = table.join({.id = other.member_id});
   table.settle({again});
 }
@@ -238,11 +230,11 @@ TEST(ConsumerGroup, LeavingIsHeardAtOnce) {
   const uint64_t a = table.join(), b = table.join();
   table.pass(1s);
   table.settle({a, b});
-  EXPECT_EQ(table.leave("nobody"), Error::unknown_member_id);
-  EXPECT_EQ(table.beat(table.joined.at(a)), Error::none);
-  EXPECT_EQ(table.leave(table.joined.at(b).member_id), Error::none);
-  EXPECT_EQ(table.beat(table.joined.at(a)), Error::rebalance_in_progress);
-  EXPECT_EQ(table.leave(table.joined.at(a).member_id), Error::none);
+  EXPECT_EQ(table.leave("nobody"), LogError::unknown_member);
+  EXPECT_EQ(table.beat(table.joined.at(a)), LogError::none);
+  EXPECT_EQ(table.leave(table.joined.at(b).member_id), LogError::none);
+  EXPECT_EQ(table.beat(table.joined.at(a)), LogError::rebalancing);
+  EXPECT_EQ(table.leave(table.joined.at(a).member_id), LogError::none);
   EXPECT_STREQ(table.group.state_name(), "Empty");
   EXPECT_TRUE(table.stored->members.empty());
   EXPECT_EQ(table.group.next_deadline(), Instant::never());
@@ -254,22 +246,22 @@ TEST(ConsumerGroup, StaticMembersComeBackWithoutARebalance) {
   table.pass(1s);
   table.settle({a, b});
   for (uint64_t ticket : {a, b}) {
-    const JoinGroupResponse before = table.joined.at(ticket);
+    const JoinAnswer before = table.joined.at(ticket);
     const std::string instance = ticket == a ? "a" : "b";
     const uint64_t again = table.join({.instance = instance});
-    const JoinGroupResponse& after = table.joined.at(again);
-    EXPECT_EQ(after.error, Error::none);
+    const JoinAnswer& after = table.joined.at(again);
+    EXPECT_EQ(after.error, LogError::none);
     EXPECT_EQ(after.generation_id, before.generation_id);
     EXPECT_NE(after.member_id, before.member_id);
     EXPECT_NE(after.leader, after.member_id);  // it does not have to assign
     EXPECT_EQ(table.synced.at(table.sync(after)).assignment.bytes, before.member_id);
-    EXPECT_EQ(table.beat(before, instance), Error::fenced_instance_id);
-    EXPECT_EQ(table.beat(after, instance), Error::none);
+    EXPECT_EQ(table.beat(before, instance), LogError::member_replaced);
+    EXPECT_EQ(table.beat(after, instance), LogError::none);
     EXPECT_TRUE(std::ranges::any_of(table.stored->members, [&](const auto& m) { return m.id == after.member_id; }));
   }
   // An administrator names it by its instance.
-  EXPECT_EQ(table.leave("", "a"), Error::none);
-  EXPECT_EQ(table.leave("", "a"), Error::unknown_member_id);
+  EXPECT_EQ(table.leave("", "a"), LogError::none);
+  EXPECT_EQ(table.leave("", "a"), LogError::unknown_member);
 }
 
 TEST(ConsumerGroup, StaticMembersKeepTheirPlaceForASession) {
@@ -286,9 +278,9 @@ TEST(ConsumerGroup, StaticMembersKeepTheirPlaceForASession) {
 TEST(ConsumerGroup, TheProtocolIsOneThatAllHave) {
   Table table;
   const uint64_t a = table.join({.protocols = {"sticky", "range"}}), b = table.join({.protocols = {"range", "x"}});
-  EXPECT_EQ(table.error_of(table.join({.protocols = {"x"}})), Error::inconsistent_group_protocol);
-  EXPECT_EQ(table.error_of(table.join({.type = "connect"})), Error::inconsistent_group_protocol);
-  EXPECT_EQ(table.error_of(table.join({.protocols = {}})), Error::inconsistent_group_protocol);
+  EXPECT_EQ(table.error_of(table.join({.protocols = {"x"}})), LogError::protocol_mismatch);
+  EXPECT_EQ(table.error_of(table.join({.type = "connect"})), LogError::protocol_mismatch);
+  EXPECT_EQ(table.error_of(table.join({.protocols = {}})), LogError::protocol_mismatch);
   table.pass(1s);
   EXPECT_EQ(table.joined.at(a).protocol_name, "range");
   EXPECT_EQ(table.joined.at(b).protocol_name, "range");
@@ -299,33 +291,33 @@ TEST(ConsumerGroup, ALostAnswerIsGivenAgain) {
   const uint64_t a = table.join(), b = table.join();
   table.pass(1s);
   table.settle({a, b});
-  const JoinGroupResponse follower = table.joined.at(a).members.empty() ? table.joined.at(a) : table.joined.at(b);
+  const JoinAnswer follower = table.joined.at(a).members.empty() ? table.joined.at(a) : table.joined.at(b);
   const uint64_t same = table.join({.id = follower.member_id});
   EXPECT_EQ(table.joined.at(same).generation_id, follower.generation_id);
   EXPECT_EQ(table.synced.at(table.sync(follower)).assignment.bytes, follower.member_id);
   // The leader joins again because what it looks at has changed.
   const uint64_t leader = table.join({.id = follower.leader});
   EXPECT_FALSE(table.joined.contains(leader));
-  EXPECT_EQ(table.beat(follower), Error::rebalance_in_progress);
+  EXPECT_EQ(table.beat(follower), LogError::rebalancing);
 }
 
 TEST(ConsumerGroup, LimitsAreKept) {
   Table table;
-  EXPECT_EQ(table.error_of(table.join({.session = 5'999})), Error::invalid_session_timeout);
-  EXPECT_EQ(table.error_of(table.join({.session = 1'800'001})), Error::invalid_session_timeout);
+  EXPECT_EQ(table.error_of(table.join({.session = 5'999})), LogError::invalid_session_timeout);
+  EXPECT_EQ(table.error_of(table.join({.session = 1'800'001})), LogError::invalid_session_timeout);
   EXPECT_EQ(table.error_of(table.join({.metadata = std::string(ConsumerGroup::metadata_bytes_max + 1, 'x')})),
-            Error::group_max_size_reached);
+            LogError::group_full);
   const std::string name(ConsumerGroup::name_bytes_max, 'x'), longer = name + "x";
-  EXPECT_EQ(table.error_of(table.join({.protocols = {longer}})), Error::invalid_request);
-  EXPECT_EQ(table.error_of(table.join({.type = longer})), Error::invalid_request);
-  EXPECT_EQ(table.error_of(table.join({.instance = longer})), Error::invalid_request);
+  EXPECT_EQ(table.error_of(table.join({.protocols = {longer}})), LogError::join_too_large);
+  EXPECT_EQ(table.error_of(table.join({.type = longer})), LogError::join_too_large);
+  EXPECT_EQ(table.error_of(table.join({.instance = longer})), LogError::join_too_large);
   EXPECT_EQ(table.error_of(table.join({.protocols = std::vector(ConsumerGroup::protocols_max + 1, name)})),
-            Error::invalid_request);
+            LogError::join_too_large);
   const uint64_t first = table.join();
   for (size_t i = 1; i < ConsumerGroup::members_max; ++i) table.join();
-  EXPECT_EQ(table.error_of(table.join()), Error::group_max_size_reached);
+  EXPECT_EQ(table.error_of(table.join()), LogError::group_full);
   table.pass(1s);
-  EXPECT_EQ(table.error_of(first), Error::none);
+  EXPECT_EQ(table.error_of(first), LogError::none);
 }
 
 TEST(ConsumerGroup, ANewCoordinatorGoesOnWithoutARebalance) {
@@ -339,7 +331,7 @@ TEST(ConsumerGroup, ANewCoordinatorGoesOnWithoutARebalance) {
   ASSERT_TRUE(stored.apply(GroupChange{"g", 7, false, {*before.stored}, {}}.encode()));
   Table after(stored.generation("g").value());
   for (uint64_t ticket : {a, b}) {
-    EXPECT_EQ(after.beat(before.joined.at(ticket)), Error::none);
+    EXPECT_EQ(after.beat(before.joined.at(ticket)), LogError::none);
     EXPECT_EQ(after.synced.at(after.sync(before.joined.at(ticket))).assignment.bytes,
               before.joined.at(ticket).member_id);
   }
@@ -349,18 +341,18 @@ TEST(ConsumerGroup, ANewCoordinatorGoesOnWithoutARebalance) {
 
 TEST(ConsumerGroup, OffsetsAreOfTheGenerationAtHand) {
   Table table;
-  kafka::OffsetCommitRequest request;
-  EXPECT_EQ(kafka::code_of(table.group.check_commit(table.now, request)), Error::none);  // the group is empty
+  CommitRequest request;
+  EXPECT_EQ(table.group.check_commit(table.now, request), LogError::none);  // the group is empty
   const uint64_t a = table.join();
-  EXPECT_EQ(kafka::code_of(table.group.check_commit(table.now, request)), Error::unknown_member_id);
+  EXPECT_EQ(table.group.check_commit(table.now, request), LogError::unknown_member);
   table.pass(1s);
   request.member_id = table.joined.at(a).member_id;
   request.generation_id = 1;
-  EXPECT_EQ(kafka::code_of(table.group.check_commit(table.now, request)), Error::rebalance_in_progress);
+  EXPECT_EQ(table.group.check_commit(table.now, request), LogError::rebalancing);
   table.settle({a});
-  EXPECT_EQ(kafka::code_of(table.group.check_commit(table.now, request)), Error::none);
+  EXPECT_EQ(table.group.check_commit(table.now, request), LogError::none);
   request.generation_id = 2;
-  EXPECT_EQ(kafka::code_of(table.group.check_commit(table.now, request)), Error::illegal_generation);
+  EXPECT_EQ(table.group.check_commit(table.now, request), LogError::wrong_generation);
 }
 
 TEST(ConsumerGroup, KnowsWhatItsMembersRead) {
@@ -377,7 +369,7 @@ TEST(ConsumerGroup, NoTwoMembersDifferAboutAGeneration) {
     std::string id;
     std::optional<std::string> instance;
     std::optional<uint64_t> joining, syncing;
-    std::optional<JoinGroupResponse> member;
+    std::optional<JoinAnswer> member;
     std::string assignment;
   };
   size_t shared = 0;  // generations of which several members heard
@@ -392,17 +384,18 @@ TEST(ConsumerGroup, NoTwoMembersDifferAboutAGeneration) {
       table.pass(std::chrono::milliseconds(random() % 20 == 0 ? random() % 15'000 : random() % 200));
       Client& client = clients[random() % clients.size()];
       if (client.joining && table.joined.contains(*client.joining)) {
-        const JoinGroupResponse& answer = table.joined.at(*std::exchange(client.joining, {}));
-        client.id = answer.error == Error::member_id_required || answer.error == Error::none ? answer.member_id : "";
-        client.member = answer.error == Error::none ? std::optional(answer) : std::nullopt;
+        const JoinAnswer& answer = table.joined.at(*std::exchange(client.joining, {}));
+        client.id =
+            answer.error == LogError::member_id_required || answer.error == LogError::none ? answer.member_id : "";
+        client.member = answer.error == LogError::none ? std::optional(answer) : std::nullopt;
         if (client.member && !client.instance) {  // a static one hears of the leader that was
           const auto [first, made] =
               said.try_emplace(answer.generation_id, answer.leader, answer.protocol_name.value_or(""));
           ASSERT_EQ(first->second.second, answer.protocol_name) << "seed " << seed;
         }
       } else if (client.syncing && table.synced.contains(*client.syncing)) {
-        const SyncGroupResponse& answer = table.synced.at(*std::exchange(client.syncing, {}));
-        if (answer.error != Error::none) continue;
+        const SyncAnswer& answer = table.synced.at(*std::exchange(client.syncing, {}));
+        if (answer.error != LogError::none) continue;
         // Each assignment names its generation and its one owner.
         auto& owner = owners[client.member->generation_id][answer.assignment.bytes];
         const std::string self = client.instance.value_or(client.id);
@@ -431,7 +424,7 @@ TEST(ConsumerGroup, NoTwoMembersDifferAboutAGeneration) {
       } else if (random() % 40 == 0) {
         table.leave(client.id, client.instance);
         client = {{}, client.instance, {}, {}, {}, {}};
-      } else if (table.beat(*client.member, client.instance) != Error::none) {
+      } else if (table.beat(*client.member, client.instance) != LogError::none) {
         client.member.reset();
       }
     }

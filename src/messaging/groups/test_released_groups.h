@@ -4,7 +4,7 @@
 #include <map>
 
 #include "base/assert.h"
-#include "messaging/stored_groups.h"
+#include "messaging/groups/stored_groups.h"
 #include "ports/random.h"
 
 namespace asterism::messaging {

@@ -1,12 +1,11 @@
 // Coordinators on simulated machines: their state on disk, beside released versions, and their limits.
-#include "messaging/coordinator.h"
+#include "messaging/groups/coordinator.h"
 
 #include <gtest/gtest.h>
 
 #include "gateway/test_service_member.h"
-#include "messaging/kafka/error_codes.h"
+#include "messaging/groups/test_released_groups.h"
 #include "messaging/partitioned_log.h"
-#include "messaging/test_released_groups.h"
 #include "raft/stored_map_key.h"
 #include "runtime/sim/seeded_random.h"
 #include "runtime/sim/sim_disk.h"
@@ -14,8 +13,6 @@
 
 namespace asterism::messaging {
 namespace coordinator_test {
-
-using kafka::Error;
 
 enum class Version : uint8_t {
   released,
@@ -328,8 +325,8 @@ kafka::Uuid create_topic(Cluster& cluster, const std::string& name, int32_t part
   return made.value()->id;
 }
 
-Error commit(Cluster& cluster, const std::string& id, const std::string& topic = "t") {
-  kafka::OffsetCommitRequest request;
+LogError commit(Cluster& cluster, const std::string& id, const std::string& topic = "t") {
+  CommitRequest request;
   request.group_id = id;
   request.topics.push_back({topic, {{0, 7, -1, std::string(Coordinator::metadata_bytes_max, 'x')}}});
   return cluster.ask(cluster.coordinator(id).commit(std::move(request))).topics.at(0).partitions.at(0).error;
@@ -346,27 +343,27 @@ void fill_group(Cluster& cluster, const std::string& id, kafka::Uuid topic) {
 TEST(Coordinator, StoresMoreThanABlobHoldsOnlyAtTheNewLevel) {
   Cluster cluster({Version::pinned}, {.small = false});
   const kafka::Uuid topic = create_topic(cluster, "t", 1);
-  EXPECT_EQ(commit(cluster, "other"), Error::none);
+  EXPECT_EQ(commit(cluster, "other"), LogError::none);
   fill_group(cluster, "full", topic);
-  EXPECT_EQ(commit(cluster, "other"), Error::invalid_commit_offset_size);
+  EXPECT_EQ(commit(cluster, "other"), LogError::offset_rejected);
   cluster.restart(0, Version::newest);
   cluster.wait_for_level(groups_on_disk_level);
-  EXPECT_EQ(commit(cluster, "other"), Error::none);
-  EXPECT_EQ(commit(cluster, "full"), Error::invalid_commit_offset_size);
+  EXPECT_EQ(commit(cluster, "other"), LogError::none);
+  EXPECT_EQ(commit(cluster, "full"), LogError::offset_rejected);
 }
 
 TEST(Coordinator, AnswersNoOffsetsFromAStoreThatDropsChanges) {
   Cluster cluster({Version::newest}, {.small = false});
   create_topic(cluster, "t", 1);
-  ASSERT_EQ(commit(cluster, "before"), Error::none);
+  ASSERT_EQ(commit(cluster, "before"), LogError::none);
   auto& files = cluster.machine(0).disk().store();
   files.set_capacity(files.used_bytes());
   cluster.node(0).state().sync([](Status) {});
   cluster.wait([&] { return cluster.node(0).state().failure().has_value(); });
   files.set_capacity(UINT64_MAX);
-  ASSERT_EQ(commit(cluster, "after"), Error::none);
+  ASSERT_EQ(commit(cluster, "after"), LogError::none);
   const auto fetch = [&] { return cluster.ask(cluster.coordinator("after").offsets({"after", std::nullopt})); };
-  EXPECT_EQ(fetch().error, Error::not_coordinator);
+  EXPECT_EQ(fetch().error, LogError::not_coordinator);
   cluster.restart(0, Version::newest);
   EXPECT_EQ(fetch().topics.size(), 1u);
 }
@@ -387,7 +384,7 @@ TEST(Coordinator, DeletesExpiredGroupsAndOffsetsOfDeletedTopics) {
   cluster.change(mixed.encode());
   const StoredGroups stored(cluster.map(0));
   const auto list_and_wait = [&] {
-    std::vector<kafka::ListGroupsResponse::Group> found;
+    std::vector<ListedGroup> found;
     EXPECT_EQ(cluster.ask(cluster.coordinator("any").list(found)), LogError::none);
     EXPECT_EQ(found.size(), count / 2 + 1u);
     cluster.simulation.run_for(11min);
@@ -408,18 +405,18 @@ struct Consumers {
   std::string id;
   size_t count = 3;
   size_t subscription_bytes = 40, assignment_bytes = 50;
-  std::vector<kafka::JoinGroupResponse> members{};
+  std::vector<JoinAnswer> members{};
 
   /// All join, or join again, and the leader assigns. Returns the first error.
-  Error rebalance() {
+  LogError rebalance() {
     members.resize(count);
-    std::vector<Task<kafka::JoinGroupResponse>> joins;
+    std::vector<Task<JoinAnswer>> joins;
     for (size_t i = 0; i < count; ++i) joins.push_back(join(i));
     members = cluster.run_all(cluster.leader(), std::move(joins));
-    kafka::SyncGroupRequest request;
+    SyncRequest request;
     request.group_id = id;
-    for (const kafka::JoinGroupResponse& member : members) {
-      if (member.error != Error::none) return member.error;
+    for (const JoinAnswer& member : members) {
+      if (member.error != LogError::none) return member.error;
       request.assignments.push_back({member.member_id, {Bytes(assignment_bytes, 'a')}});
     }
     request.generation_id = members[0].generation_id;
@@ -427,8 +424,8 @@ struct Consumers {
     return cluster.ask(cluster.coordinator(id).sync(std::move(request))).error;
   }
 
-  Task<kafka::JoinGroupResponse> join(size_t i) {
-    kafka::JoinGroupRequest request;
+  Task<JoinAnswer> join(size_t i) {
+    JoinRequest request;
     request.group_id = id;
     request.member_id = members[i].member_id;
     request.session_timeout_ms = request.rebalance_timeout_ms = ConsumerGroup::longest_session / 1ms;
@@ -446,9 +443,9 @@ struct Consumers {
 /// Returns how many were admitted.
 size_t add_groups(Cluster& cluster, size_t most) {
   for (size_t i = 0; i < most; ++i) {
-    const Error error = Consumers{cluster, fmt::format("billing-{:04}", i)}.rebalance();
-    if (error == Error::none) continue;
-    EXPECT_EQ(error, Error::group_max_size_reached);
+    const LogError error = Consumers{cluster, fmt::format("billing-{:04}", i)}.rebalance();
+    if (error == LogError::none) continue;
+    EXPECT_EQ(error, LogError::group_full);
     return i;
   }
   return most;
@@ -458,14 +455,14 @@ TEST(Coordinator, AllOfANodeShareOneLimitForMembers) {
   Cluster cluster({Version::newest}, {.coordinators = Coordinator::count, .small = false});
   const GroupMemory& memory = cluster.node(0).log->group_memory();
   Consumers first{cluster, "first"};
-  ASSERT_EQ(first.rebalance(), Error::none);
+  ASSERT_EQ(first.rebalance(), LogError::none);
   const size_t admitted = add_groups(cluster, 2000);
   RecordProperty("admitted", static_cast<int>(admitted));
   EXPECT_GE(admitted, 1000u);
   EXPECT_LT(admitted, 2000u);
   EXPECT_LE(memory.used_bytes, memory.bytes_max);
   first.assignment_bytes *= 2;
-  EXPECT_EQ(first.rebalance(), Error::none);
+  EXPECT_EQ(first.rebalance(), LogError::none);
   cluster.simulation.run_for(2 * ConsumerGroup::longest_session + 1min);
   EXPECT_EQ(memory.used_bytes, 0u);
 }
@@ -480,7 +477,7 @@ TEST(Coordinator, AdmitsTwoThousandOrdinaryGroupsInEightMebibytes) {
 TEST(Coordinator, AdmitsTheLargestGroupIfItIsAlone) {
   Cluster cluster({Version::newest}, {.coordinators = Coordinator::count, .small = false});
   Consumers largest{cluster, "largest", ConsumerGroup::members_max, 1500, 1170};
-  ASSERT_EQ(largest.rebalance(), Error::none);
+  ASSERT_EQ(largest.rebalance(), LogError::none);
   EXPECT_GT(cluster.node(0).log->group_memory().used_bytes, cluster.node(0).log->group_memory().bytes_max);
   EXPECT_EQ(add_groups(cluster, 1), 0u);
 }
@@ -488,7 +485,7 @@ TEST(Coordinator, AdmitsTheLargestGroupIfItIsAlone) {
 TEST(Coordinator, ANewLeaderKeepsMembersBeyondItsLimit) {
   Cluster cluster(std::vector(3, Version::newest), {.memory_bytes = 3000});
   Consumers consumers{cluster, "kept"};
-  ASSERT_EQ(consumers.rebalance(), Error::none);
+  ASSERT_EQ(consumers.rebalance(), LogError::none);
   Generation other{1, "consumer", "range", "m", {{}}};
   other.members[0].session_ms = ConsumerGroup::longest_session / 1ms;
   cluster.change(GroupChange{"other", 1, false, {other}, {}}.encode());
@@ -496,7 +493,7 @@ TEST(Coordinator, ANewLeaderKeepsMembersBeyondItsLimit) {
   for (size_t i = 0; i < 3; ++i) cluster.node(i).host.hand_over();
   cluster.wait([&] { return cluster.node(before).log->group_memory().used_bytes == 0; });
   cluster.simulation.run_for(10s);
-  EXPECT_EQ(consumers.rebalance(), Error::none);
+  EXPECT_EQ(consumers.rebalance(), LogError::none);
   EXPECT_EQ(cluster.ask(cluster.coordinator("other").describe("other")).members.size(), 1u);
   EXPECT_EQ(add_groups(cluster, 1), 0u);
 }
