@@ -20,6 +20,9 @@ interface Partition {
   replicas: string[];
   start?: number;
   end?: number;
+  /** The last stable offset, and the number of open transactions, which all begin at or behind it. */
+  stable?: number;
+  transactions?: number;
   /** The offset behind the compacted records; 0 if there are none. */
   compacted?: number;
   bytes?: number;
@@ -128,8 +131,8 @@ export class TopicView {
       h("div", {}, h("p", {class: "path"}, h("a", {href: "#log"}, "Topics"), " / ", this.title), this.problem),
       panel("Records", form, table("records", ["offset", "time", "key", "value", "headers"], this.records), this.note),
       panel("Partitions",
-        table("partitions", ["partition", "leader", "replicas", "first offset", "next offset", "size", "compacted before"],
-              this.partitions)),
+        table("partitions", ["partition", "leader", "replicas", "first offset", "next offset", "size",
+                             "compacted before", "last stable offset", "open transactions"], this.partitions)),
       panel("Groups that read it", table("readers", ["group", "state", "members", "lag"], this.groups)),
       panel("Settings", table("topic-settings", ["setting", "value", "meaning"], this.settings)));
   }
@@ -165,7 +168,8 @@ export class TopicView {
     rows(this.partitions, partitions, "", (partition) => [
       partition.name, partition.leader || h("span", {class: "wrong"}, "none"), partition.replicas.join(", "),
       String(partition.start ?? "–"), String(partition.end ?? "–"),
-      partition.bytes === undefined ? "–" : bytes(partition.bytes), String(partition.compacted || "–")]);
+      partition.bytes === undefined ? "–" : bytes(partition.bytes), String(partition.compacted || "–"),
+      String(partition.stable ?? "–"), String(partition.transactions ?? "–")]);
     rows(this.groups, details.groups, "No consumer group has committed an offset of this topic.", (group) => [
       group.name, group.state, String(group.members), whole(group.lag)]);
     // Settings that were set come first; defaults without effect are left out.

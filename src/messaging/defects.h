@@ -25,9 +25,34 @@ inline constexpr Defect drop_tombstones_at_once{"drop_tombstones_at_once"};
 inline constexpr Defect cut_dirty_records{"cut_dirty_records"};
 /// A partition's snapshot does not say where its compacted records are.
 inline constexpr Defect snapshot_without_prefix{"snapshot_without_prefix"};
+/// A transaction's coordinator takes the requests of a producer that another one has replaced.
+inline constexpr Defect ignore_producer_epochs{"ignore_producer_epochs"};
+/// A partition lets a producer open a transaction without asking its coordinator.
+inline constexpr Defect write_without_admission{"write_without_admission"};
+/// A transaction counts as finished although a partition has not acknowledged its marker.
+inline constexpr Defect lose_markers{"lose_markers"};
+/// Consumers of committed records get those of open transactions.
+inline constexpr Defect read_past_stable_offset{"read_past_stable_offset"};
+/// A compaction does not stop at the first open transaction.
+inline constexpr Defect compact_past_stable_offset{"compact_past_stable_offset"};
+/// A partition's snapshot leaves out its open and aborted transactions.
+inline constexpr Defect snapshot_without_transactions{"snapshot_without_transactions"};
 
-inline constexpr Defect of_log[] = {
-    acknowledge_uncommitted, forget_producers,  revoke_after_delete,     count_members_early, keep_deleted_partitions,
-    store_unchecked_batches, refer_before_sync, drop_tombstones_at_once, cut_dirty_records,   snapshot_without_prefix};
+inline constexpr Defect of_log[] = {acknowledge_uncommitted,
+                                    forget_producers,
+                                    revoke_after_delete,
+                                    count_members_early,
+                                    keep_deleted_partitions,
+                                    store_unchecked_batches,
+                                    refer_before_sync,
+                                    drop_tombstones_at_once,
+                                    cut_dirty_records,
+                                    snapshot_without_prefix,
+                                    ignore_producer_epochs,
+                                    write_without_admission,
+                                    lose_markers,
+                                    read_past_stable_offset,
+                                    compact_past_stable_offset,
+                                    snapshot_without_transactions};
 
 }  // namespace asterism::defect

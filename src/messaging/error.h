@@ -23,6 +23,7 @@ enum class LogError : uint8_t {
   invalid_timestamp,  // it is further from now than the topic allows
   sequence_out_of_order,
   stale_producer_epoch,
+  not_admitted,  // the transaction's coordinator must be asked again
 
   // Transactions.
   producer_fenced,

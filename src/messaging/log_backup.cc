@@ -144,7 +144,7 @@ class LogBackup::Refill {
     if (base < end_) co_return fail(ErrorCode::corrupt, "the backup has offset {} twice", base);
     CO_TRY_STATUS(co_await skip_to(base));
     // This cluster gives the same ids to other producers, whose batches would be taken for repeated ones.
-    if (header.producer_id != kafka::no_producer) kafka::number_batch(batch, kafka::no_producer, -1, -1);
+    if (header.producer_id != kafka::no_producer) kafka::disown_batch(batch);
     co_return co_await queue(std::move(batch), static_cast<uint64_t>(header.next_offset()));
   }
 
@@ -279,7 +279,7 @@ Task<Status> LogBackup::save_partition(ShardId group, size_t index, Offsets offs
   CO_TRY_STATUS(co_await out.add({}, encode_beginning(index, offsets.start)));
   Bytes record;
   for (uint64_t next = offsets.start; next < offsets.end;) {
-    const Result<Buffer> fetched = co_await leaders_.fetch_batches(group, next);
+    const Result<Buffer> fetched = co_await leaders_.fetch_batches(group, next, Partition::AtOpen::skip);
     if (!fetched) {
       // Retention may have overtaken the backup.
       CO_TRY(const Offsets now, co_await latest_offsets(group));

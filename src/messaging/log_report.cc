@@ -66,6 +66,8 @@ Task<json::object> LogReport::own() {
                             {"index", static_cast<int64_t>(i)},
                             {"start", static_cast<int64_t>(partition->start())},
                             {"end", static_cast<int64_t>(partition->end())},
+                            {"stable", static_cast<int64_t>(partition->stable_end())},
+                            {"transactions", partition->producers().open_transactions().size()},
                             {"compacted", static_cast<int64_t>(partition->compacted().end())},
                             {"bytes", static_cast<int64_t>(partition->stored_bytes())}});
     }
@@ -171,7 +173,7 @@ Task<Result<json::object>> LogReport::collect_topic(std::string name, Instant de
       const auto index = static_cast<size_t>(led.at("index").as_int64());
       if (std::string_view(led.at("topic").as_string()) != name || index >= partitions.size()) continue;
       // Nodes of earlier releases do not tell all of these.
-      for (const char* key : {"start", "end", "compacted", "bytes"})
+      for (const char* key : {"start", "end", "stable", "transactions", "compacted", "bytes"})
         if (const json::value* value = led.as_object().if_contains(key)) partitions[index].as_object()[key] = *value;
     }
     for (const json::value& group : report.at("groups").as_array()) {

@@ -6,6 +6,7 @@
 #include "messaging/kafka/workloads/compacted_load.h"
 #include "messaging/kafka/workloads/emergency_load.h"
 #include "messaging/kafka/workloads/topic_load.h"
+#include "messaging/kafka/workloads/transaction_load.h"
 #include "messaging/log_backup.h"
 #include "messaging/log_console.h"
 #include "messaging/log_report.h"
@@ -31,6 +32,7 @@ class LogService final : public Service {
   void report(MetricsPage& page) const override {
     server_.report(page);
     compactor_.report(page);
+    log_.transactions().report(page);
   }
   Task<Result<Holdings>> holdings(Instant) override {
     uint64_t partitions = 0;
@@ -45,7 +47,8 @@ class LogService final : public Service {
     co_return Status();
   }
   std::map<std::string, std::string> scope_names() const override {
-    std::map<std::string, std::string> names{{fmt::format("{}/", coordinator_groups), "consumer groups"}};
+    std::map<std::string, std::string> names{{fmt::format("{}/", coordinator_groups), "consumer groups"},
+                                             {fmt::format("{}/", transaction_groups), "transactions"}};
     for (const auto& [name, topic] : log_.topics().all()) names[topic.scope()] = "topic " + name;
     return names;
   }
@@ -64,7 +67,9 @@ class LogService final : public Service {
 
 std::unique_ptr<simulation::Workload> make_log_workload(simulation::ClientView& cluster, simulation::Verdict& verdict,
                                                         Random& plan) {
-  constexpr double compacted_share = 0.35;
+  constexpr double transactions_share = 0.35, compacted_share = 0.35;  // the second of the remaining runs
+  if (!cluster.has_datacenters() && plan.chance(transactions_share))
+    return std::make_unique<simulation::TransactionLoad>(cluster, verdict, plan);
   if (!cluster.has_datacenters() && plan.chance(compacted_share))
     return std::make_unique<simulation::CompactedLoad>(cluster, verdict, plan);
   return std::make_unique<simulation::TopicLoad>(cluster, verdict, plan);
@@ -88,7 +93,7 @@ ServiceDescriptor describe_log() {
           .make = make_service<LogService>,
           .make_workload = make_log_workload,
           .make_emergency_workload = simulation::make_emergency_topics,
-          .workload_weight = 2};
+          .workload_weight = 3};
 }
 
 }  // namespace asterism::messaging

@@ -123,6 +123,7 @@ Task<std::vector<std::string>> LogVerifier::verify(Instant deadline) {
     auto found = co_await verify_partition(std::move(what), group, patience, deadline, verify_attempts);
     std::ranges::move(found, std::back_inserter(differences));
   }
+  std::ranges::move(co_await log_.transactions().verify(deadline), std::back_inserter(differences));
   co_return differences;
 }
 

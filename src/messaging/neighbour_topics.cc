@@ -5,11 +5,11 @@
 namespace asterism::messaging {
 namespace {
 
-/// Each request begins with the partition's group as a varint. Then: nothing, answered by start and end; an offset,
-/// answered by batches; a batch, answered by nothing.
+/// Each request begins with the partition's group as a varint. Then: nothing, answered by start and stable end; an
+/// offset, and a byte if open transactions are skipped, answered by batches; a batch, answered by nothing.
 constexpr RpcMethod partition_offsets = 203, partition_fetch = 204, partition_append = 205;
 
-constexpr Duration neighbour_limit = 10s, leader_pause = 50ms;
+constexpr Duration neighbour_limit = 10s;
 constexpr size_t neighbour_read_bytes = 1 << 20, neighbour_batch_bytes = 256 << 10, record_overhead_bytes = 32;
 
 size_t size_of(const std::optional<Bytes>& key, const std::optional<Bytes>& value) {
@@ -98,7 +98,8 @@ Task<Result<TopicAccess::Records>> NeighbourTopics::read(std::string user, std::
   CO_TRY(const Topic found, co_await find(std::move(topic)));
   if (partition < 0 || static_cast<size_t>(partition) >= found.partitions.size())
     co_return fail(ErrorCode::not_found, "topic {} has partitions 0 to {}", found.name, found.partitions.size() - 1);
-  CO_TRY(const Bytes batches, co_await fetch_batches(found.partitions[static_cast<size_t>(partition)], offset));
+  CO_TRY(const Bytes batches,
+         co_await fetch_batches(found.partitions[static_cast<size_t>(partition)], offset, Partition::AtOpen::stop));
   Records page{.records = {}, .next = offset};
   size_t bytes = 0;
   for (BytesView rest = batches; !rest.empty() && bytes < neighbour_read_bytes;) {
@@ -118,9 +119,10 @@ Task<Result<TopicAccess::Records>> NeighbourTopics::read(std::string user, std::
   co_return page;
 }
 
-Task<Result<Bytes>> NeighbourTopics::fetch_batches(ShardId group, uint64_t offset) {
+Task<Result<Bytes>> NeighbourTopics::fetch_batches(ShardId group, uint64_t offset, Partition::AtOpen at_open) {
   Bytes from;
   ByteWriter(from).varint(offset);
+  if (at_open == Partition::AtOpen::skip) from.push_back('s');
   return call_leader(group, partition_fetch, std::move(from));
 }
 
@@ -153,25 +155,10 @@ Task<Status> NeighbourTopics::append_to(ShardId group, std::vector<kafka::Record
   co_return Status();
 }
 
-/// An append is sent again only where it certainly had no effect.
 Task<Result<Bytes>> NeighbourTopics::call_leader(ShardId group, RpcMethod method, Bytes argument) {
-  BufferWriter writer;
-  ByteWriter(writer.tail()).varint(group.value);
-  writer.add(std::move(argument));
-  const Buffers request = writer.take();
-  const Instant deadline = context_.executor.now() + neighbour_limit;
-  for (; context_.executor.now() < deadline; co_await sleep_for(leader_pause)) {
-    if (log_.topics().topic_of(group) == nullptr) co_return fail(ErrorCode::not_found, "the topic was deleted");
-    const NodeId leader = log_.place(group).leader;
-    if (!leader) continue;
-    auto answer = co_await context_.member.rpc.call_shared(leader, method, request, deadline, RpcPriority::request);
-    if (answer) co_return answer;
-    const ErrorCode code = answer.error().code;
-    if (code == ErrorCode::closed && method == partition_append)
-      co_return fail(ErrorCode::timeout, "the partition's leader went away before it answered");
-    if (code != ErrorCode::not_leader && code != ErrorCode::unavailable && code != ErrorCode::closed) co_return answer;
-  }
-  co_return fail(ErrorCode::unavailable, "the partition has no leader that answers");
+  const auto repeat =
+      method == partition_append ? PartitionedLog::Repeat::if_undelivered : PartitionedLog::Repeat::always;
+  return log_.call_leader(group, method, std::move(argument), repeat, context_.executor.now() + neighbour_limit);
 }
 
 Task<Result<std::shared_ptr<Partition>>> NeighbourTopics::led_partition(ShardId group, Instant deadline) {
@@ -186,17 +173,18 @@ Task<Result<Bytes>> NeighbourTopics::serve_offsets(RpcRequest request) {
   Bytes answer;
   ByteWriter out(answer);
   out.varint(partition->start());
-  out.varint(partition->end());
+  out.varint(partition->stable_end());
   co_return answer;
 }
 
 Task<Result<Bytes>> NeighbourTopics::serve_fetch(RpcRequest request) {
   ByteReader in(request.payload);
   CO_TRY(const auto partition, co_await led_partition(ShardId{in.varint()}, request.deadline));
-  Partition::Fetched fetched;
-  if (const auto done = co_await partition->fetch(in.varint(), neighbour_read_bytes, fetched); !done)
-    co_return neighbour_error(done.error());
-  co_return joined(fetched.batches);
+  const uint64_t offset = in.varint();
+  const auto at_open = in.at_end() ? Partition::AtOpen::stop : Partition::AtOpen::skip;
+  const auto fetched = co_await partition->fetch_committed(offset, neighbour_read_bytes, at_open);
+  if (!fetched) co_return neighbour_error(fetched.error());
+  co_return joined(fetched->batches);
 }
 
 Task<Result<Bytes>> NeighbourTopics::serve_append(RpcRequest request) {

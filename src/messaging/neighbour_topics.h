@@ -20,9 +20,9 @@ class NeighbourTopics final : public TopicAccess {
   Task<Result<Records>> read(std::string user, std::string topic, int32_t partition, uint64_t offset) override;
   Task<Status> append(std::string user, std::string topic, std::vector<Record> records) override;
 
-  /// About a MiB of whole batches, from the one that holds the offset on.
-  Task<Result<Bytes>> fetch_batches(ShardId group, uint64_t offset);
-  /// Sends the group as a varint, and the argument. Tries again for some seconds while no leader answers.
+  /// About a MiB of whole batches, from the one that holds the offset on, as Partition::fetch_committed() has them.
+  Task<Result<Bytes>> fetch_batches(ShardId group, uint64_t offset, Partition::AtOpen at_open);
+  /// PartitionedLog::call_leader(), for some seconds.
   Task<Result<Bytes>> call_leader(ShardId group, RpcMethod method, Bytes argument);
   /// For the handlers of such calls. Errors: not_leader, timeout.
   Task<Result<std::shared_ptr<Partition>>> led_partition(ShardId group, Instant deadline);

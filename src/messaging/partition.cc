@@ -3,61 +3,26 @@
 #include <algorithm>
 
 #include "messaging/defects.h"
+#include "messaging/partition_entries.h"
 #include "raft/defects.h"
 #include "runtime/timeout.h"
 
 namespace asterism::messaging {
 
 using kafka::RecordBatch;
+using namespace partition_entry;
 
 namespace {
 
-/// The second has a compacted prefix at its end.
-constexpr uint8_t snapshot_version = 1, compacted_snapshot_version = 2;
-/// The first byte of entries other than batches, which begin with an offset that is never so large. Then come an offset
-/// as a varint, batches, or a CompactedPrefix and the Producers of that time.
-constexpr char cut_mark = '\xff', chunk_mark = '\xfe', prefix_mark = '\xfd';
+/// The second ends with a compacted prefix. The third ends with transactions, and then a prefix if there is one.
+constexpr uint8_t snapshot_version = 1, compacted_snapshot_version = 2, transactional_snapshot_version = 3;
 /// Of a batch for a compacted topic, unless its max.message.bytes is more. A compaction holds whole records in memory.
 constexpr size_t compacted_records_bytes_max = 32 << 20;
 constexpr Duration overload_pause = 2ms;
-constexpr Duration catch_up_limit = 1s;
 /// How long records are unpacked before others have the core.
 constexpr Duration longest_turn = 1ms;
-constexpr uint64_t search_bytes = 1 << 20;
-
-bool is_command(BytesView payload) {
-  return payload.starts_with(cut_mark) || payload.starts_with(chunk_mark) || payload.starts_with(prefix_mark);
-}
-
-raft::EntryShape measure(BytesView payload) {
-  if (is_command(payload)) return {};
-  const auto batch = kafka::read_batch_header(payload);
-  if (!batch) return {};
-  return {static_cast<uint32_t>(batch->last_offset_delta) + 1, batch->max_timestamp};
-}
 
 }  // namespace
-
-/// A call's place in the line, which it leaves however it ends.
-class Partition::Turn {
- public:
-  explicit Turn(Partition& partition)
-      : partition_(partition), place_(partition.turns_.insert(partition.turns_.end(), this)) {}
-  Turn(const Turn&) = delete;
-  ~Turn() {
-    if (!has_come() && partition_.defects_.has(defect::keep_abandoned_turn)) {
-      *place_ = nullptr;
-      return;
-    }
-    partition_.turns_.erase(place_);
-    partition_.next_turn_.wake_all();
-  }
-  bool has_come() const { return partition_.turns_.front() == this; }
-
- private:
-  Partition& partition_;
-  const std::list<Turn*>::iterator place_;
-};
 
 Partition::Partition(ShardId group, raft::Host& host, Executor& executor, const Clock& clock, RecentBatches& recent,
                      LogFiles& files, SegmentedLog::Options options)
@@ -67,7 +32,8 @@ Partition::Partition(ShardId group, raft::Host& host, Executor& executor, const 
       clock_(clock),
       recent_of_all_(recent),
       defects_(options.defects),
-      log_(files, executor, std::move(options), measure) {}
+      log_(files, executor, std::move(options), measure),
+      line_(defects_.has(defect::keep_abandoned_turn)) {}
 
 Partition::~Partition() { recent_of_all_.forget(this); }
 
@@ -89,9 +55,9 @@ Task<Answer<void>> Partition::become_ready(Instant deadline) {
 }
 
 Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append(Buffer records, TopicSettings settings,
-                                                                      Instant deadline) {
-  const Turn turn(*this);
-  while (!turn.has_come()) co_await next_turn_.wait();
+                                                                      Instant deadline, Admission admission) {
+  const Line::Turn turn(line_);
+  while (!turn.has_come()) co_await turn.wait();
   const auto header = kafka::read_batch_header(records);
   if (!header)
     co_return refuse(header.error().code == ErrorCode::unsupported ? LogError::unsupported_batch_format
@@ -99,17 +65,52 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append(Buffer rec
   if (header->bytes > settings.max_message_bytes) co_return refuse(LogError::batch_too_large);
   if (header->bytes != records.size() || !kafka::batch_is_whole(*header, records))
     co_return refuse(LogError::corrupt_batch);
-  if (header->control || header->transactional) co_return refuse(LogError::invalid_record);
+  if (header->control || (header->transactional && header->producer_id < 0)) co_return refuse(LogError::invalid_record);
   const auto latest_ms = co_await check_records(*header, records, settings);
   if (!latest_ms) co_return refuse(latest_ms.error());
-  co_return co_await append_in_turn(std::move(records), *header, settings.log_append_time, *latest_ms, deadline);
+  co_return co_await append_in_turn({.records = std::move(records),
+                                     .header = *header,
+                                     .latest_ms = *latest_ms,
+                                     .stamp = settings.log_append_time,
+                                     .admission = admission},
+                                    deadline);
 }
 
 Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_saved(Buffer batch, RecordBatch header,
                                                                             Instant deadline) {
-  const Turn turn(*this);
-  while (!turn.has_come()) co_await next_turn_.wait();
-  co_return co_await append_in_turn(std::move(batch), header, false, header.max_timestamp, deadline);
+  const Line::Turn turn(line_);
+  while (!turn.has_come()) co_await turn.wait();
+  co_return co_await append_in_turn({.records = std::move(batch), .header = header}, deadline);
+}
+
+bool Partition::needs_admission(const RecordBatch& batch) const {
+  return batch.transactional &&
+         !known_of(batch.producer_id).has_open_transaction(batch.producer_id, batch.producer_epoch);
+}
+
+Task<Answer<void>> Partition::end_transaction(kafka::Marker marker, Instant deadline) {
+  Bytes batch = kafka::write_marker(marker, clock_.wall_now().us / 1000);
+  const RecordBatch header = *kafka::read_batch_header(batch);
+  Answer<std::unique_ptr<Appending>> appending;
+  {
+    const Line::Turn turn(line_);
+    while (!turn.has_come()) co_await turn.wait();
+    appending = co_await append_in_turn(
+        {.records = std::move(batch), .header = header, .admission = {.number = marker.number}}, deadline);
+  }
+  if (!appending) co_return refuse(appending.error());
+  const Answer<void> done = co_await finish(**appending, deadline);
+  if (done && !marker.commits && aborted_.fills_page()) co_await store_aborted(deadline);
+  co_return done;
+}
+
+/// After an error the next abort tries again. Replicas ignore a page that another one has overtaken.
+Task<void> Partition::store_aborted(Instant deadline) {
+  Bytes command(1, aborted_mark);
+  ByteWriter out(command);
+  const auto& open = producers_.open_transactions();
+  aborted_.encode_page(open.empty() ? end() : open.begin()->first, out);
+  (void)co_await propose_in(ready_in_, std::move(command), deadline);
 }
 
 /// Consumers would never get past records that they cannot read. Returns the latest timestamp of the records, which
@@ -144,41 +145,61 @@ Task<Status> Partition::walk(kafka::RecordScan& scan) {
   co_return Status();
 }
 
-Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_in_turn(Buffer records, const RecordBatch& header,
-                                                                              bool stamp, int64_t latest_ms,
-                                                                              Instant deadline) {
+static LogError error_of(Producers::Verdict verdict) {
+  switch (verdict) {
+    case Producers::Verdict::next:
+    case Producers::Verdict::repeated:
+      return LogError::none;
+    case Producers::Verdict::out_of_order:
+      return LogError::sequence_out_of_order;
+    case Producers::Verdict::old_epoch:
+      return LogError::stale_producer_epoch;
+    case Producers::Verdict::not_admitted:
+      return LogError::not_admitted;
+    case Producers::Verdict::outside_transaction:
+      break;
+  }
+  return LogError::invalid_transaction_state;
+}
+
+LogError Partition::check_room(const RecordBatch& header) const {
+  if (header.control) return LogError::none;  // consumers wait for it, so it may take from the disk's reserve
+  if (log_.reserve().level() != DiskReserve::Level::untouched) return LogError::storage_failed;
+  const bool is_full = producers_.open_transactions().size() >= Producers::open_transactions_max;
+  return is_full && needs_admission(header) ? LogError::transaction_limited : LogError::none;
+}
+
+Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_in_turn(Incoming incoming, Instant deadline) {
+  const RecordBatch& header = incoming.header;
   auto appending = std::make_unique<Appending>();
   bool still_leads = false;  // as a majority of the replicas said
   while (true) {
     if (auto ready = co_await become_ready(deadline); !ready) co_return refuse(ready.error());
     if (host_.stopped() && !defects_.has(defect::lead_while_stopped)) co_return refuse(LogError::storage_failed);
-    const Producers& known = under_way_.knows(header.producer_id) ? under_way_ : producers_;
-    const Producers::Check check = known.check(header);
-    const bool refused =
-        check.verdict == Producers::Verdict::out_of_order || check.verdict == Producers::Verdict::old_epoch;
+    const Producers::Check check = known_of(header.producer_id).check(header, incoming.admission);
+    const LogError refusal = error_of(check.verdict);
     // A leader that was replaced and has not heard of it lacks what the next one took.
-    if (refused && !std::exchange(still_leads, true)) {
+    if (refusal != LogError::none && !std::exchange(still_leads, true)) {
       if (!co_await with_deadline(deadline, host_.read_barrier(group_))) co_return refuse(LogError::not_leader);
       continue;
     }
-    if (check.verdict == Producers::Verdict::out_of_order) co_return refuse(LogError::sequence_out_of_order);
-    if (check.verdict == Producers::Verdict::old_epoch) co_return refuse(LogError::stale_producer_epoch);
-    if (stamp) appending->append_time_ms = clock_.wall_now().us / 1000;
+    if (refusal != LogError::none) co_return refuse(refusal);
+    if (incoming.stamp) appending->append_time_ms = clock_.wall_now().us / 1000;
     if (check.verdict == Producers::Verdict::repeated) {
       appending->offset = check.offset;
       appending->repeated = true;
       co_return appending;
     }
-    if (log_.reserve().level() != DiskReserve::Level::untouched) co_return refuse(LogError::storage_failed);
-    const std::span batch(records.mutable_data(), records.size());
-    if (stamp) {
+    if (const LogError error = check_room(header); error != LogError::none) co_return refuse(error);
+    const std::span batch(incoming.records.mutable_data(), incoming.records.size());
+    if (incoming.stamp) {
       kafka::stamp_batch(batch, appending->append_time_ms);
-    } else if (latest_ms != header.max_timestamp) {
-      kafka::set_max_timestamp(batch, latest_ms);
+    } else if (incoming.latest_ms != header.max_timestamp) {
+      kafka::set_max_timestamp(batch, incoming.latest_ms);
     }
     kafka::place_batch(batch.data(), static_cast<int64_t>(next_offset_), static_cast<int32_t>(ready_in_.value));
     OneShot<raft::Host::Committed>& outcome = appending->outcome;
-    const Status proposed = host_.propose(group_, records, outcome.sender());
+    const Status proposed = host_.propose(group_, incoming.records, outcome.sender());
     if (proposed) break;
     if (proposed.error().code == ErrorCode::not_leader) co_return refuse(LogError::not_leader);
     if (proposed.error().code == ErrorCode::too_large) co_return refuse(LogError::batch_too_large);
@@ -188,12 +209,20 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_in_turn(Bu
     co_await sleep_for(overload_pause);
   }
   appending->offset = next_offset_;
-  if (header.producer_id != kafka::no_producer) {
-    if (!under_way_.knows(header.producer_id)) under_way_.copy(header.producer_id, producers_);
-    under_way_.add(header, next_offset_);
-  }
-  next_offset_ += static_cast<uint64_t>(header.last_offset_delta) + 1;
+  note_under_way(incoming);
   co_return appending;
+}
+
+void Partition::note_under_way(const Incoming& incoming) {
+  const RecordBatch& header = incoming.header;
+  const uint64_t offset = next_offset_;
+  next_offset_ += static_cast<uint64_t>(header.last_offset_delta) + 1;
+  if (header.producer_id == kafka::no_producer) return;
+  if (!under_way_.knows(header.producer_id)) under_way_.copy(header.producer_id, producers_);
+  if (header.control)
+    under_way_.add(*kafka::read_marker(incoming.records), offset);
+  else
+    under_way_.add(header, offset);
 }
 
 /// The first copy of the batch may still be under way.
@@ -255,6 +284,7 @@ Task<Status> Partition::switch_prefix(const CompactedPrefix& prefix, raft::Term 
   prefix.encode(out);
   // A new replica does not get the batches that the prefix replaces, and has to know them if they are sent again.
   producers_.encode(out);
+  if (producers_.has_transactions()) producers_.encode_transactions(out);
   CO_TRY(std::ignore, co_await propose_in(term, std::move(command), deadline));
   co_return Status();
 }
@@ -302,7 +332,7 @@ Task<Result<uint64_t>> Partition::end_of_expired(SegmentedLog::Retention retenti
 
 // The state machine.
 
-Status Partition::apply_command(BytesView command) {
+Status Partition::apply_command(raft::LogIndex index, BytesView command) {
   ByteReader in(command.substr(1));
   if (command.starts_with(cut_mark)) {
     latest_cut_ = std::max(latest_cut_, in.varint());
@@ -314,9 +344,20 @@ Status Partition::apply_command(BytesView command) {
     if (in.failed() || prefix.empty()) return fail(ErrorCode::corrupt, "a compacted prefix is malformed");
     Producers earlier;
     TRY_STATUS(earlier.decode(in));
+    if (!in.at_end()) TRY_STATUS(earlier.decode_transactions(in));
     producers_.add_earlier(earlier);
     apply_prefix(std::move(prefix));
+  } else if (command.starts_with(aborted_mark)) {
+    TRY_STATUS(aborted_.add_page(index, in.rest()));
   }
+  aborted_.forget_before(dirty_start());
+  return {};
+}
+
+Status Partition::apply_marker(BytesView batch, uint64_t offset) {
+  TRY(const kafka::Marker marker, kafka::read_marker(batch));
+  const std::optional<uint64_t> first = producers_.add(marker, offset);
+  if (first && !marker.commits) aborted_.add(marker.producer, *first, offset);
   return {};
 }
 
@@ -336,13 +377,16 @@ Result<Bytes> Partition::apply(const raft::Entry& entry) {
   log_.applied(entry.index);
   if (log_.adopts() && compacted_.empty()) start_ = std::max(start_, log_.first_record());
   if (is_command(entry.bytes())) {
-    TRY_STATUS(apply_command(entry.bytes()));
+    TRY_STATUS(apply_command(entry.index, entry.bytes()));
     return Bytes{};
   }
   const auto batch = kafka::read_batch_header(entry.bytes());
   if (!batch) return fail(batch.error());
-  producers_.add(*batch, first);
-  under_way_.forget(*batch);
+  if (batch->control)
+    TRY_STATUS(apply_marker(entry.bytes(), first));
+  else
+    producers_.add(*batch, first);
+  under_way_.forget(batch->producer_id, first);
   remember(entry, first, end());
   wake_watchers();
   return Bytes{};
@@ -361,10 +405,18 @@ Bytes Partition::snapshot() const {
   Bytes bytes;
   ByteWriter out(bytes);
   const bool has_prefix = !compacted_.empty() && !defects_.has(defect::snapshot_without_prefix);
-  out.u8(has_prefix ? compacted_snapshot_version : snapshot_version);
+  const bool has_transactions =
+      (producers_.has_transactions() || !aborted_.empty()) && !defects_.has(defect::snapshot_without_transactions);
+  // Earlier releases must be able to read it, unless it has what they do not know.
+  const uint8_t plain_version = has_prefix ? compacted_snapshot_version : snapshot_version;
+  out.u8(has_transactions ? transactional_snapshot_version : plain_version);
   out.varint(start_);
   producers_.encode(out);
   log_.encode_state(out);
+  if (has_transactions) {
+    producers_.encode_transactions(out);
+    aborted_.encode(out);
+  }
   if (has_prefix) compacted_.encode(out);
   return bytes;
 }
@@ -383,165 +435,21 @@ Bytes Partition::start_snapshot() const {
 Status Partition::restore(BytesView snapshot) {
   ByteReader in(snapshot);
   const uint8_t version = in.u8();
-  if (version != snapshot_version && version != compacted_snapshot_version)
+  if (version < snapshot_version || version > transactional_snapshot_version)
     return fail(ErrorCode::corrupt, "a partition's snapshot is of another version");
   start_ = in.varint();
   TRY_STATUS(producers_.decode(in));
   recent_of_all_.forget(this);
   recent_.clear();
   TRY_STATUS(log_.decode_state(in));
-  compacted_ = version == compacted_snapshot_version ? CompactedPrefix::decode(in) : CompactedPrefix();
+  aborted_ = {};
+  if (version == transactional_snapshot_version) {
+    TRY_STATUS(producers_.decode_transactions(in));
+    TRY_STATUS(aborted_.decode(in));
+  }
+  const bool has_prefix = version == compacted_snapshot_version || (version != snapshot_version && !in.at_end());
+  compacted_ = has_prefix ? CompactedPrefix::decode(in) : CompactedPrefix();
   return in.failed() ? fail(ErrorCode::corrupt, "a partition's compacted prefix is malformed") : Status();
-}
-
-// Reading.
-
-Task<Answer<void>> Partition::fetch(uint64_t offset, uint64_t max_bytes, Fetched& into) {
-  // A new leader may have to apply first what consumers got from the one before.
-  if (offset > end() && !co_await with_timeout(catch_up_limit, host_.read_barrier(group_)))
-    co_return refuse(LogError::not_leader);
-  if (offset < start_ || offset > end()) co_return refuse(LogError::offset_out_of_range);
-  if (offset < compacted_.end() || (offset < end() && (recent_.empty() || offset < recent_.front().first))) {
-    const uint64_t generation = compacted_.generation();
-    const Status stored = co_await fetch_stored(offset, max_bytes, into);
-    if (stored) co_return Answer<void>();
-    // A compaction has moved the record during the read.
-    if (compacted_.generation() != generation) co_return co_await fetch(offset, max_bytes, into);
-    if (stored.error().code == ErrorCode::not_found) co_await check_first_record(executor_.now() + catch_up_limit);
-    co_return refuse(offset < start_ ? LogError::offset_out_of_range : LogError::storage_failed);
-  }
-  auto from = std::ranges::upper_bound(recent_, offset, {}, &Recent::end);
-  for (uint64_t bytes = 0; from != recent_.end(); ++from) {
-    bytes += from->batch.size();
-    if (bytes > max_bytes && !into.batches.empty()) break;
-    into.add(from->batch);
-  }
-  co_return Answer<void>();
-}
-
-Task<Status> Partition::fetch_stored(uint64_t offset, uint64_t max_bytes, Fetched& into) {
-  if (offset < compacted_.end()) co_return co_await fetch_compacted(offset, max_bytes, into);
-  CO_TRY(const auto stored, co_await log_.read(offset, max_bytes));
-  for (const auto& batch : stored) into.add(batch.payload);
-  co_return Status();
-}
-
-/// From one chunk.
-Task<Status> Partition::fetch_compacted(uint64_t offset, uint64_t max_bytes, Fetched& into) {
-  const raft::LogIndex index = compacted_.chunk_of(offset).index;
-  CO_TRY(const Buffer chunk, co_await log_.read_entry(index));
-  if (!chunk.view().starts_with(chunk_mark)) co_return fail(ErrorCode::corrupt, "entry {} is no chunk", index);
-  uint64_t bytes = 0;
-  for (BytesView rest = chunk.view().substr(1); !rest.empty();) {
-    CO_TRY(const RecordBatch header, kafka::read_batch_header(rest));
-    const BytesView batch = rest.substr(0, header.bytes);
-    rest.remove_prefix(batch.size());
-    if (static_cast<uint64_t>(header.next_offset()) <= offset) continue;
-    if (bytes > 0 && bytes + batch.size() > max_bytes) break;
-    bytes += batch.size();
-    into.add(chunk.keep(batch));
-  }
-  co_return Status();
-}
-
-/// Reads on from an offset to the first record whose timestamp is at least `enough_ms`. Where there is none, returns
-/// the latest of those whose timestamp is at least `least_ms`.
-Task<Answer<Partition::Found>> Partition::search(uint64_t from, int64_t least_ms, int64_t enough_ms, Instant deadline) {
-  Found best;
-  // The first batch is the right one, unless the index of the files pointed to deleted records.
-  for (uint64_t bytes = 1; std::max(from, start_) < end(); bytes = search_bytes) {
-    if (bytes > 1 && executor_.now() >= deadline) co_return refuse(LogError::timed_out);
-    co_await long_turn();  // a request may ask for many times
-    Fetched fetched;
-    from = std::max(from, start_);
-    if (const auto got = co_await fetch(from, bytes, fetched); !got) co_return refuse(got.error());
-    if (fetched.batches.empty()) break;
-    for (BytesView batch : fetched.batches) {
-      const auto header = kafka::read_batch_header(batch);
-      if (!header) co_return refuse(LogError::storage_failed);
-      const auto first = static_cast<int64_t>(std::exchange(from, static_cast<uint64_t>(header->next_offset())));
-      if (header->max_timestamp < least_ms) continue;
-      kafka::RecordScan scan(*header, batch);
-      scan.look_for(enough_ms, first);
-      const Status read = co_await walk(scan);
-      auto place = scan.found() ? scan.found() : scan.latest();
-      if (!read && !scan.found()) place = {first, header->max_timestamp};
-      if (!place || place->timestamp < least_ms) continue;
-      best = {place->offset, place->timestamp, epoch_of(static_cast<uint64_t>(place->offset))};
-      if (best.timestamp >= enough_ms) co_return best;
-      least_ms = best.timestamp + 1;
-    }
-  }
-  co_return best;
-}
-
-Task<Answer<Partition::Found>> Partition::find_time(int64_t timestamp_ms, Instant deadline) {
-  const auto stored = co_await log_.find_time(timestamp_ms);
-  if (!stored) co_return refuse(LogError::storage_failed);
-  if (const uint64_t from = compacted_.find_time(timestamp_ms, start_); from < compacted_.end())
-    co_return co_await search(from, timestamp_ms, timestamp_ms, deadline);
-  // The latest batches may not be in the files yet.
-  const auto recent = std::ranges::find_if(
-      recent_, [&](const Recent& batch) { return measure(batch.batch).timestamp_ms >= timestamp_ms; });
-  if (!*stored && recent == recent_.end()) co_return Found{};
-  co_return co_await search(*stored ? (*stored)->first_record : recent->first, timestamp_ms, timestamp_ms, deadline);
-}
-
-Task<Answer<Partition::Found>> Partition::find_latest_time(Instant deadline) {
-  // Bisects with the files' index of times: no batch is later than `most`.
-  int64_t latest = std::max<int64_t>(compacted_.latest_ms(), 0), most = INT64_MAX;
-  for (const Recent& batch : recent_) latest = std::max(latest, measure(batch.batch).timestamp_ms);
-  for (bool first = true; latest < most; first = false) {
-    const int64_t tried = latest + 1 + (first ? 0 : (most - latest - 1) / 2);
-    const auto stored = co_await log_.find_time(tried);
-    if (!stored) co_return refuse(LogError::storage_failed);
-    if (*stored)
-      latest = (*stored)->timestamp_ms;
-    else
-      most = tried - 1;
-  }
-  const auto found = co_await find_time(latest, deadline);
-  if (!found || found->offset >= 0) co_return found;
-  co_return co_await search(start_, 0, INT64_MAX, deadline);  // that record is deleted
-}
-
-Task<Answer<std::vector<kafka::RecordScan::Sample>>> Partition::sample(uint64_t offset, size_t count) {
-  std::vector<kafka::RecordScan::Sample> samples;
-  while (samples.size() < count && offset < end()) {
-    Fetched fetched;
-    if (const auto got = co_await fetch(offset, search_bytes, fetched); !got) co_return refuse(got.error());
-    if (fetched.batches.empty()) break;
-    for (BytesView batch : fetched.batches) {
-      const auto header = kafka::read_batch_header(batch);
-      if (!header) co_return refuse(LogError::storage_failed);
-      kafka::RecordScan scan(*header, batch);
-      scan.sample(static_cast<int64_t>(offset), static_cast<int64_t>(count - samples.size()));
-      if (!co_await walk(scan)) co_return refuse(LogError::corrupt_batch);
-      samples.insert(samples.end(), scan.samples().begin(), scan.samples().end());
-      if (samples.size() == count) break;
-      offset = static_cast<uint64_t>(header->next_offset());
-    }
-  }
-  co_return samples;
-}
-
-Task<bool> Partition::open_files() { co_return (co_await log_.read(UINT64_MAX, 0)).has_value(); }
-
-int32_t Partition::epoch_of(uint64_t offset) const {
-  int32_t epoch = -1;
-  for (const raft::KeptLog::TermRun& run : log_.terms())
-    if (run.first_record <= offset) epoch = static_cast<int32_t>(run.term.value);
-  return epoch;
-}
-
-Partition::Found Partition::end_of_epoch(int32_t epoch) const {
-  const auto& terms = log_.terms();
-  const auto asked = static_cast<uint64_t>(epoch);
-  if (epoch < 0 || terms.empty() || asked > terms.back().term.value) return {};
-  const auto next = std::ranges::find_if(terms, [&](const auto& run) { return run.term.value > asked; });
-  const uint64_t ended = next == terms.end() ? end() : std::min(next->first_record, end());
-  if (next == terms.begin()) return {static_cast<int64_t>(std::max(ended, start_)), -1, epoch};
-  return {static_cast<int64_t>(ended), -1, static_cast<int32_t>(std::prev(next)->term.value)};
 }
 
 }  // namespace asterism::messaging

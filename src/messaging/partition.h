@@ -1,15 +1,16 @@
 // One partition of a topic: a consensus group whose entries are the batches that producers sent.
 #pragma once
 
-#include <list>
 #include <vector>
 
 #include "messaging/compaction/prefix.h"
 #include "messaging/error.h"
+#include "messaging/line.h"
 #include "messaging/producers.h"
 #include "messaging/recent_batches.h"
 #include "messaging/records/record_scan.h"
 #include "messaging/topic_settings.h"
+#include "messaging/transactions/aborted_index.h"
 #include "raft/host.h"
 
 namespace asterism::messaging {
@@ -42,8 +43,15 @@ class Partition final : public raft::StateMachine {
   /// Takes the one batch that `records` are, which has its place in the log when this completes: those of two calls are
   /// in their order. It writes the offset into `records`, and keeps them. Errors: not_leader, corrupt_batch,
   /// invalid_record, invalid_timestamp, batch_too_large, timed_out, storage_failed (the disk is full), and those of
-  /// idempotent producers.
-  Task<Answer<std::unique_ptr<Appending>>> append(Buffer records, TopicSettings settings, Instant deadline);
+  /// idempotent producers; not_admitted, invalid_transaction_state, transaction_limited.
+  Task<Answer<std::unique_ptr<Appending>>> append(Buffer records, TopicSettings settings, Instant deadline,
+                                                  Admission admission = {});
+  /// Whether append() needs the word of a transaction's coordinator for this batch.
+  bool needs_admission(const kafka::RecordBatch& batch) const;
+  bool knows_producer(int64_t producer) const { return known_of(producer).knows(producer); }
+  /// Completes when the marker, or an earlier copy of it, is on the disks of a majority. Errors: not_leader, timed_out,
+  /// storage_failed.
+  Task<Answer<void>> end_transaction(kafka::Marker marker, Instant deadline);
   /// As append(), for a whole batch of a backup: it keeps its timestamps, and the topic's limits do not apply.
   Task<Answer<std::unique_ptr<Appending>>> append_saved(Buffer batch, kafka::RecordBatch header, Instant deadline);
   /// Completes when the batch is on the disks of a majority.
@@ -56,6 +64,8 @@ class Partition final : public raft::StateMachine {
   /// Offsets of the first record, and behind the last that consumers may have.
   uint64_t start() const { return start_; }
   uint64_t end() const { return log_.applied_end(); }
+  /// The last stable offset: no open transaction has a record before it.
+  uint64_t stable_end() const;
 
   struct Fetched {
     Buffers batches;
@@ -65,10 +75,21 @@ class Partition final : public raft::StateMachine {
       batches.push_back(batch);
       bytes += batch.size();
     }
+    void drop_last() {
+      bytes -= batches.back().size();
+      batches.pop_back();
+    }
   };
   /// Whole batches from the one that holds `offset` on: none at the end, else one at least. Errors:
   /// offset_out_of_range, storage_failed.
   Task<Answer<void>> fetch(uint64_t offset, uint64_t max_bytes, Fetched& into);
+  /// What a reader of committed records does at an open transaction.
+  enum class AtOpen : uint8_t { stop, skip };
+  /// As fetch(), but it may stop at stable_end(). Returns the transactions whose batches the reader must skip.
+  Task<Answer<std::vector<kafka::AbortedTransaction>>> fetch_isolated(uint64_t offset, uint64_t max_bytes,
+                                                                      AtOpen at_open, Fetched& into);
+  /// The same, with batches without records in the place of those and of markers.
+  Task<Answer<Fetched>> fetch_committed(uint64_t offset, uint64_t max_bytes, AtOpen at_open);
   void watch(Watcher& watcher) { watchers_.push_back(&watcher); }
   void unwatch(Watcher& watcher) { std::erase(watchers_, &watcher); }
   void wake_watchers() const;
@@ -82,7 +103,8 @@ class Partition final : public raft::StateMachine {
   Task<Answer<Found>> find_time(int64_t timestamp_ms, Instant deadline);
   /// Likewise the first record with the latest timestamp.
   Task<Answer<Found>> find_latest_time(Instant deadline);
-  /// At most `count` records from `offset` on, shortened for display. Errors: those of fetch(), corrupt_batch.
+  /// At most `count` committed records from `offset` on, shortened for display. Errors: those of fetch(),
+  /// corrupt_batch.
   Task<Answer<std::vector<kafka::RecordScan::Sample>>> sample(uint64_t offset, size_t count);
   /// The leader epoch of a record.
   int32_t epoch_of(uint64_t offset) const;
@@ -125,7 +147,6 @@ class Partition final : public raft::StateMachine {
   Bytes start_snapshot() const override;
 
  private:
-  class Turn;
   struct Recent {
     uint64_t first = 0, end = 0;  // offsets
     Buffer batch;
@@ -133,16 +154,29 @@ class Partition final : public raft::StateMachine {
 
   Task<Answer<int64_t>> check_records(const kafka::RecordBatch& header, BytesView batch, const TopicSettings& settings);
   Task<Status> walk(kafka::RecordScan& scan);
-  Task<Answer<std::unique_ptr<Appending>>> append_in_turn(Buffer records, const kafka::RecordBatch& header, bool stamp,
-                                                          int64_t latest_ms, Instant deadline);
+  /// A checked batch.
+  struct Incoming {
+    Buffer records;
+    kafka::RecordBatch header;
+    int64_t latest_ms = header.max_timestamp;
+    bool stamp = false;  // with the time of this node
+    Admission admission{};
+  };
+  Task<Answer<std::unique_ptr<Appending>>> append_in_turn(Incoming incoming, Instant deadline);
+  const Producers& known_of(int64_t producer) const { return under_way_.knows(producer) ? under_way_ : producers_; }
+  LogError check_room(const kafka::RecordBatch& header) const;
+  void note_under_way(const Incoming& incoming);
+  Task<void> store_aborted(Instant deadline);
   Task<Answer<void>> finish_repeated(Appending& appending, Instant deadline);
   Task<Answer<Found>> search(uint64_t from, int64_t least_ms, int64_t enough_ms, Instant deadline);
   Task<Result<raft::LogIndex>> propose_in(raft::Term term, Bytes command, Instant deadline);
   Task<Result<uint64_t>> end_of_expired(SegmentedLog::Retention retention);
-  Status apply_command(BytesView command);
+  Status apply_command(raft::LogIndex index, BytesView command);
+  Status apply_marker(BytesView batch, uint64_t offset);
   void apply_prefix(CompactedPrefix prefix);
   Task<Status> fetch_stored(uint64_t offset, uint64_t max_bytes, Fetched& into);
   Task<Status> fetch_compacted(uint64_t offset, uint64_t max_bytes, Fetched& into);
+  Task<Result<std::vector<kafka::AbortedTransaction>>> find_hidden(uint64_t from, uint64_t to, AtOpen at_open);
   void remember(const raft::Entry& entry, uint64_t first, uint64_t end);
 
   const ShardId group_;
@@ -156,6 +190,7 @@ class Partition final : public raft::StateMachine {
   uint64_t latest_cut_ = 0;  // that this process has applied
   CompactedPrefix compacted_;
   Producers producers_;
+  AbortedIndex aborted_;
   std::deque<Recent> recent_;
   std::vector<Watcher*> watchers_;
 
@@ -163,8 +198,7 @@ class Partition final : public raft::StateMachine {
   raft::Term ready_in_;       // everything of earlier terms is applied
   uint64_t next_offset_ = 0;  // of the next batch
   Producers under_way_;       // of producers with batches that are not applied
-  std::list<Turn*> turns_;    // of the calls of append(), in their order
-  WaitQueue next_turn_;
+  Line line_;                 // of the calls that append
 };
 
 }  // namespace asterism::messaging

@@ -15,7 +15,7 @@ namespace {
 
 constexpr int32_t copies_unless_told = 3;
 constexpr uint32_t producer_ids_at_once = 1000;
-constexpr Duration leader_poll = 5ms;
+constexpr Duration leader_poll = 5ms, leader_pause = 50ms;
 constexpr Duration tidy_pause = 30s, tidy_limit = 5s;
 
 std::string folder_of(ShardId group) { return fmt::format("{}/{}", partitions_folder, group); }
@@ -159,6 +159,27 @@ PartitionPlace PartitionedLog::place(ShardId id) const {
   if (leader && is_up(leader)) place.leader = leader;
   place.leader_epoch = static_cast<int32_t>(term);
   return place;
+}
+
+Task<Result<Bytes>> PartitionedLog::call_leader(ShardId group, RpcMethod method, Bytes argument, Repeat repeat,
+                                                Instant deadline) {
+  BufferWriter writer;
+  ByteWriter(writer.tail()).varint(group.value);
+  writer.add(std::move(argument));
+  const Buffers request = writer.take();
+  for (; context_.executor.now() < deadline; co_await sleep_for(leader_pause)) {
+    if (context_.member.cluster.groups().find(group) == nullptr)
+      co_return fail(ErrorCode::not_found, "the topic was deleted");
+    const NodeId leader = place(group).leader;
+    if (!leader) continue;
+    auto answer = co_await context_.member.rpc.call_shared(leader, method, request, deadline, RpcPriority::request);
+    if (answer) co_return answer;
+    const ErrorCode code = answer.error().code;
+    if (code == ErrorCode::closed && repeat == Repeat::if_undelivered)
+      co_return fail(ErrorCode::timeout, "the partition's leader went away before it answered");
+    if (code != ErrorCode::not_leader && code != ErrorCode::unavailable && code != ErrorCode::closed) co_return answer;
+  }
+  co_return fail(ErrorCode::unavailable, "the partition has no leader that answers");
 }
 
 int32_t PartitionedLog::default_copies() const {

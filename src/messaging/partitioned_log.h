@@ -7,6 +7,7 @@
 #include "messaging/groups/coordinator.h"
 #include "messaging/partition.h"
 #include "messaging/topics.h"
+#include "messaging/transactions/transactions.h"
 
 namespace asterism::messaging {
 
@@ -43,6 +44,12 @@ class PartitionedLog {
   std::shared_ptr<Partition> partition(ShardId group);
   std::shared_ptr<Partition> partition(const Topic& topic, int32_t index);
   PartitionPlace place(ShardId group) const;
+  enum class Repeat : uint8_t { always, if_undelivered };
+  /// Sends the group as a varint, and the argument. Tries again while no leader answers. Errors: not_found (this node
+  /// knows no such group), unavailable, timeout, and those of the handler.
+  Task<Result<Bytes>> call_leader(ShardId group, RpcMethod method, Bytes argument, Repeat repeat, Instant deadline);
+  Transactions& transactions() { return transactions_; }
+  const Transactions& transactions() const { return transactions_; }
 
   struct NewTopic {
     std::string name;
@@ -65,6 +72,8 @@ class PartitionedLog {
   /// For an idempotent producer. Never the same one twice.
   Task<Result<int64_t>> new_producer(Instant deadline);
 
+  /// The coordinator of a consumer group; 0 before the first is asked for.
+  ShardId coordinating(std::string_view consumer_group) const;
   /// Null where this node has no replica of the one that a consumer group belongs to.
   std::shared_ptr<Coordinator> coordinator(std::string_view consumer_group);
   std::shared_ptr<Coordinator> coordinator(ShardId group);
@@ -79,7 +88,6 @@ class PartitionedLog {
  private:
   Task<Status> know_members(Instant deadline);
   Task<Status> propose_record(Bytes record, Instant deadline);
-  ShardId coordinating(std::string_view consumer_group) const;
   std::shared_ptr<Partition> make_partition(ShardId group);
   raft::StateMachine& open(const GroupInfo& group);
   void close(ShardId group);
@@ -98,6 +106,7 @@ class PartitionedLog {
   GroupMemory group_memory_{.bytes_max = third_of_memory(context_)};
   std::map<ShardId, std::shared_ptr<Coordinator>> coordinators_;
   uint64_t next_producer_ = 0, producers_end_ = 0;
+  Transactions transactions_{*this};
   TaskGroup tasks_;
 };
 

@@ -20,6 +20,7 @@ PURE = [
     r"messaging/(producers|topic_settings)\.(h|cc)",
     r"messaging/(records/\w+|compaction/(prefix|key_table))\.(h|cc)",
     r"messaging/groups/(?!coordinator)\w+\.(h|cc)",
+    r"messaging/transactions/(transaction|aborted_index)\.(h|cc)",
     r"messaging/kafka/fetch_sessions\.(h|cc)",
     r"datastore/(type|value|ordered|literal\w*|number|duration|calendar|varint|row|mutation|schema)\.(h|cc)",
     r"filesystem/(names(_records|_quota|_removed)?|piece_places)\.(h|cc)",

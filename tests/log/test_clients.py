@@ -151,14 +151,6 @@ def test_a_topic_is_deleted_while_it_is_read(cluster):
     assert all(is_alive(node["pid"]) for node in cluster.nodes)
 
 
-def test_transactions_are_refused(cluster):
-    producer = confluent_kafka.Producer({"bootstrap.servers": bootstrap(cluster), "transactional.id": "t"})
-    with pytest.raises(confluent_kafka.KafkaException) as refused:
-        producer.init_transactions(10)
-    assert refused.value.args[0].code() == confluent_kafka.KafkaError.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
-    assert refused.value.args[0].fatal() and "Transactions are not supported" in refused.value.args[0].str()
-
-
 def test_negative_offsets_are_stored(cluster):
     """Kafkajs resets a group by committing -2 for the start and -1 for the end."""
     client, name = Python(bootstrap(cluster)), "reset"

@@ -10,7 +10,7 @@
 #include "cli/run_task.h"
 #include "datastore/calendar.h"
 #include "gateway/base64.h"
-#include "messaging/records/record_batch.h"
+#include "messaging/records/marker.h"
 #include "runtime/real/system_file.h"
 #include "runtime/real/terminal.h"
 
@@ -61,7 +61,7 @@ class ConsumeRun {
 
   Task<Status> begin();
   Task<Status> read_from(Address leader);
-  Status print(Reading& reading, BytesView batches);
+  Status print(Reading& reading, BytesView batches, kafka::CommittedBatches& committed);
   bool complete() const {
     return printed_ >= options_.count ||
            std::ranges::all_of(readings_, [](const Reading& reading) { return reading.next >= reading.end; });
@@ -83,14 +83,16 @@ Task<Status> ConsumeRun::begin() {
   if (options_.partition && *options_.partition >= topic_.leaders.size())
     co_return fail(ErrorCode::not_found, "{} has {}, from 0 on", options_.topic,
                    plural(topic_.leaders.size(), "partition"));
-  CO_TRY(const auto from, log_.parse_place(options_.from));
+  CO_TRY(auto from, log_.parse_place(options_.from));
+  from.is_stable = true;
   for (size_t i = 0; i < topic_.leaders.size(); ++i) {
     if (options_.partition && *options_.partition != i) continue;
     Reading& reading = readings_.emplace_back();
     reading.partition = i;
     CO_TRY(reading.next, co_await log_.find_offset(topic_, i, from));
     if (!options_.follow) {
-      CO_TRY(reading.end, co_await log_.find_offset(topic_, i, {{}, kafka::latest_timestamp}));
+      CO_TRY(reading.end,
+             co_await log_.find_offset(topic_, i, {.offset = {}, .time = kafka::latest_timestamp, .is_stable = true}));
     }
   }
   co_return Status();
@@ -127,6 +129,7 @@ Task<Status> ConsumeRun::read_from(Address leader) {
   kafka::FetchRequest request;
   request.max_wait_ms = fetch_wait_ms;
   request.min_bytes = 1;
+  request.isolation_level = kafka::read_committed;
   auto& asked = request.topics.emplace_back();
   asked.name = topic_.name;
   for (const Reading& reading : readings_)
@@ -148,17 +151,21 @@ Task<Status> ConsumeRun::read_from(Address leader) {
         continue;
       }
       CO_TRY_STATUS(check(answered.error));
-      for (BytesView batches : answered.records.pieces) CO_TRY_STATUS(print(*reading, batches));
+      kafka::CommittedBatches committed(answered.aborted.value_or(std::vector<kafka::AbortedTransaction>()));
+      for (BytesView batches : answered.records.pieces) CO_TRY_STATUS(print(*reading, batches, committed));
     }
   }
   co_return Status();
 }
 
-Status ConsumeRun::print(Reading& reading, BytesView batches) {
+Status ConsumeRun::print(Reading& reading, BytesView batches, kafka::CommittedBatches& committed) {
   std::string lines;
   while (!batches.empty()) {
     TRY(const auto header, kafka::read_batch_header(batches));
-    TRY(const auto records, kafka::read_records(batches));
+    std::vector<kafka::Record> records;
+    if (committed.includes(header)) {
+      TRY(records, kafka::read_records(batches));
+    }
     batches.remove_prefix(header.bytes);
     for (const kafka::Record& record : records) {
       if (record.offset < reading.next || record.offset >= reading.end || printed_ >= options_.count) continue;

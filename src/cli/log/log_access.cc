@@ -133,11 +133,12 @@ Result<LogAccess::Place> LogAccess::parse_place(const std::string& text) const {
   return Place{{}, std::max<int64_t>(*since / 1000, 0)};
 }
 
-Task<Result<int64_t>> LogAccess::ask_for_offset(const Topic& topic, size_t partition, int64_t time) {
+Task<Result<int64_t>> LogAccess::ask_for_offset(const Topic& topic, size_t partition, Place place) {
   const auto& leader = topic.leaders.at(partition);
   if (!leader) co_return fail(ErrorCode::unavailable, "partition {} has no leader", partition);
   kafka::ListOffsetsRequest request;
-  request.topics.push_back({topic.name, {{static_cast<int32_t>(partition), -1, time}}});
+  request.topics.push_back({topic.name, {{static_cast<int32_t>(partition), -1, place.time}}});
+  if (place.is_stable) request.isolation_level = kafka::read_committed;
   CO_TRY(const auto response, co_await ask<kafka::ListOffsetsResponse>(*leader, request, list_offsets_version));
   if (response.topics.size() != 1 || response.topics[0].partitions.size() != 1)
     co_return fail(ErrorCode::corrupt, "the log answered something else");
@@ -149,7 +150,7 @@ Task<Result<int64_t>> LogAccess::find_offset(Topic& topic, size_t partition, Pla
   if (place.offset) co_return *place.offset;
   const Instant give_up = deadline();
   while (true) {
-    const auto found = co_await ask_for_offset(topic, partition, place.time);
+    const auto found = co_await ask_for_offset(topic, partition, place);
     if (found && (*found >= 0 || place.time == kafka::latest_timestamp)) co_return *found;
     if (found) {
       place.time = kafka::latest_timestamp;

@@ -23,6 +23,9 @@ struct LogAccessOptions {
 };
 void add_access_options(CLI::App& command, LogAccessOptions& options);
 
+/// The newest that nodes of earlier releases serve.
+inline constexpr int16_t produce_version = 9;
+
 /// Used by one core, which must outlive it, and so must the tasks of its calls.
 class LogAccess {
  public:
@@ -30,6 +33,7 @@ class LogAccess {
   struct Place {
     std::optional<int64_t> offset;
     int64_t time = kafka::earliest_timestamp;  // in milliseconds since 1970, or one of Kafka's special ones
+    bool is_stable = false;                    // the partition counts as ending at its first open transaction
   };
   static constexpr const char* place_help =
       "start, end, an offset, 90s, 15m, 2h or 3d ago, or a time such as 2026-01-31T12:00 (UTC)";
@@ -80,7 +84,7 @@ class LogAccess {
   Instant deadline() const;
   std::vector<Address> brokers_to_try() const;
   Task<Result<kafka::KafkaClient*>> connection(const Address& broker);
-  Task<Result<int64_t>> ask_for_offset(const Topic& topic, size_t partition, int64_t time);
+  Task<Result<int64_t>> ask_for_offset(const Topic& topic, size_t partition, Place place);
   Task<Result<std::vector<Topic>>> ask_for_topics(kafka::MetadataRequest request);
 
   RealCore& core_;

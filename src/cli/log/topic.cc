@@ -64,6 +64,30 @@ Task<Status> create(LogAccess& log, const TopicOptions& options) {
   co_return Status();
 }
 
+/// Its offsets and open transactions, which are null while it has no leader.
+Task<Result<json::object>> describe_partition(LogAccess& log, LogAccess::Topic& topic, size_t index) {
+  json::object partition{{"partition", index}};
+  for (const char* key : {"leader", "start", "end", "stable", "open_transactions", "compacted"})
+    partition[key] = nullptr;
+  if (!topic.leaders[index]) co_return partition;
+  const Address leader = *topic.leaders[index];
+  partition["leader"] = leader.to_string();
+  CO_TRY(partition["start"], co_await log.find_offset(topic, index, {}));
+  CO_TRY(partition["stable"],
+         co_await log.find_offset(topic, index, {.offset = {}, .time = kafka::latest_timestamp, .is_stable = true}));
+  CO_TRY(partition["end"], co_await log.find_offset(topic, index, {{}, kafka::latest_timestamp}));
+  const kafka::DescribeProducersRequest request{.topics = {{topic.name, {static_cast<int32_t>(index)}}}};
+  const auto response = co_await log.ask<kafka::DescribeProducersResponse>(leader, request);
+  // The leader may have changed, or run a release without this request.
+  if (!response || response->topics.size() != 1 || response->topics[0].partitions.size() != 1) co_return partition;
+  const auto& described = response->topics[0].partitions[0];
+  if (described.error != kafka::Error::none) co_return partition;
+  partition["open_transactions"] =
+      std::ranges::count_if(described.producers, [](const auto& each) { return each.transaction_start_offset >= 0; });
+  partition["compacted"] = described.compacted_end;
+  co_return partition;
+}
+
 Task<Status> show_topic(LogAccess& log, const TopicOptions& options) {
   CO_TRY(auto topic, co_await log.find_topic(options.name));
   kafka::DescribeConfigsRequest request;
@@ -76,12 +100,7 @@ Task<Status> show_topic(LogAccess& log, const TopicOptions& options) {
   }
   json::array partitions;
   for (size_t i = 0; i < topic.leaders.size(); ++i) {
-    json::object partition{{"partition", i}, {"leader", nullptr}, {"start", nullptr}, {"end", nullptr}};
-    if (topic.leaders[i]) {
-      partition["leader"] = topic.leaders[i]->to_string();
-      CO_TRY(partition["start"], co_await log.find_offset(topic, i, {}));
-      CO_TRY(partition["end"], co_await log.find_offset(topic, i, {{}, kafka::latest_timestamp}));
-    }
+    CO_TRY(json::object partition, co_await describe_partition(log, topic, i));
     partitions.push_back(std::move(partition));
   }
   if (options.json) {
@@ -89,13 +108,16 @@ Task<Status> show_topic(LogAccess& log, const TopicOptions& options) {
         {"topic", topic.name}, {"replicas", topic.replicas}, {"partitions", partitions}, {"settings", settings}}));
     co_return Status();
   }
-  print_line(dim(fmt::format("  {:>9}   {:24}{:>14}{:>14}", "partition", "leader", "first offset", "next offset")));
+  constexpr std::string_view row = "  {:>9}   {:24}{:>14}{:>14}{:>14}{:>19}{:>18}";
+  print_line(dim(fmt::format(row, "partition", "leader", "first offset", "next offset", "last stable",
+                             "open transactions", "compacted before")));
   const auto cell = [](const json::value& value) {
     return value.is_null() ? "-" : value.is_string() ? std::string(value.get_string()) : json::serialize(value);
   };
   for (const json::value& each : partitions)
-    print_line(fmt::format("  {:>9}   {:24}{:>14}{:>14}", cell(each.at("partition")), cell(each.at("leader")),
-                           cell(each.at("start")), cell(each.at("end"))));
+    print_line(fmt::format(row, cell(each.at("partition")), cell(each.at("leader")), cell(each.at("start")),
+                           cell(each.at("end")), cell(each.at("stable")), cell(each.at("open_transactions")),
+                           cell(each.at("compacted"))));
   for (const auto& [name, value] : settings)
     print_line(fmt::format("  {:42}{}", std::string_view(name), printable(std::string_view(value.as_string()))));
   co_return Status();

@@ -47,7 +47,9 @@ Task<Result<std::optional<CompactedPrefix>>> CompactionPass::run() {
 /// Behind the records that the settings want compacted now.
 Task<Result<uint64_t>> CompactionPass::find_due_end() {
   const TopicSettings& settings = options_.settings;
-  uint64_t old_end = partition_.end();
+  // A record of an open transaction must neither replace another nor be taken for committed.
+  uint64_t old_end =
+      options_.defects.has(defect::compact_past_stable_offset) ? partition_.end() : partition_.stable_end();
   if (old_end > dirty_start_ && settings.min_compaction_lag_ms > 0) {
     CO_TRY(const auto young, co_await log_.find_time(options_.now_ms - settings.min_compaction_lag_ms + 1));
     if (young) old_end = std::min(old_end, young->first_record);
@@ -113,11 +115,10 @@ bool CompactionPass::stays(const kafka::RecordView& record) {
 Task<Result<uint64_t>> CompactionPass::walk(uint64_t from, uint64_t to, Visit visit) {
   has_stopped_ = false;
   while (from < to && !has_stopped_) {
-    Partition::Fetched fetched;
-    const Answer<void> read = co_await partition_.fetch(from, pass_read_bytes, fetched);
+    const auto read = co_await partition_.fetch_committed(from, pass_read_bytes, Partition::AtOpen::skip);
     CO_TRY_STATUS(check_unchanged());
-    if (!read || fetched.batches.empty()) co_return fail(ErrorCode::unavailable, "offset {} cannot be read", from);
-    for (const BytesView batch : fetched.batches) {
+    if (!read || read->batches.empty()) co_return fail(ErrorCode::unavailable, "offset {} cannot be read", from);
+    for (const BytesView batch : read->batches) {
       if (from == to || has_stopped_) break;
       CO_TRY(from, co_await walk_batch(batch, from, to, visit));
     }

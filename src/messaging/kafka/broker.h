@@ -67,7 +67,6 @@ class Broker {
 };
 
 inline constexpr const char* endpoint_name = "kafka";
-inline constexpr const char* no_transactions = "Transactions are not supported.";
 inline constexpr Duration topic_timeout = 10s;
 
 /// Kafka's operations, as the bits of the fields `authorized_operations`.

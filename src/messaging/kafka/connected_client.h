@@ -5,6 +5,7 @@
 
 #include "gateway/access.h"
 #include "messaging/kafka/login.h"
+#include "messaging/line.h"
 #include "messaging/topics.h"
 #include "ports/network.h"
 
@@ -18,6 +19,7 @@ struct Client {
   std::optional<Principal> principal{};  // none where logins are off
   /// By partition: the last sequence number of the latest batch that the client was told to send again.
   std::map<ShardId, int32_t> retried_up_to{};
+  messaging::Line transactional_writes{false};
 
   /// Rights are those of the cluster's roles: `read` to consume, `write` to produce, and so on.
   bool may(Permission permission, std::string_view topic) const {

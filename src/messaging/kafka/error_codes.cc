@@ -30,6 +30,8 @@ Error code_of(messaging::LogError error) {
       return Error::out_of_order_sequence_number;
     case LogError::stale_producer_epoch:
       return Error::invalid_producer_epoch;
+    case LogError::not_admitted:
+      return Error::not_enough_replicas;  // as in Kafka: producers retry it
     case LogError::producer_fenced:
       return Error::producer_fenced;
     case LogError::unknown_transactional_id:

@@ -172,13 +172,5 @@ TEST_F(KafkaPartition, MetadataNamesATopicOnceAndAllInVersion0) {
   EXPECT_EQ(broker.ask<MetadataResponse>(request).topics.size(), 1u);
 }
 
-TEST_F(KafkaPartition, ATransactionFindsACoordinatorThatRefusesIt) {
-  const auto found = broker.ask<FindCoordinatorResponse>(FindCoordinatorRequest{CoordinatorKind::transaction, {"x"}});
-  EXPECT_EQ(found.coordinators.at(0).error, Error::none);
-  InitProducerIdRequest request;
-  request.transactional_id = "x";
-  EXPECT_EQ(broker.ask<InitProducerIdResponse>(request).error, Error::unsupported_version);
-}
-
 }  // namespace requests_data_test
 }  // namespace asterism::kafka

@@ -131,6 +131,21 @@ void number_batch(Bytes& batch, int64_t producer_id, int16_t producer_epoch, int
   seal(batch);
 }
 
+void disown_batch(Bytes& batch) {
+  const auto attributes = load_big_endian<uint16_t>(batch.data() + at_attributes);
+  store_big_endian(batch.data() + at_attributes, static_cast<uint16_t>(attributes & ~transactional_bit));
+  number_batch(batch, no_producer, -1, -1);
+}
+
+Bytes blank_batch(const RecordBatch& header) {
+  return assemble_batch({.base_offset = header.base_offset,
+                         .leader_epoch = header.leader_epoch,
+                         .last_offset_delta = header.last_offset_delta,
+                         .base_timestamp = header.base_timestamp,
+                         .max_timestamp = header.max_timestamp},
+                        {});
+}
+
 void stretch_batch(Bytes& batch, int32_t count) {
   store_big_endian(batch.data() + at_last_delta, count - 1);
   seal(batch);

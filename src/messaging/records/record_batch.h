@@ -65,6 +65,10 @@ void stamp_batch(std::span<char> batch, int64_t timestamp_ms);
 void set_max_timestamp(std::span<char> batch, int64_t timestamp_ms);
 /// Makes it a batch of an idempotent producer, and renews the checksum.
 void number_batch(Bytes& batch, int64_t producer_id, int16_t producer_epoch, int32_t base_sequence);
+/// Makes it a batch of no producer and no transaction, and renews the checksum.
+void disown_batch(Bytes& batch);
+/// A batch without records that takes the offsets of this one.
+Bytes blank_batch(const RecordBatch& header);
 /// Has the batch take `count` offsets, as after a compaction, and renews the checksum.
 void stretch_batch(Bytes& batch, int32_t count);
 

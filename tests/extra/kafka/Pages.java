@@ -128,14 +128,6 @@ public class Pages {
             () -> admin.incrementalAlterConfigs(Map.of(SETTINGS, List.of(tiers))).all().get());
     var group = new ConfigResource(ConfigResource.Type.GROUP, GROUP);
     refused(InvalidRequestException.class, "only supported", () -> admin.describeConfigs(List.of(group)).all().get());
-    try (var producer = producer("transactional.id", "t")) {
-      long begun = System.nanoTime();
-      refused(KafkaException.class, "not supported", () -> {
-        producer.initTransactions();
-        return null;
-      });
-      equal(System.nanoTime() - begun < 5e9, true);
-    }
   }
 
   public static void main(String[] arguments) throws Exception {

@@ -49,8 +49,6 @@ consumer.close()
 everything = admin.AclBindingFilter(admin.ResourceType.ANY, None, admin.ResourcePatternType.ANY, None, None,
                                     admin.AclOperation.ANY, admin.AclPermissionType.ANY)
 assert client.describe_acls(everything).result(20) == []  # it does not pass SECURITY_DISABLED on
-error = refusal(lambda: Producer({**base, "transactional.id": "t"}).init_transactions(5))
-assert error.fatal() and "not supported" in error.str(), error
 consumer = Consumer({**base, "group.id": "g" * 256})
 consumer.subscribe([first.topic])
 assert consumer.poll(20).error().code() == KafkaError.INVALID_GROUP_ID

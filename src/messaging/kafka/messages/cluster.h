@@ -60,12 +60,31 @@ struct ApiVersionsResponse {
     int16_t api_key = 0, min_version = 0, max_version = 0;
     void fields(auto& io) { io(api_key, min_version, max_version); }
   };
+  struct SupportedFeature {
+    std::string name;
+    int16_t min_version = 0, max_version = 0;
+    void fields(auto& io) { io(name, min_version, max_version); }
+  };
+  struct FinalizedFeature {
+    std::string name;
+    int16_t max_level = 0, min_level = 0;
+    void fields(auto& io) { io(name, max_level, min_level); }
+  };
   Error error = Error::none;
   std::vector<Range> api_keys;
   int32_t throttle_time_ms = 0;
+  std::vector<SupportedFeature> supported_features;
+  int64_t finalized_features_epoch = -1;
+  std::vector<FinalizedFeature> finalized_features;
   void fields(auto& io) {
     io(error, api_keys);
     if (io.version >= 1) io(throttle_time_ms);
+    if (io.version < 3) return;
+    io.tagged([&](auto&& field) {
+      field(0, supported_features);
+      field(1, finalized_features_epoch);
+      field(2, finalized_features);
+    });
   }
 };
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "messaging/kafka/messages/common.h"
+#include "messaging/records/marker.h"
 
 namespace asterism::kafka {
 
@@ -52,6 +53,8 @@ struct ProduceResponse {
   int32_t throttle_time_ms = 0;
   void fields(auto& io) { io(topics, throttle_time_ms); }
 };
+
+inline constexpr int8_t read_committed = 1;  // an isolation level
 
 struct FetchRequest {
   static constexpr ApiKey api = ApiKey::fetch;
@@ -111,10 +114,6 @@ struct FetchRequest {
 
 struct FetchResponse {
   static constexpr ApiKey api = ApiKey::fetch;
-  struct AbortedTransaction {
-    int64_t producer_id = 0, first_offset = 0;
-    void fields(auto& io) { io(producer_id, first_offset); }
-  };
   struct Partition {
     int32_t index = 0;
     Error error = Error::none;
@@ -339,7 +338,13 @@ struct DescribeProducersResponse {
     Error error = Error::none;
     std::optional<std::string> error_message;
     std::vector<Producer> producers;
-    void fields(auto& io) { io(index, error, error_message, producers); }
+    int64_t compacted_end = 0;  // Asterism's own, for `topic show`: clients skip tags that they do not know
+    void fields(auto& io) {
+      io(index, error, error_message, producers);
+      io.tagged([&](auto&& field) {
+        if (compacted_end != 0 || decodes(io)) field(20'000, compacted_end);
+      });
+    }
   };
   struct Topic {
     std::string name;
@@ -351,7 +356,7 @@ struct DescribeProducersResponse {
   void fields(auto& io) { io(throttle_time_ms, topics); }
 };
 
-#define KAFKA_PRODUCE_API(X) X(Produce, 3, 9, 9)
+#define KAFKA_PRODUCE_API(X) X(Produce, 3, 12, 9)
 
 #define KAFKA_DATA_APIS(X)         \
   X(Fetch, 4, 13, 12)              \

@@ -1,0 +1,158 @@
+// The request that appends records.
+#include "messaging/defects.h"
+#include "messaging/kafka/error_codes.h"
+#include "messaging/kafka/led_partition.h"
+
+namespace asterism::kafka {
+
+namespace {
+
+constexpr int16_t abortable_produce_version = 11;
+
+/// One partition of a request, whose leader this node is.
+struct Write {
+  ProduceResponse::Partition& result;
+  std::shared_ptr<messaging::Partition> partition;
+  messaging::TopicSettings settings;
+  BytesView records;
+  messaging::Admission admission{};
+  std::unique_ptr<messaging::Partition::Appending> appending{};
+};
+
+bool follows_retried(const Client& client, ShardId partition, const RecordBatch& batch) {
+  const auto before = client.retried_up_to.find(partition);
+  return before != client.retried_up_to.end() && int64_t{before->second} + 1 == batch.base_sequence;
+}
+
+/// The error for a batch that was not appended. A batch right behind one that must be sent again must be sent again
+/// too. Told that it is out of order, librdkafka takes a new epoch, in which its retries to all partitions are stored
+/// twice.
+Error rejection(Client& client, ShardId partition, BytesView records, Error error) {
+  constexpr size_t partitions_remembered = 1000;
+  const auto batch = read_batch_header(records);
+  if (!batch || batch->producer_id == no_producer) return error;
+  if (error == Error::out_of_order_sequence_number && follows_retried(client, partition, *batch))
+    error = Error::not_leader_or_follower;
+  const bool is_retried = error == Error::not_leader_or_follower || error == Error::request_timed_out ||
+                          error == Error::storage_error || error == Error::not_enough_replicas;
+  if (!is_retried) return error;
+  if (client.retried_up_to.size() == partitions_remembered) client.retried_up_to.clear();
+  client.retried_up_to[partition] = batch->last_sequence();
+  return error;
+}
+
+/// Fills the response, with errors for the partitions that are not among the writes.
+std::vector<Write> plan_writes(messaging::PartitionedLog& log, Client& client, const ProduceRequest& request,
+                               ProduceResponse& response) {
+  Error refusal = Error::none;
+  if (request.acks < -1 || request.acks > 1) refusal = Error::invalid_required_acks;
+  if (request.transactional_id && !client.may_transact(Permission::write, *request.transactional_id))
+    refusal = Error::transactional_id_authorization_failed;
+  std::vector<Write> writes;
+  // The writes refer to the results.
+  response.topics.reserve(request.topics.size());
+  for (const auto& asked : request.topics) {
+    auto& answered = response.topics.emplace_back();
+    answered.name = asked.name;
+    answered.partitions.reserve(asked.partitions.size());
+    const messaging::Topic* topic = log.topics().find(asked.name);
+    for (const auto& each : asked.partitions) {
+      auto& result = answered.partitions.emplace_back();
+      result.index = each.index;
+      std::shared_ptr<messaging::Partition> partition;
+      result.error = find_led(log, client, Permission::write, topic, each.index, no_epoch, partition);
+      if (refusal != Error::none) result.error = refusal;
+      const BytesView records = each.records.pieces.empty() ? BytesView() : each.records.pieces.front();
+      if (result.error == Error::none)
+        writes.push_back({result, std::move(partition), messaging::TopicSettings::of(topic->settings), records});
+      else if (partition)
+        result.error = rejection(client, partition->group(), records, result.error);
+    }
+  }
+  return writes;
+}
+
+/// For an error of the transaction's coordinator.
+Error admission_error(messaging::LogError error, int16_t version) {
+  using enum messaging::LogError;
+  if (error == producer_fenced) return Error::invalid_producer_epoch;
+  if (error == not_in_transaction && version < abortable_produce_version) return Error::invalid_txn_state;
+  const bool passes = error == not_coordinator || error == coordinator_loading || error == transaction_ending;
+  return code_of(passes ? not_admitted : error);
+}
+
+/// Asks the transaction's coordinator once for all writes that open the transaction in their partition.
+Task<void> admit_writes(messaging::PartitionedLog& log, Client& client, std::string transactional_id, int16_t version,
+                        std::vector<Write>& writes) {
+  std::vector<Write*> opening;
+  messaging::Participants participants;
+  messaging::ProducerEpoch producer;
+  for (Write& write : writes) {
+    const auto batch = read_batch_header(write.records);
+    if (!batch || !write.partition->needs_admission(*batch)) continue;
+    const messaging::ProducerEpoch own{.id = batch->producer_id, .epoch = batch->producer_epoch};
+    if (!opening.empty() && own != producer) {
+      write.result.error = Error::invalid_record;
+    } else if (follows_retried(client, write.partition->group(), *batch) && !write.partition->knows_producer(own.id)) {
+      write.result.error = Error::not_enough_replicas;  // the partition would take it for the producer's first
+    } else {
+      producer = own;
+      opening.push_back(&write);
+      participants.partitions.push_back(static_cast<int64_t>(write.partition->group().value));
+    }
+  }
+  if (opening.empty()) co_return;
+  const bool adds = version >= adding_produce_version;
+  messaging::Answer<int64_t> number = INT64_MAX;
+  if (adds || !log.context().defects.has(defect::write_without_admission))
+    number = co_await log.transactions().admit(std::move(transactional_id), producer, std::move(participants), adds);
+  for (Write* write : opening) {
+    write->admission = {.number = number.value_or(0), .restarts_sequence = adds};
+    if (!number) write->result.error = admission_error(number.error(), version);
+  }
+}
+
+}  // namespace
+
+Task<std::optional<ProduceResponse>> Broker::produce(Client& client, ProduceRequest request, int16_t version,
+                                                     const Buffer& message) {
+  const Instant deadline = deadline_in(context().executor, request.timeout_ms);
+  // A later request must not overtake one that waits for the transaction's coordinator.
+  std::optional<messaging::Line::Turn> turn;
+  if (request.transactional_id) turn.emplace(client.transactional_writes);
+  while (turn && !turn->has_come()) co_await turn->wait();
+  ProduceResponse response;
+  std::vector<Write> writes = plan_writes(log_, client, request, response);
+  if (request.transactional_id) co_await admit_writes(log_, client, *request.transactional_id, version, writes);
+  for (Write& write : writes) {
+    Error& error = write.result.error;
+    if (error == Error::none) {
+      auto appending =
+          co_await write.partition->append(message.keep(write.records), write.settings, deadline, write.admission);
+      if (appending) {
+        write.appending = std::move(*appending);
+        continue;
+      }
+      error = code_of(appending.error());
+      if (appending.error() == messaging::LogError::not_admitted && !request.transactional_id)
+        error = Error::transactional_id_authorization_failed;
+      if (appending.error() == messaging::LogError::key_missing)
+        write.result.error_message = "Compacted topic cannot accept message without key";
+    }
+    error = rejection(client, write.partition->group(), write.records, error);
+  }
+  turn.reset();
+  for (Write& write : writes) {
+    if (!write.appending) continue;
+    const auto done = co_await write.partition->finish(*write.appending, deadline);
+    write.result.error = done ? Error::none : code_of(done.error());
+    if (!done) continue;
+    write.result.base_offset = static_cast<int64_t>(write.appending->offset);
+    write.result.log_append_time_ms = write.appending->append_time_ms;
+    write.result.log_start_offset = static_cast<int64_t>(write.partition->start());
+  }
+  if (request.acks == 0) co_return std::nullopt;
+  co_return response;
+}
+
+}  // namespace asterism::kafka
