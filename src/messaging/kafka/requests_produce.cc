@@ -2,6 +2,7 @@
 #include "messaging/defects.h"
 #include "messaging/kafka/error_codes.h"
 #include "messaging/kafka/led_partition.h"
+#include "messaging/records/record_reader.h"
 
 namespace asterism::kafka {
 
@@ -72,6 +73,18 @@ std::vector<Write> plan_writes(messaging::PartitionedLog& log, Client& client, c
   return writes;
 }
 
+/// Producers fail these records, and tell their callers that the others were refused only because of them.
+void name_records_without_key(BytesView batch, ProduceResponse::Partition& result) {
+  constexpr int32_t records_looked_at = 10'000;
+  result.error_message = "Compacted topic cannot accept message without key";
+  RecordReader reader(*read_batch_header(batch), batch);
+  for (int32_t index = 0; index < records_looked_at; ++index) {
+    const auto record = reader.next();
+    if (!record || !*record) return;
+    if (!(*record)->key) result.record_errors.push_back({index, result.error_message});
+  }
+}
+
 /// For an error of the transaction's coordinator.
 Error admission_error(messaging::LogError error, int16_t version) {
   using enum messaging::LogError;
@@ -136,8 +149,7 @@ Task<std::optional<ProduceResponse>> Broker::produce(Client& client, ProduceRequ
       error = code_of(appending.error());
       if (appending.error() == messaging::LogError::not_admitted && !request.transactional_id)
         error = Error::transactional_id_authorization_failed;
-      if (appending.error() == messaging::LogError::key_missing)
-        write.result.error_message = "Compacted topic cannot accept message without key";
+      if (appending.error() == messaging::LogError::key_missing) name_records_without_key(write.records, write.result);
     }
     error = rejection(client, write.partition->group(), write.records, error);
   }
