@@ -7,7 +7,8 @@ constexpr uint64_t follower_lag_bytes_max = raft::Config().max_inflight_bytes;
 
 Distance distance_to_client(const NodePlace& place, std::string_view client_rack) {
   const size_t slash = client_rack.find('/');
-  if (client_rack.substr(0, slash) != place.datacenter) return Distance::elsewhere;
+  if (client_rack.substr(0, slash) != place.datacenter)
+    return !client_rack.empty() && client_rack == place.rack ? Distance::same_rack : Distance::elsewhere;
   const bool names_rack = slash != std::string_view::npos && client_rack.substr(slash + 1) == place.rack;
   return names_rack ? Distance::same_rack : Distance::same_datacenter;
 }
