@@ -18,6 +18,7 @@ namespace {
 constexpr uint8_t snapshot_version = 1, compacted_snapshot_version = 2, transactional_snapshot_version = 3;
 /// Of a batch for a compacted topic, unless its max.message.bytes is more. A compaction holds whole records in memory.
 constexpr size_t compacted_records_bytes_max = 32 << 20;
+constexpr uint64_t compacted_segment_bytes_least = 4 << 20, segments_of_prefix = 16;
 constexpr Duration overload_pause = 2ms;
 /// How long records are unpacked before others have the core.
 constexpr Duration longest_turn = 1ms;
@@ -301,8 +302,17 @@ Task<void> Partition::check_first_record(Instant deadline) {
         {ErrorCode::corrupt, fmt::format("the records from {} to {} are missing", *from, log_.first_record() - 1)});
 }
 
+/// Files are deleted whole, so those of a compacted topic must be small beside its live records.
+void Partition::limit_segments(const TopicSettings& settings) {
+  segment_settings_ = settings;
+  uint64_t bytes = settings.segment_bytes;
+  if (settings.compacts)
+    bytes = std::min(bytes, std::max(compacted_segment_bytes_least, compacted_.bytes() / segments_of_prefix));
+  log_.limit_segments(static_cast<uint32_t>(bytes), settings.segment_ms);
+}
+
 Task<void> Partition::tidy(TopicSettings settings, Instant deadline) {
-  log_.limit_segments(settings.segment_bytes, settings.segment_ms);
+  limit_segments(settings);
   // A restart or an error may have kept the files from being cut.
   if (start_ > log_.first_record()) log_.cut_before(start_);
   if (compacted_.first_needed > log_.first_index()) log_.cut_before(compacted_.first_needed);
@@ -370,6 +380,7 @@ void Partition::apply_prefix(CompactedPrefix prefix) {
   if (prefix.end() <= start_) return;  // its records were deleted while it was made
   compacted_ = std::move(prefix);
   log_.cut_before(compacted_.first_needed);
+  if (segment_settings_.compacts) limit_segments(segment_settings_);
 }
 
 Result<Bytes> Partition::apply(const raft::Entry& entry) {

@@ -115,6 +115,8 @@ class Partition final : public raft::StateMachine {
   /// Gives up the records before `offset`, on all replicas. Errors: offset_out_of_range, and those of append().
   Task<Answer<void>> cut(uint64_t offset, Instant deadline);
 
+  /// Sets the size and age at which a new file begins.
+  void limit_segments(const TopicSettings& settings);
   /// Once in a while: the leader has all replicas give up what the topic's settings do not keep.
   Task<void> tidy(TopicSettings settings, Instant deadline);
 
@@ -188,6 +190,7 @@ class Partition final : public raft::StateMachine {
   raft::KeptLog log_;
   uint64_t start_ = 0;
   uint64_t latest_cut_ = 0;  // that this process has applied
+  TopicSettings segment_settings_;
   CompactedPrefix compacted_;
   Producers producers_;
   AbortedIndex aborted_;

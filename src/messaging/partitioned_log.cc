@@ -57,13 +57,10 @@ std::shared_ptr<Partition> PartitionedLog::make_partition(ShardId group) {
   options.directory = folder_of(group);
   options.new_log_id = context_.random.next() | 1;
   options.defects = context_.defects;
-  if (const Topic* topic = topics_.topic_of(group)) {
-    const TopicSettings settings = TopicSettings::of(topic->settings);
-    options.segment_bytes = settings.segment_bytes;
-    options.segment_age_ms = settings.segment_ms;
-  }
-  return std::make_shared<Partition>(group, context_.member.host, context_.executor, context_.clock, recent_,
-                                     context_.member.log_files, std::move(options));
+  auto partition = std::make_shared<Partition>(group, context_.member.host, context_.executor, context_.clock, recent_,
+                                               context_.member.log_files, std::move(options));
+  if (const Topic* topic = topics_.topic_of(group)) partition->limit_segments(TopicSettings::of(topic->settings));
+  return partition;
 }
 
 raft::StateMachine& PartitionedLog::open(const GroupInfo& group) {
