@@ -104,7 +104,10 @@ Verdict Transaction::add(const Participants& more, int64_t now_ms) {
   if (participants.partitions.size() > Participants::partitions_max ||
       participants.groups.size() > Participants::groups_max)
     return Verdict::too_large;
-  if (state != State::ongoing) began_ms = now_ms;
+  if (state != State::ongoing) {
+    began_ms = now_ms;
+    next_number(now_ms);
+  }
   state = State::ongoing;
   previous = {};  // the producer knows its epoch
   changed_ms = now_ms;

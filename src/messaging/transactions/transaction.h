@@ -82,8 +82,8 @@ struct Transaction {
   ProducerEpoch producer{};  // none before the first `init`
   /// What the producer had before, if it may not have heard of the change. None once another producer has the id.
   ProducerEpoch previous{};
-  /// Of the open or the next transaction. It rises with each decision and each epoch, and follows the clock, so that it
-  /// still rises after the coordinator has lost data.
+  /// Of the open transaction. It rises when one opens, when one is decided and with each epoch. It follows the clock,
+  /// so that it still rises after the coordinator has lost data.
   int64_t number = 0;
   int32_t timeout_ms = 0;
   int64_t began_ms = -1, changed_ms = 0;

@@ -46,8 +46,10 @@ TEST(Transaction, IsDecidedOnceAndFinishedByItsMarkers) {
   EXPECT_EQ(id.state, State::committing);
   id.mark();
   EXPECT_EQ(id.state, State::committed);
+  const int64_t between = id.number;
   ASSERT_EQ(id.write(first), done);
-  EXPECT_EQ(id.apply({.kind = Kind::end, .number = number, .producer = first, .commits = true}, id.now_ms), outdated);
+  for (const int64_t late : {number, between})
+    EXPECT_EQ(id.apply({.kind = Kind::end, .number = late, .producer = first, .commits = true}, id.now_ms), outdated);
   EXPECT_EQ(id.state, State::ongoing);
 }
 
