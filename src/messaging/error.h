@@ -50,6 +50,13 @@ enum class LogError : uint8_t {
   member_replaced,  // another member has its instance id
   wrong_generation,
   rebalancing,
+  protocol_unsupported,  // by the cluster's feature level, or by the request's version
+  invalid_heartbeat,
+  invalid_pattern,
+  unsupported_assignor,
+  unreleased_instance,  // a member that has not left has the instance id
+  fenced_member_epoch,  // the member must join again
+  stale_member_epoch,   // the member may ask again with its next epoch
 
   // Committed offsets.
   unknown_partition,

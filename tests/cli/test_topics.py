@@ -139,7 +139,7 @@ def test_groups_are_shown_reset_and_deleted(cluster):
         return [row["lag"] for row in rows(cluster, "group", "show", "readers")]
     wait_until(lambda: behind() == [0, 0], 10, "its offsets to be committed")
     assert all(row["reader"] for row in rows(cluster, "group", "show", "readers"))
-    assert {"group": "readers", "state": "Stable"} in rows(cluster, "group", "list")
+    assert {"group": "readers", "state": "Stable", "type": "classic"} in rows(cluster, "group", "list")
     assert "has members" in run(cluster, "group", "reset", "readers", "read", "--to", "start", fails=True)
     member.stop()
     run(cluster, "group", "reset", "readers", "read", "--to", "start")

@@ -17,6 +17,7 @@ JARS = ["org.apache.kafka:kafka-clients:4.3.1", "org.slf4j:slf4j-api:1.7.36"]
 def run(*command, **more):
     done = subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=300, **more)
     assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
 
 
 def setup_module():
@@ -37,6 +38,16 @@ def java(cluster, part):
 
 def test_confluent_kafka(cluster):
     run(HOME / "python" / "bin" / "python", PROGRAMS / "newest_confluent.py", bootstrap(cluster))
+
+
+def test_java_consumers_in_a_group_that_the_broker_assigns(cluster):
+    print(run("java", "-XX:TieredStopAtLevel=1", "-cp", HOME / "jars" / "*", PROGRAMS / "AssignedGroups.java", bootstrap(cluster)))
+
+
+def test_confluent_consumers_in_a_group_that_the_broker_assigns(cluster):
+    killed = run(HOME / "python" / "bin" / "python", PROGRAMS / "assigned_groups.py", bootstrap(cluster),
+                 *(node["pid"] for node in cluster.nodes))
+    cluster.start(int(killed))
 
 
 def test_kafkajs_resets_offsets(cluster):

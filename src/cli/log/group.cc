@@ -2,27 +2,18 @@
 #include "cli/log/commands.h"
 #include "cli/log/log_command.h"
 #include "cli/output.h"
+#include "messaging/groups/consumer_protocol.h"
 
 namespace asterism {
 namespace {
 
 constexpr Duration coordinator_patience = 30s, coordinator_pause = 100ms;
+/// Of OffsetCommit and OffsetFetch: nodes of earlier releases serve no later one.
+constexpr int16_t offsets_version = 8;
 
 struct GroupOptions : LogAccessOptions {
   std::string group, topic, to;
   bool json = false;
-};
-
-/// A member's partitions, as clients of the protocol type "consumer" encode them.
-struct Assignment {
-  struct Topic {
-    std::string name;
-    std::vector<int32_t> partitions;
-    void fields(auto& io) { io(name, partitions); }
-  };
-  int16_t version = 0;
-  std::vector<Topic> topics;
-  void fields(auto& io) { io(version, topics); }
 };
 
 Task<Result<Address>> find_coordinator(LogAccess& log, std::string group) {
@@ -48,12 +39,13 @@ kafka::Error first_error(const auto& response) {
 
 /// Asks again while the group gets another coordinator, so the request must be one that may be repeated.
 template <class Response, class Request>
-Task<Result<Response>> ask_coordinator(LogAccess& log, std::string group, Request request) {
+Task<Result<Response>> ask_coordinator(LogAccess& log, std::string group, Request request,
+                                       int16_t version = kafka::KafkaClient::newest) {
   const Executor& executor = co_await current_executor();
   const Instant give_up = executor.now() + coordinator_patience;
   while (true) {
     CO_TRY(const Address coordinator, co_await find_coordinator(log, group));
-    auto response = co_await log.ask<Response>(coordinator, request);
+    auto response = co_await log.ask<Response>(coordinator, request, version);
     const kafka::Error error = response ? first_error(*response) : kafka::Error::none;
     const bool has_moved =
         error == kafka::Error::not_coordinator || error == kafka::Error::coordinator_load_in_progress;
@@ -69,13 +61,15 @@ Task<Result<Response>> ask_coordinator(LogAccess& log, std::string group, Reques
 
 Task<Status> list_groups(LogAccess& log, const GroupOptions& options) {
   CO_TRY(std::ignore, co_await log.all_topics());  // makes all brokers known
-  if (!options.json) print_line(dim(fmt::format("  {:40}{}", "group", "state")));
+  if (!options.json) print_line(dim(fmt::format("  {:40}{:22}{}", "group", "state", "type")));
   for (const Address& broker : std::vector<Address>(log.brokers())) {
     CO_TRY(const auto response, co_await log.ask<kafka::ListGroupsResponse>(broker, kafka::ListGroupsRequest{}));
     CO_TRY_STATUS(check(response.error));
     for (const auto& group : response.groups)
-      print_line(options.json ? JsonLine().text("group", group.id).text("state", group.state).str()
-                              : fmt::format("  {:40}{}", printable(group.id), printable(group.state)));
+      print_line(
+          options.json
+              ? JsonLine().text("group", group.id).text("state", group.state).text("type", group.type).str()
+              : fmt::format("  {:40}{:22}{}", printable(group.id), printable(group.state), printable(group.type)));
   }
   co_return Status();
 }
@@ -92,12 +86,12 @@ Task<Result<Readers>> find_readers(LogAccess& log, const GroupOptions& options) 
     co_return fail(ErrorCode::not_found, "there is no group {}", printable(options.group));
   Readers readers;
   for (const auto& member : response.groups[0].members) {
-    kafka::Decoder in(member.assignment.bytes, 0, false);
-    Assignment assignment;
-    in(assignment);
-    for (const auto& topic : assignment.topics)
-      for (const int32_t partition : topic.partitions)
-        readers[{topic.name, partition}] = fmt::format("{} {}", member.client_id, member.client_host);
+    // The members of Kafka Connect and others have no partitions.
+    const auto assignment = messaging::decode_payload<messaging::ConsumerAssignment>(member.assignment);
+    if (!assignment) continue;
+    for (const messaging::NamedPartitions& each : assignment->partitions)
+      for (const int32_t partition : each.indexes)
+        readers[{each.topic, partition}] = fmt::format("{} {}", member.client_id, member.client_host);
   }
   co_return readers;
 }
@@ -107,7 +101,7 @@ Task<Status> show_group(LogAccess& log, const GroupOptions& options) {
   kafka::OffsetFetchRequest request;
   request.groups.push_back({options.group, {}});
   CO_TRY(const auto response,
-         co_await ask_coordinator<kafka::OffsetFetchResponse>(log, options.group, std::move(request)));
+         co_await ask_coordinator<kafka::OffsetFetchResponse>(log, options.group, std::move(request), offsets_version));
   std::map<std::pair<std::string, int32_t>, int64_t> committed;
   for (const auto& [place, reader] : readers) committed[place] = -1;
   for (const auto& group : response.groups)
@@ -152,7 +146,8 @@ Task<Status> reset(LogAccess& log, const GroupOptions& options) {
     CO_TRY(const int64_t offset, co_await log.find_offset(topic, i, place));
     committed.partitions.push_back({static_cast<int32_t>(i), offset, -1, ""});
   }
-  CO_TRY_STATUS(co_await ask_coordinator<kafka::OffsetCommitResponse>(log, options.group, std::move(request)));
+  CO_TRY_STATUS(
+      co_await ask_coordinator<kafka::OffsetCommitResponse>(log, options.group, std::move(request), offsets_version));
   print_line(options.json ? JsonLine().text("event", "group_reset").text("group", options.group).str()
                           : fmt::format("group {} goes on from there", printable(options.group)));
   co_return Status();

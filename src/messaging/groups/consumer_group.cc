@@ -1,27 +1,20 @@
 #include "messaging/groups/consumer_group.h"
 
 #include <algorithm>
+#include <iterator>
 
 namespace asterism::messaging {
 
 namespace {
 
-constexpr const char* consumer_protocol = "consumer";
-/// Clients from this version of JoinGroup on ask once for an id and join with it, so that a lost answer leaves no
-/// member behind; and from that on a static leader that comes back is told that it leads, and need not assign.
-constexpr int16_t asks_for_id_version = 4, skips_assignment_version = 9;
+/// From this version of JoinGroup on a static leader that comes back is told that it leads, and need not assign.
+constexpr int16_t skips_assignment_version = 9;
 
 Duration from_ms(int32_t ms) { return std::chrono::milliseconds(ms); }
 
 const GroupProtocol* find_protocol(const Generation::Member& member, std::string_view name) {
   const auto found = std::ranges::find(member.protocols, name, &GroupProtocol::name);
   return found == member.protocols.end() ? nullptr : &*found;
-}
-
-bool says_the_same(const Generation::Member& member, const JoinRequest& request) {
-  return std::ranges::equal(member.protocols, request.protocols, [](const auto& a, const auto& b) {
-    return a.name == b.name && a.metadata.bytes == b.metadata.bytes;
-  });
 }
 
 /// Of the node of a map or a list, beside what it holds.
@@ -34,6 +27,29 @@ size_t metadata_bytes_of(const std::vector<GroupProtocol>& protocols) {
 }
 
 }  // namespace
+
+void GroupOutput::append(GroupOutput later) {
+  std::ranges::move(later.joined, std::back_inserter(joined));
+  std::ranges::move(later.synced, std::back_inserter(synced));
+  std::ranges::move(later.told, std::back_inserter(told));
+  if (later.store) {
+    store = std::move(later.store);
+    assigned.reset();  // a generation replaces all members
+  }
+  if (later.assigned && assigned)
+    assigned->append(std::move(*later.assigned));
+  else if (later.assigned)
+    assigned = std::move(later.assigned);
+}
+
+void Generation::Member::update(std::string by_client, std::string by_host, JoinRequest request) {
+  client_id = std::move(by_client);
+  client_host = std::move(by_host);
+  session_ms = request.session_timeout_ms;
+  rebalance_ms = std::min<int32_t>(request.rebalance_timeout_ms, ConsumerGroup::longest_rebalance / 1ms);
+  if (rebalance_ms < 0) rebalance_ms = session_ms;
+  protocols = std::move(request.protocols);
+}
 
 size_t Generation::Member::bytes() const {
   size_t bytes =
@@ -61,23 +77,26 @@ ConsumerGroup::ConsumerGroup(Generation stored, Instant now)
     known.said = std::move(member);
     touch(now, known);
   }
+  // Only a leader watches the topics for new partitions.
+  if (!members_.empty() && leader_.empty()) rebalance(now);
 }
 
 // Joining.
 
 /// Rejects names that are too long for older clients, from newer ones too: all members hear of all others.
-LogError ConsumerGroup::check_names(const Joining& by, const JoinRequest& request) {
+LogError ConsumerGroup::check_form(const Joining& by, const JoinRequest& request) {
   const auto fits = [](const std::string& name) { return name.size() <= name_bytes_max; };
   const bool good = fits(by.client_id) && fits(request.group_instance_id.value_or("")) && fits(request.protocol_type) &&
                     request.protocols.size() <= protocols_max &&
                     std::ranges::all_of(request.protocols, fits, &GroupProtocol::name);
-  return good ? LogError::none : LogError::join_too_large;
-}
-
-LogError ConsumerGroup::check_join(const JoinRequest& request) const {
+  if (!good || request.member_id.size() > id_bytes_max) return LogError::join_too_large;
   const Duration session = from_ms(request.session_timeout_ms);
   if (session < shortest_session || session > longest_session) return LogError::invalid_session_timeout;
   if (request.protocol_type.empty() || request.protocols.empty()) return LogError::protocol_mismatch;
+  return LogError::none;
+}
+
+LogError ConsumerGroup::check_join(const JoinRequest& request) const {
   const auto others_have = [&](const GroupProtocol& protocol) {
     return std::ranges::all_of(members_, [&](const auto& entry) {
       return entry.first == request.member_id || find_protocol(entry.second.said, protocol.name) != nullptr;
@@ -97,7 +116,7 @@ LogError ConsumerGroup::check_join(const JoinRequest& request) const {
 }
 
 void ConsumerGroup::join(Instant now, const Joining& by, JoinRequest request) {
-  LogError error = check_names(by, request);
+  LogError error = check_form(by, request);
   if (error == LogError::none) error = check_join(request);
   if (error != LogError::none) return refuse_join(by.ticket, error, request.member_id);
   if (request.member_id.empty()) {
@@ -118,23 +137,13 @@ void ConsumerGroup::join(Instant now, const Joining& by, JoinRequest request) {
   join_again(now, by, *member, std::move(request));
 }
 
-void ConsumerGroup::update(const Joining& by, Member& member, JoinRequest request) {
-  member.said.client_id = by.client_id;
-  member.said.client_host = by.client_host;
-  member.said.session_ms = request.session_timeout_ms;
-  member.said.rebalance_ms = request.rebalance_timeout_ms < 0 ? request.session_timeout_ms
-                                                              : std::min(request.rebalance_timeout_ms,
-                                                                         static_cast<int32_t>(longest_rebalance / 1ms));
-  member.said.protocols = std::move(request.protocols);
-}
-
 void ConsumerGroup::add(Instant now, const Joining& by, std::string id, JoinRequest request) {
   protocol_type_ = request.protocol_type;
   Member& member = members_[id];
   member.said.id = id;
   member.said.instance_id = request.group_instance_id;
   if (request.group_instance_id) instances_[*request.group_instance_id] = id;
-  update(by, member, std::move(request));
+  member.said.update(by.client_id, by.client_host, std::move(request));
   member.joining = by.ticket;
   if (state_ != State::joining) rebalance(now);
   if (first_round_) quiet_until_ = now + first_quiet;
@@ -142,12 +151,12 @@ void ConsumerGroup::add(Instant now, const Joining& by, std::string id, JoinRequ
 }
 
 void ConsumerGroup::join_again(Instant now, const Joining& by, Member& member, JoinRequest request) {
-  const bool same = says_the_same(member.said, request);
+  const bool same = member.said.protocols == request.protocols;
   const bool leads = member.said.id == leader_;
   // Its answer was lost; or it only wants to hear where the group is.
   if (same && (state_ == State::syncing || (state_ == State::stable && !leads)))
     return answer_join(now, by.ticket, member);
-  update(by, member, std::move(request));
+  member.said.update(by.client_id, by.client_host, std::move(request));
   if (member.joining) refuse_join(*member.joining, LogError::rebalancing, member.said.id);
   member.joining = by.ticket;
   if (state_ != State::joining) rebalance(now);
@@ -165,7 +174,7 @@ void ConsumerGroup::take_place(Instant now, const Joining& by, const std::string
   members_.insert(std::move(node));
   const bool led = leader_ == old_id;
   if (led) leader_ = by.new_id;
-  update(by, member, std::move(request));
+  member.said.update(by.client_id, by.client_host, std::move(request));
   if (state_ == State::stable && choose_protocol() == protocol_) {
     output_.store = generation();
     answer_join(now, by.ticket, member, led);
@@ -265,10 +274,10 @@ void ConsumerGroup::sync(Instant now, uint64_t ticket, SyncRequest request) {
           find_current(now, request.generation_id, request.member_id, request.group_instance_id, member);
       error != LogError::none)
     return refuse_sync(ticket, error);
+  if (state_ == State::joining) return refuse_sync(ticket, LogError::rebalancing);
   if (request.protocol_type.value_or(protocol_type_) != protocol_type_ ||
       request.protocol_name.value_or(protocol_) != protocol_)
     return refuse_sync(ticket, LogError::protocol_mismatch);
-  if (state_ == State::joining) return refuse_sync(ticket, LogError::rebalancing);
   member->owes_sync = false;
   if (state_ == State::stable) return answer_sync(now, ticket, *member);
   if (request.member_id == leader_) {

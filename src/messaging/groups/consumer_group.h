@@ -9,7 +9,8 @@
 #include <vector>
 
 #include "base/time.h"
-#include "messaging/groups/requests.h"
+#include "messaging/groups/assigned_member.h"
+#include "messaging/groups/consumer_protocol.h"
 
 namespace asterism::messaging {
 
@@ -26,15 +27,30 @@ struct Generation {
     void fields(auto& io) {
       io(id, instance_id, client_id, client_host, session_ms, rebalance_ms, protocols, assignment);
     }
+    /// Takes the timeouts and protocols of the request.
+    void update(std::string by_client, std::string by_host, JoinRequest request);
     /// Approximate size in memory; the encoding is smaller.
     size_t bytes() const;
   };
   int32_t number = 0;
-  std::string protocol_type, protocol, leader;
+  std::string protocol_type, protocol;
+  std::string leader;  // empty after a conversion from an AssignedGroup: the members must join again
   std::vector<Member> members;
   void fields(auto& io) { io(number, protocol_type, protocol, leader, members); }
   /// Of all that it refers to.
   size_t bytes() const;
+};
+
+/// What steps of a group have brought. The answers, by their tickets, may be given once the rest is stored.
+struct GroupOutput {
+  std::vector<std::pair<uint64_t, JoinAnswer>> joined{};
+  std::vector<std::pair<uint64_t, SyncAnswer>> synced{};
+  std::vector<std::pair<uint64_t, MemberAnswer>> told{};
+  std::optional<Generation> store{};
+  std::optional<AssignedChange> assigned{};  // applies after `store`
+
+  bool has_change() const { return store || assigned; }
+  void append(GroupOutput later);
 };
 
 class ConsumerGroup {
@@ -45,6 +61,10 @@ class ConsumerGroup {
   static constexpr size_t protocols_max = 100;  // of a member
   /// Of a client id, an instance id, a protocol's name and the protocols' type, each. Ids of members are made of these.
   static constexpr size_t name_bytes_max = 1'024;
+  static constexpr size_t id_bytes_max = 2 * name_bytes_max;  // of a member
+  /// Clients from this version of JoinGroup on ask once for an id and join with it, so that a lost answer leaves no
+  /// member behind.
+  static constexpr int16_t asks_for_id_version = 4;
   static constexpr Duration shortest_session = 6s, longest_session = std::chrono::minutes(30);
   static constexpr Duration longest_rebalance = std::chrono::hours(1);
   /// The first generation begins when no new member has joined for a quarter of a second, and 3 s after the first
@@ -59,7 +79,10 @@ class ConsumerGroup {
     int16_t version = 0;  // of the request
     std::string new_id;   // an unused id, for a member without one
     std::string client_id, client_host;
+    TopicVisibility may_see{};  // needed for a MemberHeartbeat
   };
+  /// What can be checked without a group.
+  static LogError check_form(const Joining& by, const JoinRequest& request);
   void join(Instant now, const Joining& by, JoinRequest request);
   void sync(Instant now, uint64_t ticket, SyncRequest request);
   LogError heartbeat(Instant now, const MemberClaim& request);
@@ -71,16 +94,12 @@ class ConsumerGroup {
   void advance(Instant now);
   Instant next_deadline() const;
 
-  struct Output {
-    std::vector<std::pair<uint64_t, JoinAnswer>> joined;
-    std::vector<std::pair<uint64_t, SyncAnswer>> synced;
-    std::optional<Generation> store;
-  };
   /// What the calls since the last one have brought.
-  Output take() { return std::exchange(output_, {}); }
+  GroupOutput take() { return std::exchange(output_, {}); }
 
   bool has_members() const { return !members_.empty(); }
   const std::string& protocol_type() const { return protocol_type_; }
+  Generation generation() const;
   const char* state_name() const;
   GroupDescription describe() const;
   /// Whether a member wants to read the topic, as far as its protocol is that of consumers.
@@ -104,7 +123,6 @@ class ConsumerGroup {
     bool waits() const { return joining || syncing; }
   };
 
-  static LogError check_names(const Joining& by, const JoinRequest& request);
   LogError check_join(const JoinRequest& request) const;
   size_t metadata_bytes() const;
   const Member* member_of(const JoinRequest& request) const;
@@ -120,9 +138,7 @@ class ConsumerGroup {
   void remove(Instant now, const std::vector<std::string>& ids);
   std::string choose_protocol() const;
   Duration rebalance_timeout() const;
-  Generation generation() const;
   static void touch(Instant now, Member& member);
-  static void update(const Joining& by, Member& member, JoinRequest request);
 
   void answer_join(Instant now, uint64_t ticket, Member& member, bool skip_assignment = false);
   void refuse_join(uint64_t ticket, LogError error, const std::string& member_id);
@@ -137,7 +153,7 @@ class ConsumerGroup {
   std::map<std::string, Instant> expected_;       // ids that were given out, whose owners have yet to join with them
   Instant quiet_until_, join_end_, sync_end_;
   bool first_round_ = false;
-  Output output_;
+  GroupOutput output_;
 };
 
 }  // namespace asterism::messaging

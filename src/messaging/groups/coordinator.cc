@@ -1,6 +1,5 @@
 #include "messaging/groups/coordinator.h"
 
-#include <iterator>
 #include <set>
 
 #include "runtime/timeout.h"
@@ -20,12 +19,6 @@ Response refused(LogError error) {
   Response response;
   response.error = error;
   return response;
-}
-
-void add(ConsumerGroup::Output& to, ConsumerGroup::Output from) {
-  std::ranges::move(from.joined, std::back_inserter(to.joined));
-  std::ranges::move(from.synced, std::back_inserter(to.synced));
-  if (from.store) to.store = std::move(from.store);
 }
 
 size_t left_of(size_t limit, size_t used) { return limit - std::min(limit, used); }
@@ -49,6 +42,29 @@ Coordinator::Coordinator(ShardId group, ServiceContext& context, const Topics& t
       map_(context.member.state(), group),
       leader_check_(context.executor),
       tasks_(context.executor) {}
+
+Coordinator::Live::Live(Coordinator& owner, std::string group_id, Generation generation,
+                        std::vector<AssignedMember> assigned)
+    : id(std::move(group_id)),
+      group({owner.catalog_, std::bind_front(&Coordinator::admit, &owner, std::cref(*this))}, std::move(generation),
+            std::move(assigned), owner.now()),
+      timer(owner.context_.executor) {}
+
+std::optional<TopicShape> Coordinator::Catalog::find(std::string_view name) const {
+  const Topic* topic = topics_.find(name);
+  if (topic == nullptr) return std::nullopt;
+  return TopicShape{topic->id, static_cast<int32_t>(topic->partitions.size())};
+}
+
+std::optional<std::string> Coordinator::Catalog::name_of(Uuid id) const {
+  const Topic* topic = topics_.find(id);
+  if (topic == nullptr) return std::nullopt;
+  return topic->name;
+}
+
+void Coordinator::Catalog::for_each_name(const std::function<void(const std::string&)>& visit) const {
+  for (const auto& [name, topic] : topics_.all()) visit(name);
+}
 
 Result<Bytes> Coordinator::apply(const raft::Entry& entry) {
   const Status applied = stored_.apply(entry.bytes());
@@ -88,6 +104,10 @@ Task<LogError> Coordinator::become_ready(std::string_view id) {
   const raft::Term term = context_.member.host.raft(group_).term();
   if (ready_in_ != term) {
     const Status applied = co_await with_timeout(offsets_catch_up_limit, context_.member.host.read_barrier(group_));
+    // Members would lose the partitions of a topic of which this node has not heard yet. Without a leader of the
+    // metadata they go on with the topics that this node knows.
+    if (applied && leads_in(term) && stored_.has_assigned_members().value_or(false))
+      (void)co_await context_.member.metadata.barrier(now() + offsets_catch_up_limit);
     if (!leads_in(term)) co_return LogError::not_coordinator;
     if (!applied) co_return LogError::coordinator_loading;
   }
@@ -119,10 +139,12 @@ Status Coordinator::load_members() {
 /// Fails waiting requests, so that their clients ask the next leader.
 void Coordinator::step_down() {
   ready_in_ = {};
+  ++tenure_;
   for (const auto& [id, group] : live_) charge(*group, 0);
   live_.clear();
   joins_.clear();
   syncs_.clear();
+  heartbeats_.clear();
 }
 
 /// After an election, waiting requests must fail, and the node's other coordinators need the members' memory.
@@ -165,8 +187,9 @@ Result<size_t> Coordinator::room_for_offsets(std::string_view id) const {
   return std::min(in_all, left_of(offsets_bytes_max, own_bytes + proposed_bytes_));
 }
 
-/// Whether ConsumerGroup::bytes() may become `group_bytes`.
-LogError Coordinator::admit(const Live& live, size_t group_bytes, size_t memory_bytes_max) const {
+/// Whether LiveGroup::bytes() may become `group_bytes`.
+LogError Coordinator::admit(const Live& live, size_t group_bytes, bool for_new_member) const {
+  const size_t memory_bytes_max = for_new_member ? memory_.bytes_max_for_new_members() : memory_.bytes_max;
   const size_t growth = left_of(group_bytes + live.overhead_bytes(), live.bytes);
   if (growth == 0) return LogError::none;  // members may rebalance whatever the node holds
   const bool is_alone = memory_.used_bytes == live.bytes;
@@ -199,8 +222,9 @@ Result<std::optional<StoredGroups::Group>> Coordinator::find_stored(std::string_
 Result<Coordinator::Live*> Coordinator::live(const std::string& id) {
   if (const auto found = live_.find(id); found != live_.end()) return found->second.get();
   TRY(Generation generation, stored_.generation(id));
+  TRY(std::vector<AssignedMember> assigned, stored_.assigned_members(id));
   auto& made = live_[id];
-  made = std::make_unique<Live>(id, std::move(generation), context_.executor);
+  made = std::make_unique<Live>(*this, id, std::move(generation), std::move(assigned));
   return made.get();
 }
 
@@ -208,9 +232,9 @@ Result<Coordinator::Live*> Coordinator::live(const std::string& id) {
 void Coordinator::carry_out(Live& live) {
   const size_t bytes = live.group.bytes() + live.overhead_bytes();
   // A rebalance drops the assignments, and keeps their room for the next ones.
-  charge(live, live.group.is_rebalancing() ? std::max(bytes, live.bytes) : bytes);
-  add(live.held, live.group.take());
-  if (live.held.store && !std::exchange(live.storing, true)) tasks_.spawn(store(live.id, ready_in_));
+  charge(live, live.group.awaits_assignments() ? std::max(bytes, live.bytes) : bytes);
+  live.held.append(live.group.take());
+  if (live.held.has_change() && !std::exchange(live.storing, true)) tasks_.spawn(store(live.id, tenure_));
   if (!live.storing) give(std::exchange(live.held, {}));
   const Instant next = live.group.next_deadline();
   if (next == Instant::never() && !live.storing) {
@@ -229,25 +253,36 @@ void Coordinator::carry_out(Live& live) {
   });
 }
 
-void Coordinator::give(ConsumerGroup::Output answers) {
+void Coordinator::give(GroupOutput answers) {
   for (auto& [ticket, answer] : answers.joined)
     if (auto waits = joins_.extract(ticket)) waits.mapped().send(std::move(answer));
   for (auto& [ticket, answer] : answers.synced)
     if (auto waits = syncs_.extract(ticket)) waits.mapped().send(std::move(answer));
+  for (auto& [ticket, answer] : answers.told)
+    if (auto waits = heartbeats_.extract(ticket)) waits.mapped().send(std::move(answer));
 }
 
-/// Stores the latest generation of a group, and then gives the answers that say it.
-Task<void> Coordinator::store(std::string id, raft::Term term) {
-  while (ready_in_ == term) {
+/// Stores what the steps of a group have changed, and then gives their answers. Steps during one entry share the next.
+Task<void> Coordinator::store(std::string id, uint64_t tenure) {
+  while (tenure_ == tenure) {
     Live& live = *live_.at(id);
-    if (!live.held.store) {
+    if (!live.held.has_change()) {
       live.storing = false;
       carry_out(live);
       co_return;
     }
-    GroupChange change{id, wall_ms(), false, {std::move(*live.held.store)}, {}};
-    live.held.store.reset();
-    if (co_await propose(std::move(change)) != LogError::none) co_return;
+    GroupOutput output = std::exchange(live.held, {});
+    GroupChange change{id, wall_ms(), false, {}, {}};
+    if (output.store) change.generation.push_back(std::move(*output.store));
+    if (output.assigned) change.assigned.push_back(std::move(*output.assigned));
+    // A change builds on the ones before it, which a later term may have replaced.
+    const auto check = [&] {
+      return tenure_ == tenure && leads_in(ready_in_) ? LogError::none : LogError::not_coordinator;
+    };
+    const LogError error = co_await propose(std::move(change), check);
+    if (tenure_ != tenure) co_return;
+    if (error != LogError::none) co_return step_down();
+    give(std::move(output));
   }
 }
 
@@ -312,49 +347,54 @@ Task<Status> Coordinator::pace_tidying(raft::Term term, size_t& reads) {
 
 // Requests of members.
 
+/// Runs a step of the group, and waits for the answer with the step's ticket.
+template <class Reply>
+Task<Reply> Coordinator::take_step(std::string id, Waiting<Reply>& waiting,
+                                   std::function<void(LiveGroup&, uint64_t ticket)> step) {
+  if (const LogError error = co_await become_ready(id); error != LogError::none) co_return refused<Reply>(error);
+  const Result<Live*> found = live(id);
+  if (!found) co_return refused<Reply>(LogError::coordinator_loading);
+  OneShot<Reply> answer;
+  const uint64_t ticket = next_ticket_++;
+  waiting[ticket] = answer.sender();
+  step((*found)->group, ticket);
+  carry_out(**found);
+  auto answered = co_await answer.receive();
+  co_return answered ? std::move(*answered) : refused<Reply>(LogError::not_coordinator);
+}
+
 Task<JoinAnswer> Coordinator::join(JoinRequest request, ConsumerGroup::Joining by) {
-  using Response = JoinAnswer;
-  if (const LogError error = co_await become_ready(request.group_id); error != LogError::none)
-    co_return refused<Response>(error);
-  const Result<Live*> found = live(request.group_id);
-  if (!found) co_return refused<Response>(LogError::coordinator_loading);
-  Live& group = **found;
-  const size_t limit = group.group.is_of_member(request) ? memory_.bytes_max : memory_.bytes_max_for_new_members();
-  if (const LogError error = admit(group, group.group.bytes_after(by, request), limit); error != LogError::none) {
-    carry_out(group);
-    co_return refused<Response>(error);
-  }
-  OneShot<Response> answer;
-  by.ticket = next_ticket_++;
-  joins_[by.ticket] = answer.sender();
-  group.group.join(now(), by, std::move(request));
-  carry_out(group);
-  const auto answered = co_await answer.receive();
-  co_return answered ? *answered : refused<Response>(LogError::not_coordinator);
+  co_return co_await take_step<JoinAnswer>(request.group_id, joins_, [&](LiveGroup& group, uint64_t ticket) {
+    by.ticket = ticket;
+    group.join(now(), by, std::move(request));
+  });
 }
 
 Task<SyncAnswer> Coordinator::sync(SyncRequest request) {
-  using Response = SyncAnswer;
-  if (const LogError error = co_await become_ready(request.group_id); error != LogError::none)
-    co_return refused<Response>(error);
-  const auto found = live_.find(request.group_id);
-  if (found == live_.end()) co_return refused<Response>(LogError::unknown_member);
-  Live& group = *found->second;
-  if (const LogError error = admit(group, group.group.bytes_after(request), memory_.bytes_max); error != LogError::none)
-    co_return refused<Response>(error);
-  OneShot<Response> answer;
-  const uint64_t ticket = next_ticket_++;
-  syncs_[ticket] = answer.sender();
-  group.group.sync(now(), ticket, std::move(request));
-  carry_out(group);
-  const auto answered = co_await answer.receive();
-  co_return answered ? *answered : refused<Response>(LogError::not_coordinator);
+  co_return co_await take_step<SyncAnswer>(request.group_id, syncs_, [&](LiveGroup& group, uint64_t ticket) {
+    group.sync(now(), ticket, std::move(request));
+  });
+}
+
+Task<MemberAnswer> Coordinator::heartbeat(MemberHeartbeat request, ConsumerGroup::Joining by) {
+  if (context_.member.cluster.level() < assigned_groups_level)
+    co_return MemberAnswer{
+        .error = LogError::protocol_unsupported,
+        .reason = fmt::format("group.protocol=consumer needs feature level {}.", assigned_groups_level)};
+  co_return co_await take_step<MemberAnswer>(request.group_id, heartbeats_, [&](LiveGroup& group, uint64_t ticket) {
+    by.ticket = ticket;
+    group.heartbeat(now(), by, std::move(request));
+  });
 }
 
 Task<LogError> Coordinator::heartbeat(MemberClaim request) {
   if (const LogError error = co_await become_ready(request.group_id); error != LogError::none) co_return error;
   const auto found = live_.find(request.group_id);
-  co_return found == live_.end() ? LogError::unknown_member : found->second->group.heartbeat(now(), request);
+  if (found == live_.end()) co_return LogError::unknown_member;
+  Live& live = *found->second;
+  const LogError error = live.group.heartbeat(now(), request);
+  if (live.group.is_assigned()) carry_out(live);  // the member may have got a deadline to join
+  co_return error;
 }
 
 Task<Answer<std::vector<LogError>>> Coordinator::leave(std::string id, std::vector<LeavingMember> leaving) {
@@ -369,12 +409,12 @@ Task<Answer<std::vector<LogError>>> Coordinator::leave(std::string id, std::vect
 
 // Requests of people.
 
-Task<GroupDescription> Coordinator::describe(std::string id) {
+Task<GroupDescription> Coordinator::describe(std::string id, TopicVisibility is_visible) {
   GroupDescription described;
   const LogError error = co_await become_ready(id);
   described.error = error;
   if (error != LogError::none) co_return described;
-  if (auto found = live_.find(id); found != live_.end()) co_return found->second->group.describe();
+  if (auto found = live_.find(id); found != live_.end()) co_return found->second->group.describe(is_visible);
   const auto stored = find_stored(id);
   if (!stored) {
     described.error = LogError::coordinator_loading;
@@ -383,6 +423,10 @@ Task<GroupDescription> Coordinator::describe(std::string id) {
   const std::optional<StoredGroups::Group>& group = *stored;
   described.state = group ? "Empty" : "Dead";
   if (group) described.protocol_type = group->generation.protocol_type;
+  if (group && group->is_assigned) {
+    described.epoch = group->generation.number;
+    described.protocol = group->generation.protocol;
+  }
   co_return described;
 }
 
@@ -391,7 +435,7 @@ Task<LogError> Coordinator::list(std::vector<ListedGroup>& found, size_t enough)
   const raft::Term term = ready_in_;
   std::set<std::string> listed;  // members come and go between the steps
   for (const auto& [id, live] : live_) {
-    found.push_back({id, live->group.protocol_type(), live->group.state_name(), "classic"});
+    found.push_back(live->group.listed(id));
     listed.insert(id);
   }
   for (std::string from; found.size() < enough;) {
@@ -399,7 +443,8 @@ Task<LogError> Coordinator::list(std::vector<ListedGroup>& found, size_t enough)
     if (!groups) co_return LogError::coordinator_loading;
     for (const StoredGroups::Group& group : *groups)
       if (!listed.contains(group.id) && !expired(group))
-        found.push_back({group.id, group.generation.protocol_type, "Empty", "classic"});
+        found.push_back({group.id, group.generation.protocol_type, "Empty",
+                         group.is_assigned ? assigned_group_type : classic_group_type});
     if (groups->size() < records_per_step) break;
     from = groups->back().id + '\0';
     co_await yield_now();
@@ -410,13 +455,16 @@ Task<LogError> Coordinator::list(std::vector<ListedGroup>& found, size_t enough)
 
 Task<LogError> Coordinator::erase(std::string id) {
   if (const LogError error = co_await become_ready(id); error != LogError::none) co_return error;
-  if (auto found = live_.find(id); found != live_.end() && found->second->group.has_members())
-    co_return LogError::group_not_empty;
+  const auto check = [&] {
+    const auto found = live_.find(id);
+    return found != live_.end() && found->second->group.has_members() ? LogError::group_not_empty : LogError::none;
+  };
+  if (const LogError error = check(); error != LogError::none) co_return error;
   const auto stored = find_stored(id);
   if (!stored) co_return LogError::coordinator_loading;
   const std::optional<StoredGroups::Group>& group = *stored;
   if (!group) co_return LogError::unknown_group;
-  co_return co_await propose({id, std::max(wall_ms(), group->changed_ms), true, {}, {}});
+  co_return co_await propose({id, std::max(wall_ms(), group->changed_ms), true, {}, {}}, check);
 }
 
 }  // namespace asterism::messaging

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "gateway/service.h"
+#include "messaging/groups/live_group.h"
 #include "messaging/groups/stored_groups.h"
 #include "messaging/topics.h"
 #include "raft/stored_map_migration.h"
@@ -45,13 +46,15 @@ class Coordinator final : public raft::MigratingMachine {
   ~Coordinator() override { step_down(); }
 
   // Errors of all that follow: not_coordinator, coordinator_loading, invalid_group_id, and those of the group
-  // (consumer_group.h).
+  // (live_group.h).
 
   /// Completes when the next generation begins.
   Task<JoinAnswer> join(JoinRequest request, ConsumerGroup::Joining by);
   /// Completes when the leader of the generation has sent the assignments, and they are stored.
   Task<SyncAnswer> sync(SyncRequest request);
   Task<LogError> heartbeat(MemberClaim request);
+  /// Completes when what it answers is stored. Also: protocol_unsupported, below assigned_groups_level.
+  Task<MemberAnswer> heartbeat(MemberHeartbeat request, ConsumerGroup::Joining by);
   /// Returns the outcome for each member.
   Task<Answer<std::vector<LogError>>> leave(std::string id, std::vector<LeavingMember> leaving);
 
@@ -74,7 +77,8 @@ class Coordinator final : public raft::MigratingMachine {
   /// As GroupOffset::bytes() counts: for callers that gather the offsets of many groups.
   static size_t bytes_of(const OffsetsAnswer& answer);
 
-  Task<GroupDescription> describe(std::string id);
+  /// Where the broker assigns, it leaves out the topics that are not visible.
+  Task<GroupDescription> describe(std::string id, TopicVisibility is_visible = [](std::string_view) { return true; });
   /// Adds its groups. May leave some out once `found` has `enough`.
   Task<LogError> list(std::vector<ListedGroup>& found, size_t enough = SIZE_MAX);
   /// Also: unknown_group, group_not_empty.
@@ -96,21 +100,36 @@ class Coordinator final : public raft::MigratingMachine {
  private:
   /// A group that has members, or whose latest step is not stored yet.
   struct Live {
-    Live(std::string group_id, Generation stored, Executor& executor)
-        : id(std::move(group_id)), group(std::move(stored), executor.now()), timer(executor) {}
+    Live(Coordinator& owner, std::string group_id, Generation generation, std::vector<AssignedMember> assigned);
     const std::string id;
-    ConsumerGroup group;
+    LiveGroup group;
     size_t bytes = 0;  // that it is charged in GroupMemory
     Timer timer;
     Instant armed_for = Instant::never();
-    ConsumerGroup::Output held;  // answers that leave when all is stored
+    GroupOutput held;  // answers that leave when all is stored
     bool storing = false;
 
-    /// Beside ConsumerGroup::bytes(). The id is here and in the key of `live_`.
-    size_t overhead_bytes() const { return sizeof *this - sizeof group + 2 * id.size(); }
+    /// Beside LiveGroup::bytes(). The id is here and in the key of `live_`.
+    size_t overhead_bytes() const { return sizeof *this - sizeof(ConsumerGroup) + 2 * id.size(); }
+  };
+
+  /// The topics as this node's metadata has them.
+  class Catalog final : public TopicCatalog {
+   public:
+    Catalog(const Topics& topics, const MetadataService& metadata) : topics_(topics), metadata_(metadata) {}
+    uint64_t version() const override { return metadata_.applied_index(); }
+    std::optional<TopicShape> find(std::string_view name) const override;
+    std::optional<std::string> name_of(Uuid id) const override;
+    void for_each_name(const std::function<void(const std::string&)>& visit) const override;
+
+   private:
+    const Topics& topics_;
+    const MetadataService& metadata_;
   };
 
   class Admission;
+  template <class Reply>
+  using Waiting = std::map<uint64_t, typename OneShot<Reply>::Sender>;  // by ticket
 
   Task<LogError> become_ready(std::string_view id);
   bool leads_in(raft::Term term) const;
@@ -121,11 +140,13 @@ class Coordinator final : public raft::MigratingMachine {
   /// None also where it expired.
   Result<std::optional<StoredGroups::Group>> find_stored(std::string_view id) const;
   bool expired(const StoredGroups::Group& group) const;
-  LogError admit(const Live& live, size_t group_bytes, size_t memory_bytes_max) const;
+  LogError admit(const Live& live, size_t group_bytes, bool for_new_member) const;
   void charge(Live& live, size_t bytes);
   void carry_out(Live& live);
-  void give(ConsumerGroup::Output answers);
-  Task<void> store(std::string id, raft::Term term);
+  template <class Reply>
+  Task<Reply> take_step(std::string id, Waiting<Reply>& waiting, std::function<void(LiveGroup&, uint64_t ticket)> step);
+  void give(GroupOutput answers);
+  Task<void> store(std::string id, uint64_t tenure);
   /// `check` is asked right before each attempt.
   Task<LogError> propose(GroupChange change, std::function<LogError()> check = {});
   LogError check_commit(const CommitRequest& request, bool in_transaction);
@@ -145,6 +166,7 @@ class Coordinator final : public raft::MigratingMachine {
   const ShardId group_;
   ServiceContext& context_;
   const Topics& topics_;
+  const Catalog catalog_{topics_, context_.member.metadata};
   GroupMemory& memory_;
   raft::StoredMap map_;
   StoredGroups stored_{map_};
@@ -152,10 +174,12 @@ class Coordinator final : public raft::MigratingMachine {
 
   // While it leads.
   raft::Term ready_in_;  // everything of earlier terms is applied
+  uint64_t tenure_ = 0;  // rises whenever `live_` is dropped
   std::map<std::string, std::unique_ptr<Live>, std::less<>> live_;
   uint64_t next_ticket_ = 0;
-  std::map<uint64_t, OneShot<JoinAnswer>::Sender> joins_;
-  std::map<uint64_t, OneShot<SyncAnswer>::Sender> syncs_;
+  Waiting<JoinAnswer> joins_;
+  Waiting<SyncAnswer> syncs_;
+  Waiting<MemberAnswer> heartbeats_;
   std::multimap<int64_t, Admission*> admissions_;  // by producer
   size_t proposed_bytes_ = 0;                      // of changes that are under way
   Timer leader_check_;                             // while groups have members

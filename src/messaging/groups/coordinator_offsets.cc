@@ -38,10 +38,15 @@ LogError Coordinator::check_commit(const CommitRequest& request, bool in_transac
   // Producers before Kafka 2.5 do not say for which member they commit.
   if (in_transaction && request.generation_id < 0 && request.member_id.empty()) return LogError::none;
   const auto found = live_.find(request.group_id);
-  if (found == live_.end()) return request.generation_id < 0 ? LogError::none : LogError::wrong_generation;
+  if (found == live_.end() && request.generation_id < 0) return LogError::none;
+  // Members of the new protocol do not know wrong_generation.
+  if (found == live_.end())
+    return request.knows_member_epochs && !in_transaction ? LogError::unknown_member : LogError::wrong_generation;
   const LogError error = found->second->group.check_commit(now(), request);
-  // Producers do not know this error, and the member's generation is the current one.
-  return in_transaction && error == LogError::rebalancing ? LogError::none : error;
+  if (!in_transaction) return error;
+  // Producers know neither error. During a rebalance the member's generation is the current one.
+  if (error == LogError::rebalancing) return LogError::none;
+  return error == LogError::stale_member_epoch ? LogError::wrong_generation : error;
 }
 
 Task<OffsetsAnswer> Coordinator::commit(CommitRequest request, const InTransaction* in) {
@@ -50,6 +55,7 @@ Task<OffsetsAnswer> Coordinator::commit(CommitRequest request, const InTransacti
   std::optional<Admission> admission;
   std::function<LogError()> check;
   if (error == LogError::none && in != nullptr) {
+    request.knows_member_epochs = true;  // check_commit() translates the error
     admission.emplace(*this, in->producer, request.group_id);
     const raft::Term term = ready_in_;
     const Answer<int64_t> number = co_await in->admit();
@@ -118,6 +124,8 @@ Task<OffsetsAnswer> Coordinator::offsets(OffsetsRequest asked, bool stable) {
   // One that was the leader must not answer with what was committed before its successor.
   if (error == LogError::none && !co_await with_timeout(read_limit, context_.member.host.read_barrier(group_)))
     error = LogError::not_coordinator;
+  if (const auto found = live_.find(asked.group_id); error == LogError::none && found != live_.end())
+    error = found->second->group.check_fetch(asked);
   if (asked.topics) response.topics = std::move(*asked.topics);
   if (error == LogError::none) {
     Status read =
@@ -199,7 +207,7 @@ Task<OffsetsAnswer> Coordinator::forget(std::string id, std::vector<TopicOffsets
   OffsetsAnswer response;
   LogError group_error = co_await become_ready(id);
   const auto found = live_.find(id);
-  const ConsumerGroup* members =
+  const LiveGroup* members =
       found == live_.end() || !found->second->group.has_members() ? nullptr : &found->second->group;
   if (group_error == LogError::none && members == nullptr) {
     const auto stored = find_stored(id);

@@ -18,10 +18,12 @@ enum class Version : uint8_t {
   released,
   pinned,  // the newest program, with `most_feature_level` of the released one
   newest,
-  slow,  // supports the newest level, and has not replaced its blob yet
+  slow,       // supports the newest level, and has not replaced its blob yet
+  assigning,  // supports groups that the broker assigns
 };
 
 FeatureLevel level_of(Version version) {
+  if (version == Version::assigning) return assigned_groups_level;
   return version == Version::released || version == Version::pinned ? groups_on_disk_level - 1 : groups_on_disk_level;
 }
 
@@ -395,6 +397,58 @@ TEST(Coordinator, DeletesExpiredGroupsAndOffsetsOfDeletedTopics) {
   list_and_wait();
   EXPECT_EQ(stored.groups({}, SIZE_MAX)->size(), count / 2 + 1u);
   EXPECT_EQ(stored.offsets("mixed")->size(), 1u);
+}
+
+// Groups that the broker assigns.
+
+MemberAnswer beat(Cluster& cluster, const std::string& id, const std::string& member, int32_t epoch = 0) {
+  MemberHeartbeat request{.group_id = id, .member_id = member, .member_epoch = epoch, .rebalance_timeout_ms = 1000};
+  request.topics = {{"t"}};
+  return cluster.ask(cluster.coordinator(id).heartbeat(std::move(request), {}));
+}
+
+TEST(Coordinator, AssignsOnlyAtTheLevelOfItsRecords) {
+  Cluster cluster({Version::newest});
+  EXPECT_EQ(beat(cluster, "g", "a").error, LogError::protocol_unsupported);
+}
+
+TEST(Coordinator, HasStoredWhatItTellsAMember) {
+  Cluster cluster(std::vector(3, Version::assigning));
+  create_topic(cluster, "t", 3);
+  cluster.simulation.run_for(1s);
+  const MemberAnswer first = beat(cluster, "g", "a");
+  ASSERT_EQ(first.assignment.value().size(), 3u);
+  for (size_t i = 0; i < 3; ++i) cluster.restart(i, Version::assigning);
+  const MemberAnswer second = beat(cluster, "g", "a", first.member_epoch);
+  EXPECT_EQ(second.member_epoch, first.member_epoch);
+  EXPECT_EQ(second.assignment, first.assignment);
+  EXPECT_EQ(cluster.ask(cluster.coordinator("g").erase("g")), LogError::group_not_empty);
+  const GroupMemory& memory = cluster.node(cluster.leader()).log->group_memory();
+  EXPECT_GT(memory.used_bytes, 0u);
+  cluster.simulation.run_for(AssignedGroup::session_timeout + 1s);
+  EXPECT_EQ(memory.used_bytes, 0u);
+  EXPECT_EQ(cluster.ask(cluster.coordinator("g").describe("g")).state, "Dead");
+}
+
+TEST(Coordinator, TellsATransactionOfAStaleEpochInWordsThatProducersKnow) {
+  Cluster cluster({Version::assigning});
+  create_topic(cluster, "t", 1);
+  const int32_t epoch = beat(cluster, "g", "a").member_epoch;
+  const Coordinator::InTransaction in{.producer = 1, .admit = [] { return finished<Answer<int64_t>>(1); }};
+  const auto commit_as = [&](int32_t claimed, const Coordinator::InTransaction* within) {
+    CommitRequest request{{"g", claimed, "a", {}}, {{"t", {{.offset = 5}}}}, within == nullptr};
+    return cluster.ask(cluster.coordinator("g").commit(std::move(request), within)).topics.at(0).partitions.at(0).error;
+  };
+  EXPECT_EQ(commit_as(epoch + 1, nullptr), LogError::stale_member_epoch);
+  EXPECT_EQ(commit_as(epoch + 1, &in), LogError::wrong_generation);
+  EXPECT_EQ(commit_as(epoch, &in), LogError::none);
+}
+
+TEST(Coordinator, CountsAssignedPartitionsAgainstTheMemoryOfMembers) {
+  Cluster cluster({Version::assigning}, {.memory_bytes = 3 * 20'000});
+  create_topic(cluster, "t", 100);
+  EXPECT_EQ(beat(cluster, "first", "a").error, LogError::none);
+  EXPECT_EQ(beat(cluster, "second", "a").error, LogError::group_full);
 }
 
 // Memory.

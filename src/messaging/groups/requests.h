@@ -7,25 +7,28 @@
 #include <vector>
 
 #include "messaging/error.h"
-#include "messaging/records/codec.h"
+#include "messaging/groups/topic_catalog.h"
 
 namespace asterism::messaging {
 
 /// The member that sends a request.
 struct MemberClaim {
   std::string group_id;
-  int32_t generation_id = -1;  // below 0: the sender is no member
+  int32_t generation_id = -1;  // or the member's epoch; below 0: the sender is no member
   std::string member_id;
   std::optional<std::string> group_instance_id;
 };
 
-// Members.
+// Members of the classic protocol.
 
 /// A way to assign partitions that a member supports, with the member's subscription.
 struct GroupProtocol {
   std::string name;
   kafka::Blob metadata;
   void fields(auto& io) { io(name, metadata); }
+  bool operator==(const GroupProtocol& other) const {
+    return name == other.name && metadata.bytes == other.metadata.bytes;
+  }
 };
 
 struct JoinRequest {
@@ -74,6 +77,33 @@ struct LeavingMember {
   std::optional<std::string> group_instance_id;
 };
 
+// Members of the new protocol (KIP-848).
+
+/// Fields without a value, and a rebalance timeout of -1, are as in the member's last heartbeat.
+struct MemberHeartbeat {
+  static constexpr int32_t join_epoch = 0, leave_epoch = -1;
+  /// A static member stops, and its instance will return.
+  static constexpr int32_t away_epoch = -2;
+
+  std::string group_id{}, member_id{};
+  int32_t member_epoch = join_epoch;
+  std::optional<std::string> instance_id{}, rack_id{};
+  int32_t rebalance_timeout_ms = -1;
+  std::optional<std::vector<std::string>> topics{};
+  std::optional<std::string> pattern{};  // of topics' names, in RE2's syntax; empty: none
+  std::optional<std::string> assignor{};
+  std::optional<std::vector<GroupPartition>> owned{};
+};
+
+struct MemberAnswer {
+  LogError error = LogError::none;
+  std::string reason{};  // of the error, for people; may be empty
+  std::string member_id{};
+  int32_t member_epoch = 0;
+  int32_t interval_ms = 0;                                  // until the next heartbeat
+  std::optional<std::vector<GroupPartition>> assignment{};  // sorted; none: as before
+};
+
 // Offsets.
 
 struct PartitionOffset {
@@ -91,11 +121,14 @@ struct TopicOffsets {
 
 struct CommitRequest : MemberClaim {
   std::vector<TopicOffsets> topics;
+  bool knows_member_epochs = false;  // the sender understands stale_member_epoch
 };
 
 struct OffsetsRequest {
   std::string group_id;
   std::optional<std::vector<TopicOffsets>> topics{};  // none: all that have offsets
+  std::string member_id{};
+  int32_t member_epoch = -1;  // below 0: the sender is no member of the new protocol
 };
 
 struct OffsetsAnswer {
@@ -105,15 +138,34 @@ struct OffsetsAnswer {
 
 // Administrators.
 
+inline constexpr const char *classic_group_type = "classic", *assigned_group_type = "consumer";
+/// The state of a group that the broker assigns while a member has not reached its target.
+inline constexpr const char* reconciling_state = "Reconciling";
+
+struct DescribedPartitions {
+  kafka::Uuid id;
+  std::string name;
+  std::vector<int32_t> indexes;
+};
+
 struct GroupDescription {
   struct Member {
     std::string member_id;
     std::optional<std::string> group_instance_id;
     std::string client_id, client_host;
-    kafka::Blob metadata, assignment;
+    kafka::Blob metadata, assignment;  // as in the classic protocol
+
+    // Where the broker assigns.
+    bool is_classic = true;
+    int32_t epoch = 0;
+    std::optional<std::string> rack;
+    std::vector<std::string> topics;
+    std::string pattern;
+    std::vector<DescribedPartitions> assigned, target;
   };
   LogError error = LogError::none;
   std::string state, protocol_type, protocol;
+  std::optional<int32_t> epoch;  // where the broker assigns; `protocol` is then its assignor
   std::vector<Member> members;
 };
 

@@ -1,7 +1,9 @@
 // Keys of the map; values are in Kafka's flexible encoding:
 //
+//   'a', varint length of id, id, member's id       an AssignedMember
 //   'g', id                                         a Group
-//   'm', id                                         the members of its generation, if it has any
+//   'm', id                                         the members of its generation, if it has any; an empty list
+//                                                   if it has members under 'a'
 //   'o', varint length of id, id, topic, partition  a GroupOffset; the topic is 16 bytes, the partition u32, big-endian
 //   's'                                             the Sizes of all groups, if there are any
 //   't', varint length of id, id, producer          what a transaction has Held; the producer is u64, big-endian
@@ -16,8 +18,9 @@ namespace {
 
 constexpr uint8_t format_version = 1;
 /// Stored sizes are sums of these, so they must not change.
-constexpr size_t group_overhead_bytes = 280, offset_overhead_bytes = 180;
+constexpr size_t group_overhead_bytes = 280, offset_overhead_bytes = 180, member_overhead_bytes = 500;
 
+constexpr BytesView assigned_begin = "a", assigned_end = "b";
 constexpr BytesView groups_begin = "g", groups_end = "h";
 constexpr BytesView members_begin = "m", members_end = "n";
 constexpr BytesView offsets_begin = "o";
@@ -27,6 +30,17 @@ constexpr BytesView held_begin = "t";
 Bytes group_key(std::string_view id) { return Bytes(groups_begin).append(id); }
 
 Bytes members_key(std::string_view id) { return Bytes(members_begin).append(id); }
+
+Bytes assigned_key(std::string_view id, std::string_view member_id) {
+  Bytes key(assigned_begin);
+  ByteWriter(key).sized(id);
+  return key.append(member_id);
+}
+
+/// The first key after all members of a group.
+Bytes assigned_keys_end(std::string_view id) {
+  return assigned_key(id, Bytes(ConsumerGroup::id_bytes_max + 1, '\xff'));
+}
 
 Bytes offset_key(std::string_view id, StoredGroups::Place place) {
   Bytes key(offsets_begin);
@@ -108,6 +122,7 @@ size_t GroupOffset::bytes() const { return offset_overhead_bytes + metadata.size
 size_t GroupChange::bytes() const {
   size_t bytes = group_overhead_bytes + group.size();
   for (const Generation& each : generation) bytes += each.bytes();
+  for (const AssignedChange& each : assigned) bytes += each.bytes();
   for (const GroupOffset& offset : offsets) bytes += offset.bytes();
   return bytes;
 }
@@ -139,6 +154,7 @@ Status StoredGroups::apply(GroupChange change) {
   if (change.ends && group.changed_ms > change.at_ms) return {};
   group.changed_ms = std::max(group.changed_ms, change.at_ms);
   for (Generation& generation : change.generation) TRY_STATUS(set_generation(group, std::move(generation)));
+  for (AssignedChange& assigned : change.assigned) TRY_STATUS(set_assigned(group, std::move(assigned)));
   if (change.transaction.empty())
     TRY_STATUS(set_offsets(group, std::move(change.offsets)));
   else
@@ -153,12 +169,54 @@ Status StoredGroups::apply(GroupChange change) {
 }
 
 Status StoredGroups::set_generation(Group& group, Generation generation) {
+  TRY_STATUS(remove_assigned(group));
+  group.is_assigned = false;
+  group.assigned_members = 0;
   group.sizes.group_bytes = static_cast<int64_t>(group_overhead_bytes + group.id.size() + generation.bytes());
   std::vector<Generation::Member> members = std::exchange(generation.members, {});
   group.generation = std::move(generation);
   group.has_members = !members.empty();
   if (members.empty()) return write(members_key(group.id), std::nullopt);
   return write(members_key(group.id), encode_stored(members));
+}
+
+Status StoredGroups::set_assigned(Group& group, AssignedChange change) {
+  if (!group.is_assigned) TRY_STATUS(set_generation(group, {0, consumer_protocol, {}, {}, {}}));
+  group.is_assigned = true;
+  group.generation.number = change.epoch;
+  group.generation.protocol = std::move(change.assignor);
+  for (const std::string& id : change.removed) TRY_STATUS(set_member(group, id, std::nullopt));
+  for (AssignedMember& member : change.members) TRY_STATUS(set_member(group, member.profile.id, encode_stored(member)));
+  const bool had_members = std::exchange(group.has_members, group.assigned_members > 0);
+  if (had_members == group.has_members) return {};
+  if (had_members) return write(members_key(group.id), std::nullopt);
+  std::vector<Generation::Member> none;
+  return write(members_key(group.id), encode_stored(none));
+}
+
+/// Without a record it removes the member.
+Status StoredGroups::set_member(Group& group, std::string_view member_id, std::optional<Bytes> record) {
+  Bytes key = assigned_key(group.id, member_id);
+  TRY(const auto old, map_.get(key));
+  if (old) {
+    group.sizes.group_bytes -= static_cast<int64_t>(member_overhead_bytes + old->size());
+    --group.assigned_members;
+  }
+  if (record) {
+    group.sizes.group_bytes += static_cast<int64_t>(member_overhead_bytes + record->size());
+    ++group.assigned_members;
+  }
+  return write(std::move(key), std::move(record));
+}
+
+Status StoredGroups::remove_assigned(const Group& group) {
+  if (group.assigned_members == 0) return {};
+  std::vector<OrderedMap::Change> removals;
+  TRY_STATUS(map_.scan(assigned_key(group.id, {}), assigned_keys_end(group.id), [&](BytesView key, BytesView) {
+    removals.push_back({Bytes(key), std::nullopt});
+    return true;
+  }));
+  return map_.apply(removals);
 }
 
 Status StoredGroups::set_offset(Group& group, GroupOffset offset) {
@@ -210,6 +268,7 @@ Status StoredGroups::replace_held(Group& group, const Held& before, Held after) 
 }
 
 Status StoredGroups::remove(const Group& group) {
+  TRY_STATUS(remove_assigned(group));
   std::vector<OrderedMap::Change> removals{{group_key(group.id), std::nullopt}};
   if (group.has_members) removals.push_back({members_key(group.id), std::nullopt});
   const auto remove_key = [&](BytesView key, BytesView) {
@@ -266,6 +325,17 @@ Result<Generation> StoredGroups::generation(std::string_view id) const {
   if (!members) return fail(ErrorCode::corrupt, "the members of a consumer group are missing");
   generation.members = std::move(*members);
   return generation;
+}
+
+Result<std::vector<AssignedMember>> StoredGroups::assigned_members(std::string_view id) const {
+  TRY(const auto group, find(id));
+  if (!group || group->assigned_members == 0) return std::vector<AssignedMember>();
+  return scan_stored<AssignedMember>(map_, assigned_key(id, {}), assigned_keys_end(id), SIZE_MAX);
+}
+
+Result<bool> StoredGroups::has_assigned_members() const {
+  TRY(const auto first, scan_stored<AssignedMember>(map_, assigned_begin, assigned_end, 1));
+  return !first.empty();
 }
 
 Result<std::optional<GroupOffset>> StoredGroups::offset(std::string_view id, Place place) const {

@@ -51,10 +51,12 @@ struct GroupChange {
   std::vector<Generation> generation;          // one, where it is a new one
   std::vector<GroupOffset> offsets;            // those without an offset are forgotten
   std::vector<TransactionStep> transaction{};  // one, or none
+  std::vector<AssignedChange> assigned{};      // one, or none; applies after `generation`
   void fields(auto& io) {
     io(group, at_ms, ends, generation, offsets);
     io.tagged([&](auto&& field) {
       if (!transaction.empty() || kafka::decodes(io)) field(0, transaction);
+      if (!assigned.empty() || kafka::decodes(io)) field(1, assigned);
     });
   }
   /// By how much it may make what is stored grow.
@@ -80,10 +82,15 @@ class StoredGroups {
     bool has_members = false;
     Sizes sizes;
     int32_t transactions = 0;  // that hold offsets
+    /// By the broker. Then `generation` has the epoch and the assignor, and each member is a record of its own.
+    bool is_assigned = false;
+    int32_t assigned_members = 0;
     void fields(auto& io) {
       io(id, changed_ms, generation, has_members, sizes);
       io.tagged([&](auto&& field) {
         if (transactions != 0 || kafka::decodes(io)) field(0, transactions);
+        if (is_assigned || kafka::decodes(io)) field(1, is_assigned);
+        if (assigned_members != 0 || kafka::decodes(io)) field(2, assigned_members);
       });
     }
   };
@@ -106,8 +113,11 @@ class StoredGroups {
   Result<std::vector<Group>> groups(std::string_view from, size_t most) const;
   /// Reads no other group, and no offset.
   Result<std::vector<std::string>> ids_with_members() const;
-  /// With its members. An empty one where there is no such group.
+  /// With its members, unless the broker assigns. An empty one where there is no such group.
   Result<Generation> generation(std::string_view id) const;
+  Result<std::vector<AssignedMember>> assigned_members(std::string_view id) const;
+  /// Of any group.
+  Result<bool> has_assigned_members() const;
   Result<std::optional<GroupOffset>> offset(std::string_view id, Place place) const;
   /// In the order of their places, beginning at `from`.
   Result<std::vector<GroupOffset>> offsets(std::string_view id, Place from = {}, size_t most = SIZE_MAX) const;
@@ -124,6 +134,9 @@ class StoredGroups {
  private:
   Status apply(GroupChange change);
   Status set_generation(Group& group, Generation generation);
+  Status set_assigned(Group& group, AssignedChange change);
+  Status set_member(Group& group, std::string_view member_id, std::optional<Bytes> record);
+  Status remove_assigned(const Group& group);
   Status set_offset(Group& group, GroupOffset offset);
   Status set_offsets(Group& group, std::vector<GroupOffset> offsets);
   Status apply_step(Group& group, const TransactionStep& step, std::vector<GroupOffset> offsets);

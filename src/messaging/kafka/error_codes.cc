@@ -78,6 +78,20 @@ Error code_of(messaging::LogError error) {
       return Error::illegal_generation;
     case LogError::rebalancing:
       return Error::rebalance_in_progress;
+    case LogError::protocol_unsupported:
+      return Error::unsupported_version;
+    case LogError::invalid_heartbeat:
+      return Error::invalid_request;
+    case LogError::invalid_pattern:
+      return Error::invalid_regular_expression;
+    case LogError::unsupported_assignor:
+      return Error::unsupported_assignor;
+    case LogError::unreleased_instance:
+      return Error::unreleased_instance_id;
+    case LogError::fenced_member_epoch:
+      return Error::fenced_member_epoch;
+    case LogError::stale_member_epoch:
+      return Error::stale_member_epoch;
     case LogError::unknown_partition:
       return Error::unknown_topic_or_partition;
     case LogError::offset_metadata_too_large:

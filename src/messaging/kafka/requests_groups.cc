@@ -15,7 +15,7 @@ using messaging::LogError;
 namespace {
 
 constexpr Duration find_timeout = 5s;
-constexpr int16_t many_leave_version = 3;
+constexpr int16_t many_leave_version = 3, member_epochs_commit_version = 9;
 /// Once an OffsetFetch has read so much, its further groups get an error after which clients ask for them again.
 constexpr size_t fetched_offset_bytes_max = 256 << 20;
 
@@ -41,6 +41,9 @@ bool contains(const std::vector<std::string>& wanted, std::string_view text) {
          });
 }
 
+/// The client must outlive it.
+messaging::TopicVisibility visibility_for(const Client& client) { return std::bind_front(&Client::knows, &client); }
+
 messaging::ConsumerGroup::Joining joiner(const Client& client, const std::optional<std::string>& instance,
                                          int16_t version, Random& random) {
   const Uuid unique{random.next(), random.next()};
@@ -49,6 +52,7 @@ messaging::ConsumerGroup::Joining joiner(const Client& client, const std::option
   by.new_id = fmt::format("{}-{}", instance.value_or(client.id), unique.to_string());
   by.client_id = client.id;
   by.client_host = fmt::format("/{}", client.address.host);
+  by.may_see = visibility_for(client);
   return by;
 }
 
@@ -91,7 +95,8 @@ OffsetFetchResponse::Group unfetched_group(const OffsetFetchRequest::Group& aske
 Task<OffsetFetchResponse::Group> fetch_offsets(Coordinator& coordinator, const Client& client,
                                                OffsetFetchRequest::Group asked, bool stable, size_t& fetched_bytes) {
   OffsetFetchResponse::Group answered{asked.id, {}, Error::none};
-  messaging::OffsetsRequest request{.group_id = asked.id};
+  messaging::OffsetsRequest request{
+      .group_id = asked.id, .member_id = asked.member_id.value_or(""), .member_epoch = asked.member_epoch};
   if (asked.topics) {
     request.topics.emplace();
     std::map<std::string_view, std::set<int32_t>> seen;
@@ -119,9 +124,70 @@ Task<OffsetFetchResponse::Group> fetch_offsets(Coordinator& coordinator, const C
   co_return answered;
 }
 
+messaging::MemberHeartbeat heartbeat_of(ConsumerGroupHeartbeatRequest request) {
+  messaging::MemberHeartbeat heartbeat{.group_id = std::move(request.group_id),
+                                       .member_id = std::move(request.member_id),
+                                       .member_epoch = request.member_epoch,
+                                       .instance_id = std::move(request.instance_id),
+                                       .rack_id = std::move(request.rack_id),
+                                       .rebalance_timeout_ms = request.rebalance_timeout_ms,
+                                       .topics = std::move(request.subscribed_topic_names),
+                                       .pattern = std::move(request.subscribed_topic_regex),
+                                       .assignor = std::move(request.server_assignor)};
+  if (!request.topic_partitions) return heartbeat;
+  heartbeat.owned.emplace();
+  for (const auto& topic : *request.topic_partitions)
+    for (const int32_t index : topic.partitions) heartbeat.owned->push_back({topic.id, index});
+  return heartbeat;
+}
+
+ConsumerGroupHeartbeatResponse response_of(const messaging::MemberAnswer& answer) {
+  ConsumerGroupHeartbeatResponse response;
+  response.error = code_of(answer.error);
+  if (!answer.reason.empty()) response.error_message = answer.reason;
+  if (!answer.member_id.empty()) response.member_id = answer.member_id;
+  response.member_epoch = answer.member_epoch;
+  response.heartbeat_interval_ms = answer.interval_ms;
+  if (!answer.assignment) return response;
+  auto& topics = response.assignment.emplace().topics;
+  for (const messaging::GroupPartition& partition : *answer.assignment) {
+    if (topics.empty() || topics.back().id != partition.topic) topics.push_back({partition.topic, {}});
+    topics.back().partitions.push_back(partition.index);
+  }
+  return response;
+}
+
+ConsumerGroupDescribeResponse::Member described_member(const messaging::GroupDescription::Member& member) {
+  ConsumerGroupDescribeResponse::Member described;
+  described.member_id = member.member_id;
+  described.instance_id = member.group_instance_id;
+  described.rack_id = member.rack;
+  described.member_epoch = member.epoch;
+  described.client_id = member.client_id;
+  described.client_host = member.client_host;
+  described.subscribed_topic_names = member.topics;
+  if (!member.pattern.empty()) described.subscribed_topic_regex = member.pattern;
+  for (const auto& topic : member.assigned)
+    described.assignment.topics.push_back({topic.id, topic.name, topic.indexes});
+  for (const auto& topic : member.target)
+    described.target_assignment.topics.push_back({topic.id, topic.name, topic.indexes});
+  described.member_type = member.is_classic ? described.classic_type : described.consumer_type;
+  return described;
+}
+
 }  // namespace
 
 // Members.
+
+Task<ConsumerGroupHeartbeatResponse> Broker::serve(Client& client, ConsumerGroupHeartbeatRequest request,
+                                                   int16_t version) {
+  const auto coordinator = coordinator_for(log_, client, Permission::read, request.group_id);
+  if (!coordinator) co_return refused<ConsumerGroupHeartbeatResponse>(coordinator.error());
+  if (request.subscribed_topic_names && !std::ranges::all_of(*request.subscribed_topic_names, visibility_for(client)))
+    co_return refused<ConsumerGroupHeartbeatResponse>(Error::topic_authorization_failed);
+  auto by = joiner(client, request.instance_id, version, context().random);
+  co_return response_of(co_await (*coordinator)->heartbeat(heartbeat_of(std::move(request)), std::move(by)));
+}
 
 Task<JoinGroupResponse> Broker::serve(Client& client, JoinGroupRequest request, int16_t version) {
   const auto coordinator = coordinator_for(log_, client, Permission::read, request.group_id);
@@ -175,11 +241,12 @@ Task<LeaveGroupResponse> Broker::serve(Client& client, LeaveGroupRequest request
 // Offsets.
 
 Task<OffsetCommitResponse> commit_offsets(messaging::PartitionedLog& log, const Client& client,
-                                          OffsetCommitRequest request, const Coordinator::InTransaction* in) {
+                                          OffsetCommitRequest request, const Coordinator::InTransaction* in,
+                                          bool knows_member_epochs) {
   const auto coordinator = coordinator_for(log, client, Permission::read, request.group_id);
   OffsetCommitResponse response;
   messaging::CommitRequest commit{
-      {request.group_id, request.generation_id, request.member_id, request.group_instance_id}, {}};
+      {request.group_id, request.generation_id, request.member_id, request.group_instance_id}, {}, knows_member_epochs};
   for (const OffsetCommitRequest::Topic& topic : request.topics) {
     if (!coordinator || !client.may(Permission::read, topic.name)) {
       response.topics.push_back(
@@ -195,8 +262,8 @@ Task<OffsetCommitResponse> commit_offsets(messaging::PartitionedLog& log, const 
   co_return response;
 }
 
-Task<OffsetCommitResponse> Broker::serve(Client& client, OffsetCommitRequest request, int16_t) {
-  return commit_offsets(log_, client, std::move(request), nullptr);
+Task<OffsetCommitResponse> Broker::serve(Client& client, OffsetCommitRequest request, int16_t version) {
+  return commit_offsets(log_, client, std::move(request), nullptr, version >= member_epochs_commit_version);
 }
 
 Task<OffsetFetchResponse> Broker::serve(Client& client, OffsetFetchRequest request, int16_t) {
@@ -248,14 +315,44 @@ Task<DescribeGroupsResponse> Broker::serve(Client& client, DescribeGroupsRequest
       group.error = coordinator.error();
       continue;
     }
-    messaging::GroupDescription found = co_await (*coordinator)->describe(id);
+    messaging::GroupDescription found = co_await (*coordinator)->describe(id, visibility_for(client));
     group.error = code_of(found.error);
-    group.state = std::move(found.state);
+    // Clients of this request know only the states of classic groups.
+    group.state = found.state == messaging::reconciling_state ? "CompletingRebalance" : found.state;
     group.protocol_type = std::move(found.protocol_type);
     group.protocol = std::move(found.protocol);
     for (auto& each : found.members)
       group.members.push_back({each.member_id, each.group_instance_id, each.client_id, each.client_host,
                                std::move(each.metadata), std::move(each.assignment)});
+    if (request.include_authorized_operations) group.authorized_operations = operations_on_group(client, id);
+  }
+  co_return response;
+}
+
+Task<ConsumerGroupDescribeResponse> Broker::serve(Client& client, ConsumerGroupDescribeRequest request, int16_t) {
+  ConsumerGroupDescribeResponse response;
+  drop_repeats(request.groups, std::identity());
+  for (const std::string& id : request.groups) {
+    ConsumerGroupDescribeResponse::Group& group = response.groups.emplace_back();
+    group.id = id;
+    const auto coordinator = coordinator_for(log_, client, Permission::describe, id);
+    if (!coordinator) {
+      group.error = coordinator.error();
+      continue;
+    }
+    const messaging::GroupDescription found = co_await (*coordinator)->describe(id, visibility_for(client));
+    group.error = code_of(found.error);
+    if (found.error != LogError::none) continue;
+    if (!found.epoch) {
+      group.error = Error::group_id_not_found;  // clients then ask DescribeGroups
+      group.error_message = "The group does not exist, or is a classic group.";
+      continue;
+    }
+    group.state = found.state;
+    group.group_epoch = *found.epoch;
+    group.assignment_epoch = *found.epoch;
+    group.assignor_name = found.protocol;
+    for (const auto& member : found.members) group.members.push_back(described_member(member));
     if (request.include_authorized_operations) group.authorized_operations = operations_on_group(client, id);
   }
   co_return response;

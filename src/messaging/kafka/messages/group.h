@@ -69,7 +69,13 @@ struct OffsetFetchRequest {
   struct Group {
     std::string id;
     std::optional<std::vector<Topic>> topics;  // null: all that have offsets
-    void fields(auto& io) { io(id, topics); }
+    std::optional<std::string> member_id{};
+    int32_t member_epoch = -1;
+    void fields(auto& io) {
+      io(id);
+      if (io.version >= 9) io(member_id, member_epoch);
+      io(topics);
+    }
   };
   std::vector<Group> groups;
   bool require_stable = false;
@@ -361,16 +367,109 @@ struct OffsetDeleteResponse {
   void fields(auto& io) { io(error, throttle_time_ms, topics); }
 };
 
-#define KAFKA_GROUP_APIS(X)  \
-  X(OffsetCommit, 2, 8, 8)   \
-  X(OffsetFetch, 1, 8, 6)    \
-  X(JoinGroup, 0, 9, 6)      \
-  X(Heartbeat, 0, 4, 4)      \
-  X(LeaveGroup, 0, 5, 4)     \
-  X(SyncGroup, 0, 5, 4)      \
-  X(DescribeGroups, 0, 5, 5) \
-  X(ListGroups, 0, 5, 3)     \
-  X(DeleteGroups, 0, 2, 2)   \
-  X(OffsetDelete, 0, 0, never_flexible)
+struct ConsumerGroupHeartbeatRequest {
+  static constexpr ApiKey api = ApiKey::consumer_group_heartbeat;
+  struct Topic {
+    Uuid id;
+    std::vector<int32_t> partitions;
+    void fields(auto& io) { io(id, partitions); }
+  };
+  std::string group_id, member_id;
+  int32_t member_epoch = 0;
+  std::optional<std::string> instance_id, rack_id;
+  int32_t rebalance_timeout_ms = -1;
+  std::optional<std::vector<std::string>> subscribed_topic_names;
+  std::optional<std::string> subscribed_topic_regex, server_assignor;
+  std::optional<std::vector<Topic>> topic_partitions;
+  void fields(auto& io) {
+    io(group_id, member_id, member_epoch, instance_id, rack_id, rebalance_timeout_ms, subscribed_topic_names);
+    if (io.version >= 1) io(subscribed_topic_regex);
+    io(server_assignor, topic_partitions);
+  }
+};
+
+struct ConsumerGroupHeartbeatResponse {
+  static constexpr ApiKey api = ApiKey::consumer_group_heartbeat;
+  struct Assignment {
+    std::vector<ConsumerGroupHeartbeatRequest::Topic> topics;
+    void fields(auto& io) { io(topics); }
+  };
+  int32_t throttle_time_ms = 0;
+  Error error = Error::none;
+  std::optional<std::string> error_message, member_id;
+  int32_t member_epoch = 0, heartbeat_interval_ms = 0;
+  std::optional<Assignment> assignment;
+  void fields(auto& io) {
+    int8_t presence = assignment ? 1 : -1;  // precedes a struct that may be null
+    io(throttle_time_ms, error, error_message, member_id, member_epoch, heartbeat_interval_ms, presence);
+    if (presence >= 0) io(assignment ? *assignment : assignment.emplace());
+  }
+};
+
+struct ConsumerGroupDescribeRequest {
+  static constexpr ApiKey api = ApiKey::consumer_group_describe;
+  std::vector<std::string> groups;
+  bool include_authorized_operations = false;
+  void fields(auto& io) { io(groups, include_authorized_operations); }
+};
+
+struct ConsumerGroupDescribeResponse {
+  static constexpr ApiKey api = ApiKey::consumer_group_describe;
+  struct Topic {
+    Uuid id;
+    std::string name;
+    std::vector<int32_t> partitions;
+    void fields(auto& io) { io(id, name, partitions); }
+  };
+  struct Assignment {
+    std::vector<Topic> topics;
+    void fields(auto& io) { io(topics); }
+  };
+  struct Member {
+    static constexpr int8_t classic_type = 0, consumer_type = 1;
+    std::string member_id;
+    std::optional<std::string> instance_id, rack_id;
+    int32_t member_epoch = 0;
+    std::string client_id, client_host;
+    std::vector<std::string> subscribed_topic_names;
+    std::optional<std::string> subscribed_topic_regex;
+    Assignment assignment, target_assignment;
+    int8_t member_type = -1;
+    void fields(auto& io) {
+      io(member_id, instance_id, rack_id, member_epoch, client_id, client_host, subscribed_topic_names,
+         subscribed_topic_regex, assignment, target_assignment);
+      if (io.version >= 1) io(member_type);
+    }
+  };
+  struct Group {
+    Error error = Error::none;
+    std::optional<std::string> error_message;
+    std::string id, state;
+    int32_t group_epoch = 0, assignment_epoch = 0;
+    std::string assignor_name;
+    std::vector<Member> members;
+    int32_t authorized_operations = no_operations;
+    void fields(auto& io) {
+      io(error, error_message, id, state, group_epoch, assignment_epoch, assignor_name, members, authorized_operations);
+    }
+  };
+  int32_t throttle_time_ms = 0;
+  std::vector<Group> groups;
+  void fields(auto& io) { io(throttle_time_ms, groups); }
+};
+
+#define KAFKA_GROUP_APIS(X)             \
+  X(OffsetCommit, 2, 9, 8)              \
+  X(OffsetFetch, 1, 9, 6)               \
+  X(JoinGroup, 0, 9, 6)                 \
+  X(Heartbeat, 0, 4, 4)                 \
+  X(LeaveGroup, 0, 5, 4)                \
+  X(SyncGroup, 0, 5, 4)                 \
+  X(DescribeGroups, 0, 5, 5)            \
+  X(ListGroups, 0, 5, 3)                \
+  X(DeleteGroups, 0, 2, 2)              \
+  X(OffsetDelete, 0, 0, never_flexible) \
+  X(ConsumerGroupHeartbeat, 0, 1, 0)    \
+  X(ConsumerGroupDescribe, 0, 1, 0)
 
 }  // namespace asterism::kafka
