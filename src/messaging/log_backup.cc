@@ -226,7 +226,8 @@ Task<Status> LogBackup::save(std::string part, BackupWriter& out) {
   // Topics come and go while one is saved.
   for (auto next = topics.begin(); next != topics.end();) {
     const std::string name = next->first;
-    CO_TRY_STATUS(co_await save_topic(next->second, out));
+    // The offsets are saved with their coordinators.
+    if (name != offsets_topic) CO_TRY_STATUS(co_await save_topic(next->second, out));
     next = topics.upper_bound(name);
   }
   co_return Status();

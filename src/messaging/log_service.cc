@@ -12,6 +12,7 @@
 #include "messaging/log_report.h"
 #include "messaging/log_verify.h"
 #include "messaging/neighbour_topics.h"
+#include "messaging/offsets_topic.h"
 
 namespace asterism::messaging {
 
@@ -58,6 +59,7 @@ class LogService final : public Service {
   PartitionedLog log_;
   NeighbourTopics neighbour_topics_{log_};
   LogBackup backup_{log_, neighbour_topics_};
+  OffsetsPublisher offsets_publisher_{log_, neighbour_topics_};
   Compactor compactor_{log_};
   LogReport report_;
   LogConsole console_;

@@ -85,11 +85,16 @@ Task<Result<std::vector<TopicAccess::Offsets>>> NeighbourTopics::offsets(std::st
   CO_TRY(const Topic found, co_await find(std::move(topic)));
   std::vector<Offsets> all;
   for (const ShardId group : found.partitions) {
-    CO_TRY(const Bytes answer, co_await call_leader(group, partition_offsets, {}));
-    ByteReader in(answer);
-    all.push_back({.start = in.varint(), .end = in.varint()});
+    CO_TRY(const Offsets each, co_await offsets_of(group));
+    all.push_back(each);
   }
   co_return all;
+}
+
+Task<Result<TopicAccess::Offsets>> NeighbourTopics::offsets_of(ShardId group) {
+  CO_TRY(const Bytes answer, co_await call_leader(group, partition_offsets, {}));
+  ByteReader in(answer);
+  co_return Offsets{.start = in.varint(), .end = in.varint()};
 }
 
 Task<Result<TopicAccess::Records>> NeighbourTopics::read(std::string user, std::string topic, int32_t partition,
@@ -98,14 +103,17 @@ Task<Result<TopicAccess::Records>> NeighbourTopics::read(std::string user, std::
   CO_TRY(const Topic found, co_await find(std::move(topic)));
   if (partition < 0 || static_cast<size_t>(partition) >= found.partitions.size())
     co_return fail(ErrorCode::not_found, "topic {} has partitions 0 to {}", found.name, found.partitions.size() - 1);
-  CO_TRY(const Bytes batches,
-         co_await fetch_batches(found.partitions[static_cast<size_t>(partition)], offset, Partition::AtOpen::stop));
+  co_return co_await read_from(found.partitions[static_cast<size_t>(partition)], offset);
+}
+
+Task<Result<TopicAccess::Records>> NeighbourTopics::read_from(ShardId group, uint64_t offset) {
+  CO_TRY(const Bytes batches, co_await fetch_batches(group, offset, Partition::AtOpen::stop));
   Records page{.records = {}, .next = offset};
   size_t bytes = 0;
   for (BytesView rest = batches; !rest.empty() && bytes < neighbour_read_bytes;) {
     CO_TRY(const kafka::RecordBatch header, kafka::read_batch_header(rest));
     if (!kafka::batch_is_whole(header, rest))
-      co_return fail(ErrorCode::corrupt, "a batch of {} is damaged", found.name);
+      co_return fail(ErrorCode::corrupt, "the batch at offset {} is damaged", header.base_offset);
     CO_TRY(auto records, read_bounded(header, rest.substr(0, header.bytes)));
     for (kafka::Record& record : records) {
       if (static_cast<uint64_t>(record.offset) < offset) continue;
@@ -128,6 +136,7 @@ Task<Result<Bytes>> NeighbourTopics::fetch_batches(ShardId group, uint64_t offse
 
 Task<Status> NeighbourTopics::append(std::string user, std::string topic, std::vector<Record> records) {
   CO_TRY_STATUS(check(user, Permission::write, topic));
+  if (topic == offsets_topic) co_return fail(ErrorCode::invalid_argument, "only the log writes to topic {}", topic);
   CO_TRY(const Topic found, co_await find_or_create(std::move(user), std::move(topic)));
   const size_t partitions = found.partitions.size(), without_key = next_partition_++ % partitions;
   const int64_t now_ms = context_.clock.wall_now().us / 1000;

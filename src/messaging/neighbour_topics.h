@@ -20,6 +20,12 @@ class NeighbourTopics final : public TopicAccess {
   Task<Result<Records>> read(std::string user, std::string topic, int32_t partition, uint64_t offset) override;
   Task<Status> append(std::string user, std::string topic, std::vector<Record> records) override;
 
+  // The same for one partition, without a check of permissions.
+
+  Task<Result<Offsets>> offsets_of(ShardId group);
+  Task<Result<Records>> read_from(ShardId group, uint64_t offset);
+  Task<Status> append_to(ShardId group, std::vector<kafka::Record> records);
+
   /// About a MiB of whole batches, from the one that holds the offset on, as Partition::fetch_committed() has them.
   Task<Result<Bytes>> fetch_batches(ShardId group, uint64_t offset, Partition::AtOpen at_open);
   /// PartitionedLog::call_leader(), for some seconds.
@@ -31,7 +37,6 @@ class NeighbourTopics final : public TopicAccess {
   Status check(const std::string& user, Permission permission, const std::string& topic) const;
   Task<Result<Topic>> find(std::string name);
   Task<Result<Topic>> find_or_create(std::string user, std::string name);
-  Task<Status> append_to(ShardId group, std::vector<kafka::Record> records);
   Task<Result<Bytes>> serve_offsets(RpcRequest request);
   Task<Result<Bytes>> serve_fetch(RpcRequest request);
   Task<Result<Bytes>> serve_append(RpcRequest request);

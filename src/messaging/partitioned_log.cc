@@ -184,7 +184,7 @@ int32_t PartitionedLog::default_copies() const {
 }
 
 Status PartitionedLog::check(const NewTopic& topic) const {
-  TRY_STATUS(check_topic_name(topic.name));
+  if (!topic.is_internal) TRY_STATUS(check_topic_name(topic.name));
   const auto members = static_cast<int32_t>(context_.member.cluster.nodes().size());
   if (topic.partitions != -1 &&
       (topic.partitions < 1 || topic.partitions > static_cast<int32_t>(Topics::partitions_max)))

@@ -55,6 +55,7 @@ class PartitionedLog {
     std::string name;
     int32_t partitions = -1, copies = -1;  // -1: as the cluster has it
     SettingValues settings;
+    bool is_internal = false;  // it may have a reserved name
   };
   int32_t default_partitions() const {
     return static_cast<int32_t>(context_.settings.number(num_partitions).value_or(1));

@@ -84,7 +84,7 @@ def test_a_users_own_json_lines_go_in_as_they_are(cluster, tmp_path):
     assert run(cluster, *asked, text='{"value":12.5}\n{"value":{"a":[0.10,1e400,"x"]}}\n') == "2 records in copy\n"
     assert run(cluster, "consume", "copy", "--from", 1).splitlines() == ["12.5", '{"a":[0.10,1e400,"x"]}']
     assert 'line 1: "sensor" is none of' in run(cluster, *asked, text='{"sensor":"a","value":1}\n', fails=True)
-    assert "Kafka's own" in run(cluster, "produce", "__consumer_offsets", text="x\n", fails=True)
+    assert "Kafka's own" in run(cluster, "produce", "__transaction_state", text="x\n", fails=True)
 
 
 def test_many_short_lines_fit_into_batches(cluster, tmp_path):

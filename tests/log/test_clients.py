@@ -213,9 +213,9 @@ def test_internal_topics_of_kafka_are_reserved(cluster):
     client = Confluent(bootstrap(cluster))
     with pytest.raises(confluent_kafka.KafkaException, match="reserved"):
         client.create("__consumer_offsets", 1)
-    asked = confluent_kafka.Producer({"bootstrap.servers": client.servers}).list_topics("__consumer_offsets", 20)
-    assert asked.topics["__consumer_offsets"].error.code() == confluent_kafka.KafkaError.TOPIC_EXCEPTION
-    assert client.partitions("__consumer_offsets") == 0
+    asked = confluent_kafka.Producer({"bootstrap.servers": client.servers}).list_topics("__transaction_state", 20)
+    assert asked.topics["__transaction_state"].error.code() == confluent_kafka.KafkaError.TOPIC_EXCEPTION
+    assert client.partitions("__transaction_state") == 0
 
 
 def test_bytes_behind_a_request(cluster):

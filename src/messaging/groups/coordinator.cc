@@ -63,7 +63,8 @@ std::optional<std::string> Coordinator::Catalog::name_of(Uuid id) const {
 }
 
 void Coordinator::Catalog::for_each_name(const std::function<void(const std::string&)>& visit) const {
-  for (const auto& [name, topic] : topics_.all()) visit(name);
+  for (const auto& [name, topic] : topics_.all())
+    if (name != offsets_topic) visit(name);
 }
 
 Result<Bytes> Coordinator::apply(const raft::Entry& entry) {
@@ -145,6 +146,7 @@ void Coordinator::step_down() {
   joins_.clear();
   syncs_.clear();
   heartbeats_.clear();
+  forget_changed_offsets();
 }
 
 /// After an election, waiting requests must fail, and the node's other coordinators need the members' memory.

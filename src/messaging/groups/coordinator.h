@@ -23,6 +23,18 @@ struct GroupMemory {
   size_t bytes_max_for_new_members() const { return bytes_max - bytes_max / 8; }
 };
 
+/// Clients may read this topic, and only the log writes to it (messaging/offsets_topic.h).
+inline constexpr std::string_view offsets_topic = "__consumer_offsets";
+
+/// Committed offsets that were written or deleted.
+struct ChangedOffsets {
+  static constexpr size_t count_max = 20'000;
+
+  bool is_complete = false;  // otherwise any offset may have changed, and `places` is empty
+  std::map<std::string, std::set<StoredGroups::Place>> places{};  // by group
+  size_t count = 0;
+};
+
 /// Used by one core. Quiet where none of its groups has members. Offsets and generations are in the node's state store.
 class Coordinator final : public raft::MigratingMachine {
  public:
@@ -83,6 +95,13 @@ class Coordinator final : public raft::MigratingMachine {
   Task<LogError> list(std::vector<ListedGroup>& found, size_t enough = SIZE_MAX);
   /// Also: unknown_group, group_not_empty.
   Task<LogError> erase(std::string id);
+
+  /// Those since the last call. The answer is not complete at the first call of a leader, after too many changes, and
+  /// after forget_changed_offsets().
+  Task<Answer<ChangedOffsets>> take_changed_offsets();
+  /// Also stops noting them.
+  void forget_changed_offsets() { changed_offsets_ = {}; }
+  const StoredGroups& stored() const { return stored_; }
 
   bool leads() const;
   /// The consensus group has ended on this node: deletes what is stored.
@@ -151,6 +170,7 @@ class Coordinator final : public raft::MigratingMachine {
   Task<LogError> propose(GroupChange change, std::function<LogError()> check = {});
   LogError check_commit(const CommitRequest& request, bool in_transaction);
   OffsetsAnswer gather(const CommitRequest& request, LogError error, GroupChange& change);
+  void note_offset(const std::string& id, StoredGroups::Place place);
   Status mark_unstable(std::string_view id, OffsetsAnswer& response, bool names_all) const;
   Result<size_t> room(bool for_groups) const;
   Result<size_t> room_for_offsets(std::string_view id) const;
@@ -169,13 +189,14 @@ class Coordinator final : public raft::MigratingMachine {
   const Catalog catalog_{topics_, context_.member.metadata};
   GroupMemory& memory_;
   raft::StoredMap map_;
-  StoredGroups stored_{map_};
+  StoredGroups stored_{map_, std::bind_front(&Coordinator::note_offset, this)};
   std::optional<Error> failed_read_;  // within an entry
 
   // While it leads.
   raft::Term ready_in_;  // everything of earlier terms is applied
   uint64_t tenure_ = 0;  // rises whenever `live_` is dropped
   std::map<std::string, std::unique_ptr<Live>, std::less<>> live_;
+  ChangedOffsets changed_offsets_;
   uint64_t next_ticket_ = 0;
   Waiting<JoinAnswer> joins_;
   Waiting<SyncAnswer> syncs_;

@@ -166,6 +166,17 @@ Status Coordinator::mark_unstable(std::string_view id, OffsetsAnswer& response, 
   return {};
 }
 
+void Coordinator::note_offset(const std::string& id, StoredGroups::Place place) {
+  if (!changed_offsets_.is_complete) return;
+  if (changed_offsets_.places[id].insert(place).second) ++changed_offsets_.count;
+  if (changed_offsets_.count > ChangedOffsets::count_max) forget_changed_offsets();
+}
+
+Task<Answer<ChangedOffsets>> Coordinator::take_changed_offsets() {
+  if (const LogError error = co_await become_ready("any"); error != LogError::none) co_return refuse(error);
+  co_return std::exchange(changed_offsets_, {.is_complete = true});
+}
+
 size_t Coordinator::bytes_of(const OffsetsAnswer& answer) {
   const size_t overhead_bytes = GroupOffset().bytes();
   size_t bytes = 0;

@@ -225,6 +225,7 @@ Status StoredGroups::set_offset(Group& group, GroupOffset offset) {
   if (old) group.sizes.offset_bytes -= static_cast<int64_t>(old->bytes());
   const bool deletes = offset.offset < 0 && !offset.negative;
   if (deletes && !old) return {};  // a tombstone would only slow down scans
+  watcher_(group.id, {offset.topic, offset.partition});
   if (deletes) return write(std::move(key), std::nullopt);
   group.sizes.offset_bytes += static_cast<int64_t>(offset.bytes());
   return write(std::move(key), encode_stored(offset));
@@ -271,7 +272,8 @@ Status StoredGroups::remove(const Group& group) {
   TRY_STATUS(remove_assigned(group));
   std::vector<OrderedMap::Change> removals{{group_key(group.id), std::nullopt}};
   if (group.has_members) removals.push_back({members_key(group.id), std::nullopt});
-  const auto remove_key = [&](BytesView key, BytesView) {
+  const auto remove_key = [&](BytesView key, BytesView value) {
+    if (const auto offset = decode_stored<GroupOffset>(value)) watcher_(group.id, {offset->topic, offset->partition});
     removals.push_back({Bytes(key), std::nullopt});
     return true;
   };

@@ -101,8 +101,13 @@ class StoredGroups {
     void fields(auto& io) { io(producer, number, offsets); }
   };
 
+  /// Is told of each committed offset that apply() writes or deletes.
+  using OffsetWatcher = std::function<void(const std::string& id, Place place)>;
+
   /// The map must outlive it.
-  explicit StoredGroups(OrderedMap& map) : map_(map) {}
+  explicit StoredGroups(
+      OrderedMap& map, OffsetWatcher watcher = [](const std::string&, Place) {})
+      : map_(map), watcher_(std::move(watcher)) {}
 
   /// Takes time by the offsets that it changes or deletes. A malformed change has no effect; after an error of the map
   /// a part of the change may have.
@@ -147,6 +152,7 @@ class StoredGroups {
   Status write(Bytes key, std::optional<Bytes> value);
 
   OrderedMap& map_;
+  const OffsetWatcher watcher_;
 };
 
 }  // namespace asterism::messaging

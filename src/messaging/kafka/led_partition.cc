@@ -16,6 +16,7 @@ Error find_led(messaging::PartitionedLog& log, const Client& client, Permission 
   if (topic != nullptr && !client.may(permission, topic->name)) return Error::topic_authorization_failed;
   if (topic == nullptr || index < 0 || static_cast<size_t>(index) >= topic->partitions.size())
     return Error::unknown_topic_or_partition;
+  if (permission == Permission::write && topic->name == messaging::offsets_topic) return Error::invalid_topic;
   found = log.partition(*topic, index);
   if (found == nullptr) return Error::not_leader_or_follower;
   const bool follows =

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "messaging/kafka/broker.h"
+#include "messaging/offsets_topic.h"
 #include "messaging/partitioned_log.h"
 
 namespace asterism::kafka {
@@ -47,6 +48,7 @@ MetadataResponse::Topic Broker::describe(const Topic& topic) const {
   MetadataResponse::Topic described;
   described.name = topic.name;
   described.id = topic.id;
+  described.is_internal = topic.name == messaging::offsets_topic;
   const auto numbers = [](const std::vector<NodeId>& nodes) {
     std::vector<int32_t> ids;
     for (NodeId node : nodes) ids.push_back(static_cast<int32_t>(node.value));
@@ -98,6 +100,9 @@ Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request, in
   drop_repeats(*request.topics,
                [](const auto& asked) { return std::pair(asked.name, asked.name ? Uuid() : asked.id); });
   for (const auto& asked : *request.topics) {
+    // After a failure the client hears that there is no such topic.
+    if (asked.name == messaging::offsets_topic && client.may(Permission::read, *asked.name))
+      (void)co_await messaging::create_offsets_topic(log_, context().executor.now() + topic_timeout);
     const Topic* topic = asked.name ? log_.topics().find(*asked.name) : log_.topics().find(asked.id);
     Error error = asked.name ? Error::unknown_topic_or_partition : Error::unknown_topic_id;
     if (topic != nullptr ? !client.knows(topic->name) : asked.name && !client.knows(*asked.name)) {
