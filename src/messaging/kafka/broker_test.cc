@@ -32,6 +32,14 @@ Bytes request_of(Message message, int16_t version, std::string client_id) {
   return body;
 }
 
+TEST(KafkaBroker, MetadataFindsATopicByItsIdBesideAnEmptyName) {
+  TestBroker broker;
+  broker.ask<CreateTopicsResponse>(creation("t", 1));
+  MetadataRequest request;
+  request.topics.emplace().push_back({broker.node().log().topics().find("t")->id, ""});
+  EXPECT_EQ(broker.ask<MetadataResponse>(request).topics.at(0).name, "t");
+}
+
 TEST(KafkaBroker, TextsTooLongForAnAnswerAreCut) {
   TestBroker broker;
   CreateTopicsRequest request = creation("t", 1);

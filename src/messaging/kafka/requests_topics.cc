@@ -97,6 +97,9 @@ Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request, in
       if (client.knows(name)) add(topic);
     co_return response;
   }
+  // Java's client sends an empty name beside an id.
+  for (auto& asked : *request.topics)
+    if (asked.name == "" && asked.id != Uuid()) asked.name.reset();
   drop_repeats(*request.topics,
                [](const auto& asked) { return std::pair(asked.name, asked.name ? Uuid() : asked.id); });
   for (const auto& asked : *request.topics) {
