@@ -9,6 +9,8 @@ import confluent_kafka.admin
 import kafka
 import kafka.admin
 
+SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
+
 
 def bootstrap(cluster, node=None):
     """Of one node, or of all."""
@@ -16,17 +18,24 @@ def bootstrap(cluster, node=None):
     return ",".join(f"{each['address']}:{each.get('kafka', 9092)}" for each in nodes)
 
 
-def ask(cluster, api, version, body, tagged=False, node=0):
-    """What follows the response's header. `tagged`: the version is a flexible one, whose headers end with a 0."""
+def ask(cluster, api, version, body, tagged=False, node=0, login=None):
+    """What follows the response's header. `tagged`: the version is a flexible one, whose headers end with a 0. `login`:
+    a user and a password."""
     host, port = bootstrap(cluster, node).rsplit(":", 1)
-    end = b"\0" if tagged else b""
-    request = struct.pack(">hhih", api, version, 7, -1) + end + body
     with socket.create_connection((host, int(port)), 20) as connection, connection.makefile("rb") as answers:
-        connection.sendall(struct.pack(">i", len(request)) + request)
-        (size,) = struct.unpack(">i", answers.read(4))
-        answer = answers.read(size)
-    assert answer.startswith(struct.pack(">i", 7) + end)
-    return answer[4 + len(end):]
+        def exchange(key, key_version, content, end=b""):
+            request = struct.pack(">hhih", key, key_version, 7, -1) + end + content
+            connection.sendall(struct.pack(">i", len(request)) + request)
+            (size,) = struct.unpack(">i", answers.read(4))
+            answer = answers.read(size)
+            assert answer.startswith(struct.pack(">i", 7) + end)
+            return answer[4 + len(end):]
+
+        if login:
+            plain = "\0".join(["", *login]).encode()
+            exchange(SASL_HANDSHAKE, 1, text(b"PLAIN"))
+            assert exchange(SASL_AUTHENTICATE, 0, struct.pack(">i", len(plain)) + plain).startswith(b"\0\0")
+        return exchange(api, version, body, b"\0" if tagged else b"")
 
 
 def text(value):

@@ -12,7 +12,7 @@ from kafka_clients import Confluent, Member, Python, ask, bootstrap, text
 
 OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, LEAVE_GROUP, DELETE_GROUPS, OFFSET_DELETE = 8, 9, 10, 13, 42, 47
 HEARTBEAT, DESCRIBE = 68, 69
-LOADING, NOT_COORDINATOR, UNKNOWN_MEMBER, UNSUPPORTED_VERSION = 14, 16, 25, 35
+LOADING, NOT_COORDINATOR, UNKNOWN_MEMBER, TOPIC_FORBIDDEN, UNSUPPORTED_VERSION = 14, 16, 25, 29, 35
 NON_EMPTY_GROUP, GROUP_NOT_FOUND, SUBSCRIBED, STALE_EPOCH, INVALID_REGEX = 68, 69, 86, 113, 128
 END = b"\0"  # of a struct without tagged fields
 
@@ -48,11 +48,15 @@ class Reader(io.BytesIO):
             assert self.read(1) == END
 
 
+def login_at(cluster):
+    return getattr(cluster, "login", None)
+
+
 def coordinator(cluster, group):
     """Its index among the nodes; none while there is none."""
     for node in range(len(cluster.nodes)):
         try:
-            answer = ask(cluster, FIND_COORDINATOR, 0, text(group.encode()), node=node)
+            answer = ask(cluster, FIND_COORDINATOR, 0, text(group.encode()), node=node, login=login_at(cluster))
         except OSError:
             continue  # the node was killed
         error, _, length = struct.unpack_from(">hih", answer)
@@ -61,7 +65,7 @@ def coordinator(cluster, group):
 
 def ask_coordinator(cluster, group, api, version, body, tagged=True):
     node = wait_until(lambda: (found := coordinator(cluster, group)) is not None and [found], 20, "a coordinator")[0]
-    return Reader(ask(cluster, api, version, body, tagged, node))
+    return Reader(ask(cluster, api, version, body, tagged, node, login_at(cluster)))
 
 
 class Assigned:
