@@ -159,6 +159,10 @@ class ClusterState final : public MetadataSection {
 
   /// The consensus groups of services.
   const GroupMap& groups() const { return groups_; }
+  /// Whether an operator may choose these replicas for a group: members that stay, each once. Errors: invalid_argument.
+  Status check_assignment(const std::vector<NodeId>& replicas) const;
+  /// Errors: already_exists while a node joins or leaves.
+  Status check_may_reassign() const;
 
   /// The replicas that a scope's own strategy wants for a token on a ring. Set once, before anything is applied, by the
   /// section that makes shards.
@@ -179,6 +183,11 @@ class ClusterState final : public MetadataSection {
   /// that of the command that is applied, and `down` is its Member::down_for_placement(). Returns their ids.
   std::vector<ShardId> create_groups(const std::string& scope, uint32_t first, uint32_t count, uint32_t copies,
                                      uint64_t index, const std::vector<NodeId>& down = {});
+  /// Likewise, one for each list of replicas that check_assignment() has accepted.
+  std::vector<ShardId> create_assigned_groups(const std::string& scope, uint32_t first,
+                                              const std::vector<std::vector<NodeId>>& replicas, uint64_t index);
+  /// See GroupMap::reassign. Only after check_assignment() and check_may_reassign().
+  void reassign_group(ShardId id, std::vector<NodeId> replicas);
   void drop_groups(const std::string& scope);
 
   // Encoded commands for MetadataLog::propose. Outcomes: already_exists (another change is under way, or the node is

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 #include <tuple>
+#include <utility>
 
 #include "cluster/metadata.pb.h"
 #include "cluster/node_sets.h"
@@ -118,9 +119,11 @@ void GroupMap::create(std::vector<GroupInfo> groups, const Members& members, Fea
     if (!other.wanted().empty()) ++led[other.wanted().front()];
   for (GroupInfo& group : groups) {
     std::vector<NodeId>& replicas = group.replicas;
-    placer.fill(replicas, group.copies);
-    placer.keep_majority_up(replicas, down);
-    if (!replicas.empty()) {
+    if (!group.assigned) {
+      placer.fill(replicas, group.copies);
+      placer.keep_majority_up(replicas, down);
+    }
+    if (!group.assigned && !replicas.empty()) {
       std::iter_swap(replicas.begin(), std::ranges::min_element(replicas, {}, [&](NodeId node) { return led[node]; }));
       ++led[replicas.front()];
     }
@@ -144,7 +147,7 @@ void GroupMap::aim(const Members& members, NodeId newcomer, FeatureLevel level) 
     std::vector<NodeId>& nodes = wanted[id] = group.replicas;
     std::erase_if(nodes, [&](NodeId node) { return !members.contains(node); });
     placer.fill(nodes, group.copies);
-    placer.spread(nodes);
+    if (!group.assigned) placer.spread(nodes);
     total += nodes.size();
     scopes[group.scope].replicas += nodes.size();
     scopes[group.scope].newcomers += contains(nodes, newcomer);
@@ -152,7 +155,7 @@ void GroupMap::aim(const Members& members, NodeId newcomer, FeatureLevel level) 
   // From the node that holds most, as long as the newcomer holds less than its share.
   for (auto& [id, nodes] : wanted) {
     if (!newcomer || !members.contains(newcomer) || placer.held(newcomer) >= total / members.size()) break;
-    if (contains(nodes, newcomer) || nodes.empty()) continue;
+    if (contains(nodes, newcomer) || nodes.empty() || groups_.at(id).assigned) continue;
     Share& scope = scopes[groups_.at(id).scope];
     if (level >= late_votes_feature_level && scope.newcomers * members.size() >= scope.replicas) continue;
     const NodeId busiest = placer.busiest_for(newcomer, nodes);
@@ -161,6 +164,7 @@ void GroupMap::aim(const Members& members, NodeId newcomer, FeatureLevel level) 
     ++scope.newcomers;
   }
   for (auto& [id, group] : groups_) {
+    group.reassigning = false;
     const bool stays = same_set(wanted[id], group.replicas);
     const std::vector<NodeId> target = stays ? std::vector<NodeId>() : std::move(wanted[id]);
     if (target == group.target) continue;
@@ -174,7 +178,7 @@ void GroupMap::aim(const Members& members, NodeId newcomer, FeatureLevel level) 
 void GroupMap::spread(const Members& members) {
   ReplicaPlacer placer(members, load(members), spread_feature_level);
   for (auto& [id, group] : groups_) {
-    if (group.moving()) continue;
+    if (group.moving() || group.assigned) continue;
     std::vector<NodeId> wanted = group.replicas;
     placer.spread(wanted);
     if (wanted == group.replicas) continue;
@@ -183,11 +187,32 @@ void GroupMap::spread(const Members& members) {
   }
 }
 
+void GroupMap::reassign(ShardId id, std::vector<NodeId> replicas) {
+  const auto it = groups_.find(id);
+  if (it == groups_.end()) return;
+  GroupInfo& group = it->second;
+  const bool cancels = replicas.empty();
+  if (cancels && !group.reassigning) return;
+  if (!group.moving() && replicas == group.replicas) {
+    group.assigned = true;
+    group.copies = static_cast<uint32_t>(replicas.size());
+    return;
+  }
+  // A cancelled move may have changed the voters already, so the group moves back.
+  group.target = cancels ? group.replicas : std::move(replicas);
+  group.reassigning = !cancels;
+  ++group.epoch.value;
+}
+
 void GroupMap::moved(ShardId id, Epoch epoch) {
   auto it = groups_.find(id);
   if (it == groups_.end() || !it->second.moving() || it->second.epoch != epoch) return;
   it->second.replicas = std::move(it->second.target);
   it->second.target.clear();
+  if (std::exchange(it->second.reassigning, false)) {
+    it->second.assigned = true;
+    it->second.copies = static_cast<uint32_t>(it->second.replicas.size());
+  }
   it->second.copied = false;
   ++it->second.epoch.value;
 }
@@ -220,6 +245,8 @@ void GroupMap::to_proto(const GroupInfo& group, meta::Group& out) {
   out.set_leader(group.leader.value);
   out.set_term(group.term);
   out.set_copied(group.copied);
+  out.set_assigned(group.assigned);
+  out.set_reassigning(group.reassigning);
 }
 
 void GroupMap::add_from_proto(const meta::Group& in) {
@@ -235,6 +262,8 @@ void GroupMap::add_from_proto(const meta::Group& in) {
   group.leader = NodeId{in.leader()};
   group.term = in.term();
   group.copied = in.copied();
+  group.assigned = in.assigned();
+  group.reassigning = in.reassigning();
 }
 
 }  // namespace asterism

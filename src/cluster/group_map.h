@@ -29,7 +29,9 @@ struct GroupInfo {
   uint64_t made = 0;             // when, as index in the metadata log
   NodeId leader;                 // the latest that told of itself, and its term
   uint64_t term = 0;
-  bool copied = false;  // its target has caught up, and waits for the end of a join to get its vote
+  bool copied = false;       // its target has caught up, and waits for the end of a join to get its vote
+  bool assigned = false;     // an operator chose its replicas: it moves only when one of their nodes leaves
+  bool reassigning = false;  // an operator chose its target
 
   bool moving() const { return !target.empty(); }
   /// What its voters shall be.
@@ -52,14 +54,18 @@ class GroupMap {
   // `level` is the cluster's: a replayed log must give the places that it gave at first.
 
   /// Places each group in distinct datacenters and racks as far as there are enough, on the members with the fewest.
-  /// Members that are `down` get only a minority of a group's replicas, as far as there are others.
+  /// Members that are `down` get only a minority of a group's replicas, as far as there are others. Groups that
+  /// are `assigned` keep the replicas that they come with.
   void create(std::vector<GroupInfo> groups, const Members& members, FeatureLevel level = newest_feature_level,
               const std::vector<NodeId>& down = {});
   void drop(const std::string& scope);
   /// Has groups move so that they lie on these members alone. `newcomer` gets its share of them; 0: no newcomer.
+  /// Cancels all reassignments.
   void aim(const Members& members, NodeId newcomer, FeatureLevel level = newest_feature_level);
   /// Has the groups move that stand still and can be spread better.
   void spread(const Members& members);
+  /// Has the group move to these replicas, whose number is its `copies` once it has arrived. None: cancels that.
+  void reassign(ShardId id, std::vector<NodeId> replicas);
   /// The group's voters are its target. Nothing happens where it has moved on since that epoch.
   void moved(ShardId id, Epoch epoch);
   /// Likewise where its target has caught up.

@@ -179,5 +179,39 @@ TEST(GroupMap, AMoveThatIsGivenUpGoesBack) {
   EXPECT_EQ(map.find(before.id)->replicas, before.replicas);
 }
 
+TEST(GroupMap, AReassignedGroupMovesAgainOnlyWhenOneOfItsNodesLeaves) {
+  GroupMap map;
+  create(map, 6, members({1, 2, 3}, 2));
+  const std::vector chosen{NodeId{3}, NodeId{1}};  // in one rack
+  for (uint64_t i = 1; i <= 6; ++i) map.reassign(ShardId{i}, chosen);
+  move_all(map);
+  map.spread(members({1, 2, 3}, 2));
+  map.aim(members({1, 2, 3, 4}, 2), NodeId{4});
+  EXPECT_EQ(map.moving(), 0u);
+  EXPECT_EQ(map.find(ShardId{1})->replicas, chosen);
+  map.aim(members({2, 3}, 2), {});
+  EXPECT_EQ(map.find(ShardId{1})->target, (std::vector{NodeId{3}, NodeId{2}}));
+}
+
+TEST(GroupMap, ACancelledReassignmentMovesBack) {
+  for (const bool by_change_of_members : {false, true}) {
+    GroupMap map;
+    create(map, 1, members({1, 2, 3}), 2);
+    const GroupInfo& group = *map.find(ShardId{1});
+    const std::vector<NodeId> before = group.replicas;
+    map.reassign(group.id, {NodeId{3}});
+    const Epoch cancelled = group.epoch;
+    if (by_change_of_members)
+      map.aim(members({1, 2, 3, 4}), {});
+    else
+      map.reassign(group.id, {});
+    map.moved(group.id, cancelled);
+    EXPECT_EQ(group.target, before);
+    move_all(map);
+    EXPECT_EQ(group.copies, 2u);
+    EXPECT_FALSE(group.assigned);
+  }
+}
+
 }  // namespace group_map_test
 }  // namespace asterism

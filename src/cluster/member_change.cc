@@ -399,6 +399,47 @@ std::vector<ShardId> ClusterState::create_groups(const std::string& scope, uint3
   return made;
 }
 
+Status ClusterState::check_assignment(const std::vector<NodeId>& replicas) const {
+  if (replicas.empty()) return fail(ErrorCode::invalid_argument, "the list of replicas is empty");
+  std::set<NodeId> seen;
+  for (const NodeId node : replicas) {
+    if (!nodes_.contains(node)) return fail(ErrorCode::invalid_argument, "node {} is no member", node.value);
+    if (change_ && !change_->cancelled && change_->leaves == node)
+      return fail(ErrorCode::invalid_argument, "node {} is leaving the cluster", node.value);
+    if (!seen.insert(node).second) return fail(ErrorCode::invalid_argument, "node {} is named twice", node.value);
+  }
+  return {};
+}
+
+Status ClusterState::check_may_reassign() const {
+  if (change_ && change_->moves) return {};  // a balancing step moves no groups
+  return check_no_change();
+}
+
+std::vector<ShardId> ClusterState::create_assigned_groups(const std::string& scope, uint32_t first,
+                                                          const std::vector<std::vector<NodeId>>& replicas,
+                                                          uint64_t index) {
+  std::vector<GroupInfo> groups;
+  std::vector<ShardId> made;
+  for (const std::vector<NodeId>& nodes : replicas) {
+    GroupInfo& group = groups.emplace_back();
+    group.id = ShardId{next_shard_++};
+    group.scope = scope;
+    group.number = first++;
+    group.copies = static_cast<uint32_t>(nodes.size());
+    group.replicas = nodes;
+    group.assigned = true;
+    group.made = index;
+    made.push_back(group.id);
+  }
+  groups_.create(std::move(groups), future_members(), placement_level());
+  return made;
+}
+
+void ClusterState::reassign_group(ShardId id, std::vector<NodeId> replicas) {
+  groups_.reassign(id, std::move(replicas));
+}
+
 void ClusterState::drop_groups(const std::string& scope) {
   groups_.drop(scope);
   finish_if_done();
