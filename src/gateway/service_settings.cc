@@ -34,6 +34,8 @@ Status ServiceSettings::check(const ServiceSetting& setting) const {
                 setting.most);
   }
   const std::string_view value = text(setting);
+  if (setting.type == ServiceSetting::Type::flag && value != "true" && value != "false")
+    return fail(ErrorCode::invalid_argument, "{} must be true or false", setting.name);
   if (value.size() > text_bytes_max)
     return fail(ErrorCode::invalid_argument, "{} must have at most {} bytes", setting.name, text_bytes_max);
   if (!setting.choices.empty() && std::ranges::find(setting.choices, value) == setting.choices.end())

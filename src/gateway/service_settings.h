@@ -10,7 +10,7 @@
 namespace asterism {
 
 struct ServiceSetting {
-  enum class Type : uint8_t { text, number };
+  enum class Type : uint8_t { text, number, flag };  // a flag is "true" or "false"
 
   std::string_view name;  // in node.toml
   Type type = Type::text;
@@ -34,6 +34,7 @@ class ServiceSettings {
   std::string_view text(const ServiceSetting& setting) const;
   /// None if there is neither a value nor a default.
   std::optional<uint64_t> number(const ServiceSetting& setting) const;
+  bool flag(const ServiceSetting& setting) const { return text(setting) == "true"; }
   /// Whether it differs from the default.
   bool is_set(const ServiceSetting& setting) const { return values_.contains(setting.name); }
   /// Takes any value: see check().

@@ -216,6 +216,9 @@ Result<ServiceSettings> read_settings(TableReader& in) {
     if (setting->type == ServiceSetting::Type::number) {
       TRY(const auto number, in.count_if_any(setting->name));
       if (number) settings.set(*setting, std::to_string(*number));
+    } else if (setting->type == ServiceSetting::Type::flag) {
+      TRY(const bool flag, in.flag_or(setting->name, setting->standard == "true"));
+      settings.set(*setting, fmt::to_string(flag));
     } else {
       TRY(const std::string text, in.text_or(setting->name, std::string(setting->standard)));
       settings.set(*setting, text);
@@ -238,7 +241,7 @@ std::string format_services(const NodeConfig& config) {
   for (const ServiceSetting* setting : all_settings()) {
     if (!config.settings.is_set(*setting)) continue;
     std::ostringstream value;
-    if (setting->type == ServiceSetting::Type::number)
+    if (setting->type != ServiceSetting::Type::text)
       value << config.settings.text(*setting);
     else
       value << toml::toml_formatter(toml::value<std::string>(config.settings.text(*setting)),

@@ -53,6 +53,7 @@ TEST(Services, TheDocsListExactlyTheirSettings) {
     if (setting->type == ServiceSetting::Type::number)
       values = fmt::format("{} {}", setting->least,
                            setting->most == INT64_MAX ? "or more" : fmt::format("to {}", setting->most));
+    if (setting->type == ServiceSetting::Type::flag) values = "true, false";
     rows.push_back(
         fmt::format("{} | {} | {} | {}", setting->name, or_none(setting->option), values, or_none(setting->standard)));
   }

@@ -17,6 +17,7 @@ static void add_setting_option(CLI::App& up, const ServiceSetting& setting, Clus
   CLI::Option* option = setting.type == ServiceSetting::Type::number
                             ? up.add_option_function<uint64_t>(name, take, help)
                             : up.add_option_function<std::string>(name, take, help);
+  if (setting.type == ServiceSetting::Type::flag) option->check(CLI::IsMember({"true", "false"}));
   if (!setting.choices.empty())
     option->check(CLI::IsMember(std::vector<std::string>(setting.choices.begin(), setting.choices.end())));
   if (setting.needs != nullptr) option->needs(std::string(setting.needs->option));
