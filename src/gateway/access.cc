@@ -6,6 +6,7 @@
 
 #include "gateway/access.pb.h"
 #include "gateway/all_chain_users.h"
+#include "gateway/resource_pattern.h"
 
 namespace asterism {
 namespace {
@@ -19,10 +20,29 @@ void to_proto(const PasswordVerifier& verifier, access::Verifier& out) {
   out.set_iterations(verifier.iterations);
   out.set_stored_key(verifier.stored_key);
   out.set_server_key(verifier.server_key);
+  out.set_sha512(verifier.hash == ScramHash::sha512);
 }
 
+ScramHash hash_of(bool sha512) { return sha512 ? ScramHash::sha512 : ScramHash::sha256; }
+
 PasswordVerifier from_proto(const access::Verifier& in) {
-  return {in.salt(), in.iterations(), in.stored_key(), in.server_key()};
+  return {in.salt(), in.iterations(), in.stored_key(), in.server_key(), hash_of(in.sha512())};
+}
+
+using StoredGrants = google::protobuf::RepeatedPtrField<access::Grant>;
+
+void to_proto(const Grants& grants, StoredGrants& out) {
+  for (const auto& [resource, permissions] : grants) {
+    auto& grant = *out.Add();
+    grant.set_resource(resource);
+    grant.set_permissions(permissions.bits());
+  }
+}
+
+Grants from_proto(const StoredGrants& in) {
+  Grants grants;
+  for (const auto& grant : in) grants[grant.resource()] = PermissionSet::from_bits(grant.permissions());
+  return grants;
 }
 
 void to_proto(const Role& role, access::Role& out) {
@@ -30,13 +50,10 @@ void to_proto(const Role& role, access::Role& out) {
   out.set_login(role.login);
   out.set_superuser(role.superuser);
   if (role.password) to_proto(*role.password, *out.mutable_password());
+  if (role.other_password) to_proto(*role.other_password, *out.mutable_other_password());
   for (const auto& [option, value] : role.options) (*out.mutable_options())[option] = value;
   for (const std::string& parent : role.member_of) out.add_member_of(parent);
-  for (const auto& [resource, permissions] : role.grants) {
-    auto& grant = *out.add_grants();
-    grant.set_resource(resource);
-    grant.set_permissions(permissions.bits());
-  }
+  to_proto(role.grants, *out.mutable_grants());
 }
 
 Role from_proto(const access::Role& in) {
@@ -45,9 +62,10 @@ Role from_proto(const access::Role& in) {
   role.login = in.login();
   role.superuser = in.superuser();
   if (in.has_password()) role.password = from_proto(in.password());
+  if (in.has_other_password()) role.other_password = from_proto(in.other_password());
   role.options = {in.options().begin(), in.options().end()};
   role.member_of = {in.member_of().begin(), in.member_of().end()};
-  for (const auto& grant : in.grants()) role.grants[grant.resource()] = PermissionSet::from_bits(grant.permissions());
+  role.grants = from_proto(in.grants());
   return role;
 }
 
@@ -57,6 +75,7 @@ RoleChange from_proto(const access::AccessCommand::Alter& in) {
   if (in.has_login()) change.login = in.login();
   if (in.has_superuser()) change.superuser = in.superuser();
   if (in.has_password()) change.password = from_proto(in.password());
+  if (in.has_other_password()) change.other_password = from_proto(in.other_password());
   if (in.set_options()) change.options.emplace(in.options().begin(), in.options().end());
   return change;
 }
@@ -86,6 +105,60 @@ void add_all_chain_users(std::map<std::string, Role, std::less<>>& roles) {
   roles.emplace(all_chain_users, std::move(role));
 }
 
+Status check_resource(std::string_view resource) {
+  if (!resource.empty() && resource.size() <= resource_bytes_max) return {};
+  return fail(ErrorCode::invalid_argument, "a resource has 1 to {} bytes", resource_bytes_max);
+}
+
+void revoke_from(Grants& grants, const std::string& resource, PermissionSet permissions) {
+  const auto it = grants.find(resource);
+  if (it == grants.end()) return;
+  it->second.remove(permissions);
+  if (it->second.empty()) grants.erase(it);
+}
+
+Status apply_to(Grants& grants, const access::AccessCommand::ChangeGrants& change) {
+  Grants changed = grants;
+  for (const auto& [resource, permissions] : from_proto(change.revoked().grants()))
+    revoke_from(changed, resource, permissions);
+  for (const auto& [resource, permissions] : from_proto(change.granted().grants())) {
+    TRY_STATUS(check_resource(resource));
+    changed[resource].add(permissions);
+  }
+  if (changed.size() > AccessState::grants_max)
+    return fail(ErrorCode::too_large, "a role has grants on at most {} resources", AccessState::grants_max);
+  grants = std::move(changed);
+  return {};
+}
+
+void remove_verifier(Role& role, ScramHash hash) {
+  if (role.other_password && role.other_password->hash == hash) role.other_password.reset();
+  if (role.password && role.password->hash == hash) role.password = std::exchange(role.other_password, std::nullopt);
+}
+
+void apply_to(Role& role, const access::AccessCommand::ChangeVerifiers& change) {
+  if (!role.password && !change.set().empty()) role.login = true;
+  for (const bool sha512 : change.removed_sha512()) remove_verifier(role, hash_of(sha512));
+  for (const access::Verifier& verifier : change.set()) {
+    remove_verifier(role, hash_of(verifier.sha512()));
+    role.other_password = std::exchange(role.password, from_proto(verifier));
+  }
+}
+
+/// Nodes of earlier releases ignore the field, and all nodes must apply a command alike.
+void drop_other_password(access::AccessCommand& command) {
+  if (command.has_create()) command.mutable_create()->clear_other_password();
+  if (command.has_found()) command.mutable_found()->clear_other_password();
+  if (command.has_alter()) command.mutable_alter()->clear_other_password();
+}
+
+void add_grants(Rights& rights, const Grants& grants) {
+  for (const auto& [resource, permissions] : grants) {
+    rights.grants[resource].add(permissions);
+    if (is_prefix_path(resource)) rights.prefix_lengths.insert(resource.size());
+  }
+}
+
 Bytes serialized(const access::AccessCommand& command) { return command.SerializeAsString(); }
 
 }  // namespace
@@ -107,12 +180,32 @@ std::optional<uint32_t> parse_requests_per_second(std::string_view text) {
   return number;
 }
 
+const PasswordVerifier* Role::verifier(ScramHash hash) const {
+  if (password && password->hash == hash) return &*password;
+  return other_password ? &*other_password : nullptr;
+}
+
 bool Rights::allow(Permission permission, std::string_view resource) const {
   if (superuser) return true;
-  return any_of_path(resource, [&](std::string_view path) {
+  const auto is_granted = [&](std::string_view path) {
     auto it = grants.find(path);
     return it != grants.end() && it->second.has(permission);
+  };
+  if (any_of_path(resource, is_granted)) return true;
+  if (prefix_lengths.empty()) return false;
+  const std::string longest = longest_prefix_path(resource);
+  return std::ranges::any_of(prefix_lengths, [&](size_t length) {
+    const std::string_view path = std::string_view(longest).substr(0, length);
+    return is_prefix_path(path) && is_granted(path);
   });
+}
+
+Grants AccessState::default_grants_to_everyone() { return {{std::string(group_resources), {Permission::read}}}; }
+
+Status AccessState::check_acl_level() const {
+  if (!level_ || level_() >= acl_feature_level) return {};
+  return fail(ErrorCode::unsupported, "this needs feature level {}, and the cluster is at {}: upgrade all nodes",
+              acl_feature_level, level_());
 }
 
 void Principal::refresh() const {
@@ -138,12 +231,13 @@ RightsPtr AccessState::rights(std::string_view name) const {
   if (self == nullptr) return made;
   made->exists = true;
   made->login = self->login;
+  add_grants(*made, everyone_);
   std::deque<const Role*> waiting{self};
   made->roles.insert(self->name);
   for (; !waiting.empty(); waiting.pop_front()) {
     const Role& one = *waiting.front();
     made->superuser |= one.superuser;
-    for (const auto& [resource, permissions] : one.grants) made->grants[resource].add(permissions);
+    add_grants(*made, one.grants);
     for (const std::string& parent : one.member_of)
       if (const Role* found = role(parent); found != nullptr && made->roles.insert(parent).second)
         waiting.push_back(found);
@@ -163,6 +257,7 @@ Status AccessState::change(BytesView command) {
   access::AccessCommand parsed;
   if (!parsed.ParseFromArray(command.data(), static_cast<int>(command.size())))
     return fail(ErrorCode::invalid_argument, "malformed access command");
+  if (!check_acl_level()) drop_other_password(parsed);
   const bool keeps_chains_open = roles_.empty() && !parsed.guards_chains();
   switch (parsed.command_case()) {
     case access::AccessCommand::kCreate:
@@ -180,8 +275,7 @@ Status AccessState::change(BytesView command) {
     case access::AccessCommand::kPermit: {
       const auto& grant = parsed.permit().grant();
       TRY(Role * role, find(parsed.permit().role()));
-      if (grant.resource().empty() || grant.resource().size() > resource_bytes_max)
-        return fail(ErrorCode::invalid_argument, "a resource has 1 to {} bytes", resource_bytes_max);
+      TRY_STATUS(check_resource(grant.resource()));
       if (role->grants.size() >= grants_max && !role->grants.contains(grant.resource()))
         return fail(ErrorCode::too_large, "role {} has grants on {} resources already", role->name, grants_max);
       role->grants[grant.resource()].add(PermissionSet::from_bits(grant.permissions()));
@@ -190,10 +284,19 @@ Status AccessState::change(BytesView command) {
     case access::AccessCommand::kForbid: {
       const auto& grant = parsed.forbid().grant();
       TRY(Role * role, find(parsed.forbid().role()));
-      auto it = role->grants.find(grant.resource());
-      if (it == role->grants.end()) return {};
-      it->second.remove(PermissionSet::from_bits(grant.permissions()));
-      if (it->second.empty()) role->grants.erase(it);
+      revoke_from(role->grants, grant.resource(), PermissionSet::from_bits(grant.permissions()));
+      return {};
+    }
+    case access::AccessCommand::kChangeGrants: {
+      TRY_STATUS(check_acl_level());
+      if (!parsed.change_grants().has_role()) return apply_to(everyone_, parsed.change_grants());
+      TRY(Role * role, find(parsed.change_grants().role()));
+      return apply_to(role->grants, parsed.change_grants());
+    }
+    case access::AccessCommand::kChangeVerifiers: {
+      TRY_STATUS(check_acl_level());
+      TRY(Role * role, find(parsed.change_verifiers().role()));
+      apply_to(*role, parsed.change_verifiers());
       return {};
     }
     case access::AccessCommand::kForget:
@@ -244,7 +347,10 @@ Status AccessState::alter_now(const RoleChange& change) {
   if (change.options) TRY_STATUS(check_options(*change.options));
   if (change.login) role->login = *change.login;
   if (change.superuser) role->superuser = *change.superuser;
-  if (change.password) role->password = change.password;
+  if (change.password) {
+    role->password = change.password;
+    role->other_password = change.other_password;
+  }
   if (change.options) role->options = *change.options;
   return {};
 }
@@ -276,14 +382,16 @@ Status AccessState::leave_now(const std::string& name, const std::string& member
 }
 
 void AccessState::forget_now(const std::string& resource) {
-  for (auto& [name, role] : roles_)
-    std::erase_if(role.grants, [&](const auto& grant) { return is_below(grant.first, resource); });
+  const auto is_gone = [&](const auto& grant) { return is_below(grant.first, resource); };
+  for (auto& [name, role] : roles_) std::erase_if(role.grants, is_gone);
+  std::erase_if(everyone_, is_gone);
 }
 
 Bytes AccessState::snapshot() const {
   access::AccessSnapshot out;
   for (const auto& [name, role] : roles_) to_proto(role, *out.add_roles());
   out.set_guards_chains(!roles_.empty());
+  if (everyone_ != default_grants_to_everyone()) to_proto(everyone_, *out.mutable_everyone()->mutable_grants());
   tokens_.save(out);
   return out.SerializeAsString();
 }
@@ -295,6 +403,7 @@ Status AccessState::restore(BytesView snapshot) {
   roles_.clear();
   for (const auto& role : in.roles()) roles_.emplace(role.name(), from_proto(role));
   if (!roles_.empty() && !in.guards_chains()) add_all_chain_users(roles_);
+  everyone_ = in.has_everyone() ? from_proto(in.everyone().grants()) : default_grants_to_everyone();
   tokens_.load(in);
   ++version_;
   rights_.clear();
@@ -324,6 +433,7 @@ Bytes AccessState::alter(const RoleChange& change) {
   if (change.login) out.set_login(*change.login);
   if (change.superuser) out.set_superuser(*change.superuser);
   if (change.password) to_proto(*change.password, *out.mutable_password());
+  if (change.other_password) to_proto(*change.other_password, *out.mutable_other_password());
   out.set_set_options(change.options.has_value());
   if (change.options)
     for (const auto& [option, value] : *change.options) (*out.mutable_options())[option] = value;
@@ -369,6 +479,25 @@ Bytes AccessState::permit(const std::string& role, const std::string& resource, 
 Bytes AccessState::forbid(const std::string& role, const std::string& resource, PermissionSet permissions) {
   access::AccessCommand command;
   return permissions_command(command, *command.mutable_forbid(), role, resource, permissions);
+}
+
+Bytes AccessState::change_grants(const std::optional<std::string>& role, const Grants& revoked, const Grants& granted) {
+  access::AccessCommand command;
+  auto& out = *command.mutable_change_grants();
+  if (role) out.set_role(*role);
+  to_proto(revoked, *out.mutable_revoked()->mutable_grants());
+  to_proto(granted, *out.mutable_granted()->mutable_grants());
+  return serialized(command);
+}
+
+Bytes AccessState::change_verifiers(const std::string& role, const std::vector<ScramHash>& removed,
+                                    const std::vector<PasswordVerifier>& set) {
+  access::AccessCommand command;
+  auto& out = *command.mutable_change_verifiers();
+  out.set_role(role);
+  for (const ScramHash hash : removed) out.add_removed_sha512(hash == ScramHash::sha512);
+  for (const PasswordVerifier& verifier : set) to_proto(verifier, *out.add_set());
+  return serialized(command);
 }
 
 Bytes AccessState::forget(const std::string& resource) {

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "gateway/all_chain_users.h"
+#include "gateway/resource_pattern.h"
 
 namespace asterism {
 namespace access_test {
@@ -204,6 +205,62 @@ TEST_F(AccessTest, MalformedCommandsChangeNothing) {
   EXPECT_EQ(apply(AccessState::permit("nobody", "data", {Permission::read})), "not_found");
   EXPECT_EQ(apply(AccessState::alter({.name = "nobody"})), "not_found");
   EXPECT_EQ(state.snapshot(), before);
+}
+
+TEST_F(AccessTest, APrefixCoversTheNamesThatBeginWithIt) {
+  make("ada");
+  const std::string prefix = ResourcePattern::from_text("groups", "app/*").path();
+  EXPECT_EQ(apply(AccessState::change_grants("ada", {}, {{prefix, {Permission::drop}}})), "");
+  const auto may_drop = [&](const char* kind, const char* text) {
+    return allow("ada", Permission::drop, ResourcePattern::from_text(kind, text).path().c_str());
+  };
+  for (const char* covered : {"app/", "app/one/two", "app/*", "app/one*"})
+    EXPECT_TRUE(may_drop("groups", covered)) << covered;
+  for (const char* other : {"app", "app%2F", "app*", "*", "/app/"}) EXPECT_FALSE(may_drop("groups", other)) << other;
+  EXPECT_FALSE(may_drop("topics", "app/one"));
+  EXPECT_EQ(apply(AccessState::forget(named_resource("groups", "app/"))), "");
+  EXPECT_TRUE(may_drop("groups", "app/one"));
+}
+
+TEST_F(AccessTest, NamesOfResourcesComeBackAsTheyWereWritten) {
+  for (const char* text : {"*", "a", "a*", "a\\*", "a**", "/", "//*", "%2F", "%25*", "a*b"})
+    EXPECT_EQ(ResourcePattern::from_path(ResourcePattern::from_text("groups", text).path()).text(), text);
+}
+
+TEST_F(AccessTest, EveryoneJoinsGroupsUntilThatIsRevoked) {
+  make("ada");
+  const Bytes untouched = state.snapshot();
+  EXPECT_TRUE(allow("ada", Permission::read, "groups/g"));
+  EXPECT_EQ(apply(AccessState::change_grants({}, {{"groups", everything}}, {})), "");
+  ASSERT_TRUE(state.restore(state.snapshot()));
+  EXPECT_FALSE(allow("ada", Permission::read, "groups/g"));
+  ASSERT_TRUE(state.restore(untouched));
+  EXPECT_TRUE(allow("ada", Permission::read, "groups/g"));
+}
+
+TEST_F(AccessTest, TheVerifierThatWasSetLastChecksPasswords) {
+  make("ada");
+  const PasswordVerifier added = make_verifier("new", "salt", 4096, ScramHash::sha512);
+  EXPECT_EQ(apply(AccessState::change_verifiers("ada", {}, {added})), "");
+  ASSERT_TRUE(state.restore(state.snapshot()));
+  EXPECT_TRUE(password_fits(*state.role("ada")->password, "new"));
+  EXPECT_NE(state.role("ada")->verifier(ScramHash::sha256), nullptr);
+  EXPECT_EQ(apply(AccessState::change_verifiers("ada", {ScramHash::sha512}, {})), "");
+  EXPECT_EQ(state.role("ada")->password->hash, ScramHash::sha256);
+  EXPECT_EQ(state.role("ada")->verifier(ScramHash::sha512), nullptr);
+}
+
+TEST_F(AccessTest, ALowerLevelStoresNothingNew) {
+  state.follow_level([] { return acl_feature_level - 1; });
+  make("ada");
+  const auto pair = parse_verifiers(format_new_verifiers("new", "salt"));
+  ASSERT_TRUE(pair && pair->other_password);
+  EXPECT_EQ(
+      apply(AccessState::alter({.name = "ada", .password = pair->password, .other_password = pair->other_password})),
+      "");
+  EXPECT_EQ(state.role("ada")->verifier(ScramHash::sha512), nullptr);
+  EXPECT_EQ(apply(AccessState::change_verifiers("ada", {}, {*pair->other_password})), "unsupported");
+  EXPECT_EQ(apply(AccessState::change_grants({}, {{"groups", everything}}, {})), "unsupported");
 }
 
 }  // namespace access_test

@@ -106,11 +106,13 @@ Status Authenticator::record(const std::string& name, const Address& from, Statu
   return outcome;
 }
 
-PasswordVerifier Authenticator::verifier_of(const std::string& name) const {
+PasswordVerifier Authenticator::verifier_of(const std::string& name, ScramHash hash) const {
   const Role* role = state_.role(name);
-  if (role != nullptr && role->password) return *role->password;
+  if (role != nullptr && role->verifier(hash) != nullptr) return *role->verifier(hash);
   PasswordVerifier nobody = nobody_;
-  nobody.salt = hmac_sha256(nobody_.stored_key, name).substr(0, password_salt_bytes);
+  nobody.hash = hash;
+  nobody.iterations = iterations_for(hash, nobody_.iterations);
+  nobody.salt = hmac(hash, nobody_.stored_key, name).substr(0, password_salt_bytes);
   return nobody;
 }
 
@@ -120,13 +122,13 @@ Status Authenticator::note_login(const std::string& name, const Address& from, S
   return record(name, from, std::move(outcome));
 }
 
-Task<Result<PasswordVerifier>> Authenticator::verifier(std::string password) {
+Task<Result<PasswordVerifier>> Authenticator::verifier(std::string password, ScramHash hash) {
   if (password.empty() || password.size() > password_bytes_max || password.contains('\0'))
     co_return fail(ErrorCode::invalid_argument, "a password has 1 to {} bytes, none of them 0", password_bytes_max);
   auto made = std::make_shared<PasswordVerifier>();
   CO_TRY_STATUS(co_await run([made, password = std::move(password), salt = random_bytes(random_, password_salt_bytes),
-                              iterations = options_.iterations] {
-    *made = make_verifier(password, salt, iterations);
+                              iterations = iterations_for(hash, options_.iterations), hash] {
+    *made = make_verifier(password, salt, iterations, hash);
     return Status();
   }));
   co_return std::move(*made);

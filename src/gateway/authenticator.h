@@ -40,14 +40,14 @@ class Authenticator {
   /// again when the password has changed.
   Task<Status> log_in_for_request(std::string name, std::string password, Address from);
 
-  /// For logins whose password does not travel: what is stored of it or, where there is no such user, something that
-  /// fits nothing and is the same each time.
-  PasswordVerifier verifier_of(const std::string& name) const;
+  /// For logins whose password does not travel: what is stored of it or, where there is no such user or verifier,
+  /// something that fits nothing and is the same each time.
+  PasswordVerifier verifier_of(const std::string& name, ScramHash hash = ScramHash::sha256) const;
   /// Such a login has ended: says whether the user may log in, and records it.
   Status note_login(const std::string& name, const Address& from, Status outcome);
 
   /// For a new password, with a salt of its own. Errors: invalid_argument, overloaded.
-  Task<Result<PasswordVerifier>> verifier(std::string password);
+  Task<Result<PasswordVerifier>> verifier(std::string password, ScramHash hash = ScramHash::sha256);
 
   const Audit& audit() const { return audit_; }
   const AuthenticatorCounters& counters() const { return counters_; }

@@ -13,47 +13,61 @@
 namespace asterism {
 namespace {
 
-constexpr size_t hash_bytes = 32;
 constexpr uint32_t iterations_least = 4'096, iterations_most = 10'000'000;
-constexpr std::string_view mechanism = "SCRAM-SHA-256";
 
 const unsigned char* octets(BytesView bytes) { return reinterpret_cast<const unsigned char*>(bytes.data()); }
 unsigned char* octets(Bytes& bytes) { return reinterpret_cast<unsigned char*>(bytes.data()); }
 
+const EVP_MD* algorithm_of(ScramHash hash) { return hash == ScramHash::sha256 ? EVP_sha256() : EVP_sha512(); }
+
 /// SaltedPassword := Hi(password, salt, i)
-Bytes salted_password(std::string_view password, BytesView salt, uint32_t iterations) {
-  Bytes out(hash_bytes, '\0');
+Bytes salted_password(std::string_view password, BytesView salt, uint32_t iterations, ScramHash hash) {
+  Bytes out(digest_bytes(hash), '\0');
   const int done =
       PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), octets(salt), static_cast<int>(salt.size()),
-                        static_cast<int>(iterations), EVP_sha256(), static_cast<int>(out.size()), octets(out));
+                        static_cast<int>(iterations), algorithm_of(hash), static_cast<int>(out.size()), octets(out));
   ASSERT(done == 1);
   return out;
 }
 
 }  // namespace
 
-Bytes hmac_sha256(BytesView key, BytesView text) {
-  Bytes out(hash_bytes, '\0');
-  const void* done =
-      HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), octets(text), text.size(), octets(out), nullptr);
+std::string_view mechanism_name(ScramHash hash) {
+  return hash == ScramHash::sha256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512";
+}
+
+size_t digest_bytes(ScramHash hash) { return hash == ScramHash::sha256 ? 32 : 64; }
+
+Bytes hmac(ScramHash hash, BytesView key, BytesView text) {
+  Bytes out(digest_bytes(hash), '\0');
+  const void* done = HMAC(algorithm_of(hash), key.data(), static_cast<int>(key.size()), octets(text), text.size(),
+                          octets(out), nullptr);
   ASSERT(done != nullptr);
   return out;
 }
 
-Bytes sha256(BytesView text) {
-  Bytes out(hash_bytes, '\0');
-  const int done = EVP_Digest(text.data(), text.size(), octets(out), nullptr, EVP_sha256(), nullptr);
+Bytes digest(ScramHash hash, BytesView text) {
+  Bytes out(digest_bytes(hash), '\0');
+  const int done = EVP_Digest(text.data(), text.size(), octets(out), nullptr, algorithm_of(hash), nullptr);
   ASSERT(done == 1);
   return out;
 }
 
-PasswordVerifier make_verifier(std::string_view password, BytesView salt, uint32_t iterations) {
-  const Bytes salted = salted_password(password, salt, iterations);
-  return {Bytes(salt), iterations, sha256(hmac_sha256(salted, "Client Key")), hmac_sha256(salted, "Server Key")};
+Bytes hmac_sha256(BytesView key, BytesView text) { return hmac(ScramHash::sha256, key, text); }
+
+Bytes sha256(BytesView text) { return digest(ScramHash::sha256, text); }
+
+PasswordVerifier verifier_from_salted(BytesView salted, BytesView salt, uint32_t iterations, ScramHash hash) {
+  return {Bytes(salt), iterations, digest(hash, hmac(hash, salted, "Client Key")), hmac(hash, salted, "Server Key"),
+          hash};
+}
+
+PasswordVerifier make_verifier(std::string_view password, BytesView salt, uint32_t iterations, ScramHash hash) {
+  return verifier_from_salted(salted_password(password, salt, iterations, hash), salt, iterations, hash);
 }
 
 bool password_fits(const PasswordVerifier& verifier, std::string_view password) {
-  const PasswordVerifier given = make_verifier(password, verifier.salt, verifier.iterations);
+  const PasswordVerifier given = make_verifier(password, verifier.salt, verifier.iterations, verifier.hash);
   return equal_in_constant_time(given.stored_key, verifier.stored_key);
 }
 
@@ -62,7 +76,7 @@ bool equal_in_constant_time(BytesView a, BytesView b) {
 }
 
 std::string format_verifier(const PasswordVerifier& verifier) {
-  return fmt::format("{}${}:{}${}:{}", mechanism, verifier.iterations, to_base64(verifier.salt),
+  return fmt::format("{}${}:{}${}:{}", mechanism_name(verifier.hash), verifier.iterations, to_base64(verifier.salt),
                      to_base64(verifier.stored_key), to_base64(verifier.server_key));
 }
 
@@ -78,15 +92,37 @@ Result<PasswordVerifier> parse_verifier(std::string_view text) {
   }
   parts[4] = text;
   PasswordVerifier verifier;
+  if (parts[0] == mechanism_name(ScramHash::sha512)) verifier.hash = ScramHash::sha512;
+  const size_t hash_bytes = digest_bytes(verifier.hash);
   const char* end = parts[1].data() + parts[1].size();
   const auto number = std::from_chars(parts[1].data(), end, verifier.iterations);
-  const bool fits = parts[0] == mechanism && number.ec == std::errc() && number.ptr == end &&
+  const bool fits = parts[0] == mechanism_name(verifier.hash) && number.ec == std::errc() && number.ptr == end &&
                     verifier.iterations >= iterations_least && verifier.iterations <= iterations_most &&
                     from_base64(parts[2], verifier.salt) && from_base64(parts[3], verifier.stored_key) &&
                     from_base64(parts[4], verifier.server_key) && verifier.stored_key.size() == hash_bytes &&
                     verifier.server_key.size() == hash_bytes;
   if (!fits) return fail(ErrorCode::invalid_argument, "this is no SCRAM-SHA-256 verifier");
   return verifier;
+}
+
+std::string format_new_verifiers(std::string_view password, BytesView salt) {
+  constexpr ScramHash other = ScramHash::sha512;
+  return format_verifier(make_verifier(password, salt)) + ' ' +
+         format_verifier(make_verifier(password, salt, iterations_for(other), other));
+}
+
+Result<VerifierPair> parse_verifiers(std::string_view text) {
+  const size_t space = text.find(' ');
+  VerifierPair pair;
+  TRY(pair.password, parse_verifier(text.substr(0, space)));
+  if (space != std::string_view::npos) {
+    TRY(pair.other_password, parse_verifier(text.substr(space + 1)));
+  }
+  if (pair.password.hash != ScramHash::sha256 ||
+      (pair.other_password && pair.other_password->hash != ScramHash::sha512))
+    return fail(ErrorCode::invalid_argument,
+                "a SCRAM-SHA-256 verifier comes first, and only one of SHA-512 may follow");
+  return pair;
 }
 
 }  // namespace asterism

@@ -64,14 +64,14 @@ Result<Bytes> ScramExchange::finish(BytesView client_final) const {
       !from_base64(client_final.substr(proof_at + 3), proof))
     return malformed();
   const Bytes message = fmt::format("{},{},{}", client_first_, server_first_, client_final.substr(0, proof_at));
-  Bytes key = hmac_sha256(verifier_.stored_key, message);
+  Bytes key = hmac(verifier_.hash, verifier_.stored_key, message);
   // Librdkafka before 2.6.1 has its own part of the nonce there twice; Kafka's brokers take that, too.
   if (binding != header_ || !nonce->ends_with(nonce_) || proof.size() != key.size())
     return fail(ErrorCode::unauthorized, "the login does not belong together");
   for (size_t i = 0; i < key.size(); ++i) key[i] = static_cast<char>(key[i] ^ proof[i]);
-  if (!equal_in_constant_time(sha256(key), verifier_.stored_key))
+  if (!equal_in_constant_time(digest(verifier_.hash, key), verifier_.stored_key))
     return fail(ErrorCode::unauthorized, "Provided username {} and/or password are incorrect", user_);
-  return "v=" + to_base64(hmac_sha256(verifier_.server_key, message));
+  return "v=" + to_base64(hmac(verifier_.hash, verifier_.server_key, message));
 }
 
 }  // namespace asterism

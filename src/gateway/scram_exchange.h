@@ -1,4 +1,4 @@
-// The server's side of a login by SCRAM-SHA-256 (RFC 5802, RFC 7677): the password itself never travels. Pure.
+// The server's side of a login by SCRAM (RFC 5802, RFC 7677): the password itself never travels. Pure.
 #pragma once
 
 #include "gateway/scram.h"
@@ -11,7 +11,7 @@ class ScramExchange {
   static Result<ScramExchange> begin(BytesView client_first);
   const std::string& user() const { return user_; }
 
-  /// What to answer it with. `nonce`: random and printable, without commas.
+  /// What to answer it with; the verifier's hash is that of the login. `nonce`: random and printable, without commas.
   Bytes challenge(PasswordVerifier verifier, std::string_view nonce);
   /// The client's last message proves that it knows the password; the answer proves the same of the server. Errors:
   /// invalid_argument, unauthorized.

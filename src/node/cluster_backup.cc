@@ -6,12 +6,25 @@ namespace asterism {
 
 namespace {
 
-Task<Result<std::vector<Role>>> read_saved_roles(BackupReader& in) {
+/// No role has this name. Backups have the item only where the grants to everyone are not the default.
+constexpr const char* everyone_item = "*/";
+
+struct SavedUsers {
   std::vector<Role> roles;
+  std::optional<Grants> everyone;
+};
+
+Task<Result<SavedUsers>> read_saved_users(BackupReader& in) {
+  std::vector<Role> roles;
+  std::optional<Grants> everyone;
   while (true) {
     CO_TRY(const std::optional<BackupRecord> head, co_await in.next_head());
-    if (!head) co_return roles;
+    if (!head) co_return SavedUsers{std::move(roles), std::move(everyone)};
     AccessState scratch;
+    if (head->item == everyone_item && scratch.apply(0, head->value)) {
+      everyone = scratch.grants_to_everyone();
+      continue;
+    }
     const Role* role = scratch.apply(0, head->value) ? scratch.role(head->item) : nullptr;
     if (role == nullptr || roles.size() == AccessState::roles_max)
       co_return fail(ErrorCode::corrupt, "role {} in the backup is malformed", head->item);
@@ -35,6 +48,10 @@ Task<Status> UsersBackup::save(std::string, BackupWriter& out) {
     CO_TRY_STATUS(co_await out.add(name, AccessState::create(role)));
     for (const std::string& parent : role.member_of) CO_TRY_STATUS(co_await out.add({}, parent));
   }
+  const Grants standard = AccessState::default_grants_to_everyone();
+  if (access_.grants_to_everyone() != standard)
+    CO_TRY_STATUS(
+        co_await out.add(everyone_item, AccessState::change_grants({}, standard, access_.grants_to_everyone())));
   co_return Status();
 }
 
@@ -47,7 +64,18 @@ Task<Status> UsersBackup::propose(Bytes command) {
 }
 
 Task<Status> UsersBackup::restore(RestoreOrder order, BackupReader& in) {
-  CO_TRY(std::vector<Role> roles, co_await read_saved_roles(in));
+  CO_TRY(SavedUsers users, co_await read_saved_users(in));
+  std::vector<Role>& roles = users.roles;
+  const auto needs_sha512 = [](const Role& role) { return role.password && role.password->hash == ScramHash::sha512; };
+  if (users.everyone || std::ranges::any_of(roles, needs_sha512))
+    CO_TRY_STATUS(co_await member_.wait_for_level(acl_feature_level));
+  if (users.everyone) {
+    const Grants present = access_.grants_to_everyone();
+    if (order.replace || present == AccessState::default_grants_to_everyone())
+      CO_TRY_STATUS(co_await propose(AccessState::change_grants({}, present, *users.everyone)));
+    else
+      in.note("the grants to everyone were changed here, and stay as they are");
+  }
   std::erase_if(roles, [&](const Role& saved) {
     const Role* present = access_.role(saved.name);
     const bool stays = present != nullptr && (!order.replace || (present->superuser && present->login));

@@ -26,7 +26,7 @@ Task<HttpResponse> recover_groups(Node& node, Executor& executor, HttpRequest re
 /// where it is not known.
 Task<HttpResponse> balance_page(Node& node, Executor& executor);
 
-/// {"name", "verifier"}: gives the role another password, as format_verifier() writes it. Answers likewise.
+/// {"name", "verifier"}: gives the role another password, as parse_verifiers() reads it. Answers likewise.
 Task<HttpResponse> reset_password(Node& node, Executor& executor, HttpRequest request);
 
 /// {"name", "value"}, both strings. Answers likewise.

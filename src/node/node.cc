@@ -53,6 +53,7 @@ void Node::Parts::make_parts() {
   snapshots = std::make_unique<Snapshots>(config, ports, member->rpc, member->metadata, member->cluster, tables->schema,
                                           member->liveness, *store, *replica, log.child("snapshots"));
   losses = std::make_unique<Losses>(member->cluster, tables->schema);
+  access.follow_level([this] { return member->cluster.level(); });
   member->metadata.state().add_section(AccessState::section_name, access);
   member->metadata.state().add_section(Losses::section_name, *losses);
   for (const auto& [name, section] : tuning.sections) member->metadata.state().add_section(name, *section);

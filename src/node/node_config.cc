@@ -351,7 +351,7 @@ Status check_node_config(const NodeConfig& config) {
   if (config.memory_mib < least_memory_mib || config.memory_mib > most_memory_mib)
     return invalid(
         fmt::format("memory_mib {} must be from {} to {}", config.memory_mib, least_memory_mib, most_memory_mib));
-  if (!config.admin.empty() && !parse_verifier(config.admin))
+  if (!config.admin.empty() && !parse_verifiers(config.admin))
     return invalid("admin must be a password's verifier, as asterism up writes it");
   for (const ServiceSetting* setting : all_settings()) TRY_STATUS(config.settings.check(*setting));
   TRY_STATUS(check_tls(config.tls));

@@ -18,9 +18,10 @@ Task<void> Node::Parts::found_superuser() {
   Role admin;
   admin.name = admin_role;
   admin.login = admin.superuser = true;
-  auto verifier = parse_verifier(config.admin);
+  auto verifier = parse_verifiers(config.admin);
   if (!verifier) co_return log.error("no superuser is made: admin in node.toml: {}", verifier.error().message);
-  admin.password = std::move(*verifier);
+  admin.password = std::move(verifier->password);
+  admin.other_password = std::move(verifier->other_password);
   while (!access.has_superuser()) {
     auto made = co_await member->metadata.propose(AccessState::section_name, AccessState::found(admin),
                                                   ports.executor.now() + 5s);

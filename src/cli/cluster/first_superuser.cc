@@ -41,7 +41,7 @@ Result<std::optional<std::string>> turn_authentication_on(const ClusterOptions& 
     } else {
       TRY(password, read_password_file(options.admin_password_file, "the admin's password"));
     }
-    admin = format_verifier(make_verifier(password, secret_bytes(password_salt_bytes)));
+    admin = format_new_verifiers(password, secret_bytes(password_salt_bytes));
   }
   for (NodeConfig& node : nodes) {
     node.authentication = true;

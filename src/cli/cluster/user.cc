@@ -135,7 +135,7 @@ Status add(const UserOptions& options) {
 /// The secret in a node's folder stands in for the login.
 Status reset_lost_password(const UserOptions& options) {
   TRY(const std::string password, ask_password(options.password_file, "new password of " + options.name, true));
-  const std::string verifier = format_verifier(make_verifier(password, secret_bytes(password_salt_bytes)));
+  const std::string verifier = format_new_verifiers(password, secret_bytes(password_salt_bytes));
   TRY_STATUS(post_to_cluster(options.data, "/password", {{"name", options.name}, {"verifier", verifier}}));
   tell(options, "password_changed", options.name + " has a new password");
   return {};
@@ -200,10 +200,18 @@ std::vector<std::string_view> resource_plurals() {
   return plurals;
 }
 
+/// CQL's "transactional_ids" as people write it.
+std::string with_spaces(std::string_view kind) {
+  std::string words(kind);
+  std::ranges::replace(words, '_', ' ');
+  return words;
+}
+
 std::string on_help() {
   std::string help = R"(KEYSPACE, KEYSPACE.TABLE, "all keyspaces")";
   for (const std::string_view plural : resource_plurals())
-    help += fmt::format(R"(, "{} NAME", "all {}")", plural.substr(0, plural.size() - 1), plural);
+    help +=
+        fmt::format(R"(, "{} NAME", "all {}")", with_spaces(plural.substr(0, plural.size() - 1)), with_spaces(plural));
   return help;
 }
 
@@ -211,9 +219,10 @@ std::string on_help() {
 Result<std::string> resource_of(const std::string& on) {
   if (on == "all keyspaces") return on;
   for (const std::string_view plural : resource_plurals()) {
-    if (on == fmt::format("all {}", plural)) return on;
+    if (with_spaces(on) == "all " + with_spaces(plural)) return fmt::format("all {}", plural);
     const std::string kind = fmt::format("{} ", plural.substr(0, plural.size() - 1));
-    if (on.starts_with(kind) && on != kind) return kind + identifier(on.substr(kind.size()));
+    if (with_spaces(on).starts_with(with_spaces(kind)) && on.size() > kind.size())
+      return kind + identifier(on.substr(kind.size()));
   }
   const size_t dot = on.find('.');
   if (on.empty() || dot == 0 || dot + 1 == on.size() || on.find('.', dot + 1) != std::string::npos || on.contains(' '))

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "gateway/resource_pattern.h"
+
 namespace asterism::cql {
 namespace {
 
@@ -31,6 +33,8 @@ std::string resource_name(std::string_view resource) {
   const Shape shape = shape_of(resource);
   const size_t first = resource.find(resource_separator);
   const std::string_view rest = first == std::string_view::npos ? "" : resource.substr(first + 1);
+  if (shape.of_service && shape.parts > 1)
+    return fmt::format("<{} {}>", resource.substr(0, first - 1), ResourcePattern::from_path(resource).text());
   if (!shape.data)
     return shape.parts == 1 ? fmt::format("<all {}>", resource)
                             : fmt::format("<{} {}>", resource.substr(0, first - 1), rest);
@@ -47,8 +51,7 @@ PermissionSet permissions_of(std::string_view resource) {
   if (shape.data && shape.parts == 3) return {alter, drop, read, write, authorize};
   if (shape.roles && shape.parts == 1) return {create, alter, drop, authorize, describe};
   if (shape.roles && shape.parts == 2) return {alter, drop, authorize};
-  if (shape.of_service && shape.parts == 1) return {create, alter, drop, read, write, authorize, describe};
-  if (shape.of_service && shape.parts == 2) return {alter, drop, read, write, authorize, describe};
+  if (shape.of_service) return {create, alter, drop, read, write, authorize, describe};
   return {};
 }
 

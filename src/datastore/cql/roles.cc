@@ -2,6 +2,7 @@
 
 #include "datastore/cql/answer.h"
 #include "datastore/cql/plan_schema.h"
+#include "gateway/resource_pattern.h"
 
 namespace asterism::cql {
 namespace {
@@ -24,7 +25,8 @@ Answer<std::string> resource_of(const ResourceName& name, const std::string& ses
     case Kind::all_of_service:
       return name.plural;
     case Kind::of_service:
-      return name.plural + resource_separator + name.name.name;
+      if (name.name.name.empty()) return invalid("The name of a resource must not be empty");
+      return ResourcePattern::from_text(name.plural, name.name.name).path();
     case Kind::table:
       break;
   }
@@ -140,6 +142,7 @@ class RoleStatements::Run {
       if (statement.if_not_exists) co_return nothing();
       co_return invalid("{} already exists", statement.name);
     }
+    if (statement.name == everyone_name) co_return invalid("The name {} stands for every role", everyone_name);
     Role role;
     role.name = statement.name;
     role.login = statement.options.login.value_or(false);
@@ -147,6 +150,7 @@ class RoleStatements::Run {
     if (statement.options.options) role.options = option_map(*statement.options.options);
     if (statement.options.password) {
       CO_TRY(role.password, answer(co_await of_.authenticator_.verifier(*statement.options.password)));
+      CO_TRY(role.other_password, co_await other_verifier(*statement.options.password));
     }
     const std::string resource = role_resource(role.name);
     Bytes then;
@@ -170,6 +174,7 @@ class RoleStatements::Run {
     if (statement.options.options) change.options = option_map(*statement.options.options);
     if (statement.options.password) {
       CO_TRY(change.password, answer(co_await of_.authenticator_.verifier(*statement.options.password)));
+      CO_TRY(change.other_password, co_await other_verifier(*statement.options.password));
     }
     co_return co_await propose(AccessState::alter(change), {}, false, statement.if_exists);
   }
@@ -201,18 +206,22 @@ class RoleStatements::Run {
   Task<Answer<Outcome>> operator()(const GrantPermissions& statement) {
     CO_TRY_STATUS(is_declared(statement.on));
     CO_TRY(const std::string resource, resource_of(statement.on, request_.keyspace));
-    if (access_.role(statement.role) == nullptr && may(Permission::authorize, resource))
+    if (grants_of(statement.role) == nullptr && may(Permission::authorize, resource))
       co_return invalid("Role {} doesn't exist", statement.role);
     CO_TRY_STATUS(need(Permission::authorize, resource));
     if (!statement.revoke) CO_TRY_STATUS(exists(statement.on, resource));
-    const PermissionSet permissions = statement.permissions & permissions_of(resource);
+    PermissionSet permissions = statement.permissions & permissions_of(resource);
+    // CREATE on one name is granted only by its own word. ALL revokes it too, if the user may do that.
+    const bool is_all_of_one = statement.on.kind == ResourceName::Kind::of_service && !is_prefix_path(resource) &&
+                               resource.contains(resource_separator) && permissions == permissions_of(resource);
+    if (is_all_of_one && (!statement.revoke || !may(Permission::create, resource)))
+      permissions.remove({Permission::create});
     if (permissions.empty())
       co_return invalid("Resource {} does not support any of the requested permissions", resource_name(resource));
     for (size_t i = 0; i < permission_count; ++i)
       if (permissions.has(permission_at(i))) CO_TRY_STATUS(need(permission_at(i), resource));
-    co_return co_await propose(statement.revoke ? AccessState::forbid(statement.role, resource, permissions)
-                                                : AccessState::permit(statement.role, resource, permissions),
-                               {}, false, false);
+    CO_TRY(Bytes command, grant_command(statement, resource, permissions));
+    co_return co_await propose(std::move(command), {}, false, false);
   }
 
   Task<Answer<Outcome>> operator()(const ListRoles& statement) {
@@ -244,14 +253,18 @@ class RoleStatements::Run {
       CO_TRY(resource, resource_of(*statement.on, request_.keyspace));
       CO_TRY_STATUS(exists(*statement.on, *resource));
     }
-    if (statement.of && access_.role(*statement.of) == nullptr) co_return invalid("{} doesn't exist", *statement.of);
-    if (!is_superuser() && (!statement.of || !request_.principal->rights().roles.contains(*statement.of)))
+    if (statement.of && grants_of(*statement.of) == nullptr) co_return invalid("{} doesn't exist", *statement.of);
+    const bool of_everyone = statement.of && is_everyone(*statement.of);
+    if (!is_superuser() && !of_everyone &&
+        (!statement.of || !request_.principal->rights().roles.contains(*statement.of)))
       co_return refuse(
           fmt::format("You are not authorized to view {}'s permissions", statement.of.value_or("everyone")));
     Listing listing("permissions", request_);
     for (auto column : {"role", "username", "resource", "permission"}) listing.text_column(column);
-    for (const std::string& name : chosen(statement.of, statement.recursive)) {
-      for (const auto& [path, permissions] : access_.role(name)->grants) {
+    std::set<std::string> names = chosen(statement.of, statement.recursive);
+    if (!statement.of || of_everyone) names.emplace(everyone_name);
+    for (const std::string& name : names) {
+      for (const auto& [path, permissions] : *grants_of(name)) {
         const bool wanted =
             !resource || *resource == path ||
             (statement.recursive && any_of_path(*resource, [&](std::string_view parent) { return parent == path; }));
@@ -279,6 +292,36 @@ class RoleStatements::Run {
   Answer<void> need(Permission permission, const std::string& resource) const {
     if (may(permission, resource)) return {};
     return no(permission, resource);
+  }
+
+  /// A role that an earlier release created under that name keeps it.
+  bool is_everyone(const std::string& name) const { return name == everyone_name && access_.role(name) == nullptr; }
+
+  /// Null where there is no such role.
+  const Grants* grants_of(const std::string& name) const {
+    if (is_everyone(name)) return &access_.grants_to_everyone();
+    const Role* role = access_.role(name);
+    return role != nullptr ? &role->grants : nullptr;
+  }
+
+  Answer<Bytes> grant_command(const GrantPermissions& statement, const std::string& resource,
+                              PermissionSet permissions) const {
+    const bool to_everyone = is_everyone(statement.role);
+    // Nodes of earlier releases would store a prefix and not honour it.
+    if (to_everyone || is_prefix_path(resource)) {
+      if (const Status active = access_.check_acl_level(); !active) return invalid("{}", active.error().message);
+    }
+    if (!to_everyone)
+      return statement.revoke ? AccessState::forbid(statement.role, resource, permissions)
+                              : AccessState::permit(statement.role, resource, permissions);
+    const Grants named{{resource, permissions}};
+    return statement.revoke ? AccessState::change_grants({}, named, {}) : AccessState::change_grants({}, {}, named);
+  }
+
+  Task<Answer<std::optional<PasswordVerifier>>> other_verifier(std::string password) {
+    if (!access_.check_acl_level()) co_return std::nullopt;
+    CO_TRY(auto verifier, answer(co_await of_.authenticator_.verifier(std::move(password), ScramHash::sha512)));
+    co_return verifier;
   }
 
   Answer<void> may_alter(const AlterRole& statement) const {

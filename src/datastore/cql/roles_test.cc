@@ -290,9 +290,9 @@ TEST_F(ServerTest, WithoutAuthenticationEverybodyMayDoEverything) {
   make_table(*client);
   EXPECT_EQ(ask(*client, "CREATE USER ada WITH PASSWORD 'pw' NOSUPERUSER"), "");
   EXPECT_EQ(ask(*client, "GRANT SELECT ON ks.t TO ada"), "");
-  EXPECT_EQ(ask(*client, "LIST ALL PERMISSIONS"), "ada|ada|<table ks.t>|SELECT\n");
+  EXPECT_EQ(ask(*client, "LIST ALL PERMISSIONS"), "*|*|<all groups>|SELECT\nada|ada|<table ks.t>|SELECT\n");
   EXPECT_EQ(ask(*client, "DROP TABLE ks.t"), "");
-  EXPECT_EQ(ask(*client, "LIST ALL PERMISSIONS"), "");
+  EXPECT_EQ(ask(*client, "LIST ALL PERMISSIONS"), "*|*|<all groups>|SELECT\n");
   EXPECT_EQ(ask(*client, "DROP USER ada"), "");
 }
 
