@@ -250,6 +250,7 @@ Task<Status> LogBackup::save_offsets(ShardId group, BackupWriter& out) {
 }
 
 Task<Status> LogBackup::save_topic(Topic topic, BackupWriter& out) {
+  topic.copies = log_.topics().copies_of(topic);
   CO_TRY_STATUS(co_await out.add(topic.name, encode_saved_topic(topic)));
   std::vector<size_t> without_quorum;
   for (size_t index = 0; index < topic.partitions.size(); ++index) {

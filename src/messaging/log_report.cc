@@ -134,7 +134,7 @@ Task<json::object> LogReport::collect(Instant deadline, TopicFilter visible) {
     const auto partitions = static_cast<int64_t>(topic.partitions.size());
     topics.push_back({{"name", name},
                       {"partitions", partitions},
-                      {"replicas", topic.copies},
+                      {"replicas", log_.topics().copies_of(topic)},
                       {"records", sum.records},
                       {"taken", sum.taken},
                       {"bytes", sum.bytes},

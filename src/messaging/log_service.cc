@@ -1,5 +1,6 @@
 #include "messaging/log_service.h"
 
+#include "gateway/resource_pattern.h"
 #include "messaging/compaction/compactor.h"
 #include "messaging/defects.h"
 #include "messaging/kafka/server.h"
@@ -86,8 +87,8 @@ ServiceDescriptor describe_log() {
                      .clients = "Kafka clients",
                      .example = "kcat -b {} -L",
                      .use = "lists topics; any Kafka client works"}},
-          .settings = {&num_partitions},
-          .resources = {topic_resources},
+          .settings = {&num_partitions, &auto_create_topics},
+          .resources = {topic_resources, group_resources, transactional_id_resources, broker_resources},
           .data_folder = partitions_folder,
           .backup = {.item = "topic"},
           .memory_share = 24,

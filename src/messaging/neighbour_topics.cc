@@ -57,6 +57,7 @@ NeighbourTopics::NeighbourTopics(PartitionedLog& log) : log_(log), context_(log.
 Status NeighbourTopics::check(const std::string& user, Permission permission, const std::string& topic) const {
   TRY(const std::optional<Principal> role, acting_role(context_.access, context_.logins != nullptr, user));
   if (!role || role->may(permission, topic_resource(topic))) return {};
+  if (permission == Permission::create && may_create(role, topic)) return {};
   const char* verb = permission == Permission::read ? "read" : permission == Permission::write ? "write to" : "create";
   return fail(ErrorCode::unauthorized, "{} may not {} topic {}", user, verb, topic);
 }
@@ -72,6 +73,8 @@ Task<Result<Topic>> NeighbourTopics::find(std::string name) {
 
 Task<Result<Topic>> NeighbourTopics::find_or_create(std::string user, std::string name) {
   if (auto found = co_await find(name); found || found.error().code != ErrorCode::not_found) co_return found;
+  if (!context_.settings.flag(auto_create_topics))
+    co_return fail(ErrorCode::not_found, "there is no topic {}, and auto_create_topics is off", name);
   CO_TRY_STATUS(check(user, Permission::create, name));
   PartitionedLog::NewTopic wanted;
   wanted.name = name;

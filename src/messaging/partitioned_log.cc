@@ -37,6 +37,11 @@ bool may_see(const std::optional<Principal>& user, std::string_view topic) {
   });
 }
 
+bool may_create(const std::optional<Principal>& user, std::string_view topic) {
+  return !user || user->may(Permission::create, topic_resource(topic)) ||
+         user->may(Permission::create, broker_resources);
+}
+
 PartitionedLog::PartitionedLog(ServiceContext& context)
     : context_(context), topics_(context.member.cluster), recent_(third_of_memory(context)), tasks_(context.executor) {
   context_.member.metadata.state().add_section(Topics::section_name, topics_);
@@ -246,7 +251,8 @@ Task<Result<const Topic*>> PartitionedLog::create(NewTopic wanted, Instant deadl
   topic.copies = static_cast<uint32_t>(wanted.copies != -1 ? wanted.copies : default_copies());
   topic.settings = std::move(wanted.settings);
   const auto partitions = static_cast<uint32_t>(wanted.partitions != -1 ? wanted.partitions : default_partitions());
-  CO_TRY_STATUS(co_await propose(Topics::create(topic, partitions, context_.member.down_for_placement()), deadline));
+  const Bytes command = Topics::create(topic, partitions, context_.member.down_for_placement(), wanted.assignments);
+  CO_TRY_STATUS(co_await propose(command, deadline));
   (void)co_await with_deadline(deadline, [](PartitionedLog& log, std::string name) -> Task<Status> {
     co_await log.wait_for_leaders(std::move(name));
     co_return Status();

@@ -21,11 +21,19 @@ inline constexpr ServiceSetting num_partitions{.name = "num_partitions",
                                                .option = "--num-partitions",
                                                .help = "Partitions of a topic that is created without a number (1)"};
 
+inline constexpr ServiceSetting auto_create_topics{.name = "auto_create_topics",
+                                                   .type = ServiceSetting::Type::flag,
+                                                   .standard = "true",
+                                                   .option = "--auto-create-topics",
+                                                   .help = "Whether a topic is created at its first use (true)"};
+
 /// The log's memory is divided evenly among recent batches, requests in flight and the members of consumer groups.
 inline uint64_t third_of_memory(const ServiceContext& context) { return context.memory_bytes / 3; }
 
 /// A topic is visible to a user with any permission on it. No user: logins are off.
 bool may_see(const std::optional<Principal>& user, std::string_view topic);
+/// With `create` on the topic, or on all brokers.
+bool may_create(const std::optional<Principal>& user, std::string_view topic);
 
 /// A partition's placement, as clients are told it.
 struct PartitionPlace {
@@ -55,7 +63,8 @@ class PartitionedLog {
     std::string name;
     int32_t partitions = -1, copies = -1;  // -1: as the cluster has it
     SettingValues settings;
-    bool is_internal = false;  // it may have a reserved name
+    bool is_internal = false;    // it may have a reserved name
+    ReplicaLists assignments{};  // none: the cluster chooses; only from assignments_feature_level on
   };
   int32_t default_partitions() const {
     return static_cast<int32_t>(context_.settings.number(num_partitions).value_or(1));

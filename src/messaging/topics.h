@@ -18,6 +18,15 @@ inline std::string topic_resource(std::string_view topic) {
   return std::string(topic_resources) + resource_separator + std::string(topic);
 }
 
+inline constexpr std::string_view transactional_id_resources = "transactional_ids";
+/// What Kafka's ACLs call the cluster.
+inline constexpr std::string_view broker_resources = "brokers";
+
+/// Replicas that clients choose, for new partitions or old ones; throttles of brokers.
+inline constexpr FeatureLevel assignments_feature_level = 12;
+/// The replicas of each of several partitions, the preferred leader first.
+using ReplicaLists = std::vector<std::vector<NodeId>>;
+
 using kafka::Uuid;
 
 /// The section "transactions", markers in partitions, and offsets that wait for their transaction.
@@ -26,7 +35,7 @@ inline constexpr FeatureLevel transactions_feature_level = 12;
 struct Topic {
   std::string name;
   Uuid id;
-  uint32_t copies = 1;
+  uint32_t copies = 1;              // when it was created: see Topics::copies_of()
   std::vector<ShardId> partitions;  // the groups, in order
   SettingValues settings;           // those that differ from the defaults
 
@@ -58,15 +67,28 @@ class Topics final : public MetadataSection {
   const Topic* find(const Uuid& id) const;
   /// The topic that a group is a partition of.
   const Topic* topic_of(ShardId group) const;
+  /// The number of replicas that its first partition shall have. New partitions get as many.
+  uint32_t copies_of(const Topic& topic) const;
+  /// Whether a client may choose these replicas for a partition. Errors: invalid_argument.
+  Status check_assignment(const std::vector<NodeId>& replicas) const;
+  /// What Kafka's tools have set for a broker. They are shown, and have no effect.
+  SettingValues throttles(NodeId node) const;
   /// The groups that keep the offsets and members of consumer groups; none before the first is asked for.
   const std::vector<ShardId>& coordinators() const { return coordinators_; }
 
   // Encoded commands for MetadataService::propose. Outcomes: already_exists, not_found, invalid_argument, too_large.
-  // `down` is Member::down_for_placement().
+  // `down` is Member::down_for_placement(). `assignments` has a list for each new partition, or none.
 
-  static Bytes create(const Topic& topic, uint32_t partitions, const std::vector<NodeId>& down = {});
+  static Bytes create(const Topic& topic, uint32_t partitions, const std::vector<NodeId>& down = {},
+                      const ReplicaLists& assignments = {});
   static Bytes drop(const std::string& name);
-  static Bytes extend(const std::string& name, uint32_t partitions, const std::vector<NodeId>& down);
+  static Bytes extend(const std::string& name, uint32_t partitions, const std::vector<NodeId>& down,
+                      const ReplicaLists& assignments = {});
+  /// Moves partitions, all or none. An empty list cancels a partition's reassignment. Outcome already_exists: a node
+  /// joins or leaves.
+  static Bytes reassign(const std::map<ShardId, std::vector<NodeId>>& partitions);
+  /// An empty value removes a throttle.
+  static Bytes set_throttles(NodeId node, const SettingValues& values);
   static Bytes configure(const std::string& name, const SettingValues& set, const std::vector<std::string>& reset,
                          bool replace);
   /// The outcome is the first of them, as a varint.
@@ -75,8 +97,17 @@ class Topics final : public MetadataSection {
   static Bytes create_coordinators(uint32_t count, const std::vector<NodeId>& down = {});
 
  private:
-  Status create_now(uint64_t index, Topic topic, uint32_t partitions, const std::vector<NodeId>& down);
-  Status extend_now(uint64_t index, const std::string& name, uint32_t partitions, const std::vector<NodeId>& down);
+  /// Where a command wants its new partitions.
+  struct Placement {
+    uint64_t index = 0;
+    std::vector<NodeId> down;
+    ReplicaLists assignments;
+  };
+
+  Status create_now(Topic topic, uint32_t partitions, const Placement& placement);
+  Status extend_now(const std::string& name, uint32_t partitions, const Placement& placement);
+  Status add_partitions(Topic& topic, uint32_t partitions, const Placement& placement);
+  Status reassign_now(const std::vector<ShardId>& groups, const ReplicaLists& replicas);
   Status drop_now(const std::string& name);
   Status check_partitions(uint32_t now, uint32_t then) const;
   void know(const Topic& topic);
@@ -87,6 +118,7 @@ class Topics final : public MetadataSection {
   std::map<ShardId, std::string> by_group_;
   std::vector<ShardId> coordinators_;
   uint64_t next_producer_id_ = 0;
+  std::map<NodeId, SettingValues> throttles_;
 };
 
 /// 1 to 249 of [A-Za-z0-9._-], neither "." nor "..", and none of Kafka's internal topics. Errors: invalid_argument.

@@ -62,6 +62,7 @@ enum class ApiKey : int16_t {
   list_transactions = 66,
   consumer_group_heartbeat = 68,
   consumer_group_describe = 69,
+  share_group_heartbeat = 76,
 };
 
 inline constexpr int16_t never_flexible = INT16_MAX;

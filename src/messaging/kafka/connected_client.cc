@@ -1,16 +1,32 @@
 #include "messaging/kafka/connected_client.h"
 
+#include "gateway/resource_pattern.h"
 #include "messaging/partitioned_log.h"
 
 namespace asterism::kafka {
 
 bool Client::knows(std::string_view topic) const { return messaging::may_see(principal, topic); }
 
-/// Deleting needs the permission on all topics: a group may have offsets of any.
-bool Client::may_in_group(Permission permission, std::string_view) const {
-  return permission != Permission::drop || may(Permission::drop);
+bool Client::may_create(std::string_view topic) const { return messaging::may_create(principal, topic); }
+
+bool Client::may_on_cluster(Permission permission) const {
+  if (permission == Permission::describe && may_on(Permission::alter, messaging::broker_resources)) return true;
+  return may_on(permission, messaging::broker_resources);
 }
 
-bool Client::may_transact(Permission, std::string_view) const { return true; }
+bool Client::may_in_group(Permission permission, std::string_view group) const {
+  if (!principal || principal->may(permission, named_resource(group_resources, group))) return true;
+  if (permission == Permission::describe)
+    return may_in_group(Permission::read, group) || may_in_group(Permission::drop, group);
+  // Before groups had permissions of their own, this was the right to delete them.
+  return permission == Permission::drop && may(Permission::drop);
+}
+
+bool Client::may_transact(Permission permission, std::string_view transactional_id) const {
+  if (!principal) return true;
+  const std::string resource = named_resource(messaging::transactional_id_resources, transactional_id);
+  return principal->may(permission, resource) ||
+         (permission == Permission::describe && principal->may(Permission::write, resource));
+}
 
 }  // namespace asterism::kafka

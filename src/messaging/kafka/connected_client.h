@@ -27,6 +27,13 @@ struct Client {
   }
   /// As above, on all topics.
   bool may(Permission permission) const { return !principal || principal->may(permission, messaging::topic_resources); }
+  bool may_create(std::string_view topic) const;
+  /// On any resource, by its path.
+  bool may_on(Permission permission, std::string_view resource) const {
+    return !principal || principal->may(permission, resource);
+  }
+  /// `alter` to change ACLs and to move partitions, `describe` to list ACLs and credentials.
+  bool may_on_cluster(Permission permission) const;
   /// A topic is visible to a client with any permission on it.
   bool knows(std::string_view topic) const;
   /// `read` to be a member and to commit offsets, `describe` to see it and its offsets, `drop` to delete either.

@@ -7,12 +7,12 @@ namespace asterism::kafka {
 namespace {
 
 constexpr const char* plain_mechanism = "PLAIN";
-constexpr const char* scram = "SCRAM-SHA-256";
 
 }  // namespace
 
 const std::vector<std::string>& Login::mechanisms() {
-  static const std::vector<std::string> all{plain_mechanism, scram};
+  static const std::vector<std::string> all{plain_mechanism, std::string(mechanism_name(ScramHash::sha256)),
+                                            std::string(mechanism_name(ScramHash::sha512))};
   return all;
 }
 
@@ -25,7 +25,8 @@ bool Login::choose(const std::string& mechanism) {
 
 Task<Result<Bytes>> Login::step(Bytes message) {
   if (mechanism_ == plain_mechanism) co_return co_await step_plain(std::move(message));
-  if (mechanism_ == scram) co_return step_scram(message);
+  for (const ScramHash hash : {ScramHash::sha256, ScramHash::sha512})
+    if (mechanism_ == mechanism_name(hash)) co_return step_scram(message, hash);
   co_return fail(ErrorCode::invalid_argument, "a login begins with a handshake");
 }
 
@@ -41,10 +42,10 @@ Task<Result<Bytes>> Login::step_plain(Bytes message) {
   co_return Bytes();
 }
 
-Result<Bytes> Login::step_scram(BytesView message) {
+Result<Bytes> Login::step_scram(BytesView message, ScramHash hash) {
   if (!exchange_) {
     TRY(exchange_, ScramExchange::begin(message));
-    return exchange_->challenge(logins_.verifier_of(exchange_->user()),
+    return exchange_->challenge(logins_.verifier_of(exchange_->user(), hash),
                                 fmt::format("{:016x}{:016x}", random_.next(), random_.next()));
   }
   auto proof = exchange_->finish(message);

@@ -1,4 +1,4 @@
-// How a client logs in: SASL's PLAIN and SCRAM-SHA-256.
+// How a client logs in: SASL's PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512.
 #pragma once
 
 #include <memory>
@@ -25,7 +25,7 @@ class Login {
 
  private:
   Task<Result<Bytes>> step_plain(Bytes message);
-  Result<Bytes> step_scram(BytesView message);
+  Result<Bytes> step_scram(BytesView message, ScramHash hash);
 
   Authenticator& logins_;
   Random& random_;

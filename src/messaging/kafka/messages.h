@@ -5,6 +5,8 @@
 #include "messaging/kafka/messages/cluster.h"
 #include "messaging/kafka/messages/data.h"
 #include "messaging/kafka/messages/group.h"
+#include "messaging/kafka/messages/placement.h"
+#include "messaging/kafka/messages/refused.h"
 #include "messaging/kafka/messages/topic.h"
 #include "messaging/kafka/messages/transaction.h"
 
@@ -16,6 +18,8 @@ namespace asterism::kafka {
   KAFKA_CLUSTER_APIS(X)        \
   KAFKA_DATA_APIS(X)           \
   KAFKA_GROUP_APIS(X)          \
+  KAFKA_PLACEMENT_APIS(X)      \
+  KAFKA_REFUSED_APIS(X)        \
   KAFKA_TOPIC_APIS(X)          \
   KAFKA_TRANSACTION_APIS(X)
 #define KAFKA_APIS(X) KAFKA_ANSWERED_APIS(X) KAFKA_LOGIN_APIS(X) KAFKA_PRODUCE_API(X)

@@ -1,5 +1,6 @@
 // Requests about the settings of topics and brokers.
 #include <algorithm>
+#include <charconv>
 
 #include "messaging/kafka/broker.h"
 #include "messaging/kafka/server.h"
@@ -18,6 +19,11 @@ using Configs = std::vector<DescribeConfigsResponse::Config>;
 
 constexpr const char* only_topics =
     "Changing settings is only supported for topics; those of a node are in its node.toml.";
+
+/// kafka-reassign-partitions sets and deletes these on brokers.
+constexpr std::string_view throttle_names[] = {"follower.replication.throttled.rate",
+                                               "leader.replication.throttled.rate",
+                                               "replica.alter.log.dirs.io.max.bytes.per.second"};
 
 Configs topic_configs(const SettingValues& values) {
   Configs configs;
@@ -58,7 +64,8 @@ Configs broker_configs(PartitionedLog& log, const NodeInfo& node) {
   add("log.dirs", text, messaging::partitions_folder);
   add("num.partitions", number, log.default_partitions(), !context.settings.is_set(messaging::num_partitions));
   add("default.replication.factor", number, log.default_copies());
-  add("auto.create.topics.enable", boolean, true);
+  add("auto.create.topics.enable", boolean, context.settings.flag(messaging::auto_create_topics),
+      !context.settings.is_set(messaging::auto_create_topics));
   add("delete.topic.enable", boolean, true);
   add("log.cleaner.enable", boolean, true);
   add("log.retention.hours", number, messaging::TopicSettings::of({}).retention_ms / (1h / 1ms));
@@ -72,6 +79,15 @@ Configs broker_configs(PartitionedLog& log, const NodeInfo& node) {
   add("offsets.retention.minutes", number, Coordinator::kept_for / 1min);
   for (const SettingKind& kind : messaging::topic_settings())
     if (kind.broker_name != nullptr) add(kind.broker_name, kind.type, kind.otherwise);
+  for (const auto& [name, value] : log.topics().throttles(node.id))
+    configs.push_back({name,
+                       value,
+                       false,
+                       ConfigSource::dynamic_broker,
+                       false,
+                       {{name, value, ConfigSource::dynamic_broker}},
+                       static_cast<int8_t>(long_number),
+                       "No effect: replication is not throttled."});
   std::ranges::sort(configs, {}, &DescribeConfigsResponse::Config::name);
   return configs;
 }
@@ -157,6 +173,43 @@ Result<SettingsChange> read_change(const IncrementalAlterConfigsRequest::Resourc
   return change;
 }
 
+template <class Number>
+std::optional<Number> whole_number(std::string_view text) {
+  Number number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  return error == std::errc() && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
+}
+
+/// The throttles that would change; one that is deleted has an empty value.
+Result<SettingValues> read_throttles(const IncrementalAlterConfigsRequest::Resource& asked, const SettingValues& now) {
+  SettingValues change;
+  for (const auto& config : asked.configs) {
+    if (std::ranges::count(throttle_names, config.name) == 0)
+      return fail(ErrorCode::invalid_argument, "{}", only_topics);
+    if (config.operation == ConfigOperation::remove) {
+      if (now.contains(config.name)) change[config.name] = "";
+      continue;
+    }
+    const auto rate = whole_number<int64_t>(config.value.value_or(""));
+    if (config.operation != ConfigOperation::set || !rate || *rate < 0)
+      return fail(ErrorCode::invalid_argument, "{} can only be deleted, or set to a number of 0 or more", config.name);
+    change[config.name] = std::to_string(*rate);
+  }
+  return change;
+}
+
+Task<Status> alter_throttles(PartitionedLog& log, const IncrementalAlterConfigsRequest::Resource& asked,
+                             bool validate_only) {
+  const NodeId node{whole_number<uint32_t>(asked.name).value_or(0)};
+  CO_TRY(const SettingValues change, read_throttles(asked, log.topics().throttles(node)));
+  if (log.context().member.cluster.node(node) == nullptr)
+    co_return fail(ErrorCode::invalid_argument, "Throttles are only supported for one broker, named by its id");
+  if (change.empty() || validate_only) co_return Status();
+  const Instant deadline = log.context().executor.now() + topic_timeout;
+  CO_TRY_STATUS(co_await log.context().member.wait_for_level(messaging::assignments_feature_level, deadline));
+  co_return co_await log.propose(messaging::Topics::set_throttles(node, change), deadline);
+}
+
 template <class Response, class Request>
 Task<Response> alter_topics(PartitionedLog& log, const Client& client, Request request) {
   Response response;
@@ -211,7 +264,23 @@ Task<AlterConfigsResponse> Broker::serve(Client& client, AlterConfigsRequest req
 }
 
 Task<IncrementalAlterConfigsResponse> Broker::serve(Client& client, IncrementalAlterConfigsRequest request, int16_t) {
-  return alter_topics<IncrementalAlterConfigsResponse>(log_, client, std::move(request));
+  std::vector<AlterConfigsResponse::Resource> of_brokers;
+  for (const auto& asked : request.resources) {
+    if (asked.kind != ResourceKind::broker) continue;
+    auto& answered = of_brokers.emplace_back();
+    answered.kind = asked.kind;
+    answered.name = asked.name;
+    if (!client.may_on_cluster(Permission::alter)) {
+      answered.error = Error::cluster_authorization_failed;
+    } else if (const Status done = co_await alter_throttles(log_, asked, request.validate_only); !done) {
+      answered.error = error_of(done.error());
+      answered.error_message = done.error().message;
+    }
+  }
+  std::erase_if(request.resources, [](const auto& asked) { return asked.kind == ResourceKind::broker; });
+  auto response = co_await alter_topics<IncrementalAlterConfigsResponse>(log_, client, std::move(request));
+  response.resources.insert(response.resources.end(), of_brokers.begin(), of_brokers.end());
+  co_return response;
 }
 
 }  // namespace asterism::kafka

@@ -1,6 +1,7 @@
 // Requests about the cluster and its topics.
 #include <algorithm>
 
+#include "messaging/kafka/assignments.h"
 #include "messaging/kafka/broker.h"
 #include "messaging/offsets_topic.h"
 #include "messaging/partitioned_log.h"
@@ -15,14 +16,60 @@ namespace {
 int32_t topic_operations(const Client& client, std::string_view topic) {
   const auto if_may = [&](Permission permission, int32_t bits) { return client.may(permission, topic) ? bits : 0; };
   return operation::describe | operation::describe_configs | if_may(Permission::read, operation::read) |
-         if_may(Permission::write, operation::write) | if_may(Permission::create, operation::create) |
+         if_may(Permission::write, operation::write) | (client.may_create(topic) ? operation::create : 0) |
          if_may(Permission::drop, operation::drop) |
          if_may(Permission::alter, operation::alter | operation::alter_configs);
 }
 
 int32_t cluster_operations(const Client& client) {
   return operation::describe | operation::describe_configs | operation::idempotent_write |
-         (client.may(Permission::create) ? operation::create : 0);
+         (client.may(Permission::create) || client.may_on_cluster(Permission::create) ? operation::create : 0) |
+         (client.may_on_cluster(Permission::alter) ? operation::alter : 0);
+}
+
+/// Clients show the kind of mistake beside the message.
+Error creation_error(const CreateTopicsRequest::Topic& asked, const asterism::Error& error) {
+  if (error.code != ErrorCode::invalid_argument) return error_of(error);
+  if (!messaging::check_topic_name(asked.name)) return Error::invalid_topic;
+  if (asked.partitions == 0 || asked.partitions < -1) return Error::invalid_partitions;
+  if (error.message.contains("replicat")) return Error::invalid_replication_factor;
+  return error.message.contains("config") ? Error::invalid_config : error_of(error);
+}
+
+/// Checks the replicas that a client chose, if it did, and puts them into `wanted`.
+Task<Status> take_assignments(PartitionedLog& log, const CreateTopicsRequest::Topic& asked,
+                              PartitionedLog::NewTopic& wanted, Instant deadline) {
+  if (asked.assignments.empty()) co_return Status();
+  if (asked.partitions != -1 || asked.replication_factor != -1)
+    co_return fail(ErrorCode::invalid_argument,
+                   "With assignments, the number of partitions and the replication factor must be -1");
+  messaging::ReplicaLists lists(asked.assignments.size());
+  for (const auto& assignment : asked.assignments) {
+    const auto index = static_cast<size_t>(assignment.partition_index);
+    if (index >= lists.size() || !lists[index].empty())
+      co_return fail(ErrorCode::invalid_argument, "The partitions must be numbered from 0 on, each once");
+    lists[index] = nodes_of(assignment.broker_ids);
+  }
+  CO_TRY_STATUS(co_await check_new_assignments(log, lists, lists.front().size(), deadline));
+  wanted.partitions = static_cast<int32_t>(lists.size());
+  wanted.copies = static_cast<int32_t>(lists.front().size());
+  wanted.assignments = std::move(lists);
+  co_return Status();
+}
+
+/// The replicas that a client chose for further partitions, checked; none if it chose none.
+Task<Result<messaging::ReplicaLists>> read_assignments(PartitionedLog& log, const CreatePartitionsRequest::Topic& asked,
+                                                       const Topic& topic, Instant deadline) {
+  messaging::ReplicaLists lists;
+  if (!asked.assignments || asked.assignments->empty()) co_return lists;
+  const size_t added = static_cast<size_t>(asked.count) - topic.partitions.size();
+  if (asked.assignments->size() != added)
+    co_return fail(ErrorCode::invalid_argument,
+                   "Attempted to add {} additional partition(s), but {} assignment(s) were specified", added,
+                   asked.assignments->size());
+  for (const auto& assignment : *asked.assignments) lists.push_back(nodes_of(assignment.broker_ids));
+  CO_TRY_STATUS(co_await check_new_assignments(log, lists, log.topics().copies_of(topic), deadline));
+  co_return lists;
 }
 
 }  // namespace
@@ -49,11 +96,6 @@ MetadataResponse::Topic Broker::describe(const Topic& topic) const {
   described.name = topic.name;
   described.id = topic.id;
   described.is_internal = topic.name == messaging::offsets_topic;
-  const auto numbers = [](const std::vector<NodeId>& nodes) {
-    std::vector<int32_t> ids;
-    for (NodeId node : nodes) ids.push_back(static_cast<int32_t>(node.value));
-    return ids;
-  };
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const messaging::PartitionPlace place = log_.place(topic.partitions[i]);
     auto& partition = described.partitions.emplace_back();
@@ -61,8 +103,8 @@ MetadataResponse::Topic Broker::describe(const Topic& topic) const {
     partition.error = place.leader ? Error::none : Error::leader_not_available;
     partition.leader_id = place.leader ? static_cast<int32_t>(place.leader.value) : -1;
     partition.leader_epoch = place.leader_epoch;
-    partition.replicas = numbers(place.replicas);
-    partition.in_sync = numbers(place.up);
+    partition.replicas = broker_ids_of(place.replicas);
+    partition.in_sync = broker_ids_of(place.up);
     std::ranges::copy_if(partition.replicas, std::back_inserter(partition.offline), [&](int32_t id) {
       return std::ranges::find(partition.in_sync, id) == partition.in_sync.end();
     });
@@ -102,6 +144,7 @@ Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request, in
     if (asked.name == "" && asked.id != Uuid()) asked.name.reset();
   drop_repeats(*request.topics,
                [](const auto& asked) { return std::pair(asked.name, asked.name ? Uuid() : asked.id); });
+  const bool creates = request.allow_auto_topic_creation && context().settings.flag(messaging::auto_create_topics);
   for (const auto& asked : *request.topics) {
     // After a failure the client hears that there is no such topic.
     if (asked.name == messaging::offsets_topic && client.may(Permission::read, *asked.name))
@@ -112,8 +155,8 @@ Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request, in
       topic = nullptr;
       error = Error::topic_authorization_failed;
     }
-    if (topic == nullptr && asked.name && request.allow_auto_topic_creation &&
-        client.may(Permission::create, *asked.name) && log_.topics().find(*asked.name) == nullptr) {
+    if (topic == nullptr && asked.name && creates && client.may_create(*asked.name) &&
+        log_.topics().find(*asked.name) == nullptr) {
       const Instant deadline = context().executor.now() + topic_timeout;
       auto made = co_await log_.create({*asked.name, -1, -1, {}}, deadline);
       if (made) co_await own(client, *asked.name, deadline);
@@ -159,31 +202,24 @@ Task<CreateTopicsResponse> Broker::serve(Client& client, CreateTopicsRequest req
     for (const auto& config : asked.configs)
       if (config.value) wanted.settings[config.name] = *config.value;
     Result<const Topic*> made = nullptr;
-    if (!client.may(Permission::create, asked.name)) {
+    if (!client.may_create(asked.name)) {
       answered.error = Error::topic_authorization_failed;
       continue;
     }
-    if (!asked.assignments.empty())
-      made = fail(ErrorCode::invalid_argument, "Replicas are placed by the cluster");
-    else if (log_.topics().find(asked.name) != nullptr)
+    if (const Status assigned = co_await take_assignments(log_, asked, wanted, deadline); !assigned) {
+      answered.error = assignment_error(assigned.error());
+      answered.error_message = assigned.error().message;
+      continue;
+    }
+    if (log_.topics().find(asked.name) != nullptr)
       made = fail(ErrorCode::already_exists, "Topic '{}' already exists.", asked.name);
     else if (request.validate_only)
       made = log_.check(wanted) ? Result<const Topic*>(nullptr) : fail(log_.check(wanted).error());
     else
       made = co_await log_.create(std::move(wanted), deadline);
     if (!made) {
-      answered.error = error_of(made.error());
+      answered.error = creation_error(asked, made.error());
       answered.error_message = made.error().message;
-      if (made.error().code != ErrorCode::invalid_argument) continue;
-      // Clients show the kind of mistake beside the message.
-      if (!messaging::check_topic_name(asked.name))
-        answered.error = Error::invalid_topic;
-      else if (asked.partitions == 0 || asked.partitions < -1)
-        answered.error = Error::invalid_partitions;
-      else if (made.error().message.contains("replicat"))
-        answered.error = Error::invalid_replication_factor;
-      else if (made.error().message.contains("config"))
-        answered.error = Error::invalid_config;
       continue;
     }
     if (*made == nullptr) continue;
@@ -230,6 +266,7 @@ Task<CreatePartitionsResponse> Broker::serve(Client& client, CreatePartitionsReq
     auto& answered = response.topics.emplace_back();
     answered.name = asked.name;
     const Topic* topic = log_.topics().find(asked.name);
+    const Instant deadline = context().executor.now() + topic_timeout;
     Status done;
     if (!client.may(Permission::alter, asked.name)) {
       answered.error = Error::topic_authorization_failed;
@@ -240,24 +277,16 @@ Task<CreatePartitionsResponse> Broker::serve(Client& client, CreatePartitionsReq
     else if (asked.count <= static_cast<int32_t>(topic->partitions.size()))
       done = fail(ErrorCode::too_large, "Topic currently has {} partitions, which is not fewer than the requested {}.",
                   topic->partitions.size(), asked.count);
-    else if (asked.assignments && !asked.assignments->empty())
-      done = fail(ErrorCode::invalid_argument, "Replicas are placed by the cluster");
+    else if (const auto lists = co_await read_assignments(log_, asked, *topic, deadline); !lists)
+      done = fail(lists.error());
     else if (!request.validate_only)
       done = co_await log_.propose(messaging::Topics::extend(asked.name, static_cast<uint32_t>(asked.count),
-                                                             context().member.down_for_placement()),
-                                   context().executor.now() + topic_timeout);
+                                                             context().member.down_for_placement(), *lists),
+                                   deadline);
     if (done) continue;
-    answered.error = error_of(done.error());
+    answered.error = asked.assignments ? assignment_error(done.error()) : error_of(done.error());
     answered.error_message = done.error().message;
   }
-  co_return response;
-}
-
-/// Tools take this error to mean that they should hide their pages of ACLs.
-Task<DescribeAclsResponse> Broker::serve(Client&, DescribeAclsRequest, int16_t) {
-  DescribeAclsResponse response;
-  response.error = Error::security_disabled;
-  response.error_message = "ACLs are not supported: permissions are granted with `asterism user grant`.";
   co_return response;
 }
 

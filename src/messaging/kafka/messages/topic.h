@@ -227,7 +227,7 @@ struct CreatePartitionsResponse {
 };
 
 enum class ResourceKind : int8_t { topic = 2, broker = 4, broker_logger = 8 };
-enum class ConfigSource : int8_t { topic = 1, static_broker = 4, default_value = 5 };
+enum class ConfigSource : int8_t { topic = 1, dynamic_broker = 2, static_broker = 4, default_value = 5 };
 
 struct DescribeConfigsRequest {
   static constexpr ApiKey api = ApiKey::describe_configs;
