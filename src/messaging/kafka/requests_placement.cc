@@ -137,6 +137,26 @@ Task<ListPartitionReassignmentsResponse> Broker::serve(Client& client, ListParti
   co_return response;
 }
 
+/// A node has one directory, so nothing moves. The file that kafka-reassign-partitions prints for a rollback names it.
+Task<AlterReplicaLogDirsResponse> Broker::serve(Client& client, AlterReplicaLogDirsRequest request, int16_t) {
+  const bool allowed = client.may_on_cluster(Permission::alter);
+  const auto outcome = [&](std::string_view path, std::string_view topic, int32_t index) {
+    if (!allowed) return Error::cluster_authorization_failed;
+    if (path != messaging::partitions_folder) return Error::log_dir_not_found;
+    const GroupInfo* group = find_partition_group(log_, topic, index);
+    return group != nullptr && group->holds(context().self) ? Error::none : Error::replica_not_available;
+  };
+  AlterReplicaLogDirsResponse response;
+  for (const auto& directory : request.directories) {
+    for (const TopicPartitions& topic : directory.topics) {
+      response.topics.push_back({topic.name, {}});
+      for (const int32_t index : topic.partitions)
+        response.topics.back().partitions.push_back({index, outcome(directory.path, topic.name, index)});
+    }
+  }
+  co_return response;
+}
+
 Task<ElectLeadersResponse> Broker::serve(Client& client, ElectLeadersRequest request, int16_t) {
   ElectLeadersResponse response;
   const bool allowed = client.may_on_cluster(Permission::alter);

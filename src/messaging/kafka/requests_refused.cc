@@ -30,6 +30,11 @@ Task<DescribeDelegationTokenResponse> Broker::serve(Client&, DescribeDelegationT
   return tokens_are_disabled<DescribeDelegationTokenResponse>();
 }
 
+/// There are none. kafka-configs asks for a user's quotas before it shows the credentials.
+Task<DescribeClientQuotasResponse> Broker::serve(Client&, DescribeClientQuotasRequest, int16_t) {
+  co_return DescribeClientQuotasResponse();
+}
+
 /// Librdkafka gives up after this error. Were the request not announced, it would look for another coordinator forever.
 Task<ShareGroupHeartbeatResponse> Broker::serve(Client&, ShareGroupHeartbeatRequest, int16_t) {
   ShareGroupHeartbeatResponse response;

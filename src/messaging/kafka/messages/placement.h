@@ -105,7 +105,36 @@ struct ListPartitionReassignmentsResponse {
   void fields(auto& io) { io(throttle_time_ms, error, error_message, topics); }
 };
 
+struct AlterReplicaLogDirsRequest {
+  static constexpr ApiKey api = ApiKey::alter_replica_log_dirs;
+  struct Directory {
+    std::string path;
+    std::vector<TopicPartitions> topics;
+    void fields(auto& io) { io(path, topics); }
+  };
+  std::vector<Directory> directories;
+  void fields(auto& io) { io(directories); }
+};
+
+struct AlterReplicaLogDirsResponse {
+  static constexpr ApiKey api = ApiKey::alter_replica_log_dirs;
+  struct Partition {
+    int32_t index = 0;
+    Error error = Error::none;
+    void fields(auto& io) { io(index, error); }
+  };
+  struct Topic {
+    std::string name;
+    std::vector<Partition> partitions;
+    void fields(auto& io) { io(name, partitions); }
+  };
+  int32_t throttle_time_ms = 0;
+  std::vector<Topic> topics;
+  void fields(auto& io) { io(throttle_time_ms, topics); }
+};
+
 #define KAFKA_PLACEMENT_APIS(X)           \
+  X(AlterReplicaLogDirs, 0, 2, 2)         \
   X(ElectLeaders, 0, 2, 2)                \
   X(AlterPartitionReassignments, 0, 1, 0) \
   X(ListPartitionReassignments, 0, 0, 0)

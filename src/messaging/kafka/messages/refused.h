@@ -1,4 +1,4 @@
-// Requests that are announced only so that their clients get a clear error: delegation tokens and share groups.
+// Requests of absent features, announced so that clients get a clear answer: delegation tokens, share groups, quotas.
 #pragma once
 
 #include "messaging/kafka/messages/common.h"
@@ -93,7 +93,30 @@ struct ShareGroupHeartbeatResponse {
   }
 };
 
+struct DescribeClientQuotasRequest {
+  static constexpr ApiKey api = ApiKey::describe_client_quotas;
+  struct Component {
+    std::string entity_type;
+    int8_t match_type = 0;
+    std::optional<std::string> match;
+    void fields(auto& io) { io(entity_type, match_type, match); }
+  };
+  std::vector<Component> components;
+  bool strict = false;
+  void fields(auto& io) { io(components, strict); }
+};
+
+struct DescribeClientQuotasResponse {
+  static constexpr ApiKey api = ApiKey::describe_client_quotas;
+  int32_t throttle_time_ms = 0;
+  Error error = Error::none;
+  std::optional<std::string> error_message;
+  std::vector<int8_t> entries;  // always empty
+  void fields(auto& io) { io(throttle_time_ms, error, error_message, entries); }
+};
+
 #define KAFKA_REFUSED_APIS(X)         \
+  X(DescribeClientQuotas, 0, 1, 1)    \
   X(CreateDelegationToken, 0, 3, 2)   \
   X(RenewDelegationToken, 0, 2, 2)    \
   X(ExpireDelegationToken, 0, 2, 2)   \
