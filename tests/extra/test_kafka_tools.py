@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 import sys
 
-from cluster import ROOT, wait_until
+from cluster import ROOT, Cluster, wait_until
 from kafka_clients import Confluent, bootstrap
 
 HOME = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release")) / "kafka-clients"
@@ -34,6 +34,13 @@ def setup_module():
 
 def java(cluster, part):
     run("java", "-XX:TieredStopAtLevel=1", "-cp", HOME / "jars" / "*", PROGRAMS / "Pages.java", bootstrap(cluster, 0), part)
+
+
+def test_acls_credentials_and_reassignments(tmp_path):
+    (tmp_path / "password").write_text("a long password\n")
+    with Cluster(tmp_path / "data", authentication=True, admin_password_file=tmp_path / "password") as guarded:
+        run("java", "-XX:TieredStopAtLevel=1", "-cp", HOME / "jars" / "*", PROGRAMS / "Administration.java",
+            bootstrap(guarded, 0), "a long password")
 
 
 def test_confluent_kafka(cluster):

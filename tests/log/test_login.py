@@ -44,7 +44,7 @@ def produce(cluster, topic, **login):
     return errors[0]
 
 
-@pytest.mark.parametrize("mechanism", ["PLAIN", "SCRAM-SHA-256"])
+@pytest.mark.parametrize("mechanism", ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"])
 def test_mechanisms(cluster, mechanism):
     assert produce(cluster, "by-admin", mechanism=mechanism, name="admin") is None
     refused = []
@@ -57,7 +57,7 @@ def test_mechanisms(cluster, mechanism):
     wait_until(is_refused, 20, "the wrong password to be refused")
 
 
-@pytest.mark.parametrize("mechanism", ["PLAIN", "SCRAM-SHA-256"])
+@pytest.mark.parametrize("mechanism", ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"])
 def test_kafka_python(cluster, mechanism):
     login = {"security_protocol": "SASL_PLAINTEXT", "sasl_mechanism": mechanism, "sasl_plain_username": "admin",
              "sasl_plain_password": PASSWORD}

@@ -61,9 +61,9 @@ public class Pages {
       equal(directory.usableBytes().getAsLong() > 0, true);
     }
     equal(admin.describeFeatures().featureMetadata().get().finalizedFeatures(), Map.of());
-    // Both tools take these errors to mean that the page is not there.
-    refused(SecurityDisabledException.class, "not supported", () -> admin.describeAcls(AclBindingFilter.ANY).values().get());
-    refused(UnsupportedVersionException.class, "", () -> admin.describeClientQuotas(ClientQuotaFilter.all()).entities().get());
+    equal(admin.describeAcls(AclBindingFilter.ANY).values().get().size(), 1);  // everyone may join any group
+    equal(admin.describeClientQuotas(ClientQuotaFilter.all()).entities().get(), Map.of());
+    // Both tools take this error to mean that the page is not there.
     refused(UnsupportedVersionException.class, "", () -> admin.describeMetadataQuorum().quorumInfo().get());
   }
 

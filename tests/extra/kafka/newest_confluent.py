@@ -48,7 +48,7 @@ consumer.close()
 
 everything = admin.AclBindingFilter(admin.ResourceType.ANY, None, admin.ResourcePatternType.ANY, None, None,
                                     admin.AclOperation.ANY, admin.AclPermissionType.ANY)
-assert client.describe_acls(everything).result(20) == []  # it does not pass SECURITY_DISABLED on
+assert [acl.principal for acl in client.describe_acls(everything).result(20)] == ["User:*"]
 consumer = Consumer({**base, "group.id": "g" * 256})
 consumer.subscribe([first.topic])
 assert consumer.poll(20).error().code() == KafkaError.INVALID_GROUP_ID
