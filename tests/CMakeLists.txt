@@ -199,6 +199,11 @@ add_test(NAME extra.spark_streaming CONFIGURATIONS extra
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.spark_streaming PROPERTIES TIMEOUT 1800 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
+add_test(NAME extra.mirror_maker CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_mirror_maker.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(extra.mirror_maker PROPERTIES TIMEOUT 1800 LABELS extra RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
 add_test(NAME extra.btcd CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/ledger/test_btcd.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
