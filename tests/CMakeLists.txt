@@ -228,6 +228,9 @@ add_test(NAME extra.gocql CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/ex
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 add_test(NAME extra.python_driver CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/extra/drivers/suite.py python
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+# Runs where ASTERISM_LIBRDKAFKA names a checkout of librdkafka in which its tests are built.
+add_test(NAME extra.librdkafka CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/extra/drivers/librdkafka.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 # Runs where ASTERISM_OLD_DATA names archives of folders that `asterism up` of earlier releases wrote.
 add_test(NAME extra.old_tables CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/extra/test_old_tables.py
@@ -237,7 +240,7 @@ set_tests_properties(extra.old_tables PROPERTIES TIMEOUT 900 LABELS extra RESOUR
 add_test(NAME extra.mappers CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_mappers.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-set_tests_properties(extra.gocql extra.python_driver extra.mappers PROPERTIES TIMEOUT 3600 LABELS extra
+set_tests_properties(extra.gocql extra.python_driver extra.librdkafka extra.mappers PROPERTIES TIMEOUT 3600 LABELS extra
                      RESOURCE_LOCK cluster SKIP_RETURN_CODE 77
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
 add_test(NAME extra.newcomer CONFIGURATIONS extra
