@@ -65,6 +65,7 @@ enum class LogError : uint8_t {
   topic_subscribed,
   unstable_offset,  // a transaction that has not ended may change it
 };
+inline constexpr LogError last_log_error = LogError::unstable_offset;
 
 template <class T>
 using Answer = std::expected<T, LogError>;

@@ -1,107 +1,68 @@
 #include "messaging/kafka/error_codes.h"
 
+#include <algorithm>
+#include <functional>
+#include <utility>
+
 namespace asterism::kafka {
 
-Error code_of(messaging::LogError error) {
-  using messaging::LogError;
-  switch (error) {
-    case LogError::none:
-      return Error::none;
-    case LogError::not_leader:
-      return Error::not_leader_or_follower;
-    case LogError::timed_out:
-      return Error::request_timed_out;
-    case LogError::storage_failed:
-      return Error::storage_error;
-    case LogError::offset_out_of_range:
-      return Error::offset_out_of_range;
-    case LogError::corrupt_batch:
-      return Error::corrupt_message;
-    case LogError::unsupported_batch_format:
-      return Error::unsupported_for_message_format;
-    case LogError::batch_too_large:
-      return Error::message_too_large;
-    case LogError::invalid_record:
-    case LogError::key_missing:
-      return Error::invalid_record;
-    case LogError::invalid_timestamp:
-      return Error::invalid_timestamp;
-    case LogError::sequence_out_of_order:
-      return Error::out_of_order_sequence_number;
-    case LogError::stale_producer_epoch:
-      return Error::invalid_producer_epoch;
-    case LogError::not_admitted:
-      return Error::not_enough_replicas;  // as in Kafka: producers retry it
-    case LogError::producer_fenced:
-      return Error::producer_fenced;
-    case LogError::unknown_transactional_id:
-      return Error::invalid_producer_id_mapping;
-    case LogError::invalid_transactional_id:
-      return Error::invalid_request;
-    case LogError::invalid_transaction_timeout:
-      return Error::invalid_transaction_timeout;
-    case LogError::invalid_transaction_state:
-      return Error::invalid_txn_state;
-    case LogError::not_in_transaction:
-      return Error::transaction_abortable;
-    case LogError::transaction_ending:
-      return Error::concurrent_transactions;
-    case LogError::transaction_limited:
-      return Error::policy_violation;
-    case LogError::unstable_offset:
-      return Error::unstable_offset_commit;
-    case LogError::not_coordinator:
-      return Error::not_coordinator;
-    case LogError::coordinator_loading:
-      return Error::coordinator_load_in_progress;
-    case LogError::invalid_group_id:
-      return Error::invalid_group_id;
-    case LogError::unknown_group:
-      return Error::group_id_not_found;
-    case LogError::group_not_empty:
-      return Error::non_empty_group;
-    case LogError::group_full:
-      return Error::group_max_size_reached;
-    case LogError::join_too_large:
-      return Error::invalid_request;
-    case LogError::invalid_session_timeout:
-      return Error::invalid_session_timeout;
-    case LogError::protocol_mismatch:
-      return Error::inconsistent_group_protocol;
-    case LogError::member_id_required:
-      return Error::member_id_required;
-    case LogError::unknown_member:
-      return Error::unknown_member_id;
-    case LogError::member_replaced:
-      return Error::fenced_instance_id;
-    case LogError::wrong_generation:
-      return Error::illegal_generation;
-    case LogError::rebalancing:
-      return Error::rebalance_in_progress;
-    case LogError::protocol_unsupported:
-      return Error::unsupported_version;
-    case LogError::invalid_heartbeat:
-      return Error::invalid_request;
-    case LogError::invalid_pattern:
-      return Error::invalid_regular_expression;
-    case LogError::unsupported_assignor:
-      return Error::unsupported_assignor;
-    case LogError::unreleased_instance:
-      return Error::unreleased_instance_id;
-    case LogError::fenced_member_epoch:
-      return Error::fenced_member_epoch;
-    case LogError::stale_member_epoch:
-      return Error::stale_member_epoch;
-    case LogError::unknown_partition:
-      return Error::unknown_topic_or_partition;
-    case LogError::offset_metadata_too_large:
-      return Error::offset_metadata_too_large;
-    case LogError::offset_rejected:
-      return Error::invalid_commit_offset_size;
-    case LogError::topic_subscribed:
-      return Error::group_subscribed_to_topic;
-  }
-  return Error::unknown_server_error;
-}
+using messaging::LogError;
+
+/// In the order of LogError.
+constexpr std::pair<LogError, Error> log_error_codes[] = {
+    {LogError::none, Error::none},
+    {LogError::not_leader, Error::not_leader_or_follower},
+    {LogError::timed_out, Error::request_timed_out},
+    {LogError::storage_failed, Error::storage_error},
+    {LogError::offset_out_of_range, Error::offset_out_of_range},
+    {LogError::corrupt_batch, Error::corrupt_message},
+    {LogError::unsupported_batch_format, Error::unsupported_for_message_format},
+    {LogError::batch_too_large, Error::message_too_large},
+    {LogError::invalid_record, Error::invalid_record},
+    {LogError::key_missing, Error::invalid_record},
+    {LogError::invalid_timestamp, Error::invalid_timestamp},
+    {LogError::sequence_out_of_order, Error::out_of_order_sequence_number},
+    {LogError::stale_producer_epoch, Error::invalid_producer_epoch},
+    {LogError::not_admitted, Error::not_enough_replicas},  // as in Kafka: producers retry it
+    {LogError::producer_fenced, Error::producer_fenced},
+    {LogError::unknown_transactional_id, Error::invalid_producer_id_mapping},
+    {LogError::invalid_transactional_id, Error::invalid_request},
+    {LogError::invalid_transaction_timeout, Error::invalid_transaction_timeout},
+    {LogError::invalid_transaction_state, Error::invalid_txn_state},
+    {LogError::not_in_transaction, Error::transaction_abortable},
+    {LogError::transaction_ending, Error::concurrent_transactions},
+    {LogError::transaction_limited, Error::policy_violation},
+    {LogError::not_coordinator, Error::not_coordinator},
+    {LogError::coordinator_loading, Error::coordinator_load_in_progress},
+    {LogError::invalid_group_id, Error::invalid_group_id},
+    {LogError::unknown_group, Error::group_id_not_found},
+    {LogError::group_not_empty, Error::non_empty_group},
+    {LogError::group_full, Error::group_max_size_reached},
+    {LogError::join_too_large, Error::invalid_request},
+    {LogError::invalid_session_timeout, Error::invalid_session_timeout},
+    {LogError::protocol_mismatch, Error::inconsistent_group_protocol},
+    {LogError::member_id_required, Error::member_id_required},
+    {LogError::unknown_member, Error::unknown_member_id},
+    {LogError::member_replaced, Error::fenced_instance_id},
+    {LogError::wrong_generation, Error::illegal_generation},
+    {LogError::rebalancing, Error::rebalance_in_progress},
+    {LogError::protocol_unsupported, Error::unsupported_version},
+    {LogError::invalid_heartbeat, Error::invalid_request},
+    {LogError::invalid_pattern, Error::invalid_regular_expression},
+    {LogError::unsupported_assignor, Error::unsupported_assignor},
+    {LogError::unreleased_instance, Error::unreleased_instance_id},
+    {LogError::fenced_member_epoch, Error::fenced_member_epoch},
+    {LogError::stale_member_epoch, Error::stale_member_epoch},
+    {LogError::unknown_partition, Error::unknown_topic_or_partition},
+    {LogError::offset_metadata_too_large, Error::offset_metadata_too_large},
+    {LogError::offset_rejected, Error::invalid_commit_offset_size},
+    {LogError::topic_subscribed, Error::group_subscribed_to_topic},
+    {LogError::unstable_offset, Error::unstable_offset_commit},
+};
+static_assert(std::size(log_error_codes) == std::to_underlying(messaging::last_log_error) + 1);
+static_assert(std::ranges::adjacent_find(log_error_codes, std::greater_equal(), &std::pair<LogError, Error>::first) ==
+              std::end(log_error_codes));
+
+Error code_of(LogError error) { return log_error_codes[std::to_underlying(error)].second; }
 
 }  // namespace asterism::kafka
