@@ -12,7 +12,8 @@ struct Feature {
   int16_t version;
   FeatureLevel level;  // at which it is on
 };
-constexpr Feature features[] = {{"transaction.version", 2, messaging::transactions_feature_level}};
+constexpr Feature features[] = {{"transaction.version", 2, messaging::transactions_feature_level},
+                                {"group.version", 1, messaging::assigned_groups_level}};
 
 Task<ApiVersionsResponse> Broker::serve(Client&, ApiVersionsRequest, int16_t version) {
   ApiVersionsResponse response;

@@ -77,6 +77,8 @@ Configs broker_configs(PartitionedLog& log, const NodeInfo& node) {
   add("group.max.size", number, ConsumerGroup::members_max);
   add("offset.metadata.max.bytes", number, Coordinator::metadata_bytes_max);
   add("offsets.retention.minutes", number, Coordinator::kept_for / 1min);
+  add("transaction.max.timeout.ms", number, messaging::Transactions::timeout_max_ms);
+  add("transactional.id.expiration.ms", number, messaging::Transaction::idle_kept_ms);
   for (const SettingKind& kind : messaging::topic_settings())
     if (kind.broker_name != nullptr) add(kind.broker_name, kind.type, kind.otherwise);
   for (const auto& [name, value] : log.topics().throttles(node.id))

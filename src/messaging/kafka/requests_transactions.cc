@@ -115,7 +115,7 @@ Task<AddPartitionsToTxnResponse> Broker::serve(Client& client, AddPartitionsToTx
       Error error = Error::none;
       if (!may_transact)
         error = Error::transactional_id_authorization_failed;
-      else if (!client.may(Permission::write, asked.name))
+      else if (!client.may(Permission::write, asked.name) || asked.name == messaging::offsets_topic)
         error = Error::topic_authorization_failed;
       else if (topic == nullptr || index < 0 || static_cast<size_t>(index) >= topic->partitions.size())
         error = Error::unknown_topic_or_partition;
