@@ -6,7 +6,7 @@ namespace asterism::messaging {
 
 namespace {
 
-constexpr Duration publish_pause = 250ms, absent_topic_pause = 1s;
+constexpr Duration publish_pause = 250ms, publish_barrier_limit = 1s;
 constexpr size_t published_at_once = 500;
 
 /// Kafka's OffsetCommitKey.
@@ -63,7 +63,9 @@ OffsetsPublisher::OffsetsPublisher(PartitionedLog& log, NeighbourTopics& leaders
 
 Task<void> OffsetsPublisher::run() {
   while (true) {
-    co_await sleep_for(topic_id_ == Uuid() ? absent_topic_pause : publish_pause);
+    const bool is_idle = topic_id_ == Uuid() && log_.topics().find(offsets_topic) == nullptr;
+    if (is_idle) co_await log_.context().member.news.wait();
+    co_await sleep_for(publish_pause);
     const Topic* found = log_.topics().find(offsets_topic);
     const Topic topic = found != nullptr ? *found : Topic();
     if (std::exchange(topic_id_, topic.id) != topic.id)
@@ -109,7 +111,7 @@ Task<Status> OffsetsPublisher::publish_changes(Feed& feed, const ChangedOffsets&
 Task<Status> OffsetsPublisher::publish_all(Feed& feed) {
   // A topic of which this node has not heard yet is not gone.
   ServiceContext& context = log_.context();
-  CO_TRY_STATUS(co_await context.member.metadata.barrier(context.executor.now() + absent_topic_pause));
+  CO_TRY_STATUS(co_await context.member.metadata.barrier(context.executor.now() + publish_barrier_limit));
   CO_TRY_STATUS(co_await delete_outdated(feed));
   for (std::string from;; co_await yield_now()) {
     CO_TRY(const auto groups, feed.coordinator->stored().groups(from, published_at_once));
