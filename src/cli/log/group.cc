@@ -108,14 +108,17 @@ Task<Status> show_group(LogAccess& log, const GroupOptions& options) {
     for (const auto& topic : group.topics)
       for (const auto& partition : topic.partitions) committed[{topic.name, partition.index}] = partition.offset;
   if (!options.json)
-    print_line(dim(fmt::format("  {:32}{:>9}{:>14}{:>14}{:>12}  {}", "topic", "partition", "next to read",
-                               "next offset", "behind", "read by")));
+    print_line(dim(fmt::format("  {:32}{:>9}{:>14}{:>14}{:>14}{:>12}  {}", "topic", "partition", "next to read",
+                               "next offset", "last stable", "behind", "read by")));
   std::optional<LogAccess::Topic> topic;
   for (const auto& [place, next] : committed) {
     const auto& [name, partition] = place;
     if (!topic || topic->name != name) {
       CO_TRY(topic, co_await log.find_topic(name));
     }
+    CO_TRY(const int64_t stable,
+           co_await log.find_offset(*topic, static_cast<size_t>(partition),
+                                    {.offset = {}, .time = kafka::latest_timestamp, .is_stable = true}));
     CO_TRY(const int64_t end,
            co_await log.find_offset(*topic, static_cast<size_t>(partition), {{}, kafka::latest_timestamp}));
     const int64_t behind = next < 0 ? end : end - next;
@@ -125,11 +128,12 @@ Task<Status> show_group(LogAccess& log, const GroupOptions& options) {
                                   .number("partition", partition)
                                   .number("committed", next)
                                   .number("end", end)
+                                  .number("stable", stable)
                                   .number("lag", behind)
                                   .text("reader", reader)
                                   .str()
-                            : fmt::format("  {:32}{:>9}{:>14}{:>14}{:>12}  {}", printable(name), partition,
-                                          next < 0 ? "-" : std::to_string(next), end, behind,
+                            : fmt::format("  {:32}{:>9}{:>14}{:>14}{:>14}{:>12}  {}", printable(name), partition,
+                                          next < 0 ? "-" : std::to_string(next), end, stable, behind,
                                           reader.empty() ? "-" : printable(reader)));
   }
   co_return Status();
