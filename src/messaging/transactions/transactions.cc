@@ -10,6 +10,8 @@ constexpr RpcMethod transaction_calls = 209;
 constexpr Duration transaction_call_limit = 5s, transaction_leader_poll = 5ms;
 /// A node that is frozen holds up one round of markers for so long.
 constexpr Duration markers_limit = 1s, overdue_markers_limit = 3s;
+/// In the first generation the producer's next request comes to the same node, and both then share one entry.
+constexpr Duration next_request_wait = 5ms;
 constexpr size_t overdue_at_once = 1'000;
 
 bool is_valid_id(std::string_view id) { return !id.empty() && id.size() <= Transactions::id_bytes_max; }
@@ -90,7 +92,8 @@ Task<Answer<ProducerEpoch>> Transactions::end(std::string id, ProducerEpoch prod
   if (!transaction) co_return refuse(transaction.error());
   ++(commits ? commits_ : aborts_);
   // The decision holds either way: the coordinator's timer sends the markers that are missing.
-  if (transaction->needs_markers()) (void)co_await finish(*transaction, now() + markers_limit);
+  if (transaction->needs_markers())
+    (void)co_await finish(*transaction, now() + markers_limit, bumps_epoch ? 0ms : next_request_wait);
   co_return transaction->producer;
 }
 
@@ -128,6 +131,7 @@ Task<Answer<Transaction>> Transactions::run(TransactionCommand command) {
   if (!is_valid_id(command.id)) co_return refuse(LogError::invalid_transactional_id);
   const Instant deadline = now() + transaction_call_limit;
   while (true) {
+    report_finished(command.id);
     const auto applied =
         co_await groups_.propose(groups_.group_of(command.id), transaction_format::encode(command), deadline);
     if (!applied) co_return refuse(LogError::not_coordinator);
@@ -147,13 +151,28 @@ Task<Answer<Transaction>> Transactions::run(TransactionCommand command) {
 }
 
 /// Commands that this node proposes afterwards find the transaction finished.
-Task<bool> Transactions::finish(const Transaction& transaction, Instant deadline) {
+Task<bool> Transactions::finish(const Transaction& transaction, Instant deadline, Duration report_after) {
   if (!co_await markers_.send(transaction, deadline)) co_return false;
-  const TransactionCommand finished{
-      .kind = TransactionCommand::Kind::finished, .id = transaction.id, .number = transaction.marked_number};
-  tasks_.spawn(ignore_outcome(groups_.propose(groups_.group_of(transaction.id), transaction_format::encode(finished),
-                                              now() + transaction_call_limit)));
+  int64_t& number = unreported_[transaction.id];
+  number = std::max(number, transaction.marked_number);
+  if (report_after == Duration())
+    report_finished(transaction.id);
+  else
+    tasks_.spawn(report_later(transaction.id, report_after));
   co_return true;
+}
+
+Task<void> Transactions::report_later(std::string id, Duration after) {
+  co_await sleep_for(after);
+  report_finished(id);
+}
+
+void Transactions::report_finished(const std::string& id) {
+  const auto found = unreported_.extract(id);
+  if (!found) return;
+  const TransactionCommand finished{.kind = TransactionCommand::Kind::finished, .id = id, .number = found.mapped()};
+  tasks_.spawn(ignore_outcome(
+      groups_.propose(groups_.group_of(id), transaction_format::encode(finished), now() + transaction_call_limit)));
 }
 
 void Transactions::notice_overdue(const Transaction& transaction) {

@@ -55,7 +55,9 @@ class Transactions {
   Task<Answer<Transaction>> run_as_leader(TransactionCommand command);
   Task<Answer<Transaction>> run(TransactionCommand command);
   Task<Answer<std::vector<Transaction>>> ask(uint32_t group, TransactionTable::Question question);
-  Task<bool> finish(const Transaction& transaction, Instant deadline);
+  Task<bool> finish(const Transaction& transaction, Instant deadline, Duration report_after = {});
+  Task<void> report_later(std::string id, Duration after);
+  void report_finished(const std::string& id);
   void notice_overdue(const Transaction& transaction);
   Task<void> finish_overdue(Transaction transaction);
   Instant now() const { return tasks_.executor().now(); }
@@ -63,7 +65,8 @@ class Transactions {
   PartitionedLog& log_;
   Markers markers_;
   GroupSet groups_;
-  std::set<std::string> finishing_;  // overdue ids
+  std::map<std::string, int64_t> unreported_;  // the numbers of finished transactions, by id
+  std::set<std::string> finishing_;            // overdue ids
   uint64_t commits_ = 0, aborts_ = 0;
   TaskGroup tasks_;
 };
