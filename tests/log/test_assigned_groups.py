@@ -4,6 +4,7 @@ it on the wire, beside Debian's classic consumers. tests/extra/test_kafka_tools.
 import io
 import json
 import struct
+import urllib.request
 
 import pytest
 
@@ -223,6 +224,8 @@ def test_administrators_see_and_change_such_a_group(cluster, client):
     assert describe(cluster, "viewed") == (0, "Stable", [(1, {"shown": [0, 1]})])
     assert {"group": "viewed", "state": "Stable", "type": "consumer"} in rows(cluster, "list")
     assert [(row["partition"], bool(row["reader"])) for row in rows(cluster, "show", "viewed")] == [(0, True), (1, True)]
+    with urllib.request.urlopen("http://{address}:{http}/log".format(**cluster.nodes[0]), timeout=30) as page:
+        assert {"name": "viewed", "state": "Stable", "members": 1, "topics": ["shown"], "lag": 0} in json.load(page)["groups"]
 
     def last_error(api, version, body):
         return struct.unpack(">h", ask_coordinator(cluster, "viewed", api, version, body, False).read()[-2:])[0]
