@@ -195,6 +195,20 @@ def test_share_groups_and_delegation_tokens_are_refused(cluster):
     assert admin.ask(41, 2, b"\0", skip=0).number("h") == 61
 
 
+def test_the_grant_to_everyone_can_be_revoked_and_backups_have_that(cluster, tmp_path):
+    assert permissions(cluster, "*") == {("<all groups>", "SELECT")}
+    assert listed(python_admin(cluster), "*") == {("READ", "GROUP", "*", "LITERAL")}
+    user(cluster, "revoke", "*", "select", "--on", "all groups")
+    user(cluster, "grant", "*", "select", "--on", "group open-*")
+    assert WireAdmin(cluster, "admin", PASSWORD).set_credential("kim", SHA512, "hers") == 0
+    run(cluster, "backup", tmp_path / "backup")
+    user(cluster, "remove", "kim")
+    user(cluster, "grant", "*", "select", "--on", "all groups")
+    run(cluster, "restore", tmp_path / "backup", "--service", "users", "--replace")
+    assert permissions(cluster, "*") == {("<group open-*>", "SELECT")}
+    assert logs_in(cluster, "kim", "hers", "SCRAM-SHA-512")
+
+
 def placement(cluster, topic):
     found = confluent_kafka.Producer(settings(cluster)).list_topics(topic, 20).topics[topic].partitions
     return [found[index].replicas for index in sorted(found)]
@@ -240,6 +254,7 @@ class Writer(threading.Thread):
 
 
 def test_partitions_move_while_they_are_written(cluster):
+    """The last test: it replaces n3."""
     admin = WireAdmin(cluster, "admin", PASSWORD)
     assert create(cluster, "moving", assignment=[[1], [1]]) is None
     writer = Writer(cluster, "moving")
@@ -273,17 +288,3 @@ def test_partitions_move_while_they_are_written(cluster):
     wait_until(lambda: values.extend(int(each.value()) for each in consumer.consume(1000, 0.1)) or len(values) >= sent, 20,
                "all records")
     assert sorted(values) == list(range(sent))
-
-
-def test_the_grant_to_everyone_can_be_revoked_and_backups_have_that(cluster, tmp_path):
-    assert permissions(cluster, "*") == {("<all groups>", "SELECT")}
-    assert listed(python_admin(cluster), "*") == {("READ", "GROUP", "*", "LITERAL")}
-    user(cluster, "revoke", "*", "select", "--on", "all groups")
-    user(cluster, "grant", "*", "select", "--on", "group open-*")
-    assert WireAdmin(cluster, "admin", PASSWORD).set_credential("kim", SHA512, "hers") == 0
-    run(cluster, "backup", tmp_path / "backup")
-    user(cluster, "remove", "kim")
-    user(cluster, "grant", "*", "select", "--on", "all groups")
-    run(cluster, "restore", tmp_path / "backup", "--service", "users", "--replace")
-    assert permissions(cluster, "*") == {("<group open-*>", "SELECT")}
-    assert logs_in(cluster, "kim", "hers", "SCRAM-SHA-512")
