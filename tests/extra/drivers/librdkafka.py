@@ -31,6 +31,8 @@ KAFKA_VERSION = "4.3.1"
 PROCESS_SECONDS = 1800
 # 0126 calls public addresses. 0139 and 0150 use only librdkafka's mock broker. 0170 to 0190 need share groups.
 LEFT_OUT = {126, 139, 150, *range(170, 191)}
+# Runs first and alone. It allows a write 14 ms on average, and so needs a disk that nothing else keeps busy.
+ALONE = "0055"
 # Kafka's scripts that the tests call, and the classes that they run. The last one is told its class.
 SCRIPTS = {"kafka-topics.sh": "org.apache.kafka.tools.TopicCommand", "kafka-acls.sh": "org.apache.kafka.tools.AclCommand",
            "kafka-run-class.sh": ""}
@@ -111,8 +113,11 @@ def run(checkout: Path, tests: dict[str, list[str]], folder: Path, jobs: int) ->
     results, unexpected = [], 0
     with three_racks(folder / "cluster") as cluster, concurrent.futures.ThreadPoolExecutor(jobs) as pool:
         environment = prepare(checkout, folder, bootstrap(cluster))
-        # The longest tests have high numbers.
-        runs = [pool.submit(run_number, checkout, folder, environment, *each) for each in sorted(tests.items(), reverse=True)]
+        runs = []
+        for number in sorted(tests, key=lambda number: (number == ALONE, number), reverse=True):  # long tests have high numbers
+            runs.append(pool.submit(run_number, checkout, folder, environment, number, tests[number]))
+            if number == ALONE:
+                runs[-1].result()
         for ended in concurrent.futures.as_completed(runs):
             results += ended.result()
             unexpected += sum(not is_expected(result, known) for result in ended.result())
