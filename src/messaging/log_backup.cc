@@ -280,14 +280,15 @@ Task<Result<LogBackup::Offsets>> LogBackup::latest_offsets(ShardId group) {
 Task<Status> LogBackup::save_partition(ShardId group, size_t index, Offsets offsets, BackupWriter& out) {
   CO_TRY_STATUS(co_await out.add({}, encode_beginning(index, offsets.start)));
   Bytes record;
-  for (uint64_t next = offsets.start; next < offsets.end;) {
+  for (uint64_t next = offsets.start, round_start = next; next < offsets.end;) {
     const Result<Buffer> fetched = co_await leaders_.fetch_batches(group, next, Partition::AtOpen::skip);
     if (!fetched) {
       // Retention may have overtaken the backup.
       CO_TRY(const Offsets now, co_await latest_offsets(group));
       if (now.start <= next) co_return fail(fetched.error());
-      co_return co_await save_partition(
-          group, index, {.start = now.start, .end = offsets.end, .compacted_end = now.compacted_end}, out);
+      const uint64_t end = now.compacted_end == offsets.compacted_end ? offsets.end : now.end;
+      co_return co_await save_partition(group, index,
+                                        {.start = now.start, .end = end, .compacted_end = now.compacted_end}, out);
     }
     if (fetched->empty()) co_return fail(ErrorCode::unavailable, "its leader lacks offset {}", next);
     for (BytesView rest = *fetched; !rest.empty();) {
@@ -308,7 +309,10 @@ Task<Status> LogBackup::save_partition(ShardId group, size_t index, Offsets offs
     if (next < offsets.end) continue;
     // A compaction may have removed a key's record in favour of one that lies behind the end.
     CO_TRY(const Offsets now, co_await latest_offsets(group));
-    offsets.end = std::max(offsets.end, now.compacted_end);
+    const bool was_compacted = now.compacted_end > std::max(offsets.compacted_end, round_start);
+    if (was_compacted) offsets.end = now.end;
+    offsets.compacted_end = now.compacted_end;
+    round_start = next;
   }
   co_return Status();
 }

@@ -1,5 +1,6 @@
 """Compacted topics under real clients: every key keeps its last value through kills, new replicas and a backup."""
 
+import contextlib
 import json
 import random
 import re
@@ -196,9 +197,13 @@ def test_fifty_million_records_of_a_million_keys(tmp_path):
         live_bytes = keys * 108
         sizes = []
 
+        def size_now():
+            """None if a file was deleted meanwhile."""
+            with contextlib.suppress(FileNotFoundError):
+                return sum(file.stat().st_size for file in (cluster.data / "n1" / "data" / "log").glob("*/*.log"))
+
         def size():
-            folder = cluster.data / "n1" / "data" / "log"
-            return wait_until(lambda: sum(file.stat().st_size for file in folder.glob("*/*.log")), 5, "files")
+            return wait_until(size_now, 5, "files")
 
         began = time.monotonic()
         while writer.written < records:

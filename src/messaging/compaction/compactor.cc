@@ -6,6 +6,8 @@ namespace asterism::messaging {
 
 /// How often a partition is looked at: one that is written, and one that is not.
 constexpr Duration written_visit_pause = 1s, idle_visit_pause = 15s;
+/// For a while after a compaction the rounds follow each other sooner: a partition may be written fast.
+constexpr Duration busy_time = 10s, busy_visit_pause = 100ms, busy_pause_of_partition = 1ms;
 /// A compaction that fails leaves chunks behind, so the pause doubles with each failure, this many times.
 constexpr int pause_doublings_max = 8;
 constexpr Duration switch_limit = 30s;
@@ -16,7 +18,9 @@ Compactor::Compactor(PartitionedLog& log) : log_(log), context_(log.context()), 
 
 Task<void> Compactor::run() {
   while (true) {
-    co_await sleep_for(written_visit_pause);
+    const Duration busy_pause = busy_visit_pause + std::ssize(visits_) * busy_pause_of_partition;
+    co_await sleep_for(context_.executor.now() < busy_until_ ? std::min(busy_pause, written_visit_pause)
+                                                             : written_visit_pause);
     const std::vector<ShardId> groups = compacted_groups();
     std::erase_if(visits_, [&](const auto& visit) { return !std::ranges::binary_search(groups, visit.first); });
     for (const ShardId group : groups) co_await visit(group);
@@ -55,6 +59,7 @@ Task<void> Compactor::visit(ShardId group) {
   const Instant now = context_.executor.now();
   if (compacted) {
     compactions_ += *compacted ? 1 : 0;
+    if (*compacted) busy_until_ = now + busy_time;
     last.failures = 0;
     last.next_if_written = now;
     last.next = *compacted ? now : now + idle_visit_pause;
@@ -79,10 +84,11 @@ Task<Result<bool>> Compactor::compact(Partition& partition, const TopicSettings&
                        .key_table_bytes = 2 * third_of_memory(context_),
                        .seed = context_.random.next(),
                        .defects = context_.defects});
-  CO_TRY(const std::optional<CompactedPrefix> prefix, co_await pass.run());
-  if (!prefix || !settings_of(partition.group())) co_return false;
-  CO_TRY_STATUS(co_await partition.switch_prefix(*prefix, pass.term(), context_.executor.now() + switch_limit));
-  co_return true;
+  for (bool has_switched = false;; has_switched = true) {
+    CO_TRY(const std::optional<CompactedPrefix> prefix, co_await pass.step());
+    if (!prefix || !settings_of(partition.group())) co_return has_switched;
+    CO_TRY_STATUS(co_await partition.switch_prefix(*prefix, pass.term(), context_.executor.now() + switch_limit));
+  }
 }
 
 void Compactor::report(MetricsPage& page) const {

@@ -28,6 +28,7 @@ class Compactor {
   PartitionedLog& log_;
   ServiceContext& context_;
   std::map<ShardId, Visit> visits_;
+  Instant busy_until_{};
   uint64_t compactions_ = 0, failures_ = 0;
   TaskGroup tasks_;
 };

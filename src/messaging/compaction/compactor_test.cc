@@ -142,6 +142,27 @@ TEST_F(Compaction, RetentionAppliesOnlyWithThePolicyDelete) {
   EXPECT_LT(partition().stored_bytes(), 2 * 16384u);
 }
 
+TEST_F(Compaction, GivesUpOldEntriesInSteps) {
+  log().context().memory_bytes = 1 << 20;
+  create({{"max.compaction.lag.ms", "1"}});
+  compactor_.reset();
+  write_keys(150, 200);
+  compactor_.emplace(log());
+  std::set<raft::LogIndex> first_chunks, first_needed;
+  const auto is_done = [&] {
+    const CompactedPrefix& prefix = partition().compacted();
+    if (prefix.empty()) return false;
+    first_chunks.insert(prefix.chunks.front().index);
+    first_needed.insert(prefix.first_needed);
+    return prefix.end() == 200;
+  };
+  ASSERT_TRUE(broker_.simulation().run_until(is_done, 30s));
+  EXPECT_EQ(first_chunks.size(), 1u);
+  EXPECT_EQ(first_needed.size(), 8u);
+  EXPECT_EQ(offsets().size(), 150u);
+  EXPECT_EQ(offsets().front(), 50);
+}
+
 TEST_F(Compaction, GoesOnWhereTheKeyTableWasFull) {
   log().context().memory_bytes = 240;  // a dozen keys
   create({{"max.compaction.lag.ms", "1"}});
@@ -152,8 +173,7 @@ TEST_F(Compaction, GoesOnWhereTheKeyTableWasFull) {
     EXPECT_TRUE(co_await partition().finish(**appending, deadline()));
     co_return Status();
   });
-  wait(3s);
-  EXPECT_GT(partition().compacted().end(), 0u);
+  ASSERT_TRUE(broker_.simulation().run_until([&] { return !partition().compacted().empty(); }, 3s));
   EXPECT_LT(partition().compacted().end(), 100u);
   wait(200s);
   EXPECT_EQ(offsets().size(), 50u);

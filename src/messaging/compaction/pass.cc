@@ -9,6 +9,8 @@ namespace asterism::messaging {
 constexpr uint64_t pass_read_bytes = 1 << 20;
 constexpr uint64_t chunk_bytes_max = 512 << 10, chunks_of_segment = 4;
 constexpr uint64_t packed_batch_bytes_max = 64 << 10;
+/// A step takes so many dirty bytes at least, or one file of them.
+constexpr uint64_t step_bytes_least = 8 << 20, steps_max = 8;
 constexpr Duration pass_turn = 1ms, chunk_limit = 30s;
 
 CompactionPass::CompactionPass(Partition& partition, Executor& executor, Options options)
@@ -22,26 +24,44 @@ CompactionPass::CompactionPass(Partition& partition, Executor& executor, Options
       expired_tombstones_end_(
           partition.compacted().end_of_expired_tombstones(options_.now_ms, options_.settings.tombstone_retention_ms)),
       chunk_bytes_(std::min(chunk_bytes_max, options_.settings.segment_bytes / chunks_of_segment)),
-      turn_began_(executor.now()) {
+      turn_began_(executor.now()),
+      storing_(executor) {
   made_.start = partition.start();
   for (const CompactedPrefix::Tombstones& each : partition.compacted().tombstones)
     if (each.end > expired_tombstones_end_) made_.tombstones.push_back(each);
 }
 
-Task<Result<std::optional<CompactedPrefix>>> CompactionPass::run() {
-  // The files still have what the last compaction has replaced, which would count as dirty.
-  if (log_.first_index() < partition_.compacted().first_needed) co_return std::nullopt;
-  const bool has_expired_tombstones = expired_tombstones_end_ > made_.start;
-  CO_TRY(const uint64_t limit, co_await find_due_end());
-  if (limit == dirty_start_ && !has_expired_tombstones) co_return std::nullopt;
-  CO_TRY(const uint64_t end, co_await note_keys(limit));
-  if (end == dirty_start_ && !has_expired_tombstones) co_return std::nullopt;
-
-  CO_TRY_STATUS(co_await copy(end));
-  if (has_new_tombstones_) made_.note_tombstones(options_.now_ms, options_.settings.tombstone_retention_ms);
+Task<Result<std::optional<CompactedPrefix>>> CompactionPass::step() {
+  if (made_.empty())
+    CO_TRY_STATUS(co_await plan());
+  else
+    generation_ = made_.generation();
+  if (step_ends_.empty()) co_return std::nullopt;
+  CO_TRY_STATUS(co_await copy(step_ends_.back()));
+  step_ends_.pop_back();
+  if (std::exchange(has_new_tombstones_, false))
+    made_.note_tombstones(options_.now_ms, options_.settings.tombstone_retention_ms);
   CO_TRY(made_.first_needed, co_await find_first_needed());
   CO_TRY_STATUS(check_unchanged());
-  co_return std::move(made_);
+  co_return made_;
+}
+
+/// Leaves no steps if no compaction is due.
+Task<Status> CompactionPass::plan() {
+  // The files still have what the last compaction has replaced, which would count as dirty.
+  if (log_.first_index() < partition_.compacted().first_needed) co_return Status();
+  const bool has_expired_tombstones = expired_tombstones_end_ > made_.start;
+  CO_TRY(const uint64_t limit, co_await find_due_end());
+  if (limit == dirty_start_ && !has_expired_tombstones) co_return Status();
+  CO_TRY(const uint64_t end, co_await note_keys(limit));
+  if (end == dirty_start_ && !has_expired_tombstones) co_return Status();
+
+  const uint64_t offsets = end - dirty_start_;
+  const uint64_t step_bytes = std::min<uint64_t>(step_bytes_least, options_.settings.segment_bytes);
+  const uint64_t steps = std::clamp<uint64_t>(std::min(read_bytes_ / step_bytes, offsets), 1, steps_max);
+  for (uint64_t later = 0; later < steps; ++later) step_ends_.push_back(end - later * (offsets / steps));
+  packer_.emplace(made_.start, std::min(packed_batch_bytes_max, chunk_bytes_));
+  co_return Status();
 }
 
 /// Behind the records that the settings want compacted now.
@@ -92,14 +112,15 @@ Task<Result<uint64_t>> CompactionPass::note_keys(uint64_t limit) {
 }
 
 Task<Status> CompactionPass::copy(uint64_t end) {
-  packer_.emplace(made_.start, std::min(packed_batch_bytes_max, chunk_bytes_));
   const auto pack = [this](const kafka::RecordBatch& header, const kafka::RecordView& record) {
     if (stays(record)) packer_->add(header, record);
     return true;
   };
-  CO_TRY(std::ignore, co_await walk(made_.start, end, pack));
+  CO_TRY(std::ignore, co_await walk(std::max(made_.start, made_.end()), end, pack));
   packer_->finish(end);
-  co_return co_await store_chunk();
+  CO_TRY_STATUS(co_await store_chunk());
+  co_await storing_.join();
+  co_return stored_;
 }
 
 bool CompactionPass::stays(const kafka::RecordView& record) {
@@ -147,13 +168,22 @@ Task<Result<uint64_t>> CompactionPass::walk_batch(BytesView batch, uint64_t from
 }
 
 Task<Status> CompactionPass::store_chunk() {
+  co_await storing_.join();
+  CO_TRY_STATUS(stored_);
   CO_TRY_STATUS(check_unchanged());
-  const kafka::BatchPacker::Packed packed = packer_->take();
-  CO_TRY(const raft::LogIndex index,
-         co_await partition_.store_chunk(packed.batches, term_, executor_.now() + chunk_limit));
-  made_.chunks.push_back(
-      {.index = index, .end = packed.end, .latest_ms = packed.latest_ms, .bytes = packed.batches.size()});
+  storing_.spawn(append_chunk(packer_->take()));
+  co_await yield_now();
   co_return Status();
+}
+
+Task<void> CompactionPass::append_chunk(kafka::BatchPacker::Packed packed) {
+  const auto index = co_await partition_.store_chunk(packed.batches, term_, executor_.now() + chunk_limit);
+  if (!index) {
+    stored_ = fail(index.error());
+    co_return;
+  }
+  made_.chunks.push_back(
+      {.index = *index, .end = packed.end, .latest_ms = packed.latest_ms, .bytes = packed.batches.size()});
 }
 
 /// The first chunk, or the first batch that stays dirty if that is earlier.

@@ -36,8 +36,8 @@ struct CompactedPrefix {
 
   bool empty() const { return chunks.empty(); }
   uint64_t end() const { return empty() ? 0 : chunks.back().end; }
-  /// Rises with each compaction; 0 if it is empty.
-  uint64_t generation() const { return empty() ? 0 : chunks.front().index.value; }
+  /// Higher in each later prefix; 0 if it is empty.
+  uint64_t generation() const { return empty() ? 0 : chunks.back().index.value; }
   /// The offset must lie before end().
   const Chunk& chunk_of(uint64_t offset) const;
   uint64_t bytes() const { return bytes_before(raft::LogIndex{UINT64_MAX}); }
