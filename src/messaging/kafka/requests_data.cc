@@ -54,7 +54,7 @@ Task<std::expected<Partition::Found, Error>> offset_of(Partition& partition, int
     found = Partition::Found{static_cast<int64_t>(offset), -1, partition.epoch_of(offset)};
   }
   if (!found) co_return std::unexpected(code_of(found.error()));
-  const bool is_hidden = timestamp >= 0 && found->offset >= static_cast<int64_t>(end());
+  const bool is_hidden = (timestamp >= 0 || timestamp == max_timestamp) && found->offset >= static_cast<int64_t>(end());
   co_return is_hidden ? Partition::Found() : *found;
 }
 
