@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "messaging/groups/test_stored_group.h"
+#include "messaging/name_pattern.h"
 
 namespace asterism::messaging {
 namespace assigned_group_test {
@@ -192,8 +193,7 @@ TEST_F(Assigned, APatternMatchesWholeNamesThatTheClientMaySee) {
   EXPECT_EQ(a.assignment, topics.partitions("a-x"));
   EXPECT_TRUE(group->subscribed("a-x"));
   EXPECT_EQ(send({.member_id = "a", .member_epoch = a.member_epoch, .pattern = ""}).assignment, Partitions());
-  for (const std::string& bad :
-       Names{"(", "(a)\\1", "(.{1000}){9}", std::string(TopicCatalog::pattern_bytes_max + 1, 'x')})
+  for (const std::string& bad : Names{"(", "(a)\\1", "(.{1000}){9}", std::string(pattern_bytes_max + 1, 'x')})
     EXPECT_EQ(join("b", {.pattern = bad}).error, LogError::invalid_pattern);
 }
 

@@ -30,10 +30,6 @@ using TopicVisibility = std::function<bool(std::string_view)>;
 
 class TopicCatalog {
  public:
-  static constexpr size_t pattern_bytes_max = 4'096;
-  /// Of a compiled pattern. Matching takes at most this many steps for each character of a name.
-  static constexpr int pattern_instructions_max = 5'000;
-
   virtual ~TopicCatalog() = default;
 
   /// Changes whenever a topic or a permission may have changed.

@@ -4,6 +4,7 @@
 #include "messaging/kafka/commit_offsets.h"
 #include "messaging/kafka/error_codes.h"
 #include "messaging/kafka/led_partition.h"
+#include "messaging/name_pattern.h"
 
 namespace asterism::kafka {
 
@@ -242,6 +243,12 @@ Task<ListTransactionsResponse> Broker::serve(Client& client, ListTransactionsReq
   const std::set<std::string, std::less<>> states(request.states.begin(), request.states.end());
   const std::set<int64_t> producers(request.producer_ids.begin(), request.producer_ids.end());
   std::ranges::remove_copy_if(states, std::back_inserter(response.unknown_states), is_state_name);
+  Result<messaging::NamePattern> matches = [](const std::string&) { return true; };
+  if (request.id_pattern && !request.id_pattern->empty()) matches = messaging::compile_pattern(*request.id_pattern);
+  if (!matches) {
+    response.error = Error::invalid_regular_expression;
+    co_return response;
+  }
   const int64_t now_ms = context().clock.wall_now().us / 1000;
   const auto listed = co_await log_.transactions().list([&](const Transaction& transaction) {
     const char* state = Transaction::name_of(transaction.state);
@@ -249,7 +256,7 @@ Task<ListTransactionsResponse> Broker::serve(Client& client, ListTransactionsReq
     if (!producers.empty() && !producers.contains(transaction.producer.id)) return;
     if (request.duration_ms >= 0 && (transaction.is_idle() || now_ms - transaction.began_ms <= request.duration_ms))
       return;
-    if (client.may_transact(Permission::describe, transaction.id))
+    if ((*matches)(transaction.id) && client.may_transact(Permission::describe, transaction.id))
       response.transactions.push_back({transaction.id, transaction.producer.id, state});
   });
   response.error = transaction_code(listed, true);

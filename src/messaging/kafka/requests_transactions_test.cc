@@ -94,6 +94,11 @@ TEST_F(KafkaTransactions, ConsumersStopAtTheFirstOpenOneAndSkipAbortedOnes) {
   ASSERT_EQ(listed.transactions.size(), 1u);
   EXPECT_EQ(listed.transactions[0].transactional_id, "slow");
   EXPECT_THAT(listed.unknown_states, ElementsAre("Nonsense"));
+  ListTransactionsRequest named;
+  named.id_pattern = "q.*k";
+  EXPECT_EQ(broker_.ask<ListTransactionsResponse>(named).transactions.size(), 1u);
+  named.id_pattern = "(";
+  EXPECT_EQ(broker_.ask<ListTransactionsResponse>(named).error, Error::invalid_regular_expression);
   ASSERT_EQ(end(slow, false), Error::none);
   ASSERT_EQ(write(slow, "c"), Error::none);
   ASSERT_EQ(end(slow, true), Error::none);

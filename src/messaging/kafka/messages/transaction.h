@@ -183,9 +183,11 @@ struct ListTransactionsRequest {
   std::vector<std::string> states;    // none: all
   std::vector<int64_t> producer_ids;  // none: all
   int64_t duration_ms = -1;
+  std::optional<std::string> id_pattern;  // none, or empty: all
   void fields(auto& io) {
     io(states, producer_ids);
     if (io.version >= 1) io(duration_ms);
+    if (io.version >= 2) io(id_pattern);
   }
 };
 
@@ -217,6 +219,6 @@ inline constexpr int16_t adding_produce_version = 12, adding_offset_commit_versi
   X(WriteTxnMarkers, 0, 1, 1)      \
   X(TxnOffsetCommit, 0, 5, 3)      \
   X(DescribeTransactions, 0, 0, 0) \
-  X(ListTransactions, 0, 1, 0)
+  X(ListTransactions, 0, 2, 0)
 
 }  // namespace asterism::kafka
