@@ -48,7 +48,8 @@ def test_confluent_kafka(cluster):
 
 
 def test_java_consumers_in_a_group_that_the_broker_assigns(cluster):
-    print(run("java", "-XX:TieredStopAtLevel=1", "-cp", HOME / "jars" / "*", PROGRAMS / "AssignedGroups.java", bootstrap(cluster)))
+    print(run("java", "-XX:TieredStopAtLevel=1", "-cp", HOME / "jars" / "*", PROGRAMS / "AssignedGroups.java",
+              bootstrap(cluster)))
 
 
 def test_confluent_consumers_in_a_group_that_the_broker_assigns(cluster):

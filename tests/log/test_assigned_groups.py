@@ -87,8 +87,8 @@ class Assigned:
             compact(self.group), compact(self.name), int32(self.epoch), compact(None), compact(None), int32(30_000),
             array(self.topics and [compact(topic) for topic in self.topics]), compact(self.regex), compact(None),
             array(owned), END]))
-        _throttle, error, _message, _id = answer.number("i"), answer.number("h"), answer.text(), answer.text()
-        epoch, _interval = answer.number("i"), answer.number("i")
+        _, error, _, _ = answer.number("i"), answer.number("h"), answer.text(), answer.text()  # throttle, message, id
+        epoch, _ = answer.number("i"), answer.number("i")  # and the interval
         if error:
             return error
         self.epoch = epoch
@@ -131,13 +131,13 @@ def describe(cluster, group):
     """The error, the state, and each member's type and partitions."""
     answer = ask_coordinator(cluster, group, DESCRIBE, 1, array([compact(group)]) + b"\0" + END)
     answer.read(5)
-    error, _message, _id, state = answer.number("h"), answer.text(), answer.text(), answer.text()
-    _epochs, _assignor = answer.read(8), answer.text()
+    error, _, _, state = answer.number("h"), answer.text(), answer.text(), answer.text()  # message and id between them
+    answer.read(8), answer.text()  # epochs and assignor
     members = []
     for _ in answer.structs():
-        _id, _instance, _rack, _epoch = answer.text(), answer.text(), answer.text(), answer.number("i")
-        _client, _host = answer.text(), answer.text()
-        _topics, _regex = [answer.text() for _ in range(answer.number("b") - 1)], answer.text()
+        answer.text(), answer.text(), answer.text(), answer.number("i")  # id, instance, rack, epoch
+        answer.text(), answer.text()  # client and host
+        [answer.text() for _ in range(answer.number("b") - 1)], answer.text()  # topics and pattern
         assignments = []
         for _ in ("assigned", "target"):
             assignments.append({(answer.read(16), answer.text())[1]: answer.numbers() for _ in answer.structs()})

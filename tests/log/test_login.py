@@ -94,6 +94,38 @@ def test_rights(cluster):
     assert produce(cluster, "hers") is None
 
 
+def test_transactions_and_groups_need_their_own_permissions(cluster):
+    assert produce(cluster, "ledger", name="admin") is None
+    user(cluster, "grant", "ada", "select", "modify", "--on", "topic ledger")
+
+    def copy(group):
+        """The error, or none."""
+        consumer = confluent_kafka.Consumer({**settings(cluster), "group.id": group})
+        producer = confluent_kafka.Producer({**settings(cluster), "transactional.id": "billing-1"})
+        try:
+            producer.init_transactions(20)
+            producer.begin_transaction()
+            producer.produce("ledger", b"x")
+            producer.send_offsets_to_transaction([confluent_kafka.TopicPartition("ledger", 0, 1)],
+                                                 consumer.consumer_group_metadata(), 20)
+            producer.commit_transaction(20)
+        except confluent_kafka.KafkaException as refused:
+            return refused.args[0].name()
+        finally:
+            consumer.close()
+
+    assert copy("billing") == "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"
+    user(cluster, "grant", "ada", "modify", "--on", "transactional id billing-*")
+    wait_until(lambda: copy("billing") is None, 20, "the permission")
+    user(cluster, "grant", "ada", "select", "--on", "group billing")
+    user(cluster, "revoke", "*", "select", "--on", "all groups")
+    try:
+        wait_until(lambda: copy("other") == "GROUP_AUTHORIZATION_FAILED", 20, "the revocation")
+        assert copy("billing") is None
+    finally:
+        user(cluster, "grant", "*", "select", "--on", "all groups")
+
+
 def test_rights_end_with_their_topic(cluster):
     assert produce(cluster, "renewed", name="admin") is None
     user(cluster, "grant", "ada", "modify", "--on", "topic renewed")

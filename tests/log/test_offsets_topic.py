@@ -43,7 +43,8 @@ class Monitor:
                 continue
             value = io.BytesIO(message.value())
             version, self.offsets[place], _leader_epoch = read(value, "hqi")
-            _metadata, (committed_ms,) = read_text(value), read(value, "q")
+            read_text(value)  # the metadata
+            committed_ms, = read(value, "q")
             assert version == 3 and abs(committed_ms / 1000 - time.time()) < 600 and not value.read()
         return self.offsets
 
