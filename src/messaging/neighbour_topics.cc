@@ -119,7 +119,7 @@ Task<Result<TopicAccess::Records>> NeighbourTopics::read_from(ShardId group, uin
       co_return fail(ErrorCode::corrupt, "the batch at offset {} is damaged", header.base_offset);
     CO_TRY(auto records, read_bounded(header, rest.substr(0, header.bytes)));
     for (kafka::Record& record : records) {
-      if (static_cast<uint64_t>(record.offset) < offset) continue;
+      if (header.control || static_cast<uint64_t>(record.offset) < offset) continue;
       bytes += size_of(record.key, record.value);
       page.records.push_back(
           {std::move(record.key), std::move(record.value), record.timestamp, static_cast<uint64_t>(record.offset)});

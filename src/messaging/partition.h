@@ -88,7 +88,7 @@ class Partition final : public raft::StateMachine {
   /// As fetch(), but it may stop at stable_end(). Returns the transactions whose batches the reader must skip.
   Task<Answer<std::vector<kafka::AbortedTransaction>>> fetch_isolated(uint64_t offset, uint64_t max_bytes,
                                                                       AtOpen at_open, Fetched& into);
-  /// The same, with batches without records in the place of those and of markers.
+  /// The same, with batches without records in the place of those, and markers of no producer.
   Task<Answer<Fetched>> fetch_committed(uint64_t offset, uint64_t max_bytes, AtOpen at_open);
   void watch(Watcher& watcher) { watchers_.push_back(&watcher); }
   void unwatch(Watcher& watcher) { std::erase(watchers_, &watcher); }

@@ -94,7 +94,10 @@ Task<Answer<Partition::Fetched>> Partition::fetch_committed(uint64_t offset, uin
   for (const Buffer& batch : all.batches) {
     const auto header = kafka::read_batch_header(batch);
     if (!header) co_return refuse(LogError::storage_failed);
-    visible.add(committed.includes(*header) ? batch : Buffer(kafka::blank_batch(*header)));
+    if (committed.includes(*header))
+      visible.add(batch);
+    else
+      visible.add(header->control ? kafka::neutral_marker(*header) : kafka::blank_batch(*header));
   }
   co_return visible;
 }
@@ -198,7 +201,7 @@ Task<Answer<std::vector<kafka::RecordScan::Sample>>> Partition::sample(uint64_t 
       if (!header) co_return refuse(LogError::storage_failed);
       kafka::RecordScan scan(*header, batch);
       scan.sample(static_cast<int64_t>(offset), static_cast<int64_t>(count - samples.size()));
-      if (!co_await walk(scan)) co_return refuse(LogError::corrupt_batch);
+      if (!header->control && !co_await walk(scan)) co_return refuse(LogError::corrupt_batch);
       samples.insert(samples.end(), scan.samples().begin(), scan.samples().end());
       if (samples.size() == count) break;
       offset = static_cast<uint64_t>(header->next_offset());

@@ -68,6 +68,7 @@ void Producers::add(const kafka::RecordBatch& batch, uint64_t offset) {
 }
 
 std::optional<uint64_t> Producers::add(const kafka::Marker& marker, uint64_t offset) {
+  if (marker.producer == kafka::no_producer) return std::nullopt;
   Producer& producer = note(marker.producer, marker.epoch, offset);
   producer.ended = std::max(producer.ended, marker.number);
   if (producer.open_since) open_.erase(*producer.open_since);

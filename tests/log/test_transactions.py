@@ -41,11 +41,11 @@ def transactional(cluster, name, timeout_ms=20_000):
     return producer
 
 
-def consumer_of(cluster, group):
+def consumer_of(cluster, group, **more):
     return confluent_kafka.Consumer({
         "bootstrap.servers": bootstrap(cluster), "group.id": group, "isolation.level": "read_committed",
         "auto.offset.reset": "earliest", "enable.auto.commit": False, "session.timeout.ms": 6000,
-        "heartbeat.interval.ms": 300, "fetch.wait.max.ms": 50, **QUICK})
+        "heartbeat.interval.ms": 300, "fetch.wait.max.ms": 50, **QUICK, **more})
 
 
 def write(producer, topic, *values):
@@ -54,6 +54,16 @@ def write(producer, topic, *values):
     for value in values:
         producer.produce(topic, value, partition=0)
     assert producer.flush(20) == 0
+
+
+def position_at_end(cluster, topic):
+    consumer = consumer_of(cluster, "ends", **{"enable.partition.eof": True})
+    consumer.assign([TopicPartition(topic, 0, 0)])
+    while not consumer.poll(20).error():
+        pass
+    position, = consumer.position([TopicPartition(topic, 0)])
+    consumer.close()
+    return position.offset
 
 
 class Copier(threading.Thread):
@@ -156,6 +166,11 @@ def test_the_clusters_own_readers_get_committed_records_only(cluster, tmp_path):
     run(cluster, "restore", tmp_path / "saved", "--replace", "--topic", "t")
     restored = [json.loads(line) for line in run(cluster, "consume", "t", "--json").splitlines()]
     assert [(record["offset"], record["value"]) for record in restored] == [(0, "one"), (5, "two")]
+    assert position_at_end(cluster, "t") == 7
+    run(cluster, "topic", "set", "t", "cleanup.policy=compact", "max.compaction.lag.ms=1")
+    wait_until(lambda: json.loads(run(cluster, "topic", "show", "t", "--json"))["partitions"][0]["compacted"] == 7, 30,
+               "a compaction", every=0.2)
+    assert position_at_end(cluster, "t") == 7 and run(cluster, "consume", "t") == "one\ntwo\n"
 
 
 def test_open_transactions_outlive_all_nodes_until_they_are_fenced_or_time_out(tmp_path):

@@ -117,7 +117,11 @@ Task<Status> CompactionPass::copy(uint64_t end) {
     return true;
   };
   CO_TRY(std::ignore, co_await walk(std::max(made_.start, made_.end()), end, pack));
-  packer_->finish(end);
+  // A consumer that waits for its position to reach the partition's end needs the last marker.
+  if (last_marker_end_ == end)
+    packer_->finish_with(last_marker_, end);
+  else
+    packer_->finish(end);
   CO_TRY_STATUS(co_await store_chunk());
   co_await storing_.join();
   co_return stored_;
@@ -152,6 +156,10 @@ Task<Result<uint64_t>> CompactionPass::walk_batch(BytesView batch, uint64_t from
   read_bytes_ += batch.size();
   const auto batch_end = static_cast<uint64_t>(header.next_offset());
   if (batch_end <= from) co_return fail(ErrorCode::corrupt, "the batch with offset {} ends at {}", from, batch_end);
+  if (header.control) {
+    last_marker_ = batch;
+    co_return last_marker_end_ = batch_end;
+  }
   kafka::RecordReader reader(header, batch);
   while (true) {
     CO_TRY(const std::optional<kafka::RecordView> record, reader.next());

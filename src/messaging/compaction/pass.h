@@ -57,6 +57,8 @@ class CompactionPass {
   std::vector<uint64_t> step_ends_;  // of the steps to come, the next one last
   CompactedPrefix made_;
   uint64_t read_bytes_ = 0;
+  Bytes last_marker_;  // that the walk has passed
+  uint64_t last_marker_end_ = 0;
   bool has_stopped_ = false;  // the walk
   bool has_new_tombstones_ = false;
   Instant turn_began_;

@@ -45,6 +45,12 @@ void BatchPacker::finish(uint64_t end) {
   while (end_ < end) close_at(std::min(end, end_ + offsets_of_batch_max));
 }
 
+void BatchPacker::finish_with(BytesView batch, uint64_t end) {
+  finish(end - 1);
+  packed_.batches += batch;
+  packed_.end = end_ = end;
+}
+
 void BatchPacker::close_at(uint64_t end) {
   open_.base_offset = static_cast<int64_t>(end_);
   open_.last_offset_delta = static_cast<int32_t>(end - end_ - 1);

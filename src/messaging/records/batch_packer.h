@@ -17,6 +17,9 @@ class BatchPacker {
   /// Ends the last batch at this offset, which lies behind all records.
   void finish(uint64_t end);
 
+  /// The same, with a batch of one offset as the last.
+  void finish_with(BytesView batch, uint64_t end);
+
   struct Packed {
     Bytes batches;
     uint64_t end = 0;  // behind their offsets

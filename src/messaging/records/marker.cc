@@ -31,6 +31,12 @@ Bytes write_marker(const Marker& marker, int64_t timestamp_ms) {
                               {.control = true, .producer_id = marker.producer, .producer_epoch = marker.epoch});
 }
 
+Bytes neutral_marker(const RecordBatch& header) {
+  Bytes batch = write_marker({.producer = no_producer, .epoch = -1, .commits = true}, header.max_timestamp);
+  place_batch(batch.data(), header.base_offset, header.leader_epoch);
+  return batch;
+}
+
 Result<Marker> read_marker(BytesView batch) {
   TRY(const RecordBatch header, read_batch_header(batch));
   TRY(const auto records, read_records(batch));

@@ -23,6 +23,9 @@ Bytes write_marker(const Marker& marker, int64_t timestamp_ms);
 /// Errors: corrupt.
 Result<Marker> read_marker(BytesView batch);
 
+/// A marker of no producer in the place of this one. Librdkafka's position passes a marker, but no empty batch.
+Bytes neutral_marker(const RecordBatch& header);
+
 struct AbortedTransaction {
   int64_t producer_id = 0, first_offset = 0;
   void fields(auto& io) { io(producer_id, first_offset); }
