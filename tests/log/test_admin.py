@@ -112,7 +112,7 @@ def test_acls_and_grants_are_one_thing(cluster):
     assert create(cluster, "apple", "ada") == "TOPIC_AUTHORIZATION_FAILED"
     admin.delete_acls([acls_of("ada")])
     assert create(cluster, "app-two", "ada") == "TOPIC_AUTHORIZATION_FAILED"
-    assert permissions(cluster, "ada") == {("<topic app-one>", "AUTHORIZE")}  # Kafka has no such operation
+    assert permissions(cluster, "ada") == set()  # creating a topic has given her nothing
 
 
 def test_acls_that_are_refused(cluster):

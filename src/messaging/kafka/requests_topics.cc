@@ -112,9 +112,10 @@ MetadataResponse::Topic Broker::describe(const Topic& topic) const {
   return described;
 }
 
-/// Grants the creator of a topic all permissions on it.
+/// Grants the creator of a topic all permissions on it, if that user may create any topic. Narrower grants are meant as
+/// Kafka's ACLs are, which give nothing more.
 Task<void> Broker::own(const Client& client, std::string topic, Instant deadline) {
-  if (!client.principal || client.principal->rights().superuser) co_return;
+  if (!client.principal || client.principal->rights().superuser || !client.may(Permission::create)) co_return;
   using enum Permission;
   const PermissionSet all{alter, drop, read, write, authorize, describe};
   (void)co_await context().member.metadata.propose(
