@@ -12,10 +12,11 @@ import requests
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 
 from cluster import Cluster, command, nodes_agree, wait_until
-from kafka_clients import Confluent, bootstrap
+from kafka_clients import Confluent, ask, bootstrap
 from kafka_load import Producer
 
 PARTITIONS = 4
+DESCRIBE_PRODUCERS = 61
 KILLS = int(os.environ.get("ASTERISM_KILLS", "6"))
 EVERY_S, DOWN_S = 3, 1.5
 QUICK = {"log_level": 0, "socket.timeout.ms": 5000, "reconnect.backoff.max.ms": 200}
@@ -54,6 +55,12 @@ def write(producer, topic, *values):
     for value in values:
         producer.produce(topic, value, partition=0)
     assert producer.flush(20) == 0
+
+
+def error_of_describe_producers(cluster, node):
+    """Of partition 0 of the topic "t"."""
+    answer = ask(cluster, DESCRIBE_PRODUCERS, 0, b"\2\2t\2\0\0\0\0\0\0", tagged=True, node=node)
+    return int.from_bytes(answer[12:14])
 
 
 def position_at_end(cluster, topic):
@@ -152,6 +159,8 @@ def test_the_clusters_own_readers_get_committed_records_only(cluster, tmp_path):
     assert run(cluster, "consume", "t") == "one\n"
     shown, = json.loads(run(cluster, "topic", "show", "t", "--json"))["partitions"]
     assert (shown["stable"], shown["end"], shown["open_transactions"]) == (4, 7, 1)
+    for node in range(3):
+        wait_until(lambda at=node: error_of_describe_producers(cluster, at) == 0, 10, "each replica to name its producers")
     run(cluster, "job", "run", "grep", "", "-input", "topic:t", "-output", "topic:copy")
     assert run(cluster, "consume", "copy") == "one\n"
     console = f"http://{cluster.nodes[0]['address']}:{cluster.nodes[0]['http']}/log"

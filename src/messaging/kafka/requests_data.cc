@@ -276,7 +276,9 @@ Task<DescribeProducersResponse> Broker::serve(Client& client, DescribeProducersR
       auto& result = answered.partitions.emplace_back();
       result.index = index;
       std::shared_ptr<Partition> partition;
-      result.error = find_led(log_, client, Permission::read, log_.topics().find(name), index, no_epoch, partition);
+      // `kafka-transactions find-hanging` asks one broker about all its replicas.
+      result.error = find_led(log_, client, Permission::read, log_.topics().find(name), index, no_epoch, partition,
+                              Replicas::followers_too);
       if (result.error != Error::none) continue;
       result.compacted_end = static_cast<int64_t>(partition->compacted().end());
       for (const auto& each : partition->producers().latest())

@@ -40,7 +40,7 @@ SCRIPTS = {"kafka-topics.sh": "org.apache.kafka.tools.TopicCommand", "kafka-acls
 
 def broker_tests(checkout: Path) -> dict[str, list[str]]:
     """Names by their number, which is what the test program selects by. Tests of the scenario "noautocreate" need brokers
-    that create no topic when a client asks for it, and Asterism has no such setting."""
+    that create no topic when a client asks for it, unlike all others."""
     table = re.findall(r"_TEST\(((\d{4})_\w+),(.*?)\),\n(?=\s*(?:_TEST|#|/\*|\{NULL))", (checkout / "tests/test.c").read_text(),
                        re.DOTALL)
     tests: dict[str, list[str]] = {}
@@ -52,7 +52,7 @@ def broker_tests(checkout: Path) -> dict[str, list[str]]:
 
 @contextlib.contextmanager
 def three_racks(data: Path) -> Iterator[Cluster]:
-    """Test 0101 expects that `client.rack=RACK2` means broker 2. Asterism reads that value as the name of a datacenter."""
+    """Test 0101 expects that `client.rack=RACK2` means broker 2."""
     with Cluster(data, nodes=1, datacenter="RACK1", num_partitions=4):
         for name in "RACK2", "RACK3":
             command("node", "add", "--datacenter", name, "--rack", name, "--data", data).check_returncode()
