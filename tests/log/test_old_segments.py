@@ -66,6 +66,8 @@ def test_the_scrub_finds_damage_that_nobody_reads(cluster):
     topic.append(RECORDS, RECORD_BYTES)
     wait_for_ok(cluster)
     follower = (topic.leaders()[0] + 1) % 3
+    # The records were acknowledged by a majority, which need not include it.
+    wait_until(lambda: size_of(segments(cluster, follower, "1")) > RECORDS * RECORD_BYTES, 20, "the follower's files")
     with Load(cluster):
         cluster.kill(follower)
         damage(cluster, follower)
