@@ -183,9 +183,9 @@ def test_unknown_users_cost_as_much_as_wrong_passwords(guarded):
 
     # In turn, so that the machine's other work touches both; the least of many is what they cost.
     times = {b"admin": [], b"nobod": []}
-    for _ in range(15):
-        for name, taken in times.items():
-            taken.append(attempt(name))
+    # The order changes, because the threads that hash take turns too, and one may share its core.
+    for name in [b"admin", b"nobod", b"nobod", b"admin"] * 8:
+        times[name].append(attempt(name))
     known, unknown = (min(taken) for taken in times.values())
     assert known > 0.002, f"hashing takes {known * 1e3:.2f} ms"
     assert 0.6 < known / unknown < 1.7, {name: statistics.median(taken) for name, taken in times.items()}
