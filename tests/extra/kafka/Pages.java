@@ -60,7 +60,8 @@ public class Pages {
       equal(directory.replicaInfos().get(FIRST).size() > 10_000, true);
       equal(directory.usableBytes().getAsLong() > 0, true);
     }
-    equal(admin.describeFeatures().featureMetadata().get().finalizedFeatures(), Map.of());
+    equal(admin.describeFeatures().featureMetadata().get().finalizedFeatures().keySet(),
+          Set.of("group.version", "transaction.version"));
     equal(admin.describeAcls(AclBindingFilter.ANY).values().get().size(), 1);  // everyone may join any group
     equal(admin.describeClientQuotas(ClientQuotaFilter.all()).entities().get(), Map.of());
     // Both tools take this error to mean that the page is not there.
