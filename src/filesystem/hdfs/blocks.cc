@@ -5,6 +5,7 @@
 
 #include "filesystem/hdfs/data_transfer.h"
 #include "filesystem/hdfs/semantics.h"
+#include "gateway/md5.h"
 
 namespace asterism::hdfs {
 

@@ -1,6 +1,5 @@
 #include "filesystem/hdfs/data_transfer.h"
 
-#include <openssl/evp.h>
 #include <zlib.h>
 
 #include <algorithm>
@@ -8,6 +7,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "filesystem/hdfs/delimited.h"
+#include "gateway/md5.h"
 
 namespace asterism::hdfs {
 
@@ -212,13 +212,6 @@ void BlockChecksum::write(proto::OperationResponse::BlockChecksum& to) const {
   to.set_checksum(composite ? all : md5(all));
   to.set_type(proto::CHECKSUM_CRC32C);
   if (composite) to.mutable_options()->set_type(type_);
-}
-
-Bytes md5(BytesView bytes) {
-  unsigned char digest[EVP_MAX_MD_SIZE];
-  unsigned digest_bytes = 0;
-  ASSERT(EVP_Digest(bytes.data(), bytes.size(), digest, &digest_bytes, EVP_md5(), nullptr) == 1);
-  return {reinterpret_cast<const char*>(digest), digest_bytes};
 }
 
 void put_write_accepted(Bytes& out) { put_message(out, accepted()); }

@@ -96,8 +96,6 @@ class BlockChecksum {
   size_t last_bytes_ = 0;  // of a chunk that is not whole; of the block, for a composite CRC
 };
 
-Bytes md5(BytesView bytes);
-
 void put_write_accepted(Bytes& out);
 void put_read_accepted(Bytes& out, const ReadRange& range);
 void put_block_checksum(Bytes& out, const BlockChecksum& checksum);

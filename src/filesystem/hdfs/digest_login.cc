@@ -5,6 +5,7 @@
 
 #include "filesystem/hdfs/data_transfer.h"
 #include "gateway/base64.h"
+#include "gateway/md5.h"
 #include "gateway/scram.h"
 
 namespace asterism::hdfs {
