@@ -19,8 +19,14 @@ Status DirectorySection::check_layout(const Layout& layout) const {
               static_cast<int>(layout.hash()));
 }
 
+std::vector<uint32_t> DirectorySection::numbers() const {
+  std::vector<uint32_t> all;
+  for (const auto& [number, id] : ids_) all.push_back(number);
+  return all;
+}
+
 Task<Result<ShardId>> DirectorySection::find_or_create(uint32_t number, Instant deadline) {
-  ASSERT(number < options_.groups);
+  ASSERT(number < options_.groups || options_.has_node_groups);
   CO_TRY_STATUS(check_layout(own_layout_));
   if (!ids_.contains(number)) CO_TRY_STATUS(co_await with_deadline(deadline, create(number, deadline)));
   const auto found = ids_.find(number);
@@ -34,6 +40,7 @@ Task<Status> DirectorySection::create(uint32_t number, Instant deadline) {
   if (ids_.contains(number)) co_return check_layout(own_layout_);
   // Below the level the command itself fails, unless this node is merely behind.
   (void)co_await member_.wait_for_level(options_.level, deadline);
+  if (number >= options_.groups) CO_TRY_STATUS(co_await member_.wait_for_level(node_groups_feature_level, deadline));
   Create command;
   *command.mutable_layout() = own_layout_;
   command.set_number(number);
@@ -47,14 +54,25 @@ Result<Bytes> DirectorySection::apply(uint64_t index, BytesView command) {
   Create create;
   TRY_STATUS(parse(command, create));
   TRY_STATUS(check_layout(create.layout()));
-  const uint32_t number = create.number();
-  if (number >= create.layout().groups()) return fail(ErrorCode::invalid_argument, "there is no group {}", number);
-  if (ids_.contains(number)) return Bytes{};
+  if (ids_.contains(create.number())) return Bytes{};
   stored_layout_ = create.layout();
-  std::vector<NodeId> down;
-  for (const uint32_t node : create.down()) down.push_back(NodeId{node});
-  ids_[number] = member_.cluster.create_groups(options_.name + "/", number, 1, GroupSet::replicas, index, down).front();
+  TRY(const ShardId id, place(create, index));
+  ids_[create.number()] = id;
   return Bytes{};
+}
+
+Result<ShardId> DirectorySection::place(const Create& create, uint64_t index) {
+  const std::string scope = options_.name + "/";
+  const uint32_t number = create.number();
+  if (number < create.layout().groups()) {
+    std::vector<NodeId> down;
+    for (const uint32_t node : create.down()) down.push_back(NodeId{node});
+    return member_.cluster.create_groups(scope, number, 1, GroupSet::replicas, index, down).front();
+  }
+  if (!options_.has_node_groups) return fail(ErrorCode::invalid_argument, "there is no group {}", number);
+  const std::vector<NodeId> only{NodeId{number - create.layout().groups()}};
+  TRY_STATUS(member_.cluster.check_assignment(only));
+  return member_.cluster.create_assigned_groups(scope, number, {only}, index).front();
 }
 
 Bytes DirectorySection::snapshot() const {

@@ -14,6 +14,7 @@ class DirectorySection final : public MetadataSection {
 
   /// 0 if this node knows no group of that number.
   ShardId find(uint32_t number) const { return ids_.contains(number) ? ids_.at(number) : ShardId{}; }
+  std::vector<uint32_t> numbers() const;
   /// The group of that number, which is created unless it exists. Errors: unsupported (the feature level, or another
   /// layout is stored), and those of MetadataService::propose.
   Task<Result<ShardId>> find_or_create(uint32_t number, Instant deadline);
@@ -27,6 +28,7 @@ class DirectorySection final : public MetadataSection {
 
  private:
   Task<Status> create(uint32_t number, Instant deadline);
+  Result<ShardId> place(const Create& create, uint64_t index);
   Status check_layout(const Layout& layout) const;
 
   Member& member_;

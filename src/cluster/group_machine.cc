@@ -9,7 +9,7 @@ namespace asterism {
 
 GroupMachine::GroupMachine(const Context& context)
     : context_(context), stored_(context.store, context.id), service_map_(stored_, Bytes(group_set::service_prefix)) {
-  ASSERT(context.number < context.groups);
+  ASSERT(context.number < context.groups || context.has_node_groups);
 }
 
 Status GroupMachine::restore(BytesView) {
@@ -134,7 +134,8 @@ Status GroupMachine::cancel_timer(BytesView name) {
 
 Status GroupMachine::hand_over(uint32_t target, BytesView command) {
   ASSERT(applying_);
-  if (target >= context_.groups) return fail(ErrorCode::invalid_argument, "there is no group {}", target);
+  if (target >= context_.groups && !context_.has_node_groups)
+    return fail(ErrorCode::invalid_argument, "there is no group {}", target);
   if (!outbox_.targets().contains(target)) new_target_.wake_all();
   return outbox_.add(target, command, applying_->is_delivery ? UINT64_MAX : group_set::lane_bytes_max);
 }

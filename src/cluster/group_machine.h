@@ -31,6 +31,7 @@ class GroupMachine : public raft::StateMachine {
     ShardId id;
     uint32_t number = 0;  // within the set
     uint32_t groups = 0;  // of the set
+    bool has_node_groups = false;
   };
   /// A timer whose command fails with `overloaded` runs again after this time.
   static constexpr Duration timer_retry = 1s;

@@ -29,7 +29,8 @@ raft::StateMachine& Server::open(const GroupInfo& group) {
                            .log = member_.options.log.child(options_.name),
                            .id = group.id,
                            .number = group.number,
-                           .groups = directory_.stored_groups()});
+                           .groups = directory_.stored_groups(),
+                           .has_node_groups = options_.has_node_groups});
   replica.errands = std::make_unique<Errands>(member_, caller_, *replica.machine);
   return *replica.machine;
 }

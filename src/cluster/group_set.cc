@@ -56,12 +56,15 @@ uint32_t GroupSet::size() const { return parts_->options.groups; }
 
 ShardId GroupSet::id(uint32_t group) const { return parts_->directory.find(group); }
 
+std::vector<uint32_t> GroupSet::existing() const { return parts_->directory.numbers(); }
+
 bool GroupSet::is_leader(uint32_t group) const { return parts_->server.is_leader(group); }
 
 std::shared_ptr<GroupMachine> GroupSet::machine(uint32_t group) const { return parts_->server.machine(group); }
 
 Status GroupSet::check(uint32_t group, std::string_view what, BytesView message) const {
-  if (group >= size()) return fail(ErrorCode::invalid_argument, "{} has no group {}", parts_->options.name, group);
+  if (group >= size() && !parts_->options.has_node_groups)
+    return fail(ErrorCode::invalid_argument, "{} has no group {}", parts_->options.name, group);
   return group_set::check_size(what, message);
 }
 

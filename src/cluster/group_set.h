@@ -9,6 +9,8 @@ namespace asterism {
 
 /// The section, the entries and the RPC of group_set.proto.
 inline constexpr FeatureLevel group_set_feature_level = 9;
+/// Groups with one replica on a chosen node.
+inline constexpr FeatureLevel node_groups_feature_level = 14;
 
 /// Groups are named by their numbers, from 0. Made between Member::open() and Member::start(), and destroyed after
 /// Member::stop() and after the tasks that it has returned. Used by one core.
@@ -30,6 +32,8 @@ class GroupSet {
     RpcMethod rpc_method = 0;
     /// No group is created below this level. A new service adds one, since older versions lack its section.
     FeatureLevel level = group_set_feature_level;
+    /// See group_on().
+    bool has_node_groups = false;
 
     // These bound the memory of one node.
 
@@ -50,6 +54,11 @@ class GroupSet {
 
   uint32_t size() const;
   uint32_t group_of(BytesView key) const { return group_set::group_of(key, size()); }
+  /// With `has_node_groups`: one more group for each node, which no key belongs to. Its only replica lies on that node,
+  /// so it works while the node is cut off. It moves to another one when the node leaves.
+  uint32_t group_on(NodeId node) const { return size() + node.value; }
+  /// The groups that were used so far, as far as this node knows.
+  std::vector<uint32_t> existing() const;
   /// In the metadata, which knows its leader. 0 before its first use.
   ShardId id(uint32_t group) const;
   bool is_leader(uint32_t group) const;
