@@ -10,7 +10,9 @@ interface Queue {
   vhost: string;
   messages_ready: number;
   messages_unacknowledged: number;
+  messages_delayed: number;
   message_bytes_ready: number;
+  arguments: object;
   consumers: number;
   message_stats: {publish: number; deliver_get: number};
 }
@@ -79,8 +81,10 @@ export class QueuesPage {
     rows(this.queues, items, "None yet: clients declare them, or asterism queue declare NAME.", ({name, queue}) => {
       const rate = (key: keyof Queue["message_stats"]) =>
         short(Math.max(0, queue.message_stats[key] - (totals.get(name)?.[key] ?? Infinity)) * 1000 / (now - ms));
-      const waitsInVain = queue.messages_ready > 0 && queue.consumers === 0;
-      return [name, queue.messages_ready.toLocaleString("en"), bytes(queue.message_bytes_ready),
+      // The workers of SQS poll, and are no consumers.
+      const waitsInVain = queue.messages_ready > 0 && queue.consumers === 0 && !("x-sqs-CreatedTimestamp" in queue.arguments);
+      const delayed = queue.messages_delayed > 0 ? ` (${queue.messages_delayed.toLocaleString("en")} delayed)` : "";
+      return [name, queue.messages_ready.toLocaleString("en") + delayed, bytes(queue.message_bytes_ready),
               queue.messages_unacknowledged.toLocaleString("en"),
               h("span", {class: waitsInVain && "wrong"}, waitsInVain ? "none" : String(queue.consumers)),
               rate("publish"), rate("deliver_get"), this.buttons(queue)];
@@ -106,7 +110,7 @@ export class QueuesPage {
       const payload = await asked(`Publish to ${shown}`, "Message", "", "Publish");
       if (payload) await this.call("publish", {vhost, routing_key: name, payload});
     }), " ", button("Purge", async () => {
-      if (await confirmed(`Purge ${shown}?`, "All its ready messages are deleted.", "Purge")) await this.call("purge", {name, vhost});
+      if (await confirmed(`Purge ${shown}?`, "Its ready and delayed messages are deleted, and those in flight in SQS.", "Purge")) await this.call("purge", {name, vhost});
     }));
   }
 

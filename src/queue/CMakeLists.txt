@@ -1,1 +1,1 @@
-asterism_folder(queue DEPENDS gateway LIBRARIES protobuf::libprotobuf-lite OPTIMISE_ONLY message routing store broker amqp)
+asterism_folder(queue DEPENDS gateway LIBRARIES protobuf::libprotobuf-lite OPTIMISE_ONLY message routing store broker amqp amqp1)

@@ -15,8 +15,15 @@ inline constexpr Defect forget_redelivered{"forget_redelivered"};
 inline constexpr Defect drop_unacknowledged{"drop_unacknowledged"};
 /// A dead letter is deleted without being handed to its next queue.
 inline constexpr Defect drop_dead_letters{"drop_dead_letters"};
+/// A message is taken although one with its id for deduplication was.
+inline constexpr Defect take_duplicates{"take_duplicates"};
+/// A group offers its next message while earlier ones are leased.
+inline constexpr Defect ignore_group_locks{"ignore_group_locks"};
+/// Deleting a message whose lease has ended is answered, and does nothing.
+inline constexpr Defect ignore_late_deletes{"ignore_late_deletes"};
 
-inline constexpr Defect all[] = {confirm_before_commit, answer_before_settling, forget_redelivered, drop_unacknowledged,
-                                 drop_dead_letters};
+inline constexpr Defect all[] = {confirm_before_commit, answer_before_settling, forget_redelivered,
+                                 drop_unacknowledged,   drop_dead_letters,      take_duplicates,
+                                 ignore_group_locks,    ignore_late_deletes};
 
 }  // namespace asterism::queue::defect

@@ -9,6 +9,8 @@
 namespace asterism::queue {
 
 inline constexpr FeatureLevel queues_feature_level = 13;
+/// SQS, SNS, AMQP 1.0 and STOMP, local queues, and all that queue.proto marks with it.
+inline constexpr FeatureLevel protocols_feature_level = 14;
 
 /// The release of RabbitMQ whose behaviour clients are told to expect.
 inline constexpr const char* rabbitmq_version = "4.0.0";
@@ -22,10 +24,14 @@ inline constexpr uint16_t direct_reply = 702;  // broker/direct_replies.h
 // Replicas must agree on these: a change needs a feature level.
 
 inline constexpr uint32_t group_count = 16;
+/// The id of a local queue is this plus the index of the metadata log's entry that has placed it.
+inline constexpr uint64_t first_local_id = uint64_t{1} << 62;
+constexpr bool is_local_id(uint64_t queue) { return queue >= first_local_id; }
 inline constexpr size_t group_queues_max = 8192;
 inline constexpr size_t queue_consumers_max = 10'000;
 /// Unacknowledged messages of one consumer.
 inline constexpr uint32_t window_max = 5000;
+inline constexpr Duration deduplication_time = 5min, lease_max = 12h;
 inline constexpr size_t vhosts_max = 1000;
 /// Of all exchanges and bindings: their names and arguments, and definition_weight for each.
 inline constexpr size_t topology_bytes_max = 24 << 20, definition_weight = 200;

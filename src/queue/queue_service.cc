@@ -5,36 +5,62 @@
 #include "queue/admin/management.h"
 #include "queue/admin/routes.h"
 #include "queue/amqp/connection.h"
+#include "queue/amqp1/connection.h"
+#include "queue/amqp1/value.h"
+#include "queue/aws/server.h"
+#include "queue/broker/client_link.h"
 #include "queue/defects.h"
+#include "queue/stomp/connection.h"
 #include "queue/workload.h"
+#include "runtime/timeout.h"
 
 namespace asterism::queue {
 
 namespace {
 
-constexpr size_t amqp_connections_max = 10'000;
+constexpr size_t port_connections_max = 10'000;
+
+/// Both versions of AMQP share the port.
+Task<void> serve_amqp(Broker& broker, Pipeline& pipeline, ClientInput& input) {
+  if (!co_await with_timeout(ClientLink::handshake_limit, input.receive_at_least(amqp1::protocol_header.size())))
+    co_return;
+  co_await (amqp1::is_spoken(input.rest()) ? amqp1::serve : amqp::serve)(broker, pipeline, input);
+}
+
+Task<void> serve_stream(Broker& broker, std::unique_ptr<Stream> stream, decltype(&serve_amqp) serve) {
+  Pipeline pipeline(broker.context.executor, std::move(stream), ClientLink::pipeline_options());
+  ClientInput input(pipeline.stream());
+  co_await serve(broker, pipeline, input);
+  co_await ClientLink::finish(pipeline);
+}
 
 class QueueService final : public Service {
  public:
   explicit QueueService(ServiceContext context) : broker_(std::move(context)) {}
 
   Status listen(std::string_view port, const Address& address) override {
-    if (port == "amqp")
-      return amqp_.listen(
-          address, [this](std::unique_ptr<Stream> stream) { return amqp::serve(broker_, limits_, std::move(stream)); });
+    if (port == "amqp" || port == "stomp") {
+      const auto serve = port == "amqp" ? serve_amqp : stomp::serve;
+      return (port == "amqp" ? amqp_ : stomp_).listen(address, [this, serve](std::unique_ptr<Stream> stream) {
+        return serve_stream(broker_, std::move(stream), serve);
+      });
+    }
     TRY(auto listener, broker_.context.clients.listen(address));
-    management_ = serve_management(broker_, std::move(listener));
+    http_.push_back(port == "sqs" ? aws::serve(broker_, std::move(listener))
+                                  : serve_management(broker_, std::move(listener)));
     return {};
   }
 
   void stop() override {
     amqp_.stop();
-    management_.reset();
+    stomp_.stop();
+    http_.clear();
     broker_.stop();
   }
 
   void report(MetricsPage& page) const override {
     amqp_.report(page, "amqp", "AMQP");
+    stomp_.report(page, "stomp", "STOMP");
     page.counter("asterism_queues_published_total", "Messages that clients of this node have published.",
                  broker_.published);
     page.counter("asterism_queues_delivered_total", "Messages that clients of this node have got.", broker_.delivered);
@@ -62,9 +88,9 @@ class QueueService final : public Service {
  private:
   Broker broker_;
   QueueBackup backup_{broker_};
-  RequestLimits limits_{broker_.context.access};
-  Connections amqp_{broker_.context.executor, broker_.context.clients, amqp_connections_max};
-  std::unique_ptr<HttpServer> management_;
+  Connections amqp_{broker_.context.executor, broker_.context.clients, port_connections_max};
+  Connections stomp_{broker_.context.executor, broker_.context.clients, port_connections_max};
+  std::vector<std::unique_ptr<HttpServer>> http_;
 };
 
 }  // namespace
@@ -72,7 +98,9 @@ class QueueService final : public Service {
 ServiceDescriptor describe_queues() {
   return {.name = "queues",
           .ports = {{.name = "amqp", .standard = 5672, .clients = "AMQP clients"},
-                    {.name = "amqp_http", .standard = 15672, .clients = "clients of RabbitMQ's management API"}},
+                    {.name = "amqp_http", .standard = 15672, .clients = "clients of RabbitMQ's management API"},
+                    {.name = "stomp", .standard = 61613, .clients = "STOMP clients"},
+                    {.name = "sqs", .standard = 4566, .clients = "clients of SQS and SNS"}},
           .resources = {queue_resources, exchange_resources, vhost_resources},
           .data_folder = "queues",
           .backup = {.item = "queue"},

@@ -1,14 +1,22 @@
-"""Clients of queues: pika, and the management API."""
+"""Clients of queues: pika, the management API, Qpid Proton and stomp.py."""
 
+import itertools
 import json
 import time
 import urllib.parse
 
 import pika
+import proton.handlers
+import proton.reactor
+import proton.utils
 import pytest
 import requests
+import stomp
 
 from cluster import command, wait_until
+
+# The standard port would be beyond 65535 with the tests' offset, and so be off.
+STOMP_PORT = 16613
 
 
 def connect(cluster, node=0, **parameters):
@@ -64,3 +72,75 @@ def queue_command(cluster, *arguments):
     done = command("queue", *arguments, "--json", "--data", cluster.data, timeout=120)
     assert done.returncode == 0, done.stderr
     return [json.loads(line) for line in done.stdout.splitlines()]
+
+
+def connect_amqp1(cluster, node=0, container=None, timeout=30, **options):
+    reactor = proton.reactor.Container()
+    reactor.container_id = container or reactor.container_id
+    url = f"amqp://{cluster.nodes[node]['address']}:{cluster.nodes[node]['amqp']}"
+    return proton.utils.BlockingConnection(url, container=reactor, timeout=timeout, **options)
+
+
+class Transactions(proton.handlers.TransactionHandler):
+    """Of a blocking connection of Proton."""
+
+    def __init__(self, connection):
+        self.connection = connection
+        self.event = None
+
+    def on_transaction_declared(self, event):
+        self.event = event.transaction
+
+    on_transaction_committed = on_transaction_aborted = on_transaction_declared
+
+    def answer(self):
+        self.event = None
+        self.connection.wait(lambda: self.event)
+        return self.event
+
+    def begin(self):
+        self.connection.container.declare_transaction(self.connection.conn, handler=self, settle_before_discharge=True)
+        return self.answer()
+
+    def send(self, transaction, sender, message):
+        delivery = transaction.send(sender.link, message)
+        self.connection.wait(lambda: delivery.settled)
+
+    def accept(self, transaction, receiver):
+        transaction.accept(receiver.fetcher.unsettled.popleft())
+        # Proton would send the discharge ahead of the disposition.
+        self.connection.container.process()
+
+    def end(self, transaction, commits):
+        transaction.commit() if commits else transaction.abort()
+        self.answer()
+
+
+class Stomp(stomp.ConnectionListener):
+    """A connection of stomp.py whose frames wait in a list."""
+
+    def __init__(self, cluster, node=0, kind=stomp.Connection12, **login):
+        self.frames = []
+        self.receipts = itertools.count()
+        self.connection = kind([(cluster.nodes[node]["address"], cluster.nodes[node]["stomp"])], auto_decode=False)
+        self.connection.set_listener("", self)
+        self.connection.connect(wait=True, **login)
+
+    def on_message(self, frame):
+        self.frames.append(frame)
+
+    on_receipt = on_error = on_message
+
+    def next(self, *commands):
+        frame = wait_until(lambda: next((each for each in self.frames if each.cmd in commands), None), 30, commands, every=0.002)
+        self.frames.remove(frame)
+        return frame
+
+    def call(self, command, body="", **headers):
+        """The message of the ERROR, or None at the RECEIPT. An underscore in a name is a hyphen."""
+        named = {name.replace("_", "-") if name.islower() else name: value for name, value in headers.items()}
+        self.connection.send_frame(command, {**named, "receipt": str(next(self.receipts))}, body)
+        return self.next("RECEIPT", "ERROR").headers.get("message")
+
+    def bodies(self, count):
+        return [self.next("MESSAGE").body for _ in range(count)]

@@ -116,6 +116,12 @@ Status show_queue(const QueueOptions& options) {
                          size_text(integer_member(queue, "message_bytes_ready")),
                          with_commas(integer_member(queue, "messages_unacknowledged")),
                          plural(integer_member(queue, "consumers"), "consumer")));
+  if (const int64_t delayed = integer_member(queue, "messages_delayed"); delayed > 0)
+    print_line(with_commas(delayed) + " delayed");
+  std::string nodes;
+  for (const json::value& each : array_member(queue, "members"))
+    nodes += " " + printable(std::string(each.as_string()));
+  if (!nodes.empty()) print_line((text_member(queue, "type") == "local" ? "local, on" : "replicated on") + nodes);
   print_line(
       fmt::format("so far {} published, {} delivered, {} acknowledged", with_commas(integer_member(totals, "publish")),
                   with_commas(integer_member(totals, "deliver_get")), with_commas(integer_member(totals, "ack"))));
@@ -246,6 +252,14 @@ Status move_messages(const QueueOptions& options) {
   return calls.tell({{"moved", moved}}, plural(with_commas(moved), "message") + " moved");
 }
 
+/// With --json as the setting credential_process of AWS's tools wants it.
+Status print_access_key(const QueueOptions& options) {
+  QueueCalls calls(options);
+  TRY(const json::object key, calls.ask("access-key", {{"role", options.name}}));
+  return calls.tell(key, fmt::format("export AWS_ACCESS_KEY_ID={}\nexport AWS_SECRET_ACCESS_KEY={}",
+                                     text_member(key, "AccessKeyId"), text_member(key, "SecretAccessKey")));
+}
+
 void add_publish_options(CLI::App& publish, QueueOptions& options) {
   publish.add_option("key", options.name, "The queue; with --exchange, the routing key")->required();
   publish.add_option("body", options.body, "The message (each line of standard input)");
@@ -265,7 +279,7 @@ Result<RouteClient> open_queues(RealCore& core, const std::string& data) {
 
 void add_queue_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
   demo.push_back(queues_demo);
-  CLI::App* all = app.add_subcommand("queue", "Queues for the clients of RabbitMQ");
+  CLI::App* all = app.add_subcommand("queue", "Queues for the clients of RabbitMQ, JMS, STOMP and SQS");
   all->require_subcommand(1);
   all->footer("  asterism queue declare tasks\n  asterism queue publish tasks hello\n  asterism queue get tasks --ack");
   const auto options = std::make_shared<QueueOptions>();
@@ -297,6 +311,8 @@ void add_queue_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
   move->add_option("--count", options->count, "At most so many (all)");
   of_one(add("delete", "Delete a queue with its messages and bindings", delete_queue))
       ->add_flag("--if-empty", options->if_empty, "Refuse if it has ready messages");
+  add("access-key", "Print the access key with which a role signs requests to SQS and SNS", print_access_key)
+      ->add_option("role", options->name, "The role (the one that logs in)");
 }
 
 }  // namespace asterism

@@ -4,6 +4,7 @@
 
 #include "base/utf8.h"
 #include "gateway/base64.h"
+#include "queue/store/policy.h"
 
 namespace asterism::queue {
 
@@ -32,17 +33,16 @@ Result<Settle::Kind> settlement_in(JsonMembers& members) {
 Result<Publication> moved_to(const Bytes& queue, const proto::Delivery& delivery) {
   TRY(Message message, Message::decode(delivery.message()));
   message.was_delivered = delivery.redelivered();
+  message.prepare_move();
   return Publication{.routing_keys = {queue}, .message = message.encode()};
 }
 
 /// A queue that drops its head would lose messages to a move. After one that does not fit, none does.
 bool count_if_room(proto::QueueInfo& target, const proto::Delivery& delivery) {
-  const proto::Policy& policy = target.definition().policy();
   proto::QueueState& state = *target.mutable_state();
   state.set_ready(state.ready() + 1);
   state.set_ready_bytes(state.ready_bytes() + Message::decode(delivery.message())->body.size());
-  return (!policy.has_max_length() || state.ready() <= policy.max_length()) &&
-         (!policy.has_max_length_bytes() || state.ready_bytes() <= policy.max_length_bytes());
+  return !exceeds_length(target.definition().policy(), state, 0, 0);
 }
 
 }  // namespace
@@ -53,35 +53,16 @@ Task<Status> Admin::refresh(BytesView vhost) {
   co_return Status();
 }
 
-bool Admin::may_see(std::string_view kind, BytesView vhost, BytesView name) const {
-  using enum Permission;
-  return std::ranges::any_of(std::array{describe, read, write, create, drop},
-                             [&](Permission each) { return is_allowed(user_, each, kind, vhost, name); });
-}
-
 Status Admin::check_superuser() const {
   if (!user_ || user_->rights().superuser) return {};
   return fail(ErrorCode::unauthorized, "only a superuser adds and deletes virtual hosts");
 }
 
 Task<Result<std::vector<proto::QueueInfo>>> Admin::queues(Bytes vhost) {
-  CO_TRY(const auto groups, co_await broker_.groups.existing(broker_.context.executor.now() + request_limit));
-  std::map<Bytes, proto::QueueInfo> sorted;
-  for (const uint32_t group : groups) {
-    proto::Question question;
-    question.mutable_queue()->set_vhost(vhost);
-    for (std::optional<Bytes> from = ""; from;) {
-      question.set_list_from(*from);
-      CO_TRY(proto::Answer answer, co_await broker_.groups.ask(group, question));
-      for (proto::QueueInfo& each : *answer.mutable_queues()) {
-        const proto::QueueName& name = each.definition().queue();
-        if (may_see(queue_resources, name.vhost(), name.name())) sorted[key::name(name)].Swap(&each);
-      }
-      from = answer.has_next() ? std::optional(answer.next()) : std::nullopt;
-    }
-  }
-  std::vector<proto::QueueInfo> all;
-  for (auto& [name, each] : sorted) all.push_back(std::move(each));
+  CO_TRY(std::vector<proto::QueueInfo> all, co_await broker_.groups.list(std::move(vhost)));
+  std::erase_if(all, [this](const proto::QueueInfo& each) {
+    return !may_see(queue_resources, each.definition().queue().vhost(), each.definition().queue().name());
+  });
   co_return all;
 }
 
@@ -117,6 +98,19 @@ json::array Admin::bindings(BytesView vhost) const {
     for (json::value& each : bindings_json(host_name, its)) all.push_back(std::move(each));
   }
   return all;
+}
+
+Task<Result<aws::AccessKey>> Admin::access_key(std::string role) {
+  if (broker_.context.logins == nullptr)
+    co_return fail(ErrorCode::unsupported, "the cluster has no logins, so it takes any access key");
+  if (role.empty() && !user_) co_return fail(ErrorCode::invalid_argument, "name the role whose key you want");
+  if (role.empty()) role = user_->role();
+  if (user_ && user_->role() != role && !user_->rights().superuser)
+    co_return fail(ErrorCode::unauthorized, "only a superuser gets the access key of another role");
+  CO_TRY_STATUS(co_await refresh(""));
+  const Role* found = broker_.context.access.role(role);
+  if (const auto key = found != nullptr && found->login ? aws::AccessKey::of(*found) : std::nullopt) co_return *key;
+  co_return fail(ErrorCode::not_found, "there is no role '{}' that logs in with a password", role);
 }
 
 Task<Status> Admin::add_vhost(Bytes name) {
@@ -202,7 +196,8 @@ Task<Result<bool>> Admin::publish(Bytes vhost, Bytes exchange, const json::objec
   if (broker_.groups.lacks_disk()) co_return has_no_room();
   Session session = session_in(vhost);
   CO_TRY_STATUS(session.check_user_id(properties));
-  CO_TRY(const Publication publication, Publication::of(exchange, key, std::move(properties), "", payload));
+  CO_TRY(const Publication publication,
+         Publication::of({.exchange = exchange, .routing_key = key, .body = payload}, std::move(properties)));
   const auto receipt = std::make_shared<Receipt>();
   CO_TRY_STATUS(co_await session.publish(publication, receipt));
   CO_TRY_STATUS(co_await session.sender().drain());
@@ -219,8 +214,7 @@ Task<Result<json::array>> Admin::get(Bytes vhost, Bytes queue, const json::objec
   CO_TRY_STATUS(members.status);
   Session session = session_in(vhost);
   CO_TRY(const Session::Got got, co_await session.get(queue, static_cast<uint32_t>(count)));
-  for (const proto::Delivery& each : got.deliveries)
-    session.sender().settle(session.holder_of(queue), each.number(), settlement);
+  for (const proto::Delivery& each : got.deliveries) session.sender().settle(*got.holder, each.number(), settlement);
   CO_TRY_STATUS(co_await session.sender().drain());
   json::array messages;
   for (const proto::Delivery& each : got.deliveries) {
@@ -250,7 +244,7 @@ Task<Result<uint64_t>> Admin::move(Bytes vhost, Bytes from, Bytes to, uint64_t m
   uint64_t moved = 0;
   for (size_t i = 0; i < receipts.size(); ++i) {
     const bool has_arrived = receipts[i]->is_routed && !receipts[i]->is_refused;
-    session.sender().settle(session.holder_of(from), got.deliveries[i].number(),
+    session.sender().settle(*got.holder, got.deliveries[i].number(),
                             has_arrived ? Settle::ACKNOWLEDGE : Settle::GIVE_BACK);
     moved += has_arrived ? 1 : 0;
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "queue/admin/json.h"
+#include "queue/aws/signature.h"
 #include "queue/broker/session.h"
 
 namespace asterism::queue {
@@ -22,10 +23,16 @@ class Admin {
   /// By virtual host and name.
   Task<Result<std::vector<proto::QueueInfo>>> queues(Bytes vhost);
   Task<Result<proto::QueueInfo>> queue(Bytes vhost, Bytes name);
+  std::vector<std::string> nodes_of(const proto::QueueName& queue) const { return broker_.groups.nodes_of(queue); }
   json::array exchanges(BytesView vhost) const;
   json::array bindings(BytesView vhost) const;
   json::array bindings_json(BytesView vhost, const std::vector<const Binding*>& bindings) const;
-  bool may_see(std::string_view kind, BytesView vhost, BytesView name) const;
+  bool may_see(std::string_view kind, BytesView vhost, BytesView name) const {
+    return queue::may_see(user_, kind, vhost, name);
+  }
+
+  /// Of the user if `role` is empty. Only a superuser gets that of another.
+  Task<Result<aws::AccessKey>> access_key(std::string role);
 
   /// For superusers.
   Task<Status> add_vhost(Bytes name);

@@ -26,7 +26,7 @@ std::string words_for(const proto::QueueName& queue) { return "queue " + item_of
 
 Task<BackupPlan> QueueBackup::plan(Instant deadline) {
   BackupPlan leaders;
-  for (uint32_t group = 0; group < group_count; ++group)
+  for (const uint32_t group : broker_.groups.known())
     co_await plan_at_leader(broker_.context.member, broker_.groups.id(group), "queues", "the queues", deadline,
                             leaders);
   if (!leaders.lacking.empty()) co_return BackupPlan{.lacking = std::move(leaders.lacking)};
@@ -64,7 +64,7 @@ Task<Status> QueueBackup::save_queue(proto::Definition definition, BackupWriter&
   CO_TRY_STATUS(co_await out.add(item_of(name), definition.SerializeAsString()));
   proto::Question question;
   *question.mutable_queue() = name;
-  question.mutable_browse();
+  question.mutable_browse()->set_with_delayed(true);
   while (true) {
     auto answer = co_await broker_.groups.wait(broker_.groups.group_of(name), question, key::state(name.id()));
     if (!answer && answer.error().code == ErrorCode::not_found) co_return Status();  // it was deleted meanwhile
@@ -132,6 +132,8 @@ Task<Status> QueueBackup::restore_queue(proto::Definition definition, bool repla
     CO_TRY(Message message, Message::decode(*content));
     CO_TRY_STATUS(Properties::decode(message.properties));
     message.was_delivered = true;
+    message.prepare_move();
+    if (!message.envelope.empty()) CO_TRY_STATUS(co_await broker_.check_protocols_level());
     if (session.sender().is_full()) CO_TRY_STATUS(co_await session.sender().make_room());
     session.sender().enqueue(made.definition().queue(), message.encode(), receipt);
   }

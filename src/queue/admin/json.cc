@@ -8,6 +8,8 @@
 #include "base/utf8.h"
 #include "gateway/base64.h"
 #include "gateway/http_message.h"
+#include "queue/limits.h"
+#include "queue/store/records.h"
 
 namespace asterism::queue {
 
@@ -83,12 +85,13 @@ json::object queue_json(const proto::QueueInfo& queue, bool with_state) {
   object["arguments"] = arguments_json(definition.arguments());
   if (!with_state) return object;
   const json::value* type = object["arguments"].as_object().if_contains("x-queue-type");
-  json::value named = type != nullptr ? *type : json::value("classic");
+  json::value named = is_local_id(definition.queue().id()) ? "local" : type != nullptr ? *type : json::value("classic");
   const proto::QueueState& state = queue.state();
   object["type"] = std::move(named);
   object["exclusive"] = definition.owner() != 0;
   object["state"] = "running";
-  object["messages"] = state.ready() + state.unacknowledged();
+  object["messages"] = state.ready() + state.unacknowledged() + count_in(state, proto::Schedule::DELAYED);
+  object["messages_delayed"] = count_in(state, proto::Schedule::DELAYED);
   object["messages_ready"] = state.ready();
   object["messages_unacknowledged"] = state.unacknowledged();
   object["message_bytes_ready"] = state.ready_bytes();

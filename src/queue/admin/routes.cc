@@ -44,6 +44,7 @@ RouteAnswer show_route(Admin& admin, JsonCall& call) {
   CO_TRY(const proto::QueueInfo queue, co_await admin.queue(vhost, name));
   CO_TRY_STATUS(co_await admin.refresh(vhost));
   json::object answer = queue_json(queue, true);
+  answer["members"] = json::value_from(admin.nodes_of(queue.definition().queue()));
   answer["bindings"] = admin.bindings_json(vhost, (*admin.topology().vhost(vhost))->bindings_to(name, false));
   co_return answer;
 }
@@ -83,6 +84,11 @@ RouteAnswer move_route(Admin& admin, JsonCall& call) {
   co_return json::object{{"moved", moved}};
 }
 
+RouteAnswer access_key_route(Admin& admin, JsonCall& call) {
+  CO_TRY(const aws::AccessKey key, co_await admin.access_key(call.text("role")));
+  co_return json::object{{"Version", 1}, {"AccessKeyId", key.id}, {"SecretAccessKey", key.secret}};
+}
+
 }  // namespace
 
 std::vector<ServiceRoute> queue_routes(Broker& broker) {
@@ -104,6 +110,7 @@ std::vector<ServiceRoute> queue_routes(Broker& broker) {
       route("publish", publish_route,
             {{"exchange", text}, {"routing_key", text}, {"payload", text}, {"payload_encoding", text}, {"properties"}}),
       route("get", get_route, {name, {"count", number}, {"ackmode", text}, {"truncate", number}}),
+      route("access-key", access_key_route, {{"role", text}}),
       route("purge", purge_route, {name}),
       route("delete", delete_route, {name, {"if_empty", flag}}),
       route("move", move_route, {name, {"to", text}, {"count", number}})};

@@ -15,7 +15,8 @@ class Channel {
   Task<Verdict> take(const Method& method);
   Task<Verdict> take_content(const Frame& frame);
   Publisher& publisher() { return publisher_; }
-  Consumers& consumers() { return consumers_; }
+  bool has_work() const { return consumers_.has_deliverable(); }
+  Task<Status> deliver() { return consumers_.deliver(); }
   /// Rolls back, ends the consumers, and requeues the deliveries.
   void close();
   bool is_closed() const { return is_closed_; }

@@ -36,16 +36,16 @@ void Client::publish(const Method& method, BytesView body) {
 Task<Result<Client::Received>> Client::receive() {
   using enum MethodId;
   if (!output_.empty()) CO_TRY_STATUS(co_await write_all(*stream_, Buffer(std::exchange(output_, {}))));
-  CO_TRY(const Frame frame, co_await frames_.next());
+  CO_TRY(const Frame frame, co_await next_frame(input_));
   Received received{.payload = Bytes(frame.payload)};
   CO_TRY(const Method method, Method::decode(received.payload));
   if (method.id == connection_close || method.id == channel_close)
     co_return fail(ErrorCode::closed, "{}", method.reply_text);
   if (method.id != basic_deliver && method.id != basic_get_ok && method.id != basic_return) co_return received;
-  CO_TRY(const Frame second, co_await frames_.next());
+  CO_TRY(const Frame second, co_await next_frame(input_));
   CO_TRY(const ContentHeader header, ContentHeader::decode(second.payload));
   while (received.body.size() < header.body_bytes) {
-    CO_TRY(const Frame part, co_await frames_.next());
+    CO_TRY(const Frame part, co_await next_frame(input_));
     received.body += part.payload;
   }
   co_return received;

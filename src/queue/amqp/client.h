@@ -20,7 +20,7 @@ class Client {
   /// Each call has `limit`.
   static Task<Result<std::unique_ptr<Client>>> open(Network& network, Address address, Duration limit);
   Client(std::unique_ptr<Stream> stream, Duration limit)
-      : stream_(std::move(stream)), frames_(*stream_), limit_(limit) {}
+      : stream_(std::move(stream)), input_(*stream_), limit_(limit) {}
 
   /// For a method without an answer. It leaves with the next call.
   void send(const Method& method) { method.append_to(output_, 1); }
@@ -36,7 +36,7 @@ class Client {
   Task<Result<Received>> receive_answer();
 
   const std::unique_ptr<Stream> stream_;
-  FrameReader frames_;
+  ClientInput input_;
   const Duration limit_;
   Bytes output_;
   std::deque<Received> unasked_;

@@ -8,33 +8,27 @@ namespace asterism::queue::amqp {
 
 namespace {
 
-constexpr Duration handshake_limit = 20s, close_limit = 3s;
-constexpr Duration disk_poll = 250ms, rate_poll = 10ms;
-/// Nothing is read from a client that has not taken so much, and it is dropped if it takes nothing for so long.
-constexpr size_t backlog_bytes_max = 32 << 20;
-constexpr Duration backlog_time_max = 60s;
-
 class Connection {
  public:
-  Connection(Broker& broker, RequestLimits& limits, Pipeline& pipeline, FrameReader& frames, Agreement agreement)
+  Connection(Broker& broker, Pipeline& pipeline, ClientInput& input, Agreement agreement)
       : broker_(broker),
-        limits_(limits),
         pipeline_(pipeline),
-        frames_(frames),
+        input_(input),
         agreement_(std::move(agreement)),
         session_(broker,
                  {.vhost = agreement_.vhost, .user = agreement_.user, .on_progress = [this] { on_progress(); }}),
-        link_{.broker = broker,
-              .pipeline = pipeline,
-              .session = session_,
-              .frame_max = agreement_.frame_max,
-              .takes_cancels = agreement_.takes_cancels},
+        link_(broker, pipeline, session_),
         close_timer_(broker.context.executor),
-        tasks_(broker.context.executor) {}
+        tasks_(broker.context.executor) {
+    link_.frame_max = agreement_.frame_max;
+    link_.takes_cancels = agreement_.takes_cancels;
+  }
 
   Task<void> run() {
-    tasks_.spawn(deliver());
-    if (agreement_.heartbeat > 0s) tasks_.spawn(send_heartbeats());
+    tasks_.spawn(link_.serve_in_turn(channels_, [this](const Error& why) { close(why); }));
+    Bytes heartbeat;
+    Frame().append_to(heartbeat);
+    if (agreement_.heartbeat > 0s) tasks_.spawn(link_.send_heartbeats(agreement_.heartbeat / 2, std::move(heartbeat)));
     while (!has_ended_ && co_await receive()) co_await take_frames();
     link_.is_closing = true;
     tasks_.cancel();
@@ -53,15 +47,14 @@ class Connection {
 
   Task<Status> receive() {
     session_.note_arrival();
-    if (agreement_.heartbeat == 0s) co_return co_await frames_.receive();
-    co_return co_await with_timeout(2 * agreement_.heartbeat + 1s, frames_.receive());
+    return input_.receive(agreement_.heartbeat == 0s ? 0s : 2 * agreement_.heartbeat + 1s);
   }
 
   /// All that have arrived, so that they make few commands.
   Task<void> take_frames() {
     while (!has_ended_) {
       while (pipeline_.full()) co_await pipeline_.progress();
-      const Result<std::optional<Frame>> frame = frames_.take();
+      const Result<std::optional<Frame>> frame = take_frame(input_);
       if (!frame) {
         close({ReplyCode::frame_error, frame.error().message});
         has_ended_ = true;
@@ -94,7 +87,7 @@ class Connection {
       co_return co_await close_channel(frame.channel, method.id == MethodId::channel_close);
     if (channel->is_closed()) co_return Verdict();
     if (method.id != MethodId::basic_publish) co_return co_await take_counted(*channel, method);
-    if (agreement_.user || broker_.groups.lacks_disk()) co_await admit_message();
+    if (link_.must_admit()) co_await admit_message();
     co_return co_await channel->take(method);
   }
 
@@ -108,14 +101,10 @@ class Connection {
 
   /// Waits while the user is too fast, or the disk too full.
   Task<void> admit_message() {
-    while (agreement_.user && !limits_.take(agreement_.user->role(), now())) {
-      session_.sender().flush();
-      co_await sleep_for(rate_poll);
-    }
+    co_await link_.wait_for_rate();
     if (!broker_.groups.lacks_disk()) co_return;
-    session_.sender().flush();
     if (agreement_.takes_blocked) link_.send(0, {.id = MethodId::connection_blocked, .reply_text = "low on disk"});
-    while (broker_.groups.lacks_disk() && !pipeline_.closed()) co_await sleep_for(disk_poll);
+    co_await link_.wait_for_disk();
     if (pipeline_.closed()) has_ended_ = true;
     if (agreement_.takes_blocked) link_.send(0, {.id = MethodId::connection_unblocked});
   }
@@ -160,54 +149,18 @@ class Connection {
   void close(const Refusal& refusal) {
     if (std::exchange(link_.is_closing, true)) return;
     send_close(pipeline_, 0, refusal, refusal.code == ReplyCode::connection_forced ? MethodId::none : latest_);
-    close_timer_.arm(now() + close_limit, [this] { pipeline_.close(); });
+    close_timer_.arm(now() + Link::close_limit, [this] { pipeline_.close(); });
   }
 
   void on_progress() {
-    if (const Status failure = session_.failure(); !failure) return close(failure.error());
-    if (!broker_.exchanges.topology().vhosts().contains(agreement_.vhost))
-      return close({ReplyCode::connection_forced, fmt::format("vhost '{}' is deleted", agreement_.vhost)});
-    if (agreement_.user && !agreement_.user->rights().login)
-      return close(
-          {ReplyCode::connection_forced, fmt::format("user '{}' may not log in any more", agreement_.user->role())});
+    if (const Status usable = link_.check(); !usable) return close(usable.error());
     for (const auto& [number, channel] : channels_)
       if (!channel->is_closed()) channel->publisher().answer();
   }
 
-  /// The channels take turns.
-  Task<void> deliver() {
-    for (uint16_t last = 0; !link_.is_closing && !pipeline_.closed();) {
-      if (!link_.takes_deliveries()) {
-        co_await pipeline_.progress();
-        continue;
-      }
-      const auto can = [](const auto& each) { return each.second->consumers().has_deliverable(); };
-      auto next = std::find_if(channels_.upper_bound(last), channels_.end(), can);
-      if (next == channels_.end()) next = std::ranges::find_if(channels_, can);
-      if (next == channels_.end()) {
-        co_await link_.deliverable.wait();
-        continue;
-      }
-      last = next->first;
-      const std::shared_ptr<Channel> channel = next->second;
-      if (const Status delivered = co_await channel->consumers().deliver(); !delivered) close(delivered.error());
-      session_.sender().flush();
-    }
-  }
-
-  Task<void> send_heartbeats() {
-    while (true) {
-      co_await sleep_for(agreement_.heartbeat / 2);
-      if (pipeline_.backlog() > 0) continue;
-      Frame().append_to(pipeline_.output());
-      pipeline_.flush();
-    }
-  }
-
   Broker& broker_;
-  RequestLimits& limits_;
   Pipeline& pipeline_;
-  FrameReader& frames_;
+  ClientInput& input_;
   const Agreement agreement_;
   Session session_;
   Link link_;
@@ -218,22 +171,13 @@ class Connection {
   TaskGroup tasks_;
 };
 
-Task<Status> send_rest(Pipeline& pipeline) {
-  co_await pipeline.finish();
-  co_return Status();
-}
-
 }  // namespace
 
-Task<void> serve(Broker& broker, RequestLimits& limits, std::unique_ptr<Stream> stream) {
-  Pipeline pipeline(broker.context.executor, std::move(stream),
-                    {.in_order = false, .backlog_bytes_max = backlog_bytes_max, .backlog_time_max = backlog_time_max});
-  FrameReader frames(pipeline.stream());
-  if (auto agreement = co_await with_timeout(handshake_limit, shake_hands(broker, pipeline, frames))) {
-    Connection connection(broker, limits, pipeline, frames, std::move(*agreement));
-    co_await connection.run();
-  }
-  (void)co_await with_timeout(close_limit, send_rest(pipeline));
+Task<void> serve(Broker& broker, Pipeline& pipeline, ClientInput& input) {
+  auto agreement = co_await with_timeout(Link::handshake_limit, shake_hands(broker, pipeline, input));
+  if (!agreement) co_return;
+  Connection connection(broker, pipeline, input, std::move(*agreement));
+  co_await connection.run();
 }
 
 }  // namespace asterism::queue::amqp

@@ -1,26 +1,19 @@
 // The consumers of one channel, and its deliveries until they are acknowledged.
 #pragma once
 
-#include <deque>
-
 #include "queue/amqp/link.h"
+#include "queue/broker/inbox.h"
 
 namespace asterism::queue::amqp {
 
 class Consumers {
  public:
-  static constexpr size_t consumers_max = 10'000;
   /// Of basic.get; the windows of consumers bound theirs.
   static constexpr size_t unacknowledged_max = 1'000'000;
 
-  /// A delivery that the client has.
-  struct Unacknowledged {
-    Holder* holder = nullptr;
-    uint64_t number = 0;
-  };
   using Deliveries = std::map<uint64_t, Unacknowledged>;  // by delivery tag
 
-  Consumers(Link& link, uint16_t channel) : link_(link), channel_(channel) {}
+  Consumers(Link& link, uint16_t channel) : link_(link), channel_(channel), inbox_(link) {}
   Consumers(const Consumers&) = delete;
   ~Consumers();
 
@@ -44,34 +37,17 @@ class Consumers {
   Task<Status> deliver();
 
  private:
-  struct Consumer {
-    Bytes tag{}, queue{};
-    Holder* holder = nullptr;
-    uint64_t number = 0;
-    bool no_ack = false;
-    uint32_t prefetch = 0;
-    bool has_started = false;  // the client knows its tag
-  };
-  struct Waiting {
-    Consumer* consumer = nullptr;
-    proto::Delivery delivery;
-  };
+  using Consumer = Inbox::Consumer;
 
   uint32_t window_of(const Consumer& consumer) const;
   Verdict consume_replies(const Bytes& tag, const Method& method);
-  void add_waiting(Consumer& consumer, proto::Delivery delivery);
-  void end(Consumer& consumer);
   Status send(Method method, const proto::Delivery& delivery, Holder& holder, bool no_ack);
-  Task<Status> read_messages();
-  Status check_permissions();
 
   Link& link_;
   const uint16_t channel_;
   uint32_t prefetch_ = 0, channel_prefetch_ = 0;  // 0: no limit
   uint64_t last_tag_ = 0;
-  uint64_t checked_access_version_ = 0;
-  std::map<Bytes, Consumer, std::less<>> consumers_;
-  std::deque<Waiting> waiting_;
+  Inbox inbox_;
   Deliveries unacknowledged_;
   Bytes reply_tag_, reply_address_;
 };

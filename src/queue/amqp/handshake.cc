@@ -41,18 +41,18 @@ std::expected<HttpCredentials, Refusal> credentials_in(const Method& start_ok) {
 
 class Handshake {
  public:
-  Handshake(Broker& broker, Pipeline& pipeline, FrameReader& frames)
-      : broker_(broker), pipeline_(pipeline), frames_(frames) {}
+  Handshake(Broker& broker, Pipeline& pipeline, ClientInput& input)
+      : broker_(broker), pipeline_(pipeline), input_(input) {}
 
   Task<Verdict> run() {
     CO_TRY_STATUS(co_await log_in());
     CO_TRY_STATUS(co_await tune());
     CO_TRY(const Method open, co_await expect(MethodId::connection_open));
     agreement.vhost = open.vhost;
-    // Also a node that is cut off says so at once, and its client tries another.
-    CO_TRY_STATUS(co_await broker_.exchanges.refresh(open_limit));
-    if (const auto host = broker_.exchanges.topology().vhost(agreement.vhost); !host)
-      co_return refuse(ReplyCode::not_allowed, host.error().message);
+    const Status opened = co_await broker_.open(agreement.vhost);
+    if (!opened && opened.error().code == ErrorCode::not_found)
+      co_return refuse(ReplyCode::not_allowed, opened.error().message);
+    CO_TRY_STATUS(opened);
     send({.id = MethodId::connection_open_ok});
     co_return Verdict();
   }
@@ -61,15 +61,13 @@ class Handshake {
   MethodId latest = MethodId::none;
 
  private:
-  static constexpr Duration open_limit = 5s;
-
   void send(const Method& method) {
     method.append_to(pipeline_.output(), 0);
     pipeline_.flush();
   }
 
   Task<std::expected<Method, Refusal>> expect(MethodId id) {
-    CO_TRY(const Frame frame, co_await frames_.next());
+    CO_TRY(const Frame frame, co_await next_frame(input_));
     if (frame.type != FrameType::method || frame.channel != 0)
       co_return refuse(ReplyCode::unexpected_frame, "the connection is not open yet");
     CO_TRY(const Method method, Method::decode(frame.payload));
@@ -95,15 +93,12 @@ class Handshake {
     agreement.takes_blocked = has("connection.blocked");
 
     CO_TRY(HttpCredentials credentials, credentials_in(answer));
-    const ServiceContext& context = broker_.context;
-    if (context.logins == nullptr) co_return Verdict();
-    const Status checked = co_await context.logins->log_in(credentials.name, std::move(credentials.password),
-                                                           pipeline_.stream().remote_address());
-    if (!checked && checked.error().code == ErrorCode::unauthorized)
+    auto user = co_await broker_.log_in(std::move(credentials.name), std::move(credentials.password),
+                                        pipeline_.stream().remote_address());
+    if (!user && user.error().code == ErrorCode::unauthorized)
       co_return refuse(ReplyCode::access_refused,
                        fmt::format("Login was refused using authentication mechanism {}", answer.mechanism));
-    CO_TRY_STATUS(checked);
-    agreement.user.emplace(context.access, std::move(credentials.name));
+    CO_TRY(agreement.user, std::move(user));
     co_return Verdict();
   }
 
@@ -127,7 +122,7 @@ class Handshake {
 
   Broker& broker_;
   Pipeline& pipeline_;
-  FrameReader& frames_;
+  ClientInput& input_;
 };
 
 }  // namespace
@@ -142,18 +137,19 @@ void send_close(Pipeline& pipeline, uint16_t channel, const Refusal& refusal, Me
   pipeline.flush();
 }
 
-Task<Result<Agreement>> shake_hands(Broker& broker, Pipeline& pipeline, FrameReader& frames) {
-  CO_TRY(const Bytes header, co_await frames.header());
+Task<Result<Agreement>> shake_hands(Broker& broker, Pipeline& pipeline, ClientInput& input) {
+  const BytesView header = input.rest().substr(0, protocol_header.size());
+  input.take(header.size());
   // Some clients of 0-9-1 still name the protocol in the way of 0-9.
   if (header != protocol_header && header != BytesView("AMQP\1\1\0\x09", 8)) {
     pipeline.output() += protocol_header;
     co_return fail(ErrorCode::closed, "the client speaks another protocol");
   }
-  Handshake handshake(broker, pipeline, frames);
+  Handshake handshake(broker, pipeline, input);
   const Verdict verdict = co_await handshake.run();
   if (verdict) co_return std::move(handshake.agreement);
   send_close(pipeline, 0, verdict.error(), handshake.latest);
-  (void)co_await frames.next();
+  (void)co_await next_frame(input);
   co_return fail(ErrorCode::closed, "{}", verdict.error().message);
 }
 

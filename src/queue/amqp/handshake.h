@@ -18,8 +18,9 @@ struct Agreement {
   bool takes_cancels = false, takes_blocked = false;
 };
 
-/// Ends with connection.open-ok. Errors: closed. The client was then told why, if it could be.
-Task<Result<Agreement>> shake_hands(Broker& broker, Pipeline& pipeline, FrameReader& frames);
+/// The input has the protocol's header. Ends with connection.open-ok. Errors: closed. The client was then told why, if
+/// it could be.
+Task<Result<Agreement>> shake_hands(Broker& broker, Pipeline& pipeline, ClientInput& input);
 
 void send_close(Pipeline& pipeline, uint16_t channel, const Refusal& refusal, MethodId cause);
 

@@ -2,8 +2,6 @@
 
 namespace asterism::queue::amqp {
 
-/// What a message that is kept weighs beside its bytes.
-constexpr size_t publication_weight = 256;
 /// Of the messages that wait for their answers, which a slow queue holds up for all.
 constexpr size_t unanswered_bytes_max = 8 << 20;
 
@@ -18,16 +16,13 @@ Verdict Publisher::select(Mode mode) {
 
 Verdict Publisher::count_unsent(size_t bytes) {
   unsent_bytes_ += bytes;
-  link_.unsent.set(link_.unsent.bytes() + bytes);
-  if (link_.unsent.bytes() <= Link::unsent_bytes_max) return {};
-  return refuse(ReplyCode::precondition_failed,
-                fmt::format("the open transactions and unfinished messages of a connection have at most {} MiB",
-                            Link::unsent_bytes_max >> 20));
+  TRY_STATUS(link_.count_unsent(bytes));
+  return {};
 }
 
 void Publisher::uncount_unsent(size_t bytes) {
   unsent_bytes_ -= bytes;
-  link_.unsent.set(link_.unsent.bytes() - bytes);
+  link_.uncount_unsent(bytes);
 }
 
 Verdict Publisher::begin(const Method& publish) {
@@ -71,12 +66,15 @@ Task<Verdict> Publisher::send(const Bytes& reply_address) {
     message.properties.clear();
   }
   Whole whole{.publication = {}, .mandatory = message.mandatory};
-  CO_TRY(whole.publication, Publication::of(message.exchange, message.routing_key, std::move(properties),
-                                            message.properties, message.body));
+  CO_TRY(whole.publication, Publication::of({.exchange = message.exchange,
+                                             .routing_key = message.routing_key,
+                                             .properties = message.properties,
+                                             .body = message.body},
+                                            std::move(properties)));
   Bytes().swap(message.body);
   if (mode_ != Mode::transactions) co_return co_await publish(std::move(whole));
   CO_TRY_STATUS(co_await link_.session.check_publish(whole.publication));
-  CO_TRY_STATUS(count_unsent(whole.publication.message.size() + publication_weight));
+  CO_TRY_STATUS(count_unsent(whole.publication.message.size() + Link::publication_weight));
   transaction_.push_back(std::move(whole));
   co_return Verdict();
 }
@@ -88,7 +86,7 @@ Task<Verdict> Publisher::publish(Whole whole) {
             .began = link_.broker.context.executor.now()};
   CO_TRY_STATUS(co_await link_.session.publish(whole.publication, sent.receipt));
   if (whole.mandatory) sent.returned_message = std::move(whole.publication.message);
-  unanswered_bytes_ += sent.returned_message.size() + publication_weight;
+  unanswered_bytes_ += sent.returned_message.size() + Link::publication_weight;
   sent_.push_back(std::move(sent));
   if (unanswered_bytes_ < unanswered_bytes_max) co_return Verdict();
   CO_TRY_STATUS(co_await link_.session.sender().drain());
@@ -117,7 +115,7 @@ void Publisher::answer() {
   };
   for (; !sent_.empty() && sent_.front().receipt->open == 0; sent_.pop_front()) {
     const Sent& sent = sent_.front();
-    unanswered_bytes_ -= sent.returned_message.size() + publication_weight;
+    unanswered_bytes_ -= sent.returned_message.size() + Link::publication_weight;
     link_.broker.context.traffic.count(now - sent.began, sent.receipt->is_refused);
     const bool returns = !sent.receipt->is_routed && !sent.returned_message.empty();
     if (const auto message = returns ? Message::decode(sent.returned_message) : Message(); returns && message) {

@@ -11,7 +11,7 @@ class Publisher {
  public:
   Publisher(Link& link, uint16_t channel) : link_(link), channel_(channel) {}
   Publisher(const Publisher&) = delete;
-  ~Publisher() { link_.unsent.set(link_.unsent.bytes() - unsent_bytes_); }
+  ~Publisher() { link_.uncount_unsent(unsent_bytes_); }
 
   enum class Mode : uint8_t { plain, confirms, transactions };
   Mode mode() const { return mode_; }

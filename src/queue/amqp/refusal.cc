@@ -1,6 +1,7 @@
 #include "queue/amqp/refusal.h"
 
 #include "base/utf8.h"
+#include "queue/broker/errors.h"
 
 namespace asterism::queue::amqp {
 
@@ -24,9 +25,7 @@ static ReplyCode reply_code_of(ErrorCode code) {
   }
 }
 
-Refusal::Refusal(Error error) : code(reply_code_of(error.code)), message(std::move(error.message)) {
-  if (error.code == ErrorCode::timeout) message = fmt::format("this node reaches no majority in time ({})", message);
-}
+Refusal::Refusal(Error error) : code(reply_code_of(error.code)), message(words_for_client(error)) {}
 
 std::string Refusal::text() const {
   using enum ReplyCode;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "gateway/memory_share.h"
+#include "gateway/request_limits.h"
 #include "gateway/service.h"
 #include "queue/broker/caretaker.h"
 #include "queue/broker/direct_replies.h"
@@ -17,10 +18,18 @@ struct Broker {
     holders.stop();
   }
 
+  /// None where no login is required. Errors: those of Authenticator::log_in.
+  Task<Result<std::optional<Principal>>> log_in(Bytes user, Bytes password, Address from);
+  /// Before a client uses the virtual host. Errors: not_found; timeout (the node is cut off, and has no local queues).
+  Task<Status> open(Bytes vhost);
+  /// Errors: unsupported.
+  Task<Status> check_protocols_level() const { return context.member.wait_for_level(protocols_feature_level); }
+
   const ServiceContext context;
   MemoryShare memory{context.memory_bytes};
-  QueueGroups groups{context.member};
+  RequestLimits limits{context.access};
   Exchanges exchanges{context.member};
+  QueueGroups groups{context.member, exchanges};
   Holders holders{context.member, groups};
   DirectReplies direct_replies{context.member};
   Caretaker caretaker{context.member, groups, exchanges};

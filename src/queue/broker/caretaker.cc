@@ -27,14 +27,14 @@ Caretaker::Caretaker(Member& member, QueueGroups& groups, Exchanges& exchanges)
     : member_(member), groups_(groups), exchanges_(exchanges), tasks_(member.ports.executor) {
   tasks_.spawn(watch_holders());
   tasks_.spawn(reclaim_disk());
-  for (uint32_t group = 0; group < group_count; ++group) tasks_.spawn(run_errands(group));
+  tasks_.spawn(watch_errands());
 }
 
 Task<void> Caretaker::watch_holders() {
   while (true) {
     bool has_holders = false;
     std::map<NodeId, std::vector<Held>> by_node;
-    for (uint32_t group = 0; group < group_count; ++group) {
+    for (const uint32_t group : groups_.known()) {
       const Records* records = groups_.replica(group);
       if (records == nullptr) continue;
       has_holders |= !records->holders().empty();
@@ -97,14 +97,23 @@ Task<void> Caretaker::reclaim_disk() {
   }
 }
 
-Task<void> Caretaker::run_errands(uint32_t group) {
+bool Caretaker::has_errands(uint32_t group) const {
+  const Records* records = groups_.replica(group);
+  return records != nullptr && records->head().first_errand() < records->head().errands_end();
+}
+
+Task<void> Caretaker::watch_errands() {
   while (true) {
-    const Records* records = groups_.replica(group);
-    if (records == nullptr || records->head().first_errand() == records->head().errands_end())
-      co_await groups_.caretaker_news().wait();
-    else if (!groups_.is_leader(group) || !co_await run_round(group))
-      co_await sleep_for(errands_checked_every);
+    for (const uint32_t group : groups_.known())
+      if (has_errands(group) && running_errands_.insert(group).second) tasks_.spawn(run_errands(group));
+    co_await groups_.caretaker_news().wait();
   }
+}
+
+Task<void> Caretaker::run_errands(uint32_t group) {
+  while (has_errands(group))
+    if (!groups_.is_leader(group) || !co_await run_round(group)) co_await sleep_for(errands_checked_every);
+  running_errands_.erase(group);
 }
 
 Task<Status> Caretaker::run_round(uint32_t group) {
@@ -162,6 +171,8 @@ Status Caretaker::plan_dead_letter(const Records& records, uint64_t number, cons
     if (round.is_full()) return {};
     proto::Command& step = round.commands.emplace_back(forwarding(number, forwarded_to));
     *step.mutable_forward()->mutable_target() = queue_name(errand.queue().vhost(), target->first, target->second);
+    if (const proto::LocalQueue* local = exchanges_.topology().local_queue(step.forward().target()))
+      step.mutable_forward()->set_group(local->group());
     step.mutable_forward()->set_properties(encoded);
     forwarded_to = target->first;
     round.bytes += value.size();

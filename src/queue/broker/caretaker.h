@@ -31,6 +31,8 @@ class Caretaker {
   Task<void> watch_holders();
   Task<void> drop_dead(NodeId node, std::vector<Held> held);
   Task<void> reclaim_disk();
+  Task<void> watch_errands();
+  bool has_errands(uint32_t group) const;
   Task<void> run_errands(uint32_t group);
   Task<Status> run_round(uint32_t group);
   Result<Round> plan_round(const Records& records, uint64_t end) const;
@@ -41,6 +43,7 @@ class Caretaker {
   Exchanges& exchanges_;
   std::map<NodeId, Instant> down_since_;
   std::set<NodeId> checking_;
+  std::set<uint32_t> running_errands_;
   TaskGroup tasks_;
 };
 

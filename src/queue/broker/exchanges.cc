@@ -11,7 +11,8 @@ Task<Status> Exchanges::change(proto::TopologyChange change) {
   CO_TRY_STATUS(co_await refresh());
   CO_TRY(const bool is_needed, topology_.needs(change));
   if (!is_needed) co_return Status();
-  CO_TRY_STATUS(co_await member_.wait_for_level(queues_feature_level));
+  const bool is_newer = change.has_set_arguments() || change.has_place();
+  CO_TRY_STATUS(co_await member_.wait_for_level(is_newer ? protocols_feature_level : queues_feature_level));
   CO_TRY_STATUS(co_await member_.metadata.propose(Topology::section_name, change.SerializeAsString(), deadline()));
   co_return Status();
 }

@@ -35,8 +35,8 @@ class QueueGroups::Machine final : public GroupMachine, Queues::Effects {
     return set_timer(name, at, command.SerializeAsString());
   }
   Status run_never(BytesView name) override { return cancel_timer(name); }
-  Status send(const proto::Command& command) override {
-    return hand_over(group_of(key::name(command.queue())), command.SerializeAsString());
+  Status send(const proto::Command& command, std::optional<uint32_t> group) override {
+    return hand_over(group.value_or(group_of(key::name(command.queue()))), command.SerializeAsString());
   }
   void call_caretaker() override { caretaker_news_.wake_all(); }
 
@@ -52,18 +52,43 @@ proto::QueueName queue_name(BytesView vhost, BytesView name, uint64_t id) {
 }
 
 // Senders and connections bound what is pending, and wait instead of failing.
-QueueGroups::QueueGroups(Member& member)
+QueueGroups::QueueGroups(Member& member, Exchanges& exchanges)
     : member_(member),
+      exchanges_(exchanges),
       set_(member,
            {.name = "queues",
             .folder = "queues",
             .groups = group_count,
             .rpc_method = method::groups,
             .level = queues_feature_level,
+            .has_node_groups = true,
             .pending_bytes_max = UINT64_MAX},
            [this](const GroupMachine::Context& context) {
              return std::make_shared<Machine>(context, caretaker_news_);
            }) {}
+
+uint32_t QueueGroups::group_of(const proto::QueueName& queue) const {
+  const proto::LocalQueue* local = exchanges_.topology().local_queue(queue);
+  return local != nullptr ? local->group() : set_.group_of(key::name(queue));
+}
+
+Task<Result<uint32_t>> QueueGroups::locate(proto::QueueName queue) {
+  if (exchanges_.topology().local_queue(queue) == nullptr) CO_TRY_STATUS(co_await exchanges_.refresh());
+  co_return group_of(queue);
+}
+
+std::vector<std::string> QueueGroups::nodes_of(const proto::QueueName& queue) const {
+  std::vector<std::string> names;
+  if (const GroupInfo* group = member_.cluster.groups().find(id(group_of(queue))))
+    for (const NodeId node : group->replicas) names.push_back(member_.cluster.name_of(node));
+  return names;
+}
+
+bool QueueGroups::has_local_queues() const {
+  return std::ranges::any_of(known(), [this](uint32_t group) {
+    return group >= group_count && replica(group) != nullptr && replica(group)->head().queues() > 0;
+  });
+}
 
 const Records* QueueGroups::replica(uint32_t group) const {
   const auto* machine = static_cast<const Machine*>(set_.machine(group).get());
@@ -72,7 +97,7 @@ const Records* QueueGroups::replica(uint32_t group) const {
 
 uint64_t QueueGroups::backlog_bytes() const {
   uint64_t bytes = 0;
-  for (uint32_t group = 0; group < group_count; ++group)
+  for (const uint32_t group : known())
     if (const Records* records = replica(group)) bytes += records->head().backlog_bytes();
   return bytes;
 }
@@ -86,10 +111,7 @@ bool QueueGroups::lacks_disk() const {
 Task<Result<std::vector<uint32_t>>> QueueGroups::existing(Instant deadline) {
   // Another node may have created a group a moment ago.
   CO_TRY_STATUS(co_await member_.metadata.barrier(deadline));
-  std::vector<uint32_t> found;
-  for (uint32_t group = 0; group < group_count; ++group)
-    if (set_.id(group)) found.push_back(group);
-  co_return found;
+  co_return known();
 }
 
 static Task<Result<proto::Outcome>> parse_outcome(Task<Result<Bytes>> proposed) {
@@ -101,6 +123,23 @@ Task<Result<proto::Outcome>> QueueGroups::propose(uint32_t group, const proto::C
   return parse_outcome(set_.propose(group, command.SerializeAsString(), member_.ports.executor.now() + request_limit));
 }
 
+Task<Result<proto::Outcome>> QueueGroups::propose(proto::Command command) {
+  const uint32_t group = group_of(command.queue());
+  Task<Result<proto::Outcome>> proposed = propose(group, command);
+  return follow(std::move(proposed), group, std::move(command));
+}
+
+/// A queue that is missing may be a local one of which this node has not heard yet.
+Task<Result<proto::Outcome>> QueueGroups::follow(Task<Result<proto::Outcome>> proposed, uint32_t group,
+                                                 proto::Command command) {
+  Result<proto::Outcome> outcome = co_await std::move(proposed);
+  const bool is_missing = outcome ? outcome->missing() : outcome.error().code == ErrorCode::not_found;
+  if (!is_missing || command.queue().id() != 0) co_return outcome;
+  CO_TRY(const uint32_t now, co_await locate(command.queue()));
+  if (now == group) co_return outcome;
+  co_return co_await propose(now, command);
+}
+
 Task<Result<proto::Answer>> QueueGroups::ask(uint32_t group, proto::Question question,
                                              std::optional<Instant> deadline) {
   const Instant until = deadline.value_or(member_.ports.executor.now() + request_limit);
@@ -110,7 +149,16 @@ Task<Result<proto::Answer>> QueueGroups::ask(uint32_t group, proto::Question que
 
 Task<Result<proto::QueueInfo>> QueueGroups::describe(proto::QueueName queue) {
   const uint32_t group = group_of(queue);
-  if (!id(group)) CO_TRY_STATUS(co_await member_.metadata.barrier(member_.ports.executor.now() + request_limit));
+  const bool was_used = id(group) != ShardId();
+  Result<proto::QueueInfo> found = co_await describe_in(group, queue);
+  if (found || found.error().code != ErrorCode::not_found) co_return found;
+  // Another node may have created the group, or placed the queue, a moment ago.
+  CO_TRY_STATUS(co_await exchanges_.refresh());
+  if (was_used && group_of(queue) == group) co_return found;
+  co_return co_await describe_in(group_of(queue), queue);
+}
+
+Task<Result<proto::QueueInfo>> QueueGroups::describe_in(uint32_t group, proto::QueueName queue) {
   if (!id(group)) co_return no_such("queue", queue.name(), queue.vhost());
   proto::Question question;
   *question.mutable_queue() = std::move(queue);
@@ -119,9 +167,28 @@ Task<Result<proto::QueueInfo>> QueueGroups::describe(proto::QueueName queue) {
   co_return std::move(*answer.mutable_queues(0));
 }
 
-Task<Result<std::optional<proto::Answer>>> QueueGroups::wait(uint32_t group, proto::Question question, Bytes subject) {
-  const Instant deadline = member_.ports.executor.now() + request_limit;
-  CO_TRY(const auto answer, co_await set_.wait(group, question.SerializeAsString(), {std::move(subject)}, deadline));
+Task<Result<std::vector<proto::QueueInfo>>> QueueGroups::list(Bytes vhost) {
+  CO_TRY(const auto groups, co_await existing(member_.ports.executor.now() + request_limit));
+  std::map<Bytes, proto::QueueInfo> sorted;
+  for (const uint32_t group : groups) {
+    proto::Question question;
+    question.mutable_queue()->set_vhost(vhost);
+    for (std::optional<Bytes> from = ""; from;) {
+      question.set_list_from(*from);
+      CO_TRY(proto::Answer answer, co_await ask(group, question));
+      for (proto::QueueInfo& each : *answer.mutable_queues()) sorted[key::name(each.definition().queue())].Swap(&each);
+      from = answer.has_next() ? std::optional(answer.next()) : std::nullopt;
+    }
+  }
+  std::vector<proto::QueueInfo> all;
+  for (auto& [name, each] : sorted) all.push_back(std::move(each));
+  co_return all;
+}
+
+Task<Result<std::optional<proto::Answer>>> QueueGroups::wait(uint32_t group, proto::Question question, Bytes subject,
+                                                             std::optional<Instant> deadline) {
+  const Instant until = deadline.value_or(member_.ports.executor.now() + request_limit);
+  CO_TRY(const auto answer, co_await set_.wait(group, question.SerializeAsString(), {std::move(subject)}, until));
   if (!answer) co_return std::nullopt;
   co_return parsed<proto::Answer>(*answer);
 }

@@ -11,11 +11,9 @@ Task<Result<proto::Outcome>> Holder::propose(proto::Command command) {
 Task<Result<proto::Outcome>> Holder::watch(Task<Result<proto::Outcome>> proposed) {
   Result<proto::Outcome> outcome = co_await std::move(proposed);
   if (outcome) co_return outcome;
-  using enum ErrorCode;
-  const ErrorCode code = outcome.error().code;
-  const bool is_refusal = code == not_found || code == already_exists || code == unauthorized ||
-                          code == invalid_argument || code == too_large;
-  if (!is_refusal) lose(outcome.error());
+  // These two come from the group itself, which may not have opened the holder.
+  const bool is_broken = outcome.error().code == ErrorCode::corrupt || outcome.error().code == ErrorCode::unsupported;
+  if (is_broken || !is_refusal(outcome.error())) lose(outcome.error());
   co_return outcome;
 }
 
@@ -63,14 +61,14 @@ Holders::Holders(Member& member, QueueGroups& groups)
     : member_(member), groups_(groups), tasks_(member.ports.executor) {
   member.rpc.handle(method::holders, [this](RpcRequest) -> Task<Result<Bytes>> {
     Bytes ids;
-    for (const auto& holder : holders_)
-      if (holder && !holder->is_lost_) ByteWriter(ids).u64_be(holder->id());
+    for (const auto& [group, holder] : holders_)
+      if (!holder->is_lost_) ByteWriter(ids).u64_be(holder->id());
     co_return ids;
   });
 }
 
 std::shared_ptr<Holder> Holders::in(uint32_t group) {
-  std::shared_ptr<Holder>& holder = holders_.at(group);
+  std::shared_ptr<Holder>& holder = holders_[group];
   if (holder && !holder->is_lost_) return holder;
   holder = std::make_shared<Holder>(groups_, group, member_.ports.random.between(1, INT64_MAX));
   proto::Command open;

@@ -3,6 +3,7 @@
 
 #include <list>
 
+#include "queue/broker/errors.h"
 #include "queue/broker/groups.h"
 #include "queue/limits.h"
 
@@ -79,7 +80,7 @@ class Holders {
 
   Member& member_;
   QueueGroups& groups_;
-  std::array<std::shared_ptr<Holder>, group_count> holders_;
+  std::map<uint32_t, std::shared_ptr<Holder>> holders_;  // by group
   TaskGroup tasks_;
 };
 

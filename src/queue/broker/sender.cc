@@ -42,7 +42,8 @@ void Sender::flush() {
   collected_bytes_ = 0;
   in_flight_ += enqueues_.size() + settles_.size();
   for (auto& [name, batch] : std::exchange(enqueues_, {}))
-    tasks_.spawn(await_enqueue(broker_.groups.propose(batch.command), std::move(batch.receipts), batch.bytes));
+    tasks_.spawn(
+        await_enqueue(broker_.groups.propose(std::move(batch.command)), std::move(batch.receipts), batch.bytes));
   for (Settle& batch : std::exchange(settles_, {}))
     tasks_.spawn(await_other(batch.holder->propose(std::move(batch.command))));
 }

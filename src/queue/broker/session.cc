@@ -39,26 +39,29 @@ bool is_allowed(const std::optional<Principal>& user, Permission permission, std
   return vhost == Topology::default_vhost && user->may(permission, named_resource(kind, name));
 }
 
-Result<Publication> Publication::of(BytesView exchange, BytesView routing_key, Properties properties, BytesView encoded,
-                                    BytesView body) {
-  if (exchange.size() > name_bytes_max || routing_key.size() > name_bytes_max)
-    return fail(ErrorCode::too_large, "an exchange's name and a routing key have at most {} bytes", name_bytes_max);
-  Publication publication{.exchange = Bytes(exchange)};
-  TRY(publication.routing_keys, properties.routing_keys(routing_key));
-  TRY(const std::optional<uint64_t> ttl_ms, properties.ttl_ms());
+bool may_see(const std::optional<Principal>& user, std::string_view kind, BytesView vhost, BytesView name) {
+  using enum Permission;
+  return std::ranges::any_of(std::array{describe, read, write, create, drop},
+                             [&](Permission each) { return is_allowed(user, each, kind, vhost, name); });
+}
+
+Result<Publication> Publication::of(Message message, Properties properties) {
+  if (std::max({message.exchange.size(), message.routing_key.size(), message.group.size(),
+                message.deduplication_id.size()}) > name_bytes_max)
+    return fail(ErrorCode::too_large, "an exchange's name, a routing key and a group have at most {} bytes",
+                name_bytes_max);
+  Publication publication{.exchange = Bytes(message.exchange)};
+  TRY(publication.routing_keys, properties.routing_keys(message.routing_key));
+  TRY(message.ttl_ms, properties.ttl_ms());
   Bytes rewritten;
-  if (encoded.empty() || (properties.headers && properties.headers->find("BCC") != nullptr)) {
+  if (message.properties.empty() || (properties.headers && properties.headers->find("BCC") != nullptr)) {
     if (properties.headers) properties.headers->erase("BCC");
-    encoded = rewritten = properties.encode();
+    message.properties = rewritten = properties.encode();
   }
-  if (encoded.size() > properties_bytes_max || body.size() > body_bytes_max)
+  if (message.properties.size() > properties_bytes_max || message.body.size() > body_bytes_max ||
+      message.body.size() + message.envelope.size() > body_bytes_max + properties_bytes_max)
     return fail(ErrorCode::too_large, "a message has at most {} MiB, and its properties 127 KiB", body_bytes_max >> 20);
-  const Message message{.exchange = exchange,
-                        .routing_key = routing_key,
-                        .properties = encoded,
-                        .body = body,
-                        .priority = static_cast<uint8_t>(properties.priority.value_or(0)),
-                        .ttl_ms = ttl_ms};
+  message.priority = static_cast<uint8_t>(properties.priority.value_or(0));
   publication.message = message.encode();
   publication.headers = std::move(properties.headers);
   return publication;
@@ -70,8 +73,13 @@ Session::Session(Broker& broker, Options options)
       connection_(options_.is_operator ? 0 : broker.context.random.between(1, INT64_MAX)),
       sender_(broker, options_.on_progress) {}
 
-Holder& Session::holder_of(BytesView queue) {
-  const uint32_t group = broker_.groups.group_of(queue_name(vhost(), queue));
+Task<Result<Holder*>> Session::holder_to_read(Bytes queue) {
+  CO_TRY_STATUS(check(Permission::read, queue_resources, queue));
+  CO_TRY(const uint32_t group, co_await broker_.groups.locate(queue_name(vhost(), queue)));
+  co_return &holder_in(group);
+}
+
+Holder& Session::holder_in(uint32_t group) {
   if (const auto found = holders_.find(group); found != holders_.end()) return found->second.holder();
   const auto on_loss = [this](const Error& why) {
     lost_ = fail(why);
@@ -103,19 +111,46 @@ proto::Command Session::command_about(BytesView queue) const {
 }
 
 /// The group takes it after all that this client has sent there.
-Task<Result<proto::Outcome>> Session::propose(proto::Command command) {
+Task<Result<proto::Outcome>> Session::propose(proto::Command command, Holder* holder) {
   sender_.flush();
-  const bool needs_holder = command.has_consume() || command.has_get() || command.declare().definition().owner() != 0;
-  if (!needs_holder) return broker_.groups.propose(command);
-  Holder& holder = holder_of(command.queue().name());
-  return holder.propose(std::move(command));
+  return holder != nullptr ? holder->propose(std::move(command)) : broker_.groups.propose(std::move(command));
+}
+
+/// Gives a local queue its place on this node, unless a queue has the name.
+Task<Status> Session::place(proto::QueueName queue) {
+  if (broker_.exchanges.topology().local_queue(queue) != nullptr) co_return Status();
+  const auto existing = co_await broker_.groups.describe(queue);
+  if (existing) co_return Status();
+  if (existing.error().code != ErrorCode::not_found) co_return fail(existing.error());
+  proto::TopologyChange change;
+  change.mutable_place()->set_name(queue.name());
+  change.mutable_place()->set_group(broker_.groups.own_group());
+  co_return co_await change_topology(std::move(change));
+}
+
+Task<Result<proto::Outcome>> Session::declare_in_its_group(proto::Command declaration) {
+  const proto::QueueName& name = declaration.queue();
+  proto::Definition& wanted = *declaration.mutable_declare()->mutable_definition();
+  while (true) {
+    if (type_named_in(wanted.arguments()) == "local") CO_TRY_STATUS(co_await place(name));
+    CO_TRY(const uint32_t group, co_await broker_.groups.locate(name));
+    const proto::LocalQueue* local = broker_.exchanges.topology().local_queue(name);
+    wanted.mutable_queue()->set_id(local != nullptr ? local->id() : 0);
+    Holder* holder = wanted.owner() != 0 ? &holder_in(group) : nullptr;
+    Result<proto::Outcome> outcome = co_await propose(declaration, holder);
+    if (outcome && holder != nullptr)
+      exclusive_queues_[name.name()] = {.id = outcome->queue().definition().queue().id(), .holder = holder};
+    if (outcome || outcome.error().code != ErrorCode::wrong_epoch) co_return outcome;
+    // The place is that of a queue which is deleted.
+    CO_TRY_STATUS(co_await broker_.exchanges.unbind_deleted(wanted.queue()));
+  }
 }
 
 /// A client whose node has died declares its exclusive queue again at once, and most do not try twice.
 Task<Result<proto::Outcome>> Session::declare_when_free(proto::Command declaration) {
   const Instant deadline = broker_.context.executor.now() + release_limit;
   while (true) {
-    Result<proto::Outcome> outcome = co_await propose(declaration);
+    Result<proto::Outcome> outcome = co_await declare_in_its_group(declaration);
     const bool is_taken = !outcome && outcome.error().code == ErrorCode::already_exists;
     if (!is_taken || broker_.context.executor.now() >= deadline) co_return outcome;
     const auto queue = co_await broker_.groups.describe(declaration.queue());
@@ -148,6 +183,7 @@ Task<Result<proto::QueueInfo>> Session::declare_queue(QueueDeclaration declarati
     wanted.set_node(broker_.context.self.value);
   }
   CO_TRY(*wanted.mutable_policy(), policy_of(command.queue(), declaration.arguments));
+  if (is_of_version_2(wanted.policy())) CO_TRY_STATUS(co_await broker_.check_protocols_level());
   wanted.set_arguments(std::move(declaration.arguments));
   if (wanted.policy().has_dead_letter_exchange()) {
     CO_TRY_STATUS(check(Permission::read, queue_resources, declaration.name));
@@ -159,7 +195,6 @@ Task<Result<proto::QueueInfo>> Session::declare_queue(QueueDeclaration declarati
   *command.mutable_declare()->mutable_definition() = wanted;
   CO_TRY(proto::Outcome outcome, co_await declare_when_free(std::move(command)));
   const proto::Definition& existing = outcome.queue().definition();
-  if (wanted.owner() != 0) exclusive_queues_[declaration.name] = existing.queue().id();
   CO_TRY_STATUS(check_equivalent(wanted, existing));
   co_return std::move(*outcome.mutable_queue());
 }
@@ -195,6 +230,8 @@ Task<Result<uint64_t>> Session::purge_queue(Bytes name) {
 }
 
 Task<Status> Session::change_topology(proto::TopologyChange change) {
+  if (change.set_arguments().arguments().size() > arguments_bytes_max)
+    return finished<Status>(fail(ErrorCode::too_large, "arguments have at most {} KiB", arguments_bytes_max >> 10));
   change.set_vhost(vhost());
   sender_.flush();
   return broker_.exchanges.change(std::move(change));
@@ -326,24 +363,23 @@ Task<Status> Session::publish(const Publication& publication, std::shared_ptr<Re
   co_return Status();
 }
 
-Task<Status> Session::consume(Bytes queue, proto::Consumer consumer) {
-  CO_TRY_STATUS(check(Permission::read, queue_resources, queue));
+Task<Status> Session::consume(Holder& holder, Bytes queue, proto::Consumer consumer) {
   proto::Command command = command_about(queue);
   *command.mutable_consume() = std::move(consumer);
-  CO_TRY_STATUS(co_await propose(std::move(command)));
+  CO_TRY_STATUS(co_await propose(std::move(command), &holder));
   co_return Status();
 }
 
 Task<Result<Session::Got>> Session::get(Bytes queue, uint32_t most) {
-  CO_TRY_STATUS(check(Permission::read, queue_resources, queue));
+  CO_TRY(Holder * holder, co_await holder_to_read(queue));
   proto::Command command = command_about(queue);
   command.set_get(most);
-  CO_TRY(const proto::Outcome outcome, co_await propose(std::move(command)));
-  Got got{.ready = outcome.ready()};
+  CO_TRY(const proto::Outcome outcome, co_await propose(std::move(command), holder));
+  Got got{.holder = holder, .ready = outcome.ready()};
   while (got.deliveries.size() < outcome.count()) {
     std::vector<uint64_t> wanted;
     for (size_t i = got.deliveries.size(); i < outcome.count(); ++i) wanted.push_back(outcome.first() + i);
-    CO_TRY(proto::Answer answer, co_await holder_of(queue).read(std::move(wanted)));
+    CO_TRY(proto::Answer answer, co_await holder->read(std::move(wanted)));
     if (answer.deliveries().empty()) co_return fail(ErrorCode::internal, "a delivery is gone");
     std::ranges::move(*answer.mutable_deliveries(), std::back_inserter(got.deliveries));
   }
@@ -352,16 +388,16 @@ Task<Result<Session::Got>> Session::get(Bytes queue, uint32_t most) {
 }
 
 Task<void> Session::close() {
-  for (const auto& [name, id] : exclusive_queues_) {
+  for (const auto& [name, own] : exclusive_queues_) {
     proto::Command command = command_about(name);
-    command.mutable_queue()->set_id(id);
+    command.mutable_queue()->set_id(own.id);
     command.mutable_delete_queue();
-    sender_.send(holder_of(name), std::move(command));
+    sender_.send(*own.holder, std::move(command));
   }
   co_await sender_.finish();
   // The caretakers would do it a moment later.
-  for (const auto& [name, id] : std::exchange(exclusive_queues_, {}))
-    if (const auto queue = queue_name(vhost(), name, id); failure() && broker_.exchanges.topology().binds(queue))
+  for (const auto& [name, own] : std::exchange(exclusive_queues_, {}))
+    if (const auto queue = queue_name(vhost(), name, own.id); failure() && broker_.exchanges.topology().binds(queue))
       (void)co_await broker_.exchanges.unbind_deleted(queue);
 }
 

@@ -13,6 +13,9 @@ inline constexpr std::string_view queue_resources = "queues", exchange_resources
 bool is_allowed(const std::optional<Principal>& user, Permission permission, std::string_view kind, BytesView vhost,
                 BytesView name);
 
+/// With any permission for it.
+bool may_see(const std::optional<Principal>& user, std::string_view kind, BytesView vhost, BytesView name);
+
 /// A message with what routes it. Its encoding lacks the header BCC.
 struct Publication {
   Bytes exchange{};
@@ -20,9 +23,9 @@ struct Publication {
   std::optional<FieldTable> headers{};
   Bytes message{};
 
-  /// `encoded`: the properties as they came, if they did. Errors: invalid_argument, too_large.
-  static Result<Publication> of(BytesView exchange, BytesView routing_key, Properties properties, BytesView encoded,
-                                BytesView body);
+  /// The message has the properties as they came, if they did. Its priority and time to live are taken from
+  /// `properties`. Errors: invalid_argument, too_large.
+  static Result<Publication> of(Message message, Properties properties);
 };
 
 struct QueueDeclaration {
@@ -47,12 +50,14 @@ class Session {
 
   Session(Broker& broker, Options options);
 
+  /// Random; 0 for an operator.
+  uint64_t id() const { return connection_; }
   const Bytes& vhost() const { return options_.vhost; }
   const std::optional<Principal>& user() const { return options_.user; }
   Sender& sender() { return sender_; }
   Status failure() const { return lost_ ? sender_.failure() : lost_; }
-  /// Valid as long as the session.
-  Holder& holder_of(BytesView queue);
+  /// For a client that may read the queue. Valid as long as the session.
+  Task<Result<Holder*>> holder_to_read(Bytes queue);
   Status check(Permission permission, std::string_view kind, BytesView name) const;
   Status check_user_id(const Properties& properties) const;
 
@@ -67,6 +72,8 @@ class Session {
   Task<Status> delete_exchange(Bytes name, bool if_unused);
   Task<Status> bind(proto::Binding binding);
   Task<Status> unbind(proto::Binding binding);
+  /// Checks no permission.
+  Task<Status> change_topology(proto::TopologyChange change);
 
   /// Call it whenever more of the client's messages have arrived. They share one refresh of the topology.
   void note_arrival() { has_fresh_topology_ = false; }
@@ -75,10 +82,11 @@ class Session {
   /// Whether publish() would find the exchange, and be allowed to use it.
   Task<Status> check_publish(const Publication& publication);
 
-  /// `consumer` has a number from the queue's holder.
-  Task<Status> consume(Bytes queue, proto::Consumer consumer);
+  /// `consumer` has a number from the holder.
+  Task<Status> consume(Holder& holder, Bytes queue, proto::Consumer consumer);
   struct Got {
-    /// They are unacknowledged, and belong to the queue's holder.
+    Holder* holder = nullptr;
+    /// They are unacknowledged, and belong to the holder.
     std::vector<proto::Delivery> deliveries{};
     uint64_t ready = 0;
   };
@@ -89,10 +97,17 @@ class Session {
   Task<void> close();
 
  private:
+  struct ExclusiveQueue {
+    uint64_t id = 0;
+    Holder* holder = nullptr;
+  };
+
+  Holder& holder_in(uint32_t group);
   proto::Command command_about(BytesView queue) const;
-  Task<Result<proto::Outcome>> propose(proto::Command command);
+  Task<Result<proto::Outcome>> propose(proto::Command command, Holder* holder = nullptr);
+  Task<Status> place(proto::QueueName queue);
+  Task<Result<proto::Outcome>> declare_in_its_group(proto::Command declaration);
   Task<Result<proto::Outcome>> declare_when_free(proto::Command declaration);
-  Task<Status> change_topology(proto::TopologyChange change);
   Status prepare_binding(proto::Binding& binding) const;
   Task<Result<uint64_t>> id_of(Bytes queue);
 
@@ -100,7 +115,7 @@ class Session {
   const Options options_;
   const uint64_t connection_;
   bool has_fresh_topology_ = false;
-  std::map<Bytes, uint64_t> exclusive_queues_;  // their ids
+  std::map<Bytes, ExclusiveQueue> exclusive_queues_;
   Status lost_;
   std::map<uint32_t, HolderUse> holders_;  // by group
   Sender sender_;

@@ -106,13 +106,24 @@ Result<std::vector<Bytes>> Properties::routing_keys(BytesView key) const {
 // A later version may append fields, which this one passes over.
 Bytes Message::encode() const {
   Bytes bytes;
-  bytes.reserve(exchange.size() + routing_key.size() + properties.size() + body.size() + 32);
+  bytes.reserve(exchange.size() + routing_key.size() + properties.size() + body.size() + envelope.size() + 48);
   ByteWriter out(bytes);
   out.u8(priority);
   out.u8(was_delivered ? 1 : 0);
   out.varint(ttl_ms ? *ttl_ms + 1 : 0);
   for (const BytesView part : {exchange, routing_key, properties, body}) out.sized(part);
+  if (group.empty() && deduplication_id.empty() && !due_us && earlier_deliveries == 0 && envelope.empty()) return bytes;
+  out.varint(due_us ? static_cast<uint64_t>(*due_us) + 1 : 0);
+  out.varint(earlier_deliveries);
+  for (const BytesView part : {group, deduplication_id, envelope}) out.sized(part);
   return bytes;
+}
+
+void Message::prepare_move() {
+  deduplication_id = {};
+  earlier_deliveries = 0;
+  // A message of version 1 stays one.
+  if (!envelope.empty()) due_us = due_us.value_or(0);
 }
 
 Result<Message> Message::decode(BytesView bytes) {
@@ -123,7 +134,12 @@ Result<Message> Message::decode(BytesView bytes) {
   if (const uint64_t ttl = in.varint(); ttl > 0) message.ttl_ms = std::min(ttl - 1, ttl_ms_max);
   for (BytesView* part : {&message.exchange, &message.routing_key, &message.properties, &message.body})
     *part = in.sized();
-  if (in.failed() || message.exchange.size() > UINT8_MAX || message.routing_key.size() > UINT8_MAX)
+  if (!in.failed() && !in.at_end()) {
+    if (const uint64_t due = in.varint(); due > 0) message.due_us = std::min<uint64_t>(due - 1, INT64_MAX - 1);
+    message.earlier_deliveries = in.varint();
+    for (BytesView* part : {&message.group, &message.deduplication_id, &message.envelope}) *part = in.sized();
+  }
+  if (in.failed() || std::max({message.exchange.size(), message.routing_key.size(), message.group.size()}) > UINT8_MAX)
     return fail(ErrorCode::corrupt, "a stored message is malformed");
   return message;
 }

@@ -32,6 +32,14 @@ struct Properties {
   Result<std::vector<Bytes>> routing_keys(BytesView key) const;
 };
 
+inline constexpr uint64_t persistent_mode = 2, transient_mode = 1;
+/// In JMS and AMQP 1.0.
+inline constexpr uint8_t default_priority = 4;
+/// `timestamp` has only seconds.
+inline constexpr BytesView timestamp_header = "timestamp_in_ms";
+/// In AMQP 1.0 and STOMP, as Artemis calls it.
+inline constexpr BytesView deduplication_header = "_AMQ_DUPL_ID";
+
 /// Ten years, as in RabbitMQ.
 inline constexpr uint64_t ttl_ms_max = 315'360'000'000;
 
@@ -44,6 +52,21 @@ struct Message {
   std::optional<uint64_t> ttl_ms{};
   bool was_delivered = false;  // perhaps, before it came into its queue: it is from a backup
 
+  // These need protocols_feature_level.
+
+  /// The messages of a group are delivered in order, and to one consumer at a time.
+  BytesView group{};
+  /// A queue takes one message with this id within deduplication_time.
+  BytesView deduplication_id{};
+  /// It is not ready before. None: the queue's delay counts.
+  std::optional<int64_t> due_us{};
+  uint64_t earlier_deliveries = 0;  // by the queue whose dead letter it is
+  /// What only its own protocol can express. It begins with one of the letters below.
+  BytesView envelope{};
+  static constexpr char amqp_1_envelope = 'A', sqs_envelope = 'S';
+
+  /// For a message that goes from one queue to another, which must neither drop it as a duplicate nor delay it anew.
+  void prepare_move();
   /// Errors: corrupt.
   static Result<Message> decode(BytesView bytes);
   Bytes encode() const;

@@ -22,6 +22,8 @@ size_t weight_of(const Binding& binding) {
          binding.arguments.size();
 }
 
+size_t weight_of(const proto::LocalQueue& queue) { return definition_weight + queue.name().size(); }
+
 std::optional<Bytes> alternate_of(const proto::Exchange& exchange) {
   const FieldTable arguments = FieldTable::decode(exchange.arguments()).value_or(FieldTable());
   if (arguments.find("alternate-exchange") == nullptr) return std::nullopt;
@@ -35,7 +37,9 @@ bool has_bindings_from(const VirtualHost& host, BytesView source) {
 
 std::vector<const Binding*> bindings_of_deleted(const VirtualHost& host, const proto::QueueName& queue) {
   std::vector<const Binding*> found = host.bindings_to(queue.name(), false);
-  std::erase_if(found, [&](const Binding* binding) { return binding->queue_id > queue.id(); });
+  std::erase_if(found, [&](const Binding* binding) {
+    return binding->queue_id > queue.id() || is_local_id(binding->queue_id) != is_local_id(queue.id());
+  });
   return found;
 }
 
@@ -124,7 +128,15 @@ Result<const VirtualHost*> Topology::vhost(BytesView name) const {
   return &found->second;
 }
 
+const proto::LocalQueue* Topology::local_queue(const proto::QueueName& queue) const {
+  const auto host = vhosts_.find(queue.vhost());
+  if (host == vhosts_.end()) return nullptr;
+  const auto found = host->second.local_queues.find(queue.name());
+  return found != host->second.local_queues.end() ? &found->second : nullptr;
+}
+
 bool Topology::binds(const proto::QueueName& queue) const {
+  if (const proto::LocalQueue* local = local_queue(queue); local != nullptr && local->id() == queue.id()) return true;
   const auto host = vhosts_.find(queue.vhost());
   return host != vhosts_.end() && !bindings_of_deleted(host->second, queue).empty();
 }
@@ -169,6 +181,19 @@ Result<bool> Topology::needs_binding(BytesView vhost_name, const VirtualHost& ho
   return true;
 }
 
+Result<bool> Topology::needs_arguments(const VirtualHost& host,
+                                       const proto::TopologyChange::SetArguments& change) const {
+  const Bytes& before = change.has_binding() ? change.binding().arguments() : change.exchange().arguments();
+  const Exchange* exchange = host.exchange(change.exchange().name());
+  const auto binding = host.bindings.find(Binding::from(change.binding()));
+  const bool is_as_named = change.has_binding()
+                               ? binding != host.bindings.end() && binding->queue_id == change.binding().queue_id()
+                               : exchange != nullptr && exchange->definition.arguments() == before;
+  if (!is_as_named) return fail(ErrorCode::wrong_epoch, "the arguments were changed meanwhile");
+  if (change.arguments().size() > before.size()) TRY_STATUS(check_room(change.arguments().size() - before.size()));
+  return change.arguments() != before;
+}
+
 Result<bool> Topology::needs(const proto::TopologyChange& change) const {
   using Change = proto::TopologyChange;
   const bool has_vhost = vhosts_.contains(change.vhost());
@@ -192,12 +217,17 @@ Result<bool> Topology::needs(const proto::TopologyChange& change) const {
       return needs_binding(change.vhost(), *host, change.bind());
     case Change::kUnbind:
       return host->bindings.contains(Binding::from(change.unbind()));
+    case Change::kSetArguments:
+      return needs_arguments(*host, change.set_arguments());
+    case Change::kPlace:
+      TRY_STATUS(check_room(weight_of(change.place())));
+      return !host->local_queues.contains(change.place().name());
     default:
       return fail(ErrorCode::unsupported, "an unknown change of exchanges");
   }
 }
 
-Result<Bytes> Topology::apply(uint64_t, BytesView command) {
+Result<Bytes> Topology::apply(uint64_t index, BytesView command) {
   TRY(const auto change, parsed<proto::TopologyChange>(command));
   TRY(const bool is_needed, needs(change));
   if (!is_needed) return Bytes();
@@ -207,7 +237,9 @@ Result<Bytes> Topology::apply(uint64_t, BytesView command) {
   if (change.has_delete_exchange()) remove_exchange(host, change.delete_exchange().name());
   if (change.has_bind()) add_binding(host, Binding::from(change.bind()));
   if (change.has_unbind()) remove_bindings(host, {&*host.bindings.find(Binding::from(change.unbind()))});
-  if (change.has_unbind_queue()) remove_bindings(host, bindings_of_deleted(host, change.unbind_queue()));
+  if (change.has_unbind_queue()) forget_queue(host, change.unbind_queue());
+  if (change.has_set_arguments()) set_arguments(host, change.set_arguments());
+  if (change.has_place()) add_local_queue(host, change.place(), first_local_id + index);
   if (change.has_delete_vhost()) remove_vhost(change.vhost());
   return Bytes();
 }
@@ -238,6 +270,33 @@ void Topology::add_binding(VirtualHost& host, Binding binding) {
   if (!is_new) return;
   host.by_destination.insert(&*place);
   bytes_ += weight_of(*place);
+}
+
+void Topology::add_local_queue(VirtualHost& host, proto::LocalQueue queue, uint64_t id) {
+  queue.set_id(id);
+  bytes_ += weight_of(queue);
+  host.local_queues[queue.name()].Swap(&queue);
+}
+
+void Topology::set_arguments(VirtualHost& host, const proto::TopologyChange::SetArguments& change) {
+  if (change.has_binding()) {
+    proto::Binding changed = change.binding();
+    remove_binding(host, *host.bindings.find(Binding::from(changed)));
+    changed.set_arguments(change.arguments());
+    return add_binding(host, Binding::from(changed));
+  }
+  proto::Exchange changed = host.exchanges.extract(change.exchange().name()).mapped().definition;
+  bytes_ -= weight_of(changed);
+  changed.set_arguments(change.arguments());
+  add_exchange(host, changed);
+}
+
+void Topology::forget_queue(VirtualHost& host, const proto::QueueName& queue) {
+  remove_bindings(host, bindings_of_deleted(host, queue));
+  const auto local = host.local_queues.find(queue.name());
+  if (local == host.local_queues.end() || local->second.id() != queue.id()) return;
+  bytes_ -= weight_of(local->second);
+  host.local_queues.erase(local);
 }
 
 void Topology::remove_binding(VirtualHost& host, const Binding& binding) {
@@ -278,6 +337,7 @@ void Topology::remove_vhost(const Bytes& name) {
   const VirtualHost& host = vhosts_.at(name);
   for (const auto& [each, exchange] : host.exchanges) bytes_ -= weight_of(exchange.definition);
   for (const Binding& binding : host.bindings) bytes_ -= weight_of(binding);
+  for (const auto& [each, queue] : host.local_queues) bytes_ -= weight_of(queue);
   vhosts_.erase(name);
 }
 
@@ -290,6 +350,7 @@ Bytes Topology::snapshot() const {
     saved.set_name(name);
     for (const auto& [each, exchange] : host.exchanges) *saved.add_exchanges() = exchange.definition;
     for (const Binding& binding : host.bindings) *saved.add_bindings() = binding.to_proto();
+    for (const auto& [each, queue] : host.local_queues) *saved.add_local_queues() = queue;
   }
   return '\1' + all.SerializeAsString();
 }
@@ -305,6 +366,7 @@ Status Topology::restore(BytesView snapshot) {
     VirtualHost& host = vhosts_[saved.name()];
     for (const proto::Exchange& exchange : saved.exchanges()) add_exchange(host, exchange);
     for (const proto::Binding& binding : saved.bindings()) add_binding(host, Binding::from(binding));
+    for (const proto::LocalQueue& queue : saved.local_queues()) add_local_queue(host, queue, queue.id());
   }
   return {};
 }

@@ -1,4 +1,5 @@
-// Virtual hosts, exchanges and bindings: the section "exchanges" of the metadata log, which every node has. Pure.
+// Virtual hosts, exchanges, bindings and the places of local queues: the section "exchanges" of the metadata log, which
+// every node has. Pure.
 #pragma once
 
 #include <map>
@@ -46,6 +47,7 @@ struct VirtualHost {
   std::map<Bytes, Exchange, std::less<>> exchanges;
   std::set<Binding> bindings;  // by source, then by key
   std::set<const Binding*, ByDestination> by_destination;
+  std::map<Bytes, proto::LocalQueue, std::less<>> local_queues;
 };
 
 class Topology final : public MetadataSection {
@@ -59,10 +61,12 @@ class Topology final : public MetadataSection {
   /// Errors: not_found.
   Result<const VirtualHost*> vhost(BytesView name) const;
   bool was_changed() const { return was_changed_; }
-  /// Whether a binding leads to this queue, or to an earlier one of its name.
+  /// Null unless a local queue has the name, or is about to get it.
+  const proto::LocalQueue* local_queue(const proto::QueueName& queue) const;
+  /// Whether a binding leads to this queue or to an earlier one of its name, or it has a place.
   bool binds(const proto::QueueName& queue) const;
   /// Whether the change would change anything. Errors, as of apply(): not_found; invalid_argument (another exchange has
-  /// the name, or it is in use), too_large.
+  /// the name, or it is in use), too_large; wrong_epoch (SetArguments).
   Result<bool> needs(const proto::TopologyChange& change) const;
 
   /// The command is a TopologyChange.
@@ -73,10 +77,14 @@ class Topology final : public MetadataSection {
  private:
   Result<bool> needs_exchange(BytesView vhost_name, const VirtualHost& host, const proto::Exchange& wanted) const;
   Result<bool> needs_binding(BytesView vhost_name, const VirtualHost& host, const proto::Binding& wanted) const;
+  Result<bool> needs_arguments(const VirtualHost& host, const proto::TopologyChange::SetArguments& change) const;
   Status check_room(size_t weight) const;
   VirtualHost& add_vhost(const Bytes& name);
   void add_exchange(VirtualHost& host, const proto::Exchange& definition);
   void add_binding(VirtualHost& host, Binding binding);
+  void add_local_queue(VirtualHost& host, proto::LocalQueue queue, uint64_t id);
+  void set_arguments(VirtualHost& host, const proto::TopologyChange::SetArguments& change);
+  void forget_queue(VirtualHost& host, const proto::QueueName& queue);
   void remove_binding(VirtualHost& host, const Binding& binding);
   void remove_bindings(VirtualHost& host, const std::vector<const Binding*>& bindings);
   void remove_exchange(VirtualHost& host, const Bytes& name);

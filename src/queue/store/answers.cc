@@ -24,10 +24,12 @@ Result<std::optional<proto::Answer>> Queues::answer(const proto::Question& quest
       *answer.mutable_head() = records_.head();
       return answer;
     case Question::kDescribe:
+    case Question::kReadyAtRevision:
     case Question::kBrowse: {
       TRY(const uint64_t id, records_.id_of(question.queue()));
       if (id == 0) return no_such("queue", question.queue().name(), question.queue().vhost());
       if (question.has_browse()) return browse(id, question.browse());
+      if (question.has_ready_at_revision()) return count_receivable(id, question.ready_at_revision());
       TRY(*answer.add_queues(), records_.describe(id));
       return answer;
     }
@@ -52,7 +54,7 @@ Result<size_t> Queues::add_delivery(uint64_t number, const proto::Held& held, pr
 }
 
 /// A large message is alone in its answer, which it could otherwise make too large.
-static bool has_room(size_t bytes, const proto::Held& held) {
+static bool fits_into_answer(size_t bytes, const proto::Held& held) {
   return bytes == 0 || bytes + held.body_bytes() <= answer_bytes_wanted;
 }
 
@@ -68,7 +70,7 @@ Result<std::optional<proto::Answer>> Queues::deliveries_after(uint64_t holder, u
   for (const auto& [at, value] : pairs) {
     TRY(const auto held, parsed<proto::Held>(value));
     if (held.consumer() == 0) continue;
-    if (!has_room(bytes, held)) {
+    if (!fits_into_answer(bytes, held)) {
       answer.set_through(key::last_number(at) - 1);
       break;
     }
@@ -87,7 +89,7 @@ Result<proto::Answer> Queues::read(uint64_t holder, const proto::Question::Read&
     TRY(const auto stored, records_.get(key::of(key::holder_deliveries, {holder, number})));
     if (!stored) continue;
     TRY(const auto held, parsed<proto::Held>(*stored));
-    if (!has_room(bytes, held)) break;
+    if (!fits_into_answer(bytes, held)) break;
     TRY(const size_t added, add_delivery(number, held, answer));
     bytes += added;
   }
@@ -111,27 +113,78 @@ Result<proto::Answer> Queues::list(BytesView vhost, BytesView from) const {
   return answer;
 }
 
+Result<std::optional<proto::Answer>> Queues::count_receivable(uint64_t queue, uint64_t revision) const {
+  TRY(const proto::QueueInfo info, records_.describe(queue));
+  if (info.definition().revision() != revision) return fail(ErrorCode::wrong_epoch, "the queue was changed meanwhile");
+  if (!has_front(info.state())) return std::nullopt;
+  proto::Answer answer;
+  for (const proto::Lane& lane : info.state().lanes())
+    answer.set_ready(answer.ready() + lane.returned() + lane.tail() - lane.head());
+  return answer;
+}
+
+/// Says whether the scan goes on. If not, the answer names the rest.
+static bool add_browsed(BytesView at, BytesView value, size_t& bytes, proto::Answer& answer) {
+  if (bytes > 0 && bytes + value.size() > answer_bytes_wanted) {
+    answer.mutable_rest()->set_from(Bytes(at));
+    return false;
+  }
+  answer.add_messages(Bytes(StoredMessage::in(value).encoded));
+  bytes += at.size() + value.size();
+  return true;
+}
+
+Status Queues::browse_lanes(uint64_t queue, const proto::Question::Browse& wanted, proto::Answer& answer) const {
+  const Bytes messages = key::messages(queue);
+  size_t bytes = 0;
+  for (int priority = 0; priority < wanted.ends_size() && !answer.has_rest(); ++priority) {
+    const Bytes begin =
+        key::with_place(messages, priority, priority < wanted.begins_size() ? wanted.begins(priority) : 0);
+    TRY_STATUS(records_.scan(
+        messages + static_cast<char>(priority), std::max(begin, wanted.from()), [&](BytesView at, BytesView value) {
+          return key::last_number(at) < wanted.ends(priority) && add_browsed(at, value, bytes, answer);
+        }));
+  }
+  return {};
+}
+
+Status Queues::browse_delayed(const Bytes& extras, const proto::Question::Browse& wanted, proto::Answer& answer) const {
+  const Bytes last = schedule_key(extras, proto::Schedule::DELAYED, wanted.last_due_us(), wanted.scheduled());
+  size_t bytes = 0;
+  return records_.scan(extras + key::schedule, wanted.from(), [&](BytesView at, BytesView value) {
+    return at <= last && add_browsed(at, value, bytes, answer);
+  });
+}
+
 Result<std::optional<proto::Answer>> Queues::browse(uint64_t queue, proto::Question::Browse wanted) const {
   TRY(const auto state, records_.read<proto::QueueState>(key::state(queue)));
   if (state.sweeps() > 0) return std::nullopt;
-  if (wanted.from().empty())
+  const auto end_at_tails = [&] {
     for (const proto::Lane& lane : state.lanes()) wanted.add_ends(lane.tail());
-  proto::Answer answer;
-  size_t bytes = 0;
-  const auto add = [&](BytesView at, BytesView value) {
-    const proto::Place place = key::place_in(at);
-    if (place.sequence() >= wanted.ends(static_cast<int>(place.priority()))) return false;
-    if (bytes > 0 && bytes + value.size() > answer_bytes_wanted) {
-      *answer.mutable_rest() = wanted;
-      answer.mutable_rest()->set_from(Bytes(at));
-      return false;
-    }
-    answer.add_messages(Bytes(StoredMessage::in(value).encoded));
-    bytes += at.size() + value.size();
-    return true;
   };
-  for (int priority = 0; priority < wanted.ends_size() && !answer.has_rest(); ++priority)
-    TRY_STATUS(records_.scan(key::messages(queue) + static_cast<char>(priority), wanted.from(), add));
+  if (wanted.from().empty()) {
+    end_at_tails();
+    wanted.set_with_delayed(wanted.with_delayed() && count_in(state, proto::Schedule::DELAYED) > 0);
+    wanted.set_scheduled(state.scheduled());
+    wanted.set_last_due_us(state.last_due_us());
+  }
+  const Bytes extras = key::extras(queue, state.generation());
+  const bool is_at_delayed = wanted.from().starts_with(extras.front());
+  proto::Answer answer;
+  TRY_STATUS(is_at_delayed ? browse_delayed(extras, wanted, answer) : browse_lanes(queue, wanted, answer));
+  if (answer.has_rest()) {
+    wanted.set_from(answer.rest().from());
+  } else if (is_at_delayed) {
+    wanted.mutable_begins()->Swap(wanted.mutable_ends());
+    end_at_tails();
+    wanted.set_with_delayed(false);
+    wanted.set_from(key::messages(queue));
+  } else if (wanted.with_delayed()) {
+    wanted.set_from(extras);
+  } else {
+    return answer;
+  }
+  *answer.mutable_rest() = std::move(wanted);
   return answer;
 }
 

@@ -44,8 +44,25 @@ inline Bytes messages(uint64_t queue) { return of('m', {queue}); }
 inline Bytes message(uint64_t queue, const proto::Place& place) {
   return with_place(messages(queue), place.priority(), place.sequence());
 }
-/// With a place: a message that is ready again, and its failed deliveries as a varint.
+/// With a place: a ready message that has left its lane, and its Past (records.h).
 inline Bytes returned(uint64_t queue, uint64_t generation) { return of('r', {queue, generation}); }
+
+/// What else a purge deletes. One of the following letters comes behind it.
+inline Bytes extras(uint64_t queue, uint64_t generation) { return of('z', {queue, generation}); }
+/// With a Schedule::Kind in one byte, a time and a number: see there.
+inline constexpr char schedule = 't';
+/// With a place: Lease.
+inline constexpr char lease = 'l';
+/// With a name: MessageGroup.
+inline constexpr char message_group = 'g';
+/// With the length of a group's name in one byte, the name and a place: a message that waits for its turn, and its
+/// Past.
+inline constexpr char waiting = 'w';
+/// With the length and the name of a group or of none, and an id for deduplication: Original.
+inline constexpr char original = 'o';
+/// With its name: Attempt.
+inline constexpr char attempt = 'a';
+
 /// Consumer.
 inline Bytes consumers(uint64_t queue) { return of('c', {queue}); }
 inline Bytes consumer(uint64_t queue, uint64_t holder, uint64_t number) { return of('c', {queue, holder, number}); }

@@ -3,19 +3,21 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <charconv>
 #include <span>
 
 #include "queue/limits.h"
-#include "queue/message/message.h"
+#include "queue/message/selector.h"
 #include "queue/routing/topology.h"
 
 namespace asterism::queue {
 
 namespace {
 
+constexpr uint32_t jms_priority_max = 9;
 /// In the order of Policy::Overflow.
 constexpr std::string_view overflows[] = {"drop-head", "reject-publish", "reject-publish-dlx"};
-constexpr std::string_view queue_types[] = {"classic", "quorum", "replicated"};
+constexpr std::string_view queue_types[] = {"classic", "quorum", "replicated", "local"};
 constexpr std::string_view compared_arguments[] = {"x-message-ttl",
                                                    "x-expires",
                                                    "x-max-length",
@@ -43,6 +45,15 @@ class ArgumentReader {
     if (field == nullptr) return std::nullopt;
     if (field->text() && field->content.size() <= name_bytes_max) return field->text();
     return refuse(name, "it must be a string of at most 255 bytes");
+  }
+  std::optional<uint64_t> sqs_seconds(std::string_view attribute) {
+    const Bytes name = Bytes(sqs_argument_prefix).append(attribute);
+    const std::optional<BytesView> digits = text(name);
+    if (!digits) return std::nullopt;
+    uint32_t seconds = 0;
+    const auto [end, error] = std::from_chars(digits->begin(), digits->end(), seconds);
+    if (error == std::errc() && end == digits->end()) return seconds;
+    return refuse(name, "it must be a string of digits");
   }
   std::optional<size_t> choice(std::string_view name, std::span<const std::string_view> choices) {
     const std::optional<BytesView> value = text(name);
@@ -97,8 +108,29 @@ Result<proto::Policy> policy_of(const proto::QueueName& queue, BytesView argumen
     in.refuse("x-dead-letter-routing-key", "it needs x-dead-letter-exchange");
   const bool is_classic = in.choice("x-queue-type", queue_types).value_or(0) == 0;
   policy.set_tells_delivery_count(!is_classic || policy.has_delivery_limit());
+  if (const auto seconds = in.sqs_seconds("MessageRetentionPeriod"))
+    policy.set_message_ttl_ms(
+        std::min(*seconds * 1000, policy.has_message_ttl_ms() ? policy.message_ttl_ms() : ttl_ms_max));
+  policy.set_delay_ms(in.sqs_seconds("DelaySeconds").value_or(0) * 1000);
+  policy.set_deduplicates_by_group(in.text(Bytes(sqs_argument_prefix) + "DeduplicationScope") == "messageGroup");
+  if (in.flag(priorities_argument)) policy.set_max_priority(jms_priority_max);
+  policy.set_selector(Bytes(table.text(selector_argument)));
+  if (!policy.selector().empty()) TRY_STATUS(Selector::parse(policy.selector()));
   TRY_STATUS(in.status);
   return policy;
+}
+
+bool is_of_version_2(const proto::Policy& policy) {
+  return policy.delay_ms() > 0 || policy.deduplicates_by_group() || !policy.selector().empty();
+}
+
+bool exceeds_length(const proto::Policy& policy, const proto::QueueState& state, uint64_t messages, uint64_t bytes) {
+  return (policy.has_max_length() && state.ready() + messages > policy.max_length()) ||
+         (policy.has_max_length_bytes() && state.ready_bytes() + bytes > policy.max_length_bytes());
+}
+
+Bytes type_named_in(BytesView arguments) {
+  return Bytes(FieldTable::decode(arguments).value_or(FieldTable()).text("x-queue-type"));
 }
 
 Status check_equivalent(const proto::Definition& wanted, const proto::Definition& existing) {
@@ -109,6 +141,10 @@ Status check_equivalent(const proto::Definition& wanted, const proto::Definition
   };
   TRY_STATUS(compare("durable", fmt::to_string(wanted.durable()), fmt::to_string(existing.durable())));
   TRY_STATUS(compare("auto_delete", fmt::to_string(wanted.auto_delete()), fmt::to_string(existing.auto_delete())));
+  const Bytes type = type_named_in(wanted.arguments());
+  const bool is_local = is_local_id(existing.queue().id());
+  if (type == "local" || (is_local && !type.empty()))
+    TRY_STATUS(compare("x-queue-type", type, is_local ? "local" : "replicated"));
   TRY(const FieldTable received, FieldTable::decode(wanted.arguments()));
   TRY(const FieldTable current, FieldTable::decode(existing.arguments()));
   for (const std::string_view name : compared_arguments)

@@ -59,7 +59,9 @@ Status Queues::take_kind(const proto::Command& command, proto::Outcome& outcome)
     case Command::kCancel:
       return cancel({.holder = holder, .number = command.cancel().consumer()}, command.cancel().after());
     case Command::kSetWindow:
-      return set_window({.holder = holder, .number = command.set_window().number()}, command.set_window().window());
+      return set_window({.holder = holder, .number = command.set_window().number()}, command.set_window());
+    case Command::kDrain:
+      return drain({.holder = holder, .number = command.drain()}, outcome);
     case Command::kSettle:
       for (const uint64_t each : command.settle().deliveries())
         TRY_STATUS(settle(holder, each, command.settle().kind()));
@@ -86,6 +88,8 @@ Status Queues::take_kind(const proto::Command& command, proto::Outcome& outcome)
 
 Status Queues::take_for_queue(const proto::Command& command, Queue& queue, proto::Outcome& outcome) {
   using Command = proto::Command;
+  if (command.has_revision() && command.revision() != queue.definition.revision())
+    return refuse_queue(ErrorCode::wrong_epoch, queue, "was changed meanwhile");
   if (command.has_enqueue()) return enqueue(queue, command.enqueue(), outcome);
   const uint64_t owner = queue.definition.owner();
   const bool asks_for_owner = command.declare().definition().owner() != 0;
@@ -111,6 +115,16 @@ Status Queues::take_for_queue(const proto::Command& command, Queue& queue, proto
     }
     case Command::kGet:
       return get(queue, command.holder(), command.get(), outcome);
+    case Command::kAlter:
+      return alter(queue, command.alter());
+    case Command::kReceive:
+      return receive(queue, command.receive(), outcome);
+    case Command::kChangeLeases:
+      for (const auto& change : command.change_leases().changes()) {
+        TRY(const proto::Outcome::LeaseChange changed, change_lease(queue, change));
+        outcome.add_lease_changes(changed);
+      }
+      return {};
     default:
       return fail(ErrorCode::unsupported, "an unknown command about queues");
   }
@@ -125,17 +139,31 @@ Status Queues::declare(const proto::Command& command, proto::Outcome& outcome) {
   if (records_.head().queues() >= group_queues_max)
     return fail(ErrorCode::too_large, "the cluster has about {} queues: delete some", group_queues_max * group_count);
   proto::Definition definition = command.declare().definition();
+  // The topology has chosen the id of a local queue. One that is passed was deleted, or will never be made.
+  const uint64_t chosen = definition.queue().id();
+  if (chosen != 0 && chosen <= records_.head().last_queue()) return fail(ErrorCode::wrong_epoch, "the id is too low");
   *definition.mutable_queue() = command.queue();
+  definition.mutable_queue()->set_id(chosen);
   definition.set_holder(command.holder());
   TRY(Queue * queue, records_.add_queue(std::move(definition)));
   if (command.holder() != 0) TRY_STATUS(records_.put(key::of(key::holder_queues, {command.holder(), queue->id()}), ""));
   return take_for_queue(command, *queue, outcome);
 }
 
+Status Queues::alter(Queue& queue, const proto::Definition& wanted) {
+  queue.definition.set_arguments(wanted.arguments());
+  *queue.definition.mutable_policy() = wanted.policy();
+  queue.definition.set_revision(queue.definition.revision() + 1);
+  // They have the time to live of before.
+  queue.front.reset();
+  queue.upcoming.clear();
+  return records_.put(key::definition(queue.id()), queue.definition.SerializeAsString());
+}
+
 Status Queues::delete_if(Queue& queue, const proto::Command::Delete& conditions) {
   if (conditions.if_unused() && !queue.consumers().empty())
     return refuse_queue(ErrorCode::invalid_argument, queue, "in use");
-  if (conditions.if_empty() && queue.state.ready() > 0)
+  if (conditions.if_empty() && queue.state.ready() + count_in(queue.state, proto::Schedule::DELAYED) > 0)
     return refuse_queue(ErrorCode::invalid_argument, queue, "not empty");
   return delete_queue(queue);
 }
@@ -161,14 +189,15 @@ Status Queues::delete_queue(Queue& queue) {
   return records_.erase_queue(queue);
 }
 
+/// Delayed and leased messages go too.
 Status Queues::purge(Queue& queue) {
   proto::QueueState& state = queue.state;
-  if (state.ready() == 0) return {};
+  if (state.ready() == 0 && !state.has_extras()) return {};
   proto::Command later;
   proto::Command::Sweep& all = *later.mutable_sweep();
   all.set_queue(queue.id());
   all.set_generation(state.generation());
-  all.set_body_bytes(state.ready_bytes());
+  all.set_body_bytes(state.ready_bytes() + state.delayed_bytes());
   *all.mutable_lanes() = state.lanes();
   for (proto::Lane& lane : *state.mutable_lanes()) {
     lane.set_head(lane.tail());
@@ -177,6 +206,11 @@ Status Queues::purge(Queue& queue) {
   state.set_generation(state.generation() + 1);
   state.set_ready(0);
   state.set_ready_bytes(0);
+  state.set_unacknowledged(state.unacknowledged() - count_in(state, proto::Schedule::LEASES));
+  state.clear_schedules();
+  state.set_has_extras(false);
+  state.set_delayed_bytes(0);
+  state.set_unsorted(0);
   state.set_sweeps(state.sweeps() + 1);
   queue.front.reset();
   return effects_.run_at(key::returned(all.queue(), all.generation()), effects_.time(), later);
@@ -201,7 +235,8 @@ Status Queues::sweep(proto::Command::Sweep rest) {
       lane.set_head(lane.head() + 1);
     }
   }
-  if (steps_left_ == 0) {
+  TRY_STATUS(sweep_extras(rest));
+  if (steps_left_ <= 0) {
     proto::Command later;
     *later.mutable_sweep() = std::move(rest);
     return effects_.run_at(returned, effects_.time(), later);
@@ -213,12 +248,33 @@ Status Queues::sweep(proto::Command::Sweep rest) {
   return {};
 }
 
+Status Queues::sweep_extras(proto::Command::Sweep& rest) {
+  if (steps_left_ <= 0) return {};
+  const Bytes extras = key::extras(rest.queue(), rest.generation());
+  std::vector<Bytes> keys;
+  TRY_STATUS(records_.scan(extras, rest.extras_from(), [&](BytesView at, BytesView value) {
+    keys.emplace_back(at);
+    steps_left_ -= 1 + static_cast<int64_t>(value.size() / bytes_of_a_step);
+    return steps_left_ > 0;
+  }));
+  for (const Bytes& at : keys) {
+    const char kind = at[extras.size()];
+    if (kind == key::lease || kind == key::waiting) TRY_STATUS(erase_message(rest.queue(), key::place_in(at)));
+    if (kind == key::schedule && at[extras.size() + 1] == proto::Schedule::DELAYED)
+      records_.change_head().set_messages(records_.head().messages() - 1);
+    TRY_STATUS(records_.erase(at));
+    rest.set_extras_from(at);
+  }
+  return {};
+}
+
 Status Queues::consume(Queue& queue, proto::Consumer consumer) {
   const auto& others = queue.consumers();
   if (!others.empty() && (consumer.exclusive() || others.begin()->second.exclusive()))
     return refuse_queue(ErrorCode::unauthorized, queue, "in exclusive use");
   if (others.size() >= queue_consumers_max)
     return refuse_queue(ErrorCode::too_large, queue, fmt::format("has {} consumers", queue_consumers_max));
+  if (!consumer.selector().empty()) TRY_STATUS(queue.selector(consumer.selector()));
   consumer.set_standby(queue.policy().single_active_consumer() && !others.empty());
   queue.state.set_turns(queue.state.turns() + 1);
   consumer.set_turn(queue.state.turns());
@@ -250,6 +306,8 @@ Status Queues::remove_consumer(Queue& queue, ConsumerId id) {
 }
 
 Status Queues::cancel(ConsumerId id, uint64_t after) {
+  // What returns to a group must not reach it again.
+  TRY_STATUS(set_window(id, proto::Consumer()));
   const Bytes from = key::of(key::holder_deliveries, {id.holder, after + 1});
   TRY(const auto unread, records_.first_pairs(key::of(key::holder_deliveries, {id.holder}), from, SIZE_MAX));
   for (const auto& [at, value] : unread) {
@@ -261,12 +319,25 @@ Status Queues::cancel(ConsumerId id, uint64_t after) {
   return queue != nullptr ? remove_consumer(*queue, id) : Status();
 }
 
-Status Queues::set_window(ConsumerId id, uint32_t window) {
+Status Queues::set_window(ConsumerId id, const proto::Consumer& wanted) {
   TRY(Queue * queue, queue_of(id));
   if (queue == nullptr) return {};
   proto::Consumer consumer = queue->consumers().at(id);
-  consumer.set_window(window);
+  consumer.set_window(wanted.window());
+  if (wanted.has_limit()) consumer.set_limit(wanted.limit());
   queue->put_consumer(consumer);
+  return {};
+}
+
+Status Queues::drain(ConsumerId id, proto::Outcome& outcome) {
+  TRY(Queue * queue, queue_of(id));
+  if (queue == nullptr) return fail(ErrorCode::not_found, "the queue is deleted");
+  TRY_STATUS(advance(*queue));
+  if (steps_left_ <= 0) return {};
+  proto::Consumer consumer = queue->consumers().at(id);
+  consumer.set_limit(consumer.delivered());
+  queue->put_consumer(consumer);
+  outcome.set_drained_at(consumer.delivered());
   return {};
 }
 

@@ -60,7 +60,7 @@ class Replica : Queues::Effects {
     timers_.erase(Bytes(name));
     return {};
   }
-  Status send(const proto::Command& command) override {
+  Status send(const proto::Command& command, std::optional<uint32_t>) override {
     sent.push_back(command);
     return {};
   }

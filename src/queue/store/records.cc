@@ -18,13 +18,44 @@ StoredMessage StoredMessage::in(BytesView value) {
   return {.arrival_us = static_cast<int64_t>(reader.varint()), .encoded = reader.rest()};
 }
 
+// Version 1 has only the failures, of a message that was delivered.
+Bytes Past::encode() const {
+  Bytes bytes = encode_number(failures);
+  if (was_delivered && first_leased_us == 0) return bytes;
+  ByteWriter out(bytes);
+  out.u8(was_delivered ? 1 : 0);
+  out.varint(static_cast<uint64_t>(first_leased_us));
+  return bytes;
+}
+
+Past Past::decode(BytesView bytes) {
+  ByteReader in(bytes);
+  const uint64_t failures = in.varint();
+  if (in.at_end()) return {.failures = failures, .was_delivered = true};
+  return {.failures = failures, .was_delivered = in.u8() != 0, .first_leased_us = static_cast<int64_t>(in.varint())};
+}
+
+bool has_room(const proto::Consumer& consumer) {
+  const bool is_below_limit = !consumer.has_limit() || consumer.delivered() < consumer.limit();
+  return !consumer.standby() && consumer.unacknowledged() < consumer.window() && is_below_limit;
+}
+
+bool has_front(const proto::QueueState& state) {
+  return std::ranges::any_of(state.lanes(),
+                             [](const proto::Lane& lane) { return lane.returned() > 0 || lane.head() < lane.tail(); });
+}
+
+uint64_t count_in(const proto::QueueState& state, proto::Schedule::Kind schedule) {
+  return schedule < state.schedules_size() ? state.schedules(schedule).count() : 0;
+}
+
 void Queue::put_consumer(const proto::Consumer& consumer) {
-  const ConsumerId id{.holder = consumer.holder(), .number = consumer.number()};
+  const ConsumerId id = id_of(consumer);
   const auto [place, is_new] = consumers_.try_emplace(id);
   if (!is_new) turns_.erase({.priority = place->second.priority(), .turn = place->second.turn(), .id = id});
   place->second = consumer;
-  if (!consumer.standby() && consumer.unacknowledged() < consumer.window())
-    turns_.insert({.priority = consumer.priority(), .turn = consumer.turn(), .id = id});
+  if (has_room(consumer)) turns_.insert({.priority = consumer.priority(), .turn = consumer.turn(), .id = id});
+  if (is_new && !consumer.selector().empty()) with_selectors_.insert(id);
   changed_consumers_.insert(id);
   state.set_consumers(static_cast<uint32_t>(consumers_.size()));
 }
@@ -32,13 +63,27 @@ void Queue::put_consumer(const proto::Consumer& consumer) {
 void Queue::erase_consumer(ConsumerId id) {
   const auto gone = consumers_.extract(id);
   ASSERT(gone);
+  with_selectors_.erase(id);
+  selectors_.erase(gone.mapped().selector());
   turns_.erase({.priority = gone.mapped().priority(), .turn = gone.mapped().turn(), .id = id});
   changed_consumers_.insert(id);
   state.set_consumers(static_cast<uint32_t>(consumers_.size()));
 }
 
 const proto::Consumer* Queue::next_consumer() const {
-  return turns_.empty() ? nullptr : &consumers_.at(turns_.begin()->id);
+  for (const Turn& turn : turns_) {
+    const proto::Consumer& consumer = consumers_.at(turn.id);
+    const bool has_seen_all = !consumer.selector().empty() &&
+                              std::ranges::equal(consumer.cursors(), state.lanes(), {}, {}, &proto::Lane::tail);
+    if (!has_seen_all) return &consumer;
+  }
+  return nullptr;
+}
+
+Result<const Selector*> Queue::selector(const Bytes& text) {
+  if (const auto known = selectors_.find(text); known != selectors_.end()) return &known->second;
+  TRY(Selector made, Selector::parse(text));
+  return &selectors_.emplace(text, std::move(made)).first->second;
 }
 
 Status Records::load() {
@@ -119,7 +164,7 @@ Result<Queue*> Records::change_queue(uint64_t id) {
 }
 
 Result<Queue*> Records::add_queue(proto::Definition definition) {
-  const uint64_t id = head_.last_queue() + 1;
+  const uint64_t id = std::max(head_.last_queue() + 1, definition.queue().id());
   change_head().set_last_queue(id);
   head_.set_queues(head_.queues() + 1);
   definition.mutable_queue()->set_id(id);

@@ -6,6 +6,7 @@
 
 #include "queue/message/message.h"
 #include "queue/message/parse.h"
+#include "queue/message/selector.h"
 #include "queue/store/keys.h"
 #include "storage/ordered_map.h"
 
@@ -16,14 +17,24 @@ struct ConsumerId {
   auto operator<=>(const ConsumerId&) const = default;
 };
 
-/// The next message of a queue.
+/// What has happened to a ready message in its queue.
+struct Past {
+  uint64_t failures = 0;  // deliveries that count towards a limit
+  bool was_delivered = false;
+  int64_t first_leased_us = 0;
+
+  static Past decode(BytesView bytes);
+  Bytes encode() const;
+};
+
+/// A ready message, as a rule the next one of its queue.
 struct Front {
   proto::Place place{};
-  bool has_returned = false;
-  bool redelivered = false;
-  uint64_t failures = 0;
+  bool has_returned = false;  // it has a record in key::returned
+  Past past{};
   uint64_t body_bytes = 0;
   std::optional<int64_t> expiry_us{};
+  Bytes group{};
 };
 
 class Queue {
@@ -31,19 +42,27 @@ class Queue {
   uint64_t id() const { return definition.queue().id(); }
   const proto::Policy& policy() const { return definition.policy(); }
 
+  /// The beginning of the keys of that kind in key::extras.
+  Bytes extra(char kind) const { return key::extras(id(), state.generation()) + kind; }
+  Bytes returned() const { return key::returned(id(), state.generation()); }
+
   const std::map<ConsumerId, proto::Consumer>& consumers() const { return consumers_; }
   /// Adds or replaces it.
   void put_consumer(const proto::Consumer& consumer);
   void erase_consumer(ConsumerId id);
-  /// The consumer that gets the next message: with room in its window, of the highest priority, and served longest
-  /// ago. Null if there is none.
+  /// The consumer that gets the next message: with room, of the highest priority, and served longest ago, but none
+  /// whose selector has seen all messages. Null if there is none.
   const proto::Consumer* next_consumer() const;
+  const std::set<ConsumerId>& consumers_with_selectors() const { return with_selectors_; }
+  /// Parsed once. Errors: invalid_argument.
+  Result<const Selector*> selector(const Bytes& text);
 
   proto::Definition definition;
   proto::QueueState state;
   std::optional<Front> front;  // if it is known
   /// Messages of one lane that were read ahead, the next one last. Their places tell whether they are still next.
   std::vector<Front> upcoming;
+  bool receivers_know = false;  // that it has a message for them
 
  private:
   friend class Records;
@@ -58,8 +77,18 @@ class Queue {
 
   std::map<ConsumerId, proto::Consumer> consumers_;
   std::set<Turn> turns_;
-  std::set<ConsumerId> changed_consumers_;
+  std::set<ConsumerId> changed_consumers_, with_selectors_;
+  std::map<Bytes, Selector> selectors_;
 };
+
+inline ConsumerId id_of(const proto::Consumer& consumer) {
+  return {.holder = consumer.holder(), .number = consumer.number()};
+}
+/// In its window and below its limit.
+bool has_room(const proto::Consumer& consumer);
+/// Whether a consumer without a selector would get a message. Others may wait for their groups.
+bool has_front(const proto::QueueState& state);
+uint64_t count_in(const proto::QueueState& state, proto::Schedule::Kind schedule);
 
 /// What a command gets from the functions that are not const is written by save(). Errors of all: corrupt, io.
 class Records {
@@ -82,7 +111,7 @@ class Records {
   Result<proto::QueueInfo> describe(uint64_t id) const;
   /// Null if there is none. Valid until save().
   Result<Queue*> change_queue(uint64_t id);
-  /// Gives it an id.
+  /// Gives it an id, unless it has one.
   Result<Queue*> add_queue(proto::Definition definition);
   /// It has no consumers, and is not used afterwards.
   Status erase_queue(Queue& queue);

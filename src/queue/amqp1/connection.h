@@ -1,0 +1,15 @@
+// The server's end of a connection of AMQP 1.0.
+#pragma once
+
+#include "gateway/pipeline.h"
+#include "queue/broker/broker.h"
+#include "queue/broker/client_input.h"
+
+namespace asterism::queue::amqp1 {
+
+/// By the first eight bytes of a connection.
+bool is_spoken(BytesView header);
+/// Serves the client until it has gone, and then requeues what it has not settled. The input has those eight bytes.
+Task<void> serve(Broker& broker, Pipeline& pipeline, ClientInput& input);
+
+}  // namespace asterism::queue::amqp1

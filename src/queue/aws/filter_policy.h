@@ -1,0 +1,18 @@
+// The filter policies of SNS: which messages a subscription gets. Pure.
+#pragma once
+
+#include <boost/json/object.hpp>
+
+#include "base/bytes.h"
+#include "base/result.h"
+
+namespace asterism::queue::aws {
+
+/// `may_nest`: its scope is the body. Errors, with AWS's reasons: invalid_argument; unsupported (it nests).
+Status check_filter_policy(const boost::json::object& policy, bool may_nest);
+/// `subject`: the body, or the values of the attributes by their names. What is malformed in a policy matches nothing.
+bool matches_filter_policy(const boost::json::object& policy, const boost::json::object& subject);
+/// In a body and in its policy, {"a.b": 1} means {"a": {"b": 1}}.
+boost::json::value with_dots_nested(const boost::json::value& value);
+
+}  // namespace asterism::queue::aws

@@ -1,0 +1,224 @@
+// The actions of SNS that send messages to the queues of a topic.
+#include <boost/json.hpp>
+
+#include "gateway/base64.h"
+#include "queue/aws/envelope.h"
+#include "queue/aws/filter_policy.h"
+#include "queue/aws/signature.h"
+#include "queue/aws/topics.h"
+
+namespace asterism::queue::aws {
+
+namespace {
+
+constexpr size_t notification_bytes_max = 256 << 10, subject_bytes_max = 100, published_entries_max = 10;
+
+struct Notification {
+  std::string id{}, sequence_number{};
+  Bytes text{};  // for queues
+  std::optional<BytesView> subject{};
+  proto::SqsEnvelope envelope{};
+  size_t bytes = 0;
+};
+
+Checked<Bytes> text_for_queues(const Parameters& entry) {
+  const BytesView message = entry.text("Message").value_or("");
+  if (message.empty()) return invalid_parameter("Empty message");
+  if (entry.text("MessageStructure") != "json") return Bytes(message);
+  boost::system::error_code error;
+  const json::value by_protocol = json::parse(message, error);
+  if (!by_protocol.is_object()) return invalid_parameter("Message Structure - JSON message body failed to parse");
+  const Parameters texts(by_protocol.get_object());
+  if (!texts.text("default")) return invalid_parameter("Message Structure - No default entry in JSON message body");
+  return Bytes(texts.text("sqs").value_or(*texts.text("default")));
+}
+
+Checked<void> read_ordering(const Parameters& entry, const Topic& topic, proto::SqsEnvelope& envelope) {
+  const auto group = entry.text("MessageGroupId"), id = entry.text("MessageDeduplicationId");
+  if (group && !is_token(*group)) return invalid_parameter("MessageGroupId");
+  if (id && !is_token(*id)) return invalid_parameter("MessageDeduplicationId");
+  envelope.set_group(Bytes(group.value_or("")));
+  if (!is_fifo(topic.name) && id)
+    return invalid_parameter(
+        "MessageDeduplicationId Reason: The request includes MessageDeduplicationId parameter that is not valid for "
+        "this topic type");
+  if (!is_fifo(topic.name)) return {};
+  if (!group) return invalid_parameter("The MessageGroupId parameter is required for FIFO topics");
+  if (!id && sns_attribute(topic.arguments, "ContentBasedDeduplication") != "true")
+    return invalid_parameter(
+        "The topic should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly");
+  envelope.set_deduplication_id(id ? Bytes(*id) : to_hex(sha256(*entry.text("Message"))));
+  return {};
+}
+
+Checked<Notification> notification_in(const Call& call, const Parameters& entry, const Topic& topic) {
+  Notification made{.id = call.endpoint.new_uuid(), .subject = entry.text("Subject")};
+  if (made.subject &&
+      (made.subject->empty() || made.subject->size() > subject_bytes_max || made.subject->contains('\n')))
+    return invalid_parameter("Subject");
+  TRY(made.text, text_for_queues(entry));
+  if (!is_xml_text(made.text)) return invalid_parameter("Message Reason: it has characters that SQS does not allow");
+  TRY(*made.envelope.mutable_attributes(), attributes_in(entry.map("MessageAttributes"), true));
+  made.bytes = entry.text("Message")->size() + bytes_of(made.envelope.attributes());
+  TRY_STATUS(read_ordering(entry, topic, made.envelope));
+  made.envelope.set_sent_us(call.endpoint.now().us);
+  made.envelope.set_trace_header(call.trace_header);
+  if (call.session.user()) made.envelope.set_sender(call.session.user()->role());
+  if (!is_fifo(topic.name)) return made;
+  call.endpoint.last_sequence_us = std::max(call.endpoint.last_sequence_us + 1, made.envelope.sent_us());
+  made.sequence_number = fmt::format("1{:019}", call.endpoint.last_sequence_us);
+  return made;
+}
+
+/// What filter policies look at.
+struct FilterSubjects {
+  explicit FilterSubjects(const Notification& notification) : text(notification.text) {
+    for (const auto& each : notification.envelope.attributes()) {
+      boost::system::error_code error;
+      if (each.type() == "String.Array" || each.type().starts_with("Number"))
+        attributes[each.name()] = json::parse(each.value(), error);
+      else if (each.type().starts_with("String"))
+        attributes[each.name()] = each.value();
+    }
+  }
+
+  bool pass(const Binding& subscription) {
+    const BytesView stored = sns_attribute(subscription.decoded_arguments, "FilterPolicy");
+    if (stored.empty()) return true;
+    boost::system::error_code error;
+    const json::value policy = json::parse(stored, error);
+    if (!policy.is_object()) return false;
+    if (sns_attribute(subscription.decoded_arguments, "FilterPolicyScope") != "MessageBody")
+      return matches_filter_policy(policy.get_object(), attributes);
+    if (!body) body = with_dots_nested(json::parse(text, error));
+    return body->is_object() && matches_filter_policy(with_dots_nested(policy).get_object(), body->get_object());
+  }
+
+  BytesView text;
+  json::object attributes;
+  std::optional<json::value> body;
+};
+
+Bytes wrapped_in_json(const Call& call, const Notification& notification, const Binding& subscription) {
+  json::object body{{"Type", "Notification"}, {"MessageId", notification.id}};
+  if (!notification.sequence_number.empty()) body["SequenceNumber"] = notification.sequence_number;
+  body["TopicArn"] = arn_of("sns", call.region, subscription.source);
+  if (notification.subject) body["Subject"] = *notification.subject;
+  body["Message"] = notification.text;
+  body["Timestamp"] = iso_time({notification.envelope.sent_us()}, true);
+  body["UnsubscribeURL"] =
+      fmt::format("{}/?Action=Unsubscribe&SubscriptionArn={}", call.origin, subscription_arn(call, subscription));
+  json::object attributes;
+  for (const auto& each : notification.envelope.attributes())
+    attributes[each.name()] = json::object{
+        {"Type", each.type()}, {"Value", each.type().starts_with("Binary") ? to_base64(each.value()) : each.value()}};
+  if (!attributes.empty()) body["MessageAttributes"] = std::move(attributes);
+  return json::serialize(body);
+}
+
+/// `subscription` is null for a queue that is reached through another exchange.
+Bytes message_for(const Call& call, const Notification& notification, const Topic& topic, BytesView queue,
+                  const Binding* subscription) {
+  const bool is_raw =
+      subscription == nullptr || sns_attribute(subscription->decoded_arguments, "RawMessageDelivery") != "false";
+  proto::SqsEnvelope envelope = notification.envelope;
+  if (!is_raw) envelope.clear_attributes();
+  if (is_fifo(topic.name) && !is_fifo(queue)) envelope.clear_group();
+  const Bytes body = is_raw ? notification.text : wrapped_in_json(call, notification, *subscription);
+  const Message message{.exchange = topic.name,
+                        .body = body,
+                        .group = is_fifo(queue) ? BytesView(envelope.group()) : "",
+                        .deduplication_id = envelope.deduplication_id()};
+  return encode_with_envelope(message, call.endpoint.new_uuid(), envelope);
+}
+
+Task<Checked<void>> distribute(Call& call, const Topic& topic, std::span<const Notification> notifications) {
+  CO_TRY_STATUS(call.session.check(Permission::write, exchange_resources, topic.name));
+  CO_TRY_STATUS(call.check_disk());
+  CO_TRY(const VirtualHost* host, call.endpoint.broker.exchanges.topology().vhost(call.session.vhost()));
+  const Bytes no_key;
+  const Targets targets = route(*host, topic.name, {&no_key, 1}, nullptr);
+  std::map<BytesView, const Binding*> subscriptions;
+  for (const Binding& each : topic.subscriptions) subscriptions[each.destination] = &each;
+  Sender& sender = call.session.sender();
+  const auto receipt = std::make_shared<Receipt>();
+  for (const Notification& notification : notifications) {
+    FilterSubjects subjects(notification);
+    for (const auto& [queue, id] : targets) {
+      const Binding* subscription = subscriptions[queue];
+      if (subscription != nullptr && !subjects.pass(*subscription)) continue;
+      if (sender.is_full()) CO_TRY_STATUS(co_await sender.make_room());
+      sender.enqueue(queue_name(call.session.vhost(), queue, id),
+                     message_for(call, notification, topic, queue, subscription), receipt);
+    }
+  }
+  CO_TRY_STATUS(co_await sender.drain());
+  if (receipt->is_refused)
+    co_return std::unexpected(Fault("InternalError", "A queue of the topic has reached its maximal length.", 500));
+  call.endpoint.broker.published += notifications.size();
+  co_return Checked<void>();
+}
+
+json::object published_json(const Notification& notification) {
+  json::object answer{{"MessageId", notification.id}};
+  if (!notification.sequence_number.empty()) answer["SequenceNumber"] = notification.sequence_number;
+  return answer;
+}
+
+Task<Answer> publish(Call& call) {
+  if (call.parameters.text("PhoneNumber")) co_return invalid_parameter("PhoneNumber Reason: only topics are supported");
+  CO_TRY(const BytesView name, sns_resource(call, call.parameters.text("TargetArn") ? "TargetArn" : "TopicArn"));
+  CO_TRY(const Topic topic, co_await find_topic(call, Bytes(name)));
+  CO_TRY(const Notification notification, notification_in(call, call.parameters, topic));
+  if (notification.bytes > notification_bytes_max) co_return invalid_parameter("Message too long");
+  CO_TRY_STATUS(co_await distribute(call, topic, {&notification, 1}));
+  co_return published_json(notification);
+}
+
+Checked<void> check_entry_ids(const std::vector<Parameters>& entries) {
+  if (entries.empty()) return fault("EmptyBatchRequest", "The batch request doesn't contain any entries.");
+  if (entries.size() > published_entries_max)
+    return fault("TooManyEntriesInBatchRequest", "The batch request contains more entries than permissible.");
+  std::set<BytesView> ids;
+  for (const Parameters& entry : entries) {
+    const BytesView id = entry.text("Id").value_or("");
+    if (!is_plain_name(id, 80))
+      return fault("InvalidBatchEntryId", "The Id of a batch entry in the batch request {}: {}",
+                   id.size() > 80 ? "is too long" : "contains an impermissible character", id);
+    if (!ids.insert(id).second)
+      return fault("BatchEntryIdsNotDistinct", "Two or more batch entries in the request have the same Id.");
+  }
+  return {};
+}
+
+Task<Answer> publish_batch(Call& call) {
+  CO_TRY(const BytesView name, sns_resource(call, "TopicArn"));
+  const std::vector<Parameters> entries = call.parameters.entries("PublishBatchRequestEntries");
+  CO_TRY_STATUS(check_entry_ids(entries));
+  CO_TRY(const Topic topic, co_await find_topic(call, Bytes(name)));
+  std::vector<Notification> notifications;
+  json::array successful;
+  size_t bytes = 0;
+  for (const Parameters& entry : entries) {
+    CO_TRY(Notification notification, notification_in(call, entry, topic));
+    bytes += notification.bytes;
+    successful.emplace_back(published_json(notification)).as_object()["Id"] = *entry.text("Id");
+    notifications.push_back(std::move(notification));
+  }
+  if (bytes > notification_bytes_max)
+    co_return fault("BatchRequestTooLong", "The length of all the messages put together is more than the limit.");
+  CO_TRY_STATUS(co_await distribute(call, topic, notifications));
+  json::object answer;
+  answer["Successful"] = std::move(successful);
+  answer["Failed"].emplace_array();
+  co_return answer;
+}
+
+}  // namespace
+
+std::span<const Action> publish_actions() {
+  static constexpr Action all[] = {{"Publish", publish}, {"PublishBatch", publish_batch}};
+  return all;
+}
+
+}  // namespace asterism::queue::aws

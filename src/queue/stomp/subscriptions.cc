@@ -1,0 +1,180 @@
+#include "queue/stomp/subscriptions.h"
+
+#include <charconv>
+
+#include "queue/stomp/headers.h"
+
+namespace asterism::queue::stomp {
+
+namespace {
+
+using Settle = proto::Command::Settle;
+
+/// Version 1.0 needs no id.
+Result<BytesView> id_in(const Frame& frame) {
+  return frame.required(frame.header("id") || !frame.header("destination") ? "id" : "destination");
+}
+
+}  // namespace
+
+/// By the headers of Artemis, of ActiveMQ or of RabbitMQ. Empty if the subscription is not durable.
+Bytes Subscriptions::durable_queue(const Frame& frame) const {
+  auto name = frame.header("durable-subscription-name");
+  if (!name) name = frame.header("activemq.subscriptionName");
+  if (name) return subscription_queue(link_.client_id, *name);
+  if (frame.header("durable") != "true" && frame.header("persistent") != "true") return "";
+  if (const auto chosen = frame.header("x-queue-name")) return Bytes(*chosen);
+  return subscription_queue("stomp-subscription", id_in(frame).value_or(""));
+}
+
+Task<Status> Subscriptions::subscribe(const Frame& frame) {
+  CO_TRY(const BytesView address, frame.required("destination"));
+  CO_TRY(const BytesView id, id_in(frame));
+  const BytesView mode = frame.header("ack").value_or("auto");
+  if (mode != "auto" && mode != "client" && mode != "client-individual")
+    co_return fail(ErrorCode::invalid_argument, "the header 'ack' must be auto, client or client-individual");
+  if (subscribed_.contains(id)) co_return fail(ErrorCode::invalid_argument, "the subscription '{}' exists already", id);
+  CO_TRY(const auto prefetch,
+         frame.number(frame.header("prefetch-count") ? "prefetch-count" : "activemq.prefetchSize", UINT32_MAX));
+  CO_TRY(const Destination source, Destination::parse(address, frame.header("subscription-type") == "MULTICAST"));
+  Inbox::Consumer consumer{.tag = Bytes(id), .queue = source.key, .no_ack = mode == "auto"};
+  consumer.prefetch = prefetch == 0
+                          ? window_max
+                          : static_cast<uint32_t>(std::min<uint64_t>(prefetch.value_or(standard_prefetch), window_max));
+  Subscribed subscribed{
+      .destination = Bytes(address), .is_queue = source.is_queue(), .is_cumulative = mode == "client"};
+  Bytes selector(frame.header("selector").value_or(""));
+  if (source.is_queue()) {
+    CO_TRY(FieldTable arguments, queue_arguments(frame));
+    link_.destinations.forget_all();
+    CO_TRY_STATUS(co_await link_.destinations.ensure(source, std::move(arguments)));
+  } else {
+    const Bytes durable = durable_queue(frame);
+    subscribed.is_temporary = durable.empty();
+    CO_TRY(consumer.queue, co_await link_.destinations.subscribe({.source = source,
+                                                                  .selector = std::exchange(selector, {}),
+                                                                  .queue = durable,
+                                                                  .is_durable = !durable.empty()}));
+  }
+  co_return co_await consume(std::move(consumer), std::move(subscribed), std::move(selector));
+}
+
+Task<Status> Subscriptions::consume(Inbox::Consumer consumer, Subscribed subscribed, Bytes selector) {
+  if (subscribed_.size() >= Inbox::consumers_max)
+    co_return fail(ErrorCode::too_large, "a connection has at most {} subscriptions", Inbox::consumers_max);
+  proto::Consumer wanted;
+  wanted.set_window(consumer.prefetch);
+  wanted.set_selector(std::move(selector));
+  CO_TRY(Inbox::Consumer * added, co_await inbox_.consume(std::move(consumer), std::move(wanted)));
+  subscribed_[added->tag] = std::move(subscribed);
+  inbox_.start(*added);
+  co_return Status();
+}
+
+Task<Result<Bytes>> Subscriptions::reply_queue(Bytes address) {
+  if (const auto found = inbox_.consumers().find(address); found != inbox_.consumers().end())
+    co_return found->second.queue;
+  CO_TRY(const Bytes queue, co_await link_.destinations.make_temporary_queue());
+  CO_TRY_STATUS(co_await consume({.tag = address, .queue = queue, .no_ack = true, .prefetch = standard_prefetch},
+                                 {.destination = address, .is_temporary = true}, ""));
+  co_return queue;
+}
+
+void Subscriptions::requeue(Subscribed& subscribed) {
+  for (const auto& [id, each] : std::exchange(subscribed.unacknowledged, {})) {
+    link_.session.sender().settle(*each.holder, each.number, Settle::REQUEUE);
+    owners_.erase(id);
+  }
+}
+
+/// With the headers that have made it durable, it deletes the subscription.
+Task<Status> Subscriptions::unsubscribe(const Frame& frame) {
+  Bytes deleted = durable_queue(frame);
+  if (!deleted.empty()) CO_TRY_STATUS(co_await link_.destinations.find_subscription(deleted));
+  const BytesView id = id_in(frame).value_or("");
+  const auto found = subscribed_.find(id);
+  if (found == subscribed_.end() && deleted.empty())
+    co_return fail(ErrorCode::invalid_argument, "there is no subscription '{}'", id);
+  if (found != subscribed_.end()) {
+    Inbox::Consumer& consumer = inbox_.consumers().find(id)->second;
+    if (found->second.is_temporary) deleted = consumer.queue;
+    inbox_.end(consumer, [&] { requeue(found->second); });
+    subscribed_.erase(found);
+  }
+  if (!deleted.empty()) CO_TRY_STATUS(co_await link_.session.delete_queue(deleted, true, false));
+  co_return Status();
+}
+
+Status Subscriptions::settle(const Frame& frame, Transaction* transaction) {
+  TRY(const BytesView text, frame.required(frame.header("id") || link_.version == Version::v1_2 ? "id" : "message-id"));
+  // The id is that of the connection, a hyphen and a number.
+  uint64_t id = 0;
+  std::from_chars(text.begin() + (text.rfind('-') + 1), text.end(), id);
+  if (id == 0 || id > last_delivery_)
+    return fail(ErrorCode::invalid_argument, "there is no message '{}' to acknowledge", text);
+  const auto owner = owners_.find(id);
+  // A later message has acknowledged it, its subscription has ended, or it needed none.
+  if (owner == owners_.end()) return {};
+  const Sender::Settlement kind = frame.command == "ACK"               ? Settle::ACKNOWLEDGE
+                                  : frame.header("requeue") == "false" ? Settle::REJECT
+                                                                       : Settle::REQUEUE;
+  auto& unacknowledged = owner->second->unacknowledged;
+  auto each = owner->second->is_cumulative ? unacknowledged.begin() : unacknowledged.find(id);
+  for (; each != unacknowledged.end() && each->first <= id; each = unacknowledged.erase(each)) {
+    owners_.erase(each->first);
+    if (transaction != nullptr)
+      transaction->add(Transaction::Settlement{.delivery = each->second, .kind = kind});
+    else
+      link_.session.sender().settle(*each->second.holder, each->second.number, kind);
+  }
+  return {};
+}
+
+void Subscriptions::close() {
+  inbox_.close([this] {
+    for (auto& [id, each] : subscribed_) requeue(each);
+  });
+}
+
+Task<Status> Subscriptions::deliver() {
+  while (has_work() && link_.takes_deliveries()) {
+    if (inbox_.front()->delivery.cancels())
+      co_return fail(ErrorCode::not_found, "the queue '{}' is deleted", inbox_.front()->consumer->queue);
+    if (inbox_.lacks_message()) {
+      CO_TRY_STATUS(co_await inbox_.read_messages());
+      continue;
+    }
+    CO_TRY(const Inbox::Waiting next, inbox_.pop());
+    CO_TRY_STATUS(send_message(next));
+  }
+  co_return Status();
+}
+
+Status Subscriptions::send_message(const Inbox::Waiting& next) {
+  const Inbox::Consumer& consumer = *next.consumer;
+  Subscribed& subscribed = subscribed_.at(consumer.tag);
+  const Bytes id = fmt::format("{:x}-{}", link_.session.id(), ++last_delivery_);
+  if (consumer.no_ack) {
+    link_.session.sender().settle(*consumer.holder, next.delivery.number(), Settle::ACKNOWLEDGE);
+  } else {
+    subscribed.unacknowledged[last_delivery_] = {.holder = consumer.holder, .number = next.delivery.number()};
+    owners_[last_delivery_] = &subscribed;
+  }
+  TRY(const Message message, Message::decode(next.delivery.message()));
+  // A subscription with wildcards is told the topic.
+  const bool has_wildcards = !subscribed.is_queue && subscribed.destination.find_first_of("*#") != Bytes::npos;
+  const Bytes destination =
+      has_wildcards ? Destination{.exchange = Bytes(message.exchange), .key = Bytes(message.routing_key)}.address()
+                    : subscribed.destination;
+  Frame frame{.command = "MESSAGE",
+              .headers = {{"subscription", consumer.tag},
+                          {"destination", destination},
+                          {"message-id", id},
+                          {"redelivered", fmt::to_string(next.delivery.redelivered())}}};
+  if (!consumer.no_ack && link_.version == Version::v1_2) frame.headers.emplace_back("ack", id);
+  TRY_STATUS(add_message(message, frame));
+  link_.send(frame);
+  return {};
+}
+
+}  // namespace asterism::queue::stomp

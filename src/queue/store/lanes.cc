@@ -1,0 +1,207 @@
+// The ready messages of a queue: which is next, for any consumer or for a selector.
+#include "base/assert.h"
+#include "queue/defects.h"
+#include "queue/store/queues.h"
+
+namespace asterism::queue {
+
+constexpr uint64_t read_ahead_max = 64, read_ahead_bytes = 128 << 10;
+
+void Queues::count_backlog(int64_t bytes) {
+  const uint64_t before = records_.head().backlog_bytes();
+  const uint64_t after = before + bytes;
+  records_.change_head().set_backlog_bytes(after);
+  if (before < watched_backlog_bytes && after >= watched_backlog_bytes) effects_.call_caretaker();
+}
+
+void Queues::count_ready(Queue& queue, int64_t messages, uint64_t body_bytes) {
+  queue.state.set_ready(queue.state.ready() + messages);
+  queue.state.set_ready_bytes(queue.state.ready_bytes() + messages * body_bytes);
+  count_backlog(messages * static_cast<int64_t>(body_bytes));
+}
+
+Front Queues::front_from(const Queue& queue, const proto::Place& place, const Message& message, int64_t arrival_us) {
+  std::optional<uint64_t> ttl_ms = message.ttl_ms;
+  if (queue.policy().has_message_ttl_ms())
+    ttl_ms = std::min(ttl_ms.value_or(UINT64_MAX), queue.policy().message_ttl_ms());
+  Front front{.place = place,
+              .past = {.failures = message.earlier_deliveries, .was_delivered = message.was_delivered},
+              .body_bytes = message.body.size(),
+              .group = Bytes(message.group)};
+  if (ttl_ms) front.expiry_us = arrival_us + static_cast<int64_t>(*ttl_ms) * 1000;
+  return front;
+}
+
+Result<Front> Queues::stored_front(const Queue& queue, const proto::Place& place, BytesView value) {
+  const StoredMessage stored = StoredMessage::in(value);
+  TRY(const Message message, Message::decode(stored.encoded));
+  return front_from(queue, place, message, stored.arrival_us);
+}
+
+/// Of a message that has returned, or waits in its group.
+Result<Front> Queues::front_at(const Queue& queue, BytesView at, BytesView past) const {
+  const proto::Place place = key::place_in(at);
+  TRY(const Bytes value, records_.get_existing(key::message(queue.id(), place)));
+  TRY(Front front, stored_front(queue, place, value));
+  front.has_returned = true;
+  front.past = Past::decode(past);
+  if (defects_.has(defect::forget_redelivered)) front.past.was_delivered = false;
+  return front;
+}
+
+/// Null if no message is ready, or all wait for their groups.
+Result<const Front*> Queues::front_of(Queue& queue) {
+  if (queue.state.ready() == 0) return nullptr;
+  if (queue.front) return &*queue.front;
+  for (int priority = queue.state.lanes_size() - 1; priority >= 0; --priority) {
+    const proto::Lane& lane = queue.state.lanes(priority);
+    if (lane.returned() > 0) {
+      TRY(queue.front, first_returned(queue, priority, 0));
+      if (!queue.front) return fail(ErrorCode::corrupt, "queue {} lacks its returned messages", queue.id());
+    } else if (lane.head() < lane.tail()) {
+      TRY(queue.front, first_undelivered(queue, priority));
+    }
+    if (queue.front) return &*queue.front;
+  }
+  return nullptr;
+}
+
+Result<std::optional<Front>> Queues::first_returned(const Queue& queue, uint32_t priority, uint64_t from) const {
+  const proto::Lane& lane = queue.state.lanes(static_cast<int>(priority));
+  if (lane.returned() == 0 || from >= lane.head()) return std::nullopt;
+  const Bytes returned = queue.returned();
+  const Bytes begin = key::with_place(returned, priority, std::max(from, lane.returned_from()));
+  TRY(const auto first, records_.first_pairs(returned + static_cast<char>(priority), begin, 1));
+  if (first.empty()) return std::nullopt;
+  return front_at(queue, first.front().first, first.front().second);
+}
+
+/// One scan for many messages reads each block of the store once.
+Result<Front> Queues::first_undelivered(Queue& queue, uint32_t priority) const {
+  const proto::Lane& lane = queue.state.lanes(static_cast<int>(priority));
+  std::vector<Front>& upcoming = queue.upcoming;
+  const auto is_head = [&](const Front& each) {
+    return each.place.priority() == priority && each.place.sequence() == lane.head();
+  };
+  if (upcoming.empty() || !is_head(upcoming.back())) {
+    upcoming.clear();
+    const uint64_t wanted = std::min(read_ahead_max, lane.tail() - lane.head());
+    const Bytes messages = key::messages(queue.id());
+    size_t bytes = 0;
+    TRY_STATUS(
+        records_.scan(messages, key::with_place(messages, priority, lane.head()), [&](BytesView at, BytesView value) {
+          Result<Front> read = stored_front(queue, key::place_in(at), value);
+          if (read) upcoming.push_back(std::move(*read));
+          bytes += value.size();
+          return read && upcoming.size() < wanted && bytes < read_ahead_bytes;
+        }));
+    std::ranges::reverse(upcoming);
+  }
+  if (upcoming.empty() || !is_head(upcoming.back()))
+    return fail(ErrorCode::corrupt, "queue {} lacks its message {}", queue.id(), lane.head());
+  return upcoming.back();
+}
+
+/// Takes a returned message, or the head of a lane, out of its list. It still counts as ready. `front` is not the
+/// queue's own.
+Status Queues::unlist(Queue& queue, const Front& front) {
+  const proto::Place& place = front.place;
+  proto::Lane& lane = *queue.state.mutable_lanes(static_cast<int>(place.priority()));
+  queue.front.reset();
+  steps_left_ -= 1 + static_cast<int64_t>(front.body_bytes / bytes_of_a_step);
+  if (front.has_returned) {
+    lane.set_returned(lane.returned() - 1);
+    return records_.erase(key::with_place(queue.returned(), place.priority(), place.sequence()));
+  }
+  ASSERT(place.sequence() == lane.head());
+  lane.set_head(lane.head() + 1);
+  if (!queue.upcoming.empty()) queue.upcoming.pop_back();
+  return {};
+}
+
+/// It counts as ready already.
+Status Queues::list_returned(Queue& queue, const proto::Place& place, const Past& past) {
+  const auto priority = static_cast<int>(place.priority());
+  proto::Lane& lane = *queue.state.mutable_lanes(priority);
+  if (lane.returned() == 0 || place.sequence() < lane.returned_from()) lane.set_returned_from(place.sequence());
+  lane.set_returned(lane.returned() + 1);
+  queue.front.reset();
+  for (const ConsumerId id : queue.consumers_with_selectors()) {
+    const proto::Consumer& selecting = queue.consumers().at(id);
+    if (priority >= selecting.cursors_size() || selecting.cursors(priority) <= place.sequence()) continue;
+    proto::Consumer rewound = selecting;
+    rewound.set_cursors(priority, place.sequence());
+    queue.put_consumer(rewound);
+  }
+  return records_.put(key::with_place(queue.returned(), place.priority(), place.sequence()), past.encode());
+}
+
+/// The message is not ready any more. Its record stays, and its group must be told.
+Status Queues::take_off(Queue& queue, const Front& front) {
+  count_ready(queue, -1, front.body_bytes);
+  return unlist(queue, front);
+}
+
+/// Takes off the front, which is known.
+Result<Front> Queues::pop(Queue& queue) {
+  ASSERT(queue.front);
+  Front front = *std::exchange(queue.front, std::nullopt);
+  TRY_STATUS(take_off(queue, front));
+  if (front.has_returned)
+    queue.state.mutable_lanes(static_cast<int>(front.place.priority()))->set_returned_from(front.place.sequence() + 1);
+  return front;
+}
+
+/// Null also if the command has no steps left. A message that expires just now may still be delivered.
+Result<const Front*> Queues::unexpired_front(Queue& queue) {
+  while (true) {
+    TRY_STATUS(sort_heads(queue));
+    if (steps_left_ <= 0) return nullptr;
+    TRY(const Front* front, front_of(queue));
+    if (front == nullptr || !has_expired(*front)) return front;
+    TRY(const Front expired, pop(queue));
+    TRY_STATUS(drop(queue, expired, "expired"));
+  }
+}
+
+Result<bool> Queues::matches(Queue& queue, const Bytes& selector, const proto::Place& place) const {
+  if (selector.empty()) return true;
+  TRY(const Selector* compiled, queue.selector(selector));
+  TRY(const Bytes value, records_.get_existing(key::message(queue.id(), place)));
+  TRY(const Message message, Message::decode(StoredMessage::in(value).encoded));
+  return compiled->matches(message);
+}
+
+/// Looks at the next message that the consumer's selector has not seen, and takes it off if it matches. The head of a
+/// lane that does not joins the returned messages, so that the next one can be taken.
+Result<std::optional<Front>> Queues::select(Queue& queue, ConsumerId id) {
+  proto::Consumer consumer = queue.consumers().at(id);
+  const auto& lanes = queue.state.lanes();
+  consumer.mutable_cursors()->Resize(lanes.size(), 0);
+  int priority = lanes.size() - 1;
+  while (priority > 0 && consumer.cursors(priority) == lanes[priority].tail()) --priority;
+  TRY(std::optional<Front> next, first_returned(queue, priority, consumer.cursors(priority)));
+  if (!next && lanes[priority].head() < lanes[priority].tail()) {
+    TRY(next, first_undelivered(queue, priority));
+  }
+  consumer.set_cursors(priority, next ? next->place.sequence() + 1 : lanes[priority].tail());
+  queue.put_consumer(consumer);
+  if (!next) return std::nullopt;
+
+  TRY(const bool is_wanted, has_expired(*next) ? true : matches(queue, consumer.selector(), next->place));
+  if (is_wanted) {
+    TRY_STATUS(take_off(queue, *next));
+    return next;
+  }
+  if (next->has_returned) {
+    steps_left_ -= 1 + static_cast<int64_t>(next->body_bytes / bytes_of_a_step);
+    return std::nullopt;
+  }
+  TRY_STATUS(unlist(queue, *next));
+  TRY_STATUS(list_returned(queue, next->place, next->past));
+  // Listing it has turned this cursor back too.
+  queue.put_consumer(consumer);
+  return std::nullopt;
+}
+
+}  // namespace asterism::queue

@@ -1,0 +1,134 @@
+// Message groups: a group offers its first message to consumers, and the others wait until that is settled.
+#include "queue/defects.h"
+#include "queue/store/queues.h"
+
+namespace asterism::queue {
+
+namespace {
+
+Bytes waiting_in(const Queue& queue, const Bytes& group) {
+  return queue.extra(key::waiting) + static_cast<char>(group.size()) + group;
+}
+
+bool precedes(const proto::Place& a, const proto::Place& b) {
+  return std::pair(a.priority(), a.sequence()) < std::pair(b.priority(), b.sequence());
+}
+
+}  // namespace
+
+/// Afterwards the group hands on what it can.
+Status Queues::change_group(Queue& queue, const Bytes& name, const ChangeGroup& change) {
+  Bytes at = queue.extra(key::message_group) + name;
+  TRY(const auto stored, records_.get(at));
+  TRY(auto group, parsed<proto::MessageGroup>(stored.value_or("")));
+  TRY_STATUS(change(group));
+  TRY_STATUS(feed_owner(queue, name, group));
+  if (!group.has_offered() && group.waiting() > 0 && group.held() == 0) {
+    TRY(const Front first, first_waiting(queue, name, group));
+    const auto is_later = [&](uint64_t sequence) { return sequence > first.place.sequence(); };
+    if (std::ranges::all_of(group.leased(), is_later) || defects_.has(defect::ignore_group_locks)) {
+      TRY_STATUS(unlist_waiting(queue, group, first));
+      TRY_STATUS(list_returned(queue, first.place, first.past));
+      *group.mutable_offered() = first.place;
+    }
+  }
+  const bool is_empty = !group.has_offered() && group.waiting() == 0 && group.held() == 0 && group.leased().empty();
+  if (is_empty) return records_.erase(std::move(at));
+  queue.state.set_has_extras(true);
+  return records_.put(std::move(at), group.SerializeAsString());
+}
+
+/// Moves the heads of the lanes into their groups, until they have none or the command has no steps left.
+Status Queues::sort_heads(Queue& queue) {
+  for (int priority = 0; priority < queue.state.lanes_size() && queue.state.unsorted() > 0; ++priority) {
+    const proto::Lane& lane = queue.state.lanes(priority);
+    while (lane.head() < lane.tail() && steps_left_ > 0) {
+      TRY(const Front head, first_undelivered(queue, priority));
+      if (head.group.empty()) break;
+      TRY_STATUS(unlist(queue, head));
+      queue.state.set_unsorted(queue.state.unsorted() - 1);
+      TRY_STATUS(join_group(queue, head.group, head.place, head.past));
+    }
+  }
+  return {};
+}
+
+/// For a message that counts as ready.
+Status Queues::join_group(Queue& queue, const Bytes& name, const proto::Place& place, const Past& past) {
+  return change_group(queue, name, [&](proto::MessageGroup& group) -> Status {
+    if (group.has_offered() && precedes(place, group.offered())) {
+      const Bytes at = key::with_place(queue.returned(), group.offered().priority(), group.offered().sequence());
+      TRY(const Bytes its_past, records_.get_existing(at));
+      TRY(const Front later, front_at(queue, at, its_past));
+      TRY_STATUS(unlist(queue, later));
+      TRY_STATUS(add_waiting(queue, name, group, later.place, later.past));
+      group.clear_offered();
+    }
+    return add_waiting(queue, name, group, place, past);
+  });
+}
+
+Status Queues::add_waiting(Queue& queue, const Bytes& name, proto::MessageGroup& group, const proto::Place& place,
+                           const Past& past) {
+  if (group.waiting() == 0 || precedes(place, group.waiting_from())) *group.mutable_waiting_from() = place;
+  group.set_waiting(group.waiting() + 1);
+  return records_.put(key::with_place(waiting_in(queue, name), place.priority(), place.sequence()), past.encode());
+}
+
+Result<Front> Queues::first_waiting(const Queue& queue, const Bytes& name, const proto::MessageGroup& group) const {
+  const Bytes waiting = waiting_in(queue, name);
+  const Bytes from = key::with_place(waiting, group.waiting_from().priority(), group.waiting_from().sequence());
+  TRY(const auto first, records_.first_pairs(waiting, from, 1));
+  if (first.empty()) return fail(ErrorCode::corrupt, "a group of queue {} lacks its messages", queue.id());
+  return front_at(queue, first.front().first, first.front().second);
+}
+
+/// It still counts as ready.
+Status Queues::unlist_waiting(Queue& queue, proto::MessageGroup& group, const Front& first) {
+  group.set_waiting(group.waiting() - 1);
+  *group.mutable_waiting_from() = first.place;
+  return records_.erase(
+      key::with_place(waiting_in(queue, first.group), first.place.priority(), first.place.sequence()));
+}
+
+/// A consumer that holds messages of the group gets the following ones too.
+Status Queues::feed_owner(Queue& queue, const Bytes& name, proto::MessageGroup& group) {
+  if (group.held() == 0 || !group.leased().empty()) return {};
+  const auto owner = queue.consumers().find({.holder = group.holder(), .number = group.consumer()});
+  while (owner != queue.consumers().end() && has_room(owner->second) && group.waiting() > 0 && steps_left_ > 0) {
+    TRY(const Front next, first_waiting(queue, name, group));
+    TRY(const bool is_wanted, matches(queue, owner->second.selector(), next.place));
+    if (!is_wanted || has_expired(next)) break;
+    TRY_STATUS(unlist_waiting(queue, group, next));
+    count_ready(queue, -1, next.body_bytes);
+    steps_left_ -= 1 + static_cast<int64_t>(next.body_bytes / bytes_of_a_step);
+    TRY_STATUS(hold(queue, next, owner->first));
+    group.set_held(group.held() + 1);
+  }
+  return {};
+}
+
+/// The message that the group has offered has left the queue without a delivery.
+Status Queues::end_offer(Queue& queue, const Bytes& name) {
+  if (name.empty()) return {};
+  return change_group(queue, name, [](proto::MessageGroup& group) {
+    group.clear_offered();
+    return Status();
+  });
+}
+
+/// A delivery or a lease has ended.
+Status Queues::leave_group(Queue& queue, const proto::Held& held) {
+  // A purge has deleted the group.
+  if (held.group().empty() || held.generation() != queue.state.generation()) return {};
+  return change_group(queue, held.group(), [&](proto::MessageGroup& group) {
+    auto& leased = *group.mutable_leased();
+    if (const auto found = std::ranges::find(leased, held.place().sequence()); found != leased.end())
+      leased.erase(found);
+    else
+      group.set_held(group.held() - 1);
+    return Status();
+  });
+}
+
+}  // namespace asterism::queue

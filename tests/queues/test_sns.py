@@ -1,0 +1,88 @@
+"""Topics of SNS into queues, with Debian's boto3."""
+
+import json
+
+import pytest
+
+from aws import Queue, client, code_of
+from queues import confirming, next_message
+
+
+@pytest.fixture(scope="module")
+def sns(cluster):
+    return client("sns", cluster, 0)
+
+
+@pytest.fixture(scope="module")
+def sqs(cluster):
+    return client("sqs", cluster, 1)
+
+
+def subscribe(sns, topic, queue, **attributes):
+    texts = {key: value if isinstance(value, str) else json.dumps(value) for key, value in attributes.items()}
+    return sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint=queue.arn, Attributes=texts)["SubscriptionArn"]
+
+
+def test_each_queue_gets_what_its_policy_lets_through(cluster, sns, sqs):
+    topic = sns.create_topic(Name="orders")["TopicArn"]
+    everything, large, by_body = (Queue(sqs, name) for name in ("everything", "large", "by-body"))
+    subscribe(sns, topic, everything)
+    changing = subscribe(sns, topic, large, RawMessageDelivery=True, FilterPolicy={"price": [{"numeric": [">", 100]}]})
+    subscribe(sns, topic, by_body, RawMessageDelivery=True, FilterPolicyScope="MessageBody",
+              FilterPolicy={"buyer": {"land": [{"prefix": "d"}]}})
+    publisher = client("sns", cluster, 2)
+
+    def publish(land, price):
+        return publisher.publish(TopicArn=topic, Message=json.dumps({"buyer": {"land": land}}), Subject="sold",
+                                 MessageAttributes={"price": {"DataType": "Number", "StringValue": str(price)}})["MessageId"]
+
+    first = publish("de", 5)
+    publish("fr", 500)
+    wrapped = json.loads(everything.bodies()[0])
+    assert (wrapped["Type"], wrapped["MessageId"], wrapped["TopicArn"], wrapped["Subject"]) == ("Notification", first, topic, "sold")
+    assert wrapped["MessageAttributes"] == {"price": {"Type": "Number", "Value": "5"}}
+    assert [(each["Body"], each["MessageAttributes"]["price"]["StringValue"]) for each in large.receive()] == [
+        ('{"buyer": {"land": "fr"}}', "500")]
+    assert by_body.bodies() == [wrapped["Message"]]
+
+    sns.set_subscription_attributes(SubscriptionArn=changing, AttributeName="FilterPolicy", AttributeValue="{}")
+    publish("us", 1)
+    assert len(large.bodies()) == 1
+    sns.unsubscribe(SubscriptionArn=changing)
+    by_body.delete_queue()
+    assert [each["Endpoint"] for each in sns.list_subscriptions_by_topic(TopicArn=topic)["Subscriptions"]] == [everything.arn]
+    sns.delete_topic(TopicArn=topic)
+    assert code_of(publisher.publish, TopicArn=topic, Message="x") == "NotFound"
+
+
+def test_a_fifo_topic_keeps_groups_and_drops_duplicates(sns, sqs):
+    topic = sns.create_topic(Name="events.fifo", Attributes={"FifoTopic": "true"})["TopicArn"]
+    queue = Queue(sqs, "events.fifo", FifoQueue=True)
+    subscribe(sns, topic, queue, RawMessageDelivery=True)
+    batch = [{"Id": str(number), "Message": body, "MessageGroupId": "g", "MessageDeduplicationId": body}
+             for number, body in enumerate("abac")]
+    assert len(sns.publish_batch(TopicArn=topic, PublishBatchRequestEntries=batch)["Successful"]) == 4
+    assert queue.bodies(MaxNumberOfMessages=2) == ["a", "b"] and queue.bodies() == [] and queue.counts() == [1, 2, 0]
+    assert code_of(sns.publish, TopicArn=topic, Message="x", MessageGroupId="g") == "InvalidParameter"
+
+
+def test_topics_keep_attributes_and_tags_and_refuse_what_is_absent(sns, sqs):
+    topic = sns.create_topic(Name="kept", Tags=[{"Key": "a", "Value": "1"}])["TopicArn"]
+    sns.set_topic_attributes(TopicArn=topic, AttributeName="DisplayName", AttributeValue="Kept")
+    sns.tag_resource(ResourceArn=topic, Tags=[{"Key": "b", "Value": "2"}])
+    sns.untag_resource(ResourceArn=topic, TagKeys=["a"])
+    assert sns.create_topic(Name="kept")["TopicArn"] == topic and {"TopicArn": topic} in sns.list_topics()["Topics"]
+    assert sns.get_topic_attributes(TopicArn=topic)["Attributes"]["DisplayName"] == "Kept"
+    assert sns.list_tags_for_resource(ResourceArn=topic)["Tags"] == [{"Key": "b", "Value": "2"}]
+    queue = Queue(sqs, "kept")
+    for wrong in ({"Protocol": "email", "Endpoint": "ada@example.org"}, {"Protocol": "sqs", "Endpoint": queue.arn + "-none"},
+                  {"Protocol": "sqs", "Endpoint": queue.arn, "Attributes": {"FilterPolicy": '{"a": [{"near": 1}]}'}}):
+        assert code_of(sns.subscribe, TopicArn=topic, **wrong) == "InvalidParameter"
+
+
+def test_a_topic_is_an_exchange_of_amqp(cluster, sns):
+    topic = sns.create_topic(Name="both")["TopicArn"]
+    channel = confirming(cluster, 1)
+    channel.queue_bind(name := channel.queue_declare("", exclusive=True).method.queue, "both")
+    sns.publish(TopicArn=topic, Message="bare")
+    assert next_message(channel, name)[2] == b"bare"
