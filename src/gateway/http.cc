@@ -92,6 +92,15 @@ HttpRouter::Match HttpRouter::find(HttpMethod method, std::string_view path) con
   return match;
 }
 
+/// The read of the next request's first bytes, begun while a handler runs.
+struct ReadAhead {
+  ReadAhead(Executor& executor, Stream& stream) : task(executor) { task.spawn(run(stream)); }
+  Task<void> run(Stream& stream) { bytes = co_await read(stream, head_read_size); }
+
+  std::optional<Result<Bytes>> bytes;
+  TaskGroup task;
+};
+
 struct HttpServer::Connection {
   std::unique_ptr<Stream> stream;
   Bytes in;          // received, not decoded yet
@@ -99,6 +108,7 @@ struct HttpServer::Connection {
   bool upgraded = false;
   Instant idle_since;
   Instant evictable_at;
+  std::unique_ptr<ReadAhead> ahead{};
 };
 
 /// Counted however its request ends.
@@ -180,13 +190,27 @@ Task<void> HttpServer::serve(Place place) {
   room_.wake_one();
 }
 
+Task<Result<Bytes>> HttpServer::read_first_bytes(Connection& connection) {
+  if (!connection.ahead) co_return co_await read(*connection.stream, head_read_size);
+  co_await connection.ahead->task.join();
+  co_return std::move(*std::exchange(connection.ahead, nullptr)->bytes);
+}
+
+bool HttpServer::has_client_gone(Connection& connection) {
+  // Another request has come, whose rest the decoder reads.
+  if (!connection.in.empty()) return false;
+  if (!connection.ahead) connection.ahead = std::make_unique<ReadAhead>(executor_, *connection.stream);
+  const std::optional<Result<Bytes>>& bytes = connection.ahead->bytes;
+  return bytes && (!*bytes || (*bytes)->empty());
+}
+
 /// False where the connection has to end.
 Task<bool> HttpServer::serve_one(Connection& connection) {
   if (connection.in.empty()) {
     connection.idle = true;
     connection.idle_since = executor_.now();
     room_.wake_one();
-    auto bytes = co_await with_timeout(options_.idle_limit, read_some(*connection.stream, head_read_size));
+    auto bytes = co_await with_timeout(options_.idle_limit, read_first_bytes(connection));
     // A request that arrived just before the eviction could not be answered, so it must have no effect.
     const bool evicted = !std::exchange(connection.idle, false);
     if (evicted || !bytes || bytes->empty()) co_return false;
@@ -217,6 +241,7 @@ Task<bool> HttpServer::serve_one(Connection& connection) {
     co_await serve_websocket(connection, std::move(request), *route);
     co_return false;
   }
+  request.has_client_gone = [this, &connection] { return has_client_gone(connection); };
   const bool head_only = request.method == HttpMethod::head;
   bool keep_alive = request.keep_alive;
   const bool asks_first = options_.any_origin && request.header("Access-Control-Request-Method") != nullptr;

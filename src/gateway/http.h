@@ -112,7 +112,7 @@ struct HttpServerCounters {
   LatencyHistogram request_time;  // from the end of the request to the end of the response
 };
 
-/// Requests of one connection are answered one after another; while one is, nothing more of it is read. Bad input ends
+/// Requests of one connection are answered one after another; while one is, no other is decoded. Bad input ends
 /// its own connection only. Where all connections are taken, a new one takes the place of the one that has been idle
 /// for longest, and waits where none is idle.
 class HttpServer {
@@ -136,6 +136,8 @@ class HttpServer {
 
   Task<void> accept_all();
   Task<void> serve(Place place);
+  Task<Result<Bytes>> read_first_bytes(Connection& connection);
+  bool has_client_gone(Connection& connection);
   Task<bool> serve_one(Connection& connection);
   struct LargeBody;
   Task<Status> receive(Connection& connection, HttpRequestDecoder& decoder, std::optional<LargeBody>& large);

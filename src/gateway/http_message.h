@@ -1,6 +1,7 @@
 // HTTP/1.1 messages and their form on the wire (RFC 9110, RFC 9112), without any input or output.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,6 +31,9 @@ struct HttpRequest {
   std::string other_method{};  // the method's name where `method` is `other`, such as PATCH
   /// The parts of the path, each decoded: "/a%2Fb/" has "a/b" and "".
   std::vector<std::string> segments{};
+  /// Set by the server for a handler, and valid while that runs: whether the client has closed its end. It watches from
+  /// the first call on, so a handler calls it before it waits.
+  std::function<bool()> has_client_gone{};
 
   /// The first value of that name (not case-sensitive), or null.
   const std::string* header(std::string_view name) const;

@@ -31,6 +31,7 @@ struct HttpTest : testing::Test {
   sim::Machine& client = simulation.add_machine({.name = "client"});
   HttpServerOptions options;
   int slow_handlers = 0;
+  std::vector<bool> gone;
 
   HttpServer& server() { return static_cast<ServerProcess*>(node.process())->server; }
 
@@ -91,6 +92,12 @@ struct HttpTest : testing::Test {
       });
       router.add(HttpMethod::get, "/slow", [this](HttpRequest request) { return slow(std::move(request)); });
       router.add(HttpMethod::get, "/slower", [this](HttpRequest request) { return slow(std::move(request)); }, 10min);
+      router.add(HttpMethod::get, "/poll", [this](HttpRequest request) -> Task<HttpResponse> {
+        EXPECT_FALSE(request.has_client_gone());
+        co_await sleep_for(2s);
+        gone.push_back(request.has_client_gone());
+        co_return HttpResponse::text(200, "polled");
+      });
       router.add(HttpMethod::get, "/large", [](HttpRequest) -> Task<HttpResponse> {
         co_return HttpResponse::text(200, std::string(3'000'000, 'x'));
       });
@@ -418,6 +425,15 @@ TEST_F(HttpTest, HandlersHaveALimitOfTime) {
   EXPECT_EQ(call({.target = "/slow?ms=1000"})->status, 200);
   EXPECT_EQ(call({.target = "/slow?ms=3000"})->status, 503);
   EXPECT_EQ(call({.target = "/slower?ms=100000", .limit = 110s})->status, 200);
+}
+
+TEST_F(HttpTest, AHandlerLearnsThatItsClientHasGoneAndNoRequestIsLost) {
+  start();
+  EXPECT_FALSE(call({.target = "/poll", .limit = 1s}));
+  const Bytes poll = "GET /poll HTTP/1.1\r\n" + host + "\r\n";
+  const Bytes last = "GET /echo HTTP/1.1\r\nConnection: close\r\n" + host + "\r\n";
+  for (const Duration pause : {1s, 3s}) EXPECT_THAT(raw({poll, last}, pause), HasSubstr("GET /echo"));
+  EXPECT_EQ(gone, (std::vector{true, false, false}));
 }
 
 TEST_F(HttpTest, ANewConnectionTakesThePlaceOfTheOneIdleForLongest) {

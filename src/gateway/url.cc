@@ -39,6 +39,13 @@ static std::optional<boost::urls::ipv6_address> as_ipv6(std::string_view text) {
   return std::nullopt;
 }
 
+std::string ip_address_bytes(std::string_view text) {
+  const std::optional<boost::urls::ipv6_address> address = as_ipv6(text);
+  if (!address) return "";
+  const auto bytes = address->to_bytes();
+  return {text.contains(':') ? bytes.begin() : bytes.end() - 4, bytes.end()};
+}
+
 bool is_same_ip_address(std::string_view one, std::string_view other) {
   const auto parsed = as_ipv6(one);
   return parsed ? parsed == as_ipv6(other) : one == other;

@@ -19,6 +19,9 @@ struct Url {
 /// Of http and https. Errors: invalid_argument, in words that do not repeat the text, which may hold a key.
 Result<Url> parse_url(std::string_view text);
 
+/// 4 or 16 of a literal IP address; none if the text is no such address.
+std::string ip_address_bytes(std::string_view text);
+
 /// Whether two literal IP addresses are the same, however each is written: ::ffff:127.0.0.1 is 127.0.0.1.
 bool is_same_ip_address(std::string_view one, std::string_view other);
 
