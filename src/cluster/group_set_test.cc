@@ -215,6 +215,21 @@ TEST(GroupSet, CreatesEachGroupOnceAtItsFirstUseAndSpreadsThem) {
   EXPECT_EQ(cluster.verify(), Words());
 }
 
+TEST(GroupSet, TheGroupOfANodeWorksWithoutTheOthersAndHandsOverLater) {
+  Shape shape;
+  shape.set.has_node_groups = true;
+  Cluster cluster(shape);
+  const uint32_t own = cluster.set(0).group_on(NodeId{2});
+  ASSERT_TRUE(cluster.tell(0, 0, fmt::format("pass {} say first", own)));
+  EXPECT_EQ(cluster.finish(cluster.start_waiting(2, own, "first")).value(), "first");
+  EXPECT_EQ(cluster.node(0).info(own).replicas, std::vector{NodeId{2}});
+  cluster.simulation.run_for(1s);
+  for (const size_t other : {0, 2}) cluster.machine(other).crash(sim::Crash::kill);
+  EXPECT_TRUE(cluster.tell(1, own, "pass 0 say alone"));
+  cluster.start_all();
+  EXPECT_EQ(cluster.finish(cluster.start_waiting(0, 0, "alone")).value(), "alone");
+}
+
 TEST(GroupSet, VerifyFindsAReplicaThatDiffers) {
   Cluster cluster;
   cluster.prepare(1);
