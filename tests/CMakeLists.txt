@@ -258,6 +258,12 @@ add_test(NAME extra.librdkafka CONFIGURATIONS extra COMMAND /usr/bin/python3 tes
 # Runs where ASTERISM_PIKA names a checkout of pika.
 add_test(NAME extra.pika CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/extra/drivers/pika_suite.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+# Runs where ASTERISM_LOCALSTACK names a checkout of LocalStack.
+add_test(NAME extra.localstack CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/extra/drivers/suite.py localstack
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+add_test(NAME extra.jms CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_jms.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 # Runs where ASTERISM_OLD_DATA names archives of folders that `asterism up` of earlier releases wrote.
 add_test(NAME extra.old_tables CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/extra/test_old_tables.py
@@ -267,8 +273,8 @@ set_tests_properties(extra.old_tables PROPERTIES TIMEOUT 900 LABELS extra RESOUR
 add_test(NAME extra.mappers CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_mappers.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-set_tests_properties(extra.gocql extra.python_driver extra.librdkafka extra.pika extra.mappers PROPERTIES TIMEOUT 3600
-                     LABELS extra RESOURCE_LOCK cluster SKIP_RETURN_CODE 77
+set_tests_properties(extra.gocql extra.python_driver extra.librdkafka extra.pika extra.localstack extra.jms
+                     extra.mappers PROPERTIES TIMEOUT 3600 LABELS extra RESOURCE_LOCK cluster SKIP_RETURN_CODE 77
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
 add_test(NAME extra.newcomer CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_newcomer.py

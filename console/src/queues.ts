@@ -14,6 +14,7 @@ interface Queue {
   message_bytes_ready: number;
   arguments: object;
   consumers: number;
+  state: string;
   message_stats: {publish: number; deliver_get: number};
 }
 interface Binding {
@@ -83,6 +84,7 @@ export class QueuesPage {
         short(Math.max(0, queue.message_stats[key] - (totals.get(name)?.[key] ?? Infinity)) * 1000 / (now - ms));
       // The workers of SQS poll, and are no consumers.
       const waitsInVain = queue.messages_ready > 0 && queue.consumers === 0 && !("x-sqs-CreatedTimestamp" in queue.arguments);
+      if (queue.state === "down") return [name, h("span", {class: "wrong"}, "its node is down"), "", "", "", "", "", ""];
       const delayed = queue.messages_delayed > 0 ? ` (${queue.messages_delayed.toLocaleString("en")} delayed)` : "";
       return [name, queue.messages_ready.toLocaleString("en") + delayed, bytes(queue.message_bytes_ready),
               queue.messages_unacknowledged.toLocaleString("en"),

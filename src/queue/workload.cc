@@ -4,6 +4,7 @@
 
 #include "gateway/workload.h"
 #include "queue/amqp/client.h"
+#include "queue/aws/workload.h"
 #include "queue/message/field_table.h"
 
 namespace asterism::queue {
@@ -219,6 +220,7 @@ class QueueWorkload final : public simulation::Workload {
 
 std::unique_ptr<simulation::Workload> make_queue_workload(simulation::ClientView& cluster, simulation::Verdict& verdict,
                                                           Random& plan) {
+  if (plan.chance(0.4)) return aws::make_workload(cluster, verdict, plan);
   return simulation::make_workload<QueueWorkload>(cluster, verdict, plan);
 }
 

@@ -22,7 +22,7 @@ PURE = [
     r"messaging/groups/(?!coordinator)\w+\.(h|cc)",
     r"messaging/transactions/(transaction|aborted_index)\.(h|cc)",
     r"messaging/kafka/fetch_sessions\.(h|cc)",
-    r"queue/((message|routing|store)/\w+|amqp/(wire|refusal)|admin/json)\.(h|cc)",
+    r"queue/((message|routing|store)/\w+|amqp/(wire|refusal)|admin/json|errors)\.(h|cc)",
     r"queue/(amqp1/(value|sections)|stomp/(frame|headers)|aws/(wire|envelope|filter_policy|queue_attributes))\.(h|cc)",
     r"datastore/(type|value|ordered|literal\w*|number|duration|calendar|varint|row|mutation|schema)\.(h|cc)",
     r"filesystem/(names(_records|_quota|_removed)?|piece_places)\.(h|cc)",

@@ -18,11 +18,12 @@ def endpoint(cluster, node=0):
     return f"http://{cluster.nodes[node]['address']}:{cluster.nodes[node]['sqs']}"
 
 
-def client(service, cluster, node=0, key=("any", "any"), read_timeout=60):
-    """It neither retries nor checks parameters."""
+def client(service, cluster, node=0, key=("any", "any"), read_timeout=60, authority=None):
+    """It neither retries nor checks parameters. With the file of an authority it uses TLS."""
     config = botocore.config.Config(retries={"total_max_attempts": 1}, parameter_validation=False, read_timeout=read_timeout)
-    return boto3.client(service, endpoint_url=endpoint(cluster, node), region_name="eu-west-1", aws_access_key_id=key[0],
-                        aws_secret_access_key=key[1], config=config)
+    url = endpoint(cluster, node).replace("http:", "https:" if authority else "http:")
+    return boto3.client(service, endpoint_url=url, region_name="eu-west-1", aws_access_key_id=key[0],
+                        aws_secret_access_key=key[1], config=config, verify=authority)
 
 
 def code_of(call, **parameters):

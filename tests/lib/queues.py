@@ -77,7 +77,7 @@ def queue_command(cluster, *arguments):
 def connect_amqp1(cluster, node=0, container=None, timeout=30, **options):
     reactor = proton.reactor.Container()
     reactor.container_id = container or reactor.container_id
-    url = f"amqp://{cluster.nodes[node]['address']}:{cluster.nodes[node]['amqp']}"
+    url = f"{'amqps' if 'ssl_domain' in options else 'amqp'}://{cluster.nodes[node]['address']}:{cluster.nodes[node]['amqp']}"
     return proton.utils.BlockingConnection(url, container=reactor, timeout=timeout, **options)
 
 
@@ -91,7 +91,7 @@ class Transactions(proton.handlers.TransactionHandler):
     def on_transaction_declared(self, event):
         self.event = event.transaction
 
-    on_transaction_committed = on_transaction_aborted = on_transaction_declared
+    on_transaction_committed = on_transaction_aborted = on_transaction_commit_failed = on_transaction_declared
 
     def answer(self):
         self.event = None
@@ -112,8 +112,10 @@ class Transactions(proton.handlers.TransactionHandler):
         self.connection.container.process()
 
     def end(self, transaction, commits):
+        """Says whether the server has accepted it."""
         transaction.commit() if commits else transaction.abort()
         self.answer()
+        return transaction._discharge.remote_state == proton.Delivery.ACCEPTED
 
 
 class Stomp(stomp.ConnectionListener):

@@ -213,5 +213,5 @@ def test_a_silent_client_is_dropped_after_two_heartbeats(cluster, here):
 
 def test_another_protocol_is_told_which_is_spoken(cluster):
     with socket.create_connection((cluster.nodes[0]["address"], cluster.nodes[0]["amqp"]), 20) as client:
-        client.sendall(b"AMQP\0\1\0\0")
+        client.sendall(b"AMQP\1\1\x08\0")
         assert client.makefile("rb").read() == b"AMQP\0\0\x09\1"

@@ -64,6 +64,9 @@ def test_outcomes(cluster, connect):
     assert receiver.receive(30).delivery_count == 0
     receiver.close()
     receiver = connection.create_receiver("outcomes", name="again")
+    assert receiver.receive(30).delivery_count == 0, "what was prefetched has not failed"
+    receiver.fetcher.unsettled[0].local.failed = True
+    receiver.release(delivered=True)
     assert receiver.receive(30).delivery_count == 1
     receiver.reject()
     got = dead.receive(30)
@@ -139,6 +142,15 @@ def test_a_transaction_takes_effect_at_its_commit(cluster, connect):
         assert counts(cluster, "output") == (0, 0)
         transactions.end(transaction, commits)
     assert (counts(cluster, "input"), counts(cluster, "output")) == ((0, 0), (1, 0))
+
+
+def test_a_transaction_with_a_refused_message_is_rolled_back(cluster, connect):
+    connection = connect()
+    sender, transactions = connection.create_sender("spoilt"), Transactions(connection)
+    transaction = transactions.begin()
+    for message in Message("fine"), Message("large", properties={"p": "x" * 140_000}):
+        transactions.send(transaction, sender, message)
+    assert not transactions.end(transaction, commits=True) and counts(cluster, "spoilt") == (0, 0)
 
 
 def test_an_answer_comes_from_another_protocol_to_a_temporary_queue(cluster, connect):

@@ -4,7 +4,7 @@ import pika
 import pytest
 
 from aws import client
-from cluster import Cluster, command, wait_until
+from cluster import Cluster, command, nodes_agree, wait_until
 from queues import api, bodies, confirming, next_message, queue_command, refusal
 
 LOCAL = {"x-queue-type": "local"}
@@ -36,7 +36,15 @@ def test_a_local_queue_is_reached_from_any_node_and_goes_on_alone(tmp_path):
             cluster.thaw(node)
         assert next_message(other, "rejected")[2] == b"from afar"
 
+        other.queue_bind("edge", "amq.fanout")
         cluster.kill(1)
+        wait_until(lambda: nodes_agree(cluster), 30, "the news of the death")
+        assert [(queue["name"], queue["state"]) for queue in api(cluster, "GET", "queues").json()] == [
+            ("edge", "down"), ("rejected", "running")]
+        with pytest.raises(pika.exceptions.NackError):
+            other.basic_publish("amq.fanout", "", "refused")
+        saving = command("backup", tmp_path / "saved", "--data", cluster.data, timeout=120)
+        assert "queue edge is local to a node that is down" in saving.stdout + saving.stderr
         cluster.start(1)
         assert command("node", "add", "--data", cluster.data, timeout=180).returncode == 0
         assert queue_command(cluster, "show", "edge")[0]["members"] == ["n2"]

@@ -1,10 +1,13 @@
-"""Other clients than pika, unmodified: amqplib, Celery, and the tools of rabbitmq-c."""
+"""Other clients than pika, unmodified: amqplib, Celery, the tools of rabbitmq-c, the aws command, AWS's newest SDK for
+JavaScript, and rhea."""
 
+import json
 import os
 import pathlib
 import subprocess
 import sys
 
+import aws
 from cluster import OTHER_PORT_OFFSET, ROOT, Cluster
 from npm import install
 from queues import amqp_url
@@ -22,6 +25,21 @@ def output(*arguments, **options):
 def test_amqplib(cluster):
     install(CLIENTS, FOLDER)
     assert output("node", "amqplib.mjs", amqp_url(cluster, 0), amqp_url(cluster, 2), cwd=FOLDER) == "done\n"
+
+
+def test_the_json_form_of_sqs_and_rhea(cluster):
+    install(CLIENTS, FOLDER)
+    assert output("node", "sdk_and_rhea.mjs", aws.endpoint(cluster, 0), cluster.nodes[2]["address"], str(cluster.nodes[2]["amqp"]),
+                  cwd=FOLDER, env={**os.environ, **aws.ENVIRONMENT}) == "done\n"
+
+
+def test_the_aws_command(cluster):
+    def sqs(node, *words):
+        return output("aws", "--endpoint-url", aws.endpoint(cluster, node), "sqs", *words, env={**os.environ, **aws.ENVIRONMENT})
+
+    sqs(0, "create-queue", "--queue-name", "by-command")
+    sqs(0, "send-message", "--queue-url", "by-command", "--message-body", "hello")
+    assert json.loads(sqs(2, "receive-message", "--queue-url", "by-command"))["Messages"][0]["Body"] == "hello"
 
 
 def test_the_tools_of_rabbitmq_c(cluster):

@@ -3,13 +3,11 @@
 import base64
 import concurrent.futures
 import contextlib
-import itertools
 import json
 import os
 import pathlib
 import random
 import subprocess
-import threading
 import time
 
 import amqp
@@ -17,93 +15,12 @@ import pika
 import pytest
 
 from cluster import SMALL_DISK_MB, Cluster, command, peak_resident_mb, wait_until
-from queues import amqp_url, api, confirming, connect, next_message, queue_command, ready, receive
-
-QUEUES = ["red", "green", "blue"]
-
-
-class Shop:
-    """A publisher with confirms, and for each queue a consumer that commits its acknowledgements. Each reconnects."""
-
-    def __init__(self, cluster):
-        self.cluster = cluster
-        self.numbers = itertools.count()
-        self.confirmed = set()
-        self.first_deliveries = {queue: [] for queue in QUEUES}
-        self.perhaps_acknowledged = {queue: set() for queue in QUEUES}
-        self.acknowledged = {queue: set() for queue in QUEUES}
-        self.publishes, self.consumes = threading.Event(), threading.Event()
-
-    def reconnecting(self, goes_on, work, *arguments):
-        while goes_on.is_set():
-            try:
-                with connect(self.cluster, random.randrange(3), heartbeat=2, socket_timeout=2, stack_timeout=3) as connection:
-                    work(connection.channel(), *arguments)
-            except (pika.exceptions.AMQPConnectionError, pika.exceptions.ChannelWrongStateError,
-                    pika.adapters.utils.connection_workflow.AMQPConnectorException):
-                time.sleep(0.05)
-
-    def publish(self, channel):
-        channel.confirm_delivery()
-        while self.publishes.is_set():
-            number = next(self.numbers)
-            channel.basic_publish("amq.fanout", "", str(number), mandatory=True)
-            self.confirmed.add(number)
-
-    def consume(self, channel, queue):
-        channel.basic_qos(prefetch_count=20)
-        channel.tx_select()
-        for method, _, body in channel.consume(queue, inactivity_timeout=0.1):
-            if not self.consumes.is_set():
-                return
-            if method is None:
-                continue
-            number = int(body)
-            assert number not in self.acknowledged[queue], "it has returned after its acknowledgement"
-            if not method.redelivered:
-                self.first_deliveries[queue].append(number)
-            self.perhaps_acknowledged[queue].add(number)
-            channel.basic_ack(method.delivery_tag)
-            channel.tx_commit()
-            self.acknowledged[queue].add(number)
-
-    def run(self, faults):
-        """`faults` gets a function that waits until all clients have done some more."""
-        channel = connect(self.cluster).channel()
-        for queue in QUEUES:
-            channel.queue_declare(queue, durable=True)
-            channel.queue_bind(queue, "amq.fanout")
-        channel.connection.close()
-        self.publishes.set()
-        self.consumes.set()
-        with concurrent.futures.ThreadPoolExecutor(4) as pool:
-            clients = [pool.submit(self.reconnecting, self.publishes, self.publish)]
-            clients += [pool.submit(self.reconnecting, self.consumes, self.consume, queue) for queue in QUEUES]
-
-            def until(condition, what):
-                wait_until(lambda: any(client.done() and client.result() for client in clients) or condition(), 90, what)
-
-            def progress():
-                before = [len(each) for each in self.acknowledged.values()]
-                until(lambda: all(len(each) > old + 50 for each, old in zip(self.acknowledged.values(), before)), "progress")
-
-            try:
-                faults(progress)
-                self.publishes.clear()
-                clients[0].result()
-                until(lambda: all(self.confirmed <= each for each in self.perhaps_acknowledged.values()), "the last message")
-            finally:
-                self.publishes.clear()
-                self.consumes.clear()
-        for numbers in self.first_deliveries.values():
-            assert len(numbers) == len(set(numbers)), "a message has come again, unmarked"
-            in_order = [number for number in numbers if number in self.confirmed]
-            assert in_order == sorted(in_order)
-        print(json.dumps({"confirmed": len(self.confirmed), "sent": next(self.numbers)}))
+from queues import STOMP_PORT, amqp_url, api, confirming, connect, next_message, queue_command, ready, receive
+from shop import Shop
 
 
 def test_nothing_is_lost_or_repeated_while_nodes_are_killed(tmp_path):
-    with Cluster(tmp_path / "data") as cluster:
+    with Cluster(tmp_path / "data", stomp_port=STOMP_PORT) as cluster:
         def faults(progress):
             for node in 0, 1, 2, 0, 1, 2:
                 progress()
@@ -124,7 +41,7 @@ def test_nothing_is_lost_or_repeated_while_nodes_are_killed(tmp_path):
 
 
 def test_nothing_is_lost_or_repeated_while_members_change(tmp_path):
-    with Cluster(tmp_path / "data") as cluster:
+    with Cluster(tmp_path / "data", stomp_port=STOMP_PORT) as cluster:
         def faults(progress):
             for change in ["add"], ["decommission", "n1"]:
                 progress()

@@ -64,6 +64,11 @@ def test_a_fifo_topic_keeps_groups_and_drops_duplicates(sns, sqs):
     assert len(sns.publish_batch(TopicArn=topic, PublishBatchRequestEntries=batch)["Successful"]) == 4
     assert queue.bodies(MaxNumberOfMessages=2) == ["a", "b"] and queue.bodies() == [] and queue.counts() == [1, 2, 0]
     assert code_of(sns.publish, TopicArn=topic, Message="x", MessageGroupId="g") == "InvalidParameter"
+    other = sns.create_topic(Name="other.fifo", Attributes={"FifoTopic": "true", "FifoThroughputScope": "MessageGroup"})["TopicArn"]
+    subscribe(sns, other, queue, RawMessageDelivery=True)
+    for group in "xyx":
+        sns.publish(TopicArn=other, Message=group, MessageGroupId=group, MessageDeduplicationId="a")
+    assert queue.bodies() == ["x", "y"]
 
 
 def test_topics_keep_attributes_and_tags_and_refuse_what_is_absent(sns, sqs):

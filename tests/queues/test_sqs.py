@@ -45,8 +45,17 @@ def test_a_message_comes_with_its_attributes_and_digests(sqs, other):
     again = queue.next(MessageAttributeNames=["si.*"])
     assert list(again["MessageAttributes"]) == ["size"] and again["Attributes"]["ApproximateReceiveCount"] == "2"
     assert again["Attributes"]["ApproximateFirstReceiveTimestamp"] == got["Attributes"]["ApproximateFirstReceiveTimestamp"]
+    assert code_of(queue.change_message_visibility, ReceiptHandle=got["ReceiptHandle"], VisibilityTimeout=0) == "InvalidParameterValue"
     queue.delete_message(ReceiptHandle=got["ReceiptHandle"])
     assert queue.counts() == [0, 0, 0]
+
+
+def test_the_long_poll_of_a_worker_that_has_gone_takes_nothing(cluster, sqs):
+    queue = Queue(sqs, "deserted")
+    with pytest.raises(requests.ReadTimeout):
+        requests.post(queue.url, data={"Action": "ReceiveMessage", "WaitTimeSeconds": 20}, timeout=0.3)
+    queue.send_message(MessageBody="x")
+    assert queue.next()["Attributes"]["ApproximateReceiveCount"] == "1"
 
 
 def test_delays_visibility_and_long_polls_take_their_times(sqs, other):
@@ -99,7 +108,9 @@ def test_dead_letters_move_and_are_moved_back(sqs, other):
 
     assert act("StartMessageMoveTask")["TaskHandle"]
     wait_until(lambda: act("ListMessageMoveTasks")["Results"][0]["Status"] == "COMPLETED", 30, "the task")
-    assert dead.counts() == [0, 0, 0] and work.next()["Attributes"]["ApproximateReceiveCount"] == "1"
+    assert dead.counts() == [0, 0, 0] and work.counts() == [1, 0, 0]
+    back = work.next()
+    assert back["Attributes"]["ApproximateReceiveCount"] == "1" and back["MessageId"] != sent["MessageId"]
     dead.delete_queue()
     assert [work.bodies() for _ in range(3)] == [["poison"]] * 3
 
@@ -187,6 +198,22 @@ def test_amqp_and_sqs_share_their_queues(cluster, sqs):
     assert (body, properties.headers, properties.message_id) == (b"back", {"size": 3}, sent["MessageId"])
     channel.queue_declare("private", exclusive=True)
     assert code_of(sqs.get_queue_url, QueueName="private") == "AWS.SimpleQueueService.NonExistentQueue"
+
+
+def test_a_redrive_policy_holds_for_consumers_of_amqp(cluster, sqs):
+    dead = Queue(sqs, "rejected.fifo", **FIFO)
+    work = Queue(sqs, "rejecting.fifo", RedrivePolicy={"deadLetterTargetArn": dead.arn, "maxReceiveCount": 2}, **FIFO)
+    channel = confirming(cluster, 1)
+    for body in "ab":
+        work.send_message(MessageBody=body, MessageGroupId="g")
+    for body, requeues in (b"a", True), (b"a", True), (b"b", False):
+        method, _, got = next_message(channel, "rejecting.fifo", auto_ack=False)
+        assert got == body
+        channel.basic_reject(method.delivery_tag, requeue=requeues)
+    wait_until(lambda: dead.counts() == [2, 0, 0], 30, "the dead letters")
+    first, second = dead.receive()
+    assert (first["Body"], second["Body"]) == ("a", "b")
+    assert first["Attributes"]["SequenceNumber"] < second["Attributes"]["SequenceNumber"]
 
 
 def test_curl_can_ask_and_a_page_from_elsewhere_cannot(cluster, sqs):

@@ -55,7 +55,7 @@ def test_topics_selectors_and_durable_subscriptions(cluster):
     away.call("SUBSCRIBE", **durable)
     away.call("DISCONNECT")
     for land in "fr", "de":
-        publisher.call("SEND", land, destination="/topic/news.sport", land=land)
+        publisher.call("SEND", land, destination="news.sport" if land == "de" else "/topic/news.sport", land=land)
     back = Stomp(cluster, 0, headers={"client-id": "ada"})
     back.call("SUBSCRIBE", **durable)
     assert passing.bodies(1) == [b"de"] and back.bodies(1) == [b"fr"]

@@ -94,10 +94,11 @@ Status list_queues(const QueueOptions& options) {
   std::vector<std::vector<std::string>> rows{{"queue", "vhost", "ready", "unacknowledged", "consumers", "size"}};
   for (const json::value& each : queues) {
     const json::object& queue = each.as_object();
-    const auto count = [&](const char* name) { return with_commas(integer_member(queue, name)); };
+    const bool is_down = text_member(queue, "state") == "down";
+    const auto count = [&](const char* name) { return is_down ? "?" : with_commas(integer_member(queue, name)); };
     rows.push_back({text_member(queue, "name"), text_member(queue, "vhost"), count("messages_ready"),
                     count("messages_unacknowledged"), count("consumers"),
-                    size_text(integer_member(queue, "message_bytes_ready"))});
+                    is_down ? "its node is down" : size_text(integer_member(queue, "message_bytes_ready"))});
   }
   print_columns(rows);
   return {};

@@ -196,12 +196,15 @@ Task<Result<bool>> Admin::publish(Bytes vhost, Bytes exchange, const json::objec
   if (broker_.groups.lacks_disk()) co_return has_no_room();
   Session session = session_in(vhost);
   CO_TRY_STATUS(session.check_user_id(properties));
+  CO_TRY_STATUS(properties.check_copies());
   CO_TRY(const Publication publication,
          Publication::of({.exchange = exchange, .routing_key = key, .body = payload}, std::move(properties)));
   const auto receipt = std::make_shared<Receipt>();
   CO_TRY_STATUS(co_await session.publish(publication, receipt));
   CO_TRY_STATUS(co_await session.sender().drain());
-  if (receipt->is_refused) co_return fail(ErrorCode::invalid_argument, "a queue has reached its maximal length");
+  if (receipt->is_refused)
+    co_return fail(ErrorCode::invalid_argument,
+                   "a queue has reached its maximal length, or is local to a node that is down");
   co_return receipt->is_routed;
 }
 
@@ -264,6 +267,8 @@ Task<Result<json::object>> Admin::definitions(Bytes vhost) {
     if ((vhost.empty() || vhost == name) && may_see(queue_resources, name, ""))
       hosts.push_back(json::object{{"name", name}});
   for (const proto::QueueInfo& each : all) {
+    if (each.is_down())
+      CO_TRY_STATUS(co_await queue(each.definition().queue().vhost(), each.definition().queue().name()));
     if (each.definition().owner() == 0) lasting.push_back(queue_json(each, false));
     if (each.definition().owner() != 0) exclusive.insert(key::name(each.definition().queue()));
   }

@@ -27,8 +27,9 @@ std::string words_for(const proto::QueueName& queue) { return "queue " + item_of
 Task<BackupPlan> QueueBackup::plan(Instant deadline) {
   BackupPlan leaders;
   for (const uint32_t group : broker_.groups.known())
-    co_await plan_at_leader(broker_.context.member, broker_.groups.id(group), "queues", "the queues", deadline,
-                            leaders);
+    if (broker_.groups.check_home(group))
+      co_await plan_at_leader(broker_.context.member, broker_.groups.id(group), "queues", "the queues", deadline,
+                              leaders);
   if (!leaders.lacking.empty()) co_return BackupPlan{.lacking = std::move(leaders.lacking)};
   if (leaders.parts.empty() && !admin_.topology().was_changed()) co_return BackupPlan();
   co_return BackupPlan{.parts = {{.name = "queues", .node = broker_.context.self}}};
@@ -39,6 +40,10 @@ Task<Status> QueueBackup::save(std::string, BackupWriter& out) {
   std::set<Bytes> saved;
   for (const proto::QueueInfo& each : queues) {
     if (each.definition().owner() != 0) continue;  // it ends with its connection
+    if (each.is_down()) {
+      out.lacks(words_for(each.definition().queue()) + " is local to a node that is down");
+      continue;
+    }
     CO_TRY_STATUS(co_await save_queue(each.definition(), out));
     saved.insert(key::name(each.definition().queue()));
   }

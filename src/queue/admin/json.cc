@@ -89,7 +89,7 @@ json::object queue_json(const proto::QueueInfo& queue, bool with_state) {
   const proto::QueueState& state = queue.state();
   object["type"] = std::move(named);
   object["exclusive"] = definition.owner() != 0;
-  object["state"] = "running";
+  object["state"] = queue.is_down() ? "down" : "running";
   object["messages"] = state.ready() + state.unacknowledged() + count_in(state, proto::Schedule::DELAYED);
   object["messages_delayed"] = count_in(state, proto::Schedule::DELAYED);
   object["messages_ready"] = state.ready();

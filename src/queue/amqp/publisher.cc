@@ -60,6 +60,7 @@ Task<Verdict> Publisher::send(const Bytes& reply_address) {
   uncount_unsent(message.properties.size() + message.body.size());
   CO_TRY(Properties properties, Properties::decode(message.properties));
   CO_TRY_STATUS(link_.session.check_user_id(properties));
+  CO_TRY_STATUS(properties.check_copies());
   if (properties.reply_to == DirectReplies::queue) {
     if (reply_address.empty()) co_return refuse(ReplyCode::precondition_failed, "fast reply consumer does not exist");
     properties.reply_to = reply_address;

@@ -1,7 +1,7 @@
 #include "queue/amqp/refusal.h"
 
 #include "base/utf8.h"
-#include "queue/broker/errors.h"
+#include "queue/errors.h"
 
 namespace asterism::queue::amqp {
 

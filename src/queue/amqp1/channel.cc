@@ -125,13 +125,18 @@ Task<Status> Channel::transfer(const Items& fields, BytesView payload) {
   const uint32_t handle = fields[0].count().value_or(UINT32_MAX);
   if (!links_.contains(handle) || links_.at(handle).outgoing) co_return is_unattached();
   const std::shared_ptr<IncomingLink> link = links_.at(handle).incoming;
-  if (!link) co_return Status();
+  if (!link) {
+    peer_.spoil(transaction_in(fields[7]), {ErrorCode::not_found, "a message was sent on a link that is detached"});
+    co_return Status();
+  }
   const Result<std::optional<BytesView>> whole = link->add(fields, payload);
+  if (!whole) peer_.spoil(link->transaction(), whole.error());
   if (!whole) co_return co_await refuse_link(handle, whole.error());
   if (link->delivery_count - link->credit_given_at >= IncomingLink::credit / 2) send_flow(handle);
   if (!*whole) co_return Status();
   const Instant began = peer_.broker.context.executor.now();
   IncomingLink::Taken taken = co_await link->take(**whole);
+  if (!taken.state) peer_.spoil(link->transaction(), taken.state.error());
   if (!taken.state && !is_refusal(taken.state.error())) co_return fail(taken.state.error());
   // The client expects no disposition, and would not learn of it otherwise.
   if (!taken.state && taken.is_settled) co_return co_await refuse_link(handle, taken.state.error());
@@ -204,14 +209,15 @@ void Channel::pay_settlements() {
 }
 
 /// Returns the link, of which only the handle stays in use.
-Channel::Link Channel::stop(uint32_t handle) {
+Channel::Link Channel::stop(uint32_t handle, bool is_orderly) {
   Link link = std::exchange(links_.at(handle), {});
   if (!link.outgoing) return link;
   if (sending_.handle == handle) sending_ = {};
+  const Sender::Settlement kind = is_orderly ? Settle::GIVE_BACK : Settle::REQUEUE;
   link.outgoing->stop([&] {
     for (auto each = unsettled_.begin(); each != unsettled_.end();) {
       const auto& [delivery, its_handle] = each->second;
-      if (its_handle == handle) peer_.session.sender().settle(*delivery.holder, delivery.number, Settle::REQUEUE);
+      if (its_handle == handle) peer_.session.sender().settle(*delivery.holder, delivery.number, kind);
       each = its_handle == handle ? unsettled_.erase(each) : std::next(each);
     }
   });
@@ -219,7 +225,7 @@ Channel::Link Channel::stop(uint32_t handle) {
 }
 
 Task<Status> Channel::end_link(uint32_t handle, bool is_closed) {
-  const Link link = stop(handle);
+  const Link link = stop(handle, true);
   if (link.incoming) co_return co_await link.incoming->detach();
   if (link.outgoing) co_return co_await link.outgoing->detach(is_closed);
   co_return Status();
@@ -250,9 +256,9 @@ Task<Status> Channel::detach(const Items& fields) {
   co_return Status();
 }
 
-Task<void> Channel::end() {
+Task<void> Channel::end(bool is_orderly) {
   std::vector<Link> stopped;
-  for (const auto& [handle, link] : links_) stopped.push_back(stop(handle));
+  for (const auto& [handle, link] : links_) stopped.push_back(stop(handle, is_orderly));
   for (const Link& link : stopped) {
     if (link.incoming) (void)co_await link.incoming->detach();
     if (link.outgoing) (void)co_await link.outgoing->detach(false);

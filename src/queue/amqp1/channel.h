@@ -19,8 +19,9 @@ class Channel {
 
   /// Any but begin and end.
   Task<Status> take(const Frame& frame);
-  /// Detaches all links, and requeues what the client has.
-  Task<void> end();
+  /// Detaches all links, and requeues what the client has. That counts as failed unless the client has ended in order,
+  /// since most of it was only prefetched.
+  Task<void> end(bool is_orderly);
   /// Settles the messages that have their outcomes, in order.
   void answer();
   /// The client waits to hear that its dispositions are stored.
@@ -58,7 +59,7 @@ class Channel {
   Task<Status> transfer(const Items& fields, BytesView payload);
   Status disposition(const Items& fields);
   Task<Status> detach(const Items& fields);
-  Link stop(uint32_t handle);
+  Link stop(uint32_t handle, bool is_orderly);
   Task<Status> end_link(uint32_t handle, bool is_closed);
   Task<Status> refuse_link(uint32_t handle, Error why);
   bool can_serve(const Link& link) const;

@@ -116,7 +116,7 @@ class Connection {
     const bool owes_close = has_ended_ && !peer_.is_closing;
     peer_.is_closing = true;
     tasks_.cancel();
-    for (const auto& [number, channel] : channels_) co_await channel->end();
+    for (const auto& [number, channel] : channels_) co_await channel->end(owes_close);
     co_await session_.close();
     // For messages that were sent settled, this is the only word that they are stored.
     const Status& stored = session_.sender().failure();
@@ -164,7 +164,7 @@ class Connection {
       if (peer_.pipeline.closed()) co_return fail(ErrorCode::closed, "the client has gone");
     }
     if (type != Type::end) co_return co_await found->second->take(frame);
-    co_await found->second->end();
+    co_await found->second->end(true);
     CO_TRY_STATUS(co_await session_.sender().drain());
     found->second->answer();
     channels_.erase(found);

@@ -14,22 +14,23 @@ Task<Result<Bytes>> IncomingLink::attach(Value target) {
         {make::symbols({"amqp:local-transactions", "amqp:multi-txns-per-ssn", "amqp:multi-ssns-per-txn"})});
   const Items fields = target.items();
   const BytesView address = fields[0].bytes().value_or("");
-  const bool is_topic = names_topic(fields[6]), is_dynamic = fields[4].flag() == true;
+  const Destination::Kind kind = kind_named_by(fields[6]);
+  const bool is_dynamic = fields[4].flag() == true;
   if (!is_dynamic && address.empty()) co_return target.is_null() ? make::list(Type::target, {}) : Bytes(target.encoded);
   if (!is_dynamic) {
-    CO_TRY(destination_, Destination::parse(address, is_topic));
+    CO_TRY(const Destination named, Destination::parse(address, kind));
+    peer_.destinations.forget_all();
+    CO_TRY(destination_, co_await peer_.destinations.resolve(named, Permission::write));
     CO_TRY_STATUS(co_await peer_.session.check_publish(
         {.exchange = destination_->exchange, .routing_keys = {destination_->key}}));
-    peer_.destinations.forget_all();
-    CO_TRY_STATUS(co_await peer_.destinations.ensure(*destination_));
     co_return Bytes(target.encoded);
   }
   Bytes name = fmt::format("amq.gen-topic-{:016x}", peer_.broker.context.random.next());
-  if (!is_topic) {
+  if (kind != Destination::Kind::topic) {
     CO_TRY(name, co_await peer_.destinations.make_temporary_queue());
     is_temporary_ = true;
   }
-  CO_TRY(destination_, Destination::parse(name, is_topic));
+  CO_TRY(destination_, Destination::parse(name, kind));
   std::vector<Bytes> answer = fields.encodings();
   answer[0] = make::string(name);
   co_return make::list(Type::target, answer);
@@ -42,10 +43,10 @@ Result<std::optional<BytesView>> IncomingLink::add(const Items& transfer, BytesV
     is_settled_ = false;
     transaction_.reset();
     ++delivery_count;
-    if (transfer[3].count() > 0) return fail(ErrorCode::unsupported, "only the message format 0 is supported");
   }
   is_settled_ |= transfer[4].flag() == true;
-  if (transfer[7].type == Type::transactional_state) transaction_ = transfer[7].items()[0].bytes().value_or("");
+  if (transfer[7].type == Type::transactional_state) transaction_ = transaction_in(transfer[7]);
+  if (transfer[3].count() > 0) return fail(ErrorCode::unsupported, "only the message format 0 is supported");
   const bool is_aborted = transfer[9].flag() == true;
   is_arriving_ = transfer[5].flag() == true && !is_aborted;
   if (is_aborted) return std::nullopt;
@@ -71,9 +72,14 @@ Task<IncomingLink::Taken> IncomingLink::take(BytesView payload) {
 
 Task<Status> IncomingLink::publish(BytesView payload, Taken& taken) {
   CO_TRY(Arrived arrived, Arrived::decode(payload, peer_.broker.context.clock.wall_now()));
-  CO_TRY(const Destination destination,
-         destination_ ? *destination_ : Destination::parse(arrived.to, arrived.is_to_topic));
-  if (!peer_.destinations.is_known(destination)) CO_TRY_STATUS(co_await peer_.destinations.ensure(destination));
+  using enum Destination::Kind;
+  CO_TRY(Destination destination, destination_ ? *destination_
+                                               : Destination::parse(arrived.to, !arrived.is_to_topic   ? either
+                                                                                : *arrived.is_to_topic ? topic
+                                                                                                       : queue));
+  if (!peer_.destinations.is_known(destination)) {
+    CO_TRY(destination, co_await peer_.destinations.resolve(destination, Permission::write));
+  }
   CO_TRY_STATUS(peer_.session.check_user_id(arrived.properties));
   if (!destination.is_queue()) {
     if (!arrived.properties.headers) arrived.properties.headers.emplace();

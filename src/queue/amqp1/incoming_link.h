@@ -30,6 +30,8 @@ class IncomingLink {
   /// None unless the delivery is whole. The payload is valid until the next call. Errors end the link: too_large.
   Result<std::optional<BytesView>> add(const Items& transfer, BytesView payload);
   Task<Taken> take(BytesView payload);
+  /// Of the latest delivery.
+  const std::optional<Bytes>& transaction() const { return transaction_; }
   /// Rolls its transactions back, and deletes its temporary queue.
   Task<Status> detach();
 

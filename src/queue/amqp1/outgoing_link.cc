@@ -71,14 +71,14 @@ Task<Result<Bytes>> OutgoingLink::attach(const Items& attach) {
     is_temporary_ = true;
     answer[address] = make::string(queue_);
   }
-  CO_TRY(const Destination source, Destination::parse(is_temporary_ ? queue_ : fields[address].bytes().value_or(""),
-                                                      !is_temporary_ && names_topic(fields[capabilities])));
+  CO_TRY(const Destination named,
+         is_temporary_ ? Destination{.key = queue_}
+                       : Destination::parse(fields[address].bytes().value_or(""), kind_named_by(fields[capabilities])));
+  peer_.destinations.forget_all();
+  CO_TRY(const Destination source, co_await peer_.destinations.resolve(named, Permission::read));
   CO_TRY(const Bytes selector, selector_in(fields[filter], !source.is_queue()));
   if (source.is_queue()) {
     queue_ = source.key;
-    CO_TRY_STATUS(peer_.session.check(Permission::read, queue_resources, queue_));
-    peer_.destinations.forget_all();
-    CO_TRY_STATUS(co_await peer_.destinations.ensure(source));
     if (fields[distribution_mode].bytes() == "copy")
       CO_TRY_STATUS(
           co_await browser_.emplace(peer_.broker.groups).open(queue_name(peer_.session.vhost(), queue_), selector));

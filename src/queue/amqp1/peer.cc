@@ -32,8 +32,15 @@ Bytes error_from(const Error& error, BytesView condition) {
                                   make::string(cut_utf8(to_utf8(words_for_client(error)), description_bytes_max))});
 }
 
-bool names_topic(const Value& capabilities) {
-  return capabilities.has_symbol("topic") || capabilities.has_symbol("temporary-topic");
+Destination::Kind kind_named_by(const Value& capabilities) {
+  if (capabilities.has_symbol("topic") || capabilities.has_symbol("temporary-topic")) return Destination::Kind::topic;
+  const bool is_queue = capabilities.has_symbol("queue") || capabilities.has_symbol("temporary-queue");
+  return is_queue ? Destination::Kind::queue : Destination::Kind::either;
+}
+
+std::optional<Bytes> transaction_in(const Value& state) {
+  if (state.type != Type::transactional_state) return std::nullopt;
+  return Bytes(state.items()[0].bytes().value_or(""));
 }
 
 }  // namespace asterism::queue::amqp1

@@ -18,6 +18,10 @@ struct Peer : ClientLink {
     Frame::append(pipeline.output(), channel, performative, payload);
     pipeline.flush();
   }
+  void spoil(const std::optional<Bytes>& transaction, const Error& why) {
+    if (const auto found = transactions.find(transaction.value_or("")); found != transactions.end())
+      found->second.spoil(why);
+  }
 
   Bytes container;
   size_t frame_max = Frame::bytes_least;
@@ -30,6 +34,8 @@ struct Peer : ClientLink {
 /// The condition follows from the code, unless one is given.
 Bytes error_from(const Error& error, BytesView condition = {});
 /// By the capabilities of a source or a target.
-bool names_topic(const Value& capabilities);
+Destination::Kind kind_named_by(const Value& capabilities);
+/// Of a delivery's state.
+std::optional<Bytes> transaction_in(const Value& state);
 
 }  // namespace asterism::queue::amqp1

@@ -14,7 +14,7 @@ enum class BodyForm : char { data = 'd', string = 's', null = 'n', sections = 'r
 // clang-format off
 enum PropertyField : uint8_t {
   message_id, user_id, to, subject, reply_to, correlation_id, content_type, content_encoding, absolute_expiry_time,
-  creation_time, group_id, property_fields
+  creation_time, group_id, group_sequence, property_fields
 };
 // clang-format on
 
@@ -67,12 +67,14 @@ void read_annotations(const Value& annotations, WallTime now, Arrived& arrived) 
     const int64_t number = std::clamp<int64_t>(pairs[i + 1].integer().value_or(0), 0, INT64_MAX / 4000);
     // Odd numbers are topics and temporary topics.
     if (pairs[i].bytes() == "x-opt-jms-dest") arrived.is_to_topic = number % 2 == 1;
+    if (pairs[i].bytes() == "x-opt-jms-reply-to") arrived.replies_to_topic = number % 2 == 1;
     if (pairs[i].bytes() == "x-opt-delivery-time") arrived.message.due_us = number * 1000;
     if (pairs[i].bytes() == "x-opt-delivery-delay") arrived.message.due_us = now.us + number * 1000;
   }
 }
 
 void read_properties(const Items& fields, WallTime now, Arrived& arrived) {
+  constexpr BytesView topic_prefix = "/topic/";
   Properties& properties = arrived.properties;
   properties.message_id = short_text(fields[message_id]);
   if (fields[user_id].bytes() > "") properties.user_id = Bytes(fields[user_id].content.substr(0, UINT8_MAX));
@@ -87,6 +89,16 @@ void read_properties(const Items& fields, WallTime now, Arrived& arrived) {
     properties.timestamp = *ms / 1000;
     add_header(properties, timestamp_header, Field::of_integer(*ms));
   }
+  if (!properties.correlation_id && fields[correlation_id].bytes())
+    add_header(properties, long_correlation_header, Field::of_text(fields[correlation_id].content));
+  if (!properties.type && fields[subject].bytes())
+    add_header(properties, long_type_header, Field::of_text(fields[subject].content));
+  if (const auto number = fields[group_sequence].count())
+    add_header(properties, group_sequence_header, Field::of_integer(*number));
+  // Other protocols have no other way to tell it from a queue.
+  const bool is_bare = properties.reply_to && !properties.reply_to->contains('/') &&
+                       properties.reply_to->size() + topic_prefix.size() <= UINT8_MAX;
+  if (arrived.replies_to_topic && is_bare) properties.reply_to->insert(0, topic_prefix);
   arrived.to = fields[to].bytes().value_or("");
   arrived.message.group = fields[group_id].bytes().value_or("");
 }
@@ -95,8 +107,7 @@ void read_application_properties(const Items& pairs, Arrived& arrived) {
   for (size_t i = 0; i < pairs.size(); i += 2) {
     const std::optional<Bytes> name = short_text(pairs[i]);
     if (name == deduplication_header) arrived.message.deduplication_id = pairs[i + 1].bytes().value_or("");
-    // These two would route it.
-    if (name && name != "CC" && name != "BCC") add_header(arrived.properties, *name, field_from(pairs[i + 1]));
+    if (name) add_header(arrived.properties, *name, field_from(pairs[i + 1]));
   }
 }
 
@@ -115,7 +126,7 @@ Bytes translated(const Message& message, const Properties& properties) {
   fields[correlation_id] = optional_string(properties.correlation_id);
   fields[content_type] = optional_symbol(properties.content_type);
   fields[content_encoding] = optional_symbol(properties.content_encoding);
-  if (properties.timestamp) fields[creation_time] = make::timestamp(static_cast<int64_t>(*properties.timestamp * 1000));
+  if (const auto ms = properties.timestamp_ms()) fields[creation_time] = make::timestamp(*ms);
   if (!message.group.empty()) fields[group_id] = make::string(to_utf8(message.group));
   const std::vector<Bytes> annotations{make::symbol("x-exchange"),         make::string(to_utf8(message.exchange)),
                                        make::symbol("x-routing-key"),      make::string(to_utf8(message.routing_key)),

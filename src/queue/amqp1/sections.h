@@ -15,7 +15,8 @@ struct Arrived {
   Bytes envelope{};
   // For a link without an address.
   BytesView to{};
-  bool is_to_topic = false;
+  std::optional<bool> is_to_topic{};
+  bool replies_to_topic = false;
 
   /// Errors: corrupt.
   static Result<Arrived> decode(BytesView payload, WallTime now);

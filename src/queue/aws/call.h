@@ -64,6 +64,7 @@ struct Call {
   std::string region, origin;  // "http://127.0.0.1:4566"
   Bytes path, trace_header;
   Instant began;
+  const std::function<bool()>& has_client_gone;
 };
 
 struct Action {

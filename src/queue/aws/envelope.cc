@@ -29,6 +29,16 @@ std::optional<double> number_in(BytesView text) {
   return error == std::errc() && end == text.end() && std::isfinite(number) ? std::optional(number) : std::nullopt;
 }
 
+bool is_number_of_sqs(BytesView text) {
+  const std::optional<double> number = number_in(text);
+  const BytesView mantissa = text.substr(0, text.find_first_of("eE"));
+  const size_t first = mantissa.find_first_of("123456789");
+  if (!number || first == BytesView::npos) return number.has_value();
+  const auto digits =
+      std::ranges::count_if(mantissa.substr(first, mantissa.find_last_of("123456789") + 1 - first), is_digit);
+  return digits <= 38 && std::abs(*number) >= 1e-128 && std::abs(*number) <= 1e126;
+}
+
 /// Empty if it is valid.
 std::string problem_of_name(BytesView name) {
   // Letters begin behind U+00BF.
@@ -74,7 +84,7 @@ std::string read_value(const Parameters& given, bool is_sns, Attribute& attribut
   if (is_binary(attribute))
     return from_base64(value, *attribute.mutable_value(), SIZE_MAX) ? "" : subject + " is not base64.";
   if (!is_xml_text(value)) return subject + " contains invalid binary characters.";
-  if (base == "Number" && !number_in(value))
+  if (base == "Number" && attribute.type() != "Number.Array" && !is_number_of_sqs(value))
     return fmt::format("Can't cast the value of message (user) attribute '{}' to a number.", attribute.name());
   attribute.set_value(Bytes(value));
   return "";
@@ -87,7 +97,8 @@ Field header_of(const Attribute& attribute) {
   int64_t whole = 0;
   const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), whole);
   if (error == std::errc() && end == value.data() + value.size()) return Field::of_integer(whole);
-  return Field::of_real(number_in(value).value_or(0));
+  const std::optional<double> real = number_in(value);
+  return real ? Field::of_real(*real) : Field::of_text(value);
 }
 
 /// Passes over what SQS could not have sent.
@@ -177,9 +188,7 @@ Bytes encode_with_envelope(Message message, BytesView message_id, const proto::S
   size_t bytes = 0;
   for (const Attribute& each : envelope.attributes()) {
     bytes += each.ByteSizeLong();
-    // These two would route a dead letter.
-    const bool can_be_header = each.name().size() <= name_bytes_max && each.name() != "CC" && each.name() != "BCC";
-    if (!can_be_header || bytes > properties_bytes_max / 2) continue;
+    if (each.name().size() > name_bytes_max || bytes > properties_bytes_max / 2) continue;
     if (!properties.headers) properties.headers.emplace();
     properties.headers->entries.emplace_back(each.name(), header_of(each));
   }

@@ -1,11 +1,10 @@
 #include "queue/aws/filter_policy.h"
 
-#include <arpa/inet.h>
-
 #include <boost/json.hpp>
 #include <charconv>
 
 #include "base/ascii.h"
+#include "gateway/url.h"
 
 namespace asterism::queue::aws {
 
@@ -20,13 +19,6 @@ std::unexpected<Error> bad_policy(fmt::format_string<Args...> format, Args&&... 
   return fail(ErrorCode::invalid_argument, format, std::forward<Args>(args)...);
 }
 
-/// 4 or 16 bytes; none if it is no address.
-Bytes ip_address_in(BytesView text) {
-  Bytes address(text.contains(':') ? 16 : 4, '\0');
-  return inet_pton(text.contains(':') ? AF_INET6 : AF_INET, Bytes(text).c_str(), address.data()) == 1 ? address
-                                                                                                      : Bytes();
-}
-
 Result<bool> matches_cidr(BytesView range, const json::value& value) {
   if (std::ranges::count(range, '/') != 1) return bad_policy("Malformed CIDR, one '/' required");
   const BytesView host = range.substr(0, range.find('/')), digits = range.substr(host.size() + 1);
@@ -34,9 +26,9 @@ Result<bool> matches_cidr(BytesView range, const json::value& value) {
   if (const auto [end, error] = std::from_chars(digits.begin(), digits.end(), bits);
       error != std::errc() || end != digits.end())
     return bad_policy("Malformed CIDR, mask bits must be an integer");
-  const Bytes network = ip_address_in(host);
+  const Bytes network = ip_address_bytes(host);
   if (network.empty() || bits > network.size() * 8) return bad_policy("Nonstandard IP address: {}", host);
-  const Bytes address = value.is_string() ? ip_address_in(value.get_string()) : Bytes();
+  const Bytes address = value.is_string() ? ip_address_bytes(value.get_string()) : Bytes();
   if (address.size() != network.size()) return false;
   for (size_t bit = 0; bit < bits; ++bit)
     if (((address[bit / 8] ^ network[bit / 8]) & 0x80 >> bit % 8) != 0) return false;

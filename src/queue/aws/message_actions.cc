@@ -231,7 +231,8 @@ json::object system_attributes(const Call& call, const KnownQueue& queue, const 
   };
   const proto::SqsEnvelope& envelope = opened.envelope;
   add("SenderId", envelope.sender().empty() ? Bytes(account) : envelope.sender());
-  add("SentTimestamp", std::to_string((envelope.sent_us() != 0 ? envelope.sent_us() : leased.arrival_us()) / 1000));
+  add("SentTimestamp",
+      std::to_string((envelope.sent_us() != 0 ? envelope.sent_us() : leased.handle().arrival_us()) / 1000));
   add("ApproximateReceiveCount", std::to_string(leased.handle().deliveries()));
   add("ApproximateFirstReceiveTimestamp", std::to_string(leased.first_leased_us() / 1000));
   add("MessageGroupId", envelope.group());
@@ -239,15 +240,20 @@ json::object system_attributes(const Call& call, const KnownQueue& queue, const 
   if (!opened.died_in.empty()) add("DeadLetterQueueSourceArn", arn_of("sqs", call.region, opened.died_in));
   if (!is_fifo(queue.name().name())) return chosen;
   add("MessageDeduplicationId", envelope.deduplication_id());
-  add("SequenceNumber", sequence_number(leased.arrival_us()));
+  add("SequenceNumber", sequence_number(leased.handle().arrival_us()));
   return chosen;
+}
+
+/// For a message of another protocol.
+std::string id_by_place(const KnownQueue& queue, const proto::Handle& handle) {
+  const Bytes place = key::message(queue.name().id(), handle.place()) + queue.name().name();
+  return uuid_of(xxh3(place, handle.arrival_us()), xxh3(place, ~handle.arrival_us()));
 }
 
 Checked<json::object> message_json(const Call& call, const KnownQueue& queue, const proto::Leased& leased) {
   TRY(const Opened opened, Opened::from(leased.message()));
-  const Bytes place = key::message(queue.name().id(), leased.handle().place()) + queue.name().name();
   json::object message;
-  message["MessageId"] = opened.message_id ? *opened.message_id : uuid_of(xxh3(place), xxh3(place, 1));
+  message["MessageId"] = opened.message_id ? *opened.message_id : id_by_place(queue, leased.handle());
   message["ReceiptHandle"] = receipt_handle(queue, leased.handle());
   message["MD5OfBody"] = to_hex(md5(opened.body));
   message["Body"] = opened.body;
@@ -324,8 +330,11 @@ Task<Answer> receive_from(Call& call, KnownQueue& queue) {
   json::array messages;
   // The messages of an earlier attempt are not ready.
   for (bool must_try = !wanted.attempt().empty(); messages.empty(); must_try = false) {
+    // A message that nobody gets would be invisible for its timeout.
+    const bool may_wait = queue.expected == 0 && deadline > call.began;
+    if (may_wait && call.has_client_gone()) break;
     CO_TRY(const bool are_expected, must_try ? Result<bool>(true) : co_await expect_messages(broker, queue, deadline));
-    if (!are_expected) break;
+    if (!are_expected || (may_wait && call.has_client_gone())) break;
     queue.expected -= std::min<uint64_t>(queue.expected, wanted.most());
     CO_TRY(const proto::Outcome outcome, co_await lease_messages(call, queue, command));
     queue.expected = outcome.ready();
@@ -333,7 +342,8 @@ Task<Answer> receive_from(Call& call, KnownQueue& queue) {
       CO_TRY(json::object message, message_json(call, queue, each));
       messages.push_back(std::move(message));
     }
-    if (broker.context.executor.now() >= deadline) break;
+    // Dead or expired messages may have used up the command's steps.
+    if (broker.context.executor.now() >= deadline + (outcome.ready() > 0 ? 2s : 0s)) break;
   }
   broker.delivered += messages.size();
   json::object answer;

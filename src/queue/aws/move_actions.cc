@@ -149,6 +149,14 @@ class MoveTask {
     TRY_STATUS(session_.check(Permission::write, queue_resources, target));
     std::erase_if(headers.entries,
                   [](const auto& each) { return each.first.starts_with("x-") && each.first.contains("death"); });
+    // As in AWS it is a new message.
+    Bytes sealed;
+    if (message.envelope.starts_with(Message::sqs_envelope)) {
+      TRY(auto envelope, parsed<proto::SqsEnvelope>(message.envelope.substr(1)));
+      envelope.set_sent_us(endpoint_.now().us);
+      message.envelope = sealed = Message::sqs_envelope + envelope.SerializeAsString();
+      properties.message_id = endpoint_.new_uuid();
+    }
     const Bytes encoded = properties.encode();
     message.properties = encoded;
     message.routing_key = target;

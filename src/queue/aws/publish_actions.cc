@@ -18,6 +18,7 @@ struct Notification {
   Bytes text{};  // for queues
   std::optional<BytesView> subject{};
   proto::SqsEnvelope envelope{};
+  Bytes deduplication_id{};  // for the queues, which may have other topics too
   size_t bytes = 0;
 };
 
@@ -65,6 +66,9 @@ Checked<Notification> notification_in(const Call& call, const Parameters& entry,
   made.envelope.set_trace_header(call.trace_header);
   if (call.session.user()) made.envelope.set_sender(call.session.user()->role());
   if (!is_fifo(topic.name)) return made;
+  const bool is_by_group = sns_attribute(topic.arguments, "FifoThroughputScope") == "MessageGroup";
+  made.deduplication_id = sha256(
+      fmt::format("{} {} {}", topic.name, is_by_group ? made.envelope.group() : "", made.envelope.deduplication_id()));
   call.endpoint.last_sequence_us = std::max(call.endpoint.last_sequence_us + 1, made.envelope.sent_us());
   made.sequence_number = fmt::format("1{:019}", call.endpoint.last_sequence_us);
   return made;
@@ -128,7 +132,7 @@ Bytes message_for(const Call& call, const Notification& notification, const Topi
   const Message message{.exchange = topic.name,
                         .body = body,
                         .group = is_fifo(queue) ? BytesView(envelope.group()) : "",
-                        .deduplication_id = envelope.deduplication_id()};
+                        .deduplication_id = notification.deduplication_id};
   return encode_with_envelope(message, call.endpoint.new_uuid(), envelope);
 }
 

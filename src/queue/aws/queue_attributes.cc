@@ -146,14 +146,21 @@ int64_t QueueAttributes::number(BytesView name) const {
 }
 
 std::optional<Redrive> QueueAttributes::redrive() const {
-  const BytesView stored = text("RedrivePolicy");
-  if (stored.empty() || !check_redrive_policy(stored, queue_)) return std::nullopt;
-  const json::object policy = *document_in(stored);
-  const Parameters members(policy);
-  const BytesView target = *name_in_arn("sqs", *members.text("deadLetterTargetArn"));
+  const BytesView target = text(redrive_queue_attribute), digits = text(receives_max_attribute);
+  Redrive found{.queue = Bytes(target)};
+  std::from_chars(digits.begin(), digits.end(), found.receives_max);
+  return target.empty() ? std::nullopt : std::optional(found);
+}
+
+/// `policy` is checked.
+void QueueAttributes::put_redrive(BytesView policy) {
+  const json::object document = document_in(policy).value_or(json::object());
+  const Parameters members(document);
+  BytesView target = name_in_arn("sqs", members.text("deadLetterTargetArn").value_or("")).value_or("");
   // Its messages would circle without being received.
-  if (target == queue_) return std::nullopt;
-  return Redrive{.queue = Bytes(target), .receives_max = static_cast<uint64_t>(**members.number("maxReceiveCount"))};
+  if (target == queue_) target = "";
+  put(redrive_queue_attribute, target);
+  put(receives_max_attribute, target.empty() ? "" : std::to_string(**members.number("maxReceiveCount")));
 }
 
 bool QueueAttributes::allows_source(BytesView queue) const {
@@ -230,6 +237,7 @@ Checked<void> QueueAttributes::set(const std::vector<std::pair<BytesView, BytesV
   for (const auto& [name, value] : given) {
     TRY(const Bytes checked, check(name, value, creates));
     put(name, checked);
+    if (name == "RedrivePolicy") put_redrive(checked);
   }
   if (text("SqsManagedSseEnabled") == "true" && !text("KmsMasterKeyId").empty())
     return fault(

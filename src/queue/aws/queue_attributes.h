@@ -50,6 +50,7 @@ class QueueAttributes {
 
  private:
   Checked<Bytes> check(BytesView name, BytesView value, bool creates) const;
+  void put_redrive(BytesView policy);
 
   Bytes queue_;
   FieldTable arguments_;

@@ -70,7 +70,8 @@ Task<Answer> serve_action(Endpoint& endpoint, HttpRequest& http, Request& reques
             .origin = (broker.context.clients_tls ? "https://" : "http://") + header("Host"),
             .path = http.path,
             .trace_header = header("X-Amzn-Trace-Id"),
-            .began = began};
+            .began = began,
+            .has_client_gone = http.has_client_gone};
   co_return co_await action->serve(call);
 }
 

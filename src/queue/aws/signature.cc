@@ -1,6 +1,5 @@
 #include "queue/aws/signature.h"
 
-#include <fmt/chrono.h>
 #include <fmt/ranges.h>
 
 #include <ranges>
@@ -113,9 +112,17 @@ Checked<std::string> signer_of(const HttpRequest& request, const AccessState& ac
 }
 
 std::string iso_time(WallTime time, bool is_extended) {
-  const std::tm utc = fmt::gmtime(static_cast<std::time_t>(time.us / 1'000'000));
-  if (is_extended) return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}Z", utc, time.us / 1000 % 1000);
-  return fmt::format("{:%Y%m%dT%H%M%S}Z", utc);
+  const std::chrono::sys_time<std::chrono::milliseconds> at(time.us / 1000 * 1ms);
+  const auto midnight = std::chrono::floor<std::chrono::days>(at);
+  const std::chrono::year_month_day date(midnight);
+  const std::chrono::hh_mm_ss clock(at - midnight);
+  const std::string text = fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}", static_cast<int>(date.year()),
+                                       static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
+                                       clock.hours().count(), clock.minutes().count(), clock.seconds().count());
+  if (is_extended) return fmt::format("{}.{:03}Z", text, clock.subseconds().count());
+  std::string basic = text + 'Z';
+  std::erase_if(basic, [](char c) { return c == '-' || c == ':'; });
+  return basic;
 }
 
 }  // namespace asterism::queue::aws

@@ -9,6 +9,8 @@ namespace asterism::queue::aws {
 
 namespace {
 
+constexpr size_t policy_bytes_max = 15 << 10;
+
 std::unexpected<Fault> no_subscription() {
   return std::unexpected(Fault("NotFound", "Subscription does not exist", 404));
 }
@@ -17,6 +19,7 @@ std::unexpected<Fault> no_subscription() {
 Status set_subscription_attribute(FieldTable& arguments, BytesView name, BytesView value) {
   const auto refuse = [&](const std::string& why) { return fail(ErrorCode::invalid_argument, "{}: {}", name, why); };
   Bytes stored(value);
+  if (value.size() > policy_bytes_max) return refuse(fmt::format("It has more than {} KiB.", policy_bytes_max >> 10));
   if (name == "RawMessageDelivery") {
     stored = folded(value);
     if (stored != "true" && stored != "false")

@@ -93,8 +93,7 @@ Answer sns_page(const Call& call, std::string_view member, json::array items) {
 /// A topic has one subscription for each queue.
 std::string subscription_arn(const Call& call, const Binding& binding) {
   const Bytes both = binding.source + '\0' + binding.destination;
-  return arn_of("sns", call.region,
-                binding.source + ":" + uuid_of(xxh3(both, binding.queue_id), xxh3(both, ~binding.queue_id)));
+  return arn_of("sns", call.region, binding.source + ":" + uuid_of(xxh3(both), xxh3(both, 1)));
 }
 
 }  // namespace asterism::queue::aws

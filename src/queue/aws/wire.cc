@@ -7,6 +7,7 @@
 
 #include "base/ascii.h"
 #include "base/utf8.h"
+#include "queue/errors.h"
 
 namespace asterism::queue::aws {
 
@@ -217,7 +218,7 @@ HttpResponse with_json(int status, const json::object& body) {
 
 }  // namespace
 
-Fault::Fault(Error error) : type("ServiceUnavailable"), message(std::move(error.message)), status(503) {
+Fault::Fault(const Error& error) : type("ServiceUnavailable"), message(words_for_client(error)), status(503) {
   const auto set = [this](std::string_view name, int http_status) {
     std::tie(type, status) = std::pair(name, http_status);
   };

@@ -13,7 +13,7 @@ struct Fault {
   Fault(std::string_view name, std::string text, int http_status = 400)
       : type(name), message(std::move(text)), status(http_status) {}
   /// Not explicit, for TRY.
-  Fault(Error error);  // NOLINT(google-explicit-constructor)
+  Fault(const Error& error);  // NOLINT(google-explicit-constructor)
 
   /// What the query form calls the type, and clients act on.
   std::string code() const;

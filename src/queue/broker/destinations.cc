@@ -34,15 +34,16 @@ FieldTable with_priorities(FieldTable arguments) {
 
 }  // namespace
 
-Result<Destination> Destination::parse(BytesView address, bool is_topic) {
+Result<Destination> Destination::parse(BytesView address, Kind kind) {
   using enum AddressForm::Kind;
-  AddressForm form{.prefix = "", .kind = is_topic ? topic : queue};
+  AddressForm form{.prefix = "", .kind = kind == Kind::topic ? topic : queue};
   for (const AddressForm& each : address_forms)
     if (address.starts_with(each.prefix)) form = each;
   const BytesView rest = address.substr(form.prefix.size());
   Destination found{.exchange = Bytes(form.kind == topic ? topic_exchange : ""),
                     .key = Bytes(rest),
-                    .must_exist = form.kind == existing_queue};
+                    .must_exist = form.kind == existing_queue,
+                    .may_be_topic = form.prefix.empty() && kind == Kind::either};
   if (form.kind == exchange) {
     found.exchange = rest.substr(0, rest.find('/'));
     found.key = rest.substr(std::min(found.exchange.size() + 1, rest.size()));
@@ -72,23 +73,31 @@ Bytes subscription_queue(BytesView client, BytesView name) {
   return client.empty() ? escaped(name) : escaped(client) + "." + escaped(name);
 }
 
-Task<Status> Destinations::ensure(Destination destination, FieldTable arguments) {
-  if (is_known(destination) || DirectReplies::is_address(destination.key)) co_return Status();
-  if (!may_see(session_.user(), queue_resources, session_.vhost(), destination.key))
-    CO_TRY_STATUS(session_.check(Permission::read, queue_resources, destination.key));
-  const auto existing = co_await broker_.groups.describe(queue_name(session_.vhost(), destination.key));
+bool Destinations::has_subscriptions(const Bytes& topic) const {
+  const auto host = broker_.exchanges.topology().vhost(session_.vhost());
+  if (!host) return false;
+  const auto first = (*host)->bindings.lower_bound({.source = Bytes(Destination::topic_exchange), .key = topic});
+  return first != (*host)->bindings.end() && first->source == Destination::topic_exchange && first->key == topic;
+}
+
+Task<Result<Destination>> Destinations::resolve(Destination destination, Permission permission, FieldTable arguments) {
+  if (!destination.is_queue() || DirectReplies::is_address(destination.key)) co_return destination;
+  const proto::QueueName name = queue_name(session_.vhost(), destination.key);
+  const auto existing = co_await broker_.groups.describe(name);
+  const bool is_missing = !existing && existing.error().code == ErrorCode::not_found;
+  if (is_missing && destination.may_be_topic && has_subscriptions(destination.key))
+    co_return Destination{.exchange = Bytes(Destination::topic_exchange), .key = destination.key};
+  CO_TRY_STATUS(session_.check(permission, queue_resources, destination.key));
   if (!existing) {
-    const bool may_make = !destination.must_exist && !destination.key.starts_with("amq.");
-    if (existing.error().code != ErrorCode::not_found || !may_make) co_return fail(existing.error());
+    if (!is_missing || destination.must_exist || destination.key.starts_with("amq.")) co_return fail(existing.error());
     const auto made = co_await session_.declare_queue(
         {.name = destination.key, .durable = true, .arguments = with_priorities(std::move(arguments)).encode()});
     // Another client may have declared it otherwise meanwhile.
-    if (!made && !co_await broker_.groups.describe(queue_name(session_.vhost(), destination.key)))
-      co_return fail(made.error());
+    if (!made && !co_await broker_.groups.describe(name)) co_return fail(made.error());
   }
   if (known_.size() >= known_destinations_max) known_.clear();
-  known_.insert(std::move(destination.key));
-  co_return Status();
+  known_.insert(destination.key);
+  co_return destination;
 }
 
 Task<Result<Bytes>> Destinations::make_temporary_queue() {
@@ -126,7 +135,7 @@ Task<Result<Subscription>> Destinations::find_subscription(Bytes queue) {
   CO_TRY_STATUS(session_.check(Permission::read, queue_resources, queue));
   CO_TRY(const proto::QueueInfo info, co_await broker_.groups.describe(queue_name(session_.vhost(), queue)));
   CO_TRY(const FieldTable arguments, FieldTable::decode(info.definition().arguments()));
-  Result<Destination> source = Destination::parse(arguments.text(source_argument), true);
+  Result<Destination> source = Destination::parse(arguments.text(source_argument), Destination::Kind::topic);
   if (!source)
     co_return fail(ErrorCode::invalid_argument, "the queue '{}' is no subscription: choose another name", queue);
   co_return Subscription{.source = std::move(*source),

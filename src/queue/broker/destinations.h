@@ -12,10 +12,14 @@ struct Destination {
   Bytes exchange{};  // empty: the key names a queue
   Bytes key{};
   bool must_exist = false;
+  bool may_be_topic = false;
+
+  /// What an address without a prefix is.
+  enum class Kind : uint8_t { queue, topic, either };
 
   bool is_queue() const { return exchange.empty(); }
-  /// See docs/jms.md#addresses. `is_topic`: what an address without a prefix is. Errors: invalid_argument.
-  static Result<Destination> parse(BytesView address, bool is_topic);
+  /// See docs/jms.md#addresses. Errors: invalid_argument.
+  static Result<Destination> parse(BytesView address, Kind kind);
   /// One that parse() takes.
   Bytes address() const;
 };
@@ -36,12 +40,13 @@ class Destinations {
   /// Both must outlive it.
   Destinations(Broker& broker, Session& session) : broker_(broker), session_(session) {}
 
-  /// Then ensure() is not needed.
+  /// Then resolve() is not needed.
   bool is_known(const Destination& destination) const {
     return !destination.is_queue() || known_.contains(destination.key);
   }
-  /// Makes a queue that is missing, with these arguments.
-  Task<Status> ensure(Destination destination, FieldTable arguments = {});
+  /// Checks the permission for a queue. A missing one is made with these arguments, unless the name may be a topic and
+  /// has subscriptions.
+  Task<Result<Destination>> resolve(Destination destination, Permission permission, FieldTable arguments = {});
   /// After a message has reached no queue.
   void forget_all() { known_.clear(); }
   /// One that ends with the connection.
@@ -52,6 +57,8 @@ class Destinations {
   Task<Result<Subscription>> find_subscription(Bytes queue);
 
  private:
+  bool has_subscriptions(const Bytes& topic) const;
+
   Broker& broker_;
   Session& session_;
   std::set<Bytes> known_;

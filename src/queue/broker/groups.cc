@@ -84,6 +84,14 @@ std::vector<std::string> QueueGroups::nodes_of(const proto::QueueName& queue) co
   return names;
 }
 
+Status QueueGroups::check_home(uint32_t group) const {
+  const GroupInfo* info = group >= group_count ? member_.cluster.groups().find(id(group)) : nullptr;
+  if (info == nullptr || std::ranges::any_of(info->replicas, [this](NodeId node) { return member_.liveness.up(node); }))
+    return {};
+  return fail(ErrorCode::unavailable, "the queue is local to the node {}, which is down",
+              member_.cluster.name_of(info->replicas.front()));
+}
+
 bool QueueGroups::has_local_queues() const {
   return std::ranges::any_of(known(), [this](uint32_t group) {
     return group >= group_count && replica(group) != nullptr && replica(group)->head().queues() > 0;
@@ -111,7 +119,9 @@ bool QueueGroups::lacks_disk() const {
 Task<Result<std::vector<uint32_t>>> QueueGroups::existing(Instant deadline) {
   // Another node may have created a group a moment ago.
   CO_TRY_STATUS(co_await member_.metadata.barrier(deadline));
-  co_return known();
+  std::vector<uint32_t> found = known();
+  std::erase_if(found, [this](uint32_t group) { return !check_home(group); });
+  co_return found;
 }
 
 static Task<Result<proto::Outcome>> parse_outcome(Task<Result<Bytes>> proposed) {
@@ -120,6 +130,7 @@ static Task<Result<proto::Outcome>> parse_outcome(Task<Result<Bytes>> proposed) 
 }
 
 Task<Result<proto::Outcome>> QueueGroups::propose(uint32_t group, const proto::Command& command) {
+  if (Status reached = check_home(group); !reached) return finished<Result<proto::Outcome>>(fail(reached.error()));
   return parse_outcome(set_.propose(group, command.SerializeAsString(), member_.ports.executor.now() + request_limit));
 }
 
@@ -160,6 +171,7 @@ Task<Result<proto::QueueInfo>> QueueGroups::describe(proto::QueueName queue) {
 
 Task<Result<proto::QueueInfo>> QueueGroups::describe_in(uint32_t group, proto::QueueName queue) {
   if (!id(group)) co_return no_such("queue", queue.name(), queue.vhost());
+  CO_TRY_STATUS(check_home(group));
   proto::Question question;
   *question.mutable_queue() = std::move(queue);
   question.set_describe(true);
@@ -178,6 +190,16 @@ Task<Result<std::vector<proto::QueueInfo>>> QueueGroups::list(Bytes vhost) {
       CO_TRY(proto::Answer answer, co_await ask(group, question));
       for (proto::QueueInfo& each : *answer.mutable_queues()) sorted[key::name(each.definition().queue())].Swap(&each);
       from = answer.has_next() ? std::optional(answer.next()) : std::nullopt;
+    }
+  }
+  for (const auto& [host_name, host] : exchanges_.topology().vhosts()) {
+    for (const auto& [name, local] : host.local_queues) {
+      if ((!vhost.empty() && vhost != host_name) || std::ranges::count(groups, local.group()) > 0 || !id(local.group()))
+        continue;
+      const proto::QueueName named = queue_name(host_name, name, local.id());
+      proto::QueueInfo& unreached = sorted[key::name(named)];
+      *unreached.mutable_definition()->mutable_queue() = named;
+      unreached.set_is_down(true);
     }
   }
   std::vector<proto::QueueInfo> all;

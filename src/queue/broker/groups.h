@@ -21,6 +21,8 @@ class QueueGroups {
   /// The nodes that have the queue, by their names.
   std::vector<std::string> nodes_of(const proto::QueueName& queue) const;
   bool has_local_queues() const;
+  /// Errors: unavailable, for the group of a node that is down.
+  Status check_home(uint32_t group) const;
   /// The groups that were used so far, as far as this node knows.
   std::vector<uint32_t> known() const { return set_.existing(); }
   /// 0 before its first use.
@@ -34,11 +36,11 @@ class QueueGroups {
   bool lacks_disk() const;
   /// Woken when a replica on this node has a new holder, errand or backlog.
   WaitQueue& caretaker_news() { return caretaker_news_; }
-  /// Those that were used so far. Errors: unavailable, timeout.
+  /// Those that were used so far, but for those of nodes that are down. Errors: unavailable, timeout.
   Task<Result<std::vector<uint32_t>>> existing(Instant deadline);
 
   /// The command is queued by this call, behind this node's earlier ones. Errors: those of Queues::take; unsupported;
-  /// timeout: it takes effect before all later ones, or never.
+  /// those of check_home(); timeout: it takes effect before all later ones, or never.
   Task<Result<proto::Outcome>> propose(uint32_t group, const proto::Command& command);
   /// To the group of its queue.
   Task<Result<proto::Outcome>> propose(proto::Command command);

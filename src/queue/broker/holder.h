@@ -3,8 +3,8 @@
 
 #include <list>
 
-#include "queue/broker/errors.h"
 #include "queue/broker/groups.h"
+#include "queue/errors.h"
 #include "queue/limits.h"
 
 namespace asterism::queue {

@@ -16,6 +16,11 @@ constexpr size_t enqueue_weight = 128;
 void Sender::enqueue(const proto::QueueName& queue, BytesView message, const std::shared_ptr<Receipt>& receipt) {
   const size_t bytes = message.size() + enqueue_weight;
   const auto earlier = enqueues_.find(queue.name());
+  // The other queues of the message need not wait for this one.
+  if (earlier == enqueues_.end() && !broker_.groups.check_home(broker_.groups.group_of(queue))) {
+    receipt->is_routed = receipt->is_refused = true;
+    return;
+  }
   const bool names_it_otherwise = earlier != enqueues_.end() && earlier->second.command.queue().id() != queue.id();
   if (names_it_otherwise || collected_bytes_ + bytes > batch_bytes_wanted) flush();
   Enqueue& batch = enqueues_[queue.name()];

@@ -9,7 +9,7 @@ namespace asterism::queue {
 struct Receipt {
   size_t open = 0;  // queues that have not answered, and one while it is being routed
   bool is_routed = false;
-  bool is_refused = false;  // by a queue that is too long
+  bool is_refused = false;  // by a queue that is too long, or whose only node is down
 };
 
 /// After a failure() no receipt is completed any more. Destroying it drops what is not sent yet.

@@ -54,10 +54,10 @@ Result<Publication> Publication::of(Message message, Properties properties) {
   TRY(publication.routing_keys, properties.routing_keys(message.routing_key));
   TRY(message.ttl_ms, properties.ttl_ms());
   Bytes rewritten;
-  if (message.properties.empty() || (properties.headers && properties.headers->find("BCC") != nullptr)) {
-    if (properties.headers) properties.headers->erase("BCC");
-    message.properties = rewritten = properties.encode();
-  }
+  const Field* blind = properties.headers ? properties.headers->find("BCC") : nullptr;
+  const bool has_blind_copies = blind != nullptr && blind->type == 'A';
+  if (has_blind_copies) properties.headers->erase("BCC");
+  if (message.properties.empty() || has_blind_copies) message.properties = rewritten = properties.encode();
   if (message.properties.size() > properties_bytes_max || message.body.size() > body_bytes_max ||
       message.body.size() + message.envelope.size() > body_bytes_max + properties_bytes_max)
     return fail(ErrorCode::too_large, "a message has at most {} MiB, and its properties 127 KiB", body_bytes_max >> 20);
@@ -191,6 +191,10 @@ Task<Result<proto::QueueInfo>> Session::declare_queue(QueueDeclaration declarati
     const bool names_queue = exchange.empty() && wanted.policy().has_dead_letter_routing_key();
     CO_TRY_STATUS(names_queue ? check(Permission::write, queue_resources, wanted.policy().dead_letter_routing_key())
                               : check(Permission::write, exchange_resources, exchange));
+  }
+  if (const Bytes& target = wanted.policy().redrive_queue(); !target.empty()) {
+    CO_TRY_STATUS(check(Permission::read, queue_resources, declaration.name));
+    CO_TRY_STATUS(check(Permission::write, queue_resources, target));
   }
   *command.mutable_declare()->mutable_definition() = wanted;
   CO_TRY(proto::Outcome outcome, co_await declare_when_free(std::move(command)));

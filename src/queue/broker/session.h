@@ -23,6 +23,9 @@ struct Publication {
   std::optional<FieldTable> headers{};
   Bytes message{};
 
+  /// Whether it is an error if no queue takes it. A reply to a client that has gone is none.
+  bool needs_queue() const { return exchange.empty() && !routing_keys.front().starts_with("amq."); }
+
   /// The message has the properties as they came, if they did. Its priority and time to live are taken from
   /// `properties`. Errors: invalid_argument, too_large.
   static Result<Publication> of(Message message, Properties properties);

@@ -22,6 +22,8 @@ class Transaction {
   /// Errors: those of Session::check_publish; too_large.
   Task<Status> add(Publication publication);
   void add(Settlement settlement) { settlements_.push_back(settlement); }
+  /// One of its messages was refused, which a client that sends without waiting may not notice: commit() fails.
+  void spoil(const Error& why) { intact_ = fail(why); }
   /// Stores the messages, and then the settlements. After an error some messages may be stored, and roll_back() must
   /// follow. Errors: those of Session; too_large (a queue is full), not_found (one is deleted).
   Task<Status> commit();
@@ -33,9 +35,10 @@ class Transaction {
   std::vector<Publication> publications_;
   std::vector<Settlement> settlements_;
   size_t bytes_ = 0;
+  Status intact_;
 };
 
-/// Of a complete receipt. `to_queue`: the message was sent to a queue, not to an exchange. Errors: too_large,
+/// Of a complete receipt. `to_queue`: see Publication::needs_queue. Errors: too_large,
 /// not_found.
 Status check_receipt(const Receipt& receipt, bool to_queue);
 

@@ -89,18 +89,35 @@ Result<std::optional<uint64_t>> Properties::ttl_ms() const {
   return ms;
 }
 
+std::optional<int64_t> Properties::timestamp_ms() const {
+  if (const Field* exact = headers ? headers->find(timestamp_header) : nullptr) return exact->integer();
+  return timestamp ? std::optional(static_cast<int64_t>(*timestamp * 1000)) : std::nullopt;
+}
+
+std::optional<int64_t> Properties::expiry_ms() const {
+  const std::optional<uint64_t> ttl = ttl_ms().value_or(std::nullopt);
+  if (!ttl || !timestamp_ms()) return std::nullopt;
+  return static_cast<int64_t>(static_cast<uint64_t>(*timestamp_ms()) + *ttl);
+}
+
 Result<std::vector<Bytes>> Properties::routing_keys(BytesView key) const {
   std::vector<Bytes> keys{Bytes(key)};
   for (const char* name : {"CC", "BCC"}) {
     const Field* more = headers ? headers->find(name) : nullptr;
     if (more == nullptr) continue;
-    if (more->type != 'A') return fail(ErrorCode::invalid_argument, "the header {} must be an array", name);
     for (const Field& item : more->items())
       if (item.text() && item.content.size() <= UINT8_MAX) keys.push_back(item.content);
   }
   if (keys.size() > routing_keys_max)
     return fail(ErrorCode::too_large, "a message has at most {} routing keys, with CC and BCC", routing_keys_max);
   return keys;
+}
+
+Status Properties::check_copies() const {
+  for (const char* name : {"CC", "BCC"})
+    if (const Field* more = headers ? headers->find(name) : nullptr; more != nullptr && more->type != 'A')
+      return fail(ErrorCode::invalid_argument, "the header {} must be an array", name);
+  return {};
 }
 
 // A later version may append fields, which this one passes over.
@@ -187,7 +204,8 @@ void note_death(const Message& message, const Death& death, Properties& properti
   if (headers.find("x-first-death-queue") == nullptr) note("x-first-death-");
   note("x-last-death-");
   headers.set("x-death", Field::of_array(deaths));
-  if (death.replaces_routing_keys) headers.erase("CC");
+  if (const Field* copies = headers.find("CC"); death.replaces_routing_keys && copies != nullptr && copies->type == 'A')
+    headers.erase("CC");
   properties.expiration.reset();
 }
 

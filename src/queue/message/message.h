@@ -28,8 +28,14 @@ struct Properties {
 
   /// Errors: invalid_argument if the expiration is no number of milliseconds.
   Result<std::optional<uint64_t>> ttl_ms() const;
-  /// The key, and those of the headers CC and BCC. Errors: invalid_argument if such a header is no array; too_large.
+  /// From timestamp_header, or else from `timestamp`.
+  std::optional<int64_t> timestamp_ms() const;
+  /// From the timestamp and the time to live.
+  std::optional<int64_t> expiry_ms() const;
+  /// The key, and those of the headers CC and BCC, if they are arrays. Errors: too_large.
   Result<std::vector<Bytes>> routing_keys(BytesView key) const;
+  /// For RabbitMQ's clients. Errors: invalid_argument if such a header is no array.
+  Status check_copies() const;
 };
 
 inline constexpr uint64_t persistent_mode = 2, transient_mode = 1;
@@ -37,6 +43,9 @@ inline constexpr uint64_t persistent_mode = 2, transient_mode = 1;
 inline constexpr uint8_t default_priority = 4;
 /// `timestamp` has only seconds.
 inline constexpr BytesView timestamp_header = "timestamp_in_ms";
+/// For a correlation id and a type that are too long for their properties; the sequence number within a group.
+inline constexpr BytesView long_correlation_header = "x-correlation-id", long_type_header = "x-type",
+                           group_sequence_header = "JMSXGroupSeq";
 /// In AMQP 1.0 and STOMP, as Artemis calls it.
 inline constexpr BytesView deduplication_header = "_AMQ_DUPL_ID";
 

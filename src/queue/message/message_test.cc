@@ -70,7 +70,11 @@ TEST(Message, KeepsItsStoredEncoding) {
       .exchange = "e", .routing_key = "k", .properties = "pp", .body = "body", .priority = 3, .ttl_ms = 0};
   const Bytes stored = "\3\0\1\1e\1k\2pp\4body"s;
   EXPECT_EQ(message.encode(), stored);
-  EXPECT_EQ(Message::decode(stored + "of a later version")->encode(), stored);
+  const Bytes with_version_2 = stored + "\6\2\1g\1d\2Se";
+  const Message later = Message::decode(with_version_2).value();
+  EXPECT_EQ(std::tuple(later.due_us, later.earlier_deliveries, later.group, later.deduplication_id, later.envelope),
+            std::tuple(5, 2u, "g", "d", "Se"));
+  EXPECT_EQ(Message::decode(with_version_2 + "of a later version")->encode(), with_version_2);
 }
 
 FieldTable death_at(const Properties& properties, size_t index) {

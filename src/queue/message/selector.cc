@@ -33,6 +33,8 @@ class SelectorParser {
     return std::move(nodes_);
   }
 
+  bool converts_texts = false;
+
  private:
   struct Operator {
     BytesView sign;
@@ -62,7 +64,8 @@ class SelectorParser {
     return rest_;
   }
   BytesView next_word() {
-    return next().substr(0, std::ranges::find_if_not(next(), is_identifier_part) - next().begin());
+    const auto is_part = [this](char c) { return is_identifier_part(c) || (has_hyphens_ && c == '-'); };
+    return next().substr(0, std::ranges::find_if_not(next(), is_part) - next().begin());
   }
   bool take(BytesView sign) {
     const bool is_next = is_identifier_part(sign[0]) ? folded(next_word()) == sign : next().starts_with(sign);
@@ -84,7 +87,15 @@ class SelectorParser {
     return found;
   }
 
+  /// Artemis's prefixes hold from where they stand.
   size_t disjunction() {
+    for (const auto& [prefix, flag] : {std::pair<BytesView, bool*>("convert_string_expressions:", &converts_texts),
+                                       {"hyphenated_props:", &has_hyphens_},
+                                       {"convert_string_expressions:", &converts_texts}}) {
+      if (!next().starts_with(prefix)) continue;
+      rest_.remove_prefix(prefix.size());
+      *flag = true;
+    }
     size_t left = conjunction();
     while (take("or")) left = join(Kind::logical_or, left, conjunction());
     return left;
@@ -215,6 +226,7 @@ class SelectorParser {
   const BytesView text_;
   BytesView rest_;
   size_t depth_ = 0;
+  bool has_hyphens_ = false;
   Status status_;
   std::vector<Selector::Node> nodes_;
 };
@@ -230,17 +242,18 @@ Value value_of(const Field* field) {
 Value value_named(const Bytes& name, const Message& message, const Properties& properties) {
   const auto text = [](const std::optional<Bytes>& given) { return given ? Value(*given) : Value(); };
   const auto header = [&](BytesView key) { return properties.headers ? properties.headers->find(key) : nullptr; };
-  if (name == "JMSCorrelationID") return text(properties.correlation_id);
+  if (name == "JMSCorrelationID")
+    return properties.correlation_id ? text(properties.correlation_id) : value_of(header(long_correlation_header));
   if (name == "JMSMessageID") return text(properties.message_id);
-  if (name == "JMSType") return text(properties.type);
+  if (name == "JMSType") return properties.type ? text(properties.type) : value_of(header(long_type_header));
   if (name == "JMSXUserID") return text(properties.user_id);
   if (name == "JMSXGroupID" && !message.group.empty()) return Bytes(message.group);
   if (name == "JMSPriority") return static_cast<int64_t>(properties.priority.value_or(default_priority));
   if (name == "JMSDeliveryMode")
     return Bytes(properties.delivery_mode == persistent_mode ? "PERSISTENT" : "NON_PERSISTENT");
-  if (name != "JMSTimestamp") return value_of(header(name));
-  if (const Field* exact = header(timestamp_header)) return value_of(exact);
-  return static_cast<int64_t>(properties.timestamp.value_or(0) * 1000);
+  if (name == "JMSTimestamp") return properties.timestamp_ms().value_or(0);
+  if (name == "JMSExpiration") return properties.expiry_ms().value_or(0);
+  return value_of(header(name));
 }
 
 /// Goes back only to the latest %.
@@ -310,6 +323,16 @@ Value calculate(Kind kind, const Value& left, const Value& right) {
   return kind == Kind::divide ? a / b : a % b;
 }
 
+/// A text beside a number or a flag becomes one, if it can.
+Value converted(const Value& value, const Value& other) {
+  const Bytes* text = std::get_if<Bytes>(&value);
+  if (text == nullptr || std::holds_alternative<Bytes>(other)) return value;
+  if (std::holds_alternative<bool>(other)) return folded(*text) == "true";
+  double number = 0;
+  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), number);
+  return error == std::errc() && end == text->data() + text->size() ? Value(number) : value;
+}
+
 Value apply_operator(const Selector::Node& node, const Value& left, const Value& right) {
   const Value unknown;
   if (node.kind == Kind::is_null) return left == unknown;
@@ -333,7 +356,9 @@ Result<Selector> Selector::parse(BytesView text) {
   if (text.size() > bytes_max || !is_utf8(text))
     return fail(ErrorCode::invalid_argument, "a selector is UTF-8 of at most {} bytes", bytes_max);
   Selector selector;
-  TRY(selector.nodes_, SelectorParser(text).parse());
+  SelectorParser parser(text);
+  TRY(selector.nodes_, parser.parse());
+  selector.converts_texts_ = parser.converts_texts;
   return selector;
 }
 
@@ -347,6 +372,9 @@ bool Selector::matches(const Message& message) const {
       values.push_back(node.value);
     else if (node.kind == Kind::identifier)
       values.push_back(value_named(std::get<Bytes>(node.value), message, *properties));
+    else if (converts_texts_ && node.kind >= Kind::equal)
+      values.push_back(apply_operator(node, converted(values[node.left], values[node.right]),
+                                      converted(values[node.right], values[node.left])));
     else
       values.push_back(apply_operator(node, values[node.left], values[node.right]));
   }

@@ -33,6 +33,7 @@ class Selector {
 
  private:
   std::vector<Node> nodes_;  // the last one is the condition
+  bool converts_texts_ = false;
 };
 
 /// A text as a literal of a selector.

@@ -6,6 +6,8 @@
 #include <random>
 #include <ranges>
 
+#include "queue/limits.h"
+
 namespace asterism::queue::route_test {
 
 class Routing : public testing::Test {
@@ -130,6 +132,34 @@ TEST_F(Routing, UnbindingADeletedQueueSparesItsSuccessorAndDeletesUnusedExchange
   EXPECT_EQ(host().exchange("inner"), nullptr);
   EXPECT_EQ(host().exchange("outer"), nullptr);
   EXPECT_EQ(route(host(), "amq.fanout", {}, nullptr), (Targets{{"q", 2}}));
+}
+
+TEST_F(Routing, ALocalQueueKeepsItsFirstPlaceUntilItIsUnbound) {
+  proto::TopologyChange placing;
+  placing.mutable_place()->set_name("q");
+  for (const uint32_t group : {17, 18}) {
+    placing.mutable_place()->set_group(group);
+    ASSERT_TRUE(apply(placing));
+  }
+  ASSERT_TRUE(topology.restore(topology.snapshot()));
+  EXPECT_EQ(host().local_queues.at("q").group(), 17u);
+  unbind_queue("q", first_local_id + 1);
+  EXPECT_TRUE(host().local_queues.empty());
+  bind({.source = "amq.fanout", .destination = "q", .queue_id = 2});
+  unbind_queue("q", first_local_id + 1);
+  EXPECT_EQ(queues_for("amq.fanout", ""), "q");
+}
+
+TEST_F(Routing, ArgumentsAreSetOnlyOverThoseThatAreNamed) {
+  const Binding before{.source = "amq.fanout", .destination = "q", .queue_id = 2};
+  bind(before);
+  proto::TopologyChange change;
+  *change.mutable_set_arguments()->mutable_binding() = before.to_proto();
+  change.mutable_set_arguments()->set_arguments(FieldTable{{{"a", Field::of_text("b")}}}.encode());
+  EXPECT_TRUE(apply(change));
+  EXPECT_EQ(apply(change).error().code, ErrorCode::wrong_epoch);
+  ASSERT_EQ(host().bindings.size(), 1u);
+  EXPECT_EQ(host().bindings.begin()->decoded_arguments.text("a"), "b");
 }
 
 TEST_F(Routing, ASnapshotIsEmptyUntilAChangeAndThenHasEverything) {

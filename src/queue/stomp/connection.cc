@@ -109,7 +109,7 @@ class Connection {
     } while (!has_ended_ && co_await input_.receive(3 * greeting_.expects_every));
     const bool was_closing = std::exchange(link_.is_closing, true);
     tasks_.cancel();
-    subscriptions_.close();
+    subscriptions_.close(has_ended_);
     for (auto& [id, transaction] : transactions_) transaction.roll_back();
     co_await session_.close();
     link_.is_closing = was_closing;
@@ -201,10 +201,10 @@ class Connection {
       if (link_.pipeline.closed()) co_return fail(ErrorCode::closed, "the client has gone");
     }
     CO_TRY(const BytesView address, frame.required("destination"));
-    CO_TRY(const Destination destination, Destination::parse(address, frame.header("destination-type") == "MULTICAST"));
+    CO_TRY(Destination destination, Destination::parse(address, kind_in(frame, "destination-type")));
     if (!link_.destinations.is_known(destination)) {
       CO_TRY(FieldTable arguments, queue_arguments(frame));
-      CO_TRY_STATUS(co_await link_.destinations.ensure(destination, std::move(arguments)));
+      CO_TRY(destination, co_await link_.destinations.resolve(destination, Permission::write, std::move(arguments)));
     }
     CO_TRY(Sent sent, Sent::from(frame, link_.broker.context.clock.wall_now()));
     CO_TRY_STATUS(session_.check_user_id(sent.properties));
@@ -216,8 +216,7 @@ class Connection {
     sent.message.routing_key = destination.key;
     CO_TRY(Publication publication, Publication::of(sent.message, std::move(sent.properties)));
     if (transaction != nullptr) co_return co_await transaction->add(std::move(publication));
-    // A reply to a client that has gone is no fault of the sender.
-    pending.is_to_queue = destination.is_queue() && !destination.key.starts_with("amq.");
+    pending.is_to_queue = publication.needs_queue();
     pending.receipt = std::make_shared<Receipt>();
     co_return co_await session_.publish(publication, pending.receipt);
   }

@@ -17,7 +17,7 @@ constexpr std::pair<BytesView, std::optional<Bytes> Properties::*> text_headers[
     {"user-id", &Properties::user_id},
     {"app-id", &Properties::app_id}};
 
-/// They are read otherwise, or are the server's to set. CC and BCC would route the message.
+/// They are read otherwise, or are the server's to set.
 constexpr BytesView other_headers[] = {"destination",
                                        "destination-type",
                                        "content-length",
@@ -32,9 +32,7 @@ constexpr BytesView other_headers[] = {"destination",
                                        "redelivered",
                                        "AMQ_SCHEDULED_DELAY",
                                        "AMQ_SCHEDULED_TIME",
-                                       "JMSXGroupID",
-                                       "CC",
-                                       "BCC"};
+                                       "JMSXGroupID"};
 constexpr BytesView numeric_arguments[] = {"x-message-ttl",      "x-expires",      "x-max-length",
                                            "x-max-length-bytes", "x-max-priority", "x-delivery-limit"};
 constexpr BytesView text_arguments[] = {"x-dead-letter-exchange", "x-dead-letter-routing-key", "x-overflow",
@@ -68,6 +66,9 @@ Result<Sent> Sent::from(const Frame& send, WallTime now) {
       (properties.headers ? *properties.headers : properties.headers.emplace())
           .entries.emplace_back(name, Field::of_text(value));
   }
+  properties.timestamp = now.us / 1'000'000;
+  (properties.headers ? *properties.headers : properties.headers.emplace())
+      .set(timestamp_header, Field::of_integer(now.us / 1000));
   // So JMS tells a text from bytes.
   if (!properties.content_type && !send.header("content-length")) properties.content_type = "text/plain";
   if (const auto persistent = send.header("persistent"))
@@ -91,12 +92,16 @@ Status add_message(const Message& message, Frame& frame) {
   if (properties.delivery_mode)
     frame.headers.emplace_back("persistent", fmt::to_string(properties.delivery_mode == persistent_mode));
   if (properties.priority) frame.headers.emplace_back("priority", std::to_string(*properties.priority));
+  const bool has_own_timestamp = properties.headers && properties.headers->find("timestamp") != nullptr;
+  if (const auto ms = properties.timestamp_ms(); ms && !has_own_timestamp)
+    frame.headers.emplace_back("timestamp", std::to_string(*ms));
+  if (const auto ms = properties.expiry_ms()) frame.headers.emplace_back("expires", std::to_string(*ms));
   if (!message.group.empty()) frame.headers.emplace_back("JMSXGroupID", message.group);
   frame.headers.emplace_back("content-length", std::to_string(message.body.size()));
   frame.body = message.body;
   if (!properties.headers) return {};
   // Some clients take the last header of a name.
-  std::set<Bytes> names{"ack", "receipt"};
+  std::set<Bytes> names{"ack", "receipt", Bytes(timestamp_header)};
   for (const auto& [name, value] : frame.headers) names.insert(name);
   for (const auto& [name, field] : properties.headers->entries)
     if (auto text = text_from(field); text && !name.empty() && names.insert(name).second)

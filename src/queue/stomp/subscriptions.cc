@@ -17,6 +17,11 @@ Result<BytesView> id_in(const Frame& frame) {
 
 }  // namespace
 
+Destination::Kind kind_in(const Frame& frame, BytesView header) {
+  using enum Destination::Kind;
+  return frame.header(header) == "MULTICAST" ? topic : frame.header(header) == "ANYCAST" ? queue : either;
+}
+
 /// By the headers of Artemis, of ActiveMQ or of RabbitMQ. Empty if the subscription is not durable.
 Bytes Subscriptions::durable_queue(const Frame& frame) const {
   auto name = frame.header("durable-subscription-name");
@@ -36,19 +41,18 @@ Task<Status> Subscriptions::subscribe(const Frame& frame) {
   if (subscribed_.contains(id)) co_return fail(ErrorCode::invalid_argument, "the subscription '{}' exists already", id);
   CO_TRY(const auto prefetch,
          frame.number(frame.header("prefetch-count") ? "prefetch-count" : "activemq.prefetchSize", UINT32_MAX));
-  CO_TRY(const Destination source, Destination::parse(address, frame.header("subscription-type") == "MULTICAST"));
+  CO_TRY(const Destination named, Destination::parse(address, kind_in(frame, "subscription-type")));
+  CO_TRY(FieldTable arguments, queue_arguments(frame));
+  CO_TRY(const Destination source, co_await link_.destinations.resolve(named, Permission::read, std::move(arguments)));
   Inbox::Consumer consumer{.tag = Bytes(id), .queue = source.key, .no_ack = mode == "auto"};
   consumer.prefetch = prefetch == 0
                           ? window_max
                           : static_cast<uint32_t>(std::min<uint64_t>(prefetch.value_or(standard_prefetch), window_max));
+  if (frame.header("consumer-window-size") == "0") consumer.prefetch = 1;
   Subscribed subscribed{
       .destination = Bytes(address), .is_queue = source.is_queue(), .is_cumulative = mode == "client"};
   Bytes selector(frame.header("selector").value_or(""));
-  if (source.is_queue()) {
-    CO_TRY(FieldTable arguments, queue_arguments(frame));
-    link_.destinations.forget_all();
-    CO_TRY_STATUS(co_await link_.destinations.ensure(source, std::move(arguments)));
-  } else {
+  if (!source.is_queue()) {
     const Bytes durable = durable_queue(frame);
     subscribed.is_temporary = durable.empty();
     CO_TRY(consumer.queue, co_await link_.destinations.subscribe({.source = source,
@@ -80,9 +84,9 @@ Task<Result<Bytes>> Subscriptions::reply_queue(Bytes address) {
   co_return queue;
 }
 
-void Subscriptions::requeue(Subscribed& subscribed) {
+void Subscriptions::requeue(Subscribed& subscribed, Sender::Settlement kind) {
   for (const auto& [id, each] : std::exchange(subscribed.unacknowledged, {})) {
-    link_.session.sender().settle(*each.holder, each.number, Settle::REQUEUE);
+    link_.session.sender().settle(*each.holder, each.number, kind);
     owners_.erase(id);
   }
 }
@@ -98,7 +102,7 @@ Task<Status> Subscriptions::unsubscribe(const Frame& frame) {
   if (found != subscribed_.end()) {
     Inbox::Consumer& consumer = inbox_.consumers().find(id)->second;
     if (found->second.is_temporary) deleted = consumer.queue;
-    inbox_.end(consumer, [&] { requeue(found->second); });
+    inbox_.end(consumer, [&] { requeue(found->second, Settle::GIVE_BACK); });
     subscribed_.erase(found);
   }
   if (!deleted.empty()) CO_TRY_STATUS(co_await link_.session.delete_queue(deleted, true, false));
@@ -130,9 +134,9 @@ Status Subscriptions::settle(const Frame& frame, Transaction* transaction) {
   return {};
 }
 
-void Subscriptions::close() {
-  inbox_.close([this] {
-    for (auto& [id, each] : subscribed_) requeue(each);
+void Subscriptions::close(bool is_orderly) {
+  inbox_.close([&] {
+    for (auto& [id, each] : subscribed_) requeue(each, is_orderly ? Settle::GIVE_BACK : Settle::REQUEUE);
   });
 }
 

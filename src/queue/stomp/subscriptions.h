@@ -22,6 +22,9 @@ struct Link : ClientLink {
   Destinations destinations{broker, session};
 };
 
+/// By the header destination-type or subscription-type.
+Destination::Kind kind_in(const Frame& frame, BytesView header);
+
 /// Errors of all functions end the connection.
 class Subscriptions {
  public:
@@ -35,8 +38,8 @@ class Subscriptions {
   Task<Result<Bytes>> reply_queue(Bytes address);
   /// ACK or NACK. The transaction may be null.
   Status settle(const Frame& frame, Transaction* transaction);
-  /// Ends all, and requeues all deliveries.
-  void close();
+  /// Ends all, and requeues all deliveries. They count as failed unless the client has ended in order.
+  void close(bool is_orderly);
 
   bool has_work() const { return inbox_.front() != nullptr; }
   Task<Status> deliver();
@@ -51,7 +54,7 @@ class Subscriptions {
   Bytes durable_queue(const Frame& frame) const;
   Task<Status> consume(Inbox::Consumer consumer, Subscribed subscribed, Bytes selector);
   Status send_message(const Inbox::Waiting& next);
-  void requeue(Subscribed& subscribed);
+  void requeue(Subscribed& subscribed, Sender::Settlement kind);
 
   Link& link_;
   Inbox inbox_;

@@ -50,8 +50,13 @@ Status Queues::admit(Queue& queue, BytesView encoded, uint32_t index, proto::Out
   if (is_refused) outcome.add_refused(index);
   if (is_refused && policy.overflow() == proto::Policy::REJECT_PUBLISH) return {};
 
-  const bool is_original = !is_refused && !message.deduplication_id.empty();
-  TRY(const int64_t arrival_us, is_original ? note_original(queue, message, outcome) : effects_.time().us);
+  int64_t arrival_us = effects_.time().us;
+  // SQS makes sequence numbers of these.
+  if (!message.group.empty() || !message.deduplication_id.empty()) {
+    arrival_us = std::max(arrival_us, queue.state.last_arrival_us() + 1);
+    queue.state.set_last_arrival_us(arrival_us);
+  }
+  if (!is_refused && !message.deduplication_id.empty()) TRY_STATUS(note_original(queue, message, arrival_us, outcome));
   Bytes value = encode_number(arrival_us).append(encoded);
   records_.change_head().set_messages(records_.head().messages() + 1);
   if (is_refused) {
@@ -68,14 +73,11 @@ Status Queues::admit(Queue& queue, BytesView encoded, uint32_t index, proto::Out
   return advance(queue);
 }
 
-/// Returns the time of its arrival, which no other original of the queue has.
-Result<int64_t> Queues::note_original(Queue& queue, const Message& message, proto::Outcome& outcome) {
-  queue.state.set_last_arrival_us(std::max(effects_.time().us, queue.state.last_arrival_us() + 1));
+Status Queues::note_original(Queue& queue, const Message& message, int64_t arrival_us, proto::Outcome& outcome) {
   proto::Original& original = *outcome.add_originals();
-  original.set_arrival_us(queue.state.last_arrival_us());
+  original.set_arrival_us(arrival_us);
   original.set_message_id(Properties::decode(message.properties).value_or(Properties()).message_id.value_or(""));
-  TRY_STATUS(remember(queue, original_key(queue, message), original.SerializeAsString()));
-  return original.arrival_us();
+  return remember(queue, original_key(queue, message), original.SerializeAsString());
 }
 
 /// False if it is due.

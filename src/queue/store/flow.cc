@@ -8,6 +8,7 @@ namespace asterism::queue {
 
 /// Delivers, expires and drops messages at the front.
 Status Queues::advance(Queue& queue) {
+  TRY_STATUS(feed_starved(queue));
   while (true) {
     TRY(const Front* front, unexpired_front(queue));
     if (front == nullptr) return {};
@@ -40,6 +41,7 @@ Status Queues::tend(Queue& queue) {
     if (due_us <= now_us) return delete_queue(queue);
   }
   if (can_receive) due_us = std::min(due_us, steps_left_ > 0 ? queue.front->expiry_us.value_or(INT64_MAX) : now_us);
+  if (steps_left_ <= 0 && !queue.consumers_with_starved_groups().empty()) due_us = now_us;
   for (const proto::Schedule& each : queue.state.schedules())
     if (each.count() > 0) due_us = std::min(due_us, each.first_us());
   if (due_us == INT64_MAX || (queue.state.has_timer_us() && queue.state.timer_us() <= due_us)) return {};
@@ -140,7 +142,11 @@ Status Queues::settle(uint64_t holder, uint64_t delivery, Settlement kind) {
     consumer.set_unacknowledged(consumer.unacknowledged() - 1);
     queue->put_consumer(consumer);
   }
-  return end_delivery(*queue, held, kind);
+  // A lease that has ended may still be used for a deletion, so Receive moves its message instead.
+  const proto::Policy& policy = queue->policy();
+  const bool is_exhausted = kind == proto::Command::Settle::REQUEUE && policy.deliveries_max() > 0 &&
+                            held.failures() + 1 >= policy.deliveries_max();
+  return end_delivery(*queue, held, is_exhausted ? proto::Command::Settle::REJECT : kind);
 }
 
 Status Queues::end_delivery(Queue& queue, const proto::Held& held, Settlement kind) {
@@ -149,6 +155,9 @@ Status Queues::end_delivery(Queue& queue, const proto::Held& held, Settlement ki
   if (kind == Settle::ACKNOWLEDGE) {
     queue.state.set_acknowledged(queue.state.acknowledged() + 1);
     TRY_STATUS(erase_message(held.queue(), held.place()));
+  } else if (kind == Settle::REJECT && !queue.policy().has_dead_letter_exchange() &&
+             !queue.policy().redrive_queue().empty()) {
+    TRY_STATUS(redrive(queue, held.place(), queue.policy().redrive_queue(), held.failures() + 1));
   } else if (kind == Settle::REJECT) {
     TRY_STATUS(dead_letter(queue, held.place(), "rejected"));
   } else {
@@ -162,8 +171,9 @@ Status Queues::requeue(Queue& queue, const proto::Held& held, uint64_t failures)
     return dead_letter(queue, held.place(), "delivery_limit");
   count_ready(queue, +1, held.body_bytes());
   const Past past{.failures = failures, .was_delivered = true, .first_leased_us = held.first_leased_us()};
-  if (held.group().empty()) return list_returned(queue, held.place(), past);
-  return join_group(queue, held.group(), held.place(), past);
+  if (!held.group().empty()) return join_group(queue, held.group(), held.place(), past);
+  rewind_selectors(queue, held.place());
+  return list_returned(queue, held.place(), past);
 }
 
 /// For a message that is taken off.
@@ -178,6 +188,14 @@ Status Queues::dead_letter(Queue& queue, const proto::Place& place, std::string_
   proto::Errand errand = errand_for(queue, place, reason);
   errand.set_exchange(policy.dead_letter_exchange());
   if (policy.has_dead_letter_routing_key()) errand.set_routing_key(policy.dead_letter_routing_key());
+  return add_errand(errand);
+}
+
+Status Queues::redrive(const Queue& queue, const proto::Place& place, const Bytes& target, uint64_t deliveries) {
+  // Only a rejected message may come back to a queue in which it has died.
+  proto::Errand errand = errand_for(queue, place, "rejected");
+  errand.set_routing_key(target);
+  errand.set_deliveries(deliveries);
   return add_errand(errand);
 }
 

@@ -60,6 +60,8 @@ inline constexpr char message_group = 'g';
 inline constexpr char waiting = 'w';
 /// With the length and the name of a group or of none, and an id for deduplication: Original.
 inline constexpr char original = 'o';
+/// With a consumer's holder and number, and the name of a starved group: nothing.
+inline constexpr char starved = 's';
 /// With its name: Attempt.
 inline constexpr char attempt = 'a';
 

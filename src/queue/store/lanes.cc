@@ -1,4 +1,4 @@
-// The ready messages of a queue: which is next, for any consumer or for a selector.
+// The ready messages of a queue: which is next, and how one leaves or returns.
 #include "base/assert.h"
 #include "queue/defects.h"
 #include "queue/store/queues.h"
@@ -56,8 +56,7 @@ Result<const Front*> Queues::front_of(Queue& queue) {
   for (int priority = queue.state.lanes_size() - 1; priority >= 0; --priority) {
     const proto::Lane& lane = queue.state.lanes(priority);
     if (lane.returned() > 0) {
-      TRY(queue.front, first_returned(queue, priority, 0));
-      if (!queue.front) return fail(ErrorCode::corrupt, "queue {} lacks its returned messages", queue.id());
+      TRY(queue.front, first_returned(queue, priority));
     } else if (lane.head() < lane.tail()) {
       TRY(queue.front, first_undelivered(queue, priority));
     }
@@ -66,13 +65,11 @@ Result<const Front*> Queues::front_of(Queue& queue) {
   return nullptr;
 }
 
-Result<std::optional<Front>> Queues::first_returned(const Queue& queue, uint32_t priority, uint64_t from) const {
-  const proto::Lane& lane = queue.state.lanes(static_cast<int>(priority));
-  if (lane.returned() == 0 || from >= lane.head()) return std::nullopt;
+Result<Front> Queues::first_returned(const Queue& queue, uint32_t priority) const {
   const Bytes returned = queue.returned();
-  const Bytes begin = key::with_place(returned, priority, std::max(from, lane.returned_from()));
-  TRY(const auto first, records_.first_pairs(returned + static_cast<char>(priority), begin, 1));
-  if (first.empty()) return std::nullopt;
+  const uint64_t from = queue.state.lanes(static_cast<int>(priority)).returned_from();
+  TRY(const auto first, records_.first_pairs(returned, key::with_place(returned, priority, from), 1));
+  if (first.empty()) return fail(ErrorCode::corrupt, "queue {} lacks its returned messages", queue.id());
   return front_at(queue, first.front().first, first.front().second);
 }
 
@@ -119,20 +116,12 @@ Status Queues::unlist(Queue& queue, const Front& front) {
   return {};
 }
 
-/// It counts as ready already.
+/// It counts as ready already. Selectors that have passed its place must be told.
 Status Queues::list_returned(Queue& queue, const proto::Place& place, const Past& past) {
-  const auto priority = static_cast<int>(place.priority());
-  proto::Lane& lane = *queue.state.mutable_lanes(priority);
+  proto::Lane& lane = *queue.state.mutable_lanes(static_cast<int>(place.priority()));
   if (lane.returned() == 0 || place.sequence() < lane.returned_from()) lane.set_returned_from(place.sequence());
   lane.set_returned(lane.returned() + 1);
   queue.front.reset();
-  for (const ConsumerId id : queue.consumers_with_selectors()) {
-    const proto::Consumer& selecting = queue.consumers().at(id);
-    if (priority >= selecting.cursors_size() || selecting.cursors(priority) <= place.sequence()) continue;
-    proto::Consumer rewound = selecting;
-    rewound.set_cursors(priority, place.sequence());
-    queue.put_consumer(rewound);
-  }
   return records_.put(key::with_place(queue.returned(), place.priority(), place.sequence()), past.encode());
 }
 
@@ -162,46 +151,6 @@ Result<const Front*> Queues::unexpired_front(Queue& queue) {
     TRY(const Front expired, pop(queue));
     TRY_STATUS(drop(queue, expired, "expired"));
   }
-}
-
-Result<bool> Queues::matches(Queue& queue, const Bytes& selector, const proto::Place& place) const {
-  if (selector.empty()) return true;
-  TRY(const Selector* compiled, queue.selector(selector));
-  TRY(const Bytes value, records_.get_existing(key::message(queue.id(), place)));
-  TRY(const Message message, Message::decode(StoredMessage::in(value).encoded));
-  return compiled->matches(message);
-}
-
-/// Looks at the next message that the consumer's selector has not seen, and takes it off if it matches. The head of a
-/// lane that does not joins the returned messages, so that the next one can be taken.
-Result<std::optional<Front>> Queues::select(Queue& queue, ConsumerId id) {
-  proto::Consumer consumer = queue.consumers().at(id);
-  const auto& lanes = queue.state.lanes();
-  consumer.mutable_cursors()->Resize(lanes.size(), 0);
-  int priority = lanes.size() - 1;
-  while (priority > 0 && consumer.cursors(priority) == lanes[priority].tail()) --priority;
-  TRY(std::optional<Front> next, first_returned(queue, priority, consumer.cursors(priority)));
-  if (!next && lanes[priority].head() < lanes[priority].tail()) {
-    TRY(next, first_undelivered(queue, priority));
-  }
-  consumer.set_cursors(priority, next ? next->place.sequence() + 1 : lanes[priority].tail());
-  queue.put_consumer(consumer);
-  if (!next) return std::nullopt;
-
-  TRY(const bool is_wanted, has_expired(*next) ? true : matches(queue, consumer.selector(), next->place));
-  if (is_wanted) {
-    TRY_STATUS(take_off(queue, *next));
-    return next;
-  }
-  if (next->has_returned) {
-    steps_left_ -= 1 + static_cast<int64_t>(next->body_bytes / bytes_of_a_step);
-    return std::nullopt;
-  }
-  TRY_STATUS(unlist(queue, *next));
-  TRY_STATUS(list_returned(queue, next->place, next->past));
-  // Listing it has turned this cursor back too.
-  queue.put_consumer(consumer);
-  return std::nullopt;
 }
 
 }  // namespace asterism::queue

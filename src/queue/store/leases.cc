@@ -40,11 +40,7 @@ Status Queues::receive(Queue& queue, const Receive& wanted, proto::Outcome& outc
     if (outcome.lacks_dead_letter_queue()) break;
     TRY(const Front next, pop(queue));
     if (is_exhausted(next, wanted)) {
-      // Only a rejected message may come back to a queue in which it has died.
-      proto::Errand errand = errand_for(queue, next.place, "rejected");
-      errand.set_routing_key(wanted.dead_letter_queue());
-      errand.set_deliveries(next.past.failures);
-      TRY_STATUS(add_errand(errand));
+      TRY_STATUS(redrive(queue, next.place, wanted.dead_letter_queue(), next.past.failures));
       TRY_STATUS(end_offer(queue, next.group));
       continue;
     }
@@ -88,9 +84,9 @@ Result<bool> Queues::repeat_attempt(Queue& queue, const Receive& wanted, proto::
     if (!lease || lease->held().failures() + 1 != handle.deliveries()) return false;
     leases.push_back(std::move(*lease));
   }
-  for (const proto::Lease& lease : leases) {
+  for (proto::Lease& lease : leases) {
     TRY_STATUS(put_lease(queue, lease, wanted.lease_ms()));
-    TRY_STATUS(add_leased(queue, lease.held(), outcome));
+    TRY_STATUS(add_leased(queue, lease, outcome));
   }
   return !leases.empty();
 }
@@ -101,18 +97,21 @@ Status Queues::add_lease(Queue& queue, const Front& front, uint64_t lease_ms, pr
   lease.set_since_us(effects_.time().us);
   proto::Held& held = *lease.mutable_held() = held_from(queue, front);
   if (held.first_leased_us() == 0) held.set_first_leased_us(lease.since_us());
-  TRY_STATUS(add_leased(queue, held, outcome));
+  TRY_STATUS(add_leased(queue, lease, outcome));
   return put_lease(queue, std::move(lease), lease_ms);
 }
 
-Status Queues::add_leased(const Queue& queue, const proto::Held& held, proto::Outcome& outcome) const {
+/// Notes the message's arrival in the lease.
+Status Queues::add_leased(const Queue& queue, proto::Lease& lease, proto::Outcome& outcome) const {
+  const proto::Held& held = lease.held();
   TRY(const Bytes value, records_.get_existing(key::message(queue.id(), held.place())));
   const StoredMessage stored = StoredMessage::in(value);
   proto::Leased& leased = *outcome.add_leased();
   leased.mutable_handle()->set_generation(queue.state.generation());
   *leased.mutable_handle()->mutable_place() = held.place();
   leased.mutable_handle()->set_deliveries(held.failures() + 1);
-  leased.set_arrival_us(stored.arrival_us);
+  leased.mutable_handle()->set_arrival_us(stored.arrival_us);
+  lease.set_arrival_us(stored.arrival_us);
   leased.set_first_leased_us(held.first_leased_us());
   leased.set_message(Bytes(stored.encoded));
   return {};
@@ -135,30 +134,40 @@ Result<std::optional<proto::Lease>> Queues::find_lease(const Queue& queue, const
   return parsed<proto::Lease>(*stored);
 }
 
-/// Any handle of a message without a group counts while the message is ready or leased. In a group only the present
-/// lease's does.
+/// For a message without a group that is ready again. It is in no schedule yet.
+Result<std::optional<proto::Lease>> Queues::resume_lease(Queue& queue, const proto::Handle& handle) {
+  const Bytes at = key::with_place(queue.returned(), handle.place().priority(), handle.place().sequence());
+  TRY(const auto past, records_.get(at));
+  if (!past) return std::nullopt;
+  TRY(Front front, front_at(queue, at, *past));
+  if (!front.group.empty() || front.past.failures == 0) return std::nullopt;
+  TRY_STATUS(take_off(queue, front));
+  --front.past.failures;
+  proto::Lease lease;
+  lease.set_since_us(effects_.time().us);
+  lease.set_arrival_us(handle.arrival_us());
+  *lease.mutable_held() = held_from(queue, front);
+  return lease;
+}
+
+/// Any handle deletes a message without a group while that is ready or leased. Else only the latest one counts.
 Result<proto::Outcome::LeaseChange> Queues::change_lease(Queue& queue,
                                                          const proto::Command::ChangeLeases::Change& change) {
   const proto::Handle& handle = change.handle();
-  const proto::Place& place = handle.place();
-  if (handle.generation() != queue.state.generation() || place.priority() > UINT8_MAX) return proto::Outcome::GONE;
+  if (handle.generation() != queue.state.generation() || handle.place().priority() > UINT8_MAX)
+    return proto::Outcome::GONE;
   TRY(std::optional<proto::Lease> lease, find_lease(queue, handle));
-  if (lease && !lease->held().group().empty() && lease->held().failures() + 1 != handle.deliveries())
-    return proto::Outcome::ENDED;
-  if (!lease) {
-    TRY(const auto message, records_.get(key::message(queue.id(), place)));
+  if (lease) {
+    const bool must_be_latest = change.has_lease_ms() || !lease->held().group().empty();
+    const bool is_latest = lease->held().failures() + 1 == handle.deliveries();
+    if (lease->arrival_us() != handle.arrival_us() || (must_be_latest && !is_latest)) return proto::Outcome::ENDED;
+  } else {
+    TRY(const auto message, records_.get(key::message(queue.id(), handle.place())));
     if (!message) return proto::Outcome::GONE;
+    if (StoredMessage::in(*message).arrival_us != handle.arrival_us()) return proto::Outcome::ENDED;
     if (defects_.has(defect::ignore_late_deletes)) return proto::Outcome::DONE;
-    const Bytes at = key::with_place(queue.returned(), place.priority(), place.sequence());
-    TRY(const auto past, records_.get(at));
-    if (!past) return proto::Outcome::ENDED;
-    TRY(Front front, front_at(queue, at, *past));
-    if (!front.group.empty() || front.past.failures == 0) return proto::Outcome::ENDED;
-    TRY_STATUS(take_off(queue, front));
-    // The lease that has ended goes on.
-    --front.past.failures;
-    lease.emplace().set_since_us(effects_.time().us);
-    *lease->mutable_held() = held_from(queue, front);
+    TRY(lease, resume_lease(queue, handle));
+    if (!lease) return proto::Outcome::ENDED;
   }
   if (!change.has_lease_ms()) {
     if (lease->number() != 0)

@@ -10,6 +10,10 @@ Bytes waiting_in(const Queue& queue, const Bytes& group) {
   return queue.extra(key::waiting) + static_cast<char>(group.size()) + group;
 }
 
+Bytes starved_by(const Queue& queue, ConsumerId id) {
+  return key::extras(queue.id(), queue.state.generation()) + key::of(key::starved, {id.holder, id.number});
+}
+
 bool precedes(const proto::Place& a, const proto::Place& b) {
   return std::pair(a.priority(), a.sequence()) < std::pair(b.priority(), b.sequence());
 }
@@ -29,6 +33,7 @@ Status Queues::change_group(Queue& queue, const Bytes& name, const ChangeGroup& 
     if (std::ranges::all_of(group.leased(), is_later) || defects_.has(defect::ignore_group_locks)) {
       TRY_STATUS(unlist_waiting(queue, group, first));
       TRY_STATUS(list_returned(queue, first.place, first.past));
+      rewind_selectors(queue, first.place);
       *group.mutable_offered() = first.place;
     }
   }
@@ -45,12 +50,16 @@ Status Queues::sort_heads(Queue& queue) {
     while (lane.head() < lane.tail() && steps_left_ > 0) {
       TRY(const Front head, first_undelivered(queue, priority));
       if (head.group.empty()) break;
-      TRY_STATUS(unlist(queue, head));
-      queue.state.set_unsorted(queue.state.unsorted() - 1);
-      TRY_STATUS(join_group(queue, head.group, head.place, head.past));
+      TRY_STATUS(sort_head(queue, head));
     }
   }
   return {};
+}
+
+Status Queues::sort_head(Queue& queue, const Front& head) {
+  TRY_STATUS(unlist(queue, head));
+  queue.state.set_unsorted(queue.state.unsorted() - 1);
+  return join_group(queue, head.group, head.place, head.past);
 }
 
 /// For a message that counts as ready.
@@ -93,9 +102,10 @@ Status Queues::unlist_waiting(Queue& queue, proto::MessageGroup& group, const Fr
 
 /// A consumer that holds messages of the group gets the following ones too.
 Status Queues::feed_owner(Queue& queue, const Bytes& name, proto::MessageGroup& group) {
-  if (group.held() == 0 || !group.leased().empty()) return {};
   const auto owner = queue.consumers().find({.holder = group.holder(), .number = group.consumer()});
-  while (owner != queue.consumers().end() && has_room(owner->second) && group.waiting() > 0 && steps_left_ > 0) {
+  const bool has_owner = group.held() > 0 && group.leased().empty() && owner != queue.consumers().end();
+  while (has_owner && group.waiting() > 0) {
+    if (!has_room(owner->second) || steps_left_ <= 0) return note_starving(queue, name, group, true);
     TRY(const Front next, first_waiting(queue, name, group));
     TRY(const bool is_wanted, matches(queue, owner->second.selector(), next.place));
     if (!is_wanted || has_expired(next)) break;
@@ -104,6 +114,36 @@ Status Queues::feed_owner(Queue& queue, const Bytes& name, proto::MessageGroup& 
     steps_left_ -= 1 + static_cast<int64_t>(next.body_bytes / bytes_of_a_step);
     TRY_STATUS(hold(queue, next, owner->first));
     group.set_held(group.held() + 1);
+  }
+  return note_starving(queue, name, group, false);
+}
+
+/// A consumer may get room without settling a message of the group, as by credit.
+Status Queues::note_starving(Queue& queue, const Bytes& name, proto::MessageGroup& group, bool is_starved) {
+  if (group.is_starved() == is_starved) return {};
+  group.set_is_starved(is_starved);
+  const ConsumerId owner{.holder = group.holder(), .number = group.consumer()};
+  if (!is_starved) return records_.erase(starved_by(queue, owner) + name);
+  proto::Consumer consumer = queue.consumers().at(owner);
+  consumer.set_may_have_starved_groups(true);
+  queue.put_consumer(consumer);
+  return records_.put(starved_by(queue, owner) + name, "");
+}
+
+Status Queues::feed_starved(Queue& queue) {
+  for (const ConsumerId id : std::set(queue.consumers_with_starved_groups())) {
+    const Bytes starved = starved_by(queue, id);
+    for (Bytes from; steps_left_ > 0 && has_room(queue.consumers().at(id)); --steps_left_) {
+      TRY(const auto first, records_.first_pairs(starved, from, 1));
+      if (first.empty()) {
+        proto::Consumer fed = queue.consumers().at(id);
+        fed.set_may_have_starved_groups(false);
+        queue.put_consumer(fed);
+        break;
+      }
+      from = first.front().first;
+      TRY_STATUS(change_group(queue, from.substr(starved.size()), [](proto::MessageGroup&) { return Status(); }));
+    }
   }
   return {};
 }

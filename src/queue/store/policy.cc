@@ -46,13 +46,13 @@ class ArgumentReader {
     if (field->text() && field->content.size() <= name_bytes_max) return field->text();
     return refuse(name, "it must be a string of at most 255 bytes");
   }
-  std::optional<uint64_t> sqs_seconds(std::string_view attribute) {
+  std::optional<uint64_t> sqs_number(std::string_view attribute) {
     const Bytes name = Bytes(sqs_argument_prefix).append(attribute);
     const std::optional<BytesView> digits = text(name);
     if (!digits) return std::nullopt;
-    uint32_t seconds = 0;
-    const auto [end, error] = std::from_chars(digits->begin(), digits->end(), seconds);
-    if (error == std::errc() && end == digits->end()) return seconds;
+    uint32_t value = 0;
+    const auto [end, error] = std::from_chars(digits->begin(), digits->end(), value);
+    if (error == std::errc() && end == digits->end()) return value;
     return refuse(name, "it must be a string of digits");
   }
   std::optional<size_t> choice(std::string_view name, std::span<const std::string_view> choices) {
@@ -108,11 +108,13 @@ Result<proto::Policy> policy_of(const proto::QueueName& queue, BytesView argumen
     in.refuse("x-dead-letter-routing-key", "it needs x-dead-letter-exchange");
   const bool is_classic = in.choice("x-queue-type", queue_types).value_or(0) == 0;
   policy.set_tells_delivery_count(!is_classic || policy.has_delivery_limit());
-  if (const auto seconds = in.sqs_seconds("MessageRetentionPeriod"))
+  if (const auto seconds = in.sqs_number("MessageRetentionPeriod"))
     policy.set_message_ttl_ms(
         std::min(*seconds * 1000, policy.has_message_ttl_ms() ? policy.message_ttl_ms() : ttl_ms_max));
-  policy.set_delay_ms(in.sqs_seconds("DelaySeconds").value_or(0) * 1000);
+  policy.set_delay_ms(in.sqs_number("DelaySeconds").value_or(0) * 1000);
   policy.set_deduplicates_by_group(in.text(Bytes(sqs_argument_prefix) + "DeduplicationScope") == "messageGroup");
+  policy.set_redrive_queue(Bytes(in.text(Bytes(sqs_argument_prefix).append(redrive_queue_attribute)).value_or("")));
+  if (!policy.redrive_queue().empty()) policy.set_deliveries_max(in.sqs_number(receives_max_attribute).value_or(0));
   if (in.flag(priorities_argument)) policy.set_max_priority(jms_priority_max);
   policy.set_selector(Bytes(table.text(selector_argument)));
   if (!policy.selector().empty()) TRY_STATUS(Selector::parse(policy.selector()));
@@ -121,7 +123,8 @@ Result<proto::Policy> policy_of(const proto::QueueName& queue, BytesView argumen
 }
 
 bool is_of_version_2(const proto::Policy& policy) {
-  return policy.delay_ms() > 0 || policy.deduplicates_by_group() || !policy.selector().empty();
+  return policy.delay_ms() > 0 || policy.deduplicates_by_group() || !policy.selector().empty() ||
+         !policy.redrive_queue().empty();
 }
 
 bool exceeds_length(const proto::Policy& policy, const proto::QueueState& state, uint64_t messages, uint64_t bytes) {

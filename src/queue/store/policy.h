@@ -8,6 +8,8 @@ namespace asterism::queue {
 
 /// The arguments that hold the attributes of SQS begin with this, and have texts.
 inline constexpr BytesView sqs_argument_prefix = "x-sqs-";
+/// What RedrivePolicy says, without its JSON.
+inline constexpr BytesView redrive_queue_attribute = "dead-letter-queue", receives_max_attribute = "receives-max";
 /// Of queues that AMQP 1.0 and STOMP make: ten priorities, and the condition of a subscription.
 inline constexpr BytesView priorities_argument = "x-jms-priorities", selector_argument = "x-jms-selector";
 

@@ -71,7 +71,7 @@ class Queues {
   // arrivals.cc: how messages enter a queue.
   Status enqueue(Queue& queue, const proto::Command::Enqueue& command, proto::Outcome& outcome);
   Status admit(Queue& queue, BytesView encoded, uint32_t index, proto::Outcome& outcome);
-  Result<int64_t> note_original(Queue& queue, const Message& message, proto::Outcome& outcome);
+  Status note_original(Queue& queue, const Message& message, int64_t arrival_us, proto::Outcome& outcome);
   Result<bool> delay(Queue& queue, const Message& message, const Bytes& value);
   Status append(Queue& queue, const Message& message, Bytes value);
 
@@ -82,14 +82,23 @@ class Queues {
   static Result<Front> stored_front(const Queue& queue, const proto::Place& place, BytesView value);
   Result<Front> front_at(const Queue& queue, BytesView key, BytesView past) const;
   Result<const Front*> front_of(Queue& queue);
-  Result<std::optional<Front>> first_returned(const Queue& queue, uint32_t priority, uint64_t from) const;
+  Result<Front> first_returned(const Queue& queue, uint32_t priority) const;
   Result<Front> first_undelivered(Queue& queue, uint32_t priority) const;
   Status unlist(Queue& queue, const Front& front);
   Status list_returned(Queue& queue, const proto::Place& place, const Past& past);
   Status take_off(Queue& queue, const Front& front);
   Result<Front> pop(Queue& queue);
   Result<const Front*> unexpired_front(Queue& queue);
+
+  // selecting.cc
   Result<bool> matches(Queue& queue, const Bytes& selector, const proto::Place& place) const;
+  struct Seen {
+    uint64_t end = 0;  // the sequence number of the match, or of the first message that was not looked at
+    bool has_match = false;
+  };
+  Result<Seen> look_for_match(Queue& queue, const proto::Consumer& consumer, uint32_t priority);
+  static void rewind_selectors(Queue& queue, const proto::Place& place);
+  Status pass_over(Queue& queue, const proto::Place& end);
   Result<std::optional<Front>> select(Queue& queue, ConsumerId id);
 
   // flow.cc: how messages reach consumers, and leave a queue.
@@ -106,6 +115,7 @@ class Queues {
   Status requeue(Queue& queue, const proto::Held& held, uint64_t failures);
   Status drop(Queue& queue, const Front& front, std::string_view reason);
   Status dead_letter(Queue& queue, const proto::Place& place, std::string_view reason);
+  Status redrive(const Queue& queue, const proto::Place& place, const Bytes& target, uint64_t deliveries);
   proto::Errand errand_for(const Queue& queue, const proto::Place& place, std::string_view reason) const;
   Status erase_message(uint64_t queue, const proto::Place& place);
   Status add_errand(const proto::Errand& errand);
@@ -115,12 +125,15 @@ class Queues {
   using ChangeGroup = std::function<Status(proto::MessageGroup&)>;
   Status change_group(Queue& queue, const Bytes& name, const ChangeGroup& change);
   Status sort_heads(Queue& queue);
+  Status sort_head(Queue& queue, const Front& head);
   Status join_group(Queue& queue, const Bytes& name, const proto::Place& place, const Past& past);
   Status add_waiting(Queue& queue, const Bytes& name, proto::MessageGroup& group, const proto::Place& place,
                      const Past& past);
   Result<Front> first_waiting(const Queue& queue, const Bytes& name, const proto::MessageGroup& group) const;
   Status unlist_waiting(Queue& queue, proto::MessageGroup& group, const Front& first);
   Status feed_owner(Queue& queue, const Bytes& name, proto::MessageGroup& group);
+  Status note_starving(Queue& queue, const Bytes& name, proto::MessageGroup& group, bool is_starved);
+  Status feed_starved(Queue& queue);
   Status end_offer(Queue& queue, const Bytes& name);
   Status leave_group(Queue& queue, const proto::Held& held);
 
@@ -138,10 +151,11 @@ class Queues {
                        proto::Outcome& outcome);
   Result<bool> repeat_attempt(Queue& queue, const proto::Command::Receive& wanted, proto::Outcome& outcome);
   Status add_lease(Queue& queue, const Front& front, uint64_t lease_ms, proto::Outcome& outcome);
-  Status add_leased(const Queue& queue, const proto::Held& held, proto::Outcome& outcome) const;
+  Status add_leased(const Queue& queue, proto::Lease& lease, proto::Outcome& outcome) const;
   Status put_lease(Queue& queue, proto::Lease lease, uint64_t lease_ms);
   Result<std::optional<proto::Lease>> find_lease(const Queue& queue, const proto::Handle& handle) const;
   Result<proto::Outcome::LeaseChange> change_lease(Queue& queue, const proto::Command::ChangeLeases::Change& change);
+  Result<std::optional<proto::Lease>> resume_lease(Queue& queue, const proto::Handle& handle);
   Status end_lease(Queue& queue, const proto::Held& held, Settlement kind);
 
   // answers.cc

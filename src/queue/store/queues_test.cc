@@ -5,6 +5,7 @@
 
 #include <random>
 
+#include "queue/limits.h"
 #include "queue/store/policy.h"
 
 namespace asterism::queue::queues_test {
@@ -172,9 +173,32 @@ class QueueStore : public testing::Test {
     return fmt::to_string(fmt::join(all, " "));
   }
 
+  /// The bodies, each with its number of deliveries. Their handles are kept.
+  std::string receive(uint32_t most, proto::Command::Receive wanted = {}) {
+    wanted.set_most(most);
+    wanted.set_lease_ms(100);
+    proto::Command command = about("q");
+    *command.mutable_receive() = wanted;
+    std::vector<std::string> all;
+    const proto::Outcome outcome = must(command);
+    for (const proto::Leased& each : outcome.leased()) {
+      all.push_back(fmt::format("{}{}", Message::decode(each.message())->body, each.handle().deliveries()));
+      handles_[all.back()] = each.handle();
+    }
+    return fmt::to_string(fmt::join(all, " "));
+  }
+  proto::Outcome::LeaseChange change_lease(const std::string& received, std::optional<uint64_t> lease_ms = {}) {
+    proto::Command command = about("q");
+    auto& change = *command.mutable_change_leases()->add_changes();
+    *change.mutable_handle() = handles_.at(received);
+    if (lease_ms) change.set_lease_ms(*lease_ms);
+    return must(command).lease_changes(0);
+  }
+
   Replica group;
 
  private:
+  std::map<std::string, proto::Handle> handles_;
   std::map<uint64_t, uint64_t> read_;
 };
 
@@ -358,6 +382,203 @@ TEST_F(QueueStore, ADeletionTellsTheConsumersAndALaterQueueOfTheNameIsAnother) {
   EXPECT_TRUE(must(late).missing());
 }
 
+TEST_F(QueueStore, ALeaseEndsUnlessItIsExtendedAndALateDeletionCounts) {
+  declare();
+  publish("abc");
+  EXPECT_EQ(receive(2), "a1 b1");
+  EXPECT_EQ(change_lease("b1", 200), proto::Outcome::DONE);
+  EXPECT_EQ(change_lease("b1", lease_max / 1ms + 1), proto::Outcome::TOO_LONG);
+  group.pass(100);
+  EXPECT_EQ(receive(9), "a2 c1");
+  group.pass(100);
+  EXPECT_EQ(change_lease("a1"), proto::Outcome::DONE);
+  EXPECT_EQ(change_lease("a2"), proto::Outcome::GONE);
+  EXPECT_EQ(receive(9), "b2 c2");
+}
+
+TEST_F(QueueStore, AHandleOfAnotherMessageAtThePlaceChangesNothing) {
+  declare();
+  publish("a");
+  EXPECT_EQ(receive(1), "a1");
+  proto::Command command = about("q");
+  proto::Handle& handle = *command.mutable_change_leases()->add_changes()->mutable_handle();
+  handle.set_deliveries(1);
+  handle.set_arrival_us(7);
+  EXPECT_EQ(must(command).lease_changes(0), proto::Outcome::ENDED);
+  group.pass(100);
+  EXPECT_EQ(must(command).lease_changes(0), proto::Outcome::ENDED);
+  EXPECT_EQ(receive(1), "a2");
+}
+
+TEST_F(QueueStore, AGroupIsLockedWhileItHasALease) {
+  declare();
+  publish("abc", {.group = "x"});
+  publish("d", {.group = "y"});
+  EXPECT_EQ(receive(2), "a1 b1");
+  EXPECT_EQ(receive(9), "d1");
+  change_lease("a1", 0);
+  EXPECT_EQ(change_lease("a1"), proto::Outcome::ENDED);
+  EXPECT_EQ(receive(9), "a2");
+  change_lease("a2");
+  EXPECT_EQ(receive(9), "");
+  change_lease("b1");
+  EXPECT_EQ(receive(9), "c1");
+}
+
+TEST_F(QueueStore, AGroupStaysWithItsConsumerUntilAllIsSettled) {
+  declare();
+  must(consumption("q", {first_holder, 1}, 2));
+  must(consumption("q", {first_holder, 2}, 9));
+  publish("abc", {.group = "x"});
+  publish("d", {.group = "y"});
+  EXPECT_EQ(delivered(), "1a 1b 2d");
+  cancel({first_holder, 1});
+  must(settlement(first_holder, Settle::REQUEUE, {2}));
+  EXPECT_EQ(delivered(), "");
+  must(settlement(first_holder, Settle::ACKNOWLEDGE, {1}));
+  EXPECT_EQ(delivered(), "2b! 2c");
+}
+
+TEST_F(QueueStore, CreditFeedsTheGroupsOfAConsumer) {
+  declare();
+  proto::Command with_credit = consumption("q", {first_holder, 1}, 5000), more = about("", first_holder);
+  with_credit.mutable_consume()->set_limit(1);
+  must(with_credit);
+  publish(std::string(3000, 'a'), {.group = "x"});
+  *more.mutable_set_window() = with_credit.consume();
+  more.mutable_set_window()->set_limit(2999);
+  must(more);
+  EXPECT_EQ(state()->unacknowledged(), 2999u);
+}
+
+TEST_F(QueueStore, AMessageThatWasReceivedTooOftenMovesOnlyToANamedQueue) {
+  declare();
+  publish("ab");
+  proto::Command::Receive once;
+  once.set_deliveries_max(1);
+  EXPECT_EQ(receive(1, once), "a1");
+  group.pass(100);
+  EXPECT_EQ(receive(1, once), "");
+  once.set_dead_letter_queue("dead");
+  EXPECT_EQ(receive(1, once), "b1");
+  EXPECT_EQ(death_reasons(), "rejected");
+}
+
+TEST_F(QueueStore, ADuplicateIsDroppedForFiveMinutes) {
+  declare();
+  const proto::Outcome outcome = publish("ab", {.deduplication_id = "same"});
+  EXPECT_EQ(outcome.originals(0).arrival_us(), outcome.originals(1).arrival_us());
+  group.pass(deduplication_time / 1ms);
+  publish("c", {.deduplication_id = "same"});
+  group.pass(1000);
+  publish("d", {.deduplication_id = "same"});
+  EXPECT_EQ(receive(9), "a1 d1");
+}
+
+TEST_F(QueueStore, AGroupKeepsItsOrderWhenTheDelayBecomesShorter) {
+  declare({{{"x-sqs-DelaySeconds", Field::of_text("2")}}});
+  publish("a", {.group = "x", .deduplication_id = "a"});
+  proto::Command without_delay = about("q");
+  without_delay.mutable_alter();
+  without_delay.set_revision(0);
+  must(without_delay);
+  EXPECT_EQ(group.take(without_delay).error().code, ErrorCode::wrong_epoch);
+  publish("b", {.group = "x", .deduplication_id = "b"});
+  publish("c");
+  EXPECT_EQ(receive(9), "c1");
+  change_lease("c1");
+  group.pass(2000);
+  EXPECT_EQ(receive(9), "a1 b1");
+}
+
+TEST_F(QueueStore, ASelectorPassesOverALongBacklogAndSeesWhatReturns) {
+  const Bytes urgent = Properties{.type = "urgent"}.encode(), usual = Properties().encode();
+  declare();
+  publish("a", {.properties = urgent});
+  must(consumption("q", {second_holder, 1}, 1));
+  publish(std::string(3000, 'b'), {.properties = usual});
+  publish("c", {.properties = urgent});
+  proto::Command selecting = consumption("q", {first_holder, 1}, 9);
+  selecting.mutable_consume()->set_selector("JMSType = 'urgent'");
+  must(selecting);
+  EXPECT_EQ(delivered(), "1c");
+  must(dropping(second_holder));
+  EXPECT_EQ(delivered(), "1a!");
+  must(consumption("q", {first_holder, 2}, 1));
+  EXPECT_EQ(delivered(), "2b");
+}
+
+TEST_F(QueueStore, ADrainEndsTheCredit) {
+  declare();
+  publish("ab");
+  proto::Command with_credit = consumption("q", {first_holder, 1}, 9), drain = about("", first_holder);
+  with_credit.mutable_consume()->set_limit(5);
+  must(with_credit);
+  drain.set_drain(1);
+  EXPECT_EQ(must(drain).drained_at(), 2u);
+  publish("c");
+  EXPECT_EQ(delivered(), "1a 1b");
+}
+
+TEST_F(QueueStore, ABackupMissesNoMessageThatBecomesDueMeanwhile) {
+  declare();
+  publish("a");
+  publish("b", {.due_us = 1'100'000});
+  publish("c", {.due_us = 9'000'000});
+  proto::Question question;
+  *question.mutable_queue() = about("q").queue();
+  question.mutable_browse()->set_with_delayed(true);
+  std::string saved;
+  for (bool has_more = true; has_more; group.pass(100)) {
+    const proto::Answer answer = *group.queues->answer(question).value();
+    for (const Bytes& each : answer.messages()) saved += Message::decode(each)->body;
+    *question.mutable_browse() = answer.rest();
+    has_more = answer.has_rest();
+  }
+  EXPECT_EQ(saved, "acb");
+}
+
+TEST_F(QueueStore, TheIdOfALocalQueueIsUsedOnce) {
+  proto::Command local = declaration("q", {}), deletion = about("q");
+  local.mutable_declare()->mutable_definition()->mutable_queue()->set_id(first_local_id + 7);
+  EXPECT_EQ(must(local).queue().definition().queue().id(), first_local_id + 7);
+  deletion.mutable_delete_queue();
+  must(deletion);
+  EXPECT_EQ(group.take(local).error().code, ErrorCode::wrong_epoch);
+}
+
+/// What version 2 adds.
+proto::Command random_addition(std::mt19937& random, uint64_t holder, uint64_t step,
+                               std::vector<proto::Handle>& handles) {
+  const std::string queue(1, static_cast<char>('a' + random() % 3));
+  proto::Command command = about(queue);
+  const uint32_t choice = random() % 100;
+  if (choice < 50) {
+    const auto priority = static_cast<uint8_t>(random() % 3);
+    const Bytes properties = Properties{.priority = priority}.encode(), id = std::to_string(random() % 50);
+    Message message{
+        .properties = properties, .body = "body", .priority = priority, .group = BytesView("xy").substr(random() % 3)};
+    if (random() % 4 == 0) message.deduplication_id = id;
+    if (random() % 4 == 0) message.due_us = 1'000'000 + static_cast<int64_t>(step * 3000 + random() % 50'000);
+    command.mutable_enqueue()->add_messages(message.encode());
+  } else if (choice < 55) {
+    command = consumption(queue, {holder, step}, 1 + random() % 3);
+    command.mutable_consume()->set_selector(fmt::format("JMSPriority = {}", random() % 3));
+  } else if (choice < 80 || handles.empty()) {
+    proto::Command::Receive& wanted = *command.mutable_receive();
+    wanted.set_most(1 + random() % 3);
+    wanted.set_lease_ms(random() % 60);
+    wanted.set_deliveries_max(random() % 3);
+    wanted.set_dead_letter_queue("dead");
+    if (random() % 4 == 0) wanted.set_attempt("attempt");
+  } else {
+    auto& change = *command.mutable_change_leases()->add_changes();
+    *change.mutable_handle() = handles[handles.size() - 1 - random() % std::min<size_t>(handles.size(), 5)];
+    if (random() % 2 == 0) change.set_lease_ms(random() % 60);
+  }
+  return command;
+}
+
 proto::Command random_command(std::mt19937& random, uint64_t holder, uint64_t step, const Records& records) {
   const std::string queue(1, static_cast<char>('a' + random() % 3));
   proto::Command command = about(queue);
@@ -374,7 +595,8 @@ proto::Command random_command(std::mt19937& random, uint64_t holder, uint64_t st
   if (choice < 50) return settlement(holder, static_cast<Settle::Kind>(random() % 4), {recent});
   if (choice < 80) {
     command.mutable_enqueue()->add_messages(
-        Message{.body = "body", .priority = static_cast<uint8_t>(random() % 3)}.encode());
+        Message{.properties = Properties().encode(), .body = "body", .priority = static_cast<uint8_t>(random() % 3)}
+            .encode());
   } else if (choice < 82) {
     command.mutable_delete_queue();
   } else if (choice < 85) {
@@ -390,10 +612,26 @@ proto::Command random_command(std::mt19937& random, uint64_t holder, uint64_t st
   return command;
 }
 
+/// The messages that stay ready or unacknowledged, such as those of a group that is locked for ever.
+uint64_t left_after_receiving_all(Replica& replica, BytesView queue) {
+  proto::Command receiving = about(queue), touching = about(queue);
+  receiving.mutable_receive()->set_most(1);
+  receiving.mutable_receive()->set_lease_ms(1000);
+  for (auto got = replica.take(receiving); got && !got->leased().empty(); got = replica.take(receiving)) {
+    proto::Command deleting = about(queue);
+    *deleting.mutable_change_leases()->add_changes()->mutable_handle() = got->leased(0).handle();
+    EXPECT_EQ(replica.take(deleting)->lease_changes(0), proto::Outcome::DONE);
+  }
+  touching.set_touch(true);
+  const proto::QueueState state = replica.take(touching).value_or(proto::Outcome()).queue().state();
+  return state.ready() + state.unacknowledged();
+}
+
 TEST(QueueStoreAtRandom, ARestartChangesNothingAndNothingIsLeftInTheEnd) {
-  for (uint32_t seed = 1; seed <= 10; ++seed) {
+  for (uint32_t seed = 1; seed <= 30; ++seed) {
     std::mt19937 random(seed);
     Replica steady, restarting;
+    std::vector<proto::Handle> handles;
     const auto take = [&](const proto::Command& command) {
       restarting.restart();
       const auto text = [](const Result<proto::Outcome>& each) {
@@ -402,11 +640,13 @@ TEST(QueueStoreAtRandom, ARestartChangesNothingAndNothingIsLeftInTheEnd) {
       const Result<proto::Outcome> outcome = steady.take(command);
       EXPECT_TRUE(outcome || outcome.error().code == ErrorCode::not_found) << text(outcome);
       EXPECT_EQ(text(restarting.take(command)), text(outcome)) << "seed " << seed;
+      for (int i = 0; outcome && i < outcome->leased_size(); ++i) handles.push_back(outcome->leased(i).handle());
     };
     uint64_t holder = 1;
     take(opening(holder));
     for (uint64_t step = 1; step <= 500; ++step) {
-      take(random_command(random, holder, step, steady.queues->records()));
+      take(random() % 3 < seed % 3 ? random_addition(random, holder, step, handles)
+                                   : random_command(random, holder, step, steady.queues->records()));
       for (Replica* each : {&steady, &restarting}) each->pass(static_cast<int64_t>(step % 7));
       if (step % 100 != 0) continue;
       take(dropping(holder));
@@ -414,7 +654,10 @@ TEST(QueueStoreAtRandom, ARestartChangesNothingAndNothingIsLeftInTheEnd) {
     }
     EXPECT_EQ(steady.contents(), restarting.contents()) << "seed " << seed;
 
+    for (Replica* each : {&steady, &restarting}) each->pass(100);
     for (const char* queue : {"a", "b", "c"}) {
+      EXPECT_EQ(left_after_receiving_all(steady, queue), 0u) << "seed " << seed;
+      left_after_receiving_all(restarting, queue);
       proto::Command deletion = about(queue);
       deletion.mutable_delete_queue();
       take(deletion);

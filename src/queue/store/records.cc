@@ -56,6 +56,10 @@ void Queue::put_consumer(const proto::Consumer& consumer) {
   place->second = consumer;
   if (has_room(consumer)) turns_.insert({.priority = consumer.priority(), .turn = consumer.turn(), .id = id});
   if (is_new && !consumer.selector().empty()) with_selectors_.insert(id);
+  if (consumer.may_have_starved_groups())
+    with_starved_groups_.insert(id);
+  else
+    with_starved_groups_.erase(id);
   changed_consumers_.insert(id);
   state.set_consumers(static_cast<uint32_t>(consumers_.size()));
 }
@@ -64,6 +68,7 @@ void Queue::erase_consumer(ConsumerId id) {
   const auto gone = consumers_.extract(id);
   ASSERT(gone);
   with_selectors_.erase(id);
+  with_starved_groups_.erase(id);
   selectors_.erase(gone.mapped().selector());
   turns_.erase({.priority = gone.mapped().priority(), .turn = gone.mapped().turn(), .id = id});
   changed_consumers_.insert(id);

@@ -54,6 +54,7 @@ class Queue {
   /// whose selector has seen all messages. Null if there is none.
   const proto::Consumer* next_consumer() const;
   const std::set<ConsumerId>& consumers_with_selectors() const { return with_selectors_; }
+  const std::set<ConsumerId>& consumers_with_starved_groups() const { return with_starved_groups_; }
   /// Parsed once. Errors: invalid_argument.
   Result<const Selector*> selector(const Bytes& text);
 
@@ -77,7 +78,7 @@ class Queue {
 
   std::map<ConsumerId, proto::Consumer> consumers_;
   std::set<Turn> turns_;
-  std::set<ConsumerId> changed_consumers_, with_selectors_;
+  std::set<ConsumerId> changed_consumers_, with_selectors_, with_starved_groups_;
   std::map<Bytes, Selector> selectors_;
 };
 

@@ -1,9 +1,9 @@
-"""Runs the integration tests of a Cassandra driver, unmodified, against three nodes: suite.py gocql|python.
+"""Runs the tests of a Cassandra driver, or LocalStack's of SQS and SNS, against three nodes: suite.py gocql|python|localstack.
 
-ASTERISM_GOCQL or ASTERISM_PYTHON_DRIVER names the driver's checkout; without it the exit code is 77. The run fails if a
-test fails that gocql.txt or python.txt does not list. The tests expect the standard ports and dial addresses of their
+ASTERISM_GOCQL, ASTERISM_PYTHON_DRIVER or ASTERISM_LOCALSTACK names the checkout; without it the exit code is 77. The run fails
+if a test fails that the suite's .txt file does not list. The tests expect the standard ports and dial addresses of their
 own choice, so they run in a network namespace that has only loopback. The Python driver is compiled, which needs Debian's
-python3-dev, python3-venv and libev-dev."""
+python3-dev, python3-venv and libev-dev. LocalStack's tests need a newer Python, which micromamba installs."""
 
 import argparse
 import collections
@@ -36,6 +36,11 @@ GOCQL_OPTIONS = ("-test.v", "-test.timeout=10m", "-cluster=127.0.0.1,127.0.0.2,1
 GO_OUTCOMES = {"PASS": "passed", "FAIL": "failed", "SKIP": "skipped"}
 PYTHON_PACKAGES = ("ccm", "cryptography", "Cython", "geomet", "lz4", "numpy<2", "packaging", "pure-sasl", "pytest-timeout",
                    "pytz", "scales", "setuptools")
+
+LOCALSTACK_PACKAGES = ("localstack-core[test]==2026.3.0", "cbor2<5.9", "pytest-xdist", "pytest-timeout")
+LOCALSTACK_TESTS = ("sqs/test_sqs.py", "sqs/test_sqs_move_task.py", "sns")
+# These are about other services of AWS, and about several accounts or regions.
+LOCALSTACK_LEFT_OUT = "Lambda or lambda or SES or Platform or SMS or Http or Firehose or Multi or Cert or Retrospection"
 
 
 class Result(NamedTuple):
@@ -95,8 +100,12 @@ def run_python_file(folder: Path, file: Path) -> Iterator[Result]:
     report.unlink(missing_ok=True)
     subprocess.run([folder / "venv/bin/python", "-m", "pytest", "--tb=short", f"--timeout={TEST_SECONDS}",
                     f"--junitxml={report}", file], cwd=folder / "driver", env=environment, stdout=subprocess.DEVNULL)
+    return results_in(report, "standard.")
+
+
+def results_in(report: Path, package: str) -> Iterator[Result]:
     for case in ElementTree.parse(report).iter("testcase"):
-        test = "{classname}.{name}".format(**case.attrib).partition("standard.")[2]
+        test = "{classname}.{name}".format(**case.attrib).partition(package)[2]
         failures = [part.text or "" for part in case if part.tag in ("failure", "error")]
         outcome = "passed" if case.find("skipped") is None else "skipped"
         yield Result(test, "failed" if failures else outcome, "\n".join(failures))
@@ -117,6 +126,24 @@ def run_python(_checkout: Path, folder: Path, only: str) -> Iterator[Result]:
             yield from run_python_file(folder, file)
 
 
+def prepare_localstack(_checkout: Path, folder: Path) -> None:
+    subprocess.run(["micromamba", "create", "-y", "-q", "-p", folder / "env", "-c", "conda-forge", "python=3.13", "pip"], check=True)
+    subprocess.run([folder / "env/bin/pip", "install", "--quiet", "--no-compile", *LOCALSTACK_PACKAGES], check=True)
+
+
+def run_localstack(checkout: Path, folder: Path, only: str) -> Iterator[Result]:
+    """Those whose answers were recorded at AWS."""
+    environment = dict(os.environ, TEST_SKIP_LOCALSTACK_START="1", TEST_AWS_ENDPOINT_URL="http://127.0.0.1:4566",
+                       AWS_EC2_METADATA_DISABLED="true", DISABLE_EVENTS="1", PYTHONPATH=str(HERE))
+    files = [f"tests/aws/services/{name}" for name in LOCALSTACK_TESTS if re.search(only, name)]
+    with Cluster(folder / "cluster", port_offset=0):
+        subprocess.run([folder / "env/bin/python", "-B", "-m", "pytest", "-n", "4", "--tb=short", f"--timeout={TEST_SECONDS}",
+                        "-p", "no:cacheprovider", "-p", "localstack_absent_fields", "-m", "aws_validated", "-k",
+                        f"not ({LOCALSTACK_LEFT_OUT})", f"--junitxml={folder / 'report.xml'}", *files],
+                       cwd=checkout, env=environment, stdout=subprocess.DEVNULL)
+    return results_in(folder / "report.xml", "services.")
+
+
 class Suite(NamedTuple):
     variable: str
     prepare: Callable[[Path, Path], None]  # may use the network
@@ -124,7 +151,8 @@ class Suite(NamedTuple):
 
 
 SUITES = {"gocql": Suite("ASTERISM_GOCQL", prepare_gocql, run_gocql),
-          "python": Suite("ASTERISM_PYTHON_DRIVER", prepare_python, run_python)}
+          "python": Suite("ASTERISM_PYTHON_DRIVER", prepare_python, run_python),
+          "localstack": Suite("ASTERISM_LOCALSTACK", prepare_localstack, run_localstack)}
 
 
 def read_known_failures(path: Path) -> dict[str, str]:
@@ -162,7 +190,7 @@ def judge(results: Iterator[Result], known: dict[str, str]) -> bool:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("driver", choices=SUITES)
-    parser.add_argument("--only", default="", help="a regular expression for gocql's tests or the Python driver's files")
+    parser.add_argument("--only", default="", help="a regular expression for gocql's tests or the others' files")
     parser.add_argument("--prepared", type=Path, help=argparse.SUPPRESS)  # given inside the namespace
     arguments = parser.parse_args()
     suite = SUITES[arguments.driver]

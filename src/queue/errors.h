@@ -1,4 +1,4 @@
-// What the errors of the broker mean to a client.
+// What the errors of the broker mean to a client. Pure.
 #pragma once
 
 #include "base/result.h"

@@ -1,0 +1,11 @@
+"""A plugin of pytest for LocalStack's tests: answers are compared without the fields that docs/sqs.md names as absent, so
+that the rest of them counts."""
+
+import pytest
+
+ABSENT = ["$..Signature", "$..SignatureVersion", "$..SigningCertURL", "$..EffectiveDeliveryPolicy", "$..SqsManagedSseEnabled"]
+
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    for item in items:
+        item.add_marker(pytest.mark.skip_snapshot_verify(paths=ABSENT))
