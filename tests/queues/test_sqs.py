@@ -45,7 +45,6 @@ def test_a_message_comes_with_its_attributes_and_digests(sqs, other):
     again = queue.next(MessageAttributeNames=["si.*"])
     assert list(again["MessageAttributes"]) == ["size"] and again["Attributes"]["ApproximateReceiveCount"] == "2"
     assert again["Attributes"]["ApproximateFirstReceiveTimestamp"] == got["Attributes"]["ApproximateFirstReceiveTimestamp"]
-    assert code_of(queue.change_message_visibility, ReceiptHandle=got["ReceiptHandle"], VisibilityTimeout=0) == "InvalidParameterValue"
     queue.delete_message(ReceiptHandle=got["ReceiptHandle"])
     assert queue.counts() == [0, 0, 0]
 

@@ -104,7 +104,11 @@ Status Queues::append(Queue& queue, const Message& message, Bytes value) {
   place.set_sequence(lane.tail());
   lane.set_tail(lane.tail() + 1);
   if (!message.group.empty()) queue.state.set_unsorted(queue.state.unsorted() + 1);
-  if (queue.state.ready() == 0) queue.front = front_from(queue, place, message, StoredMessage::in(value).arrival_us);
+  // What is next need not be read.
+  const int64_t arrival_us = StoredMessage::in(value).arrival_us;
+  if (queue.state.ready() == 0) queue.front = front_from(queue, place, message, arrival_us);
+  if (!message.group.empty() && lane.head() == place.sequence())
+    queue.upcoming = {front_from(queue, place, message, arrival_us)};
   if (queue.front && queue.front->place.priority() < place.priority()) queue.front.reset();
   count_ready(queue, +1, message.body.size());
   return records_.put(key::message(queue.id(), place), std::move(value));

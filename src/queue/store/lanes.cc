@@ -104,7 +104,10 @@ Result<Front> Queues::first_undelivered(Queue& queue, uint32_t priority) const {
 Status Queues::unlist(Queue& queue, const Front& front) {
   const proto::Place& place = front.place;
   proto::Lane& lane = *queue.state.mutable_lanes(static_cast<int>(place.priority()));
-  queue.front.reset();
+  const auto is_it = [&](const proto::Place& other) {
+    return other.priority() == place.priority() && other.sequence() == place.sequence();
+  };
+  if (queue.front && is_it(queue.front->place)) queue.front.reset();
   steps_left_ -= 1 + static_cast<int64_t>(front.body_bytes / bytes_of_a_step);
   if (front.has_returned) {
     lane.set_returned(lane.returned() - 1);
@@ -121,7 +124,8 @@ Status Queues::list_returned(Queue& queue, const proto::Place& place, const Past
   proto::Lane& lane = *queue.state.mutable_lanes(static_cast<int>(place.priority()));
   if (lane.returned() == 0 || place.sequence() < lane.returned_from()) lane.set_returned_from(place.sequence());
   lane.set_returned(lane.returned() + 1);
-  queue.front.reset();
+  const auto rank = [](const proto::Place& each) { return std::pair(~each.priority(), each.sequence()); };
+  if (queue.front && rank(place) < rank(queue.front->place)) queue.front.reset();
   return records_.put(key::with_place(queue.returned(), place.priority(), place.sequence()), past.encode());
 }
 

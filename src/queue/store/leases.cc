@@ -150,7 +150,8 @@ Result<std::optional<proto::Lease>> Queues::resume_lease(Queue& queue, const pro
   return lease;
 }
 
-/// Any handle deletes a message without a group while that is ready or leased. Else only the latest one counts.
+/// As in AWS, any handle of a message without a group counts while that is ready or leased. In a group only the
+/// latest one does.
 Result<proto::Outcome::LeaseChange> Queues::change_lease(Queue& queue,
                                                          const proto::Command::ChangeLeases::Change& change) {
   const proto::Handle& handle = change.handle();
@@ -158,7 +159,7 @@ Result<proto::Outcome::LeaseChange> Queues::change_lease(Queue& queue,
     return proto::Outcome::GONE;
   TRY(std::optional<proto::Lease> lease, find_lease(queue, handle));
   if (lease) {
-    const bool must_be_latest = change.has_lease_ms() || !lease->held().group().empty();
+    const bool must_be_latest = !lease->held().group().empty();
     const bool is_latest = lease->held().failures() + 1 == handle.deliveries();
     if (lease->arrival_us() != handle.arrival_us() || (must_be_latest && !is_latest)) return proto::Outcome::ENDED;
   } else {

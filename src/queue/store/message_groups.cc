@@ -14,6 +14,10 @@ Bytes starved_by(const Queue& queue, ConsumerId id) {
   return key::extras(queue.id(), queue.state.generation()) + key::of(key::starved, {id.holder, id.number});
 }
 
+bool is_empty(const proto::MessageGroup& group) {
+  return !group.has_offered() && group.waiting() == 0 && group.held() == 0 && group.leased().empty();
+}
+
 bool precedes(const proto::Place& a, const proto::Place& b) {
   return std::pair(a.priority(), a.sequence()) < std::pair(b.priority(), b.sequence());
 }
@@ -27,20 +31,26 @@ Status Queues::change_group(Queue& queue, const Bytes& name, const ChangeGroup& 
   TRY(auto group, parsed<proto::MessageGroup>(stored.value_or("")));
   TRY_STATUS(change(group));
   TRY_STATUS(feed_owner(queue, name, group));
-  if (!group.has_offered() && group.waiting() > 0 && group.held() == 0) {
+  const auto is_behind_a_lease = [&](const proto::Place& place) {
+    const auto is_earlier = [&](uint64_t leased) { return leased <= place.sequence(); };
+    return std::ranges::any_of(group.leased(), is_earlier) && !defects_.has(defect::ignore_group_locks);
+  };
+  if (!group.has_offered() && group.waiting() > 0 && group.held() == 0 && !is_behind_a_lease(group.waiting_from())) {
     TRY(const Front first, first_waiting(queue, name, group));
-    const auto is_later = [&](uint64_t sequence) { return sequence > first.place.sequence(); };
-    if (std::ranges::all_of(group.leased(), is_later) || defects_.has(defect::ignore_group_locks)) {
+    if (!is_behind_a_lease(first.place)) {
       TRY_STATUS(unlist_waiting(queue, group, first));
-      TRY_STATUS(list_returned(queue, first.place, first.past));
-      rewind_selectors(queue, first.place);
-      *group.mutable_offered() = first.place;
+      TRY_STATUS(offer(queue, group, first.place, first.past));
     }
   }
-  const bool is_empty = !group.has_offered() && group.waiting() == 0 && group.held() == 0 && group.leased().empty();
-  if (is_empty) return records_.erase(std::move(at));
+  if (is_empty(group)) return records_.erase(std::move(at));
   queue.state.set_has_extras(true);
   return records_.put(std::move(at), group.SerializeAsString());
+}
+
+Status Queues::offer(Queue& queue, proto::MessageGroup& group, const proto::Place& place, const Past& past) {
+  *group.mutable_offered() = place;
+  rewind_selectors(queue, place);
+  return list_returned(queue, place, past);
 }
 
 /// Moves the heads of the lanes into their groups, until they have none or the command has no steps left.
@@ -65,6 +75,7 @@ Status Queues::sort_head(Queue& queue, const Front& head) {
 /// For a message that counts as ready.
 Status Queues::join_group(Queue& queue, const Bytes& name, const proto::Place& place, const Past& past) {
   return change_group(queue, name, [&](proto::MessageGroup& group) -> Status {
+    if (is_empty(group)) return offer(queue, group, place, past);
     if (group.has_offered() && precedes(place, group.offered())) {
       const Bytes at = key::with_place(queue.returned(), group.offered().priority(), group.offered().sequence());
       TRY(const Bytes its_past, records_.get_existing(at));

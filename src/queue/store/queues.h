@@ -124,6 +124,7 @@ class Queues {
   // message_groups.cc
   using ChangeGroup = std::function<Status(proto::MessageGroup&)>;
   Status change_group(Queue& queue, const Bytes& name, const ChangeGroup& change);
+  Status offer(Queue& queue, proto::MessageGroup& group, const proto::Place& place, const Past& past);
   Status sort_heads(Queue& queue);
   Status sort_head(Queue& queue, const Front& head);
   Status join_group(Queue& queue, const Bytes& name, const proto::Place& place, const Past& past);
