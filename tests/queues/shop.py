@@ -55,7 +55,8 @@ class Shop:
         self.cluster = cluster
         self.numbers = itertools.count()
         self.confirmed, self.sent = set(), set()
-        self.consumers = {"red": self.consume_amqp, "green": self.consume_amqp1, "blue": self.consume_stomp, FIFO: self.consume_sqs}
+        self.consumers = {"red": self.consume_amqp, "green": self.consume_amqp1, "blue": self.consume_stomp,
+                          FIFO: self.consume_sqs}
         self.ledgers = {queue: Ledger() for queue in self.consumers}
         self.sqs = [aws.client("sqs", cluster, node, read_timeout=3) for node in range(3)]
         self.publishes, self.consumes = threading.Event(), threading.Event()
@@ -167,14 +168,16 @@ class Shop:
         self.consumes.set()
         with concurrent.futures.ThreadPoolExecutor(6) as pool:
             publishers = [pool.submit(self.reconnecting, self.publishes, work) for work in (self.publish_amqp, self.publish_sqs)]
-            clients = publishers + [pool.submit(self.reconnecting, self.consumes, work, queue) for queue, work in self.consumers.items()]
+            clients = publishers + [pool.submit(self.reconnecting, self.consumes, work, queue)
+                                    for queue, work in self.consumers.items()]
 
             def until(condition, what):
                 wait_until(lambda: any(client.done() and client.result() for client in clients) or condition(), 90, what)
 
             def progress():
                 before = {queue: len(ledger.acknowledged) for queue, ledger in self.ledgers.items()}
-                until(lambda: all(len(ledger.acknowledged) > before[queue] + 30 for queue, ledger in self.ledgers.items()), "progress")
+                until(lambda: all(len(ledger.acknowledged) > before[queue] + 30 for queue, ledger in self.ledgers.items()),
+                      "progress")
 
             try:
                 faults(progress)

@@ -41,7 +41,8 @@ def counts(cluster, queue):
     return found["messages_ready"], found["messages_unacknowledged"]
 
 
-@pytest.mark.parametrize("body", ["text é", b"\0\xff", {"a": [1, None]}, None, "x" * 3_000_000], ids=lambda body: type(body).__name__)
+@pytest.mark.parametrize("body", ["text é", b"\0\xff", {"a": [1, None]}, None, "x" * 3_000_000],
+                         ids=lambda body: type(body).__name__)
 def test_a_message_arrives_as_it_was_sent(connect, body):
     fields = {"id": uuid.uuid4(), "correlation_id": 7, "subject": "s", "reply_to": "r", "durable": True, "priority": 7,
               "creation_time": 1234.5, "properties": {"n": int32(3), "when": 1.5}, "annotations": {symbol("x-opt-a"): "b"}}
@@ -163,7 +164,8 @@ def test_an_answer_comes_from_another_protocol_to_a_temporary_queue(cluster, con
     assert (body, properties.headers, properties.content_type) == (b"question", {"n": 3}, "text/plain")
     channel.basic_publish("", properties.reply_to, "answer", pika.BasicProperties(correlation_id="c", headers={"ok": True}))
     connection.wait(lambda: replies.response)
-    assert (bytes(replies.response.body), replies.response.correlation_id, replies.response.properties) == (b"answer", "c", {"ok": True})
+    got = replies.response
+    assert (bytes(got.body), got.correlation_id, got.properties) == (b"answer", "c", {"ok": True})
     send(connection, None, Message("for a worker", address="service"))
     assert Queue(client("sqs", cluster, 2), "service").bodies() == ["for a worker"]
 

@@ -19,7 +19,8 @@ def test_a_local_queue_is_reached_from_any_node_and_goes_on_alone(tmp_path):
         other.basic_publish("", "edge", "from afar", mandatory=True)
         assert queue_command(cluster, "show", "edge")[0]["members"] == ["n2"]
         quorum = {"x-queue-type": "quorum", **dead_letters}
-        assert refusal(confirming(cluster), lambda channel: channel.queue_declare("edge", durable=True, arguments=quorum))[0] == 406
+        assert refusal(confirming(cluster),
+                       lambda channel: channel.queue_declare("edge", durable=True, arguments=quorum))[0] == 406
         assert refusal(confirming(cluster), lambda channel: channel.queue_declare("rejected", arguments=LOCAL))[0] == 406
 
         for node in 0, 2:

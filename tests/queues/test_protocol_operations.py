@@ -42,7 +42,8 @@ def test_roles_log_in_and_sign_over_tls(tmp_path):
                 code_of(ada.send_message, QueueUrl=secret.url, MessageBody="x"),
                 code_of(ada.set_queue_attributes, QueueUrl=orders.url, Attributes={"DelaySeconds": "1"})} == {"AccessDenied"}
         assert code_of(signed("sns", "a,da").create_topic, Name="news") == "AuthorizationError"
-        assert code_of(client("sqs", cluster, key=("admin", "guessed"), authority=authority).list_queues) == "SignatureDoesNotMatch"
+        guessing = client("sqs", cluster, key=("admin", "guessed"), authority=authority)
+        assert code_of(guessing.list_queues) == "SignatureDoesNotMatch"
 
         domain = proton.SSLDomain(proton.SSLDomain.MODE_CLIENT)
         domain.set_trusted_ca_db(authority)
@@ -82,14 +83,16 @@ def test_a_backup_has_delays_groups_subscriptions_and_local_queues(tmp_path):
     with Cluster(tmp_path / "data", nodes=1) as cluster:
         sqs, sns = client("sqs", cluster), client("sns", cluster)
         queue = Queue(sqs, "orders.fifo", FifoQueue=True, VisibilityTimeout=500)
-        topic = sns.create_topic(Name="shop.fifo", Attributes={"FifoTopic": "true", "ContentBasedDeduplication": "true"})["TopicArn"]
+        topic = sns.create_topic(Name="shop.fifo",
+                                 Attributes={"FifoTopic": "true", "ContentBasedDeduplication": "true"})["TopicArn"]
         sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint=queue.arn, Attributes={"RawMessageDelivery": "true"})
         for body in "abc":
             sns.publish(TopicArn=topic, Message=body, MessageGroupId="g")
         old_handle = queue.next()["ReceiptHandle"]
         connection = connect_amqp1(cluster, container="ada")
         durable(connection)
-        connection.create_sender("topic://news").send(Message("tomorrow", annotations={symbol("x-opt-delivery-delay"): 86_400_000}))
+        delay = {symbol("x-opt-delivery-delay"): 86_400_000}
+        connection.create_sender("topic://news").send(Message("tomorrow", annotations=delay))
         connection.close()
         queue_command(cluster, "declare", "edge", "--argument", "x-queue-type=local")
         queue_command(cluster, "publish", "edge", "x")

@@ -29,7 +29,8 @@ def test_amqplib(cluster):
 
 def test_the_json_form_of_sqs_and_rhea(cluster):
     install(CLIENTS, FOLDER)
-    assert output("node", "sdk_and_rhea.mjs", aws.endpoint(cluster, 0), cluster.nodes[2]["address"], str(cluster.nodes[2]["amqp"]),
+    amqp = cluster.nodes[2]["address"], str(cluster.nodes[2]["amqp"])
+    assert output("node", "sdk_and_rhea.mjs", aws.endpoint(cluster, 0), *amqp,
                   cwd=FOLDER, env={**os.environ, **aws.ENVIRONMENT}) == "done\n"
 
 

@@ -39,7 +39,7 @@ def test_each_queue_gets_what_its_policy_lets_through(cluster, sns, sqs):
     first = publish("de", 5)
     publish("fr", 500)
     wrapped = json.loads(everything.bodies()[0])
-    assert (wrapped["Type"], wrapped["MessageId"], wrapped["TopicArn"], wrapped["Subject"]) == ("Notification", first, topic, "sold")
+    assert [wrapped[key] for key in ("Type", "MessageId", "TopicArn", "Subject")] == ["Notification", first, topic, "sold"]
     assert wrapped["MessageAttributes"] == {"price": {"Type": "Number", "Value": "5"}}
     assert [(each["Body"], each["MessageAttributes"]["price"]["StringValue"]) for each in large.receive()] == [
         ('{"buyer": {"land": "fr"}}', "500")]
@@ -64,7 +64,8 @@ def test_a_fifo_topic_keeps_groups_and_drops_duplicates(sns, sqs):
     assert len(sns.publish_batch(TopicArn=topic, PublishBatchRequestEntries=batch)["Successful"]) == 4
     assert queue.bodies(MaxNumberOfMessages=2) == ["a", "b"] and queue.bodies() == [] and queue.counts() == [1, 2, 0]
     assert code_of(sns.publish, TopicArn=topic, Message="x", MessageGroupId="g") == "InvalidParameter"
-    other = sns.create_topic(Name="other.fifo", Attributes={"FifoTopic": "true", "FifoThroughputScope": "MessageGroup"})["TopicArn"]
+    other = sns.create_topic(Name="other.fifo",
+                             Attributes={"FifoTopic": "true", "FifoThroughputScope": "MessageGroup"})["TopicArn"]
     subscribe(sns, other, queue, RawMessageDelivery=True)
     for group in "xyx":
         sns.publish(TopicArn=other, Message=group, MessageGroupId=group, MessageDeduplicationId="a")

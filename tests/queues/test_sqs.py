@@ -29,9 +29,11 @@ def other(cluster):
 
 def test_a_message_comes_with_its_attributes_and_digests(sqs, other):
     body = "<é> & \"\r\n😀"
-    attributes = {"size": {"DataType": "Number.cm", "StringValue": "1.5"}, "Raw": {"DataType": "Binary", "BinaryValue": b"\0\xff"}}
+    attributes = {"size": {"DataType": "Number.cm", "StringValue": "1.5"},
+                  "Raw": {"DataType": "Binary", "BinaryValue": b"\0\xff"}}
     parts = [b"Raw", b"Binary", b"\0\xff", b"size", b"Number.cm", b"1.5"]
-    digested = b"".join(mark + struct.pack(">I", len(part)) + part for mark, part in zip([b"", b"", b"\2", b"", b"", b"\1"], parts))
+    marks = [b"", b"", b"\2", b"", b"", b"\1"]
+    digested = b"".join(mark + struct.pack(">I", len(part)) + part for mark, part in zip(marks, parts))
     sent = Queue(sqs, "plain").send_message(MessageBody=body, MessageAttributes=attributes)
     queue = Queue(other, "plain")
     got = queue.next()

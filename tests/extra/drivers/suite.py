@@ -127,7 +127,8 @@ def run_python(_checkout: Path, folder: Path, only: str) -> Iterator[Result]:
 
 
 def prepare_localstack(_checkout: Path, folder: Path) -> None:
-    subprocess.run(["micromamba", "create", "-y", "-q", "-p", folder / "env", "-c", "conda-forge", "python=3.13", "pip"], check=True)
+    subprocess.run(["micromamba", "create", "-y", "-q", "-p", folder / "env", "-c", "conda-forge", "python=3.13", "pip"],
+                   check=True)
     subprocess.run([folder / "env/bin/pip", "install", "--quiet", "--no-compile", *LOCALSTACK_PACKAGES], check=True)
 
 

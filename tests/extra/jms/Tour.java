@@ -36,8 +36,9 @@ public final class Tour {
     producer.send(queue, new Date(5)).send(queue, stream).send(queue, out.createMessage());
     var consumer = in.createConsumer(queue);
     var text = consumer.receive(30_000);
-    expect(List.of("text", 3, "c", "t", false, queue), List.of(text.getBody(String.class), text.getObjectProperty("size"),
-        text.getJMSCorrelationID(), text.getJMSType(), text.getJMSRedelivered(), text.getJMSDestination()));
+    expect(List.of("text", 3, "c", "t", false, queue),
+        List.of(text.getBody(String.class), text.getObjectProperty("size"), text.getJMSCorrelationID(),
+            text.getJMSType(), text.getJMSRedelivered(), text.getJMSDestination()));
     expect(3_000_000, consumer.receiveBody(byte[].class, 30_000).length);
     expect(Map.of("a", 1L), consumer.receiveBody(Map.class, 30_000));
     expect(new Date(5), consumer.receiveBody(Date.class, 30_000));
@@ -68,7 +69,8 @@ public final class Tour {
       var consumer = worker.createConsumer(input);
       for (int count = 1; count <= 2; ++count) {
         var message = consumer.receive(30_000);
-        expect(List.of("a", count), List.of(message.getBody(String.class), message.getIntProperty("JMSXDeliveryCount")));
+        expect(List.of("a", count),
+            List.of(message.getBody(String.class), message.getIntProperty("JMSXDeliveryCount")));
         worker.createProducer().send(worker.createQueue("output"), "A" + count);
         expect(null, output.receiveNoWait());
         if (count == 1) worker.rollback();
@@ -121,7 +123,8 @@ public final class Tour {
       }
       if (answers instanceof TemporaryQueue queue) {
         queue.delete();
-        refused(InvalidDestinationRuntimeException.class, () -> in.createProducer().send(in.createQueue(queue.toString()), "late"));
+        refused(InvalidDestinationRuntimeException.class,
+            () -> in.createProducer().send(in.createQueue(queue.toString()), "late"));
       }
     }
   }
