@@ -138,7 +138,7 @@ Task<Status> QueueBackup::restore_queue(proto::Definition definition, bool repla
     CO_TRY_STATUS(Properties::decode(message.properties));
     message.was_delivered = true;
     message.prepare_move();
-    if (!message.envelope.empty()) CO_TRY_STATUS(co_await broker_.check_protocols_level());
+    if (message.is_of_version_2()) CO_TRY_STATUS(co_await broker_.check_protocols_level());
     if (session.sender().is_full()) CO_TRY_STATUS(co_await session.sender().make_room());
     session.sender().enqueue(made.definition().queue(), message.encode(), receipt);
   }

@@ -21,7 +21,7 @@ using LeaseChange = proto::Command::ChangeLeases::Change;
 using Outcomes = std::vector<Checked<json::object>>;
 
 Checked<std::vector<Parameters>> batch_entries(const Call& call, std::string_view action) {
-  const std::vector<Parameters> entries = call.parameters.entries("Entries");
+  std::vector<Parameters> entries = call.parameters.entries("Entries");
   if (entries.empty())
     return fault("EmptyBatchRequest", "There should be at least one {}RequestEntry in the request.", action);
   if (entries.size() > batch_entries_max)

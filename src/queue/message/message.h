@@ -74,6 +74,7 @@ struct Message {
   BytesView envelope{};
   static constexpr char amqp_1_envelope = 'A', sqs_envelope = 'S';
 
+  bool is_of_version_2() const;
   /// For a message that goes from one queue to another, which must neither drop it as a duplicate nor delay it anew.
   void prepare_move();
   /// Errors: corrupt.

@@ -343,10 +343,10 @@ Value apply_operator(const Selector::Node& node, const Value& left, const Value&
     if (left == Value(decisive) || right == Value(decisive)) return decisive;
     return left == Value(!decisive) && right == left ? left : unknown;
   }
-  if (left == unknown) return unknown;
+  if (left == unknown) return {};
   if (node.kind == Kind::like)
     return std::holds_alternative<Bytes>(left) && like(std::get<Bytes>(left), std::get<Bytes>(node.value));
-  if (right == unknown) return unknown;
+  if (right == unknown) return {};
   return node.kind >= Kind::add ? calculate(node.kind, left, right) : compare_values(node.kind, left, right);
 }
 

@@ -81,6 +81,9 @@ Result<std::optional<Front>> Queues::select(Queue& queue, ConsumerId id) {
   // A group may have fed it meanwhile.
   consumer = queue.consumers().at(id);
   const bool can_take = seen.has_match && lanes[priority].head() >= seen.end && has_room(consumer);
+  // Behind the others, so that finding the next consumer does not pass all that have seen everything.
+  queue.state.set_turns(queue.state.turns() + 1);
+  consumer.set_turn(queue.state.turns());
   consumer.set_cursors(priority, can_take ? seen.end + 1 : seen.end);
   queue.put_consumer(consumer);
   if (!can_take) return std::nullopt;
