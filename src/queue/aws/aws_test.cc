@@ -26,7 +26,8 @@ TEST(AwsWire, AQueryHasTheShapeOfTheJson) {
             "SendMessageBatchRequestEntry.2.MessageAttribute.1.Value.DataType=String&AttributeName.1=All")
           .parameters,
       object_of(R"({"Action": "SendMessageBatch", "AttributeNames": ["All"],
-                          "Entries": [{"Id": "a &", "MessageAttributes": {"n.1": {"DataType": "String"}}}, {"Id": "b"}]})"));
+                          "Entries": [{"Id": "a &", "MessageAttributes": {"n.1": {"DataType": "String"}}},
+                                      {"Id": "b"}]})"));
   const Request sns =
       query("Action=CreateTopic&Attributes.entry.1.key=k&Attributes.entry.1.value=v&Tags.member.1.Key=t");
   EXPECT_EQ(sns.form, Request::Form::sns);
