@@ -120,11 +120,6 @@ std::optional<uint32_t> Value::count() const {
   return number && std::in_range<uint32_t>(*number) ? std::optional(static_cast<uint32_t>(*number)) : std::nullopt;
 }
 
-std::optional<double> Value::real() const {
-  if (code == 0x72) return std::bit_cast<float>(load_big_endian<uint32_t>(content.data()));
-  return code == 0x82 ? std::optional(std::bit_cast<double>(load_big_endian<uint64_t>(content.data()))) : std::nullopt;
-}
-
 std::optional<BytesView> Value::bytes() const { return (code & 0xe0) == 0xa0 ? std::optional(content) : std::nullopt; }
 
 Items Value::items() const {
@@ -144,13 +139,6 @@ Items Value::items() const {
 
 bool Value::has_symbol(BytesView name) const {
   return bytes() == name || std::ranges::any_of(items(), [&](const Value& each) { return each.bytes() == name; });
-}
-
-Value Value::find(BytesView key) const {
-  const Items pairs = items();
-  for (size_t i = 0; i < pairs.size(); i += 2)
-    if (pairs[i].bytes() == key) return pairs[i + 1];
-  return {};
 }
 
 std::vector<Bytes> Items::encodings() const {

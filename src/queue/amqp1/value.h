@@ -44,7 +44,6 @@ struct Value {
   /// Also of a timestamp. An unsigned one of 64 bits keeps its bits.
   std::optional<int64_t> integer() const;
   std::optional<uint32_t> count() const;
-  std::optional<double> real() const;
   /// Of a string, a symbol or a binary.
   std::optional<BytesView> bytes() const;
   bool is_string() const { return (code & 0xef) == 0xa1; }
@@ -55,8 +54,6 @@ struct Value {
   Items items() const;
   /// Whether it is that symbol, or an array with it.
   bool has_symbol(BytesView name) const;
-  /// Of a map. Null if it lacks the key.
-  Value find(BytesView key) const;
 };
 
 class Items : public std::vector<Value> {
