@@ -176,7 +176,7 @@ class Shop:
 
             def progress():
                 before = {queue: len(ledger.acknowledged) for queue, ledger in self.ledgers.items()}
-                until(lambda: all(len(ledger.acknowledged) > before[queue] + 30 for queue, ledger in self.ledgers.items()),
+                until(lambda: all(len(ledger.acknowledged) > before[queue] + 50 for queue, ledger in self.ledgers.items()),
                       "progress")
 
             try:
