@@ -78,8 +78,8 @@ def test_applications_are_spread_evenly_and_handed_over(cluster):
     cluster.start(2)
     gather()
     cluster.kill(2)
-    wait_until(lambda: spread() and "n3" not in spread(), 60, "the takeover")
-    assert min(spread()[node] for node in ("n1", "n2")) >= 18
+    taken = wait_until(lambda: (now := spread()) and "n3" not in now and now, 60, "the takeover")
+    assert min(taken[node] for node in ("n1", "n2")) >= 18
     cluster.start(2)
 
 
