@@ -1,8 +1,8 @@
 // Reads the frames of a stream.
 #pragma once
 
+#include "gateway/client_input.h"
 #include "queue/amqp/wire.h"
-#include "queue/broker/client_input.h"
 
 namespace asterism::queue::amqp {
 

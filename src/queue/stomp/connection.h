@@ -1,9 +1,9 @@
 // The server's end of a connection of STOMP.
 #pragma once
 
+#include "gateway/client_input.h"
 #include "gateway/pipeline.h"
 #include "queue/broker/broker.h"
-#include "queue/broker/client_input.h"
 
 namespace asterism::queue::stomp {
 

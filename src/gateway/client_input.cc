@@ -1,8 +1,8 @@
-#include "queue/broker/client_input.h"
+#include "gateway/client_input.h"
 
 #include "runtime/timeout.h"
 
-namespace asterism::queue {
+namespace asterism {
 
 constexpr size_t read_bytes_max = 256 << 10;
 
@@ -25,4 +25,4 @@ Task<Status> ClientInput::receive_at_least(size_t bytes) {
   co_return Status();
 }
 
-}  // namespace asterism::queue
+}  // namespace asterism

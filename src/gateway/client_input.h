@@ -3,7 +3,7 @@
 
 #include "gateway/stream_tasks.h"
 
-namespace asterism::queue {
+namespace asterism {
 
 class ClientInput {
  public:
@@ -24,4 +24,4 @@ class ClientInput {
   size_t taken_ = 0;
 };
 
-}  // namespace asterism::queue
+}  // namespace asterism
