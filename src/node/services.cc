@@ -5,6 +5,7 @@
 #include "computing/jobs_service.h"
 #include "datastore/descriptor.h"
 #include "filesystem/files_service.h"
+#include "keys/keys_service.h"
 #include "ledger/ledger_service.h"
 #include "messaging/log_service.h"
 #include "queue/queue_service.h"
@@ -22,6 +23,7 @@ std::vector<ServiceDescriptor>& all_services() {
       swarm::describe_swarms(),      //
       application::describe_applications(),
       queue::describe_queues(),
+      keys::describe_keys(),
   };
   return services;
 }

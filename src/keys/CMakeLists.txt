@@ -1,0 +1,1 @@
+asterism_folder(keys DEPENDS gateway LIBRARIES OpenSSL::Crypto protobuf::libprotobuf-lite)
