@@ -1,1 +1,13 @@
-asterism_folder(keys DEPENDS gateway LIBRARIES OpenSSL::Crypto protobuf::libprotobuf-lite)
+# Lua 5.1 is linked under other names, because the program also has Lua 5.4 (script/README.md).
+find_library(LUA51_ARCHIVE liblua5.1.a REQUIRED)
+set(lua51_archive ${CMAKE_CURRENT_BINARY_DIR}/librenamed_lua51.a)
+set(lua51_names ${CMAKE_BINARY_DIR}/generated/keys/lua51_names.h)
+add_custom_command(
+  OUTPUT ${lua51_archive} ${lua51_names}
+  COMMAND ${CMAKE_COMMAND} -DIN=${LUA51_ARCHIVE} -DOUT=${lua51_archive} -DHEADER=${lua51_names}
+          -P ${CMAKE_CURRENT_SOURCE_DIR}/script/rename_lua.cmake
+  DEPENDS ${LUA51_ARCHIVE} script/rename_lua.cmake
+  VERBATIM)
+
+asterism_folder(keys DEPENDS gateway LIBRARIES OpenSSL::Crypto protobuf::libprotobuf-lite ${lua51_archive})
+target_sources(asterism_keys PRIVATE ${lua51_names})

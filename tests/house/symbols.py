@@ -15,7 +15,7 @@ PURE_C = {
     "memchr", "memcmp", "memcpy", "memmove", "memset", "bcmp", "strlen", "strcmp", "strncmp", "strncpy", "strchr", "strrchr",
     "strtoul", "strtoull", "strtol", "strtoll", "strtod", "strtold", "strtof", "vsnprintf", "snprintf", "sscanf",
     "__isoc99_sscanf", "tolower", "toupper", "isspace", "isalpha", "isdigit", "isprint", "isalnum", "localeconv",
-    "strerror_r", "fnmatch",
+    "strerror_r", "fnmatch", "iscntrl", "islower", "ispunct", "isupper", "isxdigit", "memmem", "_setjmp", "longjmp",
     "sqrt", "log", "log2", "log10", "log1p", "exp", "exp2", "pow", "powf", "erfc", "floor", "ceil", "ceilf", "round", "fmod",
     "ldexp", "frexp", "scalbn", "nan", "trunc", "lround", "llround", "cbrt", "sin", "cos", "tan", "fmin", "fmax",
     "malloc", "calloc", "realloc", "free", "aligned_alloc", "posix_memalign", "malloc_usable_size",
@@ -35,6 +35,10 @@ PURE_C_FORM = re.compile(r"__cxa_(?!thread_atexit)\w+|XXH3_\w+|XXH64\w*|XXH128\w
                          r"utf8proc_\w+|"  # Unicode's tables, which are compiled in and use no locale
                          # Lua without its libraries io, os, package and debug, and without loading files.
                          r"lua_\w+|luaL_(?!loadfile|openlibs)\w+|luaopen_(base|coroutine|table|string|math|utf8)|"
+                         # Lua 5.1 likewise, under its new names, and the functions of quadruple precision that it uses.
+                         r"lua51_(lua[A-Z]?_(?!loadfile)\w+|luaopen_(base|table|string|math))|"
+                         r"(a?(cos|sin|tan)h?|atan2|exp|log|log10|pow)f128|"
+                         r"__(extenddftf2|trunctfdf2)|"
                          r"__sanitizer_\w+|__(isoc23|isoc99)_strto\w+")
 
 # Doors within libraries of C++. Everything else of their symbols computes.
@@ -79,6 +83,9 @@ ALLOWED = {
     },
     "application": {
         "RAND_bytes": "effects.cc: crypto.random must not be predictable; the simulator takes its seeded numbers instead",
+    },
+    "keys": {
+        "__cxa_thread_atexit": "script/script.cc: each thread has its own cache of compiled scripts",
     },
     "cli": {
         "std::filesystem::status(std::filesystem::__cxx11::path const&, std::error_code&)":

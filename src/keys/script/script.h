@@ -23,14 +23,17 @@ Result<Flags> check(BytesView source);
 
 struct Run {
   BytesView name;
-  /// Called only if the script is not compiled yet. Its error ends the run.
+  /// Called only if the script is not compiled yet. Its error ends the run. The cache belongs to the thread, so the
+  /// caller must decide by itself whether the script exists.
   std::function<Result<Bytes>()> source;
   std::span<const BytesView> keys, arguments;
   /// Runs a command of redis.call, and writes its reply, which may be an error reply. An Error ends the run, and no
-  /// pcall catches it.
+  /// pcall catches it. It may count `instructions` down, and must call neither `check` nor `run`.
   std::function<Status(std::span<const BytesView> command, resp::Reply& reply)> call;
   /// The instructions that are left, which the run counts down. Scripts of one transaction share them.
   uint64_t& instructions;
+  /// Seeds math.random. The same on all replicas, and another for each run.
+  uint64_t seed = 0;
 };
 
 /// Writes the script's result, or the error reply that Redis gives where it raises. Errors, after which the caller
