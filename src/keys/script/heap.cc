@@ -14,7 +14,7 @@ void* Heap::resize(void* block, size_t old_size, size_t size) {
   ASSERT(size > 0);
   if (block == nullptr) return allocate(size);
   // The arena does not reuse a large block, so a smaller copy would only make the image larger.
-  if (old_size > small_bytes_max && size <= old_size && is_in_arena(block)) return block;
+  if (old_size > small_block_bytes_max && size <= old_size && is_in_arena(block)) return block;
   void* moved = allocate(size);
   if (moved == nullptr) return nullptr;
   std::memcpy(moved, block, std::min(old_size, size));
@@ -24,7 +24,7 @@ void* Heap::resize(void* block, size_t old_size, size_t size) {
 
 void* Heap::allocate(size_t size) {
   if (size > memory_bytes_max) return nullptr;
-  const bool is_small = size <= small_bytes_max;
+  const bool is_small = size <= small_block_bytes_max;
   if (!is_small && purpose_ == Purpose::run) return allocate_large(size);
   const size_t granules = granules_of(size);
   if (is_small && arena_.free_lists[granules] != 0) {
@@ -59,7 +59,7 @@ void Heap::release(void* block, size_t size) {
     return;
   }
   // Large blocks have no free list, and a table in the place of a block of the library would be read-only.
-  if (size > small_bytes_max || is_library(block)) return;
+  if (size > small_block_bytes_max || is_library(block)) return;
   uint32_t& first = arena_.free_lists[granules_of(size)];
   store_little_endian(static_cast<char*>(block), first);
   first = static_cast<uint32_t>(offset_of(block));

@@ -10,18 +10,18 @@
 namespace asterism::keys::script {
 
 inline constexpr size_t memory_bytes_max = 64 << 20;
+inline constexpr size_t small_block_bytes_max = 1024;
 
 /// Small blocks, among them all tables, functions and coroutines, lie in one arena. So do large blocks while an image
 /// is built. During a run they come from malloc, so that freeing them leaves no holes.
 class Heap {
   static constexpr size_t granule_bytes = 16;
-  static constexpr size_t small_bytes_max = 1024;
 
   struct Arena {
     size_t top = granule_bytes;  // offset 0 means no block
     size_t library_end = 0;
     /// For each size in granules, the offset of a free block, which holds the offset of the next.
-    std::array<uint32_t, small_bytes_max / granule_bytes + 1> free_lists{};
+    std::array<uint32_t, small_block_bytes_max / granule_bytes + 1> free_lists{};
   };
 
  public:

@@ -137,6 +137,13 @@ INSTANTIATE_TEST_SUITE_P(
              if i % 5000 == 0 then counts[#counts + 1] = #weak .. ' ' .. collectgarbage('count') .. ' ' .. gcinfo() end
            end
            return counts)",
+        R"(local t, found = {}, {}
+           for i = 1, 50 do
+             t[('k'):rep(2000) .. i] = nil
+             collectgarbage()
+             found[i] = pcall(next, t, ('n'):rep(2000) .. i)
+           end
+           return found)",
         "local depth = 0 local function f() depth = depth + 1 f() end pcall(f) return depth",
         "local t = {} for i = 1, 1e9 do t[i] = string.rep('x', 50000) .. i end",
         "local t = {} for i = 1, 1e9 do t[{}] = i end"));

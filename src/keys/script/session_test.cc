@@ -86,6 +86,24 @@ TEST(ScriptTables, KeepObjectsAsKeysThroughCollections) {
             ":500500\r\n");
 }
 
+// Lua hashes a number by the sum of its two halves, modulo the number of nodes less one. These keys spread over 2^17
+// nodes, and all share one of the 2^18 that the last key asks for.
+TEST(ScriptTables, AreChargedForCollisionsBeforeTheyGrow) {
+  const auto fill = [](int count) {
+    return ScriptRig().eval(fmt::format(R"(
+      local t, step = {{}}, 2^18 - 1
+      for i = 0, {} - 1 do
+        local high = 0x3ff00000 + math.floor(i / 8192)
+        local low = (i % 8192 + 4096) * step - high
+        t[struct.unpack('d', struct.pack('II', low, high))] = true
+      end
+      return 1)",
+                                        count));
+  };
+  EXPECT_EQ(fill(1 << 17), ":1\r\n");
+  EXPECT_EQ(fill((1 << 17) + 1), "stopped: the script exceeded its limit of instructions");
+}
+
 TEST(ScriptTables, HoldManyKeysWithALongPrefix) {
   EXPECT_EQ(ScriptRig().eval("local t, p = {}, ('p'):rep(100) for i = 1, 1e5 do t[p .. i .. p] = i end return 1"),
             ":1\r\n");

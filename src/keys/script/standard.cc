@@ -107,8 +107,10 @@ void wrap_function(lua_State* lua, const char* name, lua_CFunction wrapper) {
 int call_wrapped(lua_State* lua) { return lua_tocfunction(lua, lua_upvalueindex(1))(lua); }
 
 int base_setmetatable(lua_State* lua) {
-  if (lua_istable(lua, 1) && session().heap.is_library(lua_topointer(lua, 1)))
-    raise_error(lua, "Attempt to modify a readonly table");
+  if (lua_istable(lua, 1) && session().heap.is_library(lua_topointer(lua, 1))) {
+    lua_pushliteral(lua, "Attempt to modify a readonly table");
+    return lua_error(lua);
+  }
   return call_wrapped(lua);
 }
 

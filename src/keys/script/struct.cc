@@ -38,8 +38,11 @@ class StructFormat {
         continue;
       }
       field->is_big_endian = is_big_endian_;
-      if (field->size > 0 && field->kind != StructField::characters)
-        field->padding = (0 - position) & (std::min(field->size, alignment_) - 1);
+      if (field->size > 0 && field->kind != StructField::characters) {
+        // As in Redis, the mask is also used for a size that is no power of two.
+        const size_t unit = std::min(field->size, alignment_);
+        field->padding = (unit - (position & (unit - 1))) & (unit - 1);
+      }
       return field;
     }
     return std::nullopt;

@@ -1,8 +1,8 @@
 // Every access of Lua to a table passes here (rename_lua.cmake). The hooks keep addresses out of the order of keys,
 // keep the library read-only, and charge for long searches.
 #include "base/assert.h"
-#include "keys/script/lua_layout.h"
 #include "keys/script/session.h"
+#include "keys/script/table_costs.h"
 
 namespace asterism::keys::script::layout {
 
@@ -12,8 +12,6 @@ namespace {
 constexpr size_t small_table_slots = 16;
 constexpr size_t scanned_slots_per_instruction = 4;
 
-size_t node_count(const Table& table) { return size_t{1} << table.log2_nodes; }
-size_t slot_count(const Table& table) { return static_cast<size_t>(table.array_size) + node_count(table); }
 bool is_object(const Slot& value) { return value.type >= LUA_TTABLE; }
 
 /// Lua hashes a table, function or coroutine by its address. Such a key is stored as light userdata with its offset.
@@ -22,14 +20,20 @@ Slot stored_key(const Slot& key) {
   return {.bits = session().heap.offset_of(key.pointer), .type = LUA_TLIGHTUSERDATA};
 }
 
-/// The registry maps the stored key to its object, and so keeps the object from the collector until the run ends.
-void register_key(lua_State* lua, const Slot& object) {
-  const Slot key = stored_key(object);
-  const bool was_writable = std::exchange(session().is_library_writable, true);
+/// A table keeps the address of a deleted key, and `next` compares with it. If such a string were freed, malloc would
+/// decide whether another gets the same address.
+bool is_large_string(const Slot& value) {
+  return value.type == LUA_TSTRING && sizeof(String) + value.string->size >= small_block_bytes_max;
+}
+
+/// The registry maps the stored key to the original, and so keeps that from the collector until the run ends.
+void register_key(lua_State* lua, const Slot& original) {
+  const Slot key = stored_key(original);
+  session().is_library_writable = true;
   luaA_pushobject(lua, &key);
-  luaA_pushobject(lua, &object);
+  luaA_pushobject(lua, &original);
   lua_rawset(lua, LUA_REGISTRYINDEX);
-  session().is_library_writable = was_writable;
+  session().is_library_writable = false;
 }
 
 Slot original_key(lua_State* lua, const Slot& key) {
@@ -41,42 +45,19 @@ Slot original_key(lua_State* lua, const Slot& key) {
   return object;
 }
 
-/// The node at which Lua begins to search for a stored key.
-size_t first_node(const Table& table, const Slot& key) {
-  const size_t mask = node_count(table) - 1;
-  const auto low = static_cast<uint32_t>(key.bits);
-  switch (key.type) {
-    case LUA_TSTRING:
-      return key.string->hash & mask;
-    case LUA_TNUMBER:
-      return key.number == 0 ? 0 : (low + static_cast<uint32_t>(key.bits >> 32)) % mask;
-    case LUA_TLIGHTUSERDATA:
-      return low % mask;
-    case LUA_TBOOLEAN:
-      return key.boolean != 0;
-    default:
-      return 0;
-  }
-}
-
 void charge_collisions(const Table& table, const Slot& key) {
-  if (node_count(table) <= small_table_slots) return;
-  uint64_t collisions = 0;
-  for (const Node* node = table.nodes[first_node(table, key)].next; node != nullptr; node = node->next) ++collisions;
-  charge(collisions);
+  if (node_count(table) > small_table_slots) charge(count_collisions(table, key));
 }
 
-/// How many slots a traversal has passed when it is at a stored key. The array comes before the nodes.
+void charge_rehash(Table& table, const Slot& key) {
+  if (slot_count(table) <= small_table_slots || !needs_rehash(table, key)) return;
+  charge(slot_count(table));
+  charge(count_rehash_collisions(table, key));
+}
+
 size_t slots_passed(Table& table, const Slot& key) {
-  if (key.type == LUA_TNIL) return 0;
   charge_collisions(table, key);
-  const auto address = reinterpret_cast<uintptr_t>(luaH_get(&table, &key));
-  const auto array_size = static_cast<size_t>(table.array_size);
-  const size_t in_array = (address - reinterpret_cast<uintptr_t>(table.array)) / sizeof(Slot);
-  if (in_array < array_size) return in_array;
-  const size_t in_nodes = (address - reinterpret_cast<uintptr_t>(table.nodes)) / sizeof(Node);
-  // The key is not found if it was deleted and collected during the traversal. Its scan is charged from the start.
-  return in_nodes < node_count(table) ? array_size + in_nodes : 0;
+  return count_slots_before(table, key);
 }
 
 }  // namespace
@@ -100,16 +81,15 @@ extern "C" const Slot* lua51_hook_luaH_getnum(Table* table, int key) {
 }
 
 extern "C" Slot* lua51_hook_luaH_set(lua_State* lua, Table* table, const Slot* key) {
-  if (session().heap.is_library(table) && !session().is_library_writable)
-    luaG_runerror(lua, "Attempt to modify a readonly table");
-  if (is_object(*key)) register_key(lua, *key);
+  if (session().heap.is_library(table)) {
+    if (!session().is_library_writable) luaG_runerror(lua, "Attempt to modify a readonly table");
+  } else if (is_object(*key) || is_large_string(*key)) {
+    register_key(lua, *key);
+  }
   const Slot stored = stored_key(*key);
   charge_collisions(*table, stored);
-  const Node* nodes = table->nodes;
-  Slot* value = luaH_set(lua, table, &stored);
-  const bool has_rehashed = table->nodes != nodes;
-  if (has_rehashed) charge(slot_count(*table) / scanned_slots_per_instruction);
-  return value;
+  charge_rehash(*table, stored);
+  return luaH_set(lua, table, &stored);
 }
 
 extern "C" Slot* lua51_hook_luaH_setnum(lua_State* lua, Table* table, int key) {
