@@ -43,4 +43,8 @@ void Reply::verbatim(BytesView text, BytesView format) {
 
 void Reply::insert_array(size_t at, uint64_t size) { out_.insert(at, fmt::format("*{}\r\n", size)); }
 
+void Reply::insert_bulk(size_t at, BytesView bytes) {
+  out_.insert(at, fmt::format("${}\r\n{}\r\n", bytes.size(), bytes));
+}
+
 }  // namespace asterism::keys::resp

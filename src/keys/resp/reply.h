@@ -43,18 +43,15 @@ class Reply {
   void push(uint64_t size) { head(is_resp3() ? '>' : '*', static_cast<int64_t>(size)); }
   void map(uint64_t pairs) { is_resp3() ? head('%', static_cast<int64_t>(pairs)) : array(2 * pairs); }
 
-  /// For elements whose number is not known before: `write` writes them and returns it.
-  template <class Write>
-  void array_of(Write&& write) {
-    const size_t start = out_.size();
-    insert_array(start, write());
-  }
+  // For what is known only after the elements behind it were written. `at` was the buffer's size before them.
+
+  void insert_array(size_t at, uint64_t size);
+  void insert_bulk(size_t at, BytesView bytes);
 
  private:
   void head(char type, int64_t number);
   void line(char type, BytesView text);
   void sized(char type, BytesView prefix, BytesView bytes);
-  void insert_array(size_t at, uint64_t size);
 
   Bytes& out_;
   Protocol protocol_;
