@@ -93,10 +93,26 @@ Result<Bytes> ClusterState::apply(uint64_t index, BytesView command) {
     case meta::ClusterCommand::kGiveUp:
       TRY_STATUS(give_up(NodeId{parsed.give_up().node()}, parsed.give_up().lose_data()));
       return Bytes{};
+    case meta::ClusterCommand::kPlaceGroups:
+      TRY_STATUS(place_groups(parsed));
+      return Bytes{};
     case meta::ClusterCommand::COMMAND_NOT_SET:
       break;
   }
   return fail(ErrorCode::unsupported, "unknown cluster command");
+}
+
+Status ClusterState::place_groups(const meta::ClusterCommand& command) {
+  TRY_STATUS(check_active(group_load_feature_level));
+  TRY_STATUS(check_no_change());
+  for (const auto& each : command.place_groups().placements()) {
+    GroupPlacement placement{.id = ShardId{each.group()}, .epoch = Epoch{each.epoch()}, .replicas = {}};
+    for (const uint32_t node : each.replicas()) placement.replicas.push_back(NodeId{node});
+    // A node may have left since the step was planned.
+    if (std::ranges::all_of(placement.replicas, [this](NodeId node) { return nodes_.contains(node); }))
+      groups_.place(placement);
+  }
+  return {};
 }
 
 Status ClusterState::note_groups(const meta::ClusterCommand& command) {
@@ -389,6 +405,17 @@ Bytes ClusterState::led_command(NodeId node, const std::vector<std::pair<ShardId
   for (const auto& [group, term] : groups) {
     led.add_groups(group.value);
     led.add_terms(term);
+  }
+  return command.SerializeAsString();
+}
+
+Bytes ClusterState::place_groups_command(const std::vector<GroupPlacement>& placements) {
+  meta::ClusterCommand command;
+  for (const GroupPlacement& placement : placements) {
+    auto& each = *command.mutable_place_groups()->add_placements();
+    each.set_group(placement.id.value);
+    each.set_epoch(placement.epoch.value);
+    for (const NodeId node : placement.replicas) each.add_replicas(node.value);
   }
   return command.SerializeAsString();
 }

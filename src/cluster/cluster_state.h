@@ -211,6 +211,8 @@ class ClusterState final : public MetadataSection {
   static Bytes led_command(NodeId node, const std::vector<std::pair<ShardId, uint64_t>>& groups);
   /// The voters of these groups are their targets, as they were at an epoch.
   static Bytes moved_command(const std::vector<std::pair<ShardId, Epoch>>& groups);
+  /// Refused during a change of members.
+  static Bytes place_groups_command(const std::vector<GroupPlacement>& placements);
   /// The targets of these groups have caught up. Only during a change with MemberChange::late_votes.
   static Bytes copied_command(const std::vector<std::pair<ShardId, Epoch>>& groups);
   /// Only where every member supports that level.
@@ -228,6 +230,7 @@ class ClusterState final : public MetadataSection {
   void turn_back();
   Status give_up(NodeId node, bool lose_data);
   Status note_groups(const meta::ClusterCommand& command);
+  Status place_groups(const meta::ClusterCommand& command);
   void note_caught_up(ShardId id, Epoch epoch, NodeId node);
   Status check_no_change() const;
   Ring target_ring() const;

@@ -240,6 +240,16 @@ void GroupMap::reassign(ShardId id, std::vector<NodeId> replicas) {
   ++group.epoch.value;
 }
 
+void GroupMap::place(const GroupPlacement& placement) {
+  const auto it = groups_.find(placement.id);
+  if (it == groups_.end()) return;
+  GroupInfo& group = it->second;
+  if (group.epoch != placement.epoch || group.assigned || group.moving()) return;
+  (std::ranges::is_permutation(placement.replicas, group.replicas) ? group.replicas : group.target) =
+      placement.replicas;
+  ++group.epoch.value;
+}
+
 void GroupMap::moved(ShardId id, Epoch epoch) {
   auto it = groups_.find(id);
   if (it == groups_.end() || !it->second.moving() || it->second.epoch != epoch) return;

@@ -41,6 +41,13 @@ struct GroupInfo {
   bool holds(NodeId node) const;
 };
 
+/// The replicas that a group shall have, the leader first, unless it has changed since that epoch.
+struct GroupPlacement {
+  ShardId id;
+  Epoch epoch;
+  std::vector<NodeId> replicas;
+};
+
 class GroupMap {
  public:
   using Members = NodePlaces;
@@ -66,6 +73,8 @@ class GroupMap {
   void spread(const Members& members);
   /// Has the group move to these replicas, whose number is its `copies` once it has arrived. None: cancels that.
   void reassign(ShardId id, std::vector<NodeId> replicas);
+  /// For balance: the group gets another leader at once, or moves. Nothing happens to one that is assigned or moves.
+  void place(const GroupPlacement& placement);
   /// The group's voters are its target. Nothing happens where it has moved on since that epoch.
   void moved(ShardId id, Epoch epoch);
   /// Likewise where its target has caught up.

@@ -96,7 +96,9 @@ Task<Result<Bytes>> Server::serve_read(const Request& request) {
   Reply reply;
   reply.set_index(leader->stored_.applied().value);
   if (request.kind_case() == Request::kPosition) co_return reply.SerializeAsString();
+  const Instant began = member_.ports.clock.now();
   Result<std::optional<Bytes>> answer = leader->answer(request.question());
+  member_.host.add_work(leader->context_.id, member_.ports.clock.now() - began);
   if (answer && *answer)
     if (Status fits = check_size("the answer", **answer); !fits) answer = fail(fits.error());
   if (!answer)

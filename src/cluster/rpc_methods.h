@@ -16,5 +16,6 @@ inline constexpr RpcMethod took_part = 8;            // founding.h
 inline constexpr RpcMethod group_propose_since = 9;  // group_propose, refused where it might be applied twice
 inline constexpr RpcMethod group_survey = 10;        // group_survey.h
 inline constexpr RpcMethod group_recover = 11;       // group_repair.h
+inline constexpr RpcMethod group_loads = 12;         // group_load.h
 
 }  // namespace asterism::rpc_method

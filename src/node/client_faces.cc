@@ -215,6 +215,7 @@ HttpResponse ClientFaces::begin_drain(const HttpRequest& request) {
 }
 
 Task<HttpResponse> ClientFaces::problems() {
+  constexpr Duration hot_groups_limit = 300ms;
   boost::json::array errors, warnings;
   std::vector<Problem> all = co_await node_.find_problems(ports_.executor.now() + problems_limit);
   for (Problem& failing : co_await node_.find_failing_programs(ports_.executor.now() + failing_programs_limit))
@@ -222,7 +223,11 @@ Task<HttpResponse> ClientFaces::problems() {
   for (const Problem& problem : all)
     (problem.lost ? errors : warnings)
         .push_back({{"service", problem.service}, {"what", problem.what}, {"missing", problem.missing}});
-  const boost::json::object answer{{"errors", std::move(errors)}, {"warnings", std::move(warnings)}};
+  boost::json::array hot;
+  for (const Problem& group : co_await node_.find_hot_groups(ports_.executor.now() + hot_groups_limit))
+    hot.push_back({{"service", group.service}, {"what", group.what}});
+  const boost::json::object answer{
+      {"errors", std::move(errors)}, {"warnings", std::move(warnings)}, {"hot", std::move(hot)}};
   co_return HttpResponse::json(200, boost::json::serialize(answer));
 }
 

@@ -1,5 +1,6 @@
 #include <ranges>
 
+#include "cluster/group_load.h"
 #include "datastore/defects.h"
 #include "node/node_parts.h"
 #include "node/node_rpc.h"
@@ -68,6 +69,7 @@ void Node::Parts::make_parts() {
     tables->anti_entropy.give_up_lost_rows();
     co_return Bytes();
   });
+  answer_load_surveys(*member);
   handle_departures();
   make_services();
   make_backups();
@@ -275,6 +277,7 @@ Task<Status> Node::start_all() {
   parts.tasks.spawn(parts.tend_load());
   parts.tasks.spawn(parts.watch_majorities());
   parts.tasks.spawn(parts.tend_balance());
+  parts.tasks.spawn(parts.tend_group_balance());
   parts.serving = true;
   if (parts.rebuilding) parts.tasks.spawn(parts.rebuild());
   if (parts.log_lost) parts.tasks.spawn(parts.forget_recovery());

@@ -11,6 +11,7 @@
 #include "base/defects.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "cluster/group_balance.h"
 #include "cluster/liveness.h"
 #include "cluster/metadata_service.h"
 #include "datastore/anti_entropy.h"
@@ -105,6 +106,8 @@ struct NodeTuning {
   /// The same for nodes that do more than others, and how long it lets a step for load take effect before the next one.
   Duration balance_load_after = std::chrono::minutes(5);
   Duration balance_load_rest = std::chrono::minutes(10);
+  /// See balance_groups().
+  double busy_group_load = busy_load;
   /// How long a lone founder with an empty log listens for the nodes of a cluster that it may have lost.
   Duration listen_before_founding{0};
   /// See raft::HostOptions.
@@ -177,6 +180,8 @@ class Node {
   Health health() const;
   /// Lost data, lost majorities and missing replicas. Reads none of the data.
   Task<std::vector<Problem>> find_problems(Instant deadline);
+  /// The groups that are hot, in words. Their hottest keys are named only where no login is required.
+  Task<std::vector<Problem>> find_hot_groups(Instant deadline);
   /// Users' programs that keep failing, as warnings.
   Task<std::vector<Problem>> find_failing_programs(Instant deadline);
   /// Has the groups and shards that only an operator can help go on from their best survivors, and adds them to

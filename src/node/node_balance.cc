@@ -1,4 +1,6 @@
-// How the nodes are kept even: what they store and do is measured, and one of them gets other tokens.
+// How the nodes are kept even: what they store and do is measured, and one of them gets other tokens, or groups get
+// other leaders or replicas.
+#include "cluster/group_load.h"
 #include "node/balance_watch.h"
 #include "node/node_parts.h"
 
@@ -75,6 +77,45 @@ Task<void> Node::Parts::tend_balance() {
     if (Status begun = co_await move_tokens(step->node, step->tokens, ports.executor.now() + begin_limit); !begun)
       log.info("balancing waits: {}", begun.error().to_string());
   }
+}
+
+Task<void> Node::Parts::tend_group_balance() {
+  constexpr int uneven_looks_wanted = 2;
+  for (int uneven_looks = 0;; co_await sleep_for(tuning.balance_every)) {
+    std::vector<GroupPlacement> step;
+    if (may_balance() && !member->cluster.groups().all().empty()) {
+      const LoadSurvey survey = co_await survey_loads(*member, ports.executor.now() + measure_limit);
+      if (survey.is_complete && may_balance())
+        step = balance_groups(member->cluster.groups(), member->cluster.ring().places(), survey.loads,
+                              tuning.busy_group_load);
+    }
+    uneven_looks = step.empty() ? 0 : uneven_looks + 1;
+    if (uneven_looks < uneven_looks_wanted) continue;
+    uneven_looks = 0;
+    log.info("the nodes are unevenly busy: {} groups get other leaders or replicas", step.size());
+    const Result<Bytes> placed = co_await member->metadata.tell(
+        ClusterState::section_name, ClusterState::place_groups_command(step), ports.executor.now() + begin_limit);
+    if (!placed) log.info("balancing waits: {}", placed.error().to_string());
+  }
+}
+
+Task<std::vector<Problem>> Node::find_hot_groups(Instant deadline) {
+  const LoadSurvey survey = co_await survey_loads(*parts_->member, deadline);
+  std::vector<Problem> hot;
+  for (const ShardId id : hot_groups(cluster().groups(), survey.loads)) {
+    const GroupInfo& group = *cluster().groups().find(id);
+    const ScopeName scope = health().name_of(group.scope);
+    std::string what = fmt::format("shard {} of {} takes {:.0f} % of a processor on {}", group.number, scope.name,
+                                   survey.loads.at(id) * 100, cluster().name_of(group.leader));
+    const auto activity = survey.activities.find(id);
+    if (activity != survey.activities.end() && !parts_->config.authentication) {
+      const char* lead = "; hottest keys: ";
+      for (const auto& [name, share] : activity->second.hot_keys)
+        what += fmt::format("{}{:?} ({:.0f} %)", std::exchange(lead, ", "), name, share * 100);
+    }
+    hot.push_back({scope.service, std::move(what)});
+  }
+  co_return hot;
 }
 
 Task<BalanceOutlook> Node::balance(Instant deadline) {

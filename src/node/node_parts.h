@@ -140,6 +140,7 @@ struct Node::Parts {
   Task<void> mark_levels();
   Task<void> tend_load();
   Task<void> tend_balance();
+  Task<void> tend_group_balance();
   bool may_balance() const;
   Task<BalanceOutlook> look_at_balance(size_t most_steps, Instant deadline);
   Task<Status> move_tokens(NodeId node, std::vector<int64_t> tokens, Instant deadline);

@@ -354,8 +354,13 @@ void Host::retry_appends() {
 }
 
 void Host::apply(Group& group, std::vector<Entry> entries) {
+  // What logging and replicating cost is not measured for each group.
+  constexpr Duration entry_work = 10us, byte_work = 1ns;
+  const Instant began = clock_.now();
+  Duration work{0};
   StoredMap* map = group.machine.stored_map();
   for (const Entry& entry : entries) {
+    if (entry.kind == EntryKind::normal) work += entry_work + byte_work * entry.bytes().size();
     Result<Bytes> outcome = Bytes{};
     const bool known = map != nullptr && entry.index <= map->applied();
     if (entry.kind == EntryKind::normal && !known) outcome = group.machine.apply(entry);
@@ -374,9 +379,20 @@ void Host::apply(Group& group, std::vector<Entry> entries) {
     }
   }
   if (map != nullptr) map->commit(entries.back().index);
+  group.work_s.add(began, std::chrono::duration<double>(work + (clock_.now() - began)).count());
   if (group.migrating != nullptr)
     if (const auto failure = group.migrating->failure()) return stop(*failure);
   group.raft->applied(entries.back().index);
+}
+
+void Host::add_work(ShardId id, Duration time) {
+  if (Group* group = find(id)) group->work_s.add(clock_.now(), std::chrono::duration<double>(time).count());
+}
+
+void Host::visit_led(const std::function<void(ShardId, double load, const StateMachine&)>& visit) const {
+  const Instant now = clock_.now();
+  for (const auto& [id, group] : groups_)
+    if (is_leader(id)) visit(id, group->work_s.per_second(now), group->machine);
 }
 
 void Host::finish_reads(Group& group) {

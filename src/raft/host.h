@@ -10,6 +10,7 @@
 #include "base/defects.h"
 #include "base/log.h"
 #include "ports/random.h"
+#include "raft/activity.h"
 #include "raft/group_log.h"
 #include "raft/raft.h"
 #include "raft/stored_map.h"
@@ -41,6 +42,8 @@ class StateMachine {
 
   /// Whether the node cannot go on without the group: then the host stops where it would end the group as damaged.
   virtual bool is_essential() const { return false; }
+  /// Asked on the leader. It need not be the same on all replicas.
+  virtual Activity activity() const { return {}; }
 };
 
 /// One entry must fit into a record of the write-ahead log and into a message between nodes.
@@ -175,6 +178,11 @@ class Host {
   /// Called after a group ended here because its files are damaged and cannot be written, or because it has
   /// diverged (Output::diverged). Not to be answered from inside the call.
   void on_damage(std::function<void(ShardId)> listener) { on_damage_ = std::move(listener); }
+
+  /// Adds to the group's load the time of work that is no entry, such as the answer to a question.
+  void add_work(ShardId group, Duration time);
+  /// The groups that this node leads, each with the part of a processor that it has taken lately.
+  void visit_led(const std::function<void(ShardId, double load, const StateMachine&)>& visit) const;
 
   struct Counters {
     uint64_t groups = 0, quiet = 0, batches_sent = 0, messages_sent = 0, writes = 0, snapshots = 0;

@@ -84,7 +84,7 @@ void print_json(const std::vector<NodeAnswer>& answers, const std::vector<Servic
     status["settings"] = *settings;
   const std::string leader = metadata_leader(fresh);
   status["leaders"] = {{"metadata", leader.empty() ? boost::json::value(nullptr) : boost::json::value(leader)}};
-  for (const char* list : {"errors", "warnings"}) status[list] = array_member(problems, list);
+  for (const char* list : {"errors", "warnings", "hot"}) status[list] = array_member(problems, list);
   print_line(boost::json::serialize(status));
 }
 
@@ -254,6 +254,7 @@ int run_status(const std::string& data, bool json) {
     print_services(services, *answers);
     print_last_complaints(*answers);
     print_help_for_dead(*answers);
+    print_problems(array_member(problems, "hot"), coloured("hot", Colour::yellow));
     print_problems(array_member(problems, "warnings"), coloured("warning", Colour::yellow));
     print_problems(array_member(problems, "errors"), coloured("error", Colour::red));
   }

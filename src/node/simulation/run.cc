@@ -49,6 +49,7 @@ NodeTuning tuning_for(Random& random, Defects defects) {
   // Long after what is uneven is so, in most runs: a change that begins by itself keeps others from beginning.
   tuning.balance_every = sim::random_between(random, 200ms, 2s);
   tuning.balance_after = sim::random_between(random, 1s, 20s);
+  tuning.busy_group_load = 5e-5;  // five entries a second
   tuning.entry_bytes_most = entry_bytes_most;
   tuning.defects = defects;
   return tuning;
