@@ -13,6 +13,7 @@ Commands channel_commands();
 Commands database_commands();
 Commands hash_commands();
 Commands key_commands();
+Commands lcs_commands();
 Commands list_commands();
 Commands script_commands();
 Commands set_commands();
