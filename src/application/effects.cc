@@ -93,6 +93,36 @@ Task<Result<Term>> query_tables(TableAccess& tables, const std::string& user, co
   co_return Term::list({Term::list(std::move(columns)), Term::list(std::move(rows)), bytes_or_nil(result.next)});
 }
 
+/// A null within a list is false, as in Redis's scripts, so that the list has no holes.
+Term term_of(KeyAccess::Reply reply, Term null) {
+  using Kind = KeyAccess::Reply::Kind;
+  if (reply.kind == Kind::null) return null;
+  if (reply.kind == Kind::integer) return Term::integer(reply.number);
+  if (reply.kind == Kind::string) return Term::binary(std::move(reply.text));
+  std::vector<Term> items;
+  for (KeyAccess::Reply& item : reply.items) items.push_back(term_of(std::move(item), Term::boolean(false)));
+  return Term::list(std::move(items));
+}
+
+Task<Result<Term>> call_keys(KeyAccess& keys, const std::string& user, const Term& request) {
+  std::vector<Bytes> command;
+  for (const Term& word : request[2].items()) {
+    if (word.is(Term::Kind::binary))
+      command.emplace_back(word.text());
+    else if (word.is(Term::Kind::integer))
+      command.push_back(fmt::to_string(word.number()));
+    else if (word.is(Term::Kind::real))
+      command.push_back(fmt::to_string(word.real_number()));
+    else
+      co_return fail(ErrorCode::invalid_argument, "a command's arguments are strings and numbers, not {:.64}",
+                     to_string(word));
+  }
+  const auto database =
+      static_cast<uint32_t>(std::min<uint64_t>(static_cast<uint64_t>(request[1].number()), UINT32_MAX));
+  CO_TRY(KeyAccess::Reply reply, co_await keys.call(user, database, std::move(command)));
+  co_return term_of(std::move(reply), Term::nil());
+}
+
 Task<Result<Term>> use_topics(TopicAccess& topics, const std::string& user, const Fence& fence, const Term& request) {
   const std::string topic(request[1].text());
   std::vector<Term> items;
@@ -214,12 +244,13 @@ Task<Result<Term>> request_outside(const ServiceContext& context, const Term& re
 
 Task<Result<Term>> perform_effect(const ServiceContext& context, std::string user, Fence fence, Term request) {
   const BytesView name = request[0].text();
-  const auto& [tables, topics, files] = context.neighbours;
+  const auto& [tables, topics, files, keys] = context.neighbours;
   if (name == "crypto.random") co_return random_secret(context, request[1].number());
   if (name == "http.request") co_return co_await request_outside(context, request);
   if (name == "db.query" && tables != nullptr) co_return co_await query_tables(*tables, user, request);
   if (name.starts_with("log.") && topics != nullptr) co_return co_await use_topics(*topics, user, fence, request);
   if (name.starts_with("files.") && files != nullptr) co_return co_await use_files(*files, user, fence, request);
+  if (name == "keys.call" && keys != nullptr) co_return co_await call_keys(*keys, user, request);
   co_return fail(ErrorCode::unsupported, "this node does not serve {}", name);
 }
 

@@ -1,4 +1,4 @@
-// What an application asks of tables, topics, files and web servers.
+// What an application asks of tables, topics, files, keys and web servers.
 #pragma once
 
 #include "application/erlang/term.h"

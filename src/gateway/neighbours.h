@@ -1,4 +1,4 @@
-// What services use of one another: files, topics and tables, as small interfaces. No service includes another.
+// What services use of one another: files, topics, tables and keys, as small interfaces. No service includes another.
 //
 // Each call acts for a user, and needs that user's permissions. With logins, `user` is a role; without them it is any
 // name, which owns the files that it makes. An empty name may do everything.
@@ -158,12 +158,33 @@ class TableAccess {
   ~TableAccess() = default;
 };
 
+/// The databases of Redis's standalone server.
+class KeyAccess {
+ public:
+  /// As in RESP2.
+  struct Reply {
+    enum class Kind : uint8_t { null, string, integer, list };
+    Kind kind = Kind::null;
+    Bytes text{};
+    int64_t number = 0;
+    std::vector<Reply> items{};
+  };
+
+  /// One command with its arguments. A blocking one answers at once. Errors: invalid_argument with the text of an error
+  /// reply; too_large for a reply above 1 MiB.
+  virtual Task<Result<Reply>> call(std::string user, uint32_t database, std::vector<Bytes> command) = 0;
+
+ protected:
+  ~KeyAccess() = default;
+};
+
 /// Each pointer is set by the service that provides it, when that is made. They are valid in the services that come
 /// later in node/services.cc, from their construction to their destruction.
 struct Neighbours {
   TableAccess* tables = nullptr;
   TopicAccess* topics = nullptr;
   FileAccess* files = nullptr;
+  KeyAccess* keys = nullptr;  // from the start of the services to their end
 };
 
 }  // namespace asterism

@@ -3,6 +3,7 @@
 #include "gateway/connections.h"
 #include "keys/redis/backup.h"
 #include "keys/redis/client.h"
+#include "keys/redis/neighbour_keys.h"
 
 namespace asterism::keys {
 
@@ -50,6 +51,7 @@ class RedisService final : public Service {
 
  private:
   Server server_;
+  NeighbourKeys neighbour_{server_};
   RedisBackup backup_{server_.context, server_.groups};
   Connections connections_{server_.context.executor, server_.context.clients, Server::connections_max};
 };
