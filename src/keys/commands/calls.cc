@@ -59,6 +59,7 @@ class CallsRun {
       return false;
     }
     if (done && stage_.mode == Stage::Mode::write) done = stage_.commit(keys);
+    if (done && stage_.mode == Stage::Mode::write) note_subjects(keys);
     if (!done) {
       replies.resize(start);
       reply_.error("ERR " + done.error().message);
@@ -89,6 +90,14 @@ class CallsRun {
       return fail(ErrorCode::too_large, "a command that blocks has at most {} keys and {} bytes", blocked_keys_max,
                   blocked_request_bytes_max);
     return {};
+  }
+
+  void note_subjects(Keyspace& keys) {
+    constexpr int subjects_max = 16;
+    constexpr size_t subject_bytes_max = 1024;
+    for (Bytes& subject : keys.subjects)
+      if (outcome_.subjects_size() < subjects_max && subject.size() <= subject_bytes_max)
+        outcome_.add_subjects(std::move(subject));
   }
 
   void note_block(size_t reply_start) {

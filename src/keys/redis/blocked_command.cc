@@ -9,14 +9,6 @@ namespace {
 constexpr Duration ask_again_after = 100ms, ready_query_limit = 60s;
 constexpr uint64_t timeout_ms_max = uint64_t{100} * 365 * 24 * 3600 * 1000;
 
-std::vector<Bytes> line_names(const Client& client, uint32_t group, const proto::Block& block) {
-  std::vector<Bytes> names;
-  if (!block.has_line()) return names;
-  for (const Bytes& key : block.keys())
-    names.push_back(resp::pack({std::to_string(group), Keyspace::subject_of(client.database, key), block.line()}));
-  return names;
-}
-
 }  // namespace
 
 BlockedCommand::BlockedCommand(Client& client, uint32_t group, const proto::Block& block, bool writes)
@@ -27,7 +19,11 @@ BlockedCommand::BlockedCommand(Client& client, uint32_t group, const proto::Bloc
       writes_(writes),
       until_(block.timeout_ms() == 0 ? Instant::never()
                                      : client.active_at + std::min(block.timeout_ms(), timeout_ms_max) * 1ms),
-      place_(server_.lines, line_names(client, group, block)) {
+      place_(server_.lines, client.link.news) {
+  for (const Bytes& key : block.keys()) {
+    subjects_.push_back(Keyspace::subject_of(client.database, key));
+    if (block.has_line()) place_.join(group, subjects_.back(), block.line());
+  }
   client_.blocked = this;
   ++server_.blocked;
 }
@@ -53,12 +49,10 @@ proto::Calls BlockedCommand::retry() const {
 }
 
 Task<void> BlockedCommand::ask_until_ready() {
-  std::vector<Bytes> subjects{Bytes(Keyspace::any_subject)};
-  for (const Bytes& key : block_.keys()) subjects.push_back(Keyspace::subject_of(client_.database, key));
   co_await place_.turn();
   while (!is_ready_ && !ended_with_) {
     const Instant until = server_.context.executor.now() + ready_query_limit;
-    const Result<bool> ready = co_await server_.groups.wait_until_ready(group_, retry(), subjects, until);
+    const Result<bool> ready = co_await server_.groups.wait_until_ready(group_, retry(), subjects_, until);
     is_ready_ = ready.value_or(false);
     if (ready) continue;
     // The client waits on while the group has no majority, or is being restored.
@@ -77,7 +71,16 @@ Task<void> BlockedCommand::wait() {
   asking.spawn(ask_until_ready());
   Timer timeout(executor);
   if (until_ != Instant::never()) timeout.arm(until_, [this] { unblock(false); });
-  while (!is_ready_ && !ended_with_ && !client_.link.has_ended()) co_await client_.link.news.wait();
+  while (!is_ready_ && !ended_with_ && !client_.link.has_ended()) {
+    if (place_.precedences.empty()) {
+      co_await client_.link.news.wait();
+      continue;
+    }
+    std::vector<Precedence> given = std::exchange(place_.precedences, {});
+    const Result<bool> ready = co_await server_.groups.wait_until_ready(group_, retry(), subjects_, executor.now());
+    is_ready_ |= ready.value_or(false);
+    if (is_ready_) std::ranges::move(given, std::back_inserter(place_.precedences));
+  }
 }
 
 Task<Result<proto::Outcome>> BlockedCommand::run_again() {
@@ -87,12 +90,19 @@ Task<Result<proto::Outcome>> BlockedCommand::run_again() {
   co_return co_await client_.run(group_, calls, writes_);
 }
 
+/// To those who wait for what it has pushed.
+void BlockedCommand::pass_precedences(const proto::Outcome& outcome) {
+  for (const Precedence& precedence : std::vector(place_.precedences))
+    for (const Bytes& subject : outcome.subjects()) server_.lines.give(group_, subject, precedence);
+}
+
 Task<std::optional<Bytes>> BlockedCommand::answer() {
   while (!ended_with_) {
     co_await wait();
     if (client_.link.has_ended()) co_return std::nullopt;
     if (ended_with_) break;
     Result<proto::Outcome> outcome = co_await run_again();
+    if (outcome && !outcome->has_block()) pass_precedences(*outcome);
     // It blocks again if another client was quicker.
     if (!outcome)
       ended_with_ = fail(outcome.error());

@@ -22,6 +22,7 @@ class BlockedCommand {
   Task<void> ask_until_ready();
   Task<void> wait();
   Task<Result<proto::Outcome>> run_again();
+  void pass_precedences(const proto::Outcome& outcome);
 
   Client& client_;
   Server& server_;
@@ -29,6 +30,7 @@ class BlockedCommand {
   const proto::Block& block_;
   const bool writes_;
   const Instant until_;
+  std::vector<Bytes> subjects_{Bytes(Keyspace::any_subject)};
   Lines::Place place_;
   bool is_ready_ = false;
   std::optional<Result<Bytes>> ended_with_;

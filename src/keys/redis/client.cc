@@ -98,6 +98,11 @@ Task<Result<proto::Outcome>> Client::run(uint32_t group, proto::Calls& calls, bo
   if (!outcome) co_return refusal_of(outcome.error(), writes);
   database = outcome->database();
   if (writes) written[group] = outcome->version();
+  if (blocked == nullptr && !outcome->has_block() && !outcome->subjects().empty() && !server.lines.empty()) {
+    others_served_ = std::make_unique<OneShot<void>>();
+    const auto precedence = std::make_shared<OneShot<void>::Sender>(others_served_->sender());
+    for (const Bytes& subject : outcome->subjects()) server.lines.give(group, subject, precedence);
+  }
   co_return outcome;
 }
 
@@ -130,6 +135,7 @@ void Client::answered(size_t requests, size_t failed, std::optional<Instant> sin
 
 Task<void> Client::serve() {
   while (!is_closing && co_await link.next()) {
+    if (const auto served = std::exchange(others_served_, nullptr)) (void)co_await served->receive();
     active_at = server.context.executor.now();
     resp::unpack(link.requests().front(), arguments_);
     const Status taken = co_await take_first();

@@ -81,7 +81,8 @@ class Client final : public Subscriber {
   Task<void> answer_blocked(uint32_t group, const proto::Block& block);
   void answered(size_t requests, size_t failed, std::optional<Instant> since);
 
-  std::vector<BytesView> arguments_;  // of the first request
+  std::unique_ptr<OneShot<void>> others_served_;  // see Precedence
+  std::vector<BytesView> arguments_;              // of the first request
 };
 
 /// The error reply for an error of KeyGroups.

@@ -4,32 +4,52 @@
 
 #include <list>
 #include <map>
+#include <memory>
 
 #include "base/bytes.h"
 #include "runtime/channel.h"
+#include "runtime/one_shot.h"
 
 namespace asterism::keys {
+
+/// Held for a client that has written, by the blocked clients that may go on because of that. As in Redis, the writer's
+/// next command runs after theirs: it waits until the sender is destroyed.
+using Precedence = std::shared_ptr<OneShot<void>::Sender>;
 
 /// Used by one core.
 class Lines {
  public:
-  /// A client at the end of some lines. They must outlive it.
+  /// A client at the end of some lines. Both arguments must outlive it.
   class Place {
    public:
-    Place(Lines& lines, std::span<const Bytes> names);
+    /// `news` is woken when it gets a precedence.
+    Place(Lines& lines, WaitQueue& news) : lines_(lines), news_(news) {}
     Place(const Place&) = delete;
+    /// Passes its precedences on to those behind it.
     ~Place();
 
+    void join(uint32_t group, BytesView subject, BytesView line);
     /// Completes when it is the first in one of its lines, or has none.
     Task<void> turn();
 
+    /// Its owner clears them when it has found that it cannot go on.
+    std::vector<Precedence> precedences;
+
    private:
+    friend class Lines;
     using Line = std::map<Bytes, std::list<Place*>>::iterator;
 
+    void give(const Precedence& precedence);
+
     Lines& lines_;
+    WaitQueue& news_;
     std::vector<std::pair<Line, std::list<Place*>::iterator>> places_;
     WaitQueue moved_up_;
   };
+
+  bool empty() const { return lines_.empty(); }
+  /// To the first client of each line for this subject.
+  void give(uint32_t group, BytesView subject, const Precedence& precedence);
 
  private:
   std::map<Bytes, std::list<Place*>> lines_;

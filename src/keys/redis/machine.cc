@@ -71,6 +71,7 @@ Result<Bytes> Machine::take(BytesView command) {
 
 Result<Bytes> Machine::take_entry(const proto::Entry& entry) {
   if (entry.has_calls()) {
+    hot_keys_.note(entry.calls(), clock_.now());
     const Stage stage{.map = map(),
                       .head = head_,
                       .now_ms = entry_ms(),
@@ -150,6 +151,7 @@ Bytes Machine::answer_reads(const proto::Reads& reads) const {
   proto::Outcomes answer;
   size_t bytes = 0;
   for (const proto::Calls& calls : reads.calls()) {
+    hot_keys_.note(calls, clock_.now());
     const proto::Outcome& outcome = *answer.add_outcomes() = read(calls, Stage::Mode::read);
     bytes += outcome.ByteSizeLong();
     if (bytes >= answers_bytes_wanted) break;

@@ -3,6 +3,7 @@
 
 #include "cluster/group_machine.h"
 #include "keys/commands/calls.h"
+#include "keys/redis/hot_keys.h"
 #include "ports/clock.h"
 
 namespace asterism::keys {
@@ -16,6 +17,7 @@ class Machine final : public GroupMachine {
   Machine(const Context& context, const Clock& clock)
       : GroupMachine(context), clock_(clock), defects_(context.defects) {}
 
+  raft::Activity activity() const override { return hot_keys_.activity(clock_.now()); }
   const Head& head() const { return head_; }
   /// Errors: unavailable, while a backup is being restored.
   Status check_whole() const;
@@ -41,7 +43,8 @@ class Machine final : public GroupMachine {
   const Clock& clock_;
   const Defects& defects_;
   Head head_;
-  uint64_t restoring_ = 0;  // the token of the restore that replaces the map
+  mutable HotKeys hot_keys_;  // no part of the replicated state
+  uint64_t restoring_ = 0;    // the token of the restore that replaces the map
 };
 
 }  // namespace asterism::keys
