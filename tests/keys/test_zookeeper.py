@@ -282,11 +282,15 @@ class Contest:
             each.result(30)
 
 
+def contenders_of(cluster, stack):
+    """A client at each of three nodes, which retries for ever."""
+    retry = {"max_tries": -1, "max_delay": 0.2}
+    return [stack.enter_context(kazoo(cluster, i, (i + 1) % 3, (i + 2) % 3, timeout=8, command_retry=retry)) for i in range(3)]
+
+
 def test_locks_and_elections_have_one_holder_and_sessions_survive_faults(tmp_path):
     with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET) as cluster, contextlib.ExitStack() as stack:
-        retry = {"max_tries": -1, "max_delay": 0.2}
-        clients = [stack.enter_context(kazoo(cluster, i, (i + 1) % 3, (i + 2) % 3, timeout=8, command_retry=retry))
-                   for i in range(3)]
+        clients = contenders_of(cluster, stack)
         sessions = [client.client_id for client in clients]
         clients[0].create("/alive", ephemeral=True)
         with Contest(clients).running() as progress:
@@ -308,6 +312,17 @@ def test_locks_and_elections_have_one_holder_and_sessions_survive_faults(tmp_pat
         assert clients[1].retry(clients[1].exists, "/alive").ephemeralOwner == sessions[0][0]
         wait_until(lambda: [client.client_id for client in clients] == sessions, 10, "all clients to have their sessions")
         assert command("verify", "--data", cluster.data).returncode == 0
+
+
+def test_sessions_survive_changes_of_members(tmp_path):
+    with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET) as cluster, contextlib.ExitStack() as stack:
+        clients = contenders_of(cluster, stack)
+        sessions = [client.client_id for client in clients]
+        with Contest(clients).running() as progress:
+            for change in ["add"], ["decommission", cluster.nodes[leader(cluster)]["name"]]:
+                assert command("node", *change, "--data", cluster.data, timeout=180).returncode == 0
+                progress()
+        wait_until(lambda: [client.client_id for client in clients] == sessions, 10, "all clients to have their sessions")
 
 
 def test_a_holder_on_a_frozen_node_is_warned_before_another_gets_the_lock(cluster):
