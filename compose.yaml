@@ -15,6 +15,9 @@ services:
       - "127.0.0.1:15672:15672"    # the management API of queues
       - "127.0.0.1:61613:61613"    # STOMP
       - "127.0.0.1:4566:4566"      # SQS and SNS
+      - "127.0.0.1:6379:6379"      # Redis
+      - "127.0.0.1:6380:6380"      # Redis Cluster
+      - "127.0.0.1:2181:2181"      # ZooKeeper
       - "127.0.0.1:8020:8020"      # HDFS
       - "127.0.0.1:9866:9866"      # HDFS, contents of files
       - "127.0.0.1:9870:9870"      # WebHDFS

@@ -52,7 +52,7 @@ std::vector<BusyGroup> busy_groups(const GroupMap& groups, const GroupLoads& loa
   std::vector<BusyGroup> busy;
   for (const auto& [id, load] : loads)
     if (const GroupInfo* info = groups.find(id)) busy.push_back({info, load});
-  std::ranges::stable_sort(busy, std::greater(), &BusyGroup::load);
+  std::ranges::sort(busy, {}, [](const BusyGroup& each) { return std::pair(-each.load, each.info->id); });
   return busy;
 }
 

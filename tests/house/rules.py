@@ -7,14 +7,14 @@ import subprocess
 
 # Each folder includes only those before it.
 ORDER = ["base", "ports", "runtime", "storage", "raft", "cluster", "overlay", "gateway",
-         "datastore", "messaging", "queue", "filesystem", "computing", "swarm", "application", "ledger", "node", "cli"]
-SERVICES = {"datastore", "messaging", "queue", "filesystem", "computing", "swarm", "application", "ledger"}
+         "datastore", "messaging", "queue", "keys", "filesystem", "computing", "swarm", "application", "ledger", "node", "cli"]
+SERVICES = {"datastore", "messaging", "queue", "keys", "filesystem", "computing", "swarm", "application", "ledger"}
 
 # Step machines and codecs: neither they nor anything they include may include a header of the runtime. Beside these,
 # whatever a fuzzer includes is a codec.
 PURE = [
     r"raft/(?!host|simulated_group|group_log|kept_log|stored_ma|frozen_map)[a-z_0-9]+\.(h|cc)",
-    r"cluster/(failure_detector|ring|rpc_frame|cluster_state)\.(h|cc)",
+    r"cluster/(failure_detector|ring|rpc_frame|cluster_state|group_balance)\.(h|cc)",
     r"datastore/cql/(ast|lexer|notation|metadata|protocol|frame|message|request|response\w*|rows|wire_type|parser\w*)"
     r"\.(h|cc)",
     r"messaging/(producers|topic_settings)\.(h|cc)",
@@ -24,6 +24,8 @@ PURE = [
     r"messaging/kafka/fetch_sessions\.(h|cc)",
     r"queue/((message|routing|store)/\w+|amqp/(wire|refusal)|admin/json|errors)\.(h|cc)",
     r"queue/(amqp1/(value|sections)|stomp/(frame|headers)|aws/(wire|envelope|filter_policy|queue_attributes))\.(h|cc)",
+    r"keys/((resp|script|store|commands)/\w+|redis/hot_keys)\.(h|cc)",
+    r"keys/zookeeper/(jute|wire|path|acl|records|change_log|draft|writes|reads|tree|watches|expiry)\.(h|cc)",
     r"datastore/(type|value|ordered|literal\w*|number|duration|calendar|varint|row|mutation|schema)\.(h|cc)",
     r"filesystem/(names(_records|_quota|_removed)?|piece_places)\.(h|cc)",
     r"computing/records/\w+\.(h|cc)",
@@ -334,6 +336,7 @@ SERVICE_NAMES = {
     "log": (r"src/(messaging|cli/log)/|console/src/(log|log_topic)\.",
             r"messaging|kafka|topic|log_commands|cli/log/|LogPage"),
     "queues": (r"src/(queue|cli/queue)/|console/src/queues\.", r"queue/|amqp|describe_queues|queue_commands|QueuesPage"),
+    "keys": (r"src/(keys|cli/keys)/|console/src/keys\w*\.", r"keys/\w+\.h|\bredis\b|zookeeper|describe_keys|keys_commands|KeysPage"),
     "files": (r"src/(filesystem|cli/fs|cli/mount)/|console/src/files\.",
               r"filesystem/|hdfs|trash|describe_files|files_commands|cli/fs/|FilesPage"),
     "jobs": (r"src/(computing|cli/job)/|console/src/jobs\.", r"computing|job_commands|cli/job/|JobsPage"),

@@ -86,6 +86,7 @@ ALLOWED = {
     },
     "keys": {
         "__cxa_thread_atexit": "script/script.cc: each thread has its own cache of compiled scripts",
+        "RAND_bytes": "zookeeper/connection.cc: a session's password must not be predictable; the simulator takes seeded ones",
     },
     "cli": {
         "std::filesystem::status(std::filesystem::__cxx11::path const&, std::error_code&)":

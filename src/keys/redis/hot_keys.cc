@@ -47,7 +47,7 @@ raft::Activity HotKeys::activity(Instant now) const {
   for (const Candidate& each : candidates_)
     if (const double share = each.samples.per_second(now) / samples_per_s; share >= reported_share_min)
       activity.hot_keys.push_back({each.name, share});
-  std::ranges::stable_sort(activity.hot_keys, std::greater(), &raft::Activity::HotKey::share);
+  std::ranges::sort(activity.hot_keys, std::greater(), &raft::Activity::HotKey::share);
   activity.hot_keys.resize(std::min(activity.hot_keys.size(), reported_keys_max));
   return activity;
 }
