@@ -50,7 +50,7 @@ TEST(SnapshotManifest, OfAnEarlierVersionMayHaveLeftOutEverything) {
   EXPECT_TRUE(SnapshotManifest::parse(text).value().left_out.empty());
   const std::string earlier = text.substr(0, text.find(R"(,"left_out")")) + "}";
   EXPECT_EQ(SnapshotManifest::parse(sealed(earlier)).value().left_out,
-            (LeftOut{"applications", "chains", "files", "jobs", "queues", "topics", "torrents", "users"}));
+            (LeftOut{"applications", "chains", "files", "jobs", "keys", "queues", "topics", "torrents", "users"}));
 }
 
 TEST(SnapshotManifest, NamesNoFileElsewhereAndNoOtherFormat) {

@@ -12,8 +12,11 @@
 #include "filesystem/hdfs/data_transfer.h"
 #include "filesystem/hdfs/rpc.h"
 #include "filesystem/hdfs/rpc.pb.h"
+#include "gateway/client_input.h"
 #include "gateway/http_message.h"
 #include "gateway/websocket.h"
+#include "keys/resp/request.h"
+#include "keys/zookeeper/wire.h"
 #include "ledger/bitcoin/message.h"
 #include "ledger/bitcoin/zmtp.h"
 #include "ledger/ethereum/mining/message.h"
@@ -529,6 +532,45 @@ Protocol ethereum_miner() {
   return peer;
 }
 
+Task<Status> decode_redis(std::unique_ptr<Stream> stream, DecodedMessages& messages) {
+  ClientInput input(*stream);
+  keys::resp::RequestReader reader(1 << 20);
+  while (true) {
+    BytesView rest = input.rest();
+    CO_TRY(std::optional<Bytes> request, reader.take(rest));
+    input.take(input.rest().size() - rest.size());
+    if (request)
+      messages.push_back(std::move(*request));
+    else
+      CO_TRY_STATUS(co_await input.receive());
+  }
+}
+
+Protocol redis_requests() {
+  Protocol redis{"Redis", decode_redis};
+  redis.add("*3\r\n$3\r\nset\r\n$0\r\n\r\n$4\r\n\r\n\r\n\r\n", keys::resp::pack({"set", "", "\r\n\r\n"}));
+  redis.add("\r\n*0\r\nget 'a b'\r\n", keys::resp::pack({"get", "a b"}));
+  redis.add("ping\n", keys::resp::pack({"ping"}));
+  return redis;
+}
+
+Task<Status> decode_zookeeper(std::unique_ptr<Stream> stream, DecodedMessages& messages) {
+  ClientInput input(*stream);
+  while (true) {
+    CO_TRY(const std::optional<BytesView> frame, keys::zookeeper::first_frame(input.rest(), 1 << 20));
+    if (frame)
+      input.take(keys::zookeeper::frame_length_bytes + messages.emplace_back(*frame).size());
+    else
+      CO_TRY_STATUS(co_await input.receive());
+  }
+}
+
+Protocol zookeeper_requests() {
+  Protocol zookeeper{"ZooKeeper", decode_zookeeper};
+  for (const Bytes& request : small_payloads) zookeeper.add(with_length(request), request);
+  return zookeeper;
+}
+
 std::vector<Protocol> protocols() {
   using enum cql::wire::Version;
   using enum cql::wire::Compression;
@@ -557,6 +599,8 @@ std::vector<Protocol> protocols() {
       hdfs_calls("HdfsCallsLarge", {"a", numbered(hdfs::RpcConnection::request_bytes_max), ""}),
       hdfs_data("HdfsData", small_payloads),
       hdfs_data("HdfsDataLarge", large_payloads),
+      redis_requests(),
+      zookeeper_requests(),
       plain_peer(),
       erlang(),
       bitcoin_peer(),
