@@ -38,6 +38,9 @@ python_test(log.old_segments 240 log tests/log/test_old_segments.py)
 python_test(log.resources 90 log tests/log/test_resources.py -m "not long")
 python_test(queues.clients 200 queues tests/queues --ignore tests/queues/test_queue_faults.py)
 python_test(queues.faults 200 queues tests/queues/test_queue_faults.py -m "not long")
+python_test(keys.clients 200 keys tests/keys --ignore tests/keys/test_redis_faults.py --ignore tests/keys/test_zookeeper.py)
+python_test(keys.faults 200 keys tests/keys/test_redis_faults.py -m "not long")
+python_test(keys.zookeeper 120 keys tests/keys/test_zookeeper.py)
 python_test(ledger.clients 420 ledger tests/ledger/test_ethereum.py)
 python_test(ledger.mined 150 ledger tests/ledger/test_mined_chain.py)
 python_test(ledger.faults 120 ledger tests/ledger/test_chain_faults.py tests/ledger/test_proof.py
@@ -182,6 +185,11 @@ add_test(NAME long.queues CONFIGURATIONS long
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.queues PROPERTIES TIMEOUT 3600 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
+add_test(NAME long.keys CONFIGURATIONS long
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider -m long tests/keys
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(long.keys PROPERTIES TIMEOUT 3600 LABELS long RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 # With Transmission by the DHT, too.
 add_test(NAME long.swarms CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/swarms/test_torrent_clients.py
@@ -258,6 +266,14 @@ add_test(NAME extra.librdkafka CONFIGURATIONS extra COMMAND /usr/bin/python3 tes
 # Runs where ASTERISM_PIKA names a checkout of pika.
 add_test(NAME extra.pika CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/extra/drivers/pika_suite.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+# They run where ASTERISM_REDIS names the source of Redis 7.0, and ASTERISM_KAZOO a checkout of kazoo.
+add_test(NAME extra.redis CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/extra/drivers/redis_suite.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+add_test(NAME extra.kazoo CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/extra/drivers/kazoo_suite.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+add_test(NAME extra.curator CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_curator.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 # Runs where ASTERISM_LOCALSTACK names a checkout of LocalStack.
 add_test(NAME extra.localstack CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/extra/drivers/suite.py localstack
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
@@ -274,6 +290,7 @@ add_test(NAME extra.mappers CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_mappers.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.gocql extra.python_driver extra.librdkafka extra.pika extra.localstack extra.jms
+                     extra.redis extra.kazoo extra.curator
                      extra.mappers PROPERTIES TIMEOUT 3600 LABELS extra RESOURCE_LOCK cluster SKIP_RETURN_CODE 77
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
 add_test(NAME extra.newcomer CONFIGURATIONS extra

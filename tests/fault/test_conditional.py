@@ -4,7 +4,6 @@ killed, frozen, cut off, added and removed. The simulator's checkers judge the h
 import itertools
 import os
 import random
-import subprocess
 import threading
 import time
 
@@ -17,14 +16,10 @@ from cassandra.protocol import ErrorMessage
 import namespaces
 from cluster import Cluster, command, wait_until
 from cql import CL, SimpleStatement, connect, keyspace
+from history import judge
 
 ROUNDS = 10 if os.environ.get("ASTERISM_LONG") == "1" else 1
 REQUESTS_PER_KEY, INCREMENTS_PER_COUNTER = 200, 31
-
-
-def judge(history):
-    checker = os.path.join(os.environ["ASTERISM_BUILD"], "tests", "check_history")
-    return subprocess.run([checker], input="\n".join(history), stdout=subprocess.PIPE, text=True, timeout=60)
 
 
 class Clients:
