@@ -1,22 +1,10 @@
+#include "cli/history_path.h"
 #include "cli/output.h"
 #include "cli/tables/cql_shell.h"
-#include "runtime/real/files.h"
 #include "runtime/real/terminal.h"
 
 namespace asterism {
 namespace {
-
-/// The history file; empty where there is no home.
-std::string history_path() {
-  std::string folder;
-  if (const auto state = environment("XDG_STATE_HOME"); state && state->starts_with('/'))
-    folder = *state;
-  else if (const auto home = environment("HOME"); home && home->starts_with('/'))
-    folder = *home + "/.local/state";
-  if (folder.empty()) return {};
-  folder += "/asterism";
-  return make_folders(folder) ? folder + "/cql_history" : std::string();
-}
 
 /// One line of a history; passwords are not kept.
 std::string history_entry(std::string text) {
@@ -38,7 +26,7 @@ std::string prompt_of(const CqlShell& shell, const StatementSplitter& typed) {
 int run_prompt(CqlShell& shell) {
   StatementSplitter typed;
   LineEditor::Options options;
-  options.history_path = history_path();
+  options.history_path = history_path("cql_history");
   options.complete = [&](std::string_view line) {
     return complete_cql(std::string(typed.rest()) + std::string(line), shell.names(), shell.keyspace());
   };
