@@ -4,6 +4,7 @@
 #include "keys/redis/backup.h"
 #include "keys/redis/client.h"
 #include "keys/redis/neighbour_keys.h"
+#include "keys/redis/routes.h"
 
 namespace asterism::keys {
 
@@ -45,6 +46,7 @@ class RedisService final : public Service {
     co_return Holdings{.counts = {{"keys", keys}}};
   }
 
+  std::vector<ServiceRoute> routes() override { return redis_routes(server_); }
   ServiceBackup* backup() override { return &backup_; }
   Task<std::vector<std::string>> verify(Instant deadline) override { return server_.groups.set().verify(deadline); }
   std::map<std::string, std::string> scope_names() const override { return {{"redis/", "Redis's keys"}}; }
