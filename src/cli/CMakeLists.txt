@@ -1,10 +1,13 @@
 # What each row, record or block passes through. None of it may include CLI11, which needs exceptions.
 set(moving_data json_reader printable backup/backup_folder backup/backup_restore log/consume_run log/produce_run
+                keys/rdb_input keys/rdb_packed keys/rdb_reader keys/rdb_stream
                 mount/node_files mount/open_files mount/pending_writes mount/requests mount/session
                 tables/backup_part tables/batch_sender tables/bench_operations tables/bench_run tables/cql_format tables/cql_json
                 tables/export_run tables/import_rows tables/import_run tables/restore_rows tables/row_encoder
                 tables/saved_node tables/text_value)
-asterism_folder(cli DEPENDS node LIBRARIES ${fuse3_LIBRARIES} OPTIMISE_ONLY ${moving_data})
+find_library(LZF_LIBRARY lzf REQUIRED)
+asterism_folder(cli DEPENDS node LIBRARIES ${fuse3_LIBRARIES} ${LZF_LIBRARY} PkgConfig::isal
+                OPTIMISE_ONLY ${moving_data})
 precompile_headers(commands HEADERS ${standard_headers} <CLI/CLI.hpp> <boost/json.hpp> <cli/ask_nodes.h> <cli/output.h>
                    LIBRARIES asterism_node OPTIONS ${unoptimised})
 use_precompiled_headers(asterism_cli_cold commands)
