@@ -7,6 +7,7 @@
 #include "cli/cluster/commands.h"
 #include "cli/fs/commands.h"
 #include "cli/job/commands.h"
+#include "cli/keys/commands.h"
 #include "cli/ledger/commands.h"
 #include "cli/log/commands.h"
 #include "cli/output.h"
@@ -39,6 +40,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
   add_ledger_commands(app, chosen, demo);
   add_log_commands(app, chosen, demo);
   add_queue_commands(app, chosen, demo);
+  add_keys_commands(app, chosen, demo);
   add_app_commands(app, chosen, demo);
   add_torrent_commands(app, chosen, demo);
   add_demo(app, chosen, std::move(demo));
