@@ -73,10 +73,11 @@ export async function post(path: string, body: unknown): Promise<any> {
     body: JSON.stringify(body),
   });
   const text = await response.text();
-  if (response.status === 404) return {error: "This service is turned off."};
   try {
     return JSON.parse(text);
   } catch {
+    // A route that exists answers with JSON, also where what was asked for is missing.
+    if (response.status === 404) return {error: "This service is turned off."};
     return {error: text.trim() || `${response.status} ${response.statusText}`};
   }
 }
