@@ -3,6 +3,7 @@ import {ApplicationsPage} from "./applications";
 import {ChainsPage} from "./chains";
 import {FilesPage} from "./files";
 import {JobsPage} from "./jobs";
+import {KeysPage} from "./keys";
 import {LogPage} from "./log";
 import type {Keyspace} from "./model";
 import {QueuesPage} from "./queues";
@@ -32,6 +33,7 @@ export function makePages(complain: (text: string | undefined) => void): PageEnt
     {name: "tables", label: "Tables", page: new Tables(), mainClass: "tables-page"},
     {name: "log", label: "Log", page: new LogPage(complain)},
     {name: "queues", label: "Queues", page: new QueuesPage(complain)},
+    {name: "keys", label: "Keys", page: new KeysPage(complain)},
     {name: "files", label: "Files", page: new FilesPage(complain)},
     {name: "jobs", label: "Jobs", page: new JobsPage(complain)},
     {name: "chains", label: "Chains", page: new ChainsPage(complain)},
