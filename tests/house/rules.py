@@ -98,6 +98,9 @@ def folder_of(name):
     return name.split("/")[1]
 
 
+GENERATED_HEADERS = {"keys/lua51_names.h"}
+
+
 def wrong_includes(tree):
     """Upward includes, services that know one another, folders without a place in the order, unknown headers."""
     wrong = []
@@ -111,7 +114,7 @@ def wrong_includes(tree):
             if include.endswith(".pb.h"):
                 if f"src/{include[:-5]}.proto" not in tree.files:
                     wrong.append(f"{name}: includes {include}, which no .proto file makes")
-            elif f"src/{include}" not in tree.files:
+            elif f"src/{include}" not in tree.files and include not in GENERATED_HEADERS:
                 wrong.append(f"{name}: includes {include}, which does not exist")
             if there not in ORDER:
                 continue
@@ -336,7 +339,8 @@ SERVICE_NAMES = {
     "log": (r"src/(messaging|cli/log)/|console/src/(log|log_topic)\.",
             r"messaging|kafka|topic|log_commands|cli/log/|LogPage"),
     "queues": (r"src/(queue|cli/queue)/|console/src/queues\.", r"queue/|amqp|describe_queues|queue_commands|QueuesPage"),
-    "keys": (r"src/(keys|cli/keys)/|console/src/keys\w*\.", r"keys/\w+\.h|\bredis\b|zookeeper|describe_keys|keys_commands|KeysPage"),
+    "keys": (r"src/(keys|cli/keys)/|console/src/keys\w*\.",
+             r"keys/\w+\.h|\bredis\b|zookeeper|describe_keys|keys_commands|KeysPage"),
     "files": (r"src/(filesystem|cli/fs|cli/mount)/|console/src/files\.",
               r"filesystem/|hdfs|trash|describe_files|files_commands|cli/fs/|FilesPage"),
     "jobs": (r"src/(computing|cli/job)/|console/src/jobs\.", r"computing|job_commands|cli/job/|JobsPage"),

@@ -29,6 +29,7 @@ PURE_C = {
     "EVP_md5", "EVP_sha512", "EVP_ripemd160", "ERR_set_mark", "ERR_pop_to_mark",
     # Compression and checksums.
     "LZ4_decompress_safe", "LZ4_compress_default", "LZ4_compressBound", "LZ4_compress_fast", "crc32", "crc32_z", "crc32_iscsi",
+    "crc64_jones_refl", "lzf_decompress",
 }
 PURE_C_FORM = re.compile(r"__cxa_(?!thread_atexit)\w+|XXH3_\w+|XXH64\w*|XXH128\w*|XXH_\w+|__asan_\w+|__ubsan_\w+|"
                          r"BN_\w+|EC_\w+|__gmpz_\w+|secp256k1_\w+|"  # arithmetic of OpenSSL, GMP and libsecp256k1
