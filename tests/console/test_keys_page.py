@@ -3,6 +3,7 @@
 import json
 
 import redis
+from kazoo.client import KazooClient
 from selenium.webdriver.support.select import Select
 
 from cluster import command, wait_until
@@ -117,4 +118,19 @@ def test_it_shows_load_and_hot_keys_and_says_when_there_are_no_znodes(page, clus
     answer_in_place_of_the_node(page, "/keys/znodes/show", 404, json.dumps({"error": "there is no znode /gone"}))
     page.driver.execute_script("location.hash = '#keys/znodes/gone'")
     wait_until(lambda: "no znode /gone" in page.text("[aria-label=Znodes] .note"), 20, "the missing znode")
+    assert page.complaints() == []
+
+
+def test_it_browses_znodes(page, cluster):
+    client = KazooClient(f"{cluster.nodes[0]['address']}:{cluster.nodes[0]['zookeeper']}")
+    client.start()
+    client.create("/<b>50% app", b"<i>tea</i>")
+    for created in [client.create_async(f"/<b>50% app/{i:03}", ephemeral=True) for i in range(101)]:
+        created.get(20)
+    visit(page, cluster, "/#keys/znodes")
+    page.click("table.znodes a", "<b>50% app")
+    wait_until(lambda: page.text("[aria-label=Znodes] pre") == "<i>tea</i>", 20, "the data")
+    page.press("Next children")
+    wait_until(lambda: page.texts("table.znodes td")[:2] == ["100", "ephemeral"], 20, "the second page")
+    client.stop()
     assert page.complaints() == []

@@ -2,9 +2,8 @@
 // groups that it leads.
 #include "base/ascii.h"
 #include "keys/redis/local_commands.h"
-#include "keys/resp/number.h"
+#include "keys/redis/scan_step.h"
 #include "keys/resp/value.h"
-#include "keys/store/layout.h"
 
 namespace asterism::keys::local::sharding {
 
@@ -163,22 +162,14 @@ void write_names(resp::Reply& reply, const std::vector<resp::Value>& names) {
   for (const resp::Value& name : names) reply.bulk(name.text);
 }
 
-/// The cursor begins with a slot, so it names a group.
 Task<Status> scan(Request& request) {
-  const auto first_order = [](uint32_t group) { return layout::first_order_of(first_slot_of(group)); };
-  const std::optional<int64_t> cursor = resp::parse_integer(request.next());
-  if (!cursor || *cursor < 0) co_return refuse("ERR invalid cursor");
-  const std::vector<uint32_t> own = own_slot_groups(request.server);
-  const auto group =
-      std::ranges::find_if(own, [&](uint32_t each) { return std::cmp_less(*cursor, first_order(each + 1)); });
+  CO_TRY(const ScanStep step, ScanStep::find(request.next(), own_slot_groups(request.server)));
   resp::Value page{.elements = {{.text = "0"}, {}}};
-  if (group != own.end()) {
-    CO_TRY(page, co_await ask(request, *group, request.arguments, false));
-    if (page.elements[0].text == "0" && group + 1 != own.end())
-      page.elements[0].text = std::to_string(first_order(group[1]));
+  if (step.group) {
+    CO_TRY(page, co_await ask(request, *step.group, request.arguments, false));
   }
   request.reply.array(2);
-  request.reply.bulk(page.elements[0].text);
+  request.reply.bulk(step.next_cursor(page.elements[0].text));
   request.reply.array(page.elements[1].elements.size());
   write_names(request.reply, page.elements[1].elements);
   co_return Status();

@@ -3,9 +3,8 @@
 #include "keys/commands/table.h"
 #include "keys/redis/client.h"
 #include "keys/redis/local_commands.h"
-#include "keys/resp/number.h"
+#include "keys/redis/scan_step.h"
 #include "keys/resp/request.h"
-#include "keys/store/layout.h"
 
 namespace asterism::keys {
 
@@ -147,19 +146,13 @@ Task<Result<resp::Value>> CommandBatch::read_group(uint32_t group, Arguments arg
   co_return reply;
 }
 
-/// The cursor begins with a slot, so it names a group.
 Task<Result<resp::Value>> CommandBatch::scan_slots(Arguments arguments) {
-  const auto first_order = [](uint32_t group) { return layout::first_order_of(first_slot_of(group)); };
-  const std::optional<int64_t> cursor = resp::parse_integer(arguments[1]);
-  if (!cursor || *cursor < 0) co_return refuse("ERR invalid cursor");
   CO_TRY(const std::vector<uint32_t> used, co_await used_slot_groups());
-  const auto group =
-      std::ranges::find_if(used, [&](uint32_t each) { return std::cmp_less(*cursor, first_order(each + 1)); });
+  CO_TRY(const ScanStep step, ScanStep::find(arguments[1], used));
   constexpr resp::Value::Type array = resp::Value::Type::array;
-  if (group == used.end()) co_return resp::Value{.type = array, .elements = {bulk_value("0"), {.type = array}}};
-  CO_TRY(resp::Value page, co_await read_group(*group, arguments));
-  Bytes& next_cursor = page.elements[0].text;
-  if (next_cursor == "0" && group + 1 != used.end()) next_cursor = std::to_string(first_order(group[1]));
+  if (!step.group) co_return resp::Value{.type = array, .elements = {bulk_value("0"), {.type = array}}};
+  CO_TRY(resp::Value page, co_await read_group(*step.group, arguments));
+  page.elements[0].text = step.next_cursor(page.elements[0].text);
   co_return page;
 }
 

@@ -21,7 +21,7 @@ KeyGroups::KeyGroups(const ServiceContext& context)
             .groups = 1 + slot_groups,
             .rpc_method = groups_rpc,
             .level = keys_feature_level},
-           [&clock = context.clock](const GroupMachine::Context& of) { return std::make_shared<Machine>(of, clock); }),
+           [this](const GroupMachine::Context& of) { return std::make_shared<Machine>(of, context_.clock, room_); }),
       tasks_(context.executor) {}
 
 Task<Result<Bytes>> KeyGroups::propose(uint32_t group, const proto::Entry& entry) {
@@ -112,7 +112,5 @@ const Machine* KeyGroups::replica(uint32_t group) const {
   const auto* machine = static_cast<const Machine*>(set_.machine(group).get());
   return machine != nullptr && machine->check_whole() ? machine : nullptr;
 }
-
-bool KeyGroups::lacks_disk() const { return context_.member.log_files.reserve().spare_bytes() == 0; }
 
 }  // namespace asterism::keys

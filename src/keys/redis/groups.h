@@ -35,10 +35,13 @@ class KeyGroups {
   NodeId primary(uint32_t group) const;
   /// Null if this node has none, or while it is being restored. Not to be used after a co_await.
   const Machine* replica(uint32_t group) const;
-  bool lacks_disk() const;
+  bool lacks_disk() const { return room_.is_lacking(); }
 
   GroupSet& set() { return set_; }
-  void stop() { tasks_.cancel(); }
+  void stop() {
+    tasks_.cancel();
+    room_.stop();
+  }
 
  private:
   struct Read {
@@ -54,6 +57,7 @@ class KeyGroups {
   Task<Status> ask(uint32_t group, std::vector<Read>& reads, const proto::Question& question);
 
   const ServiceContext& context_;
+  DiskRoom room_{context_.member};
   GroupSet set_;
   std::array<Reads, 1 + slot_groups> reads_;
   TaskGroup tasks_;

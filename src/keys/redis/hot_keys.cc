@@ -17,7 +17,7 @@ constexpr double reported_share_min = 0.05;
 void HotKeys::note(const proto::Calls& calls, Instant now) {
   // By a hash, since clients that send their commands in a cycle would always be sampled at the same one.
   for (const Bytes& request : calls.requests())
-    if (hash_combine(0, ++requests_) % sampled_one_in == 0) sample(request, now);
+    if (xxh3(BytesView(), ++requests_) % sampled_one_in == 0) sample(request, now);
 }
 
 void HotKeys::sample(BytesView request, Instant now) {

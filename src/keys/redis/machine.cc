@@ -64,7 +64,10 @@ Result<Bytes> Machine::take(BytesView command) {
   const uint64_t version = head_.version;
   const std::optional<uint64_t> tidying = Keyspace::next_tidying_ms(head_);
   Result<Bytes> outcome = take_entry(entry);
-  if (head_.version != version) TRY_STATUS(write(layout::head(), head_.encode()));
+  if (head_.version != version) {
+    TRY_STATUS(write(layout::head(), head_.encode()));
+    room_.note_change();
+  }
   if (entry.has_tidy() || Keyspace::next_tidying_ms(head_) != tidying) TRY_STATUS(schedule_tidying());
   return outcome;
 }

@@ -3,6 +3,7 @@
 
 #include "cluster/group_machine.h"
 #include "keys/commands/calls.h"
+#include "keys/redis/disk_room.h"
 #include "keys/redis/hot_keys.h"
 #include "ports/clock.h"
 
@@ -13,9 +14,9 @@ class Machine final : public GroupMachine {
   /// A holder of subscriptions is dropped when it has not renewed them for so long.
   static constexpr Duration holder_lease = 10s;
 
-  /// The clock is that of reads, and must outlive it.
-  Machine(const Context& context, const Clock& clock)
-      : GroupMachine(context), clock_(clock), defects_(context.defects) {}
+  /// The clock is that of reads. Both must outlive it.
+  Machine(const Context& context, const Clock& clock, DiskRoom& room)
+      : GroupMachine(context), clock_(clock), room_(room), defects_(context.defects) {}
 
   raft::Activity activity() const override { return hot_keys_.activity(clock_.now()); }
   const Head& head() const { return head_; }
@@ -41,6 +42,7 @@ class Machine final : public GroupMachine {
   uint64_t clock_ms() const { return static_cast<uint64_t>(clock_.wall_now().us / 1000); }
 
   const Clock& clock_;
+  DiskRoom& room_;
   const Defects& defects_;
   Head head_;
   mutable HotKeys hot_keys_;  // no part of the replicated state

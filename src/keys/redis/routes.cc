@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "base/utf8.h"
+#include "cluster/group_load.h"
 #include "gateway/json_router.h"
 #include "keys/redis/command_batch.h"
 #include "keys/redis/json_word.h"
@@ -104,6 +105,18 @@ json::object group_overview_json(const Server& server, uint32_t group, const Gro
   return shown;
 }
 
+/// The names of hot keys may be of any database, so they are for those who may read all.
+void add_load(const Server& server, uint32_t group, const LoadSurvey& survey, bool names_keys, json::object& shown) {
+  const ShardId id = server.groups.info(group)->id;
+  const auto found = survey.activities.find(id);
+  const raft::Activity activity = found != survey.activities.end() ? found->second : raft::Activity();
+  shown["load"] = activity.requests_per_s;
+  shown["is_hot"] = std::ranges::count(hot_groups(server.context.member.cluster.groups(), survey.loads), id) > 0;
+  json::array& keys = shown["hot_keys"].emplace_array();
+  for (const auto& [name, share] : activity.hot_keys)
+    if (names_keys) keys.push_back(json::object{{"name", to_json_word(name)}, {"share", share}});
+}
+
 /// Lists the databases that have keys and that the sender may read.
 json::array databases_json(const Head& head, uint32_t unreadable) {
   json::array listed;
@@ -123,12 +136,17 @@ Task<Result<json::object>> overview_route(Server& server, JsonCall& call) {
   for (const uint32_t group : server.groups.set().existing())
     questions.spawn(ask_for_overview(server, group, overviews[group]));
   co_await questions.join();
-
-  json::array groups;
-  for (uint32_t group = 0; group < overviews.size(); ++group)
-    groups.push_back(group_overview_json(server, group, overviews[group]));
-  json::object answer;
+  const LoadSurvey survey =
+      co_await survey_loads(server.context.member, server.context.executor.now() + overview_metadata_limit);
   const uint32_t unreadable = server.begin_calls(call.sender).unreadable();
+  json::array groups;
+  for (uint32_t group = 0; group < overviews.size(); ++group) {
+    json::object shown = group_overview_json(server, group, overviews[group]);
+    if (server.groups.info(group) != nullptr)
+      add_load(server, group, survey, unreadable % (1 << databases) == 0, shown);
+    groups.push_back(std::move(shown));
+  }
+  json::object answer;
   answer["databases"] = databases_json(overviews[standalone_group].head.value_or(Head()), unreadable);
   answer["groups"] = std::move(groups);
   co_return answer;
