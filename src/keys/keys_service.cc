@@ -79,15 +79,17 @@ class KeysService final : public Service, ServiceBackup {
   const std::unique_ptr<Service> redis_, zookeeper_;
 };
 
-std::unique_ptr<simulation::Workload> make_either_workload(simulation::ClientView& cluster, simulation::Verdict& verdict, Random& plan) {
+std::unique_ptr<simulation::Workload> make_either_workload(simulation::ClientView& cluster,
+                                                           simulation::Verdict& verdict, Random& plan) {
   return (plan.chance(0.5) ? make_redis_workload : zookeeper::make_workload)(cluster, verdict, plan);
 }
 
 }  // namespace
 
 ServiceDescriptor describe_keys() {
-  static const std::vector<Defect> defects = joined<Defect>({std::begin(defect::all), std::end(defect::all)},
-                                                            {std::begin(zookeeper::defect::all), std::end(zookeeper::defect::all)});
+  static const std::vector<Defect> defects =
+      joined<Defect>({std::begin(defect::all), std::end(defect::all)},
+                     {std::begin(zookeeper::defect::all), std::end(zookeeper::defect::all)});
   return {.name = "keys",
           .ports = {{.name = standalone_port, .standard = 6379, .clients = "Redis clients"},
                     {.name = cluster_port, .standard = 6380, .clients = "clients of Redis Cluster"},

@@ -116,7 +116,8 @@ def test_the_slots_spread_over_the_nodes(cluster):
     assert {redis_cli(cluster, node, "-c", "get", "item:1", port="redis_cluster") for node in range(3)} == {"item:1\n"}
     assert redis_cli(cluster, 0, "-c", "mget", "item:1", "item:2", port="redis_cluster").startswith("CROSSSLOT")
     assert client.evalsha(client.script_load("return redis.call('get', KEYS[1])"), 1, "item:2") == b"item:2"
-    assert "All 16384 slots covered" in redis_cli(cluster, 0, "--cluster", "check", "%(address)s:%(redis_cluster)d" % cluster.nodes[0])
+    first = "%(address)s:%(redis_cluster)d" % cluster.nodes[0]
+    assert "All 16384 slots covered" in redis_cli(cluster, 0, "--cluster", "check", first)
     client.flushall()
     assert client.dbsize(target_nodes="primaries") == 0
 
@@ -139,7 +140,8 @@ def test_applications_have_the_module_keys(cluster):
     deploy(cluster, "scores", """local keys = require "keys"
         return {add = function(name)
           keys.call("zincrby", "scores", 1.5, name)
-          return {keys.call("zrange", "scores", 0, -1, "withscores"), keys.call_in(1, "mget", "none"), pcall(keys.call, "get", "scores")}
+          return {keys.call("zrange", "scores", 0, -1, "withscores"), keys.call_in(1, "mget", "none"),
+                  pcall(keys.call, "get", "scores")}
         end}""")
     scores, missing, has_run, error = call(cluster, "scores", "add", "ada")
     assert (scores, missing, has_run) == (["ada", "1.5"], [False], False) and "WRONGTYPE" in error

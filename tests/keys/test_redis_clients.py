@@ -65,7 +65,8 @@ print(sum(result.get(60) for result in results), any(app.control.ping(timeout=2,
     def at(node):
         return {"cwd": CLIENTS, "env": {**os.environ, "REDIS_URL": url(cluster, node % 3)}}
 
-    with running(sys.executable, "-m", "celery", "-A", "redis_tasks", "worker", "--pool", "solo", "--without-mingle", **at(victim + 1)), \
+    worker = sys.executable, "-m", "celery", "-A", "redis_tasks", "worker", "--pool", "solo", "--without-mingle"
+    with running(*worker, **at(victim + 1)), \
             running("timeout", "90", sys.executable, "-c", calls, stdout=subprocess.PIPE, **at(victim + 2)) as caller:
         assert caller.stdout.readline() == "1\n"
         cluster.kill(victim)

@@ -12,7 +12,6 @@ import time
 
 import pytest
 import redis
-import requests
 
 from cluster import OTHER_PORT_OFFSET, Cluster, command, peak_resident_mb, wait_until
 from cql import CL, SimpleStatement, keyspace
@@ -26,12 +25,6 @@ SWAP = """local seen = redis.call('get', KEYS[1]) or 'None'
 if seen == ARGV[1] then redis.call('set', KEYS[1], ARGV[2]) end
 return seen"""
 TRANSFER = "redis.call('decrby', KEYS[1], ARGV[1]) redis.call('incrby', KEYS[2], ARGV[1])"
-
-
-def isolate(cluster, node, isolated=True):
-    where = cluster.nodes[node]
-    requests.post(f"http://{where['address']}:{where['http']}/local/isolated", json={"isolated": isolated},
-                  timeout=10).raise_for_status()
 
 
 class Clients:
@@ -142,8 +135,7 @@ class Clients:
 def test_commands_are_linearizable_under_faults(tmp_path):
     with Cluster(tmp_path / "data") as cluster:
         with Clients(cluster) as clients:
-            for begin, end in [(cluster.kill, cluster.start), (cluster.freeze, cluster.thaw),
-                               (lambda node: isolate(cluster, node), lambda node: isolate(cluster, node, False))]:
+            for begin, end in (cluster.cut_off, cluster.rejoin), (cluster.freeze, cluster.thaw), (cluster.kill, cluster.start):
                 for beside_primary in 0, 1:
                     clients.progress()
                     victim = (primary(cluster) + beside_primary) % 3
@@ -168,7 +160,7 @@ def test_a_node_that_is_cut_off_refuses_writes_and_serves_stale_reads_and_tables
         majority, replica = connect(cluster, 0, single_connection_client=True), connect(cluster, 2, single_connection_client=True)
         assert majority.set("colour", "red") and majority.wait(2, 0) == 2
         assert replica.readonly() and 0 <= replica.info("replication")["replica_staleness_ms"] < 2000
-        isolate(cluster, 2)
+        cluster.cut_off(2)
         assert replica.get("colour") == b"red" and replica.ping()
         tables.execute(SimpleStatement("INSERT INTO ks.t (k, v) VALUES (1, 'available')", consistency_level=CL.ONE))
         assert tables.execute(SimpleStatement("SELECT v FROM ks.t WHERE k = 1", consistency_level=CL.ONE)).one().v == "available"
@@ -179,7 +171,7 @@ def test_a_node_that_is_cut_off_refuses_writes_and_serves_stale_reads_and_tables
         assert replica.info("replication")["replica_staleness_ms"] > 6000
         replica.connection.send_command("GET", "colour")
         assert not replica.connection.can_read(0.5)
-        isolate(cluster, 2, False)
+        cluster.rejoin(2)
         assert replica.connection.read_response() == b"green"
         tables.cluster.shutdown()
 
@@ -255,8 +247,9 @@ def test_a_million_members_cost_a_logarithm(tmp_path):
             client.hset("hash", mapping={number: number for number in numbers})
             client.zadd("zset", {number: number * 7919 % size for number in numbers})
         some = [random.randrange(size) for _ in range(2000)]
-        shapes = ["LINDEX list #", "LSET list # x", "LPUSH list x", "RPOP list", "HGET hash #", "HSET hash # x", "HRANDFIELD hash",
-                  "ZSCORE zset #", "ZRANK zset #", "ZRANGE zset # #", "ZCOUNT zset 0 #", "ZINCRBY zset 1 #", "ZPOPMIN zset"]
+        shapes = ["LINDEX list #", "LSET list # x", "LPUSH list x", "RPOP list", "HGET hash #", "HSET hash # x",
+                  "HRANDFIELD hash", "ZSCORE zset #", "ZRANK zset #", "ZRANGE zset # #", "ZCOUNT zset 0 #", "ZINCRBY zset 1 #",
+                  "ZPOPMIN zset"]
         found = {shape.split()[0]: microseconds_each(client, [shape.replace("#", str(number)).split() for number in some])
                  for shape in shapes}
         return found | {"DEL": microseconds_each(client, [["DEL", "list", "hash", "zset"]])}
@@ -274,9 +267,11 @@ def test_ten_times_the_memory(tmp_path):
     count = 10 * 256 * 1024
     with Cluster(tmp_path / "data", nodes=1) as cluster:
         began, node = time.monotonic(), cluster.nodes[0]
-        with subprocess.Popen(["redis-cli", "-h", node["address"], "-p", str(node["redis"]), "--pipe"], stdin=subprocess.PIPE) as tool:
+        pipe = ["redis-cli", "-h", node["address"], "-p", str(node["redis"]), "--pipe"]
+        with subprocess.Popen(pipe, stdin=subprocess.PIPE) as tool:
             for number in range(count):
-                tool.stdin.write(b"*3\r\n$3\r\nSET\r\n$8\r\n%08d\r\n$1024\r\n%s\r\n" % (number, random.Random(number).randbytes(1024)))
+                value = random.Random(number).randbytes(1024)
+                tool.stdin.write(b"*3\r\n$3\r\nSET\r\n$8\r\n%08d\r\n$1024\r\n%s\r\n" % (number, value))
         filled_s, peak = round(time.monotonic() - began), round(peak_resident_mb(node["pid"]))
         cluster.kill_all()
         with Cluster(cluster.data, nodes=1) as again:

@@ -11,6 +11,7 @@ import socket
 import subprocess
 import threading
 import time
+import urllib.request
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 ASTERISM = os.environ.get("ASTERISM", str(ROOT / "build" / "release" / "asterism"))
@@ -203,6 +204,15 @@ class Cluster:
         started = command("node", "start", self.nodes[i]["name"], "--data", self.data, "--json")
         assert started.returncode == 0, started.stderr + self.log_tails()
         self.nodes[i]["pid"] = json.loads(started.stdout)["pid"]
+
+    def cut_off(self, i, isolated=True):
+        """The node loses its peers and keeps its clients. Not after `start`: only a node of `asterism up` obeys."""
+        request = urllib.request.Request(f"http://{self.nodes[i]['address']}:{self.nodes[i]['http']}/local/isolated",
+                                         json.dumps({"isolated": isolated}).encode(), {"Content-Type": "application/json"})
+        urllib.request.urlopen(request, timeout=10).close()
+
+    def rejoin(self, i):
+        self.cut_off(i, False)
 
     def kill_all(self):
         """At once, as a power cut does; the supervisor is told afterwards."""

@@ -41,7 +41,8 @@ TEST_F(RedisCalls, AnErrorReplyUndoesNothingOfItsTransaction) {
 TEST_F(RedisCalls, ALimitUndoesTheWholeTransactionOrScript) {
   EXPECT_THAT(transaction({"sadd a x", "srandmember a -9000000"}), StartsWith("-ERR the reply would have more than"));
   EXPECT_THAT(run_("eval \"redis.call('set', 'a', 1) while true do end\" 0"), HasSubstr("limit of instructions"));
-  EXPECT_THAT(run_("eval \"for i = 1, 999 do redis.call('set', i, ('x'):rep(1e6)) end\" 0"), HasSubstr("MiB of memory"));
+  EXPECT_THAT(run_("eval \"for i = 1, 999 do redis.call('set', i, ('x'):rep(1e6)) end\" 0"),
+              HasSubstr("MiB of memory"));
   EXPECT_THAT(run_("set " + Bytes(key_bytes_max + 1, 'k') + " v"), HasSubstr("a key has at most"));
   EXPECT_EQ(run_.map.size(), 0);
 }
@@ -77,7 +78,9 @@ TEST_F(RedisCalls, ExpiredDeletedAndFlushedKeysLeaveNoRecords) {
   constexpr BytesView fill = "eval \"for i = 1, 3000 do redis.call('zadd', KEYS[1], i, ('m'):rep(30) .. i) end\" 1 ";
   for (const char* key : {"expiring", "deleted", "replaced", "flushed"}) run_(Bytes(fill) + key);
   run_("eval \"for i = 1, 2500 do redis.call('set', i, i, 'px', i % 2 == 0 and 5 or 1e12) end\" 0");
-  for (const char* line : {"pexpire expiring 5", "copy flushed copied", "del deleted", "set replaced 1", "setrange text 100000 x"}) run_(line);
+  for (const char* line :
+       {"pexpire expiring 5", "copy flushed copied", "del deleted", "set replaced 1", "setrange text 100000 x"})
+    run_(line);
   run_.now_ms += 1000;
   run_.tidy();
   EXPECT_EQ(run_("dbsize"), "1254");
@@ -102,7 +105,8 @@ TEST_F(RedisCalls, ALongStringIsReadAndWrittenAcrossItsChunks) {
 
 TEST_F(RedisCalls, ACommandThatBlocksEndsTheCallsAndKeepsItsPlace) {
   run_("xadd s 7-1 a 1");
-  const proto::Outcome outcome = run_.run(TestDatabases::calls_of({"set a 1", "xread block 50 streams s $", "set b 1"}));
+  const proto::Outcome outcome =
+      run_.run(TestDatabases::calls_of({"set a 1", "xread block 50 streams s $", "set b 1"}));
   EXPECT_EQ(TestDatabases::text_of(outcome), "OK");
   EXPECT_EQ(outcome.block().timeout_ms(), 50);
   EXPECT_EQ(outcome.block().retry(), resp::pack({"xread", "block", "50", "streams", "s", "7-1"}));
@@ -117,7 +121,8 @@ TEST_F(RedisCalls, ScriptsRunCommandsWithTheRightsOfTheirCaller) {
     return TestDatabases::text_of(run_.run(calls));
   };
   EXPECT_EQ(with_rights("set a 1"), "OK");
-  for (const BytesView line : {"move a 1", "swapdb 0 2", "flushall", "publish news x", "eval \"redis.call('select', 2) return redis.call('get', 'a')\" 0"})
+  for (const BytesView line : {"move a 1", "swapdb 0 2", "flushall", "publish news x",
+                               "eval \"redis.call('select', 2) return redis.call('get', 'a')\" 0"})
     EXPECT_THAT(with_rights(line), StartsWith("-NOPERM")) << line;
   EXPECT_THAT(run_("eval_ro \"return redis.call('del', 'a')\" 0"), HasSubstr("read-only scripts"));
   EXPECT_THAT(run_("evalsha 0123 0"), StartsWith("-NOSCRIPT"));
@@ -134,12 +139,15 @@ TEST_F(RedisCalls, AGroupOfSlotsKeepsToItsSlotsAndForwardsMessages) {
   run_.group = group_of_slot(resp::slot_of("a"));
   EXPECT_THAT(run_("eval \"return redis.call('set', 'b', 1)\" 1 a"), HasSubstr("non local key"));
   EXPECT_THAT(run_("select 1"), HasSubstr("cluster mode"));
-  const proto::Outcome outcome = run_.run(TestDatabases::calls_of({"eval \"return redis.call('publish', 'news', 'x')\" 1 a"}));
+  const proto::Outcome outcome =
+      run_.run(TestDatabases::calls_of({"eval \"return redis.call('publish', 'news', 'x')\" 1 a"}));
   EXPECT_THAT(outcome.forwards(), testing::ElementsAre(resp::pack({"publish", "news", "x"})));
 }
 
 TEST_F(RedisCalls, CommandsNameTheirKeys) {
-  const auto keys_of = [](std::vector<BytesView> arguments) { return fmt::to_string(fmt::join(find_command(arguments[0])->keys_in(arguments), " ")); };
+  const auto keys_of = [](std::vector<BytesView> arguments) {
+    return fmt::to_string(fmt::join(find_command(arguments[0])->keys_in(arguments), " "));
+  };
   EXPECT_EQ(keys_of({"mset", "a", "1", "b", "2"}), "a b");
   EXPECT_EQ(keys_of({"blpop", "a", "b", "0"}), "a b");
   EXPECT_EQ(keys_of({"zunionstore", "a", "2", "b", "c", "weights", "1", "2"}), "a b c");

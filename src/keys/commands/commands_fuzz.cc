@@ -1,4 +1,5 @@
-// Any commands get one whole reply each, and leave nothing behind a FLUSHALL. Each byte chooses a command or an argument.
+// Any commands get one whole reply each, and leave nothing behind a FLUSHALL. Each byte chooses a command or an
+// argument.
 #include "keys/commands/table.h"
 #include "keys/commands/test_databases.h"
 
@@ -6,12 +7,14 @@ namespace {
 
 // clang-format off
 constexpr asterism::BytesView words[] = {
-    "a", "b", "c", "a", "b", "0", "1", "2", "3", "-1", "-2", "100", "1.5", "inf", "-inf", "(1", "[a", "(b", "-", "+", "*", "$", ">", "",
-    "9223372036854775807", "-9223372036854775808", "18446744073709551615", "1-1", "0-0", "5-*", "#3", "i64", "u63", "u8", "nx", "xx", "gt",
-    "ch", "incr", "get", "set", "incrby", "overflow", "sat", "fail", "ex", "px", "left", "right", "min", "max", "count", "limit", "rev",
-    "byscore", "bylex", "withscores", "withvalues", "weights", "aggregate", "match", "rank", "maxlen", "minid", "~", "streams", "group",
-    "create", "mkstream", "setid", "destroy", "delconsumer", "block", "force", "justid", "idle", "stream", "groups", "consumers", "full",
-    "by", "store", "alpha", "bit", "and", "not", "idx", "before", "replace", "db", "usage", "entriesread", "entriesadded"};
+    "a", "b", "c", "a", "b", "0", "1", "2", "3", "-1", "-2", "100", "1.5", "inf", "-inf", "(1", "[a", "(b", "-", "+",
+    "*", "$", ">", "", "9223372036854775807", "-9223372036854775808", "18446744073709551615", "1-1", "0-0", "5-*",
+    "#3", "i64", "u63", "u8", "nx", "xx", "gt", "ch", "incr", "get", "set", "incrby", "overflow", "sat", "fail", "ex",
+    "px", "left", "right", "min", "max", "count", "limit", "rev", "byscore", "bylex", "withscores", "withvalues",
+    "weights", "aggregate", "match", "rank", "maxlen", "minid", "~", "streams", "group", "create", "mkstream",
+    "setid", "destroy", "delconsumer", "block", "force", "justid", "idle", "stream", "groups", "consumers", "full",
+    "by", "store", "alpha", "bit", "and", "not", "idx", "before", "replace", "db", "usage", "entriesread",
+    "entriesadded"};
 // clang-format on
 
 }  // namespace
@@ -22,7 +25,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   constexpr size_t commands_max = 40;
   TestDatabases run;
   ByteReader in({reinterpret_cast<const char*>(data), size});
-  constexpr BytesView seeds[] = {"rpush a 1 2 3", "zadd a 1 a 2 b", "hset a a 1", "sadd a 1 b", "xgroup create a a 0 mkstream", "set a 1"};
+  constexpr BytesView seeds[] = {
+      "rpush a 1 2 3", "zadd a 1 a 2 b", "hset a a 1", "sadd a 1 b", "xgroup create a a 0 mkstream", "set a 1"};
   run(seeds[size % std::size(seeds)]);
   for (size_t count = 0; !in.at_end() && count < commands_max; ++count) {
     const Command& command = *all_commands()[in.u8() % all_commands().size()];

@@ -34,7 +34,8 @@ struct TestDatabases {
 
   static std::string text_of(const proto::Outcome& outcome) {
     std::vector<std::string> replies;
-    for (BytesView rest = outcome.replies(); !rest.empty();) replies.push_back(text_of(resp::take_value(rest).value().value()));
+    for (BytesView rest = outcome.replies(); !rest.empty();)
+      replies.push_back(text_of(resp::take_value(rest).value().value()));
     ASSERT(replies.size() == outcome.answered());
     return fmt::format("{}", fmt::join(replies, ", "));
   }

@@ -62,7 +62,8 @@ TEST(RedisTypes, Bits) {
       bitop or d b c none -> 6
       bitpos d 0 -> 48
       bitpos d 0 0 -1 -> -1
-      bitfield e set i8 #1 -100 incrby i8 8 -100 overflow sat incrby i8 8 100 overflow fail incrby u2 0 4 -> [0 56 127 nil]
+      bitfield e set i8 #1 -100 incrby i8 8 -100 -> [0 56]
+      bitfield e overflow sat incrby i8 8 100 overflow fail incrby u2 0 4 -> [127 nil]
       bitfield_ro e set u8 0 1 -> -ERR BITFIELD_RO*)");
 }
 
@@ -179,14 +180,16 @@ TEST(RedisTypes, ScansFindEveryMemberThatStaysOnce) {
   for (const std::string type : {"", "s", "h", "z"}) {
     TestDatabases run;
     const auto add = [&](int number) {
-      run(type.empty() ? fmt::format("set {} v", number) : type == "h" ? fmt::format("hset k {} v", number)
-                                                                       : fmt::format("{}add k {} {}", type, type == "z" ? "1" : "", number));
+      run(type.empty()  ? fmt::format("set {} v", number)
+          : type == "h" ? fmt::format("hset k {} v", number)
+                        : fmt::format("{}add k {} {}", type, type == "z" ? "1" : "", number));
     };
     for (int number = 0; number < 500; ++number) add(number);
     std::multiset<int> seen;
     std::string cursor = "0";
     for (int added = 1000; added == 1000 || cursor != "0"; add(added++)) {
-      const proto::Outcome outcome = run.run(run.calls_of({fmt::format("{}scan {} {}", type, type.empty() ? "" : "k", cursor)}));
+      const proto::Outcome outcome =
+          run.run(run.calls_of({fmt::format("{}scan {} {}", type, type.empty() ? "" : "k", cursor)}));
       BytesView bytes = outcome.replies();
       const resp::Value page = resp::take_value(bytes).value().value();
       cursor = page.elements[0].text;

@@ -21,8 +21,10 @@ using Type = resp::Value::Type;
 constexpr Duration patience = 4s;
 constexpr size_t fruitless_attempts_max = 20, operations_per_register = 12, accounts = 4;
 constexpr BytesView swap_script =
-    "local seen = redis.call('get', KEYS[1]) or '' if seen == ARGV[1] then redis.call('set', KEYS[1], ARGV[2]) end return seen";
-constexpr BytesView transfer_script = "redis.call('decrby', KEYS[1], ARGV[1]) return redis.call('incrby', KEYS[2], ARGV[1])";
+    "local seen = redis.call('get', KEYS[1]) or '' if seen == ARGV[1] then redis.call('set', KEYS[1], ARGV[2]) end "
+    "return seen";
+constexpr BytesView transfer_script =
+    "redis.call('decrby', KEYS[1], ARGV[1]) return redis.call('incrby', KEYS[2], ARGV[1])";
 
 /// Connects when it needs to, and follows MOVED.
 class Session {
@@ -39,7 +41,8 @@ class Session {
     if (!reply) co_return reply;
     if (reply->text.starts_with("MOVED")) {
       const size_t host = reply->text.rfind(' ') + 1, colon = reply->text.rfind(':');
-      moved_to_ = Address{reply->text.substr(host, colon - host), static_cast<uint16_t>(std::stoi(reply->text.substr(colon + 1)))};
+      moved_to_ = Address{reply->text.substr(host, colon - host),
+                          static_cast<uint16_t>(std::stoi(reply->text.substr(colon + 1)))};
     }
     co_return fail(reply->text.starts_with("MOVED") ? ErrorCode::not_leader : ErrorCode::timeout, "{}", reply->text);
   }
@@ -49,15 +52,19 @@ class Session {
     const Result<resp::Value> reply = co_await pipeline(one);
     co_return !reply && reply.error().code == ErrorCode::not_leader ? co_await pipeline(one) : reply;
   }
+  /// How many it has made.
+  size_t connections() const { return connections_; }
 
  private:
   Task<Result<resp::Value>> exchange(const std::vector<Words>& commands) {
     if (!stream_) {
       CO_TRY(stream_, co_await connect(network_, moved_to_ ? *std::exchange(moved_to_, {}) : some_node_()));
       input_.emplace(*stream_);
+      ++connections_;
     }
     Bytes bytes;
-    for (const Words& command : commands) resp::write_request(std::vector<BytesView>(command.begin(), command.end()), bytes);
+    for (const Words& command : commands)
+      resp::write_request(std::vector<BytesView>(command.begin(), command.end()), bytes);
     CO_TRY_STATUS(co_await write_all(*stream_, Buffer(std::move(bytes))));
     std::optional<resp::Value> reply;
     for (size_t replies = 0; replies < commands.size(); replies += reply.has_value()) {
@@ -74,6 +81,7 @@ class Session {
   std::optional<Address> moved_to_;
   std::unique_ptr<Stream> stream_;
   std::optional<ClientInput> input_;
+  size_t connections_ = 0;
 };
 
 int64_t number_in(const resp::Value& value) { return resp::parse_integer(value.text).value_or(0); }
@@ -85,14 +93,17 @@ class RedisWorkload final : public simulation::Workload {
   RedisWorkload(simulation::ClientView& cluster, simulation::Verdict& verdict, Random& plan)
       : Workload(cluster, verdict, 58), is_sharded_(plan.chance(0.4)), pause_max_(plan.between(100, 500) * 1ms) {}
 
-  std::string describe() const override { return is_sharded_ ? "keys over Redis Cluster's protocol" : "keys over Redis's protocol"; }
+  std::string describe() const override {
+    return is_sharded_ ? "keys over Redis Cluster's protocol" : "keys over Redis's protocol";
+  }
 
   void start() override {
     using Step = Task<void> (RedisWorkload::*)(Session&);
     size_t client = 0;
-    for (const Step step : {&RedisWorkload::use_register, &RedisWorkload::use_register, &RedisWorkload::use_register,
-                            &RedisWorkload::use_counter, &RedisWorkload::use_accounts, &RedisWorkload::use_accounts,
-                            &RedisWorkload::push_job, &RedisWorkload::pop_job, &RedisWorkload::pop_job, &RedisWorkload::use_scratch}) {
+    for (const Step step :
+         {&RedisWorkload::use_register, &RedisWorkload::use_register, &RedisWorkload::use_register,
+          &RedisWorkload::use_counter, &RedisWorkload::use_accounts, &RedisWorkload::use_accounts,
+          &RedisWorkload::push_job, &RedisWorkload::pop_job, &RedisWorkload::pop_job, &RedisWorkload::use_scratch}) {
       add_client(client, repeat(client, step));
       ++client;
     }
@@ -108,7 +119,8 @@ class RedisWorkload final : public simulation::Workload {
     for (size_t attempt = 0; !verdict_.failed(); ++attempt, co_await sleep_for(500ms)) {
       const Status read = co_await read_all(session);
       if (read) break;
-      if (attempt == fruitless_attempts_max) verdict_.fail("the keys cannot be read after the last fault: " + read.error().message);
+      if (attempt == fruitless_attempts_max)
+        verdict_.fail("the keys cannot be read after the last fault: " + read.error().message);
     }
     for (const auto& violation : {sim::find_violation(registers_), sim::find_counter_violation(counters_)})
       if (violation) verdict_.fail(*violation);
@@ -147,8 +159,11 @@ class RedisWorkload final : public simulation::Workload {
     const Bytes key = register_name(register_uses_++ / operations_per_register), value = std::to_string(register_uses_);
     const int64_t way = random_.between(0, 3);
     if (way == 0 && !co_await session.call({"WATCH", key})) co_return;
+    const size_t watching_connection = session.connections();
     const Result<Bytes> seen = co_await read_register(session, key);
     if (!seen || way == 3) co_return;
+    // The read followed a MOVED, and the watch ended with its connection.
+    if (way == 0 && session.connections() != watching_connection) co_return;
     co_await sleep_for(random_.between(0, 100) * 1ms);
     sim::RegisterOperation write{.key = key, .write = true, .value = value, .start = now()};
     if (way != 2) write.expected = *seen;
@@ -158,7 +173,8 @@ class RedisWorkload final : public simulation::Workload {
     if (way == 2) reply = co_await session.call({"SET", key, value});
     if (reply ? way == 0 && reply->type == Type::null : reply.error().code == ErrorCode::not_leader) co_return;
     if (reply) write.end = now();
-    if (reply && way == 1 && reply->text != *seen) write = {.key = key, .value = reply->text, .start = write.start, .end = write.end};
+    if (reply && way == 1 && reply->text != *seen)
+      write = {.key = key, .value = reply->text, .start = write.start, .end = write.end};
     registers_.push_back(std::move(write));
   }
 
@@ -210,7 +226,8 @@ class RedisWorkload final : public simulation::Workload {
     const Result<resp::Value> popped = co_await session.call({"BLPOP", "jobs", "1"});
     if (!popped) ++uncertain_pops_;
     if (!popped || popped->type == Type::null) co_return;
-    if (!popped_.insert(popped->elements[1].text).second) verdict_.fail("a job is popped twice: " + popped->elements[1].text.substr(0, 8));
+    if (!popped_.insert(popped->elements[1].text).second)
+      verdict_.fail("a job is popped twice: " + popped->elements[1].text.substr(0, 8));
     ++operations_;
   }
 
@@ -222,8 +239,12 @@ class RedisWorkload final : public simulation::Workload {
     }
     const Words end = random_.chance(0.5) ? Words{"PEXPIRE", "{s}old", "300"} : Words{"DEL", "{s}old"};
     const size_t members = add.size() / 2 - 1;
-    const Result<resp::Value> replies = co_await session.pipeline(
-        {{"MULTI"}, std::move(add), {"RENAME", "{s}new", "{s}old"}, {"ZCOUNT", "{s}old", "-inf", "+inf"}, end, {"EXEC"}});
+    const Result<resp::Value> replies = co_await session.pipeline({{"MULTI"},
+                                                                   std::move(add),
+                                                                   {"RENAME", "{s}new", "{s}old"},
+                                                                   {"ZCOUNT", "{s}old", "-inf", "+inf"},
+                                                                   end,
+                                                                   {"EXEC"}});
     if (replies && std::cmp_not_equal(replies->elements[2].number, members))
       verdict_.fail(fmt::format("a sorted set of {} members counts {}", members, replies->elements[2].number));
   }
@@ -237,9 +258,12 @@ class RedisWorkload final : public simulation::Workload {
     CO_TRY(const resp::Value waiting, co_await session.call({"LRANGE", "jobs", "0", "-1"}));
     std::set<Bytes> found = popped_;
     for (const resp::Value& job : waiting.elements)
-      if (!found.insert(job.text).second) verdict_.fail("a job that was popped is still in its list: " + job.text.substr(0, 8));
-    const auto lost = static_cast<size_t>(std::ranges::count_if(pushed_, [&](const Bytes& job) { return !found.contains(job); }));
-    if (lost > uncertain_pops_) verdict_.fail(fmt::format("{} jobs are lost, and only {} pops had no reply", lost, uncertain_pops_));
+      if (!found.insert(job.text).second)
+        verdict_.fail("a job that was popped is still in its list: " + job.text.substr(0, 8));
+    const auto lost =
+        static_cast<size_t>(std::ranges::count_if(pushed_, [&](const Bytes& job) { return !found.contains(job); }));
+    if (lost > uncertain_pops_)
+      verdict_.fail(fmt::format("{} jobs are lost, and only {} pops had no reply", lost, uncertain_pops_));
     co_return Status();
   }
 
@@ -257,7 +281,8 @@ class RedisWorkload final : public simulation::Workload {
 
 namespace asterism::keys {
 
-std::unique_ptr<simulation::Workload> make_redis_workload(simulation::ClientView& cluster, simulation::Verdict& verdict, Random& plan) {
+std::unique_ptr<simulation::Workload> make_redis_workload(simulation::ClientView& cluster, simulation::Verdict& verdict,
+                                                          Random& plan) {
   return simulation::make_workload<simulated::RedisWorkload>(cluster, verdict, plan);
 }
 

@@ -5,6 +5,7 @@
 
 namespace asterism::keys {
 
-std::unique_ptr<simulation::Workload> make_redis_workload(simulation::ClientView& cluster, simulation::Verdict& verdict, Random& plan);
+std::unique_ptr<simulation::Workload> make_redis_workload(simulation::ClientView& cluster, simulation::Verdict& verdict,
+                                                          Random& plan);
 
 }  // namespace asterism::keys

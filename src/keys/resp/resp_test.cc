@@ -53,7 +53,8 @@ TEST(Resp, RepliesHaveTheFormOfTheirProtocol) {
 }
 
 TEST(Resp, NumbersAreThoseOfRedis) {
-  for (const BytesView text : {"", "+1", "01", "-0", " 1", "1 ", "1.0", "9223372036854775808"}) EXPECT_FALSE(parse_integer(text)) << text;
+  for (const BytesView text : {"", "+1", "01", "-0", " 1", "1 ", "1.0", "9223372036854775808"})
+    EXPECT_FALSE(parse_integer(text)) << text;
   EXPECT_EQ(parse_integer("-9223372036854775808"), INT64_MIN);
   for (const BytesView text : {"", "nan", " 1", "1x", "+-1", "1e999"}) EXPECT_FALSE(parse_double(text)) << text;
   EXPECT_EQ(parse_double("+inf"), INFINITY);
@@ -76,8 +77,10 @@ TEST(Resp, SlotsFollowHashTags) {
 }
 
 TEST(Resp, PatternsMatchAsGlobs) {
-  for (const BytesView pattern : {"*", "h?llo", "h*o*", "h[ae]llo", "h[^a]llo", "h[f-a]llo", "\\hello"}) EXPECT_TRUE(matches(pattern, "hello")) << pattern;
-  for (const BytesView pattern : {"", "h?", "*l", "h[^e]llo", "hello?", "h\\*", "h["}) EXPECT_FALSE(matches(pattern, "hello")) << pattern;
+  for (const BytesView pattern : {"*", "h?llo", "h*o*", "h[ae]llo", "h[^a]llo", "h[f-a]llo", "\\hello"})
+    EXPECT_TRUE(matches(pattern, "hello")) << pattern;
+  for (const BytesView pattern : {"", "h?", "*l", "h[^e]llo", "hello?", "h\\*", "h["})
+    EXPECT_FALSE(matches(pattern, "hello")) << pattern;
   EXPECT_FALSE(matches("a*a*a*a*a*a*a*a*a*a*a*a*a*a*a*a*b", Bytes(10'000, 'a')));
 }
 

@@ -88,7 +88,8 @@ TEST(KeyTree, AListAgreesWithADeque) {
 
 TEST(KeyTree, ARankAmongManyCostsAFewPages) {
   SavedTree saved;
-  for (uint64_t number = 0; number < 200'000; ++number) ASSERT_TRUE(saved.tree->put(fmt::format("{:08}", number * 7919 % 200'000), "v"));
+  for (uint64_t number = 0; number < 200'000; ++number)
+    ASSERT_TRUE(saved.tree->put(fmt::format("{:08}", number * 7919 % 200'000), "v"));
   Tree& tree = saved.reopen();
   EXPECT_EQ(*tree.rank_of("00123456"), 123'456);
   EXPECT_EQ(tree.at(54'321)->key, "00054321");
