@@ -67,6 +67,8 @@ struct ServiceDescriptor {
   /// Plural nouns that end in s. With "topics", permissions are granted ON TOPIC x (the resource "topics/x") and ON ALL
   /// TOPICS.
   std::vector<std::string_view> resources{};
+  /// What it stores, in one word, where the first of `resources` does not say so.
+  std::string_view things{};
   /// The service holds data if any node has this folder on its disk. A taken port is then an error of `up`.
   std::string_view data_folder;
   BackupDeclaration backup{};

@@ -57,6 +57,7 @@ bool is_snapshot_name(std::string_view name) {
 std::string snapshot_checksum(BytesView bytes) { return fmt::format("{:016x}", xxh3(bytes)); }
 
 std::string left_out_name(const ServiceDescriptor& service) {
+  if (!service.things.empty()) return std::string(service.things);
   return std::string(service.resources.empty() ? service.name : service.resources.front());
 }
 

@@ -110,6 +110,10 @@ def route_requests(client):
     yield "/jobs/list", {}
     yield from swarm_requests(client)
     yield from queue_requests(client)
+    yield "/keys/run", {"commands": [["SET", "a", {"base64": "YQ=="}], ["GET", "a"]], "database": 0, "cluster": False}
+    yield "/keys/overview", {}
+    yield "/keys/znodes/list", {"path": "/", "after": "a", "most": 1}
+    yield "/keys/znodes/show", {"path": "/"}
     application = {"name": "a", "release": {
         "main": "m", "files": {"m.lua": "return {echo = function(x) return x end}"}, "node": "n1", "move_back": True,
         "memory_mib": 16, "busy_ms": 1000, "settings": {"a": 1}}}

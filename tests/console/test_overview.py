@@ -20,6 +20,7 @@ PAGES = {
     "log": ".topics button",
     "log/asterism_demo": ".records time",
     "queues": ".queues button",
+    "keys": "table.keys button",
     "files": ".entries time",
     "files/asterism_demo/receipts": ".entries time",
     "jobs": ".job-list a",

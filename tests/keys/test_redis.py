@@ -122,11 +122,35 @@ def test_the_slots_spread_over_the_nodes(cluster):
     assert client.dbsize(target_nodes="primaries") == 0
 
 
+def test_clients_of_the_cluster_add_up_the_subscribers_of_its_nodes(cluster):
+    nodes = [connect(cluster, node, "redis_cluster") for node in range(3)]
+    with nodes[1].pubsub() as subscriber:
+        subscriber.subscribe("room")
+        assert subscriber.get_message(timeout=10)["type"] == "subscribe"
+        assert [node.pubsub_numsub("room")[0][1] for node in nodes] == [0, 1, 0]
+        assert [node.pubsub_channels("ro?m") for node in nodes] == [[], [b"room"], []]
+        assert connect(cluster).pubsub_numsub("room") == [(b"room", 1)]
+
+
+def test_cluster_nodes_names_a_dead_node(cluster):
+    def line():
+        lines = redis_cli(cluster, 0, "cluster", "nodes", port="redis_cluster").splitlines()
+        return next(each for each in lines if cluster.nodes[2]["address"] + ":" in each)
+
+    assert " master - " in line()
+    cluster.kill(2)
+    wait_until(lambda: line().endswith("master,fail - 0 0 1 disconnected"), 20, "the failure")
+    cluster.start(2)
+    wait_until(lambda: " master - " in line(), 20, "the return")
+
+
 def test_bad_input_and_limits_end_no_more_than_their_connection(cluster):
     assert exchange(cluster, b"set 'a b' 1\r\n*1\r\n$x\r\n") == b"+OK\r\n-ERR Protocol error: invalid bulk length\r\n"
     assert b"a command has at most" in exchange(cluster, b"*3\r\n$3\r\nset\r\n$1\r\na\r\n$20000000\r\n")
     assert exchange(cluster, b"POST / HTTP/1.1\r\nHost: a\r\n\r\ndel 'a b'\r\n") == b""
     client = connect(cluster, 1)
+    with pytest.raises(redis.ResponseError, match="a command has at most"):
+        connect(cluster).set("large", bytes(30 << 20))
     value = os.urandom(13 << 20)
     assert client.set("large", value) and client.get("large") == value
     with pytest.raises(redis.ResponseError, match="the reply would have more than 14 MiB"):

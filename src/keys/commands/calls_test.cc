@@ -153,6 +153,7 @@ TEST_F(RedisCalls, CommandsNameTheirKeys) {
   EXPECT_EQ(keys_of({"zunionstore", "a", "2", "b", "c", "weights", "1", "2"}), "a b c");
   EXPECT_EQ(keys_of({"xreadgroup", "group", "streams", "c", "streams", "a", "b", ">", ">"}), "a b");
   EXPECT_EQ(keys_of({"sort", "a", "store", "b"}), "a b");
+  EXPECT_EQ(keys_of({"sort", "a", "store", "b", "by", "store", "store", "c"}), "a c");
   EXPECT_EQ(keys_of({"eval", "", "9223372036854775807", "a"}), "a");
 }
 

@@ -26,11 +26,20 @@ std::vector<BytesView> Command::keys_in(Arguments arguments) const {
   if (keys.behind.empty()) return found;
   // XREADGROUP's group and consumer may have any names.
   const int64_t start = is_word(arguments[1], "group") && keys.step == 0 ? 4 : keys.first + 1;
-  for (int64_t at = start; at < size; ++at) {
-    if (!is_word(arguments[static_cast<size_t>(at)], keys.behind)) continue;
-    add(at + 1, keys.behind == "streams" ? at + (size - at - 1) / 2 : at + 1, 1);
-    break;
+  const auto is = [&](int64_t at, std::string_view word) { return is_word(arguments[static_cast<size_t>(at)], word); };
+  if (keys.behind == "streams") {
+    int64_t at = start;
+    while (at < size && !is(at, "streams")) ++at;
+    add(at + 1, at + (size - at - 1) / 2, 1);
+    return found;
   }
+  // SORT stores at the last STORE, and its patterns may be any words.
+  int64_t target = size;
+  for (int64_t at = start; at + 1 < size; ++at) {
+    if (is(at, keys.behind)) target = at + 1;
+    if (is(at, keys.behind) || is(at, "by") || is(at, "get")) ++at;
+  }
+  add(target, target, 1);
   return found;
 }
 

@@ -114,10 +114,12 @@ Status persist(Call& call) {
   return call.answer(1);
 }
 
-/// For the tools that show it: the encoding that Redis has for a large value of this type.
+/// For the tools that show them: one reference, and the encoding that Redis has for a large value of this type.
 Status object(Call& call) {
-  if (call.left() != 2 || !call.option("encoding")) return unknown_subcommand(call.arguments);
+  const bool counts = call.left() == 2 && call.option("refcount");
+  if (!counts && (call.left() != 2 || !call.option("encoding"))) return unknown_subcommand(call.arguments);
   TRY(const Key key, call.open(call.next()));
+  if (counts && key.exists()) return call.answer(1);
   constexpr BytesView encodings[] = {"", "raw", "quicklist", "hashtable", "skiplist", "hashtable", "stream"};
   return call.answer_bulk(key.exists() ? std::optional(encodings[static_cast<size_t>(key.type)]) : std::nullopt);
 }

@@ -25,7 +25,7 @@ Task<Status> create_groups(Server& server) {
 struct Master {
   std::string id;
   Address address;
-  bool is_self = false;
+  bool is_self = false, is_up = true;
   std::vector<std::pair<uint32_t, uint32_t>> ranges{};  // first and last slot
 };
 
@@ -33,17 +33,20 @@ std::string id_of(const NodeInfo& node) {
   return fmt::format("{:0>40}", to_hex(node.host_id) + fmt::format("{:08x}", node.id.value));
 }
 
-/// Those that have slots, and this node.
+/// All nodes that have the port, with slots or without.
 std::vector<Master> masters_of(const Server& server) {
   const Member& member = server.context.member;
-  std::map<NodeId, std::vector<std::pair<uint32_t, uint32_t>>> ranges{{server.context.self, {}}};
+  std::map<NodeId, std::vector<std::pair<uint32_t, uint32_t>>> ranges;
   for (uint32_t group = 1; group <= slot_groups; ++group)
     ranges[server.serving_node(group)].emplace_back(first_slot_of(group), first_slot_of(group + 1) - 1);
   std::vector<Master> masters;
-  for (auto& [id, slots] : ranges)
-    if (const NodeInfo* node = member.cluster.node(id))
-      masters.push_back(
-          {id_of(*node), node->client_address(cluster_port), id == server.context.self, std::move(slots)});
+  for (const auto& [id, node] : member.cluster.nodes())
+    if (node.port(cluster_port) != 0)
+      masters.push_back({.id = id_of(node),
+                         .address = node.client_address(cluster_port),
+                         .is_self = id == server.context.self,
+                         .is_up = member.liveness.up(id),
+                         .ranges = std::move(ranges[id])});
   return masters;
 }
 
@@ -78,8 +81,9 @@ void write_shards(resp::Reply& reply, const std::vector<Master>& masters) {
     reply.array(1);
     reply.map(7);
     const BytesView host = master.address.host;
+    const BytesView health = master.is_up ? "online" : "fail";
     for (const BytesView text : std::initializer_list<BytesView>{"id", master.id, "ip", host, "endpoint", host, "role",
-                                                                 "master", "health", "online", "port"})
+                                                                 "master", "health", health, "port"})
       reply.bulk(text);
     reply.count(master.address.port);
     reply.bulk("replication-offset");
@@ -90,8 +94,9 @@ void write_shards(resp::Reply& reply, const std::vector<Master>& masters) {
 std::string node_lines(const std::vector<Master>& masters) {
   std::string lines;
   for (const Master& master : masters) {
-    lines += fmt::format("{} {}:{}@0 {} - 0 0 1 connected", master.id, master.address.host, master.address.port,
-                         master.is_self ? "myself,master" : "master");
+    lines += fmt::format("{} {}:{}@0 {}{}", master.id, master.address.host, master.address.port,
+                         master.is_self ? "myself," : "",
+                         master.is_up ? "master - 0 0 1 connected" : "master,fail - 0 0 1 disconnected");
     for (const auto& [first, last] : master.ranges) lines += fmt::format(" {}-{}", first, last);
     lines += '\n';
   }
@@ -238,7 +243,8 @@ std::vector<uint32_t> own_slot_groups(const Server& server) {
 Task<Status> run_in_all_slots(Request& request, const Command& command) {
   const std::string_view name = command.name;
   const bool writes = command.has(flag::writes | flag::logged);
-  if (name == "publish" || name == "pubsub") co_return co_await sharding::pass_to(request, standalone_group, writes);
+  if (name == "pubsub") co_return tell_own_subscribers(request);
+  if (name == "publish") co_return co_await sharding::pass_to(request, standalone_group, writes);
   CO_TRY_STATUS(co_await sharding::create_groups(request.server));
   if (name == "scan") co_return co_await sharding::scan(request);
   if (name == "dbsize" || name == "keys" || name == "randomkey")

@@ -15,11 +15,7 @@ constexpr size_t request_overhead_bytes = sizeof(Bytes);
 constexpr size_t backlog_bytes_max = 64 << 20;
 constexpr size_t subscriber_backlog_bytes_max = 32 << 20, all_subscribers_bytes_max = 128 << 20;
 constexpr Duration backlog_time_max = 60s, turn_poll = 5ms, turn_silence_max = 30s, finish_limit = 3s;
-
-Task<Status> send_rest(Pipeline& pipeline) {
-  co_await pipeline.finish();
-  co_return Status();
-}
+constexpr Duration drain_silence_max = 200ms;
 
 }  // namespace
 
@@ -81,6 +77,13 @@ Task<void> Link::read_all() {
       break;
   }
   has_ended_ = true;
+  is_draining_ = malformed_ && is_trusted_;
+  news.wake_all();
+  // A client that is still writing would get a reset, and never read the error.
+  while (is_draining_) {
+    input_.take(input_.rest().size());
+    is_draining_ = (co_await input_.receive(drain_silence_max)).has_value();
+  }
   news.wake_all();
 }
 
@@ -130,6 +133,12 @@ void Link::close() {
   news.wake_all();
 }
 
-Task<void> Link::finish() { (void)co_await with_timeout(finish_limit, send_rest(pipeline_)); }
+Task<Status> Link::send_rest() {
+  while (is_draining_) co_await news.wait();
+  co_await pipeline_.finish();
+  co_return Status();
+}
+
+Task<void> Link::finish() { (void)co_await with_timeout(finish_limit, send_rest()); }
 
 }  // namespace asterism::keys

@@ -49,6 +49,7 @@ class Link {
   bool has_enough() const;
   bool may_add_to_backlog();
   Task<void> follow_backlog();
+  Task<Status> send_rest();
   void account();
 
   Server& server_;
@@ -57,7 +58,7 @@ class Link {
   resp::RequestReader reader_;
   std::deque<Bytes> requests_;
   size_t request_bytes_ = 0, other_bytes_ = 0;
-  bool is_trusted_ = false, has_ended_ = false, follows_backlog_ = false;
+  bool is_trusted_ = false, has_ended_ = false, is_draining_ = false, follows_backlog_ = false;
   std::optional<Error> malformed_;
   MemoryShare::Hold held_{&server_.memory};
   Semaphore::Permit large_request_turn_, backlog_turn_;

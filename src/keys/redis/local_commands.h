@@ -54,6 +54,8 @@ const LocalCommand* find(BytesView name);
 std::vector<uint32_t> own_slot_groups(const Server& server);
 /// On the cluster's port: a command of commands/table.h that names no key.
 Task<Status> run_in_all_slots(Request& request, const Command& command);
+/// PUBSUB on the cluster's port, whose clients add up the answers of all nodes.
+Status tell_own_subscribers(Request& request);
 /// Ends all its subscriptions without a reply.
 Task<Status> unsubscribe_all(Client& client);
 

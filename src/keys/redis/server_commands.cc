@@ -50,6 +50,13 @@ Task<std::string> replication_lines(Client& client) {
   co_return lines + fmt::format("replica_staleness_ms:{}\r\n", staleness ? *staleness / 1ms : -1);
 }
 
+/// Dashboards read the size of the data from `used_memory`. Here the data is on disk.
+std::string memory_lines(const Server& server) {
+  const uint64_t bytes = server.context.member.state().map().file_bytes();
+  return fmt::format("used_memory:{}\r\nused_memory_human:{:.2f}M\r\nmaxmemory:0\r\nmaxmemory_policy:noeviction\r\n",
+                     bytes, static_cast<double>(bytes) / (1 << 20));
+}
+
 Task<std::string> section_lines(Client& client, std::string_view section) {
   const Server& server = client.server;
   const Traffic& traffic = server.context.traffic;
@@ -63,10 +70,7 @@ Task<std::string> section_lines(Client& client, std::string_view section) {
   if (section == "Clients")
     co_return fmt::format("connected_clients:{}\r\nmaxclients:{}\r\nblocked_clients:{}\r\n", server.clients.size(),
                           Server::connections_max, server.blocked);
-  if (section == "Memory")
-    co_return fmt::format(
-        "used_memory:{}\r\nused_memory_human:{:.2f}M\r\nmaxmemory:0\r\nmaxmemory_policy:noeviction\r\n",
-        server.memory.used(), static_cast<double>(server.memory.used()) / (1 << 20));
+  if (section == "Memory") co_return memory_lines(server);
   if (section == "Persistence")
     co_return "loading:0\r\naof_enabled:1\r\nrdb_bgsave_in_progress:0\r\naof_rewrite_in_progress:0\r\n";
   if (section == "Stats")
@@ -74,7 +78,7 @@ Task<std::string> section_lines(Client& client, std::string_view section) {
         "total_connections_received:{}\r\ntotal_commands_processed:{}\r\ntotal_net_input_bytes:{}\r\n"
         "total_net_output_bytes:{}\r\nevicted_keys:0\r\npubsub_channels:{}\r\npubsub_patterns:{}\r\n",
         server.accepted, server.commands, traffic.received_bytes, traffic.sent_bytes,
-        server.subscribers.names(ChannelKind::plain), server.subscribers.names(ChannelKind::pattern));
+        server.subscribers.names(ChannelKind::plain).size(), server.subscribers.names(ChannelKind::pattern).size());
   if (section == "Cluster") co_return fmt::format("cluster_enabled:{:d}\r\n", client.is_cluster);
   co_return co_await (section == "Keyspace" ? keyspace_lines(client) : replication_lines(client));
 }
@@ -126,6 +130,7 @@ constexpr Setting settings[] = {
     {"maxmemory", "0"},
     {"maxmemory-policy", "noeviction"},
     {"notify-keyspace-events", ""},
+    {"proto-max-bulk-len", "14680064"},
     {"save", ""},
     {"set-max-intset-entries", "512", true},
     {"stream-node-max-bytes", "4096", true},
@@ -136,6 +141,7 @@ constexpr Setting settings[] = {
     {"zset-max-ziplist-entries", "128", true},
     {"zset-max-ziplist-value", "64", true},
 };
+static_assert(request_bytes_max == 14680064);
 constexpr size_t setting_bytes_max = 64;
 
 Status get_settings(Request& request) {

@@ -1,6 +1,7 @@
-// SUBSCRIBE, UNSUBSCRIBE and their forms for patterns and sharded channels.
+// SUBSCRIBE, UNSUBSCRIBE and their forms for patterns and sharded channels; PUBSUB of one node.
 #include "base/ascii.h"
 #include "keys/redis/local_commands.h"
+#include "keys/resp/glob.h"
 
 namespace asterism::keys::local::subscriber {
 
@@ -18,10 +19,14 @@ void confirm(Request& request, ChannelKind kind, std::optional<BytesView> name) 
   request.reply.count(kind == ChannelKind::sharded ? sharded : request.client.subscription_count() - sharded);
 }
 
+Status check_readable(const Client& client) {
+  if (!client.user || client.user->may(Permission::read, channel_resources)) return {};
+  return refuse("NOPERM this user has no permissions to read channels");
+}
+
 Task<Status> subscribe(Request& request, ChannelKind kind) {
   Client& client = request.client;
-  if (client.user && !client.user->may(Permission::read, channel_resources))
-    co_return refuse("NOPERM this user has no permissions to read channels");
+  CO_TRY_STATUS(check_readable(client));
   const Arguments given = request.rest();
   const size_t name_bytes_max = kind == ChannelKind::pattern ? pattern_bytes_max : key_bytes_max;
   size_t bytes = client.subscription_bytes;
@@ -59,6 +64,30 @@ Task<Status> unsubscribe(Request& request, ChannelKind kind) {
                 &request);
 }
 
+Status list_channels(Request& request, ChannelKind kind) {
+  const BytesView pattern = request.left() > 0 ? request.next() : "*";
+  if (pattern.size() > pattern_bytes_max) return refuse("ERR a pattern has at most {} bytes", pattern_bytes_max);
+  size_t listed = 0;
+  for (const Bytes& name : request.server.subscribers.names(kind)) {
+    if (!resp::matches(pattern, name)) continue;
+    request.reply.bulk(name);
+    ++listed;
+    if (request.reply.buffer().size() > reply_bytes_max)
+      return refuse("ERR the reply would have more than {} MiB", reply_bytes_max >> 20);
+  }
+  request.reply.insert_array(0, listed);
+  return {};
+}
+
+Status count_subscribers(Request& request, ChannelKind kind) {
+  request.reply.array(2 * request.left());
+  for (const BytesView name : request.rest()) {
+    request.reply.bulk(name);
+    request.reply.count(request.server.subscribers.count(kind, name));
+  }
+  return {};
+}
+
 template <Task<Status> (*run)(Request&, ChannelKind), ChannelKind kind>
 Task<Status> with(Request& request) {
   return run(request, kind);
@@ -82,6 +111,18 @@ constexpr LocalCommand table[] = {
 namespace asterism::keys::local {
 
 LocalCommands subscriber_commands() { return subscriber::table; }
+
+Status tell_own_subscribers(Request& request) {
+  using namespace subscriber;
+  TRY_STATUS(check_readable(request.client));
+  if (request.left() <= 2 && request.option("channels")) return list_channels(request, ChannelKind::plain);
+  if (request.left() <= 2 && request.option("shardchannels")) return list_channels(request, ChannelKind::sharded);
+  if (request.option("numsub")) return count_subscribers(request, ChannelKind::plain);
+  if (request.option("shardnumsub")) return count_subscribers(request, ChannelKind::sharded);
+  if (request.left() != 1 || !request.option("numpat")) return unknown_subcommand(request.arguments);
+  request.reply.count(request.server.subscribers.names(ChannelKind::pattern).size());
+  return {};
+}
 
 Task<Status> unsubscribe_all(Client& client) {
   for (const ChannelKind kind : {ChannelKind::plain, ChannelKind::pattern, ChannelKind::sharded}) {

@@ -53,6 +53,12 @@ Task<Status> Subscribers::remove(uint64_t id, ChannelKind kind, std::span<const 
   return without_number(tell(kind, names));
 }
 
+size_t Subscribers::count(ChannelKind kind, BytesView name) const {
+  const ByName& all = by_kind_[static_cast<size_t>(kind)];
+  const auto found = all.find(name);
+  return found == all.end() ? 0 : found->second.size();
+}
+
 /// Proposes how many subscribers these names have now. The proposal outlives the task, which has the last message.
 Task<Result<uint64_t>> Subscribers::tell(ChannelKind kind, std::span<const Bytes> names) {
   proto::Entry entry;
@@ -63,8 +69,7 @@ Task<Result<uint64_t>> Subscribers::tell(ChannelKind kind, std::span<const Bytes
     proto::Subscription& change = *subscribe.add_changes();
     change.set_kind(static_cast<uint32_t>(kind));
     change.set_name(name);
-    if (const auto found = of(kind).find(name); found != of(kind).end())
-      change.set_subscribers(static_cast<uint32_t>(found->second.size()));
+    change.set_subscribers(static_cast<uint32_t>(count(kind, name)));
   }
   auto last_message = std::make_unique<OneShot<uint64_t>>();
   tasks_.spawn(commit(holder_, groups_.propose(standalone_group, entry), last_message->sender()));

@@ -2,6 +2,8 @@
 // it fetches the messages.
 #pragma once
 
+#include <ranges>
+
 #include "keys/commands/channels.h"
 #include "keys/redis/groups.h"
 
@@ -29,7 +31,9 @@ class Subscribers {
   Task<Status> add(uint64_t id, Subscriber& subscriber, ChannelKind kind, std::span<const Bytes> names);
   /// Takes effect here at once. PUBLISH stops counting them when the task ends, which may be dropped.
   Task<Status> remove(uint64_t id, ChannelKind kind, std::span<const Bytes> names);
-  size_t names(ChannelKind kind) const { return by_kind_[static_cast<size_t>(kind)].size(); }
+  /// Of this node's subscribers.
+  auto names(ChannelKind kind) const { return std::views::keys(by_kind_[static_cast<size_t>(kind)]); }
+  size_t count(ChannelKind kind, BytesView name) const;
 
   void stop() { tasks_.cancel(); }
 

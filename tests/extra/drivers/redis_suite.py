@@ -24,8 +24,8 @@ NAMES_LEFT_OUT = ("slaveof", "replica", "stale")
 UNIT_SECONDS = 600
 
 
-def run_unit(source: Path, node: dict[str, str], unit: str) -> dict[str, bool]:
-    """Whether each test has passed. A unit that breaks off counts as one more failure."""
+def run_unit(source: Path, node: dict[str, str], unit: str) -> list[tuple[str, bool]]:
+    """Each test, and whether it has passed. Names repeat. A unit that breaks off counts as one more failure."""
     with tempfile.TemporaryDirectory(prefix="asterism-redis-") as folder:
         subprocess.run(["cp", "-r", source / "tests", folder], check=True)
         if unit == "scripting":  # functions are absent
@@ -38,12 +38,12 @@ def run_unit(source: Path, node: dict[str, str], unit: str) -> dict[str, bool]:
              "60", "--tags", " ".join(f"-{tag}" for tag in TAGS_LEFT_OUT), *skips],
             cwd=folder, env={**os.environ, "TERM": "dumb"}, stdout=subprocess.PIPE, text=True, errors="replace").stdout
     output, ended, _ = output.partition("The End")
-    results = {f"{unit}: {name}": True for name in re.findall(r"^\[ok\]: (.*?)(?: \(\d+ ms\))?$", output, re.MULTILINE)}
+    results = [(f"{unit}: {name}", True) for name in re.findall(r"^\[ok\]: (.*?)(?: \(\d+ ms\))?$", output, re.MULTILINE)]
     for name, why in re.findall(r"^\[err\]: (.*?)(?: in tests/\S+)?\n(.*)", output, re.MULTILINE):
-        results[f"{unit}: {name}"] = False
+        results.append((f"{unit}: {name}", False))
         print(f"{unit}: {name}\n    {why[:300]}", flush=True)
     if not ended:
-        results[f"{unit}: its end"] = False
+        results.append((f"{unit}: its end", False))
         print(f"{unit} broke off:\n{output[-1000:]}", flush=True)
     return results
 
@@ -54,12 +54,13 @@ def main() -> int:
         return SKIPPED
     lines = Path(__file__).with_name("redis.txt").read_text().splitlines()
     expected = {line for line in lines if line and not line.startswith("#")}
-    results: dict[str, bool] = {}
+    results: list[tuple[str, bool]] = []
     with tempfile.TemporaryDirectory(prefix="asterism-redis-") as folder, Cluster(Path(folder, "data")) as cluster:
         for unit in sys.argv[1:] or UNITS:
-            results |= run_unit(Path(os.environ["ASTERISM_REDIS"]), cluster.nodes[-1], unit)
-    unexpected = [name for name, passed in results.items() if not passed and name not in expected]
-    print(*unexpected, f"{sum(results.values())}/{len(results)} passed; {len(unexpected)} failed unexpectedly", sep="\n")
+            results += run_unit(Path(os.environ["ASTERISM_REDIS"]), cluster.nodes[-1], unit)
+    unexpected = [name for name, passed in results if not passed and name not in expected]
+    passes = sum(passed for _, passed in results)
+    print(*unexpected, f"{passes}/{len(results)} passed; {len(unexpected)} failed unexpectedly", sep="\n")
     return 1 if unexpected else 0
 
 
