@@ -96,7 +96,7 @@ Result<std::string> RedisSnapshot::ask(std::vector<BytesView> command) {
     if (!is_reply || std::min(end, unread_.size()) > redis_line_bytes_max)
       return fail(ErrorCode::corrupt, "the server does not answer as Redis does: check the port");
     if (end != Bytes::npos) {
-      const std::string line = printable(unread_.substr(0, end));
+      std::string line = printable(unread_.substr(0, end));
       unread_.erase(0, end + 2);
       return line;
     }

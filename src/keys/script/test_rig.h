@@ -41,7 +41,7 @@ struct ScriptRig {
 
   /// The values of the expression as texts with spaces between them, or the text of its error without the place.
   Bytes show(BytesView expression) {
-    const Bytes reply = eval(fmt::format(R"(
+    Bytes reply = eval(fmt::format(R"(
       local function join(ok, ...)
         if not ok then return (string.gsub(..., '^@?user_script:%d+: ', '')) end
         local texts = {{}}
@@ -49,7 +49,7 @@ struct ScriptRig {
         return table.concat(texts, ' ')
       end
       return join(pcall(function() return {} end)))",
-                                         expression));
+                                   expression));
     if (!reply.starts_with('$')) return reply;
     const size_t start = reply.find('\n') + 1;
     return reply.substr(start, reply.size() - start - 2);
