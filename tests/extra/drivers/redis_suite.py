@@ -35,16 +35,17 @@ def run_unit(source: Path, node: dict[str, str], unit: str) -> list[tuple[str, b
         output = subprocess.run(
             ["timeout", str(UNIT_SECONDS), "tclsh", "tests/test_helper.tcl", "--host", node["address"], "--port",
              str(node["redis"]), "--single", f"unit/{unit}", "--durable", "--ignore-encoding", "--ignore-digest", "--timeout",
-             "60", "--tags", " ".join(f"-{tag}" for tag in TAGS_LEFT_OUT), *skips],
+             str(UNIT_SECONDS), "--tags", " ".join(f"-{tag}" for tag in TAGS_LEFT_OUT), *skips],
             cwd=folder, env={**os.environ, "TERM": "dumb"}, stdout=subprocess.PIPE, text=True, errors="replace").stdout
     output, ended, _ = output.partition("The End")
     results = [(f"{unit}: {name}", True) for name in re.findall(r"^\[ok\]: (.*?)(?: \(\d+ ms\))?$", output, re.MULTILINE)]
     for name, why in re.findall(r"^\[err\]: (.*?)(?: in tests/\S+)?\n(.*)", output, re.MULTILINE):
         results.append((f"{unit}: {name}", False))
         print(f"{unit}: {name}\n    {why[:300]}", flush=True)
-    if not ended:
+    if not ended or "[TIMEOUT]" in output:
         results.append((f"{unit}: its end", False))
         print(f"{unit} broke off:\n{output[-1000:]}", flush=True)
+    print(f"{unit} has run {len(results)} tests", flush=True)
     return results
 
 
