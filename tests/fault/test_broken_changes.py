@@ -222,7 +222,7 @@ def test_a_node_leaves_after_its_command_was_killed(cluster, way_out):
         wait_until(lambda: status(cluster).get("change"), 60, "the change to begin")
     speed_up_changes(cluster)
     wait_until(lambda: not listens(kafka), 60, "n4 to leave and stop its services")
-    assert own_status(cluster.nodes[3])["state"] == "left"
+    assert wait_until(lambda: own_status(cluster.nodes[3]), 20, "n4 to open its HTTP port again")["state"] == "left"
     if way_out == "command":
         assert "n4 has left the cluster" in must(cluster, "node", "decommission", "n4")
     cluster.end()
