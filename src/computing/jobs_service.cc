@@ -54,7 +54,7 @@ ServiceDescriptor describe_jobs() {
           .settings = {&job_slots},
           .data_folder = "jobs",
           .backup = {.left_out_because = "a job cannot go on in another cluster; its output is saved where it lies"},
-          .memory_share = 32,
+          .memory_share = 28,
           .defects = defect::of_jobs,
           .make = make_service<JobsService>,
           .make_workload = make_job_workload};

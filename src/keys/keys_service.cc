@@ -102,7 +102,7 @@ ServiceDescriptor describe_keys() {
           .resources = {database_resources, channel_resources, zookeeper::znode_resources},
           .things = "keys",
           .data_folder = "keys",
-          .memory_share = 8,
+          .memory_share = 4,
           .defects = defects,
           .make = make_service<KeysService>,
           .make_workload = make_either_workload};
