@@ -62,7 +62,7 @@ class CallsRun {
     if (done && stage_.mode == Stage::Mode::write) note_subjects(keys);
     if (!done) {
       replies.resize(start);
-      reply_.error("ERR " + done.error().message);
+      reply_.error((done.error().code == ErrorCode::no_space ? "OOM " : "ERR ") + done.error().message);
       caller_.database = database;
       caller_.forwards.resize(forwards);
       caller_.block.reset();

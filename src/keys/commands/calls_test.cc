@@ -135,6 +135,18 @@ TEST_F(RedisCalls, AFullDiskRefusesOnlyWhatNeedsRoom) {
   EXPECT_THAT(TestDatabases::text_of(run_.run(calls)), StartsWith("1, 1, -OOM"));
 }
 
+TEST_F(RedisCalls, AFullDiskUndoesTheWholeTransactionOrScript) {
+  run_("rpush a 1 2");
+  proto::Calls transaction = TestDatabases::calls_of({"lpop a", "rpush b 1"});
+  transaction.set_is_transaction(true);
+  proto::Calls script = TestDatabases::calls_of({R"x(eval "redis.pcall('rpush', 'b', redis.call('lpop', 'a'))" 0)x"});
+  for (proto::Calls* calls : {&transaction, &script}) {
+    calls->set_lacks_disk(true);
+    EXPECT_THAT(TestDatabases::text_of(run_.run(*calls)), StartsWith("-OOM"));
+    EXPECT_EQ(run_("llen a"), "2");
+  }
+}
+
 TEST_F(RedisCalls, AGroupOfSlotsKeepsToItsSlotsAndForwardsMessages) {
   run_.group = group_of_slot(resp::slot_of("a"));
   EXPECT_THAT(run_("eval \"return redis.call('set', 'b', 1)\" 1 a"), HasSubstr("non local key"));

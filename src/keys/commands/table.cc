@@ -17,7 +17,8 @@ Status admit(const Command& command, Arguments arguments, const Caller& caller, 
   if (command.has(flag::reads | flag::writes)) TRY_STATUS(keys.check_readable(caller.database));
   if (command.has(flag::writes)) TRY_STATUS(keys.check_writable(caller.database));
   if (command.has(flag::grows) && caller.lacks_disk)
-    return refuse("OOM command not allowed while the disk is nearly full; delete keys or add disk space");
+    return fail(ErrorCode::no_space,
+                "command not allowed while the disk is nearly full; delete keys or add disk space");
   if (!caller.is_sharded()) return {};
   for (const BytesView key : command.keys_in(arguments))
     if (const uint32_t slot = resp::slot_of(key); slot < caller.first_slot || slot >= caller.end_slot)
