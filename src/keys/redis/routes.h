@@ -7,6 +7,7 @@
 // POST /keys/overview {} answers {"databases": [{number, keys, expiring}], "groups": [{group, first_slot, last_slot,
 // exists, primary, replicas: [{node, behind}], keys, version, error}]}, and creates no group. Group 0 has no slots. A
 // replica that does not answer has no `behind`; a group without a majority has `error` in place of its numbers.
+// A group may also have `load` (requests a second), `is_hot`, and `hot_keys`: [{name, share}].
 #pragma once
 
 #include "keys/redis/server.h"
