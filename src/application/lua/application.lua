@@ -118,9 +118,12 @@ function files.list(path)
 end
 
 -- Not a global variable, since applications of earlier releases may have one of this name.
-local keys = {}
-function keys.call(...) return perform("keys.call", 0, list(...)) end
-function keys.call_in(database, ...) return perform("keys.call", sys.integer(database), list(...)) end
+local function make_keys()
+  local keys = {}
+  function keys.call(...) return perform("keys.call", 0, list(...)) end
+  function keys.call_in(database, ...) return perform("keys.call", sys.integer(database), list(...)) end
+  return keys
+end
 
 http = {}
 function http.request(request)
@@ -153,7 +156,10 @@ local function load_version(description, access)
   function environment.require(name)
     if loaded[name] ~= nil then return loaded[name] end
     if standard_modules[name] and not sources[name .. ".lua"] then return globals[name] end
-    if name == "keys" and not sources["keys.lua"] and not sources["keys/init.lua"] then return keys end
+    if name == "keys" and not sources["keys.lua"] and not sources["keys/init.lua"] then
+      loaded.keys = make_keys()
+      return loaded.keys
+    end
     local file = file_of(sources, text(name, "a module's name"))
     local chunk, problem = sys.load(sources[file], "@" .. file, "t", environment)
     local result = (chunk or error(problem, 0))(name)

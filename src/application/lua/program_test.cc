@@ -70,13 +70,12 @@ TEST(Sandbox, BlamesTheProcessThatHasTheMemoryAndNotTheOneThatAllocatesLast) {
 }
 
 TEST(Sandbox, EndsAsManySmallProcessesAtOnceAsTheMemoryNeeds) {
-  // Each holds clearly more than the main process, which would otherwise be ended first.
   expect_passes(R"(
-    local function hold() local kept = ("x"):rep(40000) process.sleep() end
+    local function hold() local kept = ("x"):rep(20000) process.sleep() end
     local ended = 0
     local server = process.spawn(process.serve, {start = function() process.monitor(process.spawn(hold)) end,
                                                  info = function() ended = ended + 1 end})
-    for _ = 1, 300 do process.call(server, "start") end
+    for _ = 1, 500 do process.call(server, "start") end
     process.sleep(1)
     assert(ended > 80 and ended < 200, ended)
   )");
