@@ -15,8 +15,9 @@ import urllib.request
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 ASTERISM = os.environ.get("ASTERISM", str(ROOT / "build" / "release" / "asterism"))
-# A developer's own cluster has no offset. With these distances no port of one suite is a port of another.
-PORT_OFFSETS = (10000, 11005, 12010, 13015)
+# A developer's own cluster has no offset. With these distances no port of one suite is a port of another
+# (house/test_port_offsets.py).
+PORT_OFFSETS = (10001, 11005, 12019, 13003)
 _claim = socket.socket(socket.AF_UNIX)
 
 

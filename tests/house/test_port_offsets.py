@@ -1,0 +1,33 @@
+"""Suites that run side by side share no port. A service whose port is taken is off, and its tests then fail by chance."""
+
+import collections
+import pathlib
+import re
+
+from cluster import OTHER_PORT_OFFSET, PORT_OFFSET, PORT_OFFSETS
+
+# Ports that tests choose themselves, and to which they add their offset.
+OF_TESTS = {5000, 6378, 6890, 6891, 6899, 7100, 8080, 8083, 9043, 9093, 9192, 9193, 16613, 18303, 18332, 18333}
+HTTP, RPC = 7070, 7000
+
+
+def standard_ports():
+    table = (pathlib.Path(__file__).parents[2] / "docs" / "cluster.md").read_text()
+    return {HTTP, RPC, *map(int, re.findall(r"-port` \| ([1-9]\d+) \|", table))}
+
+
+def shared_ports(offsets):
+    """Among a developer's own cluster, and two clusters for each offset."""
+    ports = standard_ports()
+    both = [offset + other for offset in offsets for other in (0, OTHER_PORT_OFFSET - PORT_OFFSET)]
+    uses = collections.Counter([*ports, *(port + offset for port in ports | OF_TESTS for offset in both)])
+    return sorted(port for port, count in uses.items() if count > 1)
+
+
+def test_no_port_is_used_twice():
+    assert shared_ports(PORT_OFFSETS) == []
+
+
+def test_a_port_that_is_used_twice_is_found():
+    redis, epmd = 6379, 4369
+    assert redis + 11000 in shared_ports([11000, 11000 + redis - epmd])
