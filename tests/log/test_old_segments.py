@@ -28,8 +28,9 @@ def old_topic(cluster):
 
 
 def damage(cluster, node):
-    """The oldest topic's second file, in the midst of a record."""
-    flip(segments(cluster, node, "1")[1], RECORD_BYTES * 3 // 2)
+    """The oldest topic's second file, in the midst of its first record. It may have no other: a file ends where the next
+    write, which can have several records, does not fit."""
+    flip(segments(cluster, node, "1")[1], RECORD_BYTES // 2)
 
 
 def wait_for_rebuild(cluster, node):
