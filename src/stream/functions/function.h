@@ -1,0 +1,43 @@
+// The scalar functions, operators and casts, and how PostgreSQL chooses among them.
+#pragma once
+
+#include <span>
+
+#include "stream/types/value.h"
+
+namespace asterism::stream {
+
+/// It yields the same for the same arguments, on any thread. Instances live as long as the program.
+struct Function {
+  using Body = SqlResult<Value> (*)(const Function& self, std::span<const Value> arguments);
+
+  /// "lower", an operator ("+", "~~" for LIKE) or "cast".
+  std::string_view name;
+  std::vector<Type> parameters;
+  Type result = Type::unknown;
+  bool is_strict = true;  // a null argument yields null, and the body is not called
+  bool may_fail = true;
+  Body body = nullptr;
+
+  /// What stored plans name it by: "+(int4,int4)int4".
+  std::string signature() const;
+};
+
+/// Null if there is none.
+const Function* function_with(std::string_view signature);
+
+/// Chooses as chapter 10 of PostgreSQL's manual says; an argument may be of type unknown. The caller casts each
+/// argument to its parameter. Errors: undefined_function, ambiguous_function, with PostgreSQL's messages.
+SqlResult<const Function*> resolve_function(std::string_view name, std::span<const Type> arguments);
+SqlResult<const Function*> resolve_operator(std::string_view name, std::span<const Type> arguments);
+
+/// Each allows the casts of those before it.
+enum class CastContext : uint8_t { implicit, assignment, explicit_cast };
+/// For two different types; unknown casts to all. Null if the context allows no such cast.
+const Function* find_cast(Type from, Type to, CastContext context);
+
+/// The type of the branches of a UNION, CASE, VALUES or COALESCE, which `construct` names. Text if all are unknown.
+/// Errors: datatype_mismatch.
+SqlResult<Type> common_type(std::span<const Type> types, std::string_view construct);
+
+}  // namespace asterism::stream
