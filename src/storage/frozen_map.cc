@@ -3,20 +3,32 @@
 namespace asterism {
 
 Result<std::optional<Bytes>> FrozenMap::get(BytesView key) const {
-  const Bytes wanted = prefix_ + Bytes(key);
+  Bytes wanted = prefix_;
+  wanted.append(key).push_back('\0');
+  at_.limit(wanted);
+  wanted.pop_back();
   at_.seek(wanted);
-  if (!at_.valid() || at_.key() != wanted) return std::nullopt;
+  ++moves_;
+  if (!at_.valid()) return std::nullopt;
   return Bytes(at_.value());
 }
 
-/// `visit` may read other keys meanwhile, so the place is looked up again.
 Status FrozenMap::scan(BytesView from, BytesView to, const Visit& visit) const {
-  const Bytes end = prefix_ + Bytes(to);
-  for (at_.seek(prefix_ + Bytes(from)); at_.valid() && at_.key() < end;) {
-    const Bytes key(at_.key()), value(at_.value());
+  if (from >= to) return {};
+  const Bytes end = Bytes(prefix_).append(to);
+  Bytes key = Bytes(prefix_).append(from), value;
+  at_.limit(end);
+  at_.seek(key);
+  for (uint64_t own_move = ++moves_; at_.valid(); at_.next()) {
+    key = at_.key();
+    value = at_.value();
     if (!visit(BytesView(key).substr(prefix_.size()), value)) break;
-    if (!at_.valid() || at_.key() != key) at_.seek(key);
-    if (at_.valid() && at_.key() == key) at_.next();
+    if (moves_ == own_move) continue;
+    // `visit` has read other keys.
+    at_.limit(end);
+    at_.seek(key);
+    own_move = ++moves_;
+    if (!at_.valid()) break;
   }
   return {};
 }

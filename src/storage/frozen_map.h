@@ -25,6 +25,7 @@ class FrozenMap : public OrderedMap {
  private:
   const Bytes prefix_;
   mutable KeyValueStore::Iterator at_;
+  mutable uint64_t moves_ = 0;  // seeks of at_
 };
 
 }  // namespace asterism

@@ -41,6 +41,10 @@ void KeyValueStore::Iterator::seek_for_previous(BytesView key) {
   else
     state_->iterator->SeekForPrev(slice(key));
 }
+void KeyValueStore::Iterator::limit(BytesView upper) {
+  state_->upper = std::min(upper, BytesView(reserved_keys));
+  state_->upper_slice = slice(state_->upper);
+}
 void KeyValueStore::Iterator::next() {
   ASSERT(valid());
   state_->iterator->Next();

@@ -106,6 +106,8 @@ class KeyValueStore {
     void seek_last();
     void seek(BytesView key);               // the first key at or after
     void seek_for_previous(BytesView key);  // the last key at or before
+    /// Another upper bound, not beyond the first. Seek afterwards. A seek passes deleted keys only up to the bound.
+    void limit(BytesView upper);
     void next();
     void previous();
     /// False at either end and after an error: check status() then.
