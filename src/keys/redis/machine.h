@@ -1,9 +1,9 @@
 // The state machine of one group of Redis's keys. Its commands are proto::Entry, and its questions proto::Question.
 #pragma once
 
+#include "cluster/disk_room.h"
 #include "cluster/group_machine.h"
 #include "keys/commands/calls.h"
-#include "keys/redis/disk_room.h"
 #include "keys/redis/hot_keys.h"
 #include "ports/clock.h"
 

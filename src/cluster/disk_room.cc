@@ -1,6 +1,6 @@
-#include "keys/redis/disk_room.h"
+#include "cluster/disk_room.h"
 
-namespace asterism::keys {
+namespace asterism {
 
 bool DiskRoom::is_lacking() const {
   constexpr uint64_t compaction_bytes_max = 1 << 30;
@@ -22,9 +22,9 @@ Task<void> DiskRoom::reclaim() {
   while (std::exchange(has_changed_, false) && is_lacking()) {
     const Instant began = member_.ports.executor.now();
     if (const Status freed = co_await member_.state().reclaim(); !freed)
-      member_.options.log.warning("the disk of deleted keys is not freed: {}", freed.error().message);
+      member_.options.log.warning("the disk of deleted state is not freed: {}", freed.error().message);
     co_await sleep_for(std::max(least_pause, (member_.ports.executor.now() - began) * pause_per_compaction_time));
   }
 }
 
-}  // namespace asterism::keys
+}  // namespace asterism

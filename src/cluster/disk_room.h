@@ -3,7 +3,7 @@
 
 #include "cluster/member.h"
 
-namespace asterism::keys {
+namespace asterism {
 
 /// Used by one core. The member must outlive it.
 class DiskRoom {
@@ -25,4 +25,4 @@ class DiskRoom {
   TaskGroup tasks_;
 };
 
-}  // namespace asterism::keys
+}  // namespace asterism
