@@ -126,13 +126,14 @@ Task<Status> InputPlan::find_files(const Place& place) {
 
 Task<Status> InputPlan::find_partitions(const Place& place) {
   TopicAccess& topics = *context_.neighbours.topics;
-  const auto id = co_await topics.id_of(user_, place.name);
-  if (!id && id.error().code == ErrorCode::not_found && may_lack_ == MayLack::anything) co_return Status();
-  CO_TRY_STATUS(id);
+  const auto topic = co_await topics.describe(user_, place.name, Permission::read);
+  if (!topic && topic.error().code == ErrorCode::not_found && may_lack_ == MayLack::anything) co_return Status();
+  CO_TRY_STATUS(topic);
   CO_TRY(const auto partitions, co_await topics.offsets(user_, place.name));
-  CO_TRY(topic_ids_[input_], co_await topics.id_of(user_, place.name));
-  if (topic_ids_[input_] != *id) co_return fail(ErrorCode::unavailable, "the topic has just been created again");
-  fingerprint_ = xxh3(*id, fingerprint_);
+  CO_TRY(const auto afterwards, co_await topics.describe(user_, place.name, Permission::read));
+  if (afterwards.id != topic->id) co_return fail(ErrorCode::unavailable, "the topic has just been created again");
+  topic_ids_[input_] = topic->id;
+  fingerprint_ = xxh3(topic->id, fingerprint_);
   columns_[input_] = place.columns;
   for (int32_t partition = 0; const auto [start, end] : partitions) {
     proto::Piece& piece = end > start ? add_whole(start, end - start) : empty_partitions_.emplace_back();

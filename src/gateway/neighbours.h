@@ -106,18 +106,40 @@ class TopicAccess {
     uint64_t next = 0;  // the offset at which to go on
   };
 
-  /// A topic that is deleted and created again gets another id.
-  virtual Task<Result<Bytes>> id_of(std::string user, std::string topic) = 0;
+  struct Description {
+    Bytes id;  // a topic that is deleted and created again gets another one
+    int32_t partitions = 0;
+  };
+  /// A batch of a producer that numbers its records in each partition from 0 on, wrapping behind INT32_MAX.
+  struct Numbered {
+    int32_t partition = 0;
+    int64_t producer = 0;
+    int32_t first_sequence = 0;
+    std::vector<Record> records;  // at least one, with their times
+  };
+
+  /// As this node knows it; it asks others only about a topic that it does not know. `permission`: read or write.
+  virtual Task<Result<Description>> describe(std::string user, std::string topic, Permission permission) = 0;
   /// By partition.
   virtual Task<Result<std::vector<Offsets>>> offsets(std::string user, std::string topic) = 0;
   /// About a MiB of records from `offset` on; none at the end. An offset outside the partition is invalid_argument.
   virtual Task<Result<Records>> read(std::string user, std::string topic, int32_t partition, uint64_t offset) = 0;
+  /// The partition's offsets, as soon as its end is behind `offset`, or after `patience`.
+  virtual Task<Result<Offsets>> wait(std::string user, std::string topic, int32_t partition, uint64_t offset,
+                                     Duration patience) = 0;
   /// Creates a missing topic, as producers do. A record goes to the partition that Kafka's clients choose for its key.
   /// Completes when all are durable. After an error some may have been appended.
   virtual Task<Status> append(std::string user, std::string topic, std::vector<Record> records, Fence fence) = 0;
   Task<Status> append(std::string user, std::string topic, std::vector<Record> records) {
     return append(std::move(user), std::move(topic), std::move(records), {});
   }
+
+  /// Where Kafka's clients put a record with this key.
+  virtual int32_t partition_of(BytesView key, int32_t partitions) const = 0;
+  virtual Task<Result<int64_t>> new_producer() = 0;
+  /// Completes when the batch is durable. The producer's latest batch of a partition may be repeated, and is stored
+  /// once.
+  virtual Task<Status> append_once(std::string user, std::string topic, Numbered batch) = 0;
 
  protected:
   ~TopicAccess() = default;

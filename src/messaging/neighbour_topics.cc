@@ -1,12 +1,14 @@
 #include "messaging/neighbour_topics.h"
 
 #include "messaging/records/partitioner.h"
+#include "runtime/timeout.h"
 
 namespace asterism::messaging {
 namespace {
 
-/// Each request begins with the partition's group as a varint. Then: nothing, answered by start and stable end; an
-/// offset, and a byte if open transactions are skipped, answered by batches; a batch, answered by nothing.
+/// Each request begins with the partition's group as a varint. Then: nothing, or an offset and the milliseconds to wait
+/// for a record there, answered by start and stable end; an offset, and a byte if open transactions are skipped,
+/// answered by batches; a batch, answered by nothing.
 constexpr RpcMethod partition_offsets = 203, partition_fetch = 204, partition_append = 205;
 /// The group; the writer (sized), its epoch and its confirmed round (WriterFences::Claim); the batch. Answered by
 /// nothing, or by the round for which the writer must confirm its epoch.
@@ -30,6 +32,24 @@ Result<std::vector<kafka::Record>> read_bounded(const kafka::RecordBatch& header
   return kafka::read_records(batch);
 }
 
+/// Watches a partition for as long as it exists.
+class WriteWaiter final : public Watcher {
+ public:
+  explicit WriteWaiter(Partition& partition) : partition_(partition) { partition_.watch(*this); }
+  ~WriteWaiter() override { partition_.unwatch(*this); }
+  void written() override { writes.wake_all(); }
+
+  WaitQueue writes;
+
+ private:
+  Partition& partition_;
+};
+
+TopicAccess::Offsets decode_offsets(BytesView answer) {
+  ByteReader in(answer);
+  return {.start = in.varint(), .end = in.varint()};
+}
+
 }  // namespace
 
 std::unexpected<Error> neighbour_error(LogError error) {
@@ -42,6 +62,8 @@ std::unexpected<Error> neighbour_error(LogError error) {
       return fail(ErrorCode::invalid_argument, "the offset is outside the partition");
     case LogError::batch_too_large:
       return fail(ErrorCode::too_large, "the records are larger than the topic's max.message.bytes");
+    case LogError::sequence_out_of_order:
+      return fail(ErrorCode::invalid_argument, "the partition expects another sequence number of this producer");
     case LogError::key_missing:
       return fail(ErrorCode::invalid_argument, "a record of a compacted topic needs a key");
     case LogError::invalid_timestamp:
@@ -89,10 +111,18 @@ Task<Result<Topic>> NeighbourTopics::find_or_create(std::string user, std::strin
   co_return co_await find(std::move(name));
 }
 
-Task<Result<Bytes>> NeighbourTopics::id_of(std::string user, std::string topic) {
-  CO_TRY_STATUS(check(user, Permission::read, topic));
+Task<Result<ShardId>> NeighbourTopics::find_partition(std::string topic, int32_t partition) {
   CO_TRY(const Topic found, co_await find(std::move(topic)));
-  co_return found.id.to_string();
+  if (partition < 0 || static_cast<size_t>(partition) >= found.partitions.size())
+    co_return fail(ErrorCode::not_found, "topic {} has partitions 0 to {}", found.name, found.partitions.size() - 1);
+  co_return found.partitions[static_cast<size_t>(partition)];
+}
+
+Task<Result<TopicAccess::Description>> NeighbourTopics::describe(std::string user, std::string topic,
+                                                                 Permission permission) {
+  CO_TRY_STATUS(check(user, permission, topic));
+  CO_TRY(const Topic found, co_await find(std::move(topic)));
+  co_return Description{.id = found.id.to_string(), .partitions = static_cast<int32_t>(found.partitions.size())};
 }
 
 Task<Result<std::vector<TopicAccess::Offsets>>> NeighbourTopics::offsets(std::string user, std::string topic) {
@@ -108,17 +138,28 @@ Task<Result<std::vector<TopicAccess::Offsets>>> NeighbourTopics::offsets(std::st
 
 Task<Result<TopicAccess::Offsets>> NeighbourTopics::offsets_of(ShardId group) {
   CO_TRY(const Bytes answer, co_await call_leader(group, partition_offsets, {}));
-  ByteReader in(answer);
-  co_return Offsets{.start = in.varint(), .end = in.varint()};
+  co_return decode_offsets(answer);
+}
+
+Task<Result<TopicAccess::Offsets>> NeighbourTopics::wait(std::string user, std::string topic, int32_t partition,
+                                                         uint64_t offset, Duration patience) {
+  CO_TRY_STATUS(check(user, Permission::read, topic));
+  CO_TRY(const ShardId group, co_await find_partition(std::move(topic), partition));
+  Bytes request;
+  ByteWriter out(request);
+  out.varint(offset);
+  out.varint(static_cast<uint64_t>(patience / 1ms));
+  const Instant deadline = context_.executor.now() + patience + neighbour_limit;
+  CO_TRY(const Bytes answer, co_await log_.call_leader(group, partition_offsets, std::move(request),
+                                                       PartitionedLog::Repeat::always, deadline));
+  co_return decode_offsets(answer);
 }
 
 Task<Result<TopicAccess::Records>> NeighbourTopics::read(std::string user, std::string topic, int32_t partition,
                                                          uint64_t offset) {
   CO_TRY_STATUS(check(user, Permission::read, topic));
-  CO_TRY(const Topic found, co_await find(std::move(topic)));
-  if (partition < 0 || static_cast<size_t>(partition) >= found.partitions.size())
-    co_return fail(ErrorCode::not_found, "topic {} has partitions 0 to {}", found.name, found.partitions.size() - 1);
-  co_return co_await read_from(found.partitions[static_cast<size_t>(partition)], offset);
+  CO_TRY(const ShardId group, co_await find_partition(std::move(topic), partition));
+  co_return co_await read_from(group, offset);
 }
 
 Task<Result<TopicAccess::Records>> NeighbourTopics::read_from(ShardId group, uint64_t offset) {
@@ -164,6 +205,36 @@ Task<Status> NeighbourTopics::append(std::string user, std::string topic, std::v
   }
   for (auto& [index, each] : by_partition)
     CO_TRY_STATUS(co_await append_to(found.partitions[index], std::move(each), fence));
+  co_return Status();
+}
+
+int32_t NeighbourTopics::partition_of(BytesView key, int32_t partitions) const {
+  return static_cast<int32_t>(kafka::partition_of(key, static_cast<size_t>(partitions)));
+}
+
+Task<Result<int64_t>> NeighbourTopics::new_producer() {
+  return log_.new_producer(context_.executor.now() + neighbour_limit);
+}
+
+Task<Status> NeighbourTopics::append_once(std::string user, std::string topic, Numbered batch) {
+  CO_TRY_STATUS(check(user, Permission::write, topic));
+  if (topic == offsets_topic) co_return fail(ErrorCode::invalid_argument, "only the log writes to topic {}", topic);
+  CO_TRY(const ShardId group, co_await find_partition(std::move(topic), batch.partition));
+  std::vector<kafka::Record> records;
+  for (Record& record : batch.records) {
+    kafka::Record& added = records.emplace_back();
+    added.timestamp = record.timestamp_ms;
+    added.key = std::move(record.key);
+    added.value = std::move(record.value);
+  }
+  const Bytes anonymous = kafka::write_batch(records);
+  CO_TRY(kafka::RecordBatch header, kafka::read_batch_header(anonymous));
+  header.producer_id = batch.producer;
+  header.producer_epoch = 0;
+  header.base_sequence = batch.first_sequence;
+  Bytes numbered = kafka::assemble_batch(header, BytesView(anonymous).substr(kafka::record_batch_header_bytes));
+  CO_TRY_STATUS(co_await log_.call_leader(group, partition_append, std::move(numbered), PartitionedLog::Repeat::always,
+                                          context_.executor.now() + neighbour_limit));
   co_return Status();
 }
 
@@ -216,7 +287,16 @@ Task<Result<std::shared_ptr<Partition>>> NeighbourTopics::led_partition(ShardId 
 }
 
 Task<Result<Bytes>> NeighbourTopics::serve_offsets(RpcRequest request) {
-  CO_TRY(const auto partition, co_await led_partition(ShardId{ByteReader(request.payload).varint()}, request.deadline));
+  ByteReader in(request.payload);
+  CO_TRY(const auto partition, co_await led_partition(ShardId{in.varint()}, request.deadline));
+  if (!in.at_end()) {
+    const uint64_t offset = in.varint();
+    const Instant until = context_.executor.now() + static_cast<int64_t>(in.varint()) * 1ms;
+    WriteWaiter waiter(*partition);
+    while (partition->leads() && partition->stable_end() <= offset)
+      if (!co_await with_deadline(until, woken(waiter.writes))) break;
+    if (!partition->leads()) co_return neighbour_error(LogError::not_leader);
+  }
   Bytes answer;
   ByteWriter out(answer);
   out.varint(partition->start());

@@ -17,11 +17,16 @@ class NeighbourTopics final : public TopicAccess {
   /// Enters itself among the neighbours, and registers its RPC handlers. The log must outlive it.
   explicit NeighbourTopics(PartitionedLog& log);
 
-  Task<Result<Bytes>> id_of(std::string user, std::string topic) override;
+  Task<Result<Description>> describe(std::string user, std::string topic, Permission permission) override;
   Task<Result<std::vector<Offsets>>> offsets(std::string user, std::string topic) override;
   Task<Result<Records>> read(std::string user, std::string topic, int32_t partition, uint64_t offset) override;
+  Task<Result<Offsets>> wait(std::string user, std::string topic, int32_t partition, uint64_t offset,
+                             Duration patience) override;
   Task<Status> append(std::string user, std::string topic, std::vector<Record> records, Fence fence) override;
   using TopicAccess::append;
+  int32_t partition_of(BytesView key, int32_t partitions) const override;
+  Task<Result<int64_t>> new_producer() override;
+  Task<Status> append_once(std::string user, std::string topic, Numbered batch) override;
 
   // The same for one partition, without a check of permissions.
 
@@ -40,6 +45,7 @@ class NeighbourTopics final : public TopicAccess {
   Status check(const std::string& user, Permission permission, const std::string& topic) const;
   Task<Result<Topic>> find(std::string name);
   Task<Result<Topic>> find_or_create(std::string user, std::string name);
+  Task<Result<ShardId>> find_partition(std::string topic, int32_t partition);
   Task<Result<Bytes>> serve_offsets(RpcRequest request);
   Task<Result<Bytes>> serve_fetch(RpcRequest request);
   Task<Status> append_fenced(ShardId group, Bytes batch, const Fence& fence);
