@@ -1,0 +1,152 @@
+// The statements of ClusterDatabase that change the catalog.
+#include "gateway/resource_pattern.h"
+#include "stream/catalog/changes.h"
+#include "stream/database/cluster_database.h"
+#include "stream/source/files.h"
+
+namespace asterism::stream {
+
+namespace {
+
+using PlannedChange = SqlResult<proto::CatalogChange>;
+
+SqlStatus check_may_create(const Requester& requester, std::string_view name) {
+  if (!requester.role || requester.role->may(Permission::create, named_resource(relation_resources, name))) return {};
+  return sql_error(sqlstate::insufficient_privilege, "permission denied to create relation {}", name);
+}
+
+/// Creates a missing topic, as producers do.
+Task<Status> find_or_create_topic(TopicAccess& topics, std::string user, std::string name, Permission permission) {
+  const auto found = co_await topics.describe(user, name, permission);
+  if (found) co_return Status();
+  if (found.error().code != ErrorCode::not_found) co_return fail(found.error());
+  co_return co_await topics.append(std::move(user), std::move(name), {});
+}
+
+Task<Status> check_cql_table(TableAccess& tables, const proto::Definition& view) {
+  std::string columns;
+  for (const proto::Column& column : view.columns()) columns += (columns.empty() ? "" : ", ") + column.name();
+  const std::string text = fmt::format("SELECT {} FROM {} LIMIT 1", columns, view.sink().cql_table());
+  const auto read = co_await tables.execute(view.owner(), {.text = text});
+  // The owner may be allowed to write the table but not to read it.
+  if (read || read.error().code != ErrorCode::invalid_argument) co_return Status();
+  co_return fail(ErrorCode::invalid_argument, "the CQL table must exist with the view's columns: {}",
+                 read.error().message);
+}
+
+}  // namespace
+
+/// Plans the change for the latest catalog, again if another node was faster. Returns it as it was made.
+Task<PlannedChange> ClusterDatabase::change_catalog(PlanChange plan) {
+  constexpr int attempts_max = 100;
+  const Semaphore::Permit turn = co_await catalog_turn_.acquire();
+  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+    CO_TRY_STATUS(co_await flows_.catalog.sync());
+    const SchemaPtr schema = flows_.catalog.schema();
+    CO_TRY(proto::CatalogChange change, co_await plan(*schema));
+    if (change.put().empty() && change.removed().empty()) co_return change;
+    const Status changed = co_await flows_.catalog.change(change);
+    if (changed) co_return change;
+    const ErrorCode code = changed.error().code;
+    if (code == ErrorCode::timeout || code == ErrorCode::closed)
+      co_return sql_error(sqlstate::statement_completion_unknown, "the statement may or may not take effect: {}",
+                          changed.error().message);
+    if (code != ErrorCode::wrong_epoch) co_return std::unexpected(SqlError(changed.error()));
+  }
+  co_return sql_error(sqlstate::serialization_failure, "other nodes keep changing the relations; try again");
+}
+
+/// That the topics, files or table of a new relation are there, and open to its owner.
+Task<SqlStatus> ClusterDatabase::check_outside(const proto::Definition& definition) {
+  const Neighbours& neighbours = flows_.context.neighbours;
+  const std::string& owner = definition.owner();
+  if (!definition.source().topic().empty())
+    co_return co_await find_or_create_topic(*neighbours.topics, owner, definition.source().topic(), Permission::read);
+  if (!definition.sink().topic().empty())
+    co_return co_await find_or_create_topic(*neighbours.topics, owner, definition.sink().topic(), Permission::write);
+  if (!definition.sink().cql_table().empty()) co_return co_await check_cql_table(*neighbours.tables, definition);
+  if (definition.source().path().empty()) co_return SqlStatus();
+  CO_TRY(const auto source, Entry::read(definition));
+  CO_TRY(const FileListing listing, co_await list_files(*neighbours.files, *source));
+  if (!listing.files.empty()) CO_TRY_STATUS(co_await read_file(*neighbours.files, *source, listing, 0, 0));
+  co_return SqlStatus();
+}
+
+Task<PlannedChange> ClusterDatabase::prepare_create(const Requester& requester, const Schema& schema,
+                                                    const statement::Create& create) {
+  if (create.if_not_exists && schema.find(create.relation.name) != nullptr) {
+    requester.notify(
+        SqlError(sqlstate::notice, fmt::format("relation \"{}\" already exists, skipping", create.relation.name)));
+    co_return schema.begin_change();
+  }
+  CO_TRY(proto::CatalogChange change, plan_create(schema, create, requester.role ? requester.role->role() : ""));
+  const proto::Definition& definition = change.put(0);
+  CO_TRY_STATUS(co_await check_outside(definition));
+  if (definition.store() != 0) CO_TRY_STATUS(co_await flows_.create(definition.flow()));
+  co_return change;
+}
+
+Task<SqlStatus> ClusterDatabase::wait_for_view(const Requester& requester, RelationId id) {
+  const SchemaPtr schema = flows_.catalog.schema();
+  const Entry* view = schema->find(id);
+  SqlStatus filled = sql_error(sqlstate::undefined_table, "");
+  if (view != nullptr) filled = co_await watch_.wait(requester, *schema, *view, true);
+  // The caller would take that error for a reason to run the statement again.
+  if (!filled && filled.error().state == sqlstate::undefined_table)
+    co_return sql_error(sqlstate::object_not_in_prerequisite_state,
+                        "the view was dropped or refreshed while it was filled");
+  if (!filled && filled.error().hint.empty()) filled.error().hint = "The view exists, and goes on when it can.";
+  co_return filled;
+}
+
+Task<SqlStatus> ClusterDatabase::create(const Requester& requester, statement::Create create) {
+  CO_TRY_STATUS(check_may_create(requester, create.relation.name));
+  for (const auto& used : create.uses) CO_TRY_STATUS(check(requester, Permission::read, *used));
+  CO_TRY(const proto::CatalogChange change,
+         co_await change_catalog([&](const Schema& schema) { return prepare_create(requester, schema, create); }));
+  if (change.put().empty() || create.relation.kind != Relation::Kind::materialized_view) co_return SqlStatus();
+  co_return co_await wait_for_view(requester, change.put(0).id());
+}
+
+Task<SqlStatus> ClusterDatabase::drop(const Requester& requester, statement::Drop drop) {
+  std::vector<std::string> notices;
+  const auto plan = [&](const Schema& schema) -> PlannedChange {
+    TRY(proto::CatalogChange change, plan_drop(schema, drop));
+    notices.clear();
+    for (const std::string& name : drop.names)
+      if (schema.find(name) == nullptr)
+        notices.push_back(fmt::format("{} \"{}\" does not exist, skipping", kind_name(drop.kind), name));
+    for (const RelationId id : change.removed()) {
+      const Relation& relation = *schema.find(id)->relation;
+      if (std::ranges::contains(drop.names, relation.name))
+        TRY_STATUS(check(requester, Permission::drop, relation));
+      else
+        notices.push_back(fmt::format("drop cascades to {} {}", kind_name(relation.kind), relation.name));
+    }
+    return change;
+  };
+  CO_TRY_STATUS(co_await change_catalog([&](const Schema& schema) { return finished(plan(schema)); }));
+  for (std::string& text : notices) requester.notify(SqlError(sqlstate::notice, std::move(text)));
+  co_return SqlStatus();
+}
+
+Task<SqlStatus> ClusterDatabase::rename(const Requester& requester, statement::Rename rename) {
+  CO_TRY_STATUS(check(requester, Permission::alter, *rename.relation));
+  CO_TRY_STATUS(check_may_create(requester, rename.name));
+  CO_TRY_STATUS(co_await change_catalog([&](const Schema& schema) { return finished(plan_rename(schema, rename)); }));
+  co_return SqlStatus();
+}
+
+Task<SqlStatus> ClusterDatabase::refresh(const Requester& requester, statement::Refresh refresh) {
+  const SchemaPtr before = flows_.catalog.schema();
+  CO_TRY(const Entry* view, entry_of(*before, *refresh.view));
+  CO_TRY_STATUS(check(requester, Permission::read, *refresh.view));
+  CO_TRY(const std::vector<RelationId> outdated, co_await watch_.outdated(*before, *view));
+  for (const RelationId id : outdated) CO_TRY_STATUS(check(requester, Permission::alter, *before->find(id)->relation));
+  if (!outdated.empty())
+    CO_TRY_STATUS(
+        co_await change_catalog([&](const Schema& schema) { return finished(plan_refill(schema, outdated)); }));
+  co_return co_await wait_for_view(requester, refresh.view->id);
+}
+
+}  // namespace asterism::stream

@@ -1,0 +1,22 @@
+// Planted bugs of streams: see base/defects.h.
+#pragma once
+
+#include "base/defects.h"
+
+namespace asterism::stream::defect {
+
+/// A replica applies a step that was computed from an earlier version.
+inline constexpr Defect apply_stale_step{"apply_stale_step"};
+/// A write that a node sends again takes effect again.
+inline constexpr Defect repeat_write{"repeat_write"};
+/// A view that is being filled also takes the changes of rows that it has yet to scan.
+inline constexpr Defect fill_without_cursor{"fill_without_cursor"};
+/// A flow's new leader writes to the output topic as a new producer.
+inline constexpr Defect new_sink_producer{"new_sink_producer"};
+/// Readers do not wait for the rest of a step that has several parts.
+inline constexpr Defect read_half_step{"read_half_step"};
+
+inline constexpr Defect all[] = {apply_stale_step, repeat_write, fill_without_cursor, new_sink_producer,
+                                 read_half_step};
+
+}  // namespace asterism::stream::defect

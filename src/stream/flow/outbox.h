@@ -1,0 +1,16 @@
+// The records that a view's changes yield for its sink. Pure.
+#pragma once
+
+#include "base/time.h"
+#include "stream/catalog/schema.h"
+#include "stream/flow/flow.pb.h"
+#include "stream/flow/overlay.h"
+
+namespace asterism::stream {
+
+/// Adds entries for one step's changes of weights, by append_row(). With a key, each key that changed yields its row,
+/// or no value. Otherwise each copy of a row yields a record, retractions first. Errors: program_limit_exceeded.
+SqlStatus fill_outbox(const Entry& view, const std::map<Bytes, int64_t>& rows, WallTime now, proto::Progress& progress,
+                      Overlay& overlay);
+
+}  // namespace asterism::stream

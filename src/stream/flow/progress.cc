@@ -1,0 +1,36 @@
+#include "stream/flow/progress.h"
+
+#include "cluster/group_set_format.h"
+#include "stream/flow/layout.h"
+
+namespace asterism::stream {
+
+Result<AllProgress> read_progress(const OrderedMap& map) {
+  AllProgress all;
+  Status parsed;
+  TRY_STATUS(map.scan(layout::all_progress, layout::end_of(layout::all_progress), [&](BytesView key, BytesView value) {
+    parsed = group_set::parse(value, all[ByteReader(key.substr(layout::all_progress.size())).u64_be()]);
+    return parsed.has_value();
+  }));
+  TRY_STATUS(parsed);
+  return all;
+}
+
+std::vector<const Entry*> views_of(const Schema& schema, uint32_t flow) {
+  std::vector<const Entry*> views;
+  for (const auto& [id, entry] : schema.entries)
+    if (entry->relation->kind == Relation::Kind::materialized_view && entry->definition.flow() == flow)
+      views.push_back(entry.get());
+  return views;
+}
+
+void add_positions(const Entry& view, const proto::Progress& progress, Positions& positions) {
+  if (!progress.failure().empty()) return;
+  for (int input = 0; input < progress.inputs_size(); ++input) {
+    const RelationId source = view.relation->plan->inputs[static_cast<size_t>(input)].relation;
+    for (int32_t partition = 0; partition < progress.inputs(input).partitions_size(); ++partition)
+      positions[{source, partition}].insert(progress.inputs(input).partitions(partition).offset());
+  }
+}
+
+}  // namespace asterism::stream

@@ -1,0 +1,33 @@
+// How far the views of a flow have read their sources, and what they read next. Pure.
+#pragma once
+
+#include <set>
+
+#include "storage/ordered_map.h"
+#include "stream/catalog/schema.h"
+#include "stream/flow/flow.pb.h"
+
+namespace asterism::stream {
+
+using AllProgress = std::map<StoreId, proto::Progress>;
+
+/// Errors: corrupt, io.
+Result<AllProgress> read_progress(const OrderedMap& map);
+
+/// The flow's materialized views, each after those that it reads.
+std::vector<const Entry*> views_of(const Schema& schema, uint32_t flow);
+
+struct PartitionId {
+  RelationId source = 0;
+  int32_t partition = 0;
+  auto operator<=>(const PartitionId&) const = default;
+};
+
+/// For each partition, the offsets at which views stand that have not failed.
+///
+/// The greatest is the live one. All views that stand there advance together, and only those can be filled; so the
+/// filled views of a flow have read the same prefix of each source. The others catch up, and never pass it.
+using Positions = std::map<PartitionId, std::set<uint64_t>>;
+void add_positions(const Entry& view, const proto::Progress& progress, Positions& positions);
+
+}  // namespace asterism::stream

@@ -1,0 +1,66 @@
+// Computes one step of a flow from a snapshot of its map. Pure; any one thread may do it.
+#pragma once
+
+#include "stream/flow/limits.h"
+#include "stream/flow/step_state.h"
+#include "stream/source/record_page.h"
+
+namespace asterism::stream {
+
+/// What the leader knows of the flow's sources, and has read of them.
+struct SourceNews {
+  struct Topic {
+    Bytes id;
+    std::vector<std::optional<uint64_t>> ends;  // by partition, as they were at some time
+  };
+  /// For the views that stand at `from`, up to `until`.
+  struct TopicPage {
+    RelationId source = 0;
+    std::shared_ptr<const RecordPage> page;
+    uint64_t from = 0, until = 0;
+  };
+  struct FilePage {
+    RelationId view = 0;
+    size_t input = 0;
+    uint64_t digest = 0;
+    RecordPage page{};
+    bool ends_file = false, is_last_file = false;
+  };
+
+  std::map<RelationId, Topic> topics{};
+  std::optional<TopicPage> behind{};  // for views that catch up
+  std::vector<TopicPage> live{};
+  std::optional<FilePage> file{};
+  /// Views that cannot go on, each with the reason.
+  std::map<RelationId, std::string> failures{};
+};
+
+/// A step either takes writes, or else reads sources, fills new views and deletes dropped ones.
+struct StepOrder {
+  std::shared_ptr<const Schema> schema;
+  uint32_t flow = 0;
+  uint64_t version = 0;  // of the snapshot
+  AllProgress progress{};
+  WallTime now{};
+  Defects defects{};
+  std::vector<std::shared_ptr<const proto::Write>> writes{};
+  SourceNews news{};
+  /// Then it only deletes: it fills no view, and refuses writes that add rows.
+  bool lacks_disk = false;
+  /// Rows in one wave: fewer after a wave has passed a limit.
+  size_t wave_rows = wave_rows_max;
+};
+
+struct StepResult {
+  /// The changes of the map, as pair lists. None if there was nothing to do.
+  std::vector<Bytes> parts{};
+  StepState::Published published{};
+  /// Of the first writes, of which there is one at least: the others wait for a later step.
+  std::vector<SqlStatus> outcomes{};
+  size_t wave_rows = wave_rows_max;  // for the next step
+};
+
+/// A write that passes a limit is refused, and a view in which one record does so fails. Errors: those of the map.
+SqlResult<StepResult> compute_step(StepOrder order, const OrderedMap& snapshot);
+
+}  // namespace asterism::stream

@@ -1,0 +1,174 @@
+#include "stream/leader/sink_senders.h"
+
+#include <boost/json.hpp>
+
+#include "gateway/neighbours.h"
+#include "stream/defects.h"
+#include "stream/flow/layout.h"
+
+namespace asterism::stream {
+
+namespace {
+
+constexpr Duration sink_pause = 300ms;
+constexpr size_t sink_calls_at_once = 32;
+
+Task<void> run_calls_in_turn(std::deque<Task<Status>>& calls, Status& outcome) {
+  while (!calls.empty() && outcome) {
+    Task<Status> call = std::move(calls.front());
+    calls.pop_front();
+    if (Status done = co_await std::move(call); !done) outcome = std::move(done);
+  }
+}
+
+/// Several at a time, up to the first error.
+Task<Status> run_calls(Executor& executor, std::deque<Task<Status>> calls) {
+  Status outcome;
+  TaskGroup callers(executor);
+  while (callers.size() < std::min(calls.size(), sink_calls_at_once)) callers.spawn(run_calls_in_turn(calls, outcome));
+  co_await callers.join();
+  co_return outcome;
+}
+
+Task<Status> execute_cql(TableAccess& tables, std::string user, TableAccess::Statement statement) {
+  CO_TRY_STATUS(co_await tables.execute(std::move(user), std::move(statement)));
+  co_return Status();
+}
+
+Result<TableAccess::Statement> cql_for(const Entry& view, const proto::Outgoing::Record& record, int64_t time_us) {
+  const std::string& table = view.definition.sink().cql_table();
+  if (record.has_value())
+    return TableAccess::Statement{.text = fmt::format("INSERT INTO {} JSON ? USING TIMESTAMP ?", table),
+                                  .values = {record.value(), std::to_string(time_us)}};
+  boost::json::error_code error;
+  const boost::json::value key = boost::json::parse(record.key(), error);
+  if (error || !key.is_object()) return fail(ErrorCode::corrupt, "a key in the outbox is malformed");
+  TableAccess::Statement removal{.text = fmt::format("DELETE FROM {} USING TIMESTAMP ?", table),
+                                 .values = {std::to_string(time_us)}};
+  for (const auto& [name, value] : key.get_object()) {
+    // Unquoted, as the names in INSERT JSON are. CREATE has checked their characters.
+    removal.text +=
+        fmt::format(" {} {} = fromJson(?)", removal.values.size() == 1 ? "WHERE" : "AND", std::string_view(name));
+    removal.values.emplace_back(boost::json::serialize(value));
+  }
+  return removal;
+}
+
+}  // namespace
+
+void SinkSenders::start(const Schema& schema, const AllProgress& progress) {
+  for (const auto& [store, each] : progress) {
+    const auto view = schema.by_store.find(store);
+    if (each.outbox_end() == 0 || view == schema.by_store.end() || sending_.contains(store)) continue;
+    sending_[store];
+    tasks_.spawn(send_all(schema.entries.at(view->second->relation->id)));
+  }
+}
+
+std::string SinkSenders::problem(StoreId store) const { return sending_.contains(store) ? sending_.at(store) : ""; }
+
+Result<std::optional<SinkSenders::Next>> SinkSenders::next_of(StoreId store) const {
+  const FlowMachine* replica = flows_.replica(flow_);
+  // The entries of a dropped view are deleted in any order.
+  const bool is_live = flows_.catalog.schema()->by_store.contains(store);
+  if (replica == nullptr || !flows_.groups.is_leader(flow_) || !is_live) return std::nullopt;
+  Next next;
+  TRY(const bool has_sink, group_set::read_record(replica->state(), layout::sink(store), next.state));
+  TRY(const bool has_entry,
+      group_set::read_record(replica->state(), layout::outgoing(store, next.state.next_entry()), next.entry));
+  if (!has_sink || !has_entry) return std::nullopt;
+  return next;
+}
+
+Task<void> SinkSenders::send_all(std::shared_ptr<const Entry> view) {
+  const StoreId store = view->definition.store();
+  while (true) {
+    Result<std::optional<Next>> next = next_of(store);
+    if (next && !*next) break;
+    Status sent;
+    if (next)
+      sent = co_await send(*view, std::move(**next));
+    else
+      sent = fail(next.error());
+    sending_[store] = sent ? "" : fmt::format("the output is not written: {}", sent.error().message);
+    if (!sent) co_await sleep_for(sink_pause);
+  }
+  sending_.erase(store);
+}
+
+Task<Status> SinkSenders::commit(StoreId store, proto::SinkState state) {
+  proto::Command command;
+  state.set_revision(state.revision() + 1);
+  command.mutable_sent()->set_store(store);
+  *command.mutable_sent()->mutable_state() = std::move(state);
+  co_return co_await flows_.propose(flow_, command);
+}
+
+Task<Status> SinkSenders::send(const Entry& view, Next next) {
+  if (view.definition.sink().topic().empty())
+    CO_TRY_STATUS(co_await send_to_table(view, next.entry));
+  else
+    CO_TRY_STATUS(co_await send_to_topic(view, next));
+  next.state.set_next_entry(next.state.next_entry() + 1);
+  next.state.set_sent_records(next.state.sent_records() + static_cast<uint64_t>(next.entry.records_size()));
+  co_return co_await commit(view.definition.store(), std::move(next.state));
+}
+
+/// Leaves the state for the entry after this one in `next`.
+Task<Status> SinkSenders::send_to_topic(const Entry& view, Next& next) {
+  TopicAccess& topics = *flows_.context.neighbours.topics;
+  const std::string &name = view.definition.sink().topic(), &user = view.relation->owner;
+  proto::SinkState& state = next.state;
+  CO_TRY(TopicAccess::Description topic, co_await topics.describe(user, name, Permission::write));
+  if (topic.id != state.topic_id()) {
+    // This node may be the one that knows an earlier topic of this name.
+    CO_TRY_STATUS(co_await flows_.catalog.sync());
+    CO_TRY(topic, co_await topics.describe(user, name, Permission::write));
+  }
+  if (topic.id != state.topic_id()) {
+    CO_TRY(const int64_t producer, co_await topics.new_producer());
+    state.set_topic_id(topic.id);
+    state.set_producer(producer);
+    state.clear_sequences();
+    state.mutable_sequences()->Resize(topic.partitions, 0);
+    CO_TRY_STATUS(co_await commit(view.definition.store(), state));
+    state.set_revision(state.revision() + 1);
+  }
+  if (flows_.context.defects.has(defect::new_sink_producer) && !own_producer_) {
+    CO_TRY(own_producer_, co_await topics.new_producer());
+  }
+
+  std::map<int32_t, std::vector<TopicAccess::Record>> by_partition;
+  for (const proto::Outgoing::Record& record : next.entry.records()) {
+    const bool has_key = !record.key().empty();
+    const int32_t partition =
+        has_key ? topics.partition_of(record.key(), state.sequences_size())
+                : static_cast<int32_t>(record.spread() % static_cast<uint32_t>(state.sequences_size()));
+    by_partition[partition].push_back({.key = has_key ? std::optional(record.key()) : std::nullopt,
+                                       .value = record.has_value() ? std::optional(record.value()) : std::nullopt,
+                                       .timestamp_ms = next.entry.time_us() / 1000});
+  }
+  std::deque<Task<Status>> appends;
+  for (auto& [partition, records] : by_partition) {
+    const int32_t first = state.sequences(partition);
+    state.set_sequences(partition, static_cast<int32_t>((static_cast<size_t>(first) + records.size()) & INT32_MAX));
+    appends.push_back(topics.append_once(user, name,
+                                         {.partition = partition,
+                                          .producer = own_producer_.value_or(state.producer()),
+                                          .first_sequence = first,
+                                          .records = std::move(records)}));
+  }
+  if (topic.partitions > state.sequences_size()) state.mutable_sequences()->Resize(topic.partitions, 0);
+  co_return co_await run_calls(flows_.context.executor, std::move(appends));
+}
+
+Task<Status> SinkSenders::send_to_table(const Entry& view, const proto::Outgoing& entry) {
+  std::deque<Task<Status>> writes;
+  for (const proto::Outgoing::Record& record : entry.records()) {
+    CO_TRY(TableAccess::Statement statement, cql_for(view, record, entry.time_us()));
+    writes.push_back(execute_cql(*flows_.context.neighbours.tables, view.relation->owner, std::move(statement)));
+  }
+  co_return co_await run_calls(flows_.context.executor, std::move(writes));
+}
+
+}  // namespace asterism::stream
