@@ -33,6 +33,7 @@ PURE_C = {
 }
 PURE_C_FORM = re.compile(r"__cxa_(?!thread_atexit)\w+|XXH3_\w+|XXH64\w*|XXH128\w*|XXH_\w+|__asan_\w+|__ubsan_\w+|"
                          r"BN_\w+|EC_\w+|__gmpz_\w+|secp256k1_\w+|"  # arithmetic of OpenSSL, GMP and libsecp256k1
+                         r"pg_query_\w+|"  # PostgreSQL's parser, over memory
                          r"utf8proc_\w+|"  # Unicode's tables, which are compiled in and use no locale
                          # Lua without its libraries io, os, package and debug, and without loading files.
                          r"lua_\w+|luaL_(?!loadfile|openlibs)\w+|luaopen_(base|coroutine|table|string|math|utf8)|"

@@ -7,12 +7,41 @@
 
 namespace asterism::stream {
 
+struct Argument {
+  const Value* value = nullptr;
+  Type type = Type::unknown;
+};
+
+/// The arguments of one call, by reference.
+class Arguments {
+ public:
+  explicit Arguments(std::span<const Argument> arguments) : arguments_(arguments) {}
+
+  size_t size() const { return arguments_.size(); }
+  const Value& operator[](size_t index) const { return *arguments_[index].value; }
+  Type type(size_t index) const { return arguments_[index].type; }
+
+  bool boolean(size_t index) const { return std::get<bool>((*this)[index]); }
+  int64_t integer(size_t index) const { return std::get<int64_t>((*this)[index]); }
+  double real(size_t index) const { return std::get<double>((*this)[index]); }
+  std::string_view text(size_t index) const { return std::get<std::string>((*this)[index]); }
+  const Numeric& numeric(size_t index) const { return std::get<Numeric>((*this)[index]); }
+  const Interval& interval(size_t index) const { return std::get<Interval>((*this)[index]); }
+
+ private:
+  std::span<const Argument> arguments_;
+};
+
+/// Of a variadic function.
+inline constexpr size_t arguments_max = 100;
+
 /// It yields the same for the same arguments, on any thread. Instances live as long as the program.
 struct Function {
-  using Body = SqlResult<Value> (*)(const Function& self, std::span<const Value> arguments);
+  using Body = SqlResult<Value> (*)(const Function& self, Arguments arguments);
 
   /// "lower", an operator ("+", "~~" for LIKE) or "cast".
   std::string_view name;
+  /// A parameter of type unknown takes an argument of any type, which the caller must not cast (as in concat).
   std::vector<Type> parameters;
   Type result = Type::unknown;
   bool is_strict = true;  // a null argument yields null, and the body is not called
@@ -28,6 +57,8 @@ const Function* function_with(std::string_view signature);
 
 /// Chooses as chapter 10 of PostgreSQL's manual says; an argument may be of type unknown. The caller casts each
 /// argument to its parameter. Errors: undefined_function, ambiguous_function, with PostgreSQL's messages.
+/// Variadic functions, "greatest" and "least" among them, get one parameter for each argument. The parameters of a
+/// comparison may differ in type (int4 and int8), but their values can always be given to compare() and append_key().
 SqlResult<const Function*> resolve_function(std::string_view name, std::span<const Type> arguments);
 SqlResult<const Function*> resolve_operator(std::string_view name, std::span<const Type> arguments);
 

@@ -44,6 +44,12 @@ SqlError::SqlError(std::string_view error_state, std::string text) : state(error
 
 SqlError::SqlError(const Error& error) : SqlError(nearest_state(error.code), error.message) {}
 
+SqlError::SqlError(const SqlError& other) = default;
+SqlError::SqlError(SqlError&& other) noexcept = default;
+SqlError& SqlError::operator=(const SqlError& other) = default;
+SqlError& SqlError::operator=(SqlError&& other) noexcept = default;
+SqlError::~SqlError() = default;
+
 std::unexpected<SqlError> sql_error_with(std::string_view state, fmt::string_view format, fmt::format_args args) {
   return std::unexpected(SqlError(state, fmt::vformat(format, args)));
 }

@@ -9,6 +9,12 @@ struct SqlError {
   SqlError(std::string_view error_state, std::string text);
   /// An error of the engine gets the nearest code, so TRY of a Result works where a SqlResult is returned.
   SqlError(const Error& error);  // NOLINT(google-explicit-constructor)
+  // Not inline, because every TRY would have a copy of them.
+  SqlError(const SqlError& other);
+  SqlError(SqlError&& other) noexcept;
+  SqlError& operator=(const SqlError& other);
+  SqlError& operator=(SqlError&& other) noexcept;
+  ~SqlError();
 
   std::string state;  // five characters: see sqlstate
   std::string message;
@@ -41,11 +47,14 @@ inline constexpr Code numeric_value_out_of_range = "22003";
 inline constexpr Code null_value_not_allowed = "22004";
 inline constexpr Code invalid_datetime_format = "22007";
 inline constexpr Code datetime_field_overflow = "22008";
+inline constexpr Code invalid_time_zone_displacement_value = "22009";
 inline constexpr Code substring_error = "22011";
 inline constexpr Code division_by_zero = "22012";
+inline constexpr Code interval_field_overflow = "22015";
 inline constexpr Code invalid_regular_expression = "2201B";
 inline constexpr Code invalid_argument_for_logarithm = "2201E";
 inline constexpr Code invalid_argument_for_power_function = "2201F";
+inline constexpr Code invalid_argument_for_width_bucket_function = "2201G";
 inline constexpr Code invalid_row_count_in_limit_clause = "2201W";
 inline constexpr Code invalid_row_count_in_result_offset_clause = "2201X";
 inline constexpr Code character_not_in_repertoire = "22021";
@@ -54,6 +63,7 @@ inline constexpr Code invalid_escape_sequence = "22025";
 inline constexpr Code invalid_text_representation = "22P02";
 inline constexpr Code invalid_binary_representation = "22P03";
 inline constexpr Code bad_copy_file_format = "22P04";
+inline constexpr Code untranslatable_character = "22P05";
 inline constexpr Code not_null_violation = "23502";
 inline constexpr Code unique_violation = "23505";
 inline constexpr Code active_sql_transaction = "25001";
@@ -99,6 +109,7 @@ inline constexpr Code configuration_limit_exceeded = "53400";
 inline constexpr Code program_limit_exceeded = "54000";
 inline constexpr Code statement_too_complex = "54001";
 inline constexpr Code too_many_columns = "54011";
+inline constexpr Code too_many_arguments = "54023";
 inline constexpr Code object_not_in_prerequisite_state = "55000";
 inline constexpr Code query_canceled = "57014";
 inline constexpr Code cannot_connect_now = "57P03";

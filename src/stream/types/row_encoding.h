@@ -11,7 +11,7 @@ struct Direction {
 };
 
 /// Appends bytes that sort as compare() does in that direction. Equal values (1.0 and 1.00) get the same bytes, and no
-/// value's bytes begin another's.
+/// value's bytes begin another's. The first byte is neither 0x00 nor 0xFF.
 void append_key(const Value& value, Bytes& out, Direction direction = {});
 
 /// Appends append_key() of each value, then an end mark and what is needed to read the values exactly, such as the

@@ -27,6 +27,17 @@ enum class Type : uint8_t {
   bytea = 14,
   uuid = 15,
 };
+inline constexpr size_t type_count = 16;
+
+constexpr bool is_integer(Type type) { return type == Type::int2 || type == Type::int4 || type == Type::int8; }
+constexpr bool is_float(Type type) { return type == Type::float4 || type == Type::float8; }
+constexpr bool is_timestamp(Type type) { return type == Type::timestamp || type == Type::timestamptz; }
+
+/// Whether an integer type has the value.
+constexpr bool is_in_range(Type type, int64_t value) {
+  if (type == Type::int4) return value == static_cast<int32_t>(value);
+  return type != Type::int2 || value == static_cast<int16_t>(value);
+}
 
 /// As in PostgreSQL's messages: "integer", "timestamp without time zone".
 std::string_view name_of(Type type);

@@ -6,16 +6,11 @@
 
 #include "base/bytes.h"
 #include "stream/types/error.h"
+#include "stream/types/interval.h"
 #include "stream/types/numeric.h"
 #include "stream/types/type.h"
 
 namespace asterism::stream {
-
-struct Interval {
-  int64_t microseconds = 0;
-  int32_t days = 0, months = 0;
-  bool operator==(const Interval&) const = default;
-};
 
 using Null = std::monostate;
 
@@ -26,6 +21,7 @@ using Null = std::monostate;
 /// | std::string | text and unknown (UTF-8 without NUL), jsonb (its text as PostgreSQL prints it), bytea, uuid (16
 /// bytes) |
 using Value = std::variant<Null, bool, int64_t, double, std::string, Numeric, Interval>;
+static_assert(sizeof(Value) <= 40);
 using Row = std::vector<Value>;
 
 inline bool is_null(const Value& value) { return std::holds_alternative<Null>(value); }
