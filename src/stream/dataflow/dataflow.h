@@ -12,16 +12,22 @@ struct Change {
 };
 using Changes = std::vector<Change>;
 
+/// Merges the changes of rows that print alike into the first of them, and removes those that cancel out. Changes whose
+/// sum would overflow stay apart.
+void consolidate(Changes& changes);
+
 /// A row for which an expression fails is left out of the result, and yields an error in its place. The error is
 /// retracted with the row. It is a row of these columns: the SQLSTATE, the message, and the failing row as text.
 const Columns& error_columns();
 
 struct StepInput {
   std::span<const Change> changes{};
-  /// This input changes in no later step, so joins need not keep the rows of their other side.
+  /// This input changes in no later step, so joins need not keep the rows of their other side. Once true, it must
+  /// be true in all later steps.
   bool has_ended = false;
 };
 
+/// Not consolidated: a row may come several times, and its retraction before its addition.
 struct StepOutput {
   Changes rows, errors;
 };
