@@ -1,0 +1,75 @@
+#include "stream/dataflow/plan.h"
+
+#include <gtest/gtest.h>
+
+#include "stream/dataflow/test_plans.h"
+
+namespace asterism::stream::plan_test {
+
+using namespace test_plans;
+
+Plan plan_yielding(const Expression& output) {
+  PlanBuilder builder;
+  builder.map({.from = builder.scan({Type::int8}), .outputs = {output}});
+  return builder.plan;
+}
+
+bool decodes(const Plan& plan) { return decode_plan(encode_plan(plan)).has_value(); }
+
+TEST(PlanEncoding, ExpressionsNestUpToTheirLimit) {
+  Expression sum = column_at(0);
+  for (size_t depth = 1; depth < expression_depth_max; ++depth) sum = binary("+", std::move(sum), constant_of(1));
+  EXPECT_EQ(decode_plan(encode_plan(plan_yielding(sum))).value(), plan_yielding(sum));
+  EXPECT_FALSE(decodes(plan_yielding(binary("+", sum, constant_of(1)))));
+}
+
+TEST(PlanEncoding, InvalidExpressionsAreRejected) {
+  EXPECT_FALSE(decodes(plan_yielding(column_at(1))));
+  EXPECT_FALSE(decodes(plan_yielding(column_at(0, Type::text))));
+  EXPECT_FALSE(decodes(plan_yielding({.type = Type::int8, .value = "text"})));
+  EXPECT_FALSE(decodes(plan_yielding({.type = Type::int2, .value = integer(1 << 20)})));
+  EXPECT_FALSE(decodes(plan_yielding({.kind = Expression::Kind::call, .type = Type::int8})));
+  EXPECT_FALSE(decodes(plan_yielding({.kind = Expression::Kind::negation, .type = Type::boolean})));
+}
+
+TEST(PlanEncoding, InvalidOperatorsAreRejected) {
+  EXPECT_FALSE(decodes({}));
+  const std::vector<decltype(Operator::does)> invalid = {op::Scan{.input = 1},
+                                                         op::Union{.from = {1}},
+                                                         op::Values{.rows = {{}}},
+                                                         op::Join{.left_keys = {0}},
+                                                         op::Aggregate{.calls = {{.filter = 0}}},
+                                                         op::Top{.order = {{.column = 1}}},
+                                                         op::Top{.is_numbered = true}};
+  for (const auto& does : invalid) {
+    Plan plan = plan_yielding(column_at(0));
+    plan.operators.back().does = does;
+    EXPECT_FALSE(decodes(plan)) << does.index();
+  }
+}
+
+TEST(InlineInput, MergesEqualInputs) {
+  PlanBuilder definition;
+  definition.map({.from = definition.scan({Type::int8, Type::int8}), .outputs = {column_at(1)}});
+  definition.plan.inputs[0] = {.relation = 2, .needed = {false, true}};
+  PlanBuilder query;
+  query.join({.left = query.scan({Type::int8}), .right = query.scan({Type::int8, Type::int8})});
+  query.plan.inputs[1] = {.relation = 2, .needed = {true, false}, .prefix = integers({1})};
+
+  View view(inline_input(query.plan, 1, definition.plan));
+  EXPECT_TRUE(check_plan(view.plan));
+  EXPECT_EQ(view.plan.inputs, (std::vector<Input>{{.relation = 2, .needed = {true, true}}}));
+  view.change(integers({1, 2}));
+  EXPECT_EQ(view.rows, (Bag{{"2|1|2", 1}}));
+}
+
+TEST(InlineInput, AScanAloneBecomesTheDefinition) {
+  PlanBuilder query;
+  query.scan({Type::int8});
+  Plan definition = plan_yielding(constant_of(1));
+  definition.inputs[0].relation = 7;
+  EXPECT_EQ(inline_input(query.plan, 1, definition), definition);
+  EXPECT_EQ(inline_input(query.plan, 9, definition), query.plan);
+}
+
+}  // namespace asterism::stream::plan_test
