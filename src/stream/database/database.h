@@ -5,7 +5,7 @@
 
 #include "gateway/access.h"
 #include "runtime/task.h"
-#include "stream/dataflow/dataflow.h"
+#include "stream/flow/limits.h"
 #include "stream/sql/statement.h"
 
 namespace asterism::stream {
@@ -16,7 +16,7 @@ using Relations = std::map<std::string, std::shared_ptr<const Relation>, std::le
 /// On whose behalf a call is made. It must outlive the call, and the readers that it returns.
 struct Requester {
   std::optional<Principal> role;  // none without logins: it may do everything
-  /// Gets a NOTICE (the state 00000), or a WARNING (any other state).
+  /// Gets a NOTICE (sqlstate::notice), or a WARNING (any other state).
   std::function<void(const SqlError&)> notify;
 };
 
@@ -48,8 +48,6 @@ struct TableChanges {
   std::shared_ptr<const Relation> table;
   Changes changes;  // consolidated; values have their columns' types
 };
-/// Of the changes of one write, by append_row(); and of one row.
-inline constexpr size_t write_bytes_max = 48 << 20, row_bytes_max = 2 << 20;
 
 struct RelationStatus {
   std::shared_ptr<const Relation> relation;  // a table or a materialized view

@@ -38,6 +38,7 @@ std::unexpected<SqlError> sql_error(std::string_view state, fmt::format_string<A
 /// Named as in PostgreSQL's appendix A.
 namespace sqlstate {
 using Code = std::string_view;
+inline constexpr Code notice = "00000";
 inline constexpr Code warning = "01000";
 inline constexpr Code protocol_violation = "08P01";
 inline constexpr Code feature_not_supported = "0A000";
