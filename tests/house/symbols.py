@@ -90,6 +90,9 @@ ALLOWED = {
         "__cxa_thread_atexit": "script/script.cc: each thread has its own cache of compiled scripts",
         "RAND_bytes": "zookeeper/connection.cc: a session's password must not be predictable; the simulator takes seeded ones",
     },
+    "stream": {
+        "__cxa_thread_atexit": "functions/regular_expressions.cc: each thread has its own cache of compiled patterns",
+    },
     "cli": {
         "std::filesystem::status(std::filesystem::__cxx11::path const&, std::error_code&)":
             "CLI11's validators of paths",

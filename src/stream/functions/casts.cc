@@ -19,8 +19,7 @@ SqlResult<Value> to_text(const Function& self, Arguments in) {
   if (self.parameters[0] == Type::boolean) return std::string(in.boolean(0) ? "true" : "false");
   std::string text;
   append_text(self.parameters[0], in[0], text);
-  TRY_STATUS(check_value_size(text.size()));
-  return text;
+  return checked_text(std::move(text));
 }
 
 SqlResult<Value> from_integer(const Function& self, Arguments in) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "stream/types/scan.h"
+
 namespace asterism::stream {
 
 const Function* Variadic::instance(size_t count) const {
@@ -20,6 +22,15 @@ Registry::Registry() {
   add_casts(*this);
   add_comparisons(*this);
   add_arithmetic(*this);
+  add_mathematics(*this);
+  add_strings(*this);
+  add_encodings(*this);
+  add_like(*this);
+  add_regular_expressions(*this);
+  add_time_arithmetic(*this);
+  add_time_fields(*this);
+  add_to_char(*this);
+  add_json(*this);
 }
 
 const Registry& Registry::get() {
@@ -30,7 +41,12 @@ const Registry& Registry::get() {
 
 Function& Registry::add(std::string_view name, std::initializer_list<Type> parameters, Type result,
                         Function::Body body) {
-  functions_.push_back({.name = name, .parameters = parameters, .result = result, .body = body});
+  return add(name, std::span(parameters), result, body);
+}
+
+Function& Registry::add(std::string_view name, std::span<const Type> parameters, Type result, Function::Body body) {
+  functions_.push_back(
+      {.name = name, .parameters = {parameters.begin(), parameters.end()}, .result = result, .body = body});
   by_name_[name].fixed.push_back(&functions_.back());
   return functions_.back();
 }
@@ -67,6 +83,13 @@ std::vector<std::string_view> Registry::names() const {
   for (const auto& [name, named] : by_name_) all.push_back(name);
   return all;
 }
+
+SqlResult<Value> checked_text(std::string&& text) {
+  TRY_STATUS(check_value_size(text.size()));
+  return std::move(text);
+}
+
+SqlResult<Value> text_value(std::string_view text) { return checked_text(std::string(text)); }
 
 std::string Function::signature() const {
   std::string text(name);

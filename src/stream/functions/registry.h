@@ -43,6 +43,7 @@ class Registry {
 
   /// The function is strict and may fail, unless the caller changes that.
   Function& add(std::string_view name, std::initializer_list<Type> parameters, Type result, Function::Body body);
+  Function& add(std::string_view name, std::span<const Type> parameters, Type result, Function::Body body);
   /// For a strict function that never fails.
   void add_total(std::string_view name, std::initializer_list<Type> parameters, Type result, Function::Body body);
 
@@ -69,9 +70,22 @@ class Registry {
   std::array<std::array<Cast, type_count>, type_count> casts_{};
 };
 
+/// Results of type text or bytea. Errors: program_limit_exceeded, above value_bytes_max.
+SqlResult<Value> checked_text(std::string&& text);
+SqlResult<Value> text_value(std::string_view text);
+
 /// Each is in the file of its name.
 void add_casts(Registry& registry);
 void add_comparisons(Registry& registry);
 void add_arithmetic(Registry& registry);
+void add_mathematics(Registry& registry);
+void add_strings(Registry& registry);
+void add_encodings(Registry& registry);
+void add_like(Registry& registry);
+void add_regular_expressions(Registry& registry);
+void add_time_arithmetic(Registry& registry);
+void add_time_fields(Registry& registry);
+void add_to_char(Registry& registry);
+void add_json(Registry& registry);
 
 }  // namespace asterism::stream

@@ -40,39 +40,22 @@ Int128 rounded_quotient(Int128 dividend, Int128 divisor, Rounding rounding) {
   return is_negative ? quotient - 1 : quotient + 1;
 }
 
-std::string_view take_digit_run(std::string_view& text) {
-  size_t count = 0;
-  while (count < text.size() && is_digit(text[count])) ++count;
-  const std::string_view run = text.substr(0, count);
-  text.remove_prefix(count);
-  return run;
-}
-
-/// Removes a sign, and says whether it is a minus.
-bool take_minus(std::string_view& text) {
-  const bool is_negative = text.starts_with('-');
-  if (is_negative || text.starts_with('+')) text.remove_prefix(1);
-  return is_negative;
-}
-
-/// Removes an exponent such as "e-5". Yields 0 if there is none, and stops counting far beyond the limits.
-int64_t take_exponent(std::string_view& text) {
-  if (text.empty() || to_lower(text[0]) != 'e') return 0;
-  std::string_view rest = text.substr(1);
-  const bool is_negative = take_minus(rest);
-  const std::string_view digits = take_digit_run(rest);
+/// Takes an exponent such as "e-5". Yields 0 if there is none.
+int64_t take_exponent(Scanner& in) {
+  Scanner ahead = in;
+  if (!ahead.take('e') && !ahead.take('E')) return 0;
+  const bool is_negative = ahead.take_sign();
+  const std::string_view digits = ahead.take_digits();
   if (digits.empty()) return 0;  // the caller finds the "e" left over
-  text = rest;
-  int64_t exponent = 0;
-  for (const char digit : digits) exponent = std::min<int64_t>(exponent * 10 + (digit - '0'), INT32_MAX);
-  return is_negative ? -exponent : exponent;
+  in = ahead;
+  return is_negative ? -capped_value_of(digits) : capped_value_of(digits);
 }
 
 SqlResult<Numeric> parse_special_numeric(std::string_view input) {
-  std::string_view word = without_white_space(input);
-  if (equals_folded(word, "nan")) return Numeric::nan();
-  take_minus(word);
-  if (equals_folded(word, "infinity") || equals_folded(word, "inf"))
+  Scanner word(without_white_space(input));
+  if (equals_folded(word.rest(), "nan")) return Numeric::nan();
+  word.take_sign();
+  if (equals_folded(word.rest(), "infinity") || equals_folded(word.rest(), "inf"))
     return sql_error(sqlstate::feature_not_supported, "infinity is not supported for type numeric");
   return invalid_input(Type::numeric, input);
 }
@@ -163,14 +146,14 @@ Numeric Numeric::nan() {
 }
 
 SqlResult<Numeric> Numeric::parse(std::string_view text) {
-  std::string_view rest = without_white_space(text);
-  const bool is_negative = take_minus(rest);
-  const std::string_view whole = take_digit_run(rest);
-  if (rest.starts_with('.')) rest.remove_prefix(1);
-  const std::string_view fraction = take_digit_run(rest);
+  Scanner in(without_white_space(text));
+  const bool is_negative = in.take_sign();
+  const std::string_view whole = in.take_digits();
+  in.take('.');
+  const std::string_view fraction = in.take_digits();
   if (whole.empty() && fraction.empty()) return parse_special_numeric(text);
-  const int64_t exponent = take_exponent(rest) - std::ssize(fraction);
-  if (!rest.empty()) return invalid_input(Type::numeric, text);
+  const int64_t exponent = take_exponent(in) - std::ssize(fraction);
+  if (!in.at_end()) return invalid_input(Type::numeric, text);
 
   std::string digits(whole);
   digits += fraction;

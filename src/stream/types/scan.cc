@@ -35,6 +35,17 @@ bool equals_folded(std::string_view left, std::string_view right) {
   return true;
 }
 
+double fraction_of(std::string_view digits) {
+  constexpr size_t digits_max = 18;  // more do not change a double
+  int64_t numerator = 0;
+  int64_t denominator = 1;
+  for (const char digit : digits.substr(0, digits_max)) {
+    numerator = numerator * 10 + (digit - '0');
+    denominator *= 10;
+  }
+  return static_cast<double>(numerator) / static_cast<double>(denominator);
+}
+
 size_t count_characters(std::string_view text) {
   size_t count = 0;
   for (const char c : text) count += is_continuation(c) ? 0 : 1;

@@ -22,6 +22,51 @@ std::string_view without_white_space(std::string_view text);
 /// Ignores the case of ASCII's letters.
 bool equals_folded(std::string_view left, std::string_view right);
 
+/// Reads a text from the front. Each take_ function removes what it returns, which may be nothing.
+class Scanner {
+ public:
+  explicit Scanner(std::string_view text) : rest_(text) {}
+
+  std::string_view rest() const { return rest_; }
+  bool at_end() const { return rest_.empty(); }
+  /// NUL beyond the end.
+  char peek(size_t ahead = 0) const { return ahead < rest_.size() ? rest_[ahead] : '\0'; }
+
+  bool take(char wanted) {
+    if (!rest_.starts_with(wanted)) return false;
+    rest_.remove_prefix(1);
+    return true;
+  }
+  /// Takes a plus or a minus, and says whether it was a minus.
+  bool take_sign() { return !take('+') && take('-'); }
+  std::string_view take_bytes(size_t count) {
+    const std::string_view taken = rest_.substr(0, count);
+    rest_.remove_prefix(taken.size());
+    return taken;
+  }
+  std::string_view take_while(bool (*belongs)(char)) {
+    size_t count = 0;
+    while (count < rest_.size() && belongs(rest_[count])) ++count;
+    return take_bytes(count);
+  }
+  std::string_view take_digits() { return take_while(is_digit); }
+  std::string_view take_letters() { return take_while(is_ascii_letter); }
+  void skip_white_space() { take_while(is_white_space); }
+
+ private:
+  std::string_view rest_;
+};
+
+/// The value of decimal digits, or INT32_MAX if it is more.
+constexpr int64_t capped_value_of(std::string_view digits) {
+  int64_t value = 0;
+  for (const char digit : digits) value = std::min<int64_t>(value * 10 + (digit - '0'), INT32_MAX);
+  return value;
+}
+
+/// The value of the digits after a decimal point.
+double fraction_of(std::string_view digits);
+
 /// These two take UTF-8.
 size_t count_characters(std::string_view text);
 /// All of the text if it has fewer.
