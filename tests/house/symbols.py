@@ -17,7 +17,7 @@ PURE_C = {
     "__isoc99_sscanf", "tolower", "toupper", "isspace", "isalpha", "isdigit", "isprint", "isalnum", "localeconv",
     "strerror_r", "fnmatch", "iscntrl", "islower", "ispunct", "isupper", "isxdigit", "memmem", "_setjmp", "longjmp",
     "sqrt", "log", "log2", "log10", "log1p", "exp", "exp2", "pow", "powf", "erfc", "floor", "ceil", "ceilf", "round", "fmod",
-    "ldexp", "frexp", "scalbn", "nan", "trunc", "lround", "llround", "cbrt", "sin", "cos", "tan", "fmin", "fmax",
+    "ldexp", "frexp", "scalbn", "nan", "rint", "trunc", "lround", "llround", "cbrt", "sin", "cos", "tan", "fmin", "fmax",
     "malloc", "calloc", "realloc", "free", "aligned_alloc", "posix_memalign", "malloc_usable_size",
     # Parts of the compiler's runtime.
     "_Unwind_Resume", "__udivti3", "__umodti3", "__divti3", "__modti3", "__muloti4", "__muldc3", "__clear_cache",

@@ -71,7 +71,7 @@ int64_t calendar_field(TimeUnit unit, int64_t date) {
 Numeric timestamp_field(TimeUnit unit, int64_t time) {
   if (unit <= TimeUnit::hour) return clock_field(unit, time_of_day(time));
   if (unit == TimeUnit::epoch) return Numeric::from_int128(Int128{time} - unix_epoch_timestamp, 6);
-  const Numeric whole(calendar_field(unit, date_of_timestamp(time)));
+  Numeric whole(calendar_field(unit, date_of_timestamp(time)));
   if (unit != TimeUnit::julian) return whole;
   return whole + *divide(Numeric(time_of_day(time)), Numeric(microseconds_per_day));
 }
