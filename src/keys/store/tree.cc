@@ -12,22 +12,38 @@ namespace {
 constexpr size_t cached_pages_max = 1024;
 constexpr uint64_t step_work = 4;
 
+// Both write as ByteWriter does, and return the end.
+
+char* put_number(char* at, uint64_t number) {
+  for (; number >= 0x80; number >>= 7) *at++ = static_cast<char>(number | 0x80);
+  *at++ = static_cast<char>(number);
+  return at;
+}
+
+char* put_sized(char* at, BytesView bytes) { return std::ranges::copy(bytes, put_number(at, bytes.size())).out; }
+
 }  // namespace
 
 // A page is the byte 1 for a leaf or 0, and its entries. Each has its sized key and its page as a varint; then its
 // count in an inner page, or its sized value in a leaf unless that lies in a page.
 
 void Tree::encode(const Page& page, Bytes& bytes) {
-  ByteWriter out(bytes);
-  out.u8(page.is_leaf);
-  for (const Entry& entry : page.entries) {
-    out.sized(entry.key);
-    out.varint(entry.page);
-    if (!page.is_leaf)
-      out.varint(entry.count);
-    else if (entry.page == 0)
-      out.sized(entry.value);
-  }
+  size_t room = 1;
+  for (const Entry& entry : page.entries) room += 3 * varint_bytes_max + entry.key.size() + entry.value.size();
+  // Appending field by field would take most of a command's time.
+  const size_t start = bytes.size();
+  bytes.resize_and_overwrite(start + room, [&](char* data, size_t) {
+    char* at = data + start;
+    *at++ = static_cast<char>(page.is_leaf);
+    for (const Entry& entry : page.entries) {
+      at = put_number(put_sized(at, entry.key), entry.page);
+      if (!page.is_leaf)
+        at = put_number(at, entry.count);
+      else if (entry.page == 0)
+        at = put_sized(at, entry.value);
+    }
+    return static_cast<size_t>(at - data);
+  });
 }
 
 Result<Tree::Page> Tree::decode(BytesView bytes) {
@@ -76,7 +92,6 @@ Status Tree::write_pages() {
   for (auto& [number, page] : pages_) {
     if (!std::exchange(page.is_changed, false)) continue;
     Bytes bytes;
-    bytes.reserve(page_bytes_max + page_bytes_max / 2);
     encode(page, bytes);
     TRY_STATUS(draft_->put(layout::page(number_, number), std::move(bytes)));
   }
