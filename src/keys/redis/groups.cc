@@ -7,6 +7,8 @@ namespace asterism::keys {
 namespace {
 
 constexpr RpcMethod groups_rpc = 800;
+/// The cache of records has so many times the service's share of the memory: a sixteenth of a node's budget.
+constexpr uint64_t cache_shares = 4, cache_bytes_min = 64 << 10;
 constexpr size_t question_bytes_wanted = 512 << 10, question_reads_max = 256;
 
 Task<Result<proto::Outcome>> receive(OneShot<proto::Outcome>& outcome) { co_return co_await outcome.receive(); }
@@ -15,13 +17,16 @@ Task<Result<proto::Outcome>> receive(OneShot<proto::Outcome>& outcome) { co_retu
 
 KeyGroups::KeyGroups(const ServiceContext& context)
     : context_(context),
+      cache_(std::max(cache_bytes_min, cache_shares * context.memory_bytes)),
       set_(context.member,
            {.name = "redis",
             .folder = "keys",
             .groups = 1 + slot_groups,
             .rpc_method = groups_rpc,
             .level = keys_feature_level},
-           [this](const GroupMachine::Context& of) { return std::make_shared<Machine>(of, context_.clock, room_); }),
+           [this](const GroupMachine::Context& of) {
+             return std::make_shared<Machine>(of, context_.clock, room_, cache_);
+           }),
       tasks_(context.executor) {}
 
 Task<Result<Bytes>> KeyGroups::propose(uint32_t group, const proto::Entry& entry) {

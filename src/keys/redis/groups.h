@@ -58,6 +58,7 @@ class KeyGroups {
 
   const ServiceContext& context_;
   DiskRoom room_{context_.member};
+  RecordCache cache_;
   GroupSet set_;
   std::array<Reads, 1 + slot_groups> reads_;
   TaskGroup tasks_;

@@ -20,9 +20,10 @@ Bytes holder_timer(uint64_t holder) { return layout::of('o', {holder}); }
 }  // namespace
 
 Status Machine::load() {
-  TRY(const std::optional<Bytes> token, map().get(layout::restoring()));
+  records_.forget();
+  TRY(const std::optional<Bytes> token, records_.get(layout::restoring()));
   restoring_ = token ? layout::number_in(*token, 0) : 0;
-  TRY(const std::optional<Bytes> head, map().get(layout::head()));
+  TRY(const std::optional<Bytes> head, records_.get(layout::head()));
   TRY(head_, head && !defects_.has(defect::forget_key_counts) ? Head::decode(*head) : Head());
   return {};
 }
@@ -35,12 +36,12 @@ Status Machine::check_whole() const {
 
 Status Machine::write(Bytes key, std::optional<Bytes> value) {
   const OrderedMap::Change change{std::move(key), std::move(value)};
-  return map().apply({&change, 1});
+  return records_.apply({&change, 1});
 }
 
 Status Machine::commit(Keyspace& keys) {
   if (keys.head.version == head_.version) return {};
-  TRY_STATUS(map().apply(keys.draft.take_changes()));
+  TRY_STATUS(records_.apply(keys.draft.take_changes()));
   head_ = keys.head;
   for (const Bytes& subject : keys.subjects) notify(subject);
   return {};
@@ -75,7 +76,7 @@ Result<Bytes> Machine::take(BytesView command) {
 Result<Bytes> Machine::take_entry(const proto::Entry& entry) {
   if (entry.has_calls()) {
     hot_keys_.note(entry.calls(), clock_.now());
-    const Stage stage{.map = map(),
+    const Stage stage{.map = records_,
                       .head = head_,
                       .now_ms = entry_ms(),
                       .group = number(),
@@ -84,7 +85,7 @@ Result<Bytes> Machine::take_entry(const proto::Entry& entry) {
     return run_calls(stage, entry.calls()).SerializeAsString();
   }
   if (entry.has_subscribe()) return take_subscribe(entry.subscribe());
-  Keyspace keys(map(), head_, entry_ms());
+  Keyspace keys(records_, head_, entry_ms());
   if (entry.has_tidy()) {
     TRY_STATUS(keys.tidy());
   } else if (entry.has_drop_holder()) {
@@ -99,7 +100,7 @@ Result<Bytes> Machine::take_entry(const proto::Entry& entry) {
 }
 
 Result<Bytes> Machine::take_subscribe(const proto::Subscribe& change) {
-  Keyspace keys(map(), head_, entry_ms());
+  Keyspace keys(records_, head_, entry_ms());
   TRY(const uint64_t last_message, channels::subscribe(keys, change));
   proto::Entry drop;
   drop.set_drop_holder(change.holder());
@@ -113,11 +114,11 @@ Result<Bytes> Machine::take_subscribe(const proto::Subscribe& change) {
 /// Returns the key to go on from, which is empty at the end.
 Result<Bytes> Machine::clear_some(BytesView from) {
   std::vector<OrderedMap::Change> removals;
-  TRY_STATUS(map().scan(from, "\xff", [&](BytesView key, BytesView) {
+  TRY_STATUS(records_.scan(from, "\xff", [&](BytesView key, BytesView) {
     if (key != layout::restoring()) removals.push_back({Bytes(key), std::nullopt});
     return removals.size() < cleared_at_once;
   }));
-  TRY_STATUS(map().apply(removals));
+  TRY_STATUS(records_.apply(removals));
   return removals.empty() ? Bytes() : removals.back().key;
 }
 
@@ -136,7 +137,7 @@ Result<Bytes> Machine::take_restore(const proto::Restore& restore) {
   TRY_STATUS(write(layout::restoring(), std::nullopt));
   TRY_STATUS(load());
   // The subscribers of that time are gone.
-  Keyspace keys(map(), head_, entry_ms());
+  Keyspace keys(records_, head_, entry_ms());
   TRY_STATUS(keys.flush(channels_database));
   TRY_STATUS(commit(keys));
   TRY_STATUS(write(layout::head(), head_.encode()));
@@ -147,7 +148,7 @@ Result<Bytes> Machine::take_restore(const proto::Restore& restore) {
 }
 
 proto::Outcome Machine::read(const proto::Calls& calls, Stage::Mode mode) const {
-  return run_calls({.map = map(), .head = head_, .now_ms = clock_ms(), .group = number(), .mode = mode}, calls);
+  return run_calls({.map = records_, .head = head_, .now_ms = clock_ms(), .group = number(), .mode = mode}, calls);
 }
 
 Bytes Machine::answer_reads(const proto::Reads& reads) const {
@@ -172,7 +173,7 @@ Result<std::optional<Bytes>> Machine::answer(BytesView bytes) const {
     case proto::Question::kIsReady:
       return read(question.is_ready(), Stage::Mode::trial).has_block() ? std::nullopt : std::optional(Bytes());
     case proto::Question::kMessages: {
-      Keyspace keys(map(), head_, clock_ms());
+      Keyspace keys(records_, head_, clock_ms());
       TRY(const auto messages, channels::messages_after(keys, question.messages()));
       return messages ? std::optional(messages->SerializeAsString()) : std::nullopt;
     }

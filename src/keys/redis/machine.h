@@ -5,6 +5,7 @@
 #include "cluster/group_machine.h"
 #include "keys/commands/calls.h"
 #include "keys/redis/hot_keys.h"
+#include "keys/store/record_cache.h"
 #include "ports/clock.h"
 
 namespace asterism::keys {
@@ -14,9 +15,9 @@ class Machine final : public GroupMachine {
   /// A holder of subscriptions is dropped when it has not renewed them for so long.
   static constexpr Duration holder_lease = 10s;
 
-  /// The clock is that of reads. Both must outlive it.
-  Machine(const Context& context, const Clock& clock, DiskRoom& room)
-      : GroupMachine(context), clock_(clock), room_(room), defects_(context.defects) {}
+  /// The clock is that of reads. The arguments must outlive it.
+  Machine(const Context& context, const Clock& clock, DiskRoom& room, RecordCache& cache)
+      : GroupMachine(context), clock_(clock), room_(room), defects_(context.defects), records_(map(), cache) {}
 
   raft::Activity activity() const override { return hot_keys_.activity(clock_.now()); }
   const Head& head() const { return head_; }
@@ -44,6 +45,7 @@ class Machine final : public GroupMachine {
   const Clock& clock_;
   DiskRoom& room_;
   const Defects& defects_;
+  CachedMap records_;  // in the place of map()
   Head head_;
   mutable HotKeys hot_keys_;  // no part of the replicated state
   uint64_t restoring_ = 0;    // the token of the restore that replaces the map
