@@ -6,11 +6,14 @@
 
 namespace asterism::stream {
 
+inline constexpr size_t sql_bytes_max = 16 << 20;
+inline constexpr size_t parameters_max = 65535;
+
 /// One statement as PostgreSQL's parser yields it.
 class Syntax;
 
 /// The statements of a text; one that binds to Empty if it has none. Any bytes may be given. Errors: syntax_error,
-/// character_not_in_repertoire, program_limit_exceeded, statement_too_complex.
+/// character_not_in_repertoire, program_limit_exceeded, statement_too_complex, feature_not_supported.
 SqlResult<std::vector<std::shared_ptr<const Syntax>>> parse_sql(std::string_view text);
 
 struct Parameters {
@@ -18,6 +21,10 @@ struct Parameters {
   std::vector<Type> types{};
   /// With values they become constants. Without them the statement is good for its columns, and must not be run.
   std::optional<Row> values{};
+  /// Marks the arrays, as in `x = ANY($1)`. Binding extends it to the size of `types`, and marks parameters of unknown
+  /// type that are used so. An array has the type of its elements in `types`. Its value is null, or a std::string with
+  /// append_row() of the elements.
+  std::vector<bool> is_array{};
 };
 
 /// What now(), current_user and their like yield. Materialized views refuse these functions.
@@ -29,6 +36,7 @@ struct SessionFacts {
   const std::map<std::string, std::string, std::less<>>* settings = nullptr;
 };
 
+/// Resolves names and types, and plans. Permissions are the caller's to check. It needs up to 2 MiB of stack.
 SqlResult<Statement> bind(const Syntax& syntax, const Catalog& catalog, Parameters& parameters,
                           const SessionFacts& session);
 

@@ -45,6 +45,8 @@ class Catalog {
  public:
   /// Null if there is none. `schema` is empty where the statement names none.
   virtual std::shared_ptr<const Relation> find(std::string_view schema, std::string_view name) const = 0;
+  /// For the relations that a statement reads through a view. Where it yields null, they get no Input::prefix.
+  virtual std::shared_ptr<const Relation> with_id(RelationId) const { return nullptr; }
 
  protected:
   ~Catalog() = default;

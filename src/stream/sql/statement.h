@@ -44,7 +44,8 @@ struct Follow {
 
 /// INSERT, UPDATE, DELETE and TRUNCATE of one table. Each row of the query is one row's change: a boolean for whether a
 /// row is removed, that row; a boolean for whether one is added, that row; and the values of RETURNING. Added values
-/// have their columns' types and limits. Constraints are the caller's to check.
+/// have their columns' types and limits. Constraints are the caller's to check. Query::uses has the table
+/// if the statement reveals its rows: by WHERE, RETURNING or DO UPDATE.
 struct Write {
   enum class Kind : uint8_t { insert, update, remove, truncate };
   Kind kind = Kind::insert;
@@ -90,6 +91,8 @@ struct Refresh {
 /// Its one column is "QUERY PLAN".
 struct Explain {
   std::vector<std::string> lines;
+  /// The lines show the plans of these relations, so the user needs the permission to read them.
+  std::vector<std::shared_ptr<const Relation>> uses{};
 };
 
 struct Transaction {
