@@ -7,6 +7,11 @@ namespace asterism::stream::sql {
 
 namespace {
 
+SqlResult<Expression> opposite(SqlResult<Expression> condition) {
+  if (!condition) return condition;
+  return negated(std::move(*condition));
+}
+
 SqlStatus check_row_sizes(const Expressions& left, const Expressions& right) {
   if (left.size() == right.size()) return {};
   return sql_error(sqlstate::syntax_error, "unequal number of entries in row expressions");
@@ -133,10 +138,10 @@ SqlResult<Expression> bind_operator(Block& block, const Node& node) {
     return bind_quantified(block, node, name, kind.ends_with("ALL"));
   if (kind == "AEXPR_NULLIF") return bind_nullif(block, node);
   if (kind == "AEXPR_NOT_DISTINCT") return bind_not_distinct(block, node);
-  if (kind == "AEXPR_DISTINCT") return bind_not_distinct(block, node).transform(negated);
-  if (kind == "AEXPR_IN") return name == "=" ? bind_in(block, node) : bind_in(block, node).transform(negated);
+  if (kind == "AEXPR_DISTINCT") return opposite(bind_not_distinct(block, node));
+  if (kind == "AEXPR_IN") return name == "=" ? bind_in(block, node) : opposite(bind_in(block, node));
   if (kind.starts_with("AEXPR_BETWEEN")) return bind_between(block, node, kind.ends_with("SYM"));
-  if (kind.starts_with("AEXPR_NOT_BETWEEN")) return bind_between(block, node, kind.ends_with("SYM")).transform(negated);
+  if (kind.starts_with("AEXPR_NOT_BETWEEN")) return opposite(bind_between(block, node, kind.ends_with("SYM")));
   return unsupported(node, "SIMILAR TO", "Use LIKE or a regular expression.");
 }
 

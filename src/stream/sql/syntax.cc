@@ -21,7 +21,7 @@ constexpr size_t json_depth_max = 1000;
 
 struct ParsedText {
   std::string text;
-  boost::json::value tree{boost::json::make_shared_resource<boost::json::monotonic_resource>()};
+  boost::json::value tree = boost::json::value(boost::json::make_shared_resource<boost::json::monotonic_resource>());
 };
 
 /// How SQL spells the fields that the binder does not know.
