@@ -53,9 +53,12 @@ SqlResult<Expression> aggregate_argument(Context& context, std::string_view name
 }
 
 SqlResult<Expression> bind_aggregate(Block& block, const Node& call, std::string_view name, CallKind kind) {
+  constexpr std::string_view within = "the arguments of an aggregate";
+  if (block.clause.name == within)
+    return sql_error(sqlstate::grouping_error, "aggregate function calls cannot be nested");
   if (!block.clause.allows_aggregates)
     return sql_error(sqlstate::grouping_error, "aggregate functions are not allowed in {}", block.clause.name);
-  const Clause outside = std::exchange(block.clause, {.name = "the arguments of an aggregate"});
+  const Clause outside = std::exchange(block.clause, {.name = within});
   AggregateCall aggregate{.is_distinct = static_cast<bool>(call["agg_distinct"])};
   Type type = Type::int8;
   if (kind != CallKind::count || !call["agg_star"]) {

@@ -80,7 +80,8 @@ SqlResult<Rows> combine_sides(Context& context, const Node& select, const Rows& 
 SqlResult<Rows> bind_set_operation(Context& context, const Node& select, Enclosing enclosing) {
   TRY(const Rows left, bind_query(context, select["larg"], enclosing.uncorrelated()));
   TRY(const Rows right, bind_query(context, select["rarg"], enclosing.uncorrelated()));
-  return combine_sides(context, select, left, right);
+  const std::vector<Node> targets = select["rarg"]["targetList"].items();
+  return located(targets.empty() ? Node() : targets[0], combine_sides(context, select, left, right));
 }
 
 SqlResult<Rows> bind_query_body(Context& context, const Node& select, Enclosing enclosing) {

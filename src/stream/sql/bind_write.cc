@@ -109,7 +109,7 @@ class WriteBinder {
     ValuesBuilder builder(block, types_of(table_->columns));
     const std::vector<Node> lists = select ? select["valuesLists"].items() : std::vector<Node>(1);
     const size_t count = lists[0].items().size();
-    TRY_STATUS(check_value_count(count));
+    TRY_STATUS(located(count > 0 ? lists[0].items().back() : Node(), check_value_count(count)));
     for (const Node& list : lists) {
       const std::vector<Node> items = list.items();
       if (items.size() != count)
@@ -142,9 +142,7 @@ class WriteBinder {
   /// The row at place `first` after the assignments of SET.
   SqlResult<Expressions> updated_row(Block& block, const Node& assignments, size_t first) {
     block.clause = {.name = "UPDATE"};
-    SqlResult<std::vector<uint32_t>> places = target_columns(*table_, assignments);
-    if (!places && places.error().state == sqlstate::duplicate_column) places.error().state = sqlstate::syntax_error;
-    TRY(const std::vector<uint32_t> targets, std::move(places));
+    TRY(const std::vector<uint32_t> targets, target_columns(*table_, assignments));
     Expressions row = row_at(first);
     const std::vector<Node> items = assignments.items();
     for (size_t i = 0; i < items.size(); ++i) {

@@ -36,7 +36,10 @@ SqlResult<std::vector<uint32_t>> target_columns(const Relation& table, const Nod
     if (place == table.columns.size())
       return error_at(item, sql_error(sqlstate::undefined_column, "column \"{}\" of relation \"{}\" does not exist",
                                       name, table.name));
-    if (std::ranges::count(places, place) > 0)
+    const bool is_repeated = std::ranges::count(places, place) > 0;
+    if (is_repeated && item["val"])
+      return error_at(item, sql_error(sqlstate::syntax_error, "multiple assignments to same column \"{}\"", name));
+    if (is_repeated)
       return error_at(item, sql_error(sqlstate::duplicate_column, "column \"{}\" specified more than once", name));
     places.push_back(place);
   }
