@@ -5,6 +5,8 @@ namespace asterism::stream::sql {
 
 namespace {
 
+constexpr std::string_view aggregate_clause = "the arguments of an aggregate";
+
 std::optional<CallKind> aggregate_named(std::string_view name) {
   static constexpr std::pair<std::string_view, CallKind> aggregates[] = {
       {"count", CallKind::count},
@@ -53,12 +55,11 @@ SqlResult<Expression> aggregate_argument(Context& context, std::string_view name
 }
 
 SqlResult<Expression> bind_aggregate(Block& block, const Node& call, std::string_view name, CallKind kind) {
-  constexpr std::string_view within = "the arguments of an aggregate";
-  if (block.clause.name == within)
+  if (block.clause.name == aggregate_clause)
     return sql_error(sqlstate::grouping_error, "aggregate function calls cannot be nested");
   if (!block.clause.allows_aggregates)
     return sql_error(sqlstate::grouping_error, "aggregate functions are not allowed in {}", block.clause.name);
-  const Clause outside = std::exchange(block.clause, {.name = within});
+  const Clause outside = std::exchange(block.clause, {.name = aggregate_clause});
   AggregateCall aggregate{.is_distinct = static_cast<bool>(call["agg_distinct"])};
   Type type = Type::int8;
   if (kind != CallKind::count || !call["agg_star"]) {
@@ -84,6 +85,8 @@ SqlResult<Expression> bind_aggregate(Block& block, const Node& call, std::string
 }
 
 SqlResult<Expression> bind_window(Block& block, const Node& call, std::string_view name) {
+  if (block.clause.name == aggregate_clause)
+    return sql_error(sqlstate::grouping_error, "aggregate function calls cannot contain window function calls");
   if (!block.clause.allows_windows)
     return sql_error(sqlstate::windowing_error, "window functions are not allowed in {}", block.clause.name);
   if (name != "row_number") return unsupported(call, fmt::format("window function {}", name), "Only row_number() is.");

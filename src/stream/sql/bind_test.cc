@@ -79,6 +79,44 @@ TEST_F(SqlStatements, DescribesViews) {
   EXPECT_EQ(create.relation.uses, (std::vector<RelationId>{2, 1}));
 }
 
+TEST_F(SqlStatements, WritesNameWhatTheyReveal) {
+  const auto used = [&](std::string_view sql) {
+    std::string names;
+    for (const auto& relation : database.bound<statement::Write>(sql).query.uses) names += relation->name;
+    return names;
+  };
+  EXPECT_EQ(used("INSERT INTO t VALUES (1) ON CONFLICT DO NOTHING"), "");
+  EXPECT_EQ(used("INSERT INTO t SELECT d FROM u"), "u");
+  EXPECT_EQ(used("TRUNCATE t"), "");
+  EXPECT_EQ(used("DELETE FROM t RETURNING a"), "t");
+  EXPECT_EQ(used("UPDATE t SET b = 1 WHERE a IN (SELECT d FROM u)"), "ut");
+  EXPECT_EQ(database.bound<statement::Explain>("EXPLAIN TABLE u").uses.size(), 1);
+}
+
+TEST_F(SqlStatements, DefaultsAreBoundForEachStatement) {
+  check("CREATE TABLE n (a int, at date DEFAULT now())", "");
+  check("INSERT INTO n VALUES (1) RETURNING at", "2023-11-14");
+  database.session.now.us += 86'400'000'000;
+  check("INSERT INTO n VALUES (1) RETURNING at", "2023-11-15");
+  EXPECT_EQ(database.bound<statement::CopyIn>("COPY n (a) FROM STDIN").defaults, (Row{Null(), int64_t{8719}}));
+  check("CREATE TABLE e (a int DEFAULT (SELECT 1))", "error 0A000");
+  check("CREATE TABLE e (a int DEFAULT $1)", "error 42P02");
+  check("CREATE TABLE e (a int NULL NOT NULL)", "error 42601");
+}
+
+TEST_F(SqlStatements, ViewsKnowWhetherTheyOnlyAppend) {
+  const Columns columns = {{.name = "v", .type = Type::int4}};
+  database.add({.kind = Relation::Kind::source, .name = "s", .columns = columns, .only_appends = true});
+  const auto appends = [&](std::string_view query) {
+    return database.bound<statement::Create>(fmt::format("CREATE MATERIALIZED VIEW m AS {}", query))
+        .relation.only_appends;
+  };
+  EXPECT_TRUE(appends("SELECT v + 1 FROM s WHERE v > 0"));
+  EXPECT_FALSE(appends("SELECT count(*) FROM s"));
+  EXPECT_FALSE(appends("TABLE t"));
+  EXPECT_TRUE(database.execute("DELETE FROM s").error().hint.contains("topic"));
+}
+
 TEST_F(SqlStatements, ReadsCopyOptions) {
   const auto in = database.bound<statement::CopyIn>("COPY t (c, a) FROM STDIN WITH CSV HEADER QUOTE '|'");
   EXPECT_EQ(in.columns, (std::vector<uint32_t>{2, 0}));
