@@ -38,7 +38,7 @@ class RandomQueries {
       "(Q) union all (Q)",
       "(Q) except (Q)",
       "select a, b from (Q|) x (a, c), (Q|) y (d, b) where c = d and C",
-      "select a, b from (Q|) x (a, c) left join (Q|) y (d, b) on c = d and C",
+      "select a, b from (Q|) x (a, c) left join (Q|) y (d, b) on c = d and a < 3 and b > 1",
       "select a, b from (Q|) x full join (Q|) y using (a, b)",
   };
   static constexpr std::string_view conditions[] = {

@@ -76,7 +76,7 @@ TEST_F(SqlLimits, RepeatedOperandsAreBounded) {
 
 TEST_F(SqlLimits, OperatorsAreBounded) {
   for (const int count : {1200, 5000}) {
-    check("SELECT 1 FROM " + numbered("t t{}", count), count < 2000 ? "error 54001" : "error 54011");
+    check("SELECT 1 FROM " + numbered("t t{}", count), "error 54001");
     check(fmt::format("WITH c0 AS (SELECT 1), {} TABLE c{}", numbered("c{} AS (TABLE c{})", count), count),
           "error 54001");
   }

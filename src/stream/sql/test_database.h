@@ -92,7 +92,8 @@ class TestDatabase final : public Catalog {
     for (Row& row : all) {
       bool matters = true;
       for (size_t i = 0; i < input.prefix.size(); ++i)
-        matters = matters && compare(row[relation.primary_key.empty() ? i : relation.primary_key[i]], input.prefix[i]) == 0;
+        matters =
+            matters && compare(row[relation.primary_key.empty() ? i : relation.primary_key[i]], input.prefix[i]) == 0;
       for (size_t i = 0; i < row.size(); ++i)
         if (!input.needed[i]) row[i] = Null();
       if (matters) changes.push_back({.row = std::move(row)});
