@@ -77,14 +77,26 @@ SqlResult<Rows> combine_sides(Context& context, const Node& select, const Rows& 
   return rows;
 }
 
+bool is_bare_set_operation(const Node& select) {
+  return select["larg"] && select.expect_only({"op", "all", "larg", "rarg", "limitOption"});
+}
+
 SqlResult<Rows> bind_set_operation(Context& context, const Node& select, Enclosing enclosing) {
-  TRY(const Rows left, bind_query(context, select["larg"], enclosing.uncorrelated()));
-  TRY(const Rows right, bind_query(context, select["rarg"], enclosing.uncorrelated()));
-  const std::vector<Node> targets = select["rarg"]["targetList"].items();
-  return located(targets.empty() ? Node() : targets[0], combine_sides(context, select, left, right));
+  // A chain of operations is a tree that grows to the left. It is walked in a loop, which takes no stack.
+  std::vector<Node> chain{select};
+  while (is_bare_set_operation(chain.back()["larg"])) chain.push_back(chain.back()["larg"]);
+  TRY(Rows left, bind_query(context, chain.back()["larg"], enclosing.uncorrelated()));
+  std::ranges::reverse(chain);
+  for (const Node& operation : chain) {
+    TRY(const Rows right, bind_query(context, operation["rarg"], enclosing.uncorrelated()));
+    const std::vector<Node> targets = operation["rarg"]["targetList"].items();
+    TRY(left, located(targets.empty() ? Node() : targets[0], combine_sides(context, operation, left, right)));
+  }
+  return left;
 }
 
 SqlResult<Rows> bind_query_body(Context& context, const Node& select, Enclosing enclosing) {
+  TRY_STATUS(bind_with(context, select["withClause"], enclosing));
   if (!select["valuesLists"] && !select["larg"]) return bind_select(context, select, enclosing);
   TRY(Rows rows, (select["larg"] ? bind_set_operation : bind_values)(context, select, enclosing));
   return sort_and_limit(context, std::move(rows), select, enclosing);
@@ -108,9 +120,12 @@ SqlResult<Rows> bind_query(Context& context, const Node& select, Enclosing enclo
   TRY_STATUS(select.expect_only({"distinctClause", "targetList", "fromClause", "whereClause", "groupClause",
                                  "groupDistinct", "havingClause", "valuesLists", "sortClause", "limitOffset",
                                  "limitCount", "limitOption", "withClause", "op", "all", "larg", "rarg"}));
+  if (context.query_depth == query_depth_max)
+    return sql_error(sqlstate::statement_too_complex, "queries are nested more than {} deep", query_depth_max);
   const size_t outer_tables = context.common_tables.size();
-  TRY_STATUS(bind_with(context, select["withClause"], enclosing));
+  ++context.query_depth;
   SqlResult<Rows> rows = bind_query_body(context, select, enclosing);
+  --context.query_depth;
   context.common_tables.resize(outer_tables);
   if (rows) TRY_STATUS(context.check_size());
   return rows;

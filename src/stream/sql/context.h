@@ -45,6 +45,8 @@ struct CommonTable {
 /// Bounds what a statement builds before it is optimized.
 inline constexpr size_t binding_bytes_max = 256 << 20;
 inline constexpr size_t built_operators_max = 4 * operators_max;
+/// Bounds the stack that queries within queries take.
+inline constexpr size_t query_depth_max = 100;
 
 class Context {
  public:
@@ -78,7 +80,7 @@ class Context {
   Budget budget{binding_bytes_max};
   std::vector<std::shared_ptr<const Relation>> uses;
   std::vector<CommonTable> common_tables;  // those in scope, the innermost last
-  size_t expression_depth = 0;
+  size_t expression_depth = 0, query_depth = 0;
   bool lacks_values = false;  // nulls stand for parameters
 
  private:

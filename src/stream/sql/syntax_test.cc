@@ -49,6 +49,12 @@ TEST_F(SqlLimits, ChainsDoNotOverflowTheStack) {
   check("SELECT 1" + repeated("+1", 250), "error 54001");
 }
 
+TEST_F(SqlLimits, QueriesNestLessDeeplyThanUnionsChain) {
+  check("SELECT count(*) FROM (SELECT 1" + repeated(" UNION ALL SELECT 1", 400) + ") s", "401");
+  check("SELECT " + repeated("(SELECT ", 99) + "1" + repeated(")", 99), "1");
+  check(repeated("SELECT 1 UNION (", 900) + "SELECT 1" + repeated(")", 900), "error 54001");
+}
+
 TEST_F(SqlLimits, QuotesDoNotHideChains) {
   for (const char* text :
        {"'\\'", "E'\\''", "E'a'\n'\\''", "$a$'$$ $a$", "1 /* /* */ ' */", "1 -- '\r", "\"'\"", "a$$"})

@@ -143,7 +143,7 @@ SqlResult<Expression> time_argument(Context& context, const Table& table, const 
   const auto column = std::ranges::find(table.columns, name.name, &Column::name);
   if (column == table.columns.end() || (!name.schema.empty() && name.schema != table.name))
     return error_at(argument, sql_error(sqlstate::undefined_column, "column \"{}\" does not exist", name.name));
-  const Expression time = column_at(column - table.columns.begin(), column->type);
+  Expression time = column_at(column - table.columns.begin(), column->type);
   if (time.type == Type::date) return convert(context, time, Type::timestamp);
   if (is_timestamp(time.type)) return time;
   return error_at(argument, sql_error(sqlstate::datatype_mismatch, "column \"{}\" must be a timestamp, not type {}",
