@@ -5,6 +5,9 @@ namespace asterism::stream {
 
 namespace {
 
+/// Of the texts of one row, which the step's budget counts only once it is whole.
+constexpr size_t mapped_bytes_max = 4 * value_bytes_max;
+
 /// By output: whether it is a bare column, and the last output that is that column.
 std::vector<bool> movable_outputs(const op::Map& map, size_t source_width) {
   std::vector<bool> is_movable(map.outputs.size());
@@ -23,9 +26,15 @@ SqlResult<std::optional<Row>> map_row(const op::Map& map, const Row& row, const 
   TRY(const bool passes, all_hold(map.conditions, row));
   if (!passes) return std::nullopt;
   Row mapped(map.outputs.size());
+  size_t bytes = 0;
   for (size_t place = 0; place < mapped.size(); ++place) {
-    if (is_skipped[place]) continue;
-    TRY(mapped[place], evaluate(map.outputs[place], row));
+    if (!is_skipped[place]) {
+      TRY(mapped[place], evaluate(map.outputs[place], row));
+    }
+    const Value& value = is_skipped[place] ? row[map.outputs[place].column] : mapped[place];
+    if (const auto* text = std::get_if<std::string>(&value)) bytes += text->size();
+    if (bytes > mapped_bytes_max)
+      return sql_error(sqlstate::program_limit_exceeded, "a row has more than {} MiB", mapped_bytes_max >> 20);
   }
   return mapped;
 }

@@ -125,7 +125,8 @@ struct Input {
   bool only_appends = false;
   /// By column of the relation. Rows have all columns; those that are not needed may be null.
   std::vector<bool> needed{};
-  /// Every row that matters begins with these values. A reader may leave out the others.
+  /// Every row that matters begins with these values; in a table with a primary key, its key does. A reader may leave
+  /// out the other rows.
   Row prefix{};
   bool operator==(const Input&) const = default;
 };

@@ -135,8 +135,7 @@ struct OperatorCheck {
     };
     if (!all_types_agree(types, std::ranges::find_if(plan.operators, is_same_scan)->types)) return false;
     const Input& input = plan.inputs[scan.input];
-    if (input.needed.size() > types.size() || input.prefix.size() > types.size()) return false;
-    return std::ranges::equal(input.prefix, types.first(input.prefix.size()), is_valid_constant);
+    return input.needed.size() <= types.size() && input.prefix.size() <= types.size();
   }
 
   bool operator()(const op::Values& values) const {

@@ -10,6 +10,9 @@ namespace asterism::stream {
 
 namespace {
 
+/// The arguments of nested calls are all in memory at once.
+constexpr size_t computed_bytes_max = 8 * value_bytes_max;
+
 constinit const Value null_constant{};
 constinit const Value true_constant{true};
 constinit const Value false_constant{false};
@@ -147,11 +150,19 @@ class Evaluator {
       error_ = std::move(result).error();
       return nullptr;
     }
+    if (const auto* text = std::get_if<std::string>(&*result)) computed_bytes_ += text->size();
+    if (computed_bytes_ > computed_bytes_max) [[unlikely]] {
+      error_ = sql_error(sqlstate::program_limit_exceeded, "an expression computes more than {} MiB of text",
+                         computed_bytes_max >> 20)
+                   .error();
+      return nullptr;
+    }
     room = *std::move(result);
     return &room;
   }
 
   const Row& row_;
+  size_t computed_bytes_ = 0;
   std::optional<SqlError> error_;
 };
 

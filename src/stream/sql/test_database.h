@@ -102,10 +102,7 @@ class TestDatabase final : public Catalog {
   }
 
   SqlResult<std::vector<Row>> evaluate_plan(const Plan& plan) {
-    Plan checked = plan;
-    // check_plan() compares a prefix with the first columns, and knows of no primary key.
-    for (Input& input : checked.inputs) input.prefix.clear();
-    TRY_STATUS(check_plan(checked));
+    TRY_STATUS(check_plan(plan));
     std::vector<Changes> changes;
     for (const Input& input : plan.inputs) {
       TRY(changes.emplace_back(), read(input));
