@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "base/contains.h"
 #include "stream/catalog/options.h"
 
 namespace asterism::stream {
@@ -66,8 +67,7 @@ uint32_t choose_flow(const Schema& schema, const Plan& plan) {
     if (entry->is_table()) continue;
     ++views[entry->definition.flow()];
     for (const Input& input : entry->relation->plan->inputs)
-      if (std::ranges::contains(plan.inputs, input.relation, &Input::relation))
-        of_sources.insert(entry->definition.flow());
+      if (contains(plan.inputs, input.relation, &Input::relation)) of_sources.insert(entry->definition.flow());
   }
   static_assert(flow_of_tables == 0, "it comes first, since a table cannot be computed again");
   if (!of_stored.empty()) return *of_stored.begin();

@@ -5,6 +5,7 @@
 #include <ranges>
 
 #include "base/ascii.h"
+#include "base/contains.h"
 #include "stream/types/formats.h"
 
 namespace asterism::stream {
@@ -66,7 +67,7 @@ SqlResult<proto::Source> topic_source(const Relation& table) {
   if (folded(option(table, "format", "json")) != "json")
     return sql_error(sqlstate::feature_not_supported, "the records of a topic must be JSON");
   for (const Column& hidden : topic_columns())
-    if (std::ranges::contains(table.columns, hidden.name, &Column::name))
+    if (contains(table.columns, hidden.name, &Column::name))
       return sql_error(sqlstate::duplicate_column, "column name \"{}\" conflicts with a system column name",
                        hidden.name);
   proto::Source source;

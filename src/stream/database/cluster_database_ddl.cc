@@ -1,4 +1,5 @@
 // The statements of ClusterDatabase that change the catalog.
+#include "base/contains.h"
 #include "gateway/resource_pattern.h"
 #include "stream/catalog/changes.h"
 #include "stream/database/cluster_database.h"
@@ -118,7 +119,7 @@ Task<SqlStatus> ClusterDatabase::drop(const Requester& requester, statement::Dro
         notices.push_back(fmt::format("{} \"{}\" does not exist, skipping", kind_name(drop.kind), name));
     for (const RelationId id : change.removed()) {
       const Relation& relation = *schema.find(id)->relation;
-      if (std::ranges::contains(drop.names, relation.name))
+      if (contains(drop.names, relation.name))
         TRY_STATUS(check(requester, Permission::drop, relation));
       else
         notices.push_back(fmt::format("drop cascades to {} {}", kind_name(relation.kind), relation.name));

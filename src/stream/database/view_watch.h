@@ -1,6 +1,7 @@
 // How views stand, as any node finds out, and waiting for them.
 #pragma once
 
+#include "gateway/neighbours.h"
 #include "stream/database/database.h"
 #include "stream/database/flow_client.h"
 

@@ -3,7 +3,7 @@
 #include "base/hash.h"
 #include "stream/flow/layout.h"
 #include "stream/flow/limits.h"
-#include "stream/records/json_row_reader.h"
+#include "stream/records/json_rows.h"
 
 namespace asterism::stream {
 

@@ -1,5 +1,6 @@
 #include "stream/flow/step_state.h"
 
+#include "base/contains.h"
 #include "storage/prefixed_map.h"
 #include "stream/defects.h"
 #include "stream/flow/layout.h"
@@ -111,7 +112,7 @@ void StepState::fail_view(Stored& view, std::string reason) {
   view.progress.set_failure(std::move(reason));
   const Relation& failed = *view.entry->relation;
   for (auto& [id, other] : views)
-    if (std::ranges::contains(other.plan().inputs, failed.id, &Input::relation))
+    if (contains(other.plan().inputs, failed.id, &Input::relation))
       fail_view(other, fmt::format("it reads view {}, which has failed", failed.name));
 }
 

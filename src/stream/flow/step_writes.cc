@@ -1,5 +1,6 @@
 #include "stream/flow/step_writes.h"
 
+#include "base/contains.h"
 #include "cluster/group_set_format.h"
 #include "stream/defects.h"
 #include "stream/flow/layout.h"
@@ -104,11 +105,9 @@ WriteOutcome take_once(const proto::Write& write, const std::optional<SqlError>&
                        StepState& state) {
   proto::Writer writer;
   TRY_STATUS(group_set::read_record(state.overlay, layout::writer(write.process()), writer));
-  if (std::ranges::contains(writer.applied(), write.sequence()) && !order.defects.has(defect::repeat_write))
-    return SqlStatus();
+  if (contains(writer.applied(), write.sequence()) && !order.defects.has(defect::repeat_write)) return SqlStatus();
   // The reason is not kept. The node's next write, which its client may send, gets it.
-  if (write.sequence() < writer.first_pending() || std::ranges::contains(writer.refused(), write.sequence()))
-    return lost_race();
+  if (write.sequence() < writer.first_pending() || contains(writer.refused(), write.sequence())) return lost_race();
 
   TRY(SqlStatus outcome,
       refusal ? WriteOutcome(SqlStatus(std::unexpected(*refusal))) : store_rows(write, order.lacks_disk, state));

@@ -1,5 +1,6 @@
 #include "stream/leader/source_watch.h"
 
+#include "base/contains.h"
 #include "runtime/timeout.h"
 #include "stream/source/topics.h"
 
@@ -73,7 +74,7 @@ Task<void> SourceWatch::describe(const Entry& source, Reading& reading) {
   }
   if (!topic && topic.error().code != ErrorCode::not_found) co_return pause(id, whole, topic.error().message);
   for (const Entry* view : reading.views) {
-    const bool reads_it = std::ranges::contains(view->relation->plan->inputs, id, &Input::relation);
+    const bool reads_it = contains(view->relation->plan->inputs, id, &Input::relation);
     if (reads_it && (!topic || has_read_another(view)))
       reading.news.failures[view->relation->id] = fmt::format("topic {} was deleted", name);
   }
@@ -109,8 +110,9 @@ Task<void> SourceWatch::read_topics(Reading& reading) {
   for (std::vector<Place>* places : {&live, &behind}) {
     if (!places->empty())
       std::ranges::rotate(*places, places->begin() + static_cast<ptrdiff_t>(turn_ % places->size()));
-    std::ranges::stable_partition(*places,
-                                  [this](const Place& place) { return cached(place.first, place.second) != nullptr; });
+    auto uncached = places->begin();
+    for (auto place = places->begin(); place != places->end(); ++place)
+      if (cached(place->first, place->second) != nullptr) std::rotate(uncached++, place, place + 1);
   }
 
   SourceNews& news = reading.news;

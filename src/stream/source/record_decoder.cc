@@ -2,7 +2,7 @@
 
 #include "base/utf8.h"
 #include "stream/catalog/options.h"
-#include "stream/records/text_fields.h"
+#include "stream/records/fields.h"
 
 namespace asterism::stream {
 

@@ -4,7 +4,7 @@
 #include "base/csv.h"
 #include "stream/catalog/schema.h"
 #include "stream/dataflow/dataflow.h"
-#include "stream/records/json_row_reader.h"
+#include "stream/records/json_rows.h"
 #include "stream/source/record_page.h"
 
 namespace asterism::stream {
