@@ -17,7 +17,7 @@ PURE_C = {
     "__isoc99_sscanf", "tolower", "toupper", "isspace", "isalpha", "isdigit", "isprint", "isalnum", "localeconv",
     "strerror_r", "fnmatch", "iscntrl", "islower", "ispunct", "isupper", "isxdigit", "memmem", "_setjmp", "longjmp",
     "sqrt", "log", "log2", "log10", "log1p", "exp", "exp2", "pow", "powf", "erfc", "floor", "ceil", "ceilf", "round", "fmod",
-    "ldexp", "frexp", "scalbn", "nan", "trunc", "lround", "llround", "cbrt", "sin", "cos", "tan", "fmin", "fmax",
+    "ldexp", "frexp", "scalbn", "nan", "rint", "trunc", "lround", "llround", "cbrt", "sin", "cos", "tan", "fmin", "fmax",
     "malloc", "calloc", "realloc", "free", "aligned_alloc", "posix_memalign", "malloc_usable_size",
     # Parts of the compiler's runtime.
     "_Unwind_Resume", "__udivti3", "__umodti3", "__divti3", "__modti3", "__muloti4", "__muldc3", "__clear_cache",
@@ -89,6 +89,9 @@ ALLOWED = {
     "keys": {
         "__cxa_thread_atexit": "script/script.cc: each thread has its own cache of compiled scripts",
         "RAND_bytes": "zookeeper/connection.cc: a session's password must not be predictable; the simulator takes seeded ones",
+    },
+    "stream": {
+        "__cxa_thread_atexit": "functions/regular_expressions.cc: each thread has its own cache of compiled patterns",
     },
     "cli": {
         "std::filesystem::status(std::filesystem::__cxx11::path const&, std::error_code&)":
