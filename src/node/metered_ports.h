@@ -3,16 +3,21 @@
 
 #include "gateway/traffic.h"
 #include "ports/datagrams.h"
+#include "ports/tls_upgrade.h"
 
 namespace asterism {
 
 /// Both arguments must outlive it and its streams.
-class MeteredNetwork final : public Network {
+class MeteredNetwork final : public Network, public TlsUpgrade {
  public:
   MeteredNetwork(Network& within, Traffic& traffic) : within_(within), traffic_(traffic) {}
 
   Result<std::unique_ptr<Listener>> listen(const Address& address) override;
   void connect(const Address& address, Callback<std::unique_ptr<Stream>> done) override;
+  /// The network that accepted the stream counts its bytes.
+  Result<std::unique_ptr<Stream>> start_tls(std::unique_ptr<Stream> accepted) override {
+    return asterism::start_tls(within_, std::move(accepted));
+  }
 
  private:
   Network& within_;

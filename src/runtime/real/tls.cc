@@ -6,6 +6,7 @@
 #include <list>
 
 #include "base/assert.h"
+#include "ports/tls_upgrade.h"
 #include "runtime/real/tls_stream.h"
 
 namespace asterism {
@@ -89,10 +90,14 @@ class TlsListener final : public Listener {
   Executor& executor_;
 };
 
-class TlsNetwork final : public Network {
+class TlsNetwork final : public Network, public TlsUpgrade {
  public:
-  TlsNetwork(Network& inner, Executor& executor, TlsOptions options, SslContext client)
-      : inner_(inner), executor_(executor), options_(std::move(options)), client_(std::move(client)) {}
+  TlsNetwork(Network& inner, Executor& executor, TlsOptions options, SslContext client, SslContext server)
+      : inner_(inner),
+        executor_(executor),
+        options_(std::move(options)),
+        client_(std::move(client)),
+        server_(std::move(server)) {}
   ~TlsNetwork() override { *alive_ = false; }
 
   Result<std::unique_ptr<Listener>> listen(const Address& address) override {
@@ -101,6 +106,11 @@ class TlsNetwork final : public Network {
     TRY(SslContext context, make_context(options_, true));
     TRY(auto listener, inner_.listen(address));
     return std::make_unique<TlsListener>(std::move(listener), std::move(context), executor_);
+  }
+
+  Result<std::unique_ptr<Stream>> start_tls(std::unique_ptr<Stream> accepted) override {
+    if (server_ == nullptr) return fail(ErrorCode::unsupported, "TLS: a server needs a certificate");
+    return std::make_unique<TlsStream>(std::move(accepted), SslPtr(SSL_new(server_.get())), executor_, true);
   }
 
   void connect(const Address& address, Callback<std::unique_ptr<Stream>> done) override {
@@ -128,6 +138,7 @@ class TlsNetwork final : public Network {
   Executor& executor_;
   TlsOptions options_;
   SslContext client_;
+  SslContext server_;  // null without a certificate
   struct Handshake {
     Handshake(std::unique_ptr<TlsStream> of, Executor& executor) : stream(std::move(of)), limit(executor) {}
     std::unique_ptr<TlsStream> stream;
@@ -145,11 +156,12 @@ Result<std::unique_ptr<Network>> make_tls_network(Network& network, Executor& ex
   if (options.certificate.empty() != options.key.empty())
     return fail(ErrorCode::invalid_argument, "TLS: certificate and key belong together");
   // Both are read now, so that a wrong file is an error of the start.
+  SslContext server;
   if (!options.certificate.empty()) {
-    TRY([[maybe_unused]] const SslContext server, make_context(options, true));
+    TRY(server, make_context(options, true));
   }
   TRY(SslContext client, make_context(options, false));
-  return std::make_unique<TlsNetwork>(network, executor, options, std::move(client));
+  return std::make_unique<TlsNetwork>(network, executor, options, std::move(client), std::move(server));
 }
 
 }  // namespace asterism
