@@ -9,6 +9,7 @@
 #include "ledger/ledger_service.h"
 #include "messaging/log_service.h"
 #include "queue/queue_service.h"
+#include "stream/streams_service.h"
 #include "swarm/swarm_service.h"
 
 namespace asterism {
@@ -24,6 +25,7 @@ std::vector<ServiceDescriptor>& all_services() {
       application::describe_applications(),
       queue::describe_queues(),
       keys::describe_keys(),
+      stream::describe_streams(),
   };
   return services;
 }
