@@ -130,7 +130,9 @@ Status pop(Call& call) {
 Status pop_from_first(Call& call, Arguments names, bool highest, std::optional<uint64_t> count, uint64_t timeout_ms) {
   TRY(std::optional<Key> key, call.first_filled(names, Type::zset));
   if (!key) {
-    call.block(block_on(names, timeout_ms));
+    Block block = block_on(names, timeout_ms);
+    block.line = "zset";
+    call.block(std::move(block));
     call.reply.null_array();
     return {};
   }

@@ -194,7 +194,7 @@ Status xreadgroup(Call& call) {
   }
   if (replies.empty() && read.timeout_ms) {
     Block block = block_on(read.names, *read.timeout_ms);
-    block.line = *read.group;
+    block.line = Bytes("group ").append(*read.group);
     call.block(std::move(block));
   }
   replies.finish();
