@@ -123,9 +123,12 @@ Result<Bytes> Machine::clear_some(BytesView from) {
 }
 
 Result<Bytes> Machine::take_restore(const proto::Restore& restore) {
+  // The head is cleared with the other records, so the mark of the restore keeps its version.
+  TRY(const std::optional<Bytes> mark, records_.get(layout::restoring()));
+  const uint64_t old_version = mark ? ByteReader(layout::rest_in(*mark, 1)).u64_be() : head_.version;
   if (restore.step() == proto::Restore::BEGIN) {
     restoring_ = restore.token();
-    TRY_STATUS(write(layout::restoring(), layout::of('r', {restoring_})));
+    TRY_STATUS(write(layout::restoring(), layout::of('r', {restoring_, old_version})));
     return Bytes();
   }
   if (restore.token() != restoring_) return fail(ErrorCode::already_exists, "another restore of the keys has begun");
@@ -136,6 +139,8 @@ Result<Bytes> Machine::take_restore(const proto::Restore& restore) {
 
   TRY_STATUS(write(layout::restoring(), std::nullopt));
   TRY_STATUS(load());
+  // WATCH and WAIT rely on versions that never fall.
+  head_.version = std::max(head_.version, old_version);
   // The subscribers of that time are gone.
   Keyspace keys(records_, head_, entry_ms());
   TRY_STATUS(keys.flush(channels_database));

@@ -31,7 +31,7 @@ inline uint64_t order_of(BytesView name) {
 
 /// Head (head.h).
 inline Bytes head() { return of('h'); }
-/// While a backup replaces the map: this key followed by the restore's token.
+/// While a backup replaces the map: this key, the restore's token, and the head's version before the restore.
 inline Bytes restoring() { return of('r'); }
 /// A Redis key's record (key.h). A space holds the keys of one database until that is flushed.
 inline Bytes record(uint64_t space, BytesView name) { return of('k', {space, order_of(name)}, name); }
