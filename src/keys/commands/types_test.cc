@@ -176,6 +176,225 @@ TEST(RedisTypes, KeysAndSort) {
       randomkey -> c)");
 }
 
+// The replies in the next dialogues are those of Redis 7.0.15.
+
+TEST(RedisTypes, StreamIdsOnlyRise) {
+  expect_dialogue(R"(
+      xadd s 0-0 a 1 -> -ERR The ID specified in XADD must be greater than 0-0
+      xadd s 0-* a 1 -> 0-1
+      xadd s 7 a 2 -> 7-0
+      xadd s 6-* a 3 -> -ERR The ID specified in XADD is equal or smaller than the target stream top item
+      xadd s 7-18446744073709551615 a 4 -> 7-18446744073709551615
+      xadd none nomkstream 1-1 a 1 -> nil
+      xadd s 8-1 a -> -ERR wrong number of arguments for 'xadd' command
+      xadd s 8-x a 1 -> -ERR Invalid stream ID specified as stream command argument
+      xdel s 7-18446744073709551615 9-9 -> 1
+      xadd s 7-5 a 5 -> -ERR The ID specified in XADD is equal or smaller than the target stream top item
+      xsetid s 6-0 -> -ERR The ID specified in XSETID is smaller*
+      xsetid s 20-0 entriesadded 1 -> -ERR The entries_added specified in XSETID is smaller than the target*
+      xsetid s 20-0 entriesadded 9 maxdeletedid 21-0 -> -ERR The ID specified in XSETID is smaller than the*
+      xsetid s 20-0 entriesadded 9 maxdeletedid 15-0 -> OK
+      xadd s 20-* a 6 -> 20-1
+      xadd s 18446744073709551615-18446744073709551615 a 7 -> 18446744073709551615-18446744073709551615
+      xadd s * a 8 -> -ERR The stream has exhausted the last possible ID, unable to add more items
+      xsetid none 1-1 -> -ERR no such key
+      exists none -> 0)");
+}
+
+TEST(RedisTypes, StreamRangesAndReads) {
+  expect_dialogue(R"(
+      xadd s 1-1 a 1 -> 1-1
+      xadd s 1-2 a 2 -> 1-2
+      xadd s 2-0 a 3 a 4 -> 2-0
+      xadd t 5-0 b 1 -> 5-0
+      xrange s 1 1 -> [[1-1 [a 1]] [1-2 [a 2]]]
+      xrange s (1-1 (2-0 -> [[1-2 [a 2]]]
+      xrange s 2 1 -> []
+      xrange s (- + -> -ERR Invalid stream ID specified as stream command argument
+      xrange s - (0-0 -> -ERR invalid end ID for the interval
+      xrevrange s + 1-2 count 1 -> [[2-0 [a 3 a 4]]]
+      xread count 1 streams s none t 1-1 0 4 -> [[s [[1-2 [a 2]]]] [t [[5-0 [b 1]]]]]
+      xread streams s t $ 5 -> nil
+      xread streams s t 0 -> -ERR Unbalanced*
+      xread streams s > -> -ERR The > ID can be specified only when calling XREADGROUP using the GROUP*
+      xtrim s maxlen 1 limit 5 -> -ERR syntax error, LIMIT cannot be used without the special ~ option
+      xtrim s maxlen -1 -> -ERR The MAXLEN argument must be >= 0.
+      xtrim s minid 1-2 -> 1
+      xadd s maxlen 0 3-0 a 5 -> 3-0
+      xlen s -> 0)");
+}
+
+TEST(RedisTypes, GroupsAndConsumers) {
+  expect_dialogue(R"(
+      xgroup create s g $ -> -ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you*
+      xgroup create s g $ mkstream -> OK
+      xadd s 1-0 a 1 -> 1-0
+      xadd s 2-0 a 2 -> 2-0
+      xadd s 3-0 a 3 -> 3-0
+      xreadgroup group none ada streams s > -> -NOGROUP No such key 's' or consumer group 'none' in*
+      xreadgroup group g ada count 1 noack streams s > -> [[s [[1-0 [a 1]]]]]
+      xpending s g -> [0 nil nil nil]
+      xreadgroup group g ada count 1 streams s > -> [[s [[2-0 [a 2]]]]]
+      xreadgroup group g bob streams s > -> [[s [[3-0 [a 3]]]]]
+      xreadgroup group g bob streams s > -> nil
+      xreadgroup group g bob streams s 3-0 -> [[s []]]
+      xpending s g -> [2 2-0 3-0 [[ada 1] [bob 1]]]
+      xgroup createconsumer s g ada -> 0
+      xgroup createconsumer s g eve -> 1
+      xgroup setid s g 2-0 -> OK
+      xreadgroup group g eve streams s > -> [[s [[3-0 [a 3]]]]]
+      xpending s g -> [2 2-0 3-0 [[ada 1] [eve 1]]]
+      xgroup delconsumer s g eve -> 1
+      xgroup delconsumer s g eve -> 0
+      xpending s g -> [1 2-0 2-0 [[ada 1]]]
+      xgroup destroy s g -> 1
+      xgroup create s g 0 -> OK
+      xpending s g -> [0 nil nil nil]
+      xack s none 1-0 -> 0)");
+}
+
+TEST(RedisTypes, ClaimsMovePendingEntries) {
+  expect_dialogue(R"(
+      xgroup create s g 0 mkstream -> OK
+      xadd s 1-0 a 1 -> 1-0
+      xadd s 2-0 a 2 -> 2-0
+      xadd s 3-0 a 3 -> 3-0
+      xadd s 4-0 a 4 -> 4-0
+      xreadgroup group g ada count 3 streams s > -> [[s [[1-0 [a 1]] [2-0 [a 2]] [3-0 [a 3]]]]]
+      xclaim s g bob 0 1-0 4-0 9-0 -> [[1-0 [a 1]]]
+      xclaim s g bob 0 4-0 9-0 force justid -> [4-0]
+      xdel s 2-0 -> 1
+      xclaim s g bob 0 2-0 -> []
+      xpending s g -> [3 1-0 4-0 [[ada 1] [bob 2]]]
+      xautoclaim s g eve 0 0 count 2 -> [4-0 [[1-0 [a 1]] [3-0 [a 3]]] []]
+      xautoclaim s g eve 0 4-0 count 2 justid -> [0-0 [4-0] []]
+      xautoclaim s g eve 0 0 count 0 -> -ERR COUNT must be > 0
+      xautoclaim s g ada 360000 0 -> [0-0 [] []]
+      xclaim s g ada 0 3-0 idle 720000 justid -> [3-0]
+      xautoclaim s g bob 360000 0 justid -> [0-0 [3-0] []]
+      xpending s g -> [3 1-0 4-0 [[bob 1] [eve 2]]]
+      xclaim s none bob 0 1-0 -> -NOGROUP No such key 's' or consumer group 'none')");
+}
+
+TEST(RedisTypes, TheLagOfAGroupIsUnknownBehindADeletion) {
+  expect_dialogue(R"(
+      xadd s 1-0 a 1 -> 1-0
+      xadd s 2-0 a 2 -> 2-0
+      xadd s 3-0 a 3 -> 3-0
+      xgroup create s g 0 -> OK
+      xinfo groups s -> [[name g consumers 0 pending 0 last-delivered-id 0-0 entries-read nil lag 3]]
+      xdel s 2-0 -> 1
+      xinfo groups s -> [[name g consumers 0 pending 0 last-delivered-id 0-0 entries-read nil lag nil]]
+      xreadgroup group g ada noack streams s > -> [[s [[1-0 [a 1]] [3-0 [a 3]]]]]
+      xinfo groups s -> [[name g consumers 1 pending 0 last-delivered-id 3-0 entries-read 3 lag 0]]
+      xadd s 4-0 a 4 -> 4-0
+      copy s t -> 1
+      xgroup setid s g 3-0 entriesread 1 -> OK
+      xinfo groups s -> [[name g consumers 1 pending 0 last-delivered-id 3-0 entries-read 1 lag 3]]
+      xinfo groups t -> [[name g consumers 1 pending 0 last-delivered-id 3-0 entries-read 3 lag 1]])");
+}
+
+TEST(RedisTypes, SortedSetOptions) {
+  expect_dialogue(R"(
+      zadd z nx xx 1 a -> -ERR XX and NX options at the same time are not compatible
+      zadd z gt lt 1 a -> -ERR GT, LT, and/or NX options at the same time are not compatible
+      zadd z incr 1 a 2 b -> -ERR INCR option supports a single increment-element pair
+      zadd z 1 a nan b -> -ERR value is not a valid float
+      zadd z xx 1 a -> 0
+      exists z -> 0
+      zadd z 1 a 2 a 3 b 4 c -> 3
+      zadd z lt incr 1 a -> nil
+      zadd z lt ch 1 a 9 b 5 d -> 2
+      zmscore z a none d -> [1 nil 5]
+      zrange z 0 -1 limit 0 1 -> -ERR syntax error, LIMIT is only supported in combination with either*
+      zrange z - + bylex withscores -> -ERR syntax error, WITHSCORES not supported in combination with BYLEX
+      zrangebyscore z x 1 -> -ERR min or max is not a float
+      zrangebylex z a b -> -ERR min or max not valid string range item
+      zrangebyscore z -inf +inf limit -1 2 -> []
+      zrangestore t z (1 +inf byscore limit 1 -1 -> 2
+      zdiff 2 z t withscores -> [a 1 b 3]
+      zintercard 2 z t limit 1 -> 1
+      zadd i inf a -> 1
+      zunion 2 i i weights 1 -1 withscores -> [a 0]
+      zinter 2 z i weights 1 0 aggregate min withscores -> [a 0]
+      zunionstore t 0 z -> -ERR at least 1 input key is needed for 'zunionstore' command
+      zrangestore t z 5 1 -> 0
+      exists t -> 0
+      zpopmin z 9 -> [a 1 b 3 c 4 d 5])");
+}
+
+TEST(RedisTypes, SortOrdersAndStores) {
+  expect_dialogue(R"(
+      rpush l 10 9 -1.5 1e1 -> 4
+      sort l -> [-1.5 9 10 1e1]
+      sort l alpha -> [-1.5 10 1e1 9]
+      sort l limit 1 -1 -> [9 10 1e1]
+      sort l limit 9 1 -> []
+      sort l by nosort desc -> [1e1 -1.5 9 10]
+      rpush l x -> 5
+      sort l -> -ERR One or more scores can't be converted into double
+      mset w_10 b w_9 a w_x c v_9 nine -> OK
+      sadd s 10 9 x -> 3
+      sort s by w_* alpha desc get v_* get # -> [nil x nil 10 nine 9]
+      sort s by w_* -> -ERR One or more scores can't be converted into double
+      sort s by none_* store t -> 3
+      sort s by w_* alpha get v_* store t -> 3
+      lrange t 0 -1 -> [nine  ]
+      sort none store t -> 0
+      exists t -> 0
+      zadd z 3 a 2 b 1 c -> 3
+      sort z by nosort desc limit 0 2 -> [a b]
+      sort_ro z alpha store t -> -ERR syntax error
+      sort w_9 -> -WRONGTYPE Operation against a key holding the wrong kind of value)");
+}
+
+TEST(RedisTypes, BitFieldsOverflow) {
+  expect_dialogue(R"(
+      bitfield b set u8 0 255 incrby u8 0 2 get u4 4 -> [0 1 1]
+      bitfield b overflow sat incrby u8 0 -9 incrby i4 0 -99 set u2 #3 9 -> [0 -8 0]
+      bitfield b overflow fail set i8 0 128 get i8 0 -> [nil -125]
+      bitfield b set i64 3 9223372036854775807 -> [1729382256910270464]
+      bitfield b incrby i64 3 1 -> [-9223372036854775808]
+      bitfield b overflow sat incrby i64 3 -1 -> [-9223372036854775808]
+      bitfield b overflow sat incrby u63 100 9223372036854775807 -> [9223372036854775807]
+      bitfield b overflow sat incrby u63 100 1 -> [9223372036854775807]
+      bitfield b get u64 0 -> -ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not*
+      bitfield b overflow some get u8 0 -> -ERR Invalid OVERFLOW type specified
+      strlen b -> 21
+      bitfield none get i5 1000 -> [0]
+      bitpos none 0 -> 0
+      bitpos none 1 -> -1
+      bitop and b none other -> 0
+      exists b none -> 0
+      bitop not b x y -> -ERR BITOP NOT must be called with a single source key.)");
+}
+
+TEST(RedisTypes, ExpiriesFollowTheirKeys) {
+  expect_dialogue(R"(
+      set a 1 -> OK
+      pexpireat a 9000000000000 xx -> 0
+      pexpireat a 9000000000000 nx -> 1
+      pexpireat a 9000000000000 gt -> 0
+      pexpireat a 8000000000000 lt xx -> 1
+      expire a 1 nx gt -> -ERR NX and XX, GT or LT options at the same time are not compatible
+      expire a 9223372036854775807 -> -ERR invalid expire time in 'expire' command
+      incr a -> 2
+      append a 0 -> 2
+      rename a b -> OK
+      copy b c -> 1
+      expiretime c -> 8000000000
+      getset c 1 -> 20
+      expiretime c -> -1
+      rename c b -> OK
+      pexpiretime b -> -1
+      sadd s x -> 1
+      pexpireat s 9000000000000 -> 1
+      sunionstore s s -> 1
+      persist s -> 0
+      set b 1 pxat 1 -> OK
+      pttl b -> -2)");
+}
+
 TEST(RedisTypes, ScansFindEveryMemberThatStaysOnce) {
   for (const std::string type : {"", "s", "h", "z"}) {
     TestDatabases run;
