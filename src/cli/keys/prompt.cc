@@ -16,6 +16,9 @@ namespace asterism {
 
 namespace {
 
+constexpr const char* prompt_help =
+    "Type Redis's commands, such as SET greeting hello. Tab completes a name, and Ctrl-D ends.";
+
 /// In double quotes, as the prompt reads it back.
 std::string quoted_word(BytesView bytes) {
   std::string text = "\"";
@@ -98,13 +101,17 @@ class KeysShell {
     TRY_STATUS(*run_task(core_, client_.overview()));
     TRY(const auto editor,
         LineEditor::open({.history_path = history_path("keys_history"), .complete = complete_command_name}));
-    print_line(dim("Type Redis's commands, such as SET greeting hello. Tab completes a name, and Ctrl-D ends."));
+    print_line(dim(prompt_help));
     while (true) {
       const LineEditor::Line line = editor->read(prompt());
       if (line.end == LineEditor::End::cancelled) continue;
       if (line.end == LineEditor::End::end) print_line("");
       const BytesView name = first_word(line.text);
       if (line.end == LineEditor::End::end || keys::is_word(name, "quit") || keys::is_word(name, "exit")) return {};
+      if (keys::is_word(name, "help")) {
+        print_line(dim(prompt_help));
+        continue;
+      }
       // The commands that may have a password, such as AUTH, are not among the known ones.
       if (keys::find_command(name) != nullptr) editor->remember(line.text);
       if (const Status done = run_line(line.text); !done) print_line("(error) " + printable(done.error().message));
