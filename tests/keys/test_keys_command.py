@@ -206,6 +206,21 @@ def test_a_running_redis_is_imported_into_the_slots(cluster, source):
     assert sum(group["keys"] for group in route(cluster, "overview").json()["groups"][1:]) == real().dbsize()
 
 
+@pytest.mark.parametrize("from_file", [True, False])
+def test_an_import_goes_on_when_its_node_dies(cluster, source, from_file):
+    for number in range(20):
+        real().rpush(f"list {number}", *(f"{i:0100}" for i in range(10_000)))
+    real().save()
+    words = [ASTERISM, "keys", "import", source if from_file else SOURCE_URL, "--data", cluster.data]
+    with subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as importing:
+        wait_until(lambda: own(cluster).dbsize() >= 3, 60, "the first keys")
+        cluster.kill(0)
+        errors = importing.communicate(timeout=120)[1]
+    cluster.start(0)
+    assert importing.returncode == 0, errors
+    assert content(own(cluster)) == content(real())
+
+
 def test_what_is_not_imported_is_named(cluster, source):
     real().function_load("#!lua name=shop\nredis.register_function('one', function() return 1 end)")
     real().rpush("too large", "first", "x" * (15 << 20), "last")

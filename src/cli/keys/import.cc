@@ -16,7 +16,7 @@ namespace asterism {
 
 namespace {
 
-constexpr size_t rdb_read_bytes = 256 << 10, left_out_named_max = 100;
+constexpr size_t rdb_read_bytes = 256 << 10, left_out_named_max = 100, import_attempts_max = 5;
 
 /// For the pass that only checks a file.
 class DiscardingSink final : public rdb::Sink {
@@ -33,6 +33,7 @@ class KeysImport {
   KeysImport(const KeysOptions& options, RealCore& core, KeysClient& client)
       : options_(options),
         core_(core),
+        client_(client),
         bar_(!options.json),
         writer_(core, client,
                 {.replaces = options.replace,
@@ -44,25 +45,48 @@ class KeysImport {
     const std::string& path = options_.source;
     TRY(const Descriptor file, open_file(path, OpenMode::read));
     // A pipe can be read only once.
-    if (!leads_to_regular_file(path)) return write([&] { return read_descriptor(file.get(), rdb_read_bytes); }, 0);
+    if (!leads_to_regular_file(path))
+      return conclude(write([&] { return read_descriptor(file.get(), rdb_read_bytes); }, 0));
     TRY(const uint64_t size, size_of_file(file.get(), path));
     const rdb::Source source = [&] { return read_file_at(file.get(), bytes_read_, rdb_read_bytes, path); };
     DiscardingSink nowhere;
     if (const Status checked = rdb::read(with_progress(source, size, "checked"), nowhere); !checked)
       return fail(checked.error().code, "{}: {}. Nothing was imported", path, checked.error().message);
-    return write(source, size);
+    return write_with_retries([&] { return write(source, size); }, true);
   }
 
   Status from_redis() {
     TRY(RedisUrl url, RedisUrl::parse(options_.source));
     if (url.password.empty()) url.password = environment("REDISCLI_AUTH").value_or("");
-    print_error(fmt::format("waiting for a snapshot from {}", url.address.to_string()));
-    RedisSnapshot snapshot(core_);
-    TRY_STATUS(snapshot.open(url));
-    return write([&] { return snapshot.next(); }, snapshot.size());
+    std::optional<RedisSnapshot> snapshot;
+    const auto open = [&] {
+      print_error(fmt::format("waiting for a snapshot from {}", url.address.to_string()));
+      return snapshot.emplace(core_).open(url);
+    };
+    TRY_STATUS(open());
+    const auto attempt = [&]() -> Status {
+      if (!snapshot) TRY_STATUS(open());
+      const Status done = write([&] { return snapshot->next(); }, snapshot->size());
+      snapshot.reset();
+      return done;
+    };
+    return write_with_retries(attempt, false);
   }
 
  private:
+  /// Calls `attempt` again if the node that took the keys has failed and another one answers.
+  Status write_with_retries(const std::function<Status()>& attempt, bool is_same_source) {
+    Status done = attempt();
+    for (size_t attempts = 1; !done && writer_.has_lost_node() && attempts < import_attempts_max; ++attempts) {
+      // A cluster that is down altogether ends the import with the counts that it has reached.
+      if (!*run_task(core_, client_.overview())) break;
+      print_error(fmt::format("a node has failed ({}); the import goes on", done.error().message));
+      done = writer_.rewind(is_same_source);
+      if (done) done = attempt();
+    }
+    return conclude(done);
+  }
+
   /// `size` is 0 if it is not known.
   rdb::Source with_progress(rdb::Source source, uint64_t size, const char* verb) {
     bytes_read_ = 0;
@@ -78,6 +102,8 @@ class KeysImport {
 
   void note_left_out(const std::string& what) {
     if (left_out_.size() == left_out_named_max) return;
+    // After a node has failed, some keys are read twice.
+    if (std::ranges::count(left_out_, boost::json::value(printable(what))) > 0) return;
     left_out_.emplace_back(printable(what));
     bar_.clear();
     if (!options_.json) print_error("left out: " + what);
@@ -87,6 +113,10 @@ class KeysImport {
     Status done = rdb::read(with_progress(std::move(source), size, "read"), writer_);
     if (done) done = writer_.flush();
     bar_.clear();
+    return done;
+  }
+
+  Status conclude(const Status& done) const {
     const KeyWriter::Counts& counts = writer_.counts();
     if (!done)
       return fail(done.error().code,
@@ -117,6 +147,7 @@ class KeysImport {
 
   const KeysOptions& options_;
   RealCore& core_;
+  KeysClient& client_;
   ProgressBar bar_;
   KeyWriter writer_;
   boost::json::array left_out_;

@@ -50,34 +50,39 @@ bool KeyWriter::is_wanted(const rdb::Key& key) const {
 }
 
 Bytes KeyWriter::draft_name_for(BytesView name) {
-  return fmt::format("asterism-import:{{{}}}:{}:{}", tag_of_slot_[keys::resp::slot_of(name)], options_.token,
-                     ++drafts_);
+  return open_drafts_.emplace_back(
+      fmt::format("asterism-import:{{{}}}:{}:{}", tag_of_slot_[keys::resp::slot_of(name)], options_.token, ++drafts_));
 }
 
 Status KeyWriter::skip_key(const rdb::Key& key, const std::string& reason) {
-  if (!is_wanted(key)) return {};
-  return skip_other(fmt::format("the key {} of database {}: {}", printable(key.name.substr(0, key_bytes_shown)),
-                                key.database, reason));
+  return next_item() && is_wanted(key) ? leave_out(key, reason) : Status();
 }
 
-Status KeyWriter::skip_other(const std::string& what) {
+Status KeyWriter::skip_other(const std::string& what) { return next_item() ? leave_out(what) : Status(); }
+
+Status KeyWriter::leave_out(const rdb::Key& key, const std::string& reason) {
+  return leave_out(fmt::format("the key {} of database {}: {}", printable(key.name.substr(0, key_bytes_shown)),
+                               key.database, reason));
+}
+
+Status KeyWriter::leave_out(const std::string& what) {
   ++counts_.left_out;
   options_.report(what);
   return {};
 }
 
 Status KeyWriter::begin(const rdb::Key& key) {
-  if (!is_wanted(key)) return {};
+  if (!next_item() || !is_wanted(key)) return {};
   if (key.expires_ms && *key.expires_ms <= core_.clock().wall_now().us / 1000) {
     ++counts_.expired;
     return {};
   }
   if (client_.is_cluster && key.database != 0 && !options_.only_database)
-    return skip_key(key, "the cluster's keyspace has one database; choose the source's with --db");
+    return leave_out(key, "the cluster's keyspace has one database; choose the source's with --db");
   if (!client_.is_cluster && key.database >= keys::databases)
-    return skip_key(key, fmt::format("databases are 0 to {}", keys::databases - 1));
+    return leave_out(key, fmt::format("databases are 0 to {}", keys::databases - 1));
   if (key.name.size() > keys::key_bytes_max)
-    return skip_key(key, "its name is longer than " + size_text(keys::key_bytes_max));
+    return leave_out(key, "its name is longer than " + size_text(keys::key_bytes_max));
   if (!client_.is_cluster && key.database != client_.database) {
     TRY_STATUS(flush());
     client_.database = key.database;
@@ -159,9 +164,8 @@ Status KeyWriter::queue_through_script(const KeysCommand& command) {
 }
 
 Status KeyWriter::abandon_key(const std::string& reason) {
-  TRY_STATUS(skip_key(*key_, reason));
-  key_.reset();
-  return queue({"DEL", draft_});
+  TRY_STATUS(queue({"DEL", draft_}));
+  return leave_out(*std::exchange(key_, std::nullopt), reason);
 }
 
 Status KeyWriter::make_room(size_t cost) {
@@ -189,12 +193,42 @@ Status KeyWriter::flush() {
   TRY_STATUS(send_building());
   TRY_STATUS(send_finished());
   // send_finished() has queued the deletion of the drafts that were not needed.
+  TRY_STATUS(send_building());
+  // The present item is not complete yet. Its drafts are `draft_`, and the latest if a large member is being gathered.
+  if (items_ > settled_items_) settled_items_ = items_ - 1;
+  settled_counts_ = counts_;
+  if (open_drafts_.size() > 2) open_drafts_ = {draft_, open_drafts_.back()};
+  return {};
+}
+
+Status KeyWriter::rewind(bool is_same_source) {
+  if (!is_same_source) {
+    settled_items_ = 0;
+    settled_counts_ = {};
+  }
+  has_lost_node_ = false;
+  items_ = 0;
+  counts_ = settled_counts_;
+  key_.reset();
+  step_.reset();
+  finished_.clear();
+  building_.clear();
+  cost_ = 0;
+  // Commands such as RPUSH cannot be repeated, so their keys are built again under new draft names.
+  for (const Bytes& draft : std::exchange(open_drafts_, {}))
+    if (!draft.empty()) building_.push_back({"DEL", draft});
   return send_building();
+}
+
+Result<boost::json::array> KeyWriter::await_replies(Task<Result<boost::json::array>> call) {
+  Result<boost::json::array> replies = *run_task(core_, std::move(call));
+  has_lost_node_ = !replies && replies.error().code != ErrorCode::invalid_argument;
+  return replies;
 }
 
 Status KeyWriter::send_building() {
   if (building_.empty()) return {};
-  TRY(const boost::json::array replies, *run_task(core_, client_.run_all(std::exchange(building_, {}))));
+  TRY(const boost::json::array replies, await_replies(client_.run_all(std::exchange(building_, {}))));
   // Of these commands only XCLAIM answers with an array, which is empty if the stream lacks the entry.
   counts_.dropped_pending +=
       static_cast<uint64_t>(std::ranges::count(replies, boost::json::value(boost::json::array())));
@@ -205,7 +239,7 @@ Status KeyWriter::send_finished() {
   if (finished_.empty()) return {};
   std::vector<KeysCommand> commands;
   for (Finished& key : finished_) std::ranges::move(key.commands, std::back_inserter(commands));
-  TRY(const boost::json::array replies, *run_task(core_, client_.run(std::move(commands))));
+  TRY(const boost::json::array replies, await_replies(client_.run(std::move(commands))));
   size_t answered = 0;
   for (const Finished& key : std::exchange(finished_, {})) {
     const boost::json::value& first = replies[answered];

@@ -35,6 +35,12 @@ class KeyWriter final : public rdb::Sink {
   /// Writes what has been gathered. Call it after the last key.
   Status flush();
 
+  /// Whether the latest error came because a node failed. That node's batch may or may not have run.
+  bool has_lost_node() const { return has_lost_node_; }
+  /// Prepares for reading the source again after a node failed, and deletes the unfinished drafts. If the source
+  /// repeats its keys in the same order, those that have been written are skipped.
+  Status rewind(bool is_same_source);
+
   const Counts& counts() const { return counts_; }
 
  private:
@@ -44,7 +50,11 @@ class KeyWriter final : public rdb::Sink {
     std::vector<KeysCommand> commands{};
   };
 
+  /// Counts an item of the source. False if it was dealt with before a rewind().
+  bool next_item() { return ++items_ > settled_items_; }
   bool is_wanted(const rdb::Key& key) const;
+  Status leave_out(const rdb::Key& key, const std::string& reason);
+  Status leave_out(const std::string& what);
   Bytes draft_name_for(BytesView name);
   Status queue_step();
   Status queue(KeysCommand command);
@@ -52,6 +62,7 @@ class KeyWriter final : public rdb::Sink {
   Status make_room(size_t cost);
   Status finish(Finished finished);
   Status abandon_key(const std::string& reason);
+  Result<boost::json::array> await_replies(Task<Result<boost::json::array>> call);
   Status send_building();
   Status send_finished();
 
@@ -61,6 +72,13 @@ class KeyWriter final : public rdb::Sink {
   Counts counts_;
   std::vector<uint32_t> tag_of_slot_;  // a number whose text hashes to the slot
   uint64_t drafts_ = 0;
+
+  uint64_t items_ = 0;  // keys and other items of the source, with the present one
+  /// As of the last flush() that succeeded.
+  uint64_t settled_items_ = 0;
+  Counts settled_counts_;
+  std::vector<Bytes> open_drafts_;  // may exist in the cluster
+  bool has_lost_node_ = false;
 
   std::optional<rdb::Key> key_;    // none while a key is skipped
   Bytes draft_;                    // empty until the key's first command is queued
