@@ -181,6 +181,36 @@ TEST(RedisLink, ATransactionOverTheLimitIsDiscarded) {
   EXPECT_THAT(client("exec"), StartsWith("-EXECABORT"));
 }
 
+TEST(RedisLink, ASubscriberThatTakesNoMessagesIsDroppedAndHoldsUpNoOther) {
+  Nodes nodes;
+  const uint32_t primary = nodes.primary();
+  TestClient &other = nodes.open(primary), &publisher = nodes.open(primary);
+  other("subscribe news");
+  // Each pattern gets its own copy of a message, so that few bytes go through the log.
+  std::vector<std::string> patterns;
+  for (size_t stars = 1; stars <= 40; ++stars) patterns.push_back("psubscribe " + std::string(stars, '*'));
+  nodes.open(primary).pipeline(patterns);
+  const std::string payload(1 << 20, 'x');
+  EXPECT_EQ(publisher("publish news " + payload), "41");
+  EXPECT_TRUE(other.next() == "[message news " + payload + "]");
+  EXPECT_TRUE(nodes.comes_to(publisher, "pubsub numpat", "0"));
+  EXPECT_EQ(publisher("publish news x"), "1");
+  EXPECT_EQ(other.next(), "[message news x]");
+}
+
+TEST(RedisLink, NamesOverTheLimitAreRejectedAndTheConnectionGoesOn) {
+  Nodes nodes;
+  TestClient& client = nodes.open(0);
+  const std::string longest(key_bytes_max, 'n');
+  EXPECT_THAT(client("subscribe news " + longest + "n"), HasSubstr("has at most"));
+  EXPECT_THAT(client("psubscribe " + std::string(1025, '*')), HasSubstr("has at most"));
+  EXPECT_THAT(client("watch " + longest + "n"), HasSubstr("has at most"));
+  std::string many_keys = "blpop";
+  for (int i = 0; i <= 1000; ++i) many_keys += fmt::format(" {}", i);
+  EXPECT_THAT(client(many_keys + " 0"), HasSubstr("a command that blocks has at most"));
+  EXPECT_EQ(client.pipeline({"publish news x", "multi", "incr " + longest, "exec"}), "0, OK, QUEUED, [1]");
+}
+
 TEST(RedisLink, LargeRequestsTakeTurnsWhileMemoryIsUsedUpAndSmallOnesGoOn) {
   Nodes nodes({.memory_bytes = 1});
   TestClient &stalled = nodes.open(0), &waiting = nodes.open(0);
