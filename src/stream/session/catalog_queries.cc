@@ -6,7 +6,7 @@ namespace {
 
 constexpr size_t catalog_query_bytes_max = 64 << 10;
 
-/// Texts are compared with single spaces, and without "pg_catalog.".
+/// Texts are compared with single spaces, and without comments and "pg_catalog.".
 struct Translation {
   /// Only a text's beginning identifies it, so that a user's statement may quote any of these queries.
   std::string_view begins;
@@ -130,6 +130,8 @@ std::string normalized(std::string_view text) {
     if (c == '\'') is_quoted = !is_quoted;
     if (!is_quoted && c == schema[0] && text.substr(i).starts_with(schema))
       i += schema.size() - 1;
+    else if (!is_quoted && text.substr(i).starts_with("--"))
+      i = std::min(text.find('\n', i), text.size()) - 1;
     else if (is_quoted || (c != ' ' && c != '\n' && c != '\t'))
       result += c;
     else if (!result.empty() && result.back() != ' ')

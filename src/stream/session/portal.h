@@ -33,6 +33,8 @@ struct Portal {
   std::shared_ptr<const Script> script;
   std::shared_ptr<const Binding> binding;
   std::optional<Columns> columns;  // none if it yields no rows
+  /// The client may know the columns' types, so binding again must not change them.
+  bool is_described = false;
   /// By column; the session does not read it.
   std::vector<bool> is_binary;
   /// A cursor that was declared outside a transaction block lasts until it is closed.

@@ -140,7 +140,7 @@ Task<SqlResult<std::shared_ptr<const Binding>>> Session::bind(const Script& scri
 Task<SqlStatus> Session::bind_portal(Portal& portal, std::shared_ptr<const Syntax> syntax, Parameters parameters) {
   CO_TRY(portal.binding, co_await bind(*portal.script, std::move(syntax), std::move(parameters)));
   std::optional<Columns> columns = columns_of(portal.binding->statement);
-  CO_TRY_STATUS(check_same_types(portal.columns, columns));
+  if (portal.is_described) CO_TRY_STATUS(check_same_types(portal.columns, columns));
   portal.columns = std::move(columns);
   co_return hold(portal.held, sizeof(Portal) + portal.binding->bytes + memory_of_columns(portal.columns));
 }
@@ -198,6 +198,7 @@ Task<SqlStatus> Session::open_portal(std::string name, std::shared_ptr<const Pre
   auto portal = std::make_shared<Portal>(context_);
   portal->script = prepared->script;
   portal->columns = prepared->columns;
+  portal->is_described = true;
   Parameters parameters = prepared->parameters;
   parameters.values = std::move(values);
   CO_TRY_STATUS(co_await bind_portal(*portal, prepared->script->statements[0], std::move(parameters)));
