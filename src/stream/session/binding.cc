@@ -110,11 +110,12 @@ Task<SqlResult<std::shared_ptr<const Binding>>> bind_statement(Context& context,
   binding.bytes = binding.parameters.values ? memory_of(*binding.parameters.values) : 0;
   binding.is_costly = script.is_costly || binding.bytes > small_input_bytes_max;
   auto bound = std::make_shared<Binding>(binding);
+  const std::shared_ptr<const Relations> known = context.database.relations();
   SqlStatus status = co_await bind_once(context, bound);
   if (!status) {
-    const std::string& state = status.error().state;
-    if (state == sqlstate::undefined_table || state == sqlstate::undefined_column) {
-      CO_TRY_STATUS(co_await context.database.sync());
+    const SqlStatus synced = co_await context.database.sync();
+    if (!synced && status.error().state == sqlstate::undefined_table) co_return std::unexpected(synced.error());
+    if (context.database.relations() != known) {
       bound = std::make_shared<Binding>(std::move(binding));
       status = co_await bind_once(context, bound);
     }

@@ -35,7 +35,7 @@ struct Binding {
   bool is_costly = false;
 };
 
-/// Fills in the statement. If a name is unknown, it brings the node's relations up to date and binds once more.
+/// Fills in the statement. After an error it brings the node's relations up to date, and binds again if they changed.
 Task<SqlResult<std::shared_ptr<const Binding>>> bind_statement(Context& context, const Script& script, Binding binding);
 
 }  // namespace asterism::stream::session

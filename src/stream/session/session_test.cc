@@ -220,6 +220,8 @@ TEST_F(Sessions, RelationsThatAreOutOfDateAreFetched) {
     run(write);
     EXPECT_EQ(table(), "5");
   }
+  run("DROP TABLE t; CREATE TABLE t (k text, n int)");
+  EXPECT_EQ(run("INSERT INTO t VALUES ('a', 1)"), "INSERT 0 1");
   run("CREATE VIEW v AS SELECT 1");
   EXPECT_EQ(run("SELECT * FROM v"), "1");
   run("DROP VIEW v");

@@ -86,6 +86,8 @@ Task<SqlStatus> Session::write_alone(Portal& portal, const statement::Write& wri
     const bool was_buffered = status.has_value();
     if (was_buffered) status = co_await write_changes();
     transaction().changes.clear();
+    // The error may be that of a table that was dropped and created again.
+    if (!was_buffered) CO_TRY_STATUS(co_await check_current({write.table}));
     if (status || context_.executor.now() >= deadline) co_return status;
     if (was_buffered && status.error().state == sqlstate::unique_violation && unique_retries_left > 0)
       --unique_retries_left;
