@@ -286,6 +286,12 @@ add_test(NAME extra.old_tables CONFIGURATIONS extra
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.old_tables PROPERTIES TIMEOUT 900 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism" SKIP_REGULAR_EXPRESSION "[0-9] skipped")
+# Runs where ASTERISM_SQLLOGICTEST names the folder `test` of sqllogictest.
+add_test(NAME extra.sqllogictest CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/extra/test_sqllogictest.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(extra.sqllogictest PROPERTIES TIMEOUT 3600 LABELS extra RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism" SKIP_REGULAR_EXPRESSION "[0-9] skipped")
 add_test(NAME extra.mappers CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_mappers.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
