@@ -41,7 +41,15 @@ python_test(queues.faults 200 queues tests/queues/test_queue_faults.py -m "not l
 python_test(keys.clients 200 keys tests/keys --ignore tests/keys/test_redis_faults.py --ignore tests/keys/test_zookeeper.py)
 python_test(keys.faults 200 keys tests/keys/test_redis_faults.py -m "not long")
 python_test(keys.zookeeper 120 keys tests/keys/test_zookeeper.py)
-python_test(streams.clients 200 streams tests/streams/test_clients.py)
+python_test(streams.clients 120 streams tests/streams --ignore tests/streams/test_stream_faults.py
+            --ignore tests/streams/test_random_sql.py)
+python_test(streams.random 90 streams tests/streams/test_random_sql.py)
+python_test(streams.faults 120 streams tests/streams/test_stream_faults.py -m "not long")
+add_test(NAME long.streams CONFIGURATIONS long
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider -m long tests/streams
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(long.streams PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 python_test(ledger.clients 420 ledger tests/ledger/test_ethereum.py)
 python_test(ledger.mined 150 ledger tests/ledger/test_mined_chain.py)
 python_test(ledger.faults 120 ledger tests/ledger/test_chain_faults.py tests/ledger/test_proof.py

@@ -1,0 +1,246 @@
+"""Views over topics, files and tables on three nodes: their sources, their outputs, and their ways out of failures."""
+
+import collections
+import datetime
+import json
+
+import confluent_kafka.admin
+import psycopg
+import pytest
+
+from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
+from emergency import must
+from kafka_clients import bootstrap
+from views import Sql, consume, produce, producer
+
+JUNE = datetime.datetime(2026, 6, 1)
+
+
+@pytest.fixture
+def sql(cluster):
+    with Sql(cluster) as connection:
+        yield connection
+
+
+def put(cluster, tmp_path, path, content):
+    (tmp_path / "upload").write_bytes(content)
+    must(cluster, "fs", "put", "-f", tmp_path / "upload", path)
+
+
+def test_a_view_replays_its_topic_and_follows_it_on_every_node(cluster, sql):
+    must(cluster, "topic", "create", "claps", "--partitions", 3)
+    produce(cluster, "claps", ({"post": f"p{i % 3}", "at": f"2026-06-0{1 + i % 2} 10:00", "n": i} for i in range(6)))
+    sql("CREATE TABLE claps (post text, at timestamp, n int) WITH (topic = 'claps')")
+    sql("CREATE MATERIALIZED VIEW by_day AS SELECT post, date_trunc('day', at) AS day, sum(n) AS claps FROM claps GROUP BY 1, 2")
+    with Sql(cluster, 2) as other:
+        assert other("SELECT * FROM by_day ORDER BY claps DESC LIMIT 1") == [("p2", JUNE.replace(day=2), 5)]
+        produce(cluster, "claps", [{"post": "p0", "at": "2026-06-01T23:00:00", "n": 100}])
+        wait_until(lambda: other("SELECT claps FROM by_day WHERE post = 'p0' AND day = %s", JUNE) == [(100,)], 10, "the record")
+    assert sql("SELECT count(*), max(_partition) < 3 FROM claps") == [(7, True)]
+    assert sql.status("by_day", "state, rows, records, lag") == ("running", 6, 7, 0)
+
+    admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": bootstrap(cluster)})
+    admin.create_partitions([confluent_kafka.admin.NewPartitions("claps", 5)])["claps"].result(20)
+    produce(cluster, "claps", [{"post": "new", "n": 1}], partition=4)
+    assert sql.current("by_day")[0] == ("new", None, 1)
+
+
+def test_bad_records_and_failing_rows_are_kept_as_errors(cluster, sql):
+    sql("CREATE TABLE mixed (n int) WITH (topic = 'mixed')")
+    sql("CREATE MATERIALIZED VIEW shares AS SELECT 60 / n AS share FROM mixed")
+    produce(cluster, "mixed", [{"n": 2}, b"\xff{", {"n": "many"}, {"n": 0}, None, {"n": 3}], partition=0)
+    assert sql.current("shares") == [(20,), (30,)] and "because of errors: 4" in sql.notices[0]
+    errors = sql("SELECT * FROM errors(shares)")
+    assert ("22012", "division by zero") in [error[:2] for error in errors]
+    assert any("offset 2" in message and record == '{"n": "many"}' for _, message, record in errors)
+    assert sql("SELECT sum(n) FROM mixed") == [(5,)] and "left out: 3" in sql.notices[0]
+    assert sql("SELECT count(*) FROM errors(mixed)") == [(3,)]
+
+
+def test_upserts_replace_and_tombstones_delete(cluster, sql):
+    sql("CREATE TABLE users (id text, city text) WITH (topic = 'users', upsert = true)")
+    sql("CREATE MATERIALIZED VIEW cities AS SELECT city, count(*) FROM users GROUP BY 1")
+    moves = [("ada", "Rome"), ("bob", "Rome"), ("ada", "Oslo"), ("eve", "Bern")]
+    produce(cluster, "users", [{"id": name, "city": city} for name, city in moves], key=lambda user: user["id"])
+    assert sql.current("cities") == [("Bern", 1), ("Oslo", 1), ("Rome", 1)]
+    produce(cluster, "users", [None], key=lambda _: "bob")
+    assert sql.current("cities") == [("Bern", 1), ("Oslo", 1)]
+    assert sql("SELECT _key, city FROM users ORDER BY 1") == [("ada", "Oslo"), ("eve", "Bern")]
+
+
+def test_windows_leave_out_and_count_late_rows(cluster, sql):
+    sql("CREATE TABLE taps (at timestamp) WITH (topic = 'taps', event_time = 'at', lateness = '5 s')")
+    sql("CREATE MATERIALIZED VIEW tumbling AS SELECT extract(second FROM window_start)::int AS start, count(*) "
+        "FROM tumble(taps, at, interval '10 s') GROUP BY 1")
+    sql("CREATE MATERIALIZED VIEW hopping AS SELECT extract(second FROM window_end)::int AS until, count(*) "
+        "FROM hop(taps, at, interval '10 s', interval '20 s') GROUP BY 1")
+    produce(cluster, "taps", [{"at": f"2020-01-01 00:00:{second:02}"} for second in (1, 12, 8, 3, 21)], partition=0)
+    assert sql.current("tumbling") == [(0, 2), (10, 1), (20, 1)]
+    assert sql.current("hopping") == [(10, 2), (20, 3), (30, 2), (40, 1)]
+    assert sql.status("tumbling", "late_rows") == (1,) and sql("SELECT count(*) FROM taps") == [(4,)]
+
+
+def test_a_view_unites_the_output_of_a_job_with_a_topic(cluster, sql, tmp_path):
+    def run_job(lines):
+        put(cluster, tmp_path, "/old.csv", lines)
+        command("fs", "rm", "-r", "/sums", "--data", cluster.data)
+        must(cluster, "job", "run", "sum", "-key", 1, "-value", 2, "-separator", ",", "-input", "/old.csv", "-output", "/sums")
+
+    run_job(b"a,1\nb,2\na,3\n")
+    sql("CREATE TABLE batch (post text, n bigint) WITH (file = '/sums', format = 'tsv')")
+    sql("CREATE TABLE recent (post text, n bigint) WITH (topic = 'recent')")
+    sql("CREATE MATERIALIZED VIEW lambda AS SELECT post, sum(n)::int FROM (TABLE batch UNION ALL TABLE recent) a GROUP BY 1")
+    sql("CREATE MATERIALIZED VIEW most AS SELECT max(sum) FROM lambda")
+    produce(cluster, "recent", [{"post": "b", "n": 10}])
+    assert sql.current("lambda") == [("a", 4), ("b", 12)]
+    run_job(b"a,50\n")
+    assert sql("SELECT * FROM batch") == [("a", 50)] and sql("SELECT * FROM most") == [(12,)]
+    assert sql.current("most") == [(50,)] and sql.current("lambda") == [("a", 50), ("b", 10)]
+
+
+def test_files_are_read_as_people_save_them(cluster, sql, tmp_path):
+    lines = "".join(f'{i};"two\r\nlines ""{i}""";x\r\n' for i in range(30_000))
+    put(cluster, tmp_path, "/sheet.csv", f"\ufeffID; Note;unused\r\n{lines}\r\n7;;\r\nseven;;\r\n8".encode())
+    with pytest.raises(psycopg.errors.InvalidParameterValue, match="does not name the column note; check"):
+        sql("CREATE TABLE sheet (note text, id int) WITH (file = '/sheet.csv')")
+    sql("CREATE TABLE sheet (note text, id int) WITH (file = '/sheet.csv', delimiter = ';')")
+    sql("CREATE MATERIALIZED VIEW notes AS SELECT count(*), count(note) AS notes, max(note) FROM sheet")
+    assert sql("TABLE notes") == sql("SELECT count(*), count(note), max(note) FROM sheet") == [(30_001, 30_000, 'two\r\nlines "9999"')]
+    assert sql("SELECT count(*) FROM errors(notes)") == [(2,)]
+    put(cluster, tmp_path, "/events.jsonl", b'{"n": 1}\r\n\n{"n": 2}')
+    sql("CREATE TABLE events (n int) WITH (file = '/events.jsonl')")
+    assert sql("SELECT * FROM events") == [(1,), (2,)]
+
+
+def test_changes_go_to_topics_and_tables(cluster, sql):
+    must(cluster, "topic", "create", "totals", "--partitions", 2)
+    must(cluster, "cql", "-e", "CREATE KEYSPACE out WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};"
+         "CREATE TABLE out.totals (item text, day timestamp, total bigint, PRIMARY KEY (item, day))")
+    sql("CREATE TABLE sales (item text, day timestamp, n int)")
+    query = "SELECT item, day, sum(n) AS total FROM sales GROUP BY 1, 2"
+    outputs = {"keyed": "topic = 'totals', key = 'item, day'", "diffs": "topic = 'diffs'",
+               "in_table": "cql_table = 'out.totals', key = 'item, day'"}
+    for name, options in outputs.items():
+        sql(f"CREATE MATERIALIZED VIEW {name} WITH ({options}) AS {query}")
+    with pytest.raises(psycopg.errors.InvalidParameterValue, match="must exist"):
+        sql(f"CREATE MATERIALIZED VIEW lost WITH (cql_table = 'out.absent', key = 'item') AS {query}")
+    sql("INSERT INTO sales VALUES ('tea', %s, 1), ('it''s', %s, 2)", JUNE, JUNE)
+    sql("UPDATE sales SET n = 5 WHERE item = 'tea'")
+    sql("DELETE FROM sales WHERE n = 2")
+    assert [sql.current(name) for name in outputs] == [[("tea", JUNE, 5)]] * 3
+
+    by_item = collections.defaultdict(list)
+    for key, value in consume(cluster, "totals"):
+        by_item[key["item"]].append(value and value["total"])
+    assert by_item == {"tea": [1, 5], "it's": [2, None]}
+    assert sorted((row["total"], row["_diff"]) for _, row in consume(cluster, "diffs")) == [(1, -1), (1, 1), (2, -1), (2, 1), (5, 1)]
+    shown = must(cluster, "cql", "--json", "-e", "SELECT item, total FROM out.totals")
+    assert [json.loads(line) for line in shown.splitlines()] == [{"item": "tea", "total": 5}]
+
+
+def test_a_feed_has_the_rows_and_then_each_step(cluster, sql):
+    sql("CREATE TABLE votes (n int)")
+    sql("CREATE MATERIALIZED VIEW tally AS SELECT count(*) FROM votes")
+    with Sql(cluster, 1) as reader:
+        feed = reader.connection.cursor().stream("SELECT step, diff, count FROM changes(tally)")
+        first = next(feed)
+        sql("INSERT INTO votes VALUES (1), (1)")
+        second, third = sorted([next(feed), next(feed)])
+        assert [first[1:], second[1:], third[1:]] == [(1, 0), (-1, 0), (1, 2)] and first[0] < second[0] == third[0]
+        sql("DROP TABLE votes CASCADE")
+        with pytest.raises(psycopg.errors.SerializationFailure, match="dropped"):
+            next(feed)
+
+
+def test_independent_views_spread_and_can_be_joined(cluster, sql):
+    for number in range(6):
+        sql(f"CREATE TABLE in{number} (n int) WITH (topic = 'in{number}')")
+        sql(f"CREATE MATERIALIZED VIEW sum{number} AS SELECT sum(n) FROM in{number}")
+        produce(cluster, f"in{number}", [{"n": number}])
+    places = sql("SELECT flow, node FROM asterism_views WHERE name LIKE 'sum_'")
+    assert len({flow for flow, _ in places}) == 6 and len({node for _, node in places}) > 1
+    sql("CREATE MATERIALIZED VIEW product AS SELECT a.sum * b.sum AS n FROM sum2 a, sum5 b")
+    produce(cluster, "in5", [{"n": 1}])
+    assert sql.current("product") == [(12,)]
+
+
+def test_a_view_that_has_missed_records_says_so_and_can_be_filled_again(cluster, sql):
+    sql("CREATE TABLE doomed (n int) WITH (topic = 'doomed')")
+    sql("CREATE MATERIALIZED VIEW counted AS SELECT count(*) FROM doomed")
+    sql("CREATE MATERIALIZED VIEW doubled AS SELECT 2 * count AS n FROM counted")
+    produce(cluster, "doomed", [{"n": 1}] * 3)
+    assert sql.current("doubled") == [(6,)]
+    must(cluster, "topic", "delete", "doomed")
+    wait_until(lambda: sql.status("doubled", "state") == ("failed",), 10, "the views to fail")
+    assert sql("TABLE counted") == [(3,)] and "topic doomed was deleted" in sql.notices[0]
+    produce(cluster, "doomed", [{"n": 1}])
+    assert sql.current("doubled") == [(2,)] and not sql.notices
+
+
+def test_one_row_that_joins_many_is_read_whole_or_not_at_all(cluster, sql):
+    sql("CREATE TABLE many (k int, pad text); CREATE TABLE one (k int)")
+    sql("INSERT INTO many SELECT 1, n || repeat('x', 200) FROM generate_series(1, 50000) n")
+    sql("CREATE MATERIALIZED VIEW joined AS SELECT pad FROM many JOIN one USING (k)")
+    with Sql(cluster, 1) as writer:
+        writer.connection.pgconn.send_query(b"INSERT INTO one VALUES (1)")
+        seen = set()
+        wait_until(lambda: seen.update(sql("SELECT count(*) FROM joined")[0]) or 50_000 in seen, 60, "the rows")
+    assert seen <= {0, 50_000}
+    sql("DROP TABLE many, one CASCADE")
+
+
+def test_records_of_open_and_aborted_transactions_do_not_count(cluster, sql):
+    sql("CREATE TABLE pending (n int) WITH (topic = 'pending')")
+    sql("CREATE MATERIALIZED VIEW settled AS SELECT n FROM pending")
+    client = producer(cluster, **{"transactional.id": "views"})
+    client.init_transactions(30)
+    for n, end in (1, client.abort_transaction), (2, client.commit_transaction):
+        client.begin_transaction()
+        client.produce("pending", json.dumps({"n": n}))
+        assert client.flush(20) == 0 and sql.current("settled") == []
+        end(30)
+    wait_until(lambda: sql("TABLE settled") == [(2,)], 10, "the committed record")
+
+
+def test_a_backup_has_the_views_with_what_their_topics_have_deleted(tmp_path):
+    with Cluster(tmp_path / "first", 1, OTHER_PORT_OFFSET) as first, Sql(first) as sql:
+        sql("CREATE TABLE log (n int) WITH (topic = 'log'); CREATE TABLE rates (n int PRIMARY KEY, rate numeric DEFAULT 1.50)")
+        sql("INSERT INTO rates VALUES (1)")
+        sql("CREATE MATERIALIZED VIEW paid WITH (topic = 'paid') AS SELECT sum(rate)::text FROM log JOIN rates USING (n)")
+        produce(first, "log", [{"n": 1}] * 2)
+        assert sql.current("paid") == [("3.00",)]
+        must(first, "backup", tmp_path / "saved")
+    with Cluster(tmp_path / "second", 3, OTHER_PORT_OFFSET) as second, Sql(second) as sql:
+        must(second, "restore", tmp_path / "saved")
+        produce(second, "log", [{"n": 1}])
+        assert sql.current("paid") == [("4.50",)] and sql.status("paid", "records") == (3,)
+        assert consume(second, "paid")[-1][1]["sum"] in ("3.00", "4.50") and sql.status("paid", "unsent_records") == (0,)
+        assert "already has" in command("restore", tmp_path / "saved", "--data", second.data).stderr
+        sql("CREATE TABLE later (n int)")
+        must(second, "restore", tmp_path / "saved", "--replace")
+        assert sql.current("paid") == [("3.00",)] and sql("SELECT name FROM asterism_views") == [("paid",), ("rates",)]
+        must(second, "verify")
+
+
+def test_relations_and_topics_are_guarded_by_roles(tmp_path):
+    (tmp_path / "password").write_text("lovelace-1815")
+    with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET, authentication=True, admin_password_file=tmp_path / "password") as locked:
+        def grant(text):
+            must(locked, "cql", "-e", text, "--user", "admin", "--password-file", tmp_path / "password")
+
+        def is_denied(text):
+            with pytest.raises(psycopg.errors.InsufficientPrivilege):
+                ada(text)
+            return True
+
+        grant("CREATE ROLE ada WITH PASSWORD = 'analytical' AND LOGIN = true")
+        with Sql(locked, user="admin", password="lovelace-1815") as admin, Sql(locked, user="ada", password="analytical") as ada:
+            admin("CREATE TABLE wages (n int) WITH (topic = 'wages'); CREATE TABLE notes (n int)")
+            admin("CREATE MATERIALIZED VIEW total AS SELECT count(*) FROM wages")
+            assert all(map(is_denied, ["TABLE total", "TABLE wages", "SELECT * FROM changes(total)", "SELECT * FROM errors(total)",
+                                       "INSERT INTO notes VALUES (1)", "DROP TABLE notes", "CREATE TABLE own (n int)"]))
+            grant("GRANT SELECT ON RELATION total TO ada; GRANT CREATE ON ALL RELATIONS TO ada")
+            assert ada("TABLE total") == [(0,)] and ada("SELECT name FROM asterism_views") == [("total",)]
+            assert all(map(is_denied, ["CREATE VIEW spy AS TABLE wages", "CREATE TABLE spy (n int) WITH (topic = 'wages')",
+                                       "CREATE MATERIALIZED VIEW spy WITH (topic = 'wages') AS TABLE total"]))
+            ada("CREATE MATERIALIZED VIEW own AS TABLE total; DROP MATERIALIZED VIEW own")
