@@ -138,7 +138,7 @@ class FloatSum final : public Accumulator {
     TRY(count_, count_after(count_, arguments));
     for (const WeightedValue& argument : arguments) {
       const double number = std::get<double>(*argument.value);
-      if (!std::isfinite(number)) {
+      if (!std::isfinite(number) || (number == 0 && std::signbit(number))) {
         int64_t& count = count_of_special(number);
         TRY(count, add_weights(count, argument.weight));
         continue;
@@ -147,7 +147,7 @@ class FloatSum final : public Accumulator {
       sum_.add(exact, argument.weight);
       if (needs_squares(kind_)) squares_.add(exact * exact, argument.weight);
     }
-    TRY_STATUS(change_count(std::min({nans_, infinities_, negative_infinities_}), 0));
+    TRY_STATUS(change_count(std::min({nans_, infinities_, negative_infinities_, negative_zeros_}), 0));
     return {};
   }
 
@@ -159,6 +159,7 @@ class FloatSum final : public Accumulator {
         return Limits::quiet_NaN();
       return infinities_ > 0 ? Limits::infinity() : -Limits::infinity();
     }
+    if (kind_ == SumKind::sum && negative_zeros_ == count_) return -0.0;
     const double number = finite_result();
     if (std::isinf(number)) return sql_error(sqlstate::numeric_value_out_of_range, "value out of range: overflow");
     return number;
@@ -168,8 +169,10 @@ class FloatSum final : public Accumulator {
     out.varint(count_);
     sum_.write(out);
     if (needs_squares(kind_)) squares_.write(out);
-    out.u8(has_specials() ? 1 : 0);
-    if (!has_specials()) return;
+    const bool has_counts = has_specials() || negative_zeros_ > 0;
+    out.u8(has_counts ? 1 : 0);
+    if (!has_counts) return;
+    out.varint(negative_zeros_);
     out.varint(nans_);
     out.varint(infinities_);
     out.varint(negative_infinities_);
@@ -180,6 +183,7 @@ class FloatSum final : public Accumulator {
     sum_.read(in);
     if (needs_squares(kind_)) squares_.read(in);
     const bool has_counts = in.u8() != 0;
+    negative_zeros_ = has_counts ? read_count(in) : 0;
     nans_ = has_counts ? read_count(in) : 0;
     infinities_ = has_counts ? read_count(in) : 0;
     negative_infinities_ = has_counts ? read_count(in) : 0;
@@ -190,6 +194,7 @@ class FloatSum final : public Accumulator {
 
   int64_t& count_of_special(double number) {
     if (std::isnan(number)) return nans_;
+    if (number == 0) return negative_zeros_;
     return number > 0 ? infinities_ : negative_infinities_;
   }
 
@@ -209,7 +214,7 @@ class FloatSum final : public Accumulator {
   SumKind kind_;
   Type type_;
   int64_t count_ = 0;  // with those that are not finite
-  int64_t nans_ = 0, infinities_ = 0, negative_infinities_ = 0;
+  int64_t nans_ = 0, infinities_ = 0, negative_infinities_ = 0, negative_zeros_ = 0;
   BinaryFraction sum_, squares_;
 };
 
