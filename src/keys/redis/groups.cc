@@ -35,14 +35,14 @@ Task<Result<Bytes>> KeyGroups::propose(uint32_t group, const proto::Entry& entry
 
 Task<Result<proto::Outcome>> KeyGroups::write(uint32_t group, proto::Calls& calls) {
   constexpr Duration room_poll = 5ms;
-  Result<Bytes> bytes = fail(ErrorCode::overloaded, "too many commands wait on this node");
-  for (const Instant until = deadline(); context_.executor.now() < until; co_await sleep_for(room_poll)) {
+  Result<Bytes> bytes;
+  for (const Instant until = deadline();; co_await sleep_for(room_poll)) {
     proto::Entry entry;
     entry.mutable_calls()->Swap(&calls);
     Task<Result<Bytes>> proposal = propose(group, entry);
     entry.mutable_calls()->Swap(&calls);
     bytes = co_await std::move(proposal);
-    if (bytes || bytes.error().code != ErrorCode::overloaded) break;
+    if (bytes || bytes.error().code != ErrorCode::overloaded || context_.executor.now() >= until) break;
   }
   CO_TRY_STATUS(bytes);
   proto::Outcome outcome;
