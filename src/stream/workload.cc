@@ -11,8 +11,9 @@ namespace {
 
 constexpr Duration statement_patience = 20s;
 constexpr int attempts_max = 40;
-/// So many rows of `wide` are scanned in several steps, and changed by a step of several parts.
-constexpr int wide_rows = 24, wide_row_bytes = 100'000;
+/// With the simulator's short records of the write-ahead log, so many rows of `wide` are scanned in several steps, and
+/// changed by a step of several parts.
+constexpr int wide_rows = 24, wide_row_bytes = 3000;
 
 /// Each can be repeated.
 constexpr const char* definitions[] = {
@@ -33,10 +34,10 @@ constexpr const char* definitions[] = {
 
 class Transfers final : public simulation::Workload {
  public:
-  Transfers(simulation::ClientView& cluster, simulation::Verdict& verdict, Random& plan)
-      : Workload(cluster, verdict, 1100), has_wide_rows_(plan.chance(0.4)) {}
+  Transfers(simulation::ClientView& cluster, simulation::Verdict& verdict, Random&)
+      : Workload(cluster, verdict, 1100) {}
 
-  std::string describe() const override { return has_wide_rows_ ? "SQL views, with large steps" : "SQL views"; }
+  std::string describe() const override { return "SQL views"; }
 
   Task<void> set_up() override {
     Link link;
@@ -45,14 +46,14 @@ class Transfers final : public simulation::Workload {
         link,
         fmt::format(
             "INSERT INTO wide SELECT id, 0, repeat('x', {}) FROM generate_series(1, {}) id ON CONFLICT DO NOTHING",
-            has_wide_rows_ ? wide_row_bytes : 1, wide_rows));
+            wide_row_bytes, wide_rows));
   }
 
   void start() override {
     for (size_t client = 0; client < 3; ++client) add_client(client, repeat(client, &Transfers::transfer, 40ms));
     add_client(0, repeat(0, &Transfers::read_totals, 60ms));
-    add_client(1, repeat(1, &Transfers::change_wide, has_wide_rows_ ? 30ms : 100ms));
-    add_client(2, repeat(2, &Transfers::read_narrow, has_wide_rows_ ? 10ms : 100ms));
+    add_client(1, repeat(1, &Transfers::change_wide, 30ms));
+    add_client(2, repeat(2, &Transfers::read_narrow, 50ms));
     add_client(2, repeat(2, &Transfers::create_and_drop, 1500ms));
   }
 
@@ -157,9 +158,9 @@ class Transfers final : public simulation::Workload {
 
   /// The keys of `wide` lie between those of `narrow` and of its view, so a large step has these in different parts.
   Task<void> change_wide(Link& link) {
-    if (random_.chance(0.03) && large_steps_++ < 3)
+    if (random_.chance(0.03))
       co_await run(link, "UPDATE wide SET n = n + 1; INSERT INTO narrow VALUES (1)");
-    else if (is_filling_ || !has_wide_rows_)
+    else if (is_filling_)
       co_await run(link, fmt::format("UPDATE wide SET n = n + 1 WHERE id = {}", wide_rows / 2));
   }
 
@@ -183,8 +184,7 @@ class Transfers final : public simulation::Workload {
     co_await run(link, "DROP MATERIALIZED VIEW IF EXISTS " + name);
   }
 
-  const bool has_wide_rows_;
-  int next_id_ = 0, large_steps_ = 0;
+  int next_id_ = 0;
   bool is_filling_ = false;  // a view of `wide`
   std::set<int> acknowledged_, refused_;
   std::string latest_error_;

@@ -12,10 +12,7 @@ inline constexpr size_t write_bytes_max = 48 << 20, row_bytes_max = 2 << 20;
 inline constexpr size_t wave_rows_max = 2048;
 /// For each view.
 inline constexpr StepLimits wave_limits{.bytes_max = 384 << 20, .work_max = 20'000'000};
-/// Behind this many bytes of changes, by StepState::bytes(), filling starts no further wave in a step; behind twice as
-/// many, nothing does. Replicas apply a step at once, on their core.
-inline constexpr size_t step_bytes_wanted = 1 << 20;
-/// A larger step is committed in parts of this size.
+/// A larger step is committed in parts of this size, since replicas apply each on their core.
 inline constexpr size_t step_part_bytes = 2 << 20;
 /// Of a page of rows, of a feed, and of an outbox.
 inline constexpr size_t page_bytes = 256 << 10;

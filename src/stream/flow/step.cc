@@ -15,7 +15,7 @@ SqlResult<StepResult> try_step(const StepOrder& order, const std::optional<SqlEr
     TRY(result.outcomes, take_writes(order, refusal, state));
   }
   TRY(result.published, state.finish(order.now));
-  result.parts = state.overlay.parts(step_part_bytes);
+  result.parts = state.overlay.parts(order.part_bytes);
   return result;
 }
 

@@ -49,6 +49,11 @@ struct StepOrder {
   bool lacks_disk = false;
   /// Rows in one wave: fewer after a wave has passed a limit.
   size_t wave_rows = wave_rows_max;
+  size_t part_bytes = step_part_bytes;
+
+  /// Behind so many bytes of changes, by StepState::bytes(), filling starts no further wave; and live records have as
+  /// many again.
+  size_t bytes_wanted() const { return part_bytes / 2; }
 };
 
 struct StepResult {

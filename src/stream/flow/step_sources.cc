@@ -49,8 +49,8 @@ class SourceStep {
     TRY_STATUS(state_.pass({}));
     add_partitions();
     if (news_.file) TRY_STATUS(read_file_page(*news_.file));
-    if (news_.behind) TRY_STATUS(read_topic_page(*news_.behind, step_bytes_wanted));
-    const size_t live_bytes_wanted = state_.bytes() + step_bytes_wanted;
+    if (news_.behind) TRY_STATUS(read_topic_page(*news_.behind, order_.bytes_wanted()));
+    const size_t live_bytes_wanted = state_.bytes() + order_.bytes_wanted();
     for (const SourceNews::TopicPage& page : news_.live) {
       TRY_STATUS(read_topic_page(page, live_bytes_wanted));
       if (!has_room(live_bytes_wanted)) break;
@@ -92,7 +92,7 @@ class SourceStep {
     if (!are_started && !scans_table) return {};
     do {
       TRY_STATUS(scan_wave(reader));
-    } while (!reader.progress().is_read() && has_room(step_bytes_wanted) && scanned_bytes_ < step_bytes_wanted);
+    } while (!reader.progress().is_read() && has_room(order_.bytes_wanted()) && scanned_bytes_ < order_.bytes_wanted());
     return {};
   }
 
@@ -103,7 +103,7 @@ class SourceStep {
     std::optional<Bytes> next;
     const auto take = [&](BytesView key, BytesView value) {
       key.remove_prefix(prefix.size());
-      if (rows.size() == order_.wave_rows || (!rows.empty() && scanned_bytes_ >= step_bytes_wanted)) {
+      if (rows.size() == order_.wave_rows || (!rows.empty() && scanned_bytes_ >= order_.bytes_wanted())) {
         next = key;
         return false;
       }
@@ -171,7 +171,7 @@ class SourceStep {
       progress.set_file_offset(ends_file ? 0 : rest.empty() ? file.page.next : rest.front().offset);
       progress.set_is_read(ends_file && file.is_last_file);
       TRY_STATUS(pass_records(source, decoder, file.page, wave, readers));
-    } while (!rest.empty() && has_room(step_bytes_wanted));
+    } while (!rest.empty() && has_room(order_.bytes_wanted()));
     return {};
   }
 
@@ -250,7 +250,7 @@ class SourceStep {
     for (const auto& [store, progress] : order_.progress) {
       if (!state_.schema.is_dropped(store)) continue;
       std::vector<OrderedMap::Change> removals;
-      const auto is_full = [&] { return keys >= keys_max || bytes >= step_bytes_wanted; };
+      const auto is_full = [&] { return keys >= keys_max || bytes >= order_.bytes_wanted(); };
       const Bytes data = layout::data(store);
       TRY_STATUS(state_.overlay.scan(std::max(data, progress.cleared_to()), layout::end_of(data),
                                      [&](BytesView key, BytesView) {

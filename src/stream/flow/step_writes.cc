@@ -128,7 +128,7 @@ SqlResult<std::vector<SqlStatus>> take_writes(const StepOrder& order, const std:
   for (const auto& write : order.writes) {
     TRY(SqlStatus outcome, take_once(*write, refusal, order, state));
     outcomes.push_back(std::move(outcome));
-    if (state.bytes() >= 2 * step_bytes_wanted) break;
+    if (state.bytes() >= order.part_bytes) break;
   }
   return outcomes;
 }

@@ -116,6 +116,7 @@ Task<SqlStatus> FlowRunner::take_step(bool takes_writes) {
     if (!is_unchanged() || !has_source_work(order)) co_return SqlStatus();
   }
   order.now = context.clock.wall_now();
+  order.part_bytes = std::min<size_t>(step_part_bytes, context.member.options.wal.max_record_bytes / 8);
   proto::Command::Step step;
   step.set_base_version(order.version);
   step.set_catalog_version(order.schema->version);
