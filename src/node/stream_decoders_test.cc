@@ -24,6 +24,7 @@
 #include "node/test_cut_stream.h"
 #include "runtime/io.h"
 #include "runtime/sim/seeded_random.h"
+#include "stream/postgres/messages.h"
 #include "swarm/peer/link.h"
 
 namespace asterism::stream_decoders_test {
@@ -571,6 +572,30 @@ Protocol zookeeper_requests() {
   return zookeeper;
 }
 
+Task<Status> decode_postgres(std::unique_ptr<Stream> stream, DecodedMessages& messages) {
+  ClientInput input(*stream);
+  while (true) {
+    const auto message = stream::postgres::first_message(input.rest(), 1 << 20);
+    if (!message) co_return fail(ErrorCode::corrupt, "{}", message.error().message);
+    if (*message) {
+      messages.emplace_back((*message)->body);
+      input.take((*message)->size);
+    } else {
+      CO_TRY_STATUS(co_await input.receive());
+    }
+  }
+}
+
+Protocol postgres_messages() {
+  Protocol postgres{"PostgreSql", decode_postgres};
+  for (const Bytes& body : small_payloads) {
+    Bytes message;
+    stream::postgres::append_message(message, stream::postgres::frontend::copy_data, body);
+    postgres.add(message, body);
+  }
+  return postgres;
+}
+
 std::vector<Protocol> protocols() {
   using enum cql::wire::Version;
   using enum cql::wire::Compression;
@@ -601,6 +626,7 @@ std::vector<Protocol> protocols() {
       hdfs_data("HdfsDataLarge", large_payloads),
       redis_requests(),
       zookeeper_requests(),
+      postgres_messages(),
       plain_peer(),
       erlang(),
       bitcoin_peer(),

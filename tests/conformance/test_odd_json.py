@@ -112,6 +112,8 @@ def route_requests(client):
     yield from queue_requests(client)
     yield "/keys/run", {"commands": [["SET", "a", {"base64": "YQ=="}], ["GET", "a"]], "database": 0, "cluster": False}
     yield "/keys/overview", {}
+    yield "/streams/query", {"sql": "SELECT 1", "rows": 1, "seconds": 1}
+    yield "/streams/relations", {}
     yield "/keys/znodes/list", {"path": "/", "after": "a", "most": 1}
     yield "/keys/znodes/show", {"path": "/"}
     application = {"name": "a", "release": {

@@ -7,8 +7,9 @@ import subprocess
 
 # Each folder includes only those before it.
 ORDER = ["base", "ports", "runtime", "storage", "raft", "cluster", "overlay", "gateway",
-         "datastore", "messaging", "queue", "keys", "filesystem", "computing", "swarm", "application", "ledger", "node", "cli"]
-SERVICES = {"datastore", "messaging", "queue", "keys", "filesystem", "computing", "swarm", "application", "ledger"}
+         "datastore", "messaging", "queue", "keys", "stream", "filesystem", "computing", "swarm", "application", "ledger",
+         "node", "cli"]
+SERVICES = {"datastore", "messaging", "queue", "keys", "stream", "filesystem", "computing", "swarm", "application", "ledger"}
 
 # Step machines and codecs: neither they nor anything they include may include a header of the runtime. Beside these,
 # whatever a fuzzer includes is a codec.
@@ -26,6 +27,7 @@ PURE = [
     r"queue/(amqp1/(value|sections)|stomp/(frame|headers)|aws/(wire|envelope|filter_policy|queue_attributes))\.(h|cc)",
     r"keys/((resp|script|store|commands)/\w+|redis/hot_keys)\.(h|cc)",
     r"keys/zookeeper/(jute|wire|path|acl|records|change_log|draft|writes|reads|tree|watches|expiry)\.(h|cc)",
+    r"stream/((types|functions|records|dataflow|sql)/\w+|catalog/(schema|options|changes)|postgres/(messages|parameters))\.(h|cc)",
     r"datastore/(type|value|ordered|literal\w*|number|duration|calendar|varint|row|mutation|schema)\.(h|cc)",
     r"filesystem/(names(_records|_quota|_removed)?|piece_places)\.(h|cc)",
     r"computing/records/\w+\.(h|cc)",
@@ -341,6 +343,7 @@ SERVICE_NAMES = {
     "queues": (r"src/(queue|cli/queue)/|console/src/queues\.", r"queue/|amqp|describe_queues|queue_commands|QueuesPage"),
     "keys": (r"src/(keys|cli/keys)/|console/src/keys\w*\.",
              r"keys/\w+\.h|\bredis\b|zookeeper|describe_keys|keys_commands|KeysPage"),
+    "streams": (r"src/(stream|cli/sql)/|console/src/streams?\w*\.", r"\bstream/|describe_streams|sql_commands|cli/sql/|StreamsPage"),
     "files": (r"src/(filesystem|cli/fs|cli/mount)/|console/src/files\.",
               r"filesystem/|hdfs|trash|describe_files|files_commands|cli/fs/|FilesPage"),
     "jobs": (r"src/(computing|cli/job)/|console/src/jobs\.", r"computing|job_commands|cli/job/|JobsPage"),
