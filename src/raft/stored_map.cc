@@ -60,7 +60,9 @@ Status StoredMap::scan(BytesView from, BytesView to, const Visit& visit) const {
 }
 
 Status StoredMap::apply(std::span<const Change> changes) {
-  for (const Change& change : changes) changes_.insert_or_assign(change.key, change.value);
+  // Changes in the order of their keys need no search.
+  auto behind = changes_.end();
+  for (const Change& change : changes) behind = std::next(changes_.insert_or_assign(behind, change.key, change.value));
   return {};
 }
 
