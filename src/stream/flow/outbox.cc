@@ -47,7 +47,7 @@ Result<Row> decoded_row(BytesView encoded) {
   return read_row(in);
 }
 
-Status add_upserts(const Entry& view, const std::map<Bytes, int64_t>& rows, OutboxWriter& out) {
+Status add_upserts(const Entry& view, const SortedWeights& rows, OutboxWriter& out) {
   const Columns& columns = view.relation->columns;
   Columns key_columns;
   for (const uint32_t column : view.definition.sink().key()) key_columns.push_back(columns[column]);
@@ -68,7 +68,7 @@ Status add_upserts(const Entry& view, const std::map<Bytes, int64_t>& rows, Outb
   return {};
 }
 
-Status add_copies(const Entry& view, const std::map<Bytes, int64_t>& rows, int sign, OutboxWriter& out) {
+Status add_copies(const Entry& view, const SortedWeights& rows, int sign, OutboxWriter& out) {
   Columns columns = view.relation->columns;
   if (!view.relation->only_appends) columns.push_back({.name = "_diff", .type = Type::int4});
   for (const auto& [encoded, weight] : rows) {
@@ -85,7 +85,7 @@ Status add_copies(const Entry& view, const std::map<Bytes, int64_t>& rows, int s
 
 }  // namespace
 
-SqlStatus fill_outbox(const Entry& view, const std::map<Bytes, int64_t>& rows, WallTime now, proto::Progress& progress,
+SqlStatus fill_outbox(const Entry& view, const SortedWeights& rows, WallTime now, proto::Progress& progress,
                       Overlay& overlay) {
   if (rows.empty()) return {};
   // A table keeps the write with the latest time, so that must grow whatever the leaders' clocks say.

@@ -8,9 +8,12 @@
 
 namespace asterism::stream {
 
-/// Adds entries for one step's changes of weights, by append_row(). With a key, each key that changed yields its row,
+/// Changes of weights, in the order of their rows by append_row().
+using SortedWeights = std::vector<std::pair<BytesView, int64_t>>;
+
+/// Adds entries for one step's changes. With a key, each key that changed yields its row,
 /// or no value. Otherwise each copy of a row yields a record, retractions first. Errors: program_limit_exceeded.
-SqlStatus fill_outbox(const Entry& view, const std::map<Bytes, int64_t>& rows, WallTime now, proto::Progress& progress,
+SqlStatus fill_outbox(const Entry& view, const SortedWeights& rows, WallTime now, proto::Progress& progress,
                       Overlay& overlay);
 
 }  // namespace asterism::stream

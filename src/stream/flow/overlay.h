@@ -14,6 +14,7 @@ class Overlay final : public OrderedMap {
 
   /// The base must outlive it.
   explicit Overlay(const OrderedMap& base) : base_(base) {}
+  Overlay(const Overlay&) = delete;
 
   Result<std::optional<Bytes>> get(BytesView key) const override;
   Status scan(BytesView from, BytesView to, const Visit& visit) const override;
@@ -29,8 +30,12 @@ class Overlay final : public OrderedMap {
   std::vector<Bytes> parts(size_t part_bytes) const;
 
  private:
+  using Pairs = std::map<Bytes, std::optional<Bytes>, std::less<>>;
+  Pairs::iterator lower_bound(BytesView key) const;
+
   const OrderedMap& base_;
-  std::map<Bytes, std::optional<Bytes>, std::less<>> changes_;
+  mutable Pairs changes_;
+  mutable Pairs::iterator latest_ = changes_.end();  // of lower_bound(): keys often come in order, or twice
   size_t bytes_ = 0;
 };
 

@@ -10,6 +10,12 @@
 
 namespace asterism::stream {
 
+static SortedWeights sorted(const StepState::Weights& weights) {
+  SortedWeights all(weights.begin(), weights.end());
+  std::ranges::sort(all, {}, &SortedWeights::value_type::first);
+  return all;
+}
+
 StepState::StepState(const Schema& of, uint32_t flow, const OrderedMap& snapshot, const AllProgress& stored,
                      const Defects& defects)
     : schema(of), overlay(snapshot), stored_(stored), defects_(defects) {
@@ -73,7 +79,7 @@ SqlStatus StepState::pass_through(Stored& view, Wave& wave) {
   return {};
 }
 
-SqlStatus StepState::add_weights(std::map<Bytes, int64_t>& weights, const Changes& changes) {
+SqlStatus StepState::add_weights(Weights& weights, const Changes& changes) {
   constexpr size_t row_overhead_bytes = 100;
   Bytes encoded;
   for (const Change& change : changes) {
@@ -117,10 +123,12 @@ void StepState::fail_view(Stored& view, std::string reason) {
 }
 
 /// Returns by how much the sum of all weights has changed.
-SqlResult<int64_t> StepState::store_weights(const Bytes& prefix, const std::map<Bytes, int64_t>& weights) {
+SqlResult<int64_t> StepState::store_weights(const Bytes& prefix, const SortedWeights& weights) {
   int64_t sum = 0;
   for (const auto& [row, change] : weights) {
-    Bytes key = prefix + row;
+    Bytes key;
+    key.reserve(prefix.size() + row.size());
+    key.append(prefix).append(row);
     TRY(const std::optional<Bytes> before, overlay.get(key));
     int64_t weight = before ? static_cast<int64_t>(ByteReader(*before).varint()) : 0;
     if (__builtin_add_overflow(weight, change, &weight) || __builtin_add_overflow(sum, change, &sum))
@@ -132,7 +140,7 @@ SqlResult<int64_t> StepState::store_weights(const Bytes& prefix, const std::map<
   return sum;
 }
 
-void StepState::publish(StoreId store, const std::map<Bytes, int64_t>& rows) {
+void StepState::publish(StoreId store, const SortedWeights& rows) {
   if (rows.empty()) return;
   std::vector<Bytes>& lists = published_[store];
   for (const auto& [row, weight] : rows) {
@@ -149,8 +157,9 @@ Status StepState::store_progress(StoreId store, const proto::Progress& progress)
 }
 
 SqlStatus StepState::finish_view(Stored& view, WallTime now) {
-  TRY(const int64_t rows, store_weights(layout::rows(view.store()), view.rows));
-  TRY(const int64_t errors, store_weights(layout::errors(view.store()), view.errors));
+  const SortedWeights changes = sorted(view.rows);
+  TRY(const int64_t rows, store_weights(layout::rows(view.store()), changes));
+  TRY(const int64_t errors, store_weights(layout::errors(view.store()), sorted(view.errors)));
   int64_t all_rows = 0;
   if (__builtin_add_overflow(view.progress.rows(), rows, &all_rows))
     return sql_error(sqlstate::program_limit_exceeded, "the view has too many rows");
@@ -158,9 +167,9 @@ SqlStatus StepState::finish_view(Stored& view, WallTime now) {
   view.progress.set_errors(view.progress.errors() + errors);
   if (view.entry->definition.has_sink()) {
     if (!stored_.contains(view.store())) TRY_STATUS(overlay.put(layout::sink(view.store()), Bytes()));
-    TRY_STATUS(fill_outbox(*view.entry, view.rows, now, view.progress, overlay));
+    TRY_STATUS(fill_outbox(*view.entry, changes, now, view.progress, overlay));
   }
-  publish(view.store(), view.rows);
+  publish(view.store(), changes);
   return store_progress(view.store(), view.progress);
 }
 

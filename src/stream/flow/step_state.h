@@ -1,24 +1,32 @@
 // The tables and views of a flow while one step changes them. Pure.
 #pragma once
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include "base/defects.h"
+#include "base/hash.h"
 #include "base/time.h"
 #include "stream/dataflow/dataflow.h"
-#include "stream/flow/overlay.h"
+#include "stream/flow/outbox.h"
 #include "stream/flow/progress.h"
 
 namespace asterism::stream {
+
+struct WeightHash {
+  size_t operator()(const Bytes& row) const { return xxh3(row); }
+};
 
 /// A step passes any number of waves through the views. Readers see only the state after the last one. After an error
 /// the whole step must be dropped.
 class StepState {
  public:
+  using Weights = boost::unordered_flat_map<Bytes, int64_t, WeightHash>;
   struct Stored {
     const Entry* entry = nullptr;
     proto::Progress progress{};
     bool is_started = false;  // a view has had its first wave
     /// The changes of weights by append_row(), which finish() stores.
-    std::map<Bytes, int64_t> rows{}, errors{};
+    Weights rows{}, errors{};
 
     const Plan& plan() const { return *entry->relation->plan; }
     StoreId store() const { return entry->definition.store(); }
@@ -60,11 +68,11 @@ class StepState {
  private:
   SqlStatus pass_through(Stored& view, Wave& wave);
   Changes scanned_part(const Relation& relation, const Changes& changes, BytesView scanned_to) const;
-  SqlStatus add_weights(std::map<Bytes, int64_t>& weights, const Changes& changes);
-  SqlResult<int64_t> store_weights(const Bytes& prefix, const std::map<Bytes, int64_t>& weights);
+  SqlStatus add_weights(Weights& weights, const Changes& changes);
+  SqlResult<int64_t> store_weights(const Bytes& prefix, const SortedWeights& weights);
   SqlStatus finish_view(Stored& view, WallTime now);
   Status store_progress(StoreId store, const proto::Progress& progress);
-  void publish(StoreId store, const std::map<Bytes, int64_t>& rows);
+  void publish(StoreId store, const SortedWeights& rows);
 
   const AllProgress& stored_;
   const Defects& defects_;

@@ -56,7 +56,8 @@ WriteOutcome store_change(const Entry& table, const Change& change, Overlay& row
 
 /// Stores the rows of all tables, or of none.
 WriteOutcome store_rows(const proto::Write& write, bool lacks_disk, StepState& state) {
-  Overlay rows(state.overlay);
+  const OrderedMap& below = state.overlay;
+  Overlay rows(below);
   for (const proto::Write::Table& part : write.tables()) {
     const auto table = state.schema.by_store.find(part.store());
     if (table == state.schema.by_store.end())
