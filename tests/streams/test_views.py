@@ -125,6 +125,8 @@ def test_changes_go_to_topics_and_tables(cluster, sql):
     with pytest.raises(psycopg.errors.InvalidParameterValue, match="must exist"):
         sql(f"CREATE MATERIALIZED VIEW lost WITH (cql_table = 'out.absent', key = 'item') AS {query}")
     sql("INSERT INTO sales VALUES ('tea', %s, 1), ('it''s', %s, 2)", JUNE, JUNE)
+    sql("INSERT INTO sales VALUES ('none', NULL, 9)")
+    sql("DELETE FROM sales WHERE n = 9")
     sql("UPDATE sales SET n = 5 WHERE item = 'tea'")
     sql("DELETE FROM sales WHERE n = 2")
     assert [sql.current(name) for name in outputs] == [[("tea", JUNE, 5)]] * 3
@@ -132,8 +134,9 @@ def test_changes_go_to_topics_and_tables(cluster, sql):
     by_item = collections.defaultdict(list)
     for key, value in consume(cluster, "totals"):
         by_item[key["item"]].append(value and value["total"])
-    assert by_item == {"tea": [1, 5], "it's": [2, None]}
-    assert sorted((row["total"], row["_diff"]) for _, row in consume(cluster, "diffs")) == [(1, -1), (1, 1), (2, -1), (2, 1), (5, 1)]
+    assert by_item == {"tea": [1, 5], "it's": [2, None], "none": [9, None]}
+    assert sorted(row["total"] * row["_diff"] for _, row in consume(cluster, "diffs")) == [-9, -2, -1, 1, 2, 5, 9]
+    assert "has refused: 2" in sql.status("in_table", "problem")[0]
     shown = must(cluster, "cql", "--json", "-e", "SELECT item, total FROM out.totals")
     assert [json.loads(line) for line in shown.splitlines()] == [{"item": "tea", "total": 5}]
 
@@ -172,6 +175,8 @@ def test_a_view_that_has_missed_records_says_so_and_can_be_filled_again(cluster,
     assert sql.current("doubled") == [(6,)]
     must(cluster, "topic", "delete", "doomed")
     wait_until(lambda: sql.status("doubled", "state") == ("failed",), 10, "the views to fail")
+    with pytest.raises(psycopg.errors.UndefinedObject, match="no topic doomed"):
+        sql("REFRESH MATERIALIZED VIEW counted")
     assert sql("TABLE counted") == [(3,)] and "topic doomed was deleted" in sql.notices[0]
     produce(cluster, "doomed", [{"n": 1}])
     assert sql.current("doubled") == [(2,)] and not sql.notices
@@ -214,7 +219,7 @@ def test_a_backup_has_the_views_with_what_their_topics_have_deleted(tmp_path):
         must(second, "restore", tmp_path / "saved")
         produce(second, "log", [{"n": 1}])
         assert sql.current("paid") == [("4.50",)] and sql.status("paid", "records") == (3,)
-        assert consume(second, "paid")[-1][1]["sum"] in ("3.00", "4.50") and sql.status("paid", "unsent_records") == (0,)
+        assert {"sum": "4.50", "_diff": 1} in [row for _, row in consume(second, "paid")]
         assert "already has" in command("restore", tmp_path / "saved", "--data", second.data).stderr
         sql("CREATE TABLE later (n int)")
         must(second, "restore", tmp_path / "saved", "--replace")

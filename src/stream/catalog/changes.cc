@@ -89,6 +89,27 @@ SqlResult<Plan> within_flow(const Schema& schema, Plan plan, uint32_t flow) {
   }
 }
 
+/// Whether records of the topic reach the plan, also through other views and their topics.
+bool depends_on_topic(const Schema& schema, const Plan& plan, const std::string& topic) {
+  std::vector<const Plan*> unseen{&plan};
+  std::set<RelationId> seen;
+  while (!unseen.empty()) {
+    const Plan& next = *unseen.back();
+    unseen.pop_back();
+    for (const Input& input : next.inputs) {
+      if (!seen.insert(input.relation).second) continue;
+      const Entry& read = *schema.find(input.relation);
+      if (read.relation->kind == Relation::Kind::materialized_view) unseen.push_back(read.relation->plan.get());
+      if (!read.reads_topic()) continue;
+      if (read.definition.source().topic() == topic) return true;
+      for (const auto& [id, writer] : schema.entries)
+        if (writer->definition.sink().topic() == read.definition.source().topic())
+          unseen.push_back(writer->relation->plan.get());
+    }
+  }
+  return false;
+}
+
 SqlResult<proto::Definition> define_materialized(const Schema& schema, Relation view) {
   const uint32_t flow = choose_flow(schema, *view.plan);
   TRY(Plan plan, within_flow(schema, *view.plan, flow));
@@ -98,6 +119,9 @@ SqlResult<proto::Definition> define_materialized(const Schema& schema, Relation 
   definition.set_store(view.id);
   if (view.options.empty()) return definition;
   TRY(*definition.mutable_sink(), sink_of(view));
+  if (depends_on_topic(schema, *view.plan, definition.sink().topic()))
+    return sql_error(sqlstate::invalid_parameter_value,
+                     "the view would read what it writes to topic {}, without an end", definition.sink().topic());
   return definition;
 }
 

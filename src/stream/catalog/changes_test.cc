@@ -63,6 +63,12 @@ TEST_F(CatalogChanges, FillsDependentsAgainUnlessOneHasASink) {
   EXPECT_EQ(state_of("REFRESH MATERIALIZED VIEW of_b"), "55000");
 }
 
+TEST_F(CatalogChanges, RefusesAViewThatWouldReadItsOwnOutput) {
+  EXPECT_EQ(state_of("CREATE MATERIALIZED VIEW x WITH (topic = 'a') AS TABLE of_a"), "22023");
+  EXPECT_EQ(state_of("CREATE MATERIALIZED VIEW x WITH (topic = 'b') AS TABLE of_a"), "ok");
+  EXPECT_EQ(state_of("CREATE MATERIALIZED VIEW y WITH (topic = 'a') AS TABLE b"), "22023");
+}
+
 TEST_F(CatalogChanges, RefusesOptionsThatItWouldIgnore) {
   for (const char* options :
        {"topik = 'x'", "topic = 'x', header", "topic = 'x', lateness = '1 s'", "topic = 'x', upsert = 'maybe'",

@@ -3,6 +3,7 @@
 #include "gateway/resource_pattern.h"
 #include "stream/catalog/changes.h"
 #include "stream/database/cluster_database.h"
+#include "stream/leader/cql_sink.h"
 #include "stream/source/files.h"
 
 namespace asterism::stream {
@@ -24,15 +25,10 @@ Task<Status> find_or_create_topic(TopicAccess& topics, std::string user, std::st
   co_return co_await topics.append(std::move(user), std::move(name), {});
 }
 
-Task<Status> check_cql_table(TableAccess& tables, const proto::Definition& view) {
-  std::string columns;
-  for (const proto::Column& column : view.columns()) columns += (columns.empty() ? "" : ", ") + column.name();
-  const std::string text = fmt::format("SELECT {} FROM {} LIMIT 1", columns, view.sink().cql_table());
-  const auto read = co_await tables.execute(view.owner(), {.text = text});
-  // The owner may be allowed to write the table but not to read it.
-  if (read || read.error().code != ErrorCode::invalid_argument) co_return Status();
-  co_return fail(ErrorCode::invalid_argument, "the CQL table must exist with the view's columns: {}",
-                 read.error().message);
+Task<Status> check_files(FileAccess& files, const Entry& source) {
+  CO_TRY(const FileListing listing, co_await list_files(files, source));
+  if (!listing.files.empty()) CO_TRY_STATUS(co_await read_file(files, source, listing, 0, 0));
+  co_return Status();
 }
 
 }  // namespace
@@ -68,9 +64,7 @@ Task<SqlStatus> ClusterDatabase::check_outside(const proto::Definition& definiti
   if (!definition.sink().cql_table().empty()) co_return co_await check_cql_table(*neighbours.tables, definition);
   if (definition.source().path().empty()) co_return SqlStatus();
   CO_TRY(const auto source, Entry::read(definition));
-  CO_TRY(const FileListing listing, co_await list_files(*neighbours.files, *source));
-  if (!listing.files.empty()) CO_TRY_STATUS(co_await read_file(*neighbours.files, *source, listing, 0, 0));
-  co_return SqlStatus();
+  co_return co_await check_files(*neighbours.files, *source);
 }
 
 Task<PlannedChange> ClusterDatabase::prepare_create(const Requester& requester, const Schema& schema,
@@ -84,6 +78,22 @@ Task<PlannedChange> ClusterDatabase::prepare_create(const Requester& requester, 
   const proto::Definition& definition = change.put(0);
   CO_TRY_STATUS(co_await check_outside(definition));
   if (definition.store() != 0) CO_TRY_STATUS(co_await flows_.create(definition.flow()));
+  co_return change;
+}
+
+/// The views lose their rows, so all their sources must be there.
+Task<PlannedChange> ClusterDatabase::prepare_refill(const Schema& schema, const std::vector<RelationId>& views) {
+  CO_TRY(proto::CatalogChange change, plan_refill(schema, views));
+  const Neighbours& neighbours = flows_.context.neighbours;
+  for (const proto::Definition& view : change.put()) {
+    for (const Input& input : schema.find(view.id())->relation->plan->inputs) {
+      const Entry& source = *schema.find(input.relation);
+      if (source.reads_files()) CO_TRY_STATUS(co_await check_files(*neighbours.files, source));
+      if (source.reads_topic())
+        CO_TRY_STATUS(co_await neighbours.topics->describe(source.relation->owner, source.definition.source().topic(),
+                                                           Permission::read));
+    }
+  }
   co_return change;
 }
 
@@ -145,8 +155,7 @@ Task<SqlStatus> ClusterDatabase::refresh(const Requester& requester, statement::
   CO_TRY(const std::vector<RelationId> outdated, co_await watch_.outdated(*before, *view));
   for (const RelationId id : outdated) CO_TRY_STATUS(check(requester, Permission::alter, *before->find(id)->relation));
   if (!outdated.empty())
-    CO_TRY_STATUS(
-        co_await change_catalog([&](const Schema& schema) { return finished(plan_refill(schema, outdated)); }));
+    CO_TRY_STATUS(co_await change_catalog([&](const Schema& schema) { return prepare_refill(schema, outdated); }));
   co_return co_await wait_for_view(requester, refresh.view->id);
 }
 

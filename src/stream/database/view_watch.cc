@@ -60,6 +60,9 @@ void fill_status(const Entry& entry, const proto::StoreReport& report, RelationS
   if (!report.problem().empty()) status.state = "waiting";
   if (!progress.failure().empty()) status.state = "failed";
   status.problem = progress.failure().empty() ? report.problem() : progress.failure();
+  if (status.problem.empty() && report.sink().refused_records() > 0)
+    status.problem = fmt::format("changes that the CQL table has refused: {}; the latest is {}",
+                                 report.sink().refused_records(), report.sink().latest_refusal());
   status.rows = static_cast<uint64_t>(progress.rows());
   status.errors = static_cast<uint64_t>(progress.errors());
   status.late_rows = progress.late_rows();

@@ -1,10 +1,9 @@
 #include "stream/leader/sink_senders.h"
 
-#include <boost/json.hpp>
-
 #include "gateway/neighbours.h"
 #include "stream/defects.h"
 #include "stream/flow/layout.h"
+#include "stream/leader/cql_sink.h"
 
 namespace asterism::stream {
 
@@ -28,30 +27,6 @@ Task<Status> run_calls(Executor& executor, std::deque<Task<Status>> calls) {
   while (callers.size() < std::min(calls.size(), sink_calls_at_once)) callers.spawn(run_calls_in_turn(calls, outcome));
   co_await callers.join();
   co_return outcome;
-}
-
-Task<Status> execute_cql(TableAccess& tables, std::string user, TableAccess::Statement statement) {
-  CO_TRY_STATUS(co_await tables.execute(std::move(user), std::move(statement)));
-  co_return Status();
-}
-
-Result<TableAccess::Statement> cql_for(const Entry& view, const proto::Outgoing::Record& record, int64_t time_us) {
-  const std::string& table = view.definition.sink().cql_table();
-  if (record.has_value())
-    return TableAccess::Statement{.text = fmt::format("INSERT INTO {} JSON ? USING TIMESTAMP ?", table),
-                                  .values = {record.value(), std::to_string(time_us)}};
-  boost::json::error_code error;
-  const boost::json::value key = boost::json::parse(record.key(), error);
-  if (error || !key.is_object()) return fail(ErrorCode::corrupt, "a key in the outbox is malformed");
-  TableAccess::Statement removal{.text = fmt::format("DELETE FROM {} USING TIMESTAMP ?", table),
-                                 .values = {std::to_string(time_us)}};
-  for (const auto& [name, value] : key.get_object()) {
-    // Unquoted, as the names in INSERT JSON are. CREATE has checked their characters.
-    removal.text +=
-        fmt::format(" {} {} = fromJson(?)", removal.values.size() == 1 ? "WHERE" : "AND", std::string_view(name));
-    removal.values.emplace_back(boost::json::serialize(value));
-  }
-  return removal;
 }
 
 }  // namespace
@@ -106,7 +81,7 @@ Task<Status> SinkSenders::commit(StoreId store, proto::SinkState state) {
 
 Task<Status> SinkSenders::send(const Entry& view, Next next) {
   if (view.definition.sink().topic().empty())
-    CO_TRY_STATUS(co_await send_to_table(view, next.entry));
+    CO_TRY_STATUS(co_await send_to_table(view, next));
   else
     CO_TRY_STATUS(co_await send_to_topic(view, next));
   next.state.set_next_entry(next.state.next_entry() + 1);
@@ -162,13 +137,20 @@ Task<Status> SinkSenders::send_to_topic(const Entry& view, Next& next) {
   co_return co_await run_calls(flows_.context.executor, std::move(appends));
 }
 
-Task<Status> SinkSenders::send_to_table(const Entry& view, const proto::Outgoing& entry) {
+/// Counts the rows that the table refuses in `next`.
+Task<Status> SinkSenders::send_to_table(const Entry& view, Next& next) {
+  TableAccess& tables = *flows_.context.neighbours.tables;
+  std::vector<std::string> refusals;
   std::deque<Task<Status>> writes;
-  for (const proto::Outgoing::Record& record : entry.records()) {
-    CO_TRY(TableAccess::Statement statement, cql_for(view, record, entry.time_us()));
-    writes.push_back(execute_cql(*flows_.context.neighbours.tables, view.relation->owner, std::move(statement)));
-  }
-  co_return co_await run_calls(flows_.context.executor, std::move(writes));
+  for (const proto::Outgoing::Record& record : next.entry.records())
+    writes.push_back(write_cql_row(tables, view.definition, record, next.entry.time_us(), refusals));
+  CO_TRY_STATUS(co_await run_calls(flows_.context.executor, std::move(writes)));
+  if (refusals.empty()) co_return Status();
+  // If the fault is the table's, the entry waits until that is mended.
+  CO_TRY_STATUS(co_await check_cql_table(tables, view.definition));
+  next.state.set_refused_records(next.state.refused_records() + refusals.size());
+  next.state.set_latest_refusal(refusals.back());
+  co_return Status();
 }
 
 }  // namespace asterism::stream

@@ -29,7 +29,7 @@ class SinkSenders {
   Task<void> send_all(std::shared_ptr<const Entry> view);
   Task<Status> send(const Entry& view, Next next);
   Task<Status> send_to_topic(const Entry& view, Next& next);
-  Task<Status> send_to_table(const Entry& view, const proto::Outgoing& entry);
+  Task<Status> send_to_table(const Entry& view, Next& next);
   Task<Status> commit(StoreId store, proto::SinkState state);
 
   Flows& flows_;

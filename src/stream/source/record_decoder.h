@@ -38,7 +38,8 @@ class RecordDecoder {
 };
 
 /// The rows of a partition that are not late, in a source with a lateness. `latest_us` is the latest event time in that
-/// partition so far. It never passes a record's own timestamp, so that one row from the future makes no others late.
+/// partition so far. It never passes a record's own timestamp, so that one row from the future makes no current ones
+/// late.
 Changes without_late(const Entry& source, const Changes& rows, std::optional<int64_t>& latest_us);
 
 }  // namespace asterism::stream
