@@ -112,6 +112,8 @@ std::optional<std::string> explain_unknown_word(const CLI::App& app) {
   for (const std::string& left : app.remaining()) {
     if (left == "--") continue;
     if (left.size() > 1 && left.starts_with('-')) return unknown_option(app, left.substr(0, typed_bytes_max));
+    // A command that takes any words, such as `keys`, has no unknown ones.
+    if (app.get_prefix_command()) break;
     if (listed_commands(app).empty() || !app.get_subcommands().empty()) break;
     return explain_unknown_command(app, left);
   }

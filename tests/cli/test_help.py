@@ -114,6 +114,7 @@ def test_fish_reads_its_completions(tmp_path):
     ("up --node 3", "--node is no option of asterism up. Did you mean --nodes?"),
     ("import a.b c --dilimiter=;", "Did you mean --delimiter?"),
     ("status --xyzzy", "--help lists them"),
+    ("keys --db 16 get a", "--db: Value 16 not in range"),
     ("import a.b", "file is required")])
 def test_a_mistyped_word_is_named_with_the_nearest_one(typed, said):
     done = subprocess.run([ASTERISM, *typed.split()], capture_output=True, text=True, timeout=30)
