@@ -17,7 +17,6 @@ foreach(entry
   file(READ ${OUT}/${name}.gz bytes HEX)
   string(REGEX REPLACE "(..)" "\\\\x\\1" bytes "${bytes}")
   # A literal may be long, but not a line of it.
-  string(REGEX REPLACE "((\\\\x..)+)" "\\1" bytes "${bytes}")
   string(LENGTH "${bytes}" length)
   math(EXPR size "${length} / 4")
   set(lines "")
