@@ -12,6 +12,7 @@
 #include "cli/log/commands.h"
 #include "cli/output.h"
 #include "cli/queue/commands.h"
+#include "cli/sql/commands.h"
 #include "cli/tables/commands.h"
 #include "cli/torrent/commands.h"
 
@@ -41,6 +42,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
   add_log_commands(app, chosen, demo);
   add_queue_commands(app, chosen, demo);
   add_keys_commands(app, chosen, demo);
+  add_sql_commands(app, chosen, demo);
   add_app_commands(app, chosen, demo);
   add_torrent_commands(app, chosen, demo);
   add_demo(app, chosen, std::move(demo));

@@ -70,7 +70,7 @@ def test_every_service_has_a_part_and_counts(real):
         for line in ("tables .* 1 keyspace, 1 table", "log .* 1 topic, 3 partitions", r"files .* \d+ files, [\d.]+ \w*B",
                      r"jobs .* \d running jobs?, \d+ ended jobs?", r"ledgers .* 1 chain, \d+ ethereum blocks?",
                      "swarms .* 1 torrent", "applications .* 1 application", r"queues .* 1 queue, \d+ messages?",
-                     r"keys .* \d+ keys.*", r"all on n3 +[\d.]+ .*"):
+                     r"keys .* \d+ keys.*", "streams .* 1 view, 2 other relations", r"all on n3 +[\d.]+ .*"):
             wait_until(lambda: re.search(f"^  {line}$", output("status", "--data", real.data), re.M), 60, line)
     assert events[-1]["event"] == "stopped"
     assert all(served["orders"] > 0 for served in events[-1]["services"].values())
@@ -91,6 +91,7 @@ def test_errors_count_in_each_protocol(real):
             ("swarms", lambda: requests.get(f"http://{host}:{node['tracker']}/announce", timeout=60)),
             ("queues", lambda: subprocess.run(["amqp-get", "-u", f"amqp://{host}:{node['amqp']}", "-q", "missing"], timeout=60)),
             ("keys", lambda: subprocess.run(["redis-cli", "-h", host, "-p", str(node["redis"]), "nothing"], timeout=60)),
+            ("streams", lambda: subprocess.run(["psql", f"postgres://{host}:{node['sql']}", "-c", "SELEC"], timeout=60)),
             ("applications", lambda: command("app", "call", "asterism_demo", "nothing", "--data", real.data))):
         before = counter(real, "errors", service)
         fail()
@@ -137,11 +138,13 @@ def test_what_a_user_made_under_the_same_name_is_left_alone(tmp_path):
         output("app", "deploy", tmp_path / "asterism_demo.lua", *data)
         output("queue", "declare", "asterism_demo", *data)
         output("keys", *data, "SET", "asterism_demo:best_sellers", "mine")
+        output("sql", *data, "-c", "CREATE TABLE asterism_demo_orders (slot int PRIMARY KEY, item text, total numeric)")
         events = fill(*data)
         assert list(of_kind(events, "made")) == ["ledgers"]
         assert of_kind(events, "left_out")["queues"]["reason"] == "the queue asterism_demo is not the demo's"
         assert of_kind(events, "left_out")["log"]["reason"] == "the topic asterism_demo is not the demo's"
         assert "(0 rows)" in output("cql", *data, "-e", "SELECT * FROM asterism_demo.orders")
+        assert "(0 rows)" in output("sql", *data, "-c", "TABLE asterism_demo_orders")
         assert output("keys", "scan", *data) == "asterism_demo:best_sellers\n"
         assert output("consume", "asterism_demo", *data) == ""
         assert output("fs", "cat", "/asterism_demo/catalogue.csv", *data) == "mine"
