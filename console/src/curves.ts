@@ -90,8 +90,13 @@ export class Sparkline {
     const points = columnMeans(curve, spanMs);
     if (points.length === 0) return;
     const most = Math.max(...points.map(([, mean]) => mean), 1e-9);
-    const line = "M" + points.map(([x, mean]) => `${x} ${(height - 1.5 - (mean / most) * (height - 4)).toFixed(1)}`).join("L");
+    this.plot(points.map(([x, mean]) => [x / width, mean / most]));
+  }
+  /** At least one point. Both coordinates go from 0 to 1, from the lower left corner. */
+  plot(points: [x: number, y: number][]): void {
+    const left = (x: number) => Number((x * width).toFixed(1));
+    const line = "M" + points.map(([x, y]) => `${left(x)} ${(height - 1.5 - y * (height - 4)).toFixed(1)}`).join("L");
     put(this.line, "d", line);
-    put(this.area, "d", `${line}V${height}H${points[0]![0]}Z`);
+    put(this.area, "d", `${line}V${height}H${left(points[0]![0])}Z`);
   }
 }

@@ -44,6 +44,20 @@ export function put(element: Element, name: string, value: string): void {
   if (element.getAttribute(name) !== value) element.setAttribute(name, value);
 }
 
+/** Changes the content only where it differs, so that a selection stays. */
+export function replace(place: HTMLElement, content: HTMLElement): void {
+  if (!place.firstElementChild?.isEqualNode(content)) place.replaceChildren(content);
+}
+
+/** A part of the URL. One that was typed by hand may have a bare percent sign. */
+export function decoded(part: string): string {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    return part;
+  }
+}
+
 function answered(question: string, no: string, yes: string, content: HTMLElement): Promise<boolean> {
   return new Promise((resolve) => {
     const dialog: HTMLDialogElement = h("dialog", {"aria-labelledby": "question"},

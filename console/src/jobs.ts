@@ -1,5 +1,6 @@
 // The jobs: their schedules and list, and of one job its phases, tasks, counters, error output and result.
-import {confirmed, facts, h, rows, say, table} from "./dom";
+import {barChart} from "./bars";
+import {confirmed, facts, h, replace, rows, say, table} from "./dom";
 import {Poll, post} from "./live";
 import {duration} from "./model";
 
@@ -56,9 +57,6 @@ function state(job: Summary): HTMLElement {
 function phase(name: string, progress: number, done: number, all: number): HTMLElement {
   return h("span", {}, h("progress", {max: 1, value: progress, "aria-label": name}), ` ${done} of ${all} tasks`);
 }
-function replace(place: HTMLElement, content: HTMLElement): void {
-  if (!place.firstElementChild?.isEqualNode(content)) place.replaceChildren(content);
-}
 
 /** Bars where each line is a key, a tab and a number; otherwise the text. */
 function result(text: string): HTMLElement {
@@ -67,9 +65,7 @@ function result(text: string): HTMLElement {
     ({key: fields[0]!, text: fields.length > 1 ? fields[fields.length - 1]! : ""}));
   if (bars.length === 0 || bars.some((bar) => bar.text.trim() === "" || !Number.isFinite(Number(bar.text))))
     return h("pre", {tabindex: 0, "aria-label": "How the output begins"}, lines.join("\n"));
-  const max = Math.max(...bars.map((bar) => Number(bar.text)));
-  return table("chart", ["key", "bar", "value"], h("tbody", {}, ...bars.map((bar) => h("tr", {}, h("td", {}, bar.key),
-    h("td", {}, h("progress", {max, value: Math.max(0, Number(bar.text)), "aria-label": bar.key})), h("td", {}, bar.text)))));
+  return barChart("key", "value", bars);
 }
 
 export class JobsPage {

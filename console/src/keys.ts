@@ -1,5 +1,5 @@
 // Keys: a browser of Redis's keys, the map of its slots, and a browser of znodes.
-import {h, put, say} from "./dom";
+import {decoded, h, put, say} from "./dom";
 import {KeyBrowser} from "./keys_browser";
 import {askKeys} from "./keys_calls";
 import {Group, SlotMap} from "./keys_slots";
@@ -11,15 +11,6 @@ const everyMs = 2000;
 interface Overview {
   databases: {number: number; keys: number}[];
   groups: Group[];
-}
-
-/** A part of the URL. One that was typed by hand may have a bare percent sign. */
-function decoded(part: string): string {
-  try {
-    return decodeURIComponent(part);
-  } catch {
-    return part;
-  }
 }
 
 export class KeysPage {

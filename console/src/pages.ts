@@ -7,6 +7,7 @@ import {KeysPage} from "./keys";
 import {LogPage} from "./log";
 import type {Keyspace} from "./model";
 import {QueuesPage} from "./queues";
+import {StreamsPage} from "./streams";
 import {SwarmsPage} from "./swarms";
 import {Tables} from "./tables";
 
@@ -34,6 +35,7 @@ export function makePages(complain: (text: string | undefined) => void): PageEnt
     {name: "log", label: "Log", page: new LogPage(complain)},
     {name: "queues", label: "Queues", page: new QueuesPage(complain)},
     {name: "keys", label: "Keys", page: new KeysPage(complain)},
+    {name: "streams", label: "Streams", page: new StreamsPage()},
     {name: "files", label: "Files", page: new FilesPage(complain)},
     {name: "jobs", label: "Jobs", page: new JobsPage(complain)},
     {name: "chains", label: "Chains", page: new ChainsPage(complain)},

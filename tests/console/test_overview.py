@@ -21,6 +21,7 @@ PAGES = {
     "log/asterism_demo": ".records time",
     "queues": ".queues button",
     "keys": "table.keys button",
+    "streams": ".streams .chart progress",
     "files": ".entries time",
     "files/asterism_demo/receipts": ".entries time",
     "jobs": ".job-list a",
