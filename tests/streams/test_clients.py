@@ -6,6 +6,7 @@ import datetime
 import decimal
 import os
 import pathlib
+import json
 import subprocess
 import uuid
 
@@ -134,6 +135,17 @@ def test_asyncpg(cluster):
             assert await pool.fetchval("SELECT * FROM measures") == 5
 
     asyncio.run(asyncio.wait_for(work(), 60))
+
+
+def test_asyncpg_decodes_json_with_a_codec_of_the_program(cluster):
+    async def main():
+        connection = await asyncpg.connect(url(cluster))
+        for name in "json", "jsonb":
+            await connection.set_type_codec(name, schema="pg_catalog", encoder=json.dumps, decoder=json.loads)
+        assert await connection.fetchval("SELECT $1::jsonb", {"a": [1]}) == {"a": [1]}
+        await connection.close()
+
+    asyncio.run(main())
 
 
 def test_node_postgres(cluster):

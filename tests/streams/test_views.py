@@ -247,5 +247,5 @@ def test_relations_and_topics_are_guarded_by_roles(tmp_path):
             grant("GRANT SELECT ON RELATION total TO ada; GRANT CREATE ON ALL RELATIONS TO ada")
             assert ada("TABLE total") == [(0,)] and ada("SELECT name FROM asterism_views") == [("total",)]
             assert all(map(is_denied, ["CREATE VIEW spy AS TABLE wages", "CREATE TABLE spy (n int) WITH (topic = 'wages')",
-                                       "CREATE MATERIALIZED VIEW spy WITH (topic = 'wages') AS TABLE total"]))
+                                       "CREATE MATERIALIZED VIEW spy WITH (topic = 'leak') AS TABLE total"]))
             ada("CREATE MATERIALIZED VIEW own AS TABLE total; DROP MATERIALIZED VIEW own")

@@ -82,6 +82,9 @@ SqlResult<proto::Source::Format> file_format(const Relation& table) {
   const std::string path = option(table, "file");
   const std::string format = folded(option(table, "format", path.substr(path.rfind('.') + 1)));
   if (format == "json" || format == "jsonl" || format == "ndjson") return proto::Source::JSON;
+  if (format == "gz" || format == "zst" || format == "bz2" || format == "parquet")
+    return sql_error(sqlstate::feature_not_supported,
+                     "a table reads files of CSV, TSV or JSON that are not compressed");
   if (format == "csv") return proto::Source::CSV;
   if (format == "tsv") return proto::Source::TSV;
   return sql_error(sqlstate::invalid_parameter_value, "the table of a file needs format = 'csv', 'tsv' or 'json'");
@@ -143,11 +146,12 @@ SqlResult<proto::Source> source_of(const Relation& table) {
   const bool has_topic = !option(table, "topic").empty();
   if (!has_topic && !table.options.contains("file"))
     return sql_error(sqlstate::invalid_parameter_value,
-                     "a table with parameters needs topic = 'name' or file = '/path'");
+                     "a table with the parameter \"{}\" needs topic = 'name' or file = '/path'",
+                     table.options.begin()->first);
   if (!table.primary_key.empty() || !table.defaults.empty()) {
     SqlError error(sqlstate::invalid_table_definition,
                    "the table of a topic or a file has no primary key and no defaults");
-    error.hint = "With upsert = true, each record of a topic replaces the one before it that has the same key.";
+    error.hint = "Leave them out. With upsert = true, a record replaces the one before it with the same record key.";
     return std::unexpected(std::move(error));
   }
   return has_topic ? topic_source(table) : file_source(table);

@@ -55,7 +55,11 @@ std::shared_ptr<const Relations> ClusterDatabase::relations() const {
   return {schema, &schema->by_name};
 }
 
-Task<SqlStatus> ClusterDatabase::sync() { co_return co_await flows_.catalog.sync(); }
+Task<SqlStatus> ClusterDatabase::sync() {
+  const Status synced = co_await flows_.catalog.sync();
+  if (synced) co_return SqlStatus();
+  co_return sql_error(sqlstate::cannot_connect_now, "no majority of the nodes answers: {}", synced.error().message);
+}
 
 SqlStatus ClusterDatabase::check(const Requester& requester, Permission permission, const Relation& relation) const {
   if (!requester.role || relation.kind == Relation::Kind::system) return {};

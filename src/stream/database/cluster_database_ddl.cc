@@ -89,9 +89,13 @@ Task<PlannedChange> ClusterDatabase::prepare_refill(const Schema& schema, const 
     for (const Input& input : schema.find(view.id())->relation->plan->inputs) {
       const Entry& source = *schema.find(input.relation);
       if (source.reads_files()) CO_TRY_STATUS(co_await check_files(*neighbours.files, source));
-      if (source.reads_topic())
-        CO_TRY_STATUS(co_await neighbours.topics->describe(source.relation->owner, source.definition.source().topic(),
-                                                           Permission::read));
+      if (!source.reads_topic()) continue;
+      const auto topic = co_await neighbours.topics->describe(source.relation->owner,
+                                                              source.definition.source().topic(), Permission::read);
+      if (topic) continue;
+      SqlError refusal(topic.error());
+      refusal.hint = "The view keeps its rows until its topic is there again.";
+      co_return std::unexpected(std::move(refusal));
     }
   }
   co_return change;

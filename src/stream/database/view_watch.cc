@@ -77,6 +77,7 @@ SqlError failure_of(const Relation& view, const proto::Progress& progress) {
   SqlError error(sqlstate::object_not_in_prerequisite_state,
                  fmt::format("view {} has failed: {}", view.name, progress.failure()));
   error.hint = fmt::format("REFRESH MATERIALIZED VIEW {} fills it again from what its sources hold now.", view.name);
+  if (!view.options.empty()) error.hint = "Drop the view and create it again, which writes all its rows to the sink.";
   return error;
 }
 

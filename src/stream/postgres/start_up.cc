@@ -1,6 +1,6 @@
 #include "stream/postgres/start_up.h"
 
-#include <openssl/rand.h>
+#include <openssl/evp.h>
 
 #include "gateway/scram_exchange.h"
 #include "ports/tls_upgrade.h"
@@ -188,12 +188,13 @@ Task<Result<Greeted>> start_up(Shared& shared, std::unique_ptr<Stream> stream) {
 }
 
 uint64_t secret_number(const ServiceContext& context) {
-  const bool is_simulated = context.disk_path.empty();
-  if (is_simulated) return context.random.next();
-  uint64_t number = 0;
-  const int outcome = RAND_bytes(reinterpret_cast<unsigned char*>(&number), sizeof number);
+  // The generator's own numbers would let a client compute those of other clients.
+  const std::array<uint64_t, 4> words{context.random.next(), context.random.next(), context.random.next(),
+                                      context.random.next()};
+  std::array<unsigned char, 32> digest{};
+  const int outcome = EVP_Digest(words.data(), sizeof words, digest.data(), nullptr, EVP_sha256(), nullptr);
   ASSERT(outcome == 1);
-  return number;
+  return load_big_endian<uint64_t>(reinterpret_cast<const char*>(digest.data()));
 }
 
 }  // namespace asterism::stream::postgres

@@ -20,7 +20,7 @@ struct Greeted {
 /// protocol. It has no time limit of its own.
 Task<Result<Greeted>> start_up(Shared& shared, std::unique_ptr<Stream> stream);
 
-/// 64 bits that a client cannot guess, but for a simulated run, which must repeat.
+/// 64 bits that a client cannot guess.
 uint64_t secret_number(const ServiceContext& context);
 
 }  // namespace asterism::stream::postgres

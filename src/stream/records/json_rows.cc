@@ -82,6 +82,10 @@ SqlResult<Value> value_of_number(Type type, std::string_view text) {
   if (is_float(type) || type == Type::numeric || takes_any_json(type)) return parse_text(type, text);
   if (!is_integer(type) && !is_timestamp(type)) return kind_mismatch("number", type);
   TRY(const Numeric number, Numeric::parse(text));
+  if (number.trimmed().scale() > 0 && is_timestamp(type))
+    return sql_error(sqlstate::invalid_text_representation,
+                     "{:.40} is no whole number of milliseconds; read seconds as double precision, with to_timestamp()",
+                     text);
   if (number.trimmed().scale() > 0) return invalid_input(type, text);
   if (is_integer(type)) return parse_text(type, number.rounded(0).to_string());
   return timestamp_of_milliseconds(number.to_int64().value_or(INT64_MAX));
@@ -118,10 +122,12 @@ class RowBuilder {
     error_.reset();
   }
 
-  /// `syntax` is the parser's verdict.
-  SqlResult<Row> end_record(const Code& syntax) {
+  /// `syntax` is the parser's verdict, after so many bytes.
+  SqlResult<Row> end_record(const Code& syntax, size_t used) {
     if (error_) return std::unexpected(*std::move(error_));
-    if (syntax) return sql_error(sqlstate::invalid_text_representation, "invalid JSON: {}", syntax.message());
+    if (syntax)
+      return sql_error(sqlstate::invalid_text_representation, "invalid JSON: {} behind byte {}", syntax.message(),
+                       used);
     for (size_t i = 0; i < columns_.size(); ++i)
       if (columns_[i].not_null && !slots_[i].has_value) return null_in_column(columns_[i]);
     return std::move(row_);
@@ -319,12 +325,15 @@ JsonRowReader::~JsonRowReader() = default;
 SqlResult<Row> JsonRowReader::read(BytesView json) {
   constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
   if (json.starts_with(byte_order_mark)) json.remove_prefix(byte_order_mark.size());
+  if (json.starts_with('\0') || json.starts_with("\xff\xfe") || json.starts_with("\xfe\xff"))
+    return sql_error(sqlstate::invalid_text_representation,
+                     "invalid JSON: the record is binary, UTF-16, or has the header of a schema registry");
   parser_->reset();
   parser_->handler().begin_record();
   RowBuilder::Code syntax;
   const size_t used = parser_->write_some(false, json.data(), json.size(), syntax);
   if (!syntax && used < json.size()) syntax = boost::json::error::extra_data;
-  return parser_->handler().end_record(syntax);
+  return parser_->handler().end_record(syntax, used);
 }
 
 void append_json_object(const Columns& columns, const Row& row, std::string& out) {

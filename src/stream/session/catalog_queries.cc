@@ -92,7 +92,14 @@ constexpr Translation translations[] = {
     {"SELECT typname AS name, oid, typarray AS array_oid,", "$1",
      "SELECT typname AS name, oid, typarray AS array_oid, typname AS regtype, ',' AS delimiter FROM pg_type "
      "WHERE typname = $1"},
-    // asyncpg
+    // JDBC
+    {"SELECT n.nspname = ANY(current_schemas(true)), n.nspname, t.typname", "",
+     "SELECT true, 'pg_catalog', typname FROM pg_type WHERE oid = $1"},
+    {"SELECT typinput='", "WHERE pg_type.oid = $1",
+     "SELECT typelem <> 0 AS is_array, typtype, typname, oid FROM pg_type WHERE oid = $1"},
+    // asyncpg, which reads the kind as bytes
+    {"SELECT t.oid, t.typelem AS elemtype, t.typtype AS kind", "",
+     "SELECT t.oid, t.typelem AS elemtype, 'b'::bytea AS kind {}", "FROM pg_type AS t"},
     {"SELECT pg_advisory_unlock_all();"},
     {"SELECT current_setting('jit') AS cur,", "", "SELECT 'off' AS cur, 'off' AS new"},
     {"SELECT set_config('jit', $1, false)", "", "SELECT $1"},

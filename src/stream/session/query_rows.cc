@@ -104,7 +104,10 @@ class QueryRows final : public RowSource {
   }
 
   Task<SqlStatus> wait_for_turn() {
-    const bool is_scan = keeps_no_state(*query_);
+    // The catalog is small, and psql's \d must not wait for open cursors.
+    const std::vector<Input>& read = query_->plan.inputs;
+    const bool reads_catalog = !read.empty() && std::ranges::all_of(read, is_system, &Input::relation);
+    const bool is_scan = reads_catalog || keeps_no_state(*query_);
     work_ = std::make_shared<QueryWork>(QueryWork{.query = query_,
                                                   .bytes_max = is_scan ? scan_bytes_max : large_query_bytes_max,
                                                   .work_max = StepLimits().work_max,

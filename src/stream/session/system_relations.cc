@@ -96,9 +96,10 @@ void list_namespaces(CatalogWork& work) {
 void list_types(CatalogWork& work) {
   for (const ArrayType& array : array_types) {
     const Type type = *type_of_oid(array.element_oid);
-    // The other oids are read as this type, and no column has them.
-    if (oid_of(type) != array.element_oid) continue;
-    const std::string name(short_name_of(type));
+    // The other oids are read as this type, and no column has them. Drivers look json up all the same.
+    const bool is_json = array.element_oid == json_oid;
+    if (oid_of(type) != array.element_oid && !is_json) continue;
+    const std::string name(is_json ? "json" : short_name_of(type));
     work.add({number(array.element_oid), name, catalog_oid, int64_t{size_of(type)}, "b", number(0), number(array.oid),
               number(0), false});
     work.add({number(array.oid), "_" + name, catalog_oid, int64_t{-1}, "b", number(array.element_oid), number(0),

@@ -99,7 +99,9 @@ std::unexpected<SqlError> unsupported_statement(const Node& node) {
                        "Roles are created and granted permissions in CQL.");
   if (kind == "PrepareStmt" || kind == "ExecuteStmt")
     return unsupported(node, "PREPARE or EXECUTE", "Use your driver's prepared statements.");
-  if (kind == "AlterTableStmt") return unsupported(node, "ALTER other than RENAME TO");
+  if (kind == "AlterTableStmt")
+    return unsupported(node, "ALTER other than RENAME TO",
+                       "Create another table. A topic can have several, with different columns.");
   // "CreateSeqStmt" becomes "create seq".
   std::string words;
   for (const char c : kind.substr(0, kind.rfind("Stmt"))) {

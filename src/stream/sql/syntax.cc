@@ -66,6 +66,11 @@ SqlError syntax_error_of(const PgQueryError& error, std::string_view text) {
   if (message.starts_with("memory exhausted")) state = sqlstate::statement_too_complex;
   if (message.starts_with("invalid byte sequence")) state = sqlstate::character_not_in_repertoire;
   SqlError result(state, message);
+  const std::string quoted = folded(message);
+  if (quoted.ends_with(R"("source")") || quoted.ends_with(R"("stream")"))
+    result.hint = "A source is a table: CREATE TABLE name (...) WITH (topic = 'name').";
+  if (quoted.ends_with(R"("subscribe")") || quoted.ends_with(R"("changes")"))
+    result.hint = "SELECT * FROM changes(name) follows a materialized view.";
   // The parser counts characters.
   for (int characters = 0; characters < error.cursorpos && result.position <= text.size(); ++result.position)
     if (result.position == text.size() || (text[result.position] & 0xC0) != 0x80) ++characters;

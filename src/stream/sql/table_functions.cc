@@ -222,8 +222,10 @@ SqlResult<std::shared_ptr<const Relation>> followed_relation(Context& context, c
   if (call.name != "changes") return nullptr;
   TRY(std::shared_ptr<const Relation> relation, relation_argument(context, call));
   if (relation->kind == Relation::Kind::table || relation->kind == Relation::Kind::materialized_view) return relation;
-  return error_at(call.node, sql_error(sqlstate::wrong_object_type, "\"{}\" is not a table or a materialized view",
-                                       relation->name));
+  return error_at(
+      call.node,
+      sql_error(sqlstate::wrong_object_type, "\"{}\" is not a plain table or a materialized view", relation->name),
+      "Create a materialized view of it, and follow that.");
 }
 
 }  // namespace asterism::stream::sql
