@@ -369,6 +369,9 @@ def count_service_names(tree):
             # Jobs read and write topics and hdfs:// paths, through gateway/neighbours.h.
             if service in ("log", "files") and re.match(SERVICE_NAMES["jobs"][0], name):
                 continue
+            # So do SQL's views with topics and CQL tables.
+            if service in ("log", "tables") and re.match(SERVICE_NAMES["streams"][0], name):
+                continue
             if lines := len(list(filter(re.compile(words, re.I).search, code))):
                 found[f"{service} {name}"] = lines
     return found
@@ -395,11 +398,13 @@ def changed_numbers(tree: Tree, pinned: str) -> list[str]:
     wrong = []
     for name, enum, listed in re.findall(r"^(src/\S+) (\w+)\n((?:  .*\n)+)", pinned, re.M):
         text = re.sub(r"//.*", "", tree.text(name)) if name in tree.files else ""
-        body = re.search(rf"\benum (?:class )?{enum} : \w+ {{(.*?)}}", text, re.S)
-        if body is None:
+        bodies = re.findall(rf"\benum (?:class )?{enum} : \w+ {{(.*?)}}", text, re.S)
+        if not bodies:
             wrong.append(f"{name}: has no enum {enum}")
             continue
-        found = set(re.sub(r"\s", "", body[1]).split(",")) - {""}
+        # Several types of a file can have an enum of this name.
+        found = max((set(re.sub(r"\s", "", body).split(",")) - {""} for body in bodies),
+                    key=lambda items: len(items & set(listed.split())))
         wrong += [f"{name}: {enum} has lost {each}" for each in sorted(set(listed.split()) - found)]
         wrong += [f"{name}: {enum}::{each} needs its number, here and in stored_numbers.txt"
                   for each in sorted(found - set(listed.split()))]
