@@ -27,6 +27,7 @@ CREATE MATERIALIZED VIEW total AS SELECT coalesce(sum(balance), 0) AS total FROM
 CREATE MATERIALIZED VIEW receipts WITH (topic = 'receipts') AS SELECT id FROM transfers;
 CREATE TABLE visits (n int);
 """
+CREDITS_LESS_DEBITS = "SELECT coalesce((SELECT sum(sum) FROM credits) - (SELECT sum(sum) FROM debits), 0)"
 IMPATIENT = {"transactional.id": "bank", "socket.timeout.ms": 1500, "request.timeout.ms": 1500, "socket.max.fails": 1,
              "socket.connection.setup.timeout.ms": 1000, "api.version.request.timeout.ms": 1000, "reconnect.backoff.max.ms": 200,
              "topic.metadata.refresh.interval.ms": 500}
@@ -74,7 +75,7 @@ class Bank:
             with contextlib.suppress(psycopg.OperationalError), Sql(self.cluster, node) as sql:
                 while not self.stopping.wait(0.01):
                     self.totals.update(sql("SELECT total FROM total")[0])
-                    self.totals.update(sql("SELECT coalesce((SELECT sum(sum) FROM credits) - (SELECT sum(sum) FROM debits), 0)")[0])
+                    self.totals.update(sql(CREDITS_LESS_DEBITS)[0])
                     self.unknown.append(number := next(self.numbers))
                     sql("INSERT INTO visits VALUES (%s)", number)
                     self.inserted.append(number)
@@ -166,7 +167,8 @@ def test_a_view_is_filled_from_ten_million_records_while_another_stays_current(t
         produce(cluster, "clicks", (b'{"page": %d, "n": 0}' % (number % 1000) for number in range(count)))
         assert sql.current("latest") == [(0,)]
         began, delays, client = time.monotonic(), [], producer(cluster)
-        filling = threading.Thread(target=creator, args=("CREATE MATERIALIZED VIEW pages AS SELECT page, count(*) FROM clicks GROUP BY 1",))
+        create = "CREATE MATERIALIZED VIEW pages AS SELECT page, count(*) FROM clicks GROUP BY 1"
+        filling = threading.Thread(target=creator, args=(create,))
         filling.start()
         while filling.is_alive():
             sent = time.monotonic()

@@ -105,7 +105,8 @@ def test_files_are_read_as_people_save_them(cluster, sql, tmp_path):
         sql("CREATE TABLE sheet (note text, id int) WITH (file = '/sheet.csv')")
     sql("CREATE TABLE sheet (note text, id int) WITH (file = '/sheet.csv', delimiter = ';')")
     sql("CREATE MATERIALIZED VIEW notes AS SELECT count(*), count(note) AS notes, max(note) FROM sheet")
-    assert sql("TABLE notes") == sql("SELECT count(*), count(note), max(note) FROM sheet") == [(30_001, 30_000, 'two\r\nlines "9999"')]
+    assert sql("TABLE notes") == [(30_001, 30_000, 'two\r\nlines "9999"')]
+    assert sql("TABLE notes") == sql("SELECT count(*), count(note), max(note) FROM sheet")
     assert sql("SELECT count(*) FROM errors(notes)") == [(2,)]
     put(cluster, tmp_path, "/events.jsonl", b'{"n": 1}\r\n\n{"n": 2}')
     sql("CREATE TABLE events (n int) WITH (file = '/events.jsonl')")
@@ -229,7 +230,8 @@ def test_a_backup_has_the_views_with_what_their_topics_have_deleted(tmp_path):
 
 def test_relations_and_topics_are_guarded_by_roles(tmp_path):
     (tmp_path / "password").write_text("lovelace-1815")
-    with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET, authentication=True, admin_password_file=tmp_path / "password") as locked:
+    with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET, authentication=True,
+                 admin_password_file=tmp_path / "password") as locked:
         def grant(text):
             must(locked, "cql", "-e", text, "--user", "admin", "--password-file", tmp_path / "password")
 
@@ -242,8 +244,9 @@ def test_relations_and_topics_are_guarded_by_roles(tmp_path):
         with Sql(locked, user="admin", password="lovelace-1815") as admin, Sql(locked, user="ada", password="analytical") as ada:
             admin("CREATE TABLE wages (n int) WITH (topic = 'wages'); CREATE TABLE notes (n int)")
             admin("CREATE MATERIALIZED VIEW total AS SELECT count(*) FROM wages")
-            assert all(map(is_denied, ["TABLE total", "TABLE wages", "SELECT * FROM changes(total)", "SELECT * FROM errors(total)",
-                                       "INSERT INTO notes VALUES (1)", "DROP TABLE notes", "CREATE TABLE own (n int)"]))
+            assert all(map(is_denied, ["TABLE total", "TABLE wages", "SELECT * FROM changes(total)", "DROP TABLE notes",
+                                       "SELECT * FROM errors(total)", "INSERT INTO notes VALUES (1)",
+                                       "CREATE TABLE own (n int)"]))
             grant("GRANT SELECT ON RELATION total TO ada; GRANT CREATE ON ALL RELATIONS TO ada")
             assert ada("TABLE total") == [(0,)] and ada("SELECT name FROM asterism_views") == [("total",)]
             assert all(map(is_denied, ["CREATE VIEW spy AS TABLE wages", "CREATE TABLE spy (n int) WITH (topic = 'wages')",
