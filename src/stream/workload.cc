@@ -23,8 +23,8 @@ constexpr const char* definitions[] = {
     "'transfers')",
     "CREATE MATERIALIZED VIEW IF NOT EXISTS credits AS SELECT payee, sum(amount) FROM records GROUP BY 1",
     "CREATE MATERIALIZED VIEW IF NOT EXISTS debits AS SELECT payer, sum(amount) FROM records GROUP BY 1",
-    "CREATE MATERIALIZED VIEW IF NOT EXISTS total AS SELECT coalesce(sum(coalesce(c.sum, 0) - coalesce(d.sum, 0)), 0) "
-    "FROM credits c FULL JOIN debits d ON payee = payer",
+    ("CREATE MATERIALIZED VIEW IF NOT EXISTS total AS SELECT coalesce(sum(coalesce(c.sum, 0) - coalesce(d.sum, 0)), 0) "
+     "FROM credits c FULL JOIN debits d ON payee = payer"),
     "CREATE MATERIALIZED VIEW IF NOT EXISTS copies AS SELECT id, count(*) FROM records GROUP BY 1",
     "CREATE TABLE IF NOT EXISTS narrow (n int)",
     "CREATE TABLE IF NOT EXISTS wide (id int PRIMARY KEY, n int, pad text)",

@@ -67,7 +67,7 @@ class Collector final : public Client {
  private:
   void keep(const Row& row) {
     auto& texts = current_.rows.emplace_back(row.size());
-    bytes_ += sizeof texts + row.size() * sizeof texts[0];
+    bytes_ += sizeof(Row) + row.size() * sizeof(std::optional<std::string>);
     for (size_t i = 0; i < row.size(); ++i) {
       if (is_null(row[i])) continue;
       append_text(current_.columns[i].type, row[i], texts[i].emplace());
