@@ -19,8 +19,7 @@ constexpr int wide_rows = 24, wide_row_bytes = 3000;
 constexpr const char* definitions[] = {
     "CREATE TABLE IF NOT EXISTS transfers (id int, payer int, payee int, amount int)",
     "CREATE MATERIALIZED VIEW IF NOT EXISTS sent WITH (topic = 'transfers') AS TABLE transfers",
-    "CREATE TABLE IF NOT EXISTS records (id int, payer int, payee int, amount int, _diff int) WITH (topic = "
-    "'transfers')",
+    "CREATE TABLE IF NOT EXISTS records (id int, payer int, payee int, amount int) WITH (topic = 'transfers')",
     "CREATE MATERIALIZED VIEW IF NOT EXISTS credits AS SELECT payee, sum(amount) FROM records GROUP BY 1",
     "CREATE MATERIALIZED VIEW IF NOT EXISTS debits AS SELECT payer, sum(amount) FROM records GROUP BY 1",
     ("CREATE MATERIALIZED VIEW IF NOT EXISTS total AS SELECT coalesce(sum(coalesce(c.sum, 0) - coalesce(d.sum, 0)), 0) "
