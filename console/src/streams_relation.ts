@@ -30,7 +30,7 @@ export class RelationPanel {
   private readonly errors = h("div", {class: "error-rows"});
   private readonly errorsPart = h("div", {}, h("h3", {class: "wrong"}, "Left out because of errors"), this.errors);
   private readonly again = h("button", {type: "button", onclick: () => this.readAgain()}, "Read again");
-  readonly element = h("section", {class: "panel found relation"}, this.title,
+  readonly element = h("section", {class: "panel relation"}, this.title,
     h("div", {class: "halves"}, h("div", {}, this.facts, this.definition), this.chart.element),
     h("h3", {}, "First rows", this.again), this.rows, this.errorsPart);
   private readonly poll = new Poll(everyMs, () => this.ask());
