@@ -48,10 +48,10 @@ TEST(JsonRowReader, ConvertsMembersAndAgreesOnBadRecords) {
       {R"({"note":"\u0000"})", R"(column "note": invalid byte sequence for encoding "UTF8": 0x00)"},
       {"[{}]", "the record is not a JSON object"},
       {"5", "the record is not a JSON object"},
-      {R"({"extra":[1,"a\n)", "invalid JSON: incomplete JSON"},
-      {"{\"note\":\"\xff\"}", "invalid JSON: syntax error"},
-      {"{}{}", "invalid JSON: extra data"},
-      {"", "invalid JSON: incomplete JSON"},
+      {R"({"extra":[1,"a\n)", "invalid JSON: incomplete JSON behind byte 16"},
+      {"{\"note\":\"\xff\"}", "invalid JSON: syntax error behind byte 9"},
+      {"{}{}", "invalid JSON: extra data behind byte 2"},
+      {"", "invalid JSON: incomplete JSON behind byte 0"},
       {R"({"extra":[2]})", "extra=[2]"},
   };
   const Columns columns = event_columns();
