@@ -36,6 +36,8 @@ class JoinStep {
   SqlStatus run() {
     const std::vector<KeyGroup> lefts = group_by_key(left_.changes, join_.left_keys);
     const std::vector<KeyGroup> rights = group_by_key(right_.changes, join_.right_keys);
+    TRY_STATUS(keep_if_small(JoinEntry::right_row, lefts.size()));
+    TRY_STATUS(keep_if_small(JoinEntry::left_row, rights.size()));
     boost::unordered_flat_map<BytesView, const KeyGroup*> pending_rights;
     for (const KeyGroup& right : rights)
       if (!has_null_key(right, join_.right_keys)) pending_rights.emplace(right.key, &right);
@@ -88,6 +90,13 @@ class JoinStep {
     ByteWriter(prefix).u8(std::to_underlying(entry));
     prefix += key.bytes;
     return prefix;
+  }
+
+  /// One scan of a small side costs less than a seek for each key. For a large side it is in vain, but short.
+  SqlStatus keep_if_small(JoinEntry side, size_t keys) {
+    constexpr size_t keys_min = 64;
+    if (keys < keys_min) return {};
+    return step_.state.keep_if_few(prefix_of(side, Key{.bytes = {}}), keys / 2);
   }
 
   static SqlResult<std::vector<EncodedChange>> prepare(ChangeList changes, KeyedRowCodec& codec, bool is_stored) {

@@ -59,6 +59,24 @@ TEST(JoinCost, AChangeReadsOnlyItsMatches) {
   expect_cost(view, 3, 1);
 }
 
+TEST(JoinCost, ASmallSideIsScannedOnceForManyKeys) {
+  View view(join_plan(JoinKind::inner));
+  ASSERT_TRUE(view.step({{}, {{.row = integers({5, -1})}, {.row = integers({7, -2})}}}));
+  ASSERT_TRUE(view.step({numbered_rows(many), {}}));
+  EXPECT_LT(view.state.reads, many + 10U);  // a get for each stored row
+  EXPECT_EQ(view.rows, (Bag{{"5|5|5|-1", 1}, {"7|7|7|-2", 1}}));
+}
+
+TEST(JoinCost, ALargeSideIsScannedOnlyInPart) {
+  View view(join_plan(JoinKind::inner));
+  ASSERT_TRUE(view.step({{}, numbered_rows(many)}));
+  Changes few = numbered_rows(many);
+  few.resize(100);
+  ASSERT_TRUE(view.step({few, {}}));
+  EXPECT_LT(view.state.reads, 400U);
+  EXPECT_EQ(view.rows.size(), 100U);
+}
+
 TEST(JoinCost, AMarkThatStaysReadsNoRows) {
   View view(join_plan(JoinKind::mark));
   ASSERT_TRUE(view.step({numbered_rows(1), numbered_rows(1)}));

@@ -121,12 +121,36 @@ SqlStatus OperatorState::scan(BytesView prefix, const Visit& visit, BytesView fr
     return visit(key.substr(prefix.size()), value);
   };
   SqlResult<bool> goes_on = true;
-  TRY_STATUS(map_.scan(Bytes(prefix).append(from), end_of_prefix(prefix), [&](BytesView key, BytesView value) {
+  const OrderedMap& map = map_with(prefix);
+  TRY_STATUS(map.scan(Bytes(prefix).append(from), end_of_prefix(prefix), [&](BytesView key, BytesView value) {
     goes_on = visit_entry(key, value);
     return goes_on.value_or(false);
   }));
   TRY_STATUS(std::move(goes_on));
   return {};
+}
+
+SqlStatus OperatorState::keep_if_few(BytesView prefix, size_t entries_max) {
+  constexpr size_t kept_bytes_max = 1 << 20;
+  if (options_.is_empty) return {};
+  std::vector<OrderedMap::Change> entries;
+  size_t bytes = 0;
+  const auto are_few = [&] { return entries.size() <= entries_max && bytes <= kept_bytes_max; };
+  TRY_STATUS(map_.scan(prefix, end_of_prefix(prefix), [&](BytesView key, BytesView value) {
+    entries.push_back({.key = Bytes(key), .value = Bytes(value)});
+    bytes += key.size() + value.size();
+    return are_few();
+  }));
+  if (!are_few()) return {};
+  kept_.push_back({.prefix = Bytes(prefix), .entries = {}});
+  TRY_STATUS(kept_.back().entries.apply(entries));
+  return {};
+}
+
+const OrderedMap& OperatorState::map_with(BytesView prefix) const {
+  for (const Kept& kept : kept_)
+    if (prefix.starts_with(kept.prefix)) return kept.entries;
+  return map_;
 }
 
 SqlStatus OperatorState::put(Bytes key, std::optional<Bytes> value) {

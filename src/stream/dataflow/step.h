@@ -56,6 +56,9 @@ class OperatorState {
   SqlResult<std::optional<Bytes>> get(BytesView key) const;
   /// Visits the keys that begin with `prefix`, from `prefix` + `from` on.
   SqlStatus scan(BytesView prefix, const Visit& visit, BytesView from = {}) const;
+  /// Reads the keys that begin with `prefix` into memory if they are at most `entries_max`, and small. Scans among them
+  /// then need no seek in the map.
+  SqlStatus keep_if_few(BytesView prefix, size_t entries_max);
   /// Without a value, the entry is removed. The last write of a key wins.
   SqlStatus put(Bytes key, std::optional<Bytes> value);
   /// For entries whose value is one varint, and which are absent for 0.
@@ -64,9 +67,16 @@ class OperatorState {
   SqlStatus flush();
 
  private:
+  struct Kept {
+    Bytes prefix;
+    InMemoryMap entries;
+  };
+  const OrderedMap& map_with(BytesView prefix) const;
+
   OrderedMap& map_;
   StepBudget& budget_;
   Options options_;
+  std::vector<Kept> kept_;
   Bytes prefix_;
   std::vector<OrderedMap::Change> writes_;
 };
