@@ -1,0 +1,1 @@
+asterism_folder(content DEPENDS gateway overlay LIBRARIES protobuf::libprotobuf-lite OpenSSL::Crypto)
