@@ -202,4 +202,14 @@ Task<Result<Names::Entry>> ClusterFiles::link(FileUser user, std::string path, s
   co_return from_proto(answer.entries(0));
 }
 
+Task<Result<Names::Entry>> ClusterFiles::clone(FileUser user, std::string path, std::string to) {
+  if (context_.member.cluster.level() < clones_feature_level)
+    co_return fail(ErrorCode::unsupported, "sharing a file's bytes is possible when all nodes run this version");
+  Step step;
+  step.set_path(std::move(path));
+  step.mutable_clone()->set_to(std::move(to));
+  CO_TRY(const Answer answer, co_await take(std::move(user), std::move(step)));
+  co_return from_proto(answer.entries(0));
+}
+
 }  // namespace asterism

@@ -42,6 +42,7 @@ class ClusterFiles final : public Files {
                                   std::function<Task<Result<Bytes>>()> next) override;
   Task<Result<Names::Entry>> make(FileUser user, std::string path, New made) override;
   Task<Result<Names::Entry>> link(FileUser user, std::string path, std::string to) override;
+  Task<Result<Names::Entry>> clone(FileUser user, std::string path, std::string to) override;
   Task<Status> make_directory(FileUser user, std::string path, uint16_t mode, bool parents) override;
   Task<Status> remove(FileUser user, std::string path, bool recursive, bool keep = false) override;
   Task<Status> rename(FileUser user, std::string from, std::string to, bool replace, bool keep = false) override;

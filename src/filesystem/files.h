@@ -162,6 +162,8 @@ class Files {
   virtual Task<Result<Names::Entry>> make(FileUser user, std::string path, New made) = 0;
   /// Gives a file another name.
   virtual Task<Result<Names::Entry>> link(FileUser user, std::string path, std::string to) = 0;
+  /// As Names::clone. Errors: also unsupported while older nodes are members.
+  virtual Task<Result<Names::Entry>> clone(FileUser user, std::string path, std::string to) = 0;
 
   virtual Task<Status> make_directory(FileUser user, std::string path, uint16_t mode, bool parents) = 0;
   /// `keep`: as of Names.

@@ -39,7 +39,7 @@ Task<std::vector<std::string>> find_files_of(ClusterFiles& files, std::set<uint6
     std::string directory, after;
   };
   std::vector<std::string> paths;
-  std::vector<Listing> pending{{"", ""}};
+  std::vector<Listing> pending{{std::string(Names::services_path), ""}, {"", ""}};
   while (!pending.empty() && !pieces.empty() && files.context().executor.now() < deadline) {
     const auto [directory, after] = pending.back();
     pending.pop_back();

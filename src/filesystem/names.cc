@@ -52,7 +52,7 @@ Result<Names::Page> Names::list(const Caller& caller, BytesView path, BytesView 
   const Bytes prefix = key_of('e', directory.id);
   // The next key after `after`, as no name contains NUL.
   const Bytes from = prefix + Bytes(after) + '\0';
-  TRY_STATUS(map_.scan(from, key_of('e', directory.id + 1), [&](BytesView key, BytesView value) {
+  TRY_STATUS(map_.scan(from, prefix + Bytes(services_name), [&](BytesView key, BytesView value) {
     page.more = page.entries.size() == max;
     if (page.more) return false;
     Entry entry;
@@ -112,7 +112,7 @@ Status Names::make_directory(const Caller& caller, BytesView path, uint16_t mode
   TRY_STATUS(charges.finish(changes));
   Place above = std::move(found.last());
   for (const Bytes& name : found.missing) {
-    above.record.count(1, true, caller);
+    if (name != services_name) above.record.count(1, true, caller);
     changes.push_back(above.put());
     // The caller can enter the parent directories that it creates.
     const uint16_t own = &name == &found.missing.back() ? 0 : 0300;
@@ -260,7 +260,7 @@ Status Names::write(const Caller& caller, BytesView path, const Content& content
   if (!may(caller, entry, writable)) return denied(caller, path, "write it");
 
   Changes changes;
-  release(changes, found.record.content, content);
+  TRY_STATUS(release(changes, found.record.content, content));
   found.record.content = content;
   const uint64_t before = entry.stored_bytes();
   entry.bytes = content.bytes();
@@ -278,6 +278,7 @@ Status Names::remove(const Caller& caller, BytesView path, bool recursive, bool 
   TRY(Walk found, walk(caller, path));
   if (!found.missing.empty()) return fail(ErrorCode::not_found, "{} does not exist", path);
   if (found.is_root()) return fail(ErrorCode::invalid_argument, "/ cannot be removed");
+  if (found.is_services()) return fail(ErrorCode::invalid_argument, "{} cannot be removed", services_path);
   Place& removed = found.last();
   Changes changes;
   if (found.is_nowhere()) {
@@ -305,6 +306,8 @@ Status Names::rename(const Caller& caller, BytesView from, BytesView to, bool re
   if (source.is_root()) return fail(ErrorCode::invalid_argument, "/ cannot be renamed");
   if (!source.missing.empty() || source.is_nowhere()) return fail(ErrorCode::not_found, "{} does not exist", from);
   TRY(Walk target, walk(caller, to));
+  if (source.is_services() || target.is_services())
+    return fail(ErrorCode::invalid_argument, "{} cannot be renamed or replaced", services_path);
   Place& moved = source.last();
   const bool over = target.missing.empty();
   const uint64_t id = moved.record.entry.id;

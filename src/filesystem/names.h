@@ -3,6 +3,7 @@
 //
 // A path begins with '/' and has no other at its end. Names are UTF-8 without NUL; "." and ".." are none.
 // "/.reserved/.inodes/ID/…" begins at the entry with that id, wherever it is now, as in HDFS.
+// "/.reserved/.services" holds the files of other services. No listing shows it, and only administrators enter it.
 //
 // Errors of all functions that take a path, beside those of the map:
 //   invalid_argument  a malformed path; a file where a directory is needed, or the reverse; a directory into itself
@@ -71,6 +72,9 @@ class Names {
   /// for directories with a quota, the fourth one for files with a block size. The steps of these two do what older
   /// replicas would do in another way.
   static constexpr uint8_t first_format = 1, links_format = 2, steps_format = 3, blocks_format = 4;
+  /// Of steps only: they know services_path and clones.
+  static constexpr uint8_t clones_format = 5;
+  static constexpr std::string_view services_path = "/.reserved/.services";
 
   /// The path of the entry with this id, wherever it is.
   static std::string path_by_id(uint64_t id) { return fmt::format("/.reserved/.inodes/{}", id); }
@@ -132,7 +136,7 @@ class Names {
     uint64_t bytes = 0;
     bool operator==(const Piece&) const = default;
   };
-  /// No piece belongs to two files, or to one again after its release.
+  /// Only clones share pieces, and no piece belongs to a file again after its release.
   using Content = asterism::Content;
   using Attributes = std::map<std::string, Bytes>;
 
@@ -171,6 +175,11 @@ class Names {
   Status concatenate(const Caller& caller, BytesView target, std::span<const std::string> sources);
   /// Gives a file another name: all of them are equal. Needs ownership, or read and write permission.
   Result<Entry> link(const Caller& caller, BytesView from, BytesView to);
+  /// Makes a file at `to`, below services_path, that shares the pieces of `from`: later changes of one do not reach the
+  /// other. Needs read permission for `from` only, and makes missing directories. Returns the entry of `from`.
+  Result<Entry> clone(const Caller& caller, BytesView from, BytesView to);
+  /// Whether more than one file has the piece.
+  Result<bool> is_shared(uint64_t piece) const;
   /// Replaces the content of a file.
   Status write(const Caller& caller, BytesView path, const Content& content);
   /// `recursive`: also a directory that is not empty, whose entries are gone at once and swept later. Only the rights
@@ -229,6 +238,9 @@ class Names {
   Result<Place> place(const Caller& caller, BytesView path) const;
   Result<Place> load(Bytes key, BytesView value) const;
   Result<uint64_t> next_id() const;
+  Result<uint64_t> further_owners(uint64_t piece) const;
+  /// Gives up the pieces of `content` that `kept` lacks. The changes must not have done so for a clone of the file.
+  Status release(Changes& changes, const Content& content, const Content& kept = Content()) const;
   Status unlink(Changes& changes, Place removed) const;
   Status unlink(Changes& changes, Place removed, bool keep, const Caller& caller) const;
   Status drop_lost_names(Changes& changes, Place& file) const;

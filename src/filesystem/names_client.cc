@@ -82,6 +82,7 @@ Bytes NamesClient::encode(const FileUser& user, Message message) const {
   caller.set_now_us(context_.clock.wall_now().us);
   if (context_.member.cluster.level() >= links_feature_level) caller.set_format(Names::steps_format);
   if (context_.member.cluster.level() >= blocks_feature_level) caller.set_format(Names::blocks_format);
+  if (context_.member.cluster.level() >= clones_feature_level) caller.set_format(Names::clones_format);
   if (!user.fence.writer.empty() && context_.member.cluster.level() >= fences_feature_level) {
     caller.mutable_fence()->set_writer(user.fence.writer);
     caller.mutable_fence()->set_epoch(user.fence.epoch);

@@ -33,7 +33,7 @@ Names::Caller from_proto(const files::proto::Caller& caller) {
       .groups = {caller.groups().begin(), caller.groups().end()},
       .administrator = caller.administrator(),
       .now = {caller.now_us()},
-      .format = static_cast<uint8_t>(std::clamp<uint32_t>(caller.format(), Names::first_format, Names::blocks_format))};
+      .format = static_cast<uint8_t>(std::clamp<uint32_t>(caller.format(), Names::first_format, Names::clones_format))};
   return out;
 }
 
@@ -143,6 +143,8 @@ Result<NamesMachine::Answer> NamesMachine::take_step(const Step& step) {
       to_proto(linked, *answer.add_entries());
       return answer;
     }
+    case Step::kClone:
+      return clone(caller, step);
     case Step::kSetQuota:
       return set_quota(caller, step);
     case Step::kRenew:
@@ -260,7 +262,8 @@ Status NamesMachine::set_copies(const Names::Caller& caller, const std::string& 
   for (const Extent& extent : content.extents()) {
     TRY(auto place, places_.find(extent.piece));
     if (!place) continue;
-    place->copies = copies;
+    TRY(const bool is_shared, names_.is_shared(extent.piece));
+    place->copies = is_shared ? std::max(copies, Names::usual_copies) : copies;
     TRY_STATUS(places_.put(extent.piece, *place));
   }
   return {};

@@ -56,6 +56,7 @@ class NamesMachine final : public raft::StoredMachine {
   Result<Answer> append(const Names::Caller& caller, const Step& step);
   Result<Answer> write(const Names::Caller& caller, const Step& step);
   Result<Answer> edit(const Names::Caller& caller, const Step& step);
+  Result<Answer> clone(const Names::Caller& caller, const Step& step);
   Status concatenate(const Names::Caller& caller, const Step& step);
   Status recover(const Names::Caller& caller, const std::string& path);
   static Result<std::vector<Names::Content::Placed>> place(const Step::Edit& edit, const std::string& path);

@@ -192,6 +192,15 @@ Status NamesMachine::concatenate(const Names::Caller& caller, const Step& step) 
   return set_copies(as_administrator(caller), step.path(), target.copies != 0 ? target.copies : Names::usual_copies);
 }
 
+/// A clone has at least the usual copies, whatever its source had.
+Result<NamesMachine::Answer> NamesMachine::clone(const Names::Caller& caller, const Step& step) {
+  TRY(const Names::Entry source, names_.clone(caller, step.path(), step.clone().to()));
+  TRY_STATUS(set_copies(as_administrator(caller), step.clone().to(), std::max(source.copies, Names::usual_copies)));
+  Answer answer;
+  to_proto(source, *answer.add_entries());
+  return answer;
+}
+
 /// What an edit puts where.
 Result<std::vector<Names::Content::Placed>> NamesMachine::place(const Step::Edit& edit, const std::string& path) {
   std::vector<Names::Content::Placed> placed;

@@ -150,18 +150,6 @@ std::unexpected<Error> malformed(BytesView key) {
   return fail(ErrorCode::corrupt, "the stored names are malformed at key {}", to_hex(key));
 }
 
-void release(std::vector<OrderedMap::Change>& changes, const Names::Content& content, const Names::Content& kept) {
-  std::map<uint64_t, uint64_t> pieces;
-  for (const Extent& extent : content.extents())
-    if (extent.piece != 0) pieces[extent.piece] += extent.bytes;
-  for (const Extent& extent : kept.extents()) pieces.erase(extent.piece);
-  for (const auto& [piece, bytes] : pieces) {
-    Bytes value;
-    ByteWriter(value).varint(bytes);
-    changes.push_back({key_of('p', piece), std::move(value)});
-  }
-}
-
 }  // namespace names
 
 // Records.
@@ -270,7 +258,8 @@ Result<std::vector<Bytes>> Names::trace(BytesView path, Bytes place) const {
 Result<std::string> Names::path_of(uint64_t id) const {
   TRY(auto place, map_.get(key_of('i', id)));
   if (!place || ByteReader(*place).u64_be() == nowhere_id) return fail(ErrorCode::not_found, "{} has no name", id);
-  TRY(const auto above, trace(path_by_id(id), std::move(*place)));
+  TRY(auto above, trace(path_by_id(id), std::move(*place)));
+  if (above.front() == services_name) above.front() = services_path.substr(1);
   return fmt::format("/{}", fmt::join(above, "/"));
 }
 
@@ -304,6 +293,14 @@ Result<Names::Walk> Names::walk(const Caller& caller, BytesView path) const {
   TRY(const auto given, split(path));
   if (caller.user.size() > principal_bytes_max)
     return fail(ErrorCode::too_large, "{}: the caller's name has more than {} bytes", path, principal_bytes_max);
+  if (caller.format >= clones_format && given.size() >= 2 && given[0] == ".reserved" && given[1] == ".services") {
+    std::vector<Bytes> names(given.begin() + 1, given.end());
+    names.front() = services_name;
+    TRY(Walk found, descend(caller, path, names));
+    // Only a directory below it brings it into being, so that it is no file.
+    if (names.size() == 1 && !found.missing.empty()) return fail(ErrorCode::not_found, "{} does not exist", path);
+    return found;
+  }
   if (given.size() < 3 || given[0] != ".reserved" || given[1] != ".inodes")
     return descend(caller, path, std::vector<Bytes>(given.begin(), given.end()));
 
@@ -355,6 +352,8 @@ Result<Names::Walk> Names::descend(const Caller& caller, BytesView path, const s
     walk.found.push_back({std::move(key), std::move(record)});
     return walk;
   }
+  if (!names.empty() && names.front() == services_name && !caller.administrator)
+    return denied(caller, path, "use the files of services");
   const Bytes root_key = key_of('e', nowhere_id);
   TRY(const auto root, map_.get(root_key));
   Place at{root_key, {}};

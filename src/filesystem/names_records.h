@@ -16,8 +16,11 @@ namespace names {
 //   d <directory's id>         a removed directory whose entries wait for sweep()
 //   q <directory's id>         its quota: Names::Account
 //   p <piece's id>             a released piece: its bytes, as a varint
+//   s <piece's id>             a shared piece: how many files have it beside one, as a varint
 //   n                          the next id
 constexpr uint64_t root_id = 1, nowhere_id = 0;
+/// The name in the root of Names::services_path. It is no UTF-8, so that no path has it and it sorts behind all others.
+constexpr BytesView services_name = "\xff";
 
 constexpr uint16_t readable = 4;
 constexpr uint16_t writable = 2;
@@ -38,10 +41,6 @@ Names::Entry take_entry(ByteReader& in);
 std::unexpected<Error> malformed(BytesView key);
 /// The default link count, which need not be stored.
 uint64_t usual_links(const Names::Entry& entry);
-
-/// Those pieces of a content that another one does not have.
-void release(std::vector<OrderedMap::Change>& changes, const Names::Content& content,
-             const Names::Content& kept = Names::Content());
 
 /// A path for a message, which may be any bytes until it was checked.
 std::string shown(BytesView path);
@@ -98,6 +97,7 @@ struct Names::Walk {
     return std::ranges::any_of(found, [&](const Place& place) { return place.record.entry.id == id; });
   }
   bool is_root() const { return missing.empty() && found.back().record.entry.id == names::root_id; }
+  bool is_services() const { return missing.empty() && found.back().name() == names::services_name; }
   bool is_nowhere() const { return missing.empty() && found.size() == 1; }
   /// The last name of the path counts for them.
   std::vector<Above> quotas() const;

@@ -14,8 +14,7 @@ Status Names::unlink(Changes& changes, Place removed) const {
     changes.push_back({key_of('i', entry.id), std::nullopt});
     if (entry.has_quota) changes.push_back({key_of('q', entry.id), std::nullopt});
     if (entry.children > 0) changes.push_back({key_of('d', entry.id), Bytes()});
-    release(changes, removed.record.content);
-    return {};
+    return release(changes, removed.record.content);
   }
   --entry.links;
   if (removed.link.empty()) {  // another name gets the record
@@ -80,23 +79,23 @@ Result<bool> Names::sweep(size_t max) {
   Changes changes;
   Status status;
   size_t swept = 0;
-  std::vector<Bytes> linked;
+  std::vector<Bytes> related;
   const auto sweep_one = [&](BytesView key, BytesView value) {
     if (swept == max) return false;
     ++swept;
     auto found = load(Bytes(key), value);
     if (!found)
       status = fail(std::move(found.error()));
-    else if (!found->record.is_directory() && found->record.entry.links > 1)
-      linked.emplace_back(key);
+    else if (!found->record.is_directory() && (found->record.entry.links > 1 || found->record.content.has_pieces()))
+      related.emplace_back(key);
     else
       status = unlink(changes, std::move(*found));
     return status.has_value();
   };
   TRY_STATUS(map_.scan(key_of('e', *directory), key_of('e', *directory + 1), sweep_one));
   TRY_STATUS(std::move(status));
-  // One after the other: they may be names of one file.
-  for (const Bytes& key : linked) {
+  // One after the other: they may be names of one file, or clones of it.
+  for (const Bytes& key : related) {
     TRY(const auto value, map_.get(key));
     TRY(Place found, load(key, value.value_or(Bytes())));
     Changes one;

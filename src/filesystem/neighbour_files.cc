@@ -91,6 +91,13 @@ Task<Result<FileAccess::Info>> NeighbourFiles::write_at(std::string user, std::s
   co_return info_of(entry);
 }
 
+Task<Result<FileAccess::Info>> NeighbourFiles::clone(std::string user, std::string path, std::string to) {
+  static_assert(services_path == Names::services_path);
+  CO_TRY(FileUser acting, file_user(user));
+  CO_TRY(const Names::Entry entry, co_await files_.clone(std::move(acting), std::move(path), std::move(to)));
+  co_return info_of(entry);
+}
+
 Task<Status> NeighbourFiles::make_directory(std::string user, std::string path) {
   CO_TRY(FileUser acting, file_user(user));
   co_return co_await files_.make_directory(std::move(acting), std::move(path), neighbour_directory_mode, true);

@@ -17,6 +17,7 @@ class NeighbourFiles final : public FileAccess {
   Task<Result<std::unique_ptr<Reader>>> open(std::string user, std::string path) override;
   Task<Result<std::unique_ptr<Writer>>> create(std::string user, std::string path, Creation creation) override;
   Task<Result<Info>> write_at(std::string user, std::string path, uint64_t offset, Bytes bytes) override;
+  Task<Result<Info>> clone(std::string user, std::string path, std::string to) override;
   Task<Status> make_directory(std::string user, std::string path) override;
   Task<Status> make_private_directory(std::string user, std::string path) override;
   Task<Status> rename(std::string user, std::string from, std::string to, bool replace) override;

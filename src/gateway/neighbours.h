@@ -29,6 +29,8 @@ inline Result<std::optional<Principal>> acting_role(const AccessState& access, b
 class FileAccess {
  public:
   static constexpr size_t read_bytes_max = 1 << 20, write_at_bytes_max = 64 << 20;
+  /// For files that only services use, from feature level 14 on. Listings and the backup of files leave them out.
+  static constexpr std::string_view services_path = "/.reserved/.services";
 
   struct Info {
     bool directory = false;
@@ -76,6 +78,9 @@ class FileAccess {
   virtual Task<Result<std::unique_ptr<Writer>>> create(std::string user, std::string path, Creation creation) = 0;
   /// Writes into a closed file, atomically and durably. A gap before `offset` reads as zeros.
   virtual Task<Result<Info>> write_at(std::string user, std::string path, uint64_t offset, Bytes bytes) = 0;
+  /// Makes a file below services_path with the present content of `path`, without copying more than 256 KiB of it. The
+  /// user must be able to read `path`, whose Info it returns.
+  virtual Task<Result<Info>> clone(std::string user, std::string path, std::string to) = 0;
   /// With its parents. An existing directory is no error.
   virtual Task<Status> make_directory(std::string user, std::string path) = 0;
   /// Likewise, but only the user and superusers may enter the directories that this makes.
