@@ -1,9 +1,8 @@
 #include "keys/zookeeper/connection.h"
 
-#include <openssl/rand.h>
-
 #include "gateway/client_input.h"
 #include "gateway/pipeline.h"
+#include "gateway/secret_random.h"
 #include "keys/limits.h"
 #include "keys/zookeeper/defects.h"
 #include "keys/zookeeper/limits.h"
@@ -25,17 +24,6 @@ std::unexpected<Error> connection_ends(std::string_view why) { return fail(Error
 
 bool ends_connection(Code code) {
   return code == Code::session_expired || code == Code::session_moved || code == Code::connection_loss;
-}
-
-/// The password lets anybody take over the session, so it must not be guessable; but a simulated run must repeat.
-Result<Bytes> new_session_password(const ServiceContext& context) {
-  Bytes password(session_password_bytes, '\0');
-  const bool is_simulated = context.disk_path.empty();
-  if (is_simulated)
-    store_big_endian(password.data(), context.random.next());
-  else if (RAND_bytes(reinterpret_cast<unsigned char*>(password.data()), session_password_bytes) != 1)
-    return fail(ErrorCode::io, "there are no random bytes for a session's password");
-  return password;
 }
 
 Task<Result<BytesView>> receive_frame(ClientInput& input, size_t bytes_max) {
@@ -112,7 +100,7 @@ class Connection final : Rounds::Client {
     order.set_timeout_ms(static_cast<uint32_t>(timeout / 1ms));
     order.set_seen_zxid(wanted.seen_zxid);
     if (wanted.session == 0) {
-      CO_TRY(*order.mutable_password(), new_session_password(server_.context));
+      order.set_password(SecretRandom(server_.context).bytes(session_password_bytes));
     }
     co_return co_await server_.group.propose(command, deadline);
   }
