@@ -21,7 +21,7 @@ class TestBlocks : public BlockSource, public BlockSink {
   Result<Bytes> find(const Cid& cid) const {
     if (cid.hash.is_identity()) return cid.hash.digest;
     const auto found = blocks.find(cid.hash);
-    if (found == blocks.end()) return fail(ErrorCode::not_found, "block {} was not found", cid);
+    if (found == blocks.end()) return fail(ErrorCode::not_found, "block {} was not found", cid.text());
     return found->second;
   }
 
