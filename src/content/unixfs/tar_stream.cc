@@ -16,7 +16,7 @@ struct TarField {
   bool holds(uint64_t number) const { return number >> 3 * (size - 1) == 0; }
 };
 namespace tar_field {
-constexpr TarField name{0, 100}, mode{100, 8}, uid{108, 8}, gid{116, 8}, size{124, 12}, mtime{136, 12},
+constexpr TarField name{0, 100}, permissions{100, 8}, uid{108, 8}, gid{116, 8}, size{124, 12}, modified{136, 12},
     checksum{148, 8}, type{156, 1}, target{157, 100}, magic{257, 6}, version{263, 2};
 }
 
@@ -41,11 +41,11 @@ void append_ustar_header(Bytes& out, const TarMember& member) {
     set_text(field, fmt::format("{:0{}o}", field.holds(number) ? number : 0, field.size - 1));
   };
   set_text(tar_field::name, member.name);
-  set_number(tar_field::mode, member.mode);
+  set_number(tar_field::permissions, member.mode);
   set_number(tar_field::uid, 0);
   set_number(tar_field::gid, 0);
   set_number(tar_field::size, member.size);
-  set_number(tar_field::mtime, static_cast<uint64_t>(member.mtime.seconds));
+  set_number(tar_field::modified, static_cast<uint64_t>(member.mtime.seconds));
   set_text(tar_field::type, {&member.type, 1});
   set_text(tar_field::target, member.target);
   set_text(tar_field::magic, "ustar");
@@ -72,7 +72,7 @@ void append_tar_header(Bytes& out, const TarMember& member) {
   if (!tar_field::size.holds(member.size)) records += pax_record("size", std::to_string(member.size));
   if (member.mtime.seconds < 0)
     records += pax_record("mtime", std::to_string(member.mtime.seconds));
-  else if (member.mtime.nanoseconds > 0 || !tar_field::mtime.holds(static_cast<uint64_t>(member.mtime.seconds)))
+  else if (member.mtime.nanoseconds > 0 || !tar_field::modified.holds(static_cast<uint64_t>(member.mtime.seconds)))
     records += pax_record("mtime", fmt::format("{}.{:09}", member.mtime.seconds, member.mtime.nanoseconds));
   if (!records.empty()) {
     append_ustar_header(out, {.type = TarMember::pax_records, .name = "PaxHeader", .size = records.size()});
