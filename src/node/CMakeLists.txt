@@ -1,4 +1,4 @@
-asterism_folder(node DEPENDS datastore messaging queue keys stream filesystem computing swarm application ledger
+asterism_folder(node DEPENDS datastore messaging queue keys stream filesystem computing swarm content application ledger
                 OPTIMISE_ONLY backup_session metered_ports simulation)
 
 include(${CMAKE_SOURCE_DIR}/console/console.cmake)

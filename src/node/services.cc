@@ -3,6 +3,7 @@
 #include "application/application_service.h"
 #include "cluster/defects.h"
 #include "computing/jobs_service.h"
+#include "content/content_service.h"
 #include "datastore/descriptor.h"
 #include "filesystem/files_service.h"
 #include "keys/keys_service.h"
@@ -26,6 +27,7 @@ std::vector<ServiceDescriptor>& all_services() {
       queue::describe_queues(),
       keys::describe_keys(),
       stream::describe_streams(),
+      content::describe_content(),
   };
   return services;
 }

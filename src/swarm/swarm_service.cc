@@ -58,7 +58,7 @@ ServiceDescriptor describe_swarms() {
           .settings = {&tracker_access, &tracker_interval, &dht_bootstrap, &torrent_hosts},
           .resources = {"torrents"},
           .data_folder = swarms_folder,
-          .memory_share = 24,
+          .memory_share = 20,
           .defects = defect::of_swarms,
           .make = make_service<SwarmService>,
           .make_workload = make_swarm_workload};

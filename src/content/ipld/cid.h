@@ -68,11 +68,16 @@ struct Cid {
   auto operator<=>(const Cid&) const = default;
 };
 
-inline std::string format_as(const Cid& cid) { return cid.text(); }
-
 struct Block {
   Cid cid;
   Bytes bytes;
 };
 
 }  // namespace asterism::content
+
+template <>
+struct fmt::formatter<asterism::content::Cid> : fmt::formatter<std::string> {
+  auto format(const asterism::content::Cid& cid, format_context& context) const {
+    return formatter<std::string>::format(cid.text(), context);
+  }
+};

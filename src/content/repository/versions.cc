@@ -1,0 +1,156 @@
+#include "content/repository/versions.h"
+
+#include <charconv>
+
+#include "base/utf8.h"
+#include "content/ipld/dag_cbor.h"
+#include "content/repository/names.h"
+
+namespace asterism::content {
+
+namespace {
+
+constexpr std::string_view version_prefix = "/ipfs/", version_suffix = "/tree";
+
+Block block_of(const Version& version) {
+  Bytes bytes = encode_dag_cbor(Node::map({{"tree", Node::link(version.tree)},
+                                           {"parent", version.parent ? Node::link(*version.parent) : Node()},
+                                           {"message", Node::string(version.message)},
+                                           {"author", Node::string(version.author)},
+                                           {"time", Node::string(to_rfc3339(version.time))}}));
+  Cid cid = Cid::of(codec::dag_cbor, bytes);
+  return {.cid = std::move(cid), .bytes = std::move(bytes)};
+}
+
+std::optional<Cid> latest_of(const proto::Name& name) {
+  const Result<IpnsRecord> record = decode_record(name.record());
+  return record ? version_in(record->value) : std::nullopt;
+}
+
+Task<Result<Cid>> find_latest(Repository& repository, std::string name) {
+  const Result<proto::Key> key = co_await find_key(repository.store, name);
+  if (!key && key.error().code != ErrorCode::not_found) co_return fail(key.error());
+  const Result<Cid> cid = Cid::parse(name);
+  if (!key && cid && cid->codec != codec::libp2p_key && cid->version == 1) co_return cid;
+  const Result<PeerId> id = key ? PeerId::decode(key->id()) : PeerId::parse(name);
+  if (!id) co_return fail(ErrorCode::not_found, "{} has no versions: commit it first", to_utf8(name));
+  CO_TRY(proto::Name stored, co_await stored_name(repository.store, *id));
+  if (!key) {
+    CO_TRY(*stored.mutable_record(), co_await find_record(repository, *id, Reach::peers));
+  }
+  if (std::optional<Cid> latest = latest_of(stored)) co_return *latest;
+  co_return fail(ErrorCode::not_found, "the name of {} leads to no version", to_utf8(name));
+}
+
+/// The pin moves from the parent to the version, and the name with it.
+Result<proto::Update> update_for(const Caller& caller, const proto::Key& key, const proto::Name& present,
+                                 const Version& version) {
+  proto::Update update;
+  const std::string pin_name(cut_utf8(key.name(), NewPin::name_bytes_max));
+  TRY(*update.add_pins(), make_pin(caller, {.cid = version.cid, .name = pin_name}));
+  if (version.parent) {
+    proto::Unpin& unpin = *update.add_unpins();
+    unpin.set_cid(version.parent->bytes());
+    unpin.set_owner(caller.owner());
+    unpin.set_may_be_absent(true);
+  }
+  const Publication publication{.value = fmt::format("{}{}{}", version_prefix, version.cid, version_suffix),
+                                .ttl = 1min};
+  TRY(*update.mutable_naming(), next_naming(key, present, publication, version.time));
+  return update;
+}
+
+}  // namespace
+
+std::optional<Cid> version_in(std::string_view path) {
+  if (!path.starts_with(version_prefix)) return std::nullopt;
+  path.remove_prefix(version_prefix.size());
+  if (!path.ends_with(version_suffix)) return std::nullopt;
+  const Result<Cid> cid = Cid::parse(path.substr(0, path.size() - version_suffix.size()));
+  return cid && cid->codec == codec::dag_cbor ? std::optional(*cid) : std::nullopt;
+}
+
+Task<Result<Version>> read_version(BlockSource& source, Cid cid) {
+  const auto no_version = [&] { return fail(ErrorCode::invalid_argument, "{} is no version", cid); };
+  if (cid.codec != codec::dag_cbor) co_return no_version();
+  CO_TRY(const Bytes bytes, co_await source.get(cid));
+  CO_TRY(const Node node, decode_dag_cbor(bytes));
+  const Cid *tree = node["tree"].as_link(), *parent = node["parent"].as_link();
+  const std::string *message = node["message"].as_string(), *author = node["author"].as_string();
+  const std::string* time = node["time"].as_string();
+  if (tree == nullptr || message == nullptr || author == nullptr || time == nullptr) co_return no_version();
+  Version version{.cid = cid, .tree = *tree, .message = *message, .author = *author};
+  if (parent != nullptr) version.parent = *parent;
+  CO_TRY(version.time, from_rfc3339(*time));
+  co_return version;
+}
+
+Task<Result<Version>> find_version(RequestBlocks& blocks, std::string revision) {
+  uint64_t back = 0;
+  if (const size_t tilde = revision.rfind('~'); tilde != std::string::npos) {
+    const char* end = revision.data() + revision.size();
+    const auto number = std::from_chars(revision.data() + tilde + 1, end, back);
+    const bool is_number = number.ptr == end && number.ec == std::errc();
+    if (is_number) revision.resize(tilde);
+    if (!is_number) back = 0;
+  }
+  CO_TRY(Cid latest, co_await find_latest(blocks.repository(), revision));
+  CO_TRY(Version version, co_await read_version(blocks, std::move(latest)));
+  for (uint64_t gone = 0; gone < back; ++gone) {
+    if (!version.parent)
+      co_return fail(ErrorCode::not_found, "{} has only {} earlier versions", to_utf8(revision), gone);
+    CO_TRY(version, co_await read_version(blocks, *version.parent));
+  }
+  co_return version;
+}
+
+Task<Status> check_commit(Store& store, Caller caller, std::string key) {
+  CO_TRY_STATUS(caller.check_pins(Permission::write));
+  const Result<proto::Key> found = co_await find_key(store, key);
+  if (found) co_return caller.check_name(Permission::write, found->name(), found->owner());
+  if (found.error().code != ErrorCode::not_found) co_return fail(found.error());
+  co_return caller.check_name(Permission::create, key);
+}
+
+Task<Result<Committed>> commit(RequestBlocks& blocks, Caller caller, Commit order) {
+  Repository& repository = blocks.repository();
+  if (order.message.size() > Version::message_bytes_max || !is_utf8(order.message))
+    co_return fail(ErrorCode::invalid_argument, "a message has at most {} bytes of UTF-8", Version::message_bytes_max);
+  Result<proto::Key> key = co_await find_key(repository.store, order.key);
+  if (!key && key.error().code == ErrorCode::not_found) {
+    const Result<SigningKey> made = co_await generate_key(repository.store, caller, order.key);
+    if (!made && made.error().code != ErrorCode::already_exists) co_return fail(made.error());
+    key = co_await find_key(repository.store, order.key);
+  }
+  if (!key) co_return fail(key.error());
+  CO_TRY_STATUS(co_await check_commit(repository.store, caller, key->name()));
+  CO_TRY(const PeerId name, PeerId::decode(key->id()));
+  while (true) {
+    CO_TRY(const proto::Name present, co_await stored_name(repository.store, name));
+    Version version{.tree = order.tree,
+                    .parent = latest_of(present),
+                    .message = order.message,
+                    .author = to_utf8(caller.file_user()),
+                    .time = repository.context.clock.wall_now()};
+    if (version.parent) {
+      const Result<Version> latest = co_await read_version(blocks, *version.parent);
+      if (!latest && latest.error().code != ErrorCode::not_found) co_return fail(latest.error());
+      if (!latest) version.parent.reset();  // the history was unpinned and collected
+      if (latest && latest->tree == order.tree) {
+        const NewPin pin{.cid = latest->cid, .name = std::string(cut_utf8(key->name(), NewPin::name_bytes_max))};
+        CO_TRY_STATUS(co_await blocks.finish(caller, std::vector{pin}));
+        co_return Committed{.version = *latest, .name = name, .is_new = false};
+      }
+    }
+    Block block = block_of(version);
+    version.cid = block.cid;
+    CO_TRY_STATUS(co_await blocks.put(std::move(block)));
+    CO_TRY(const proto::Update update, update_for(caller, *key, present, version));
+    CO_TRY(const bool is_applied, co_await blocks.finish_with(update));
+    if (!is_applied) continue;
+    announce(repository, update.naming());
+    co_return Committed{.version = std::move(version), .name = name};
+  }
+}
+
+}  // namespace asterism::content

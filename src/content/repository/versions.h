@@ -1,0 +1,47 @@
+// A history of trees, as in Git. A version is a block of dag-cbor:
+//
+//   {"tree": link, "parent": link or null, "message": text, "author": text, "time": RFC 3339}
+//
+// The key's name leads to /ipfs/VERSION/tree. The latest version is pinned, and through it all earlier ones.
+//
+// Errors of all: those of RequestBlocks and of keys.h.
+#pragma once
+
+#include "content/repository/keys.h"
+#include "content/repository/request_blocks.h"
+
+namespace asterism::content {
+
+struct Version {
+  static constexpr size_t message_bytes_max = 16 << 10;
+
+  Cid cid{}, tree{};
+  std::optional<Cid> parent{};
+  std::string message{}, author{};
+  WallTime time{};
+};
+
+/// Errors: also invalid_argument if the block is no version.
+Task<Result<Version>> read_version(BlockSource& source, Cid cid);
+/// The version that a record's path leads to, if it has that form.
+std::optional<Cid> version_in(std::string_view path);
+/// A key's name or id for its latest version, or a version's CID; "~N" behind it goes back N versions.
+/// Errors: also not_found, invalid_argument.
+Task<Result<Version>> find_version(RequestBlocks& blocks, std::string revision);
+
+struct Commit {
+  std::string key;  // it is generated if there is none of this name
+  Cid tree;
+  std::string message{};
+};
+struct Committed {
+  Version version;
+  PeerId name;
+  bool is_new = true;  // false if the latest version has this tree already: it is then that one
+};
+/// Errors: unauthorized. Call it before the tree is imported, which can take long.
+Task<Status> check_commit(Store& store, Caller caller, std::string key);
+/// Finishes `blocks`, which may hold the tree's blocks. Concurrent commits follow one another.
+Task<Result<Committed>> commit(RequestBlocks& blocks, Caller caller, Commit order);
+
+}  // namespace asterism::content
