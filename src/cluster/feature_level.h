@@ -45,6 +45,6 @@ inline constexpr FeatureLevel spread_feature_level = 10;
 inline constexpr FeatureLevel even_leaders_feature_level = 13;
 /// Section cluster's command `place_groups`; RPC `group_loads`.
 inline constexpr FeatureLevel group_load_feature_level = 14;
-inline constexpr FeatureLevel newest_feature_level = 14;
+inline constexpr FeatureLevel newest_feature_level = 15;
 
 }  // namespace asterism

@@ -11,7 +11,7 @@ namespace asterism {
 /// Entries and steps of Names::blocks_format; the steps `Concatenate` and `EndLease`, and `Edit` at the end of a file.
 inline constexpr FeatureLevel blocks_feature_level = 8;
 /// Steps of Names::clones_format, and the step `clone`.
-inline constexpr FeatureLevel clones_feature_level = 14;
+inline constexpr FeatureLevel clones_feature_level = 15;
 
 /// In whose name the nodes themselves act.
 inline const FileUser administrator = FileUser::named("root");

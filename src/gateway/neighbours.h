@@ -29,7 +29,7 @@ inline Result<std::optional<Principal>> acting_role(const AccessState& access, b
 class FileAccess {
  public:
   static constexpr size_t read_bytes_max = 1 << 20, write_at_bytes_max = 64 << 20;
-  /// For files that only services use, from feature level 14 on. Listings and the backup of files leave them out.
+  /// For files that only services use, from feature level 15 on. Listings and the backup of files leave them out.
   static constexpr std::string_view services_path = "/.reserved/.services";
 
   struct Info {

@@ -11,7 +11,7 @@
 namespace asterism::content {
 
 /// The section "content", its group, and the RPCs from 1100 on.
-inline constexpr FeatureLevel content_feature_level = 14;
+inline constexpr FeatureLevel content_feature_level = 15;
 inline constexpr const char *content_folder = "content", *content_scope = "content/index";
 
 /// Errors of all calls: unavailable, timeout, unsupported (the feature level), corrupt.
