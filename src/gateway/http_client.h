@@ -61,6 +61,8 @@ class HttpClientExchange {
   Task<Result<HttpResponse>> finish();
   /// The next bytes of the answer's body; none at its end.
   Task<Result<Bytes>> read();
+  /// Once, at the end of the body: the fields of a trailer that finish() has not given with the head.
+  HttpHeaders take_trailer() { return decoder_.take().headers; }
 
  private:
   HttpClientExchange(std::unique_ptr<Stream> stream, const HttpCall& call, HttpFraming body);

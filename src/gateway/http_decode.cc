@@ -44,7 +44,7 @@ class MessageParser : public http::basic_parser<is_request> {
   }
 
   void on_field_impl(http::field, View name, View value, BeastError&) override {
-    if (Base::is_header_done()) return;  // the trailer of a chunked body is ignored
+    if (is_request && Base::is_header_done()) return;  // the trailer of a request is ignored
     headers.emplace_back(std_view(name), std_view(value));
   }
   void on_body_init_impl(const boost::optional<uint64_t>&, BeastError&) override {}

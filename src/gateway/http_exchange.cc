@@ -82,7 +82,7 @@ Task<Status> HttpExchange::send(Buffers pieces) {
 Task<bool> HttpExchange::end(Duration drop_limit) {
   const bool has_body = request_.method != HttpMethod::head;
   if (!begun_ || unwritable_ || (has_body && body_.framing == HttpFraming::known && body_.bytes > 0)) co_return false;
-  if (has_body && body_.framing == HttpFraming::chunked && !co_await send(pieces_of(Bytes(http_last_chunk))))
+  if (has_body && body_.framing == HttpFraming::chunked && !co_await send(pieces_of(encode_last_chunk(trailer_))))
     co_return false;
   // Closing while the client sends would reset the connection before the client has seen the response.
   if (!wire_.decoder.done() && !unreadable_) (void)co_await with_timeout(drop_limit, drop_body());

@@ -32,6 +32,10 @@ class HttpExchange {
   /// Sends the head of a response whose body has so many bytes, or any number.
   Task<Status> begin(HttpResponse head, std::optional<uint64_t> body_bytes);
   Task<Status> write(Bytes bytes);
+  /// Fields that follow a chunked body. Other bodies have none.
+  void set_trailer(HttpHeaders fields) { trailer_ = std::move(fields); }
+  /// The connection ends without the end of the body, so that the client sees an error.
+  void cut_off() { unwritable_ = true; }
 
   /// Of the response; 0 before it has begun.
   int status() const { return status_; }
@@ -53,6 +57,7 @@ class HttpExchange {
   int status_ = 0;
   bool begun_ = false, keep_alive_ = false;
   HttpLength body_{};  // of the response; `bytes`: that are still to come
+  HttpHeaders trailer_;
 };
 
 }  // namespace asterism

@@ -178,6 +178,12 @@ Bytes encode_response_head(const HttpResponse& response, HttpLength body, bool k
   return out;
 }
 
+Bytes encode_last_chunk(const HttpHeaders& trailer) {
+  Bytes out = "0\r\n";
+  for (const auto& [name, value] : trailer) put_header(out, name, value);
+  return out + "\r\n";
+}
+
 Bytes encode_request_head(HttpMethod method, std::string_view target, std::string_view host, const HttpHeaders& headers,
                           HttpLength body, bool keep_alive) {
   Bytes out = fmt::format("{} {} HTTP/1.1\r\n", to_string(method), target);

@@ -112,6 +112,7 @@ class HttpResponseDecoder {
   Status end();
   bool head_done() const;
   bool done() const;
+  /// Fields of a trailer follow those of the head. A second call gives those that have come since the first.
   HttpResponse take();
   Bytes take_body();
 
@@ -138,6 +139,8 @@ Bytes encode_request_head(HttpMethod method, std::string_view target, std::strin
                           HttpLength body, bool keep_alive = false);
 /// The pieces that carry `bytes` as a chunk; none for no bytes, because an empty chunk ends the body.
 Buffers encode_chunk(Bytes bytes);
+/// Ends a chunked body. Line breaks in values turn into spaces.
+Bytes encode_last_chunk(const HttpHeaders& trailer);
 inline constexpr size_t http_body_read_bytes = 256 << 10;
 inline constexpr std::string_view http_last_chunk = "0\r\n\r\n";
 
