@@ -34,8 +34,6 @@ class HttpExchange {
   Task<Status> write(Bytes bytes);
   /// Fields that follow a chunked body. Other bodies have none.
   void set_trailer(HttpHeaders fields) { trailer_ = std::move(fields); }
-  /// The connection ends without the end of the body, so that the client sees an error.
-  void cut_off() { unwritable_ = true; }
 
   /// Of the response; 0 before it has begun.
   int status() const { return status_; }

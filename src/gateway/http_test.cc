@@ -103,6 +103,7 @@ struct HttpTest : testing::Test {
       });
       router.set_stream("/stream", [this](HttpExchange& exchange) -> Task<Status> {
         if (exchange.request().path.ends_with("/impatient")) return give_up_reading(exchange);
+        if (exchange.request().path.ends_with("/trailer")) exchange.set_trailer({{"X-Late", "a\r\nb"}});
         return stream(exchange);
       });
       router.add_websocket("/repeat",
@@ -335,6 +336,15 @@ TEST_F(HttpTest, StreamedBodiesHaveAnySize) {
   EXPECT_EQ(status, 403);
   EXPECT_EQ(*refused, "no");
   EXPECT_EQ(echo_of("/stream/fail", 3).error().code, ErrorCode::closed) << "half a response is none";
+}
+
+TEST_F(HttpTest, Rfc9112_7_1_2_ATrailerFollowsTheLastChunk) {
+  start();
+  Bytes answer = raw("PUT /stream/trailer HTTP/1.1\r\nConnection: close\r\nContent-Length: 2\r\n" + host + "\r\nhi");
+  EXPECT_TRUE(answer.ends_with("hi\r\n0\r\nX-Late: a  b\r\n\r\n")) << answer;
+  HttpResponseDecoder decoder;
+  ASSERT_TRUE(decoder.feed(answer));
+  EXPECT_EQ(decoder.take().headers.back(), HttpHeaders::value_type("X-Late", "a  b"));
 }
 
 TEST_F(HttpTest, StreamsShareConnectionsWithOtherRequests) {
