@@ -1,6 +1,7 @@
 // The pages of the services, in the order of their tabs.
 import {ApplicationsPage} from "./applications";
 import {ChainsPage} from "./chains";
+import {ContentPage} from "./content";
 import {FilesPage} from "./files";
 import {JobsPage} from "./jobs";
 import {KeysPage} from "./keys";
@@ -41,5 +42,6 @@ export function makePages(complain: (text: string | undefined) => void): PageEnt
     {name: "chains", label: "Chains", page: new ChainsPage(complain)},
     {name: "applications", label: "Applications", page: new ApplicationsPage(complain)},
     {name: "swarms", label: "Swarms", page: new SwarmsPage(complain)},
+    {name: "content", label: "Content", page: new ContentPage(complain)},
   ];
 }

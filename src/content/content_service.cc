@@ -7,6 +7,7 @@
 #include "content/routes.h"
 #include "content/rpc/server.h"
 #include "content/settings.h"
+#include "content/simulation/workload.h"
 #include "content/store/collector.h"
 #include "content/web/gateway.h"
 #include "runtime/timeout.h"
@@ -21,8 +22,9 @@ class ContentService final : public Service {
 
   Status listen(std::string_view port, const Address& address) override {
     if (port == "ipfs_api") return rpc_.listen(address);
-    if (port == "ipfs_gateway") return gateway_.listen(address);
-    return repository_.peers.listen(address);
+    if (port == "ipfs") return repository_.peers.listen(address);
+    gateway_port_ = address.port;
+    return gateway_.listen(address);
   }
 
   void start() override {
@@ -53,7 +55,7 @@ class ContentService final : public Service {
     co_return Holdings{.counts = {{"pins", totals.pins()}, {"names", totals.names()}, {"bytes", totals.bytes()}}};
   }
 
-  std::vector<ServiceRoute> routes() override { return content_routes(repository_); }
+  std::vector<ServiceRoute> routes() override { return content_routes(repository_, gateway_port_); }
   ServiceBackup* backup() override { return &backup_; }
   Task<std::vector<std::string>> verify(Instant deadline) override {
     return repository_.store.group().verify(deadline);
@@ -68,6 +70,7 @@ class ContentService final : public Service {
   ContentBackup backup_{repository_};
   Gateway gateway_{repository_};
   RpcServer rpc_{repository_};
+  uint16_t gateway_port_ = 0;
 };
 
 }  // namespace
@@ -82,7 +85,8 @@ ServiceDescriptor describe_content() {
           .data_folder = content_folder,
           .memory_share = 4,
           .defects = defect::of_content,
-          .make = make_service<ContentService>};
+          .make = make_service<ContentService>,
+          .make_workload = make_content_workload};
 }
 
 }  // namespace asterism::content
