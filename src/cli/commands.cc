@@ -6,6 +6,7 @@
 #include "cli/backup/commands.h"
 #include "cli/cluster/commands.h"
 #include "cli/fs/commands.h"
+#include "cli/ipfs/commands.h"
 #include "cli/job/commands.h"
 #include "cli/keys/commands.h"
 #include "cli/ledger/commands.h"
@@ -45,6 +46,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
   add_sql_commands(app, chosen, demo);
   add_app_commands(app, chosen, demo);
   add_torrent_commands(app, chosen, demo);
+  add_ipfs_commands(app, chosen, demo);
   add_demo(app, chosen, std::move(demo));
   add_context(app, chosen);
   add_test(app, chosen);

@@ -11,6 +11,18 @@ def proof(cluster, action, file):
     return command("proof", action, file, "--json", "--data", cluster.data)
 
 
+def test_a_directory_by_its_cid(cluster, tmp_path):
+    def cid_with(text):
+        (tmp_path / "terms").write_text(text)
+        return command("ipfs", "add", "-rnQ", tmp_path, "--data", cluster.data).stdout.strip()
+
+    created = proof(cluster, "create", cid_with("as agreed"))
+    assert created.returncode == 0, created.stderr
+    assert "does not know" in proof(cluster, "verify", cid_with("as changed")).stderr
+    again = proof(cluster, "verify", "/ipfs/" + cid_with("as agreed"))
+    assert json.loads(again.stdout)["transaction"] == json.loads(created.stdout)["transaction"]
+
+
 def test_a_document(cluster, tmp_path):
     document = tmp_path / "contract.pdf"
     document.write_bytes(b"%PDF " + bytes(range(256)) * 1000)

@@ -5,6 +5,7 @@
 #include "cli/ledger/commands.h"
 #include "cli/output.h"
 #include "cli/run_task.h"
+#include "content/ipld/cid.h"
 #include "datastore/calendar.h"
 #include "ledger/bitcoin/hash.h"
 #include "ledger/evm/keccak.h"
@@ -92,7 +93,14 @@ Task<Status> verify(ChainAccess& chain, Document document, bool as_json) {
   co_return Status();
 }
 
+/// A CID has the SHA-256 of its root block, which has those of all below it.
 Result<Document> read_document(const std::string& file) {
+  const auto cid = content::Cid::parse(file.starts_with("/ipfs/") ? file.substr(6) : file);
+  if (cid && !file_exists(file)) {
+    if (cid->hash.function != content::hash_function::sha2_256 || cid->hash.digest.size() != sizeof(ledger::Hash))
+      return fail(ErrorCode::unsupported, "{} has another hash than SHA-256", file);
+    return Document{.file = file, .hash = ledger::from_bytes<ledger::Hash>(cid->hash.digest)};
+  }
   TRY(const Bytes bytes, read_file(file, document_bytes_max));
   return Document{.file = file, .hash = bitcoin::sha256(bytes)};
 }
@@ -109,11 +117,13 @@ void add_proof(CLI::App& app, Chosen& chosen) {
       "set\n"
       "the chain's clock and reset it, so it proves nothing to others.\n\n"
       "  asterism proof create contract.pdf\n"
-      "  asterism proof verify contract.pdf");
+      "  asterism proof verify contract.pdf\n"
+      "  asterism proof create $(asterism ipfs add -rnQ contracts)");
   const auto add = [&](const char* name, const char* help, Task<Status> (*run)(ChainAccess&, Document, bool)) {
     auto options = std::make_shared<ProofOptions>();
     CLI::App* command = proof->add_subcommand(name, help);
-    command->add_option("file", options->file, "The document, of at most 256 MiB")->required();
+    command->add_option("file", options->file, "The document, of at most 256 MiB, or the CID of a file or a directory")
+        ->required();
     add_data_option(*command, options->data);
     command->add_flag("--json", options->json, "Print JSON");
     when_chosen(*command, chosen, [options, run]() -> Status {

@@ -1,0 +1,51 @@
+#include "cli/ipfs/download.h"
+
+#include <filesystem>
+
+#include "runtime/real/process.h"
+
+namespace asterism {
+
+Status IpfsDownload::take(BytesView bytes) {
+  while (!bytes.empty()) {
+    TRY(const TarReader::Found found, reader_.take(bytes));
+    if (found.entry) TRY_STATUS(begin(*found.entry));
+    if (!found.content.empty()) TRY_STATUS(write_descriptor(file_.get(), found.content));
+    bytes_ += found.content.size();
+  }
+  return {};
+}
+
+Status IpfsDownload::begin(const TarEntry& entry) {
+  path_ = output_;
+  if (root_) {
+    path_ += entry.path.substr(std::min(root_->size(), entry.path.size()));
+    if (entry.path.contains('\0') || !directories_.contains(path_.substr(0, path_.rfind('/'))))
+      return fail(ErrorCode::corrupt, "{} lies outside its tree", entry.path);
+  } else {
+    root_ = entry.path;
+  }
+  std::error_code error;
+  // This also refuses the names "." and "..".
+  if (std::filesystem::exists(std::filesystem::symlink_status(path_, error)))
+    return fail(ErrorCode::already_exists, "{} exists already: name another place with -o", path_);
+  if (entry.kind == TarEntry::Kind::directory) {
+    directories_.insert(path_);
+    return make_folder(path_);
+  }
+  ++files_;
+  if (entry.kind == TarEntry::Kind::file) {
+    TRY(file_, open_file(path_, OpenMode::create));
+    return {};
+  }
+  std::filesystem::create_symlink(entry.target, path_, error);
+  if (error) return fail(error_from_errno(error.value(), path_));
+  return {};
+}
+
+Status IpfsDownload::finish() const {
+  if (reader_.has_ended()) return {};
+  return fail(ErrorCode::corrupt, "the download is cut off");
+}
+
+}  // namespace asterism
