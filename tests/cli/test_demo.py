@@ -70,7 +70,8 @@ def test_every_service_has_a_part_and_counts(real):
         for line in ("tables .* 1 keyspace, 1 table", "log .* 1 topic, 3 partitions", r"files .* \d+ files, [\d.]+ \w*B",
                      r"jobs .* \d running jobs?, \d+ ended jobs?", r"ledgers .* 1 chain, \d+ ethereum blocks?",
                      "swarms .* 1 torrent", "applications .* 1 application", r"queues .* 1 queue, \d+ messages?",
-                     r"keys .* \d+ keys.*", "streams .* 1 view, 2 other relations", r"all on n3 +[\d.]+ .*"):
+                     r"keys .* \d+ keys.*", "streams .* 1 view, 2 other relations", "content .* 1 pin, 1 name, .*",
+                     r"all on n3 +[\d.]+ .*"):
             wait_until(lambda: re.search(f"^  {line}$", output("status", "--data", real.data), re.M), 60, line)
     assert events[-1]["event"] == "stopped"
     assert all(served["orders"] > 0 for served in events[-1]["services"].values())
@@ -92,6 +93,7 @@ def test_errors_count_in_each_protocol(real):
             ("queues", lambda: subprocess.run(["amqp-get", "-u", f"amqp://{host}:{node['amqp']}", "-q", "missing"], timeout=60)),
             ("keys", lambda: subprocess.run(["redis-cli", "-h", host, "-p", str(node["redis"]), "nothing"], timeout=60)),
             ("streams", lambda: subprocess.run(["psql", f"postgres://{host}:{node['sql']}", "-c", "SELEC"], timeout=60)),
+            ("content", lambda: command("ipfs", "cat", "nothing", "--data", real.data)),
             ("applications", lambda: command("app", "call", "asterism_demo", "nothing", "--data", real.data))):
         before = counter(real, "errors", service)
         fail()

@@ -114,6 +114,9 @@ def route_requests(client):
     yield "/keys/overview", {}
     yield "/streams/query", {"sql": "SELECT 1", "rows": 1, "seconds": 1}
     yield "/streams/relations", {}
+    yield "/content/overview", {}
+    yield "/content/pin", {"cid": "bafkqaaa", "name": "empty"}
+    yield "/content/unpin", {"cid": "bafkqaaa"}
     yield "/keys/znodes/list", {"path": "/", "after": "a", "most": 1}
     yield "/keys/znodes/show", {"path": "/"}
     application = {"name": "a", "release": {

@@ -30,6 +30,7 @@ PAGES = {
     "chains/bitcoin": ".blocks time",
     "applications/asterism_demo": ".applications button",
     "swarms": ".torrents button",
+    "content/%2Fasterism_demo%2Fcatalogue.csv": ".versions time",
 }
 
 

@@ -7,9 +7,10 @@ import subprocess
 
 # Each folder includes only those before it.
 ORDER = ["base", "ports", "runtime", "storage", "raft", "cluster", "overlay", "gateway",
-         "datastore", "messaging", "queue", "keys", "stream", "filesystem", "computing", "swarm", "application", "ledger",
-         "node", "cli"]
-SERVICES = {"datastore", "messaging", "queue", "keys", "stream", "filesystem", "computing", "swarm", "application", "ledger"}
+         "datastore", "messaging", "queue", "keys", "stream", "filesystem", "computing", "swarm", "content", "application",
+         "ledger", "node", "cli"]
+SERVICES = {"datastore", "messaging", "queue", "keys", "stream", "filesystem", "computing", "swarm", "content", "application",
+            "ledger"}
 
 # Step machines and codecs: neither they nor anything they include may include a header of the runtime. Beside these,
 # whatever a fuzzer includes is a codec.
@@ -39,6 +40,7 @@ PURE = [
     r"application/(erlang/big_integer|lua/heap|objects/table)\.(h|cc)",
     r"ledger/ethereum/mining/(?!node)[a-z_0-9]+\.(h|cc)",
     r"overlay/[a-z_0-9]+\.(h|cc)",
+    r"content/(identity/\w+|store/(layout|block_index|state))\.(h|cc)",
     r"swarm/(catalog_format|wire/[a-z_0-9]+|peer/(policy|peer_table|tokens|metadata_fetch))\.(h|cc)",
 ]
 
@@ -351,6 +353,7 @@ SERVICE_NAMES = {
     "jobs": (r"src/(computing|cli/job)/|console/src/jobs\.", r"computing|job_commands|cli/job/|JobsPage"),
     "swarms": (r"src/(swarm|cli/torrent)/|console/src/swarms\.",
                r"swarm/|describe_swarms|torrent_commands|cli/torrent/|SwarmsPage"),
+    "content": (r"src/(content|cli/ipfs)/|console/src/content\.", r"\bcontent/\w+|\bcontent::|ipfs|ContentPage"),
     "ledgers": (r"src/(ledger|cli/ledger)/|console/src/(bitcoin|ethereum|chain\w+)\.", r"ledger|ethereum|bitcoin|ChainsPage"),
     "applications": (r"src/(application|cli/app)/|console/src/applications\.",
                      r"application/\w+\.h|application::|erlang|app_commands|cli/app/|ApplicationsPage"),

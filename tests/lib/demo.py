@@ -8,7 +8,7 @@ import threading
 
 from cluster import ASTERISM, wait_until
 
-SERVICES = ["tables", "log", "files", "jobs", "ledgers", "swarms", "applications", "queues", "keys", "streams"]
+SERVICES = ["tables", "log", "files", "jobs", "ledgers", "swarms", "applications", "queues", "keys", "streams", "content"]
 
 
 @contextlib.contextmanager
