@@ -122,9 +122,10 @@ std::vector<ServiceRoute> content_routes(Repository& repository, const uint16_t&
   const auto route = [&](const char* name, const std::vector<std::string_view>& texts, Handler handler) {
     JsonRoute where{.path = std::string("/content/") + name};
     for (const std::string_view text : texts) where.members.push_back({text, JsonMember::Type::text});
-    return router.route(std::move(where), [&repository, handler = std::move(handler)](JsonCall& call) {
-      return with_timeout(console_change_limit, handler(repository, {.role = call.sender}, call));
-    });
+    return router.route(
+        std::move(where), [&repository, handler = std::move(handler)](JsonCall& call) -> Task<Result<json::object>> {
+          co_return co_await with_timeout(console_change_limit, handler(repository, {.role = call.sender}, call));
+        });
   };
   return {
       route("overview", {},
