@@ -1,4 +1,4 @@
-// Kubo's RPC.
+// Kubo's RPC: POST /api/v0/COMMAND?arg=…
 #pragma once
 
 #include "content/repository/repository.h"
@@ -8,14 +8,19 @@ namespace asterism::content {
 class RpcServer {
  public:
   /// The repository must outlive it.
-  explicit RpcServer(Repository& repository) : repository_(repository) {}
+  explicit RpcServer(Repository& repository);
+  ~RpcServer();
 
-  Status listen(const Address&) { return {}; }
-  void stop() {}
-  void report(MetricsPage&) const {}
+  /// Errors: those of Network::listen.
+  Status listen(const Address& address);
+  /// Cancels the commands in flight.
+  void stop();
+  void report(MetricsPage& page) const;
 
  private:
-  [[maybe_unused]] Repository& repository_;
+  class Dispatcher;
+
+  std::unique_ptr<Dispatcher> dispatcher_;
 };
 
 }  // namespace asterism::content
