@@ -36,7 +36,7 @@ class Command:
 def running_kubo(repository, profile):
     kubo = Command(repository)
     kubo("init", "--empty-repo", f"--profile=test,{profile}" if profile != PROFILES[0] else "--profile=test")
-    with subprocess.Popen([kubo.program, "daemon", "--offline"], env=kubo.environment, stdout=subprocess.DEVNULL) as daemon:
+    with subprocess.Popen([kubo.program, "daemon"], env=kubo.environment, stdout=subprocess.DEVNULL) as daemon:
         try:
             wait_until((repository / "api").exists, 30, "Kubo")
             yield kubo
@@ -61,7 +61,7 @@ def same(kubo, ours):
     """Runs a command at both, and returns its output. Of errors, `words` is what both must say; otherwise they say the same."""
     def compare(*arguments, fails=False, words=None, **more):
         expected, got = kubo.run(*arguments, **more), ours.run(*arguments, **more)
-        assert (expected.returncode != 0, got.returncode != 0) == (fails, fails), (arguments, expected.stderr, got.stderr)
+        assert (expected.returncode != 0, got.returncode != 0) == (fails, fails), (arguments, expected.stderr[-300:], got.stderr[-300:])
         assert got.stdout.splitlines() == expected.stdout.splitlines(), arguments
         if words:
             assert words.encode() in expected.stderr and words.encode() in got.stderr, (arguments, expected.stderr, got.stderr)
@@ -126,9 +126,9 @@ def test_random_trees_have_the_cids_of_kubo(cluster, ours, tmp_path, profile):
     "", "-w", "--cid-version=1", "--raw-leaves", "--cid-version=1 --raw-leaves=false", "--hash=sha2-512", "--hash=sha3-256",
     "--chunker=size-1000 --max-file-links=3", "--inline", "--inline --inline-limit=100 --cid-version=1", "--empty-dirs=false",
     "--max-directory-links=2 --max-hamt-fanout=8", "--preserve-mode --preserve-mtime", "--preserve-mtime -w --cid-version=1",
-    "--mode=0640 --mtime=1700000000 --mtime-nsecs=5 -w", "--cid-base=base36", "--silent", "-Q"])
+    "--mode=0640 --mtime=1700000000 --mtime-nsecs=5 -w", "--cid-base=base36", "--silent", "--only-hash -Q"])
 def test_add_with_options(same, site, options):
-    same("add", "-r", "--only-hash", *options.split(), site, site / "hello")
+    same("add", "-r", "--pin=false", *options.split(), site, site / "hello")
 
 
 def test_reading(same, ours, site, tmp_path):
@@ -161,7 +161,7 @@ def test_blocks_and_dags(same, kubo):
         same("block", "put", options, stdin=b"")
     value = b'{"to": {"/": "%s"}, "list": [1, 2.5, {"deep": null}]}' % leaf.encode()
     root = same("dag", "put", stdin=value)
-    same("dag", "put", "--store-codec=dag-json", "--hash=sha3-512", stdin=value)
+    same("block", "rm", same("dag", "put", "--store-codec=dag-json", "--hash=sha3-512", stdin=value))
     for words in [f"dag get {root}", f"dag get {root}/list/2", f"dag get --output-codec=dag-cbor {root}", f"dag get {leaf}",
                   f"dag resolve {root}/to", f"dag resolve {root}/list/2", f"resolve /ipfs/{root}/list/2", f"dag stat {root}"]:
         same(*words.split())
@@ -182,7 +182,7 @@ def test_pins(same, site):
                   f"pin update {old} {new}", "pin ls --stream --name=old", f"pin add --progress {old}", f"pin rm {old} {loose}",
                   "pin verify"]:
         same(*words.split())
-    for words in [f"pin ls {old}", f"pin rm {old}", f"pin rm -r=false {new}", f"pin add -r=false {new}", "pin ls -t any",
+    for words in [f"pin ls {old}", f"pin rm {old}", f"pin rm -r=false {new}", f"pin add -r=false {new}",
                   f"pin update {old} {new}", f"pin ls -t direct {new}"]:
         same(*words.split(), fails=True)
 

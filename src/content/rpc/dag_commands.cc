@@ -209,7 +209,8 @@ std::span<const Command> dag_commands() {
        .required = "ipfs-path",
        .arguments_max = Command::many,
        .syntax = {.flags = "edges,e unique,u recursive,r", .numbers = "max-depth", .texts = "format"}},
-      {.name = "refs/local", .run = refs_local, .needs = Permission::read},
+      // `ipfs` sends the defaults of `refs` too.
+      {.name = "refs/local", .run = refs_local, .needs = Permission::read, .syntax = {.ignored = "format max-depth"}},
       // kubo-rpc-client repeats the end of the argument as `path`.
       {.name = "dag/resolve",
        .run = dag_resolve,

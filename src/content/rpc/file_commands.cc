@@ -23,8 +23,9 @@ Task<Result<UnixfsNode>> stat_path(Call& call, std::string path) {
 Task<Result<UnixfsNode>> stat_file(Call& call, Cid cid) {
   CO_TRY(UnixfsNode node, co_await stat_unixfs(call.blocks, std::move(cid)));
   if (node.kind == NodeKind::directory) co_return fail(ErrorCode::invalid_argument, "this dag node is a directory");
-  if (node.kind == NodeKind::file) co_return node;
-  co_return UnixfsNode{.cid = node.cid, .size = node.data.size(), .data = node.data};
+  if (node.kind == NodeKind::symlink) node.links.clear();
+  node.kind = NodeKind::file;
+  co_return node;
 }
 
 /// With `compresses`, each piece is a member of one gzip file.
@@ -253,7 +254,7 @@ std::span<const Command> file_commands() {
        .run = files_stat,
        .needs = Permission::read,
        .required = "path",
-       .syntax = {.ignored = "format hash size", .unsupported = "with-local"}},
+       .syntax = {.ignored = "format hash size flush,f", .unsupported = "with-local"}},
   };
   return commands;
 }
