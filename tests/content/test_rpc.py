@@ -88,6 +88,7 @@ def test_bad_requests_are_refused_with_their_cause(nodes):
         (["add"], {"parts": {"a": b"", "a/b": b""}}, 500, "is not a directory"),
         (["block/put"], {"parts": {"": bytes((2 << 20) + 1)}}, 500, "over 2MiB"),
         (["dag/import"], {"parts": {"": b"no car"}}, 500, "import failed"),
+        (["repo/gc"], {"timeout": "1ns"}, 500, "context deadline exceeded"),
         (["pubsub/ls"], {}, 404, "no command"),
     ]:
         error = refusal(node.raw, *arguments, **options)
@@ -160,6 +161,15 @@ def test_pins_keep_blocks_and_the_rest_is_collected(nodes):
     assert third.lines("pin/verify") == [] and {"Cid": new, "Ok": True} in third.lines("pin/verify", verbose=True)
 
 
+def test_many_roots_are_pinned_and_unpinned_in_one_request(nodes):
+    before = nodes[2].pins()
+    cids = [line["Hash"] for line in nodes[0].lines("add", parts={str(i): b"root %d" % i for i in range(2100)})]
+    assert nodes[2].pins() - before == set(cids) and len(set(cids)) == 2100
+    # As `ipfs pin rm` sends its standard input.
+    assert nodes[1].call("pin/rm", parts={"stdin": "\n".join(cids).encode()}) == {"Pins": cids}
+    assert nodes[2].pins() == before
+
+
 def test_keys_and_names(nodes):
     first, second, third = nodes
     one, two = first.add(b"one"), first.add(b"two")
@@ -221,7 +231,8 @@ def test_versions(cluster, nodes):
         (two["Version"], "Second"), (one["Version"], "First")]
     assert len(third.lines("asterism/log", "/site", max=1)) == 1
     changes = third.lines("asterism/diff", "/site")
-    assert [(line["Change"], line["Path"]) for line in changes] == [("added", "added"), ("changed", "edited"), ("removed", "removed")]
+    assert [(line["Change"], line["Path"]) for line in changes] == [
+        ("added", "added"), ("changed", "edited"), ("removed", "removed")]
     assert third.lines("asterism/diff", "/site~1", two["Tree"]) == changes
     assert [line["Change"] for line in third.lines("asterism/diff", one["Version"])] == ["added"] * 3
     assert third.cat(f"/ipns/{two['Name']}/edited") == b"after"

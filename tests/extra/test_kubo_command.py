@@ -61,10 +61,11 @@ def same(kubo, ours):
     """Runs a command at both, and returns its output. Of errors, `words` is what both must say; otherwise they say the same."""
     def compare(*arguments, fails=False, words=None, **more):
         expected, got = kubo.run(*arguments, **more), ours.run(*arguments, **more)
-        assert (expected.returncode != 0, got.returncode != 0) == (fails, fails), (arguments, expected.stderr[-300:], got.stderr[-300:])
+        said = arguments, expected.stderr[-300:], got.stderr[-300:]
+        assert (expected.returncode != 0, got.returncode != 0) == (fails, fails), said
         assert got.stdout.splitlines() == expected.stdout.splitlines(), arguments
         if words:
-            assert words.encode() in expected.stderr and words.encode() in got.stderr, (arguments, expected.stderr, got.stderr)
+            assert words.encode() in expected.stderr and words.encode() in got.stderr, said
         elif fails:
             assert got.stderr.partition(b"Error")[2] == expected.stderr.partition(b"Error")[2], arguments
         return expected.stdout.decode(errors="replace").strip()
@@ -110,9 +111,9 @@ def test_random_trees_have_the_cids_of_kubo(cluster, ours, tmp_path, profile):
             rng = random.Random(seed)
             tree = tmp_path / str(seed)
             make_tree(tree, rng)
-            # With these names a directory is sharded from 1,121 entries on in the first profile, and from 1,066 in the second.
+            # With these names, the smallest directory is sharded in no profile, the next in the second, the last in both.
             (tree / "wide").mkdir()
-            for i in range([1060, 1100, 2500][seed]):
+            for i in range([1000, 1100, 2500][seed]):
                 (tree / "wide" / f"{i:0200}").write_bytes(rng.randbytes(rng.randrange(20)))
             expected = kubo("add", "-rQ", "--only-hash", tree)
             if profile == PROFILES[0]:
@@ -155,7 +156,7 @@ def test_reading(same, ours, site, tmp_path):
     assert parts_of(tmp_path / "docs") == parts_of(site / "docs")
 
 
-def test_blocks_and_dags(same, kubo):
+def test_blocks_and_dags(same, kubo, ours):
     leaf = same("block", "put", stdin=b"leaf")
     for options in ["--mhtype=sha2-512", "--cid-codec=json", "--format=v0", "--format=protobuf", "--format=cbor"]:
         same("block", "put", options, stdin=b"")
@@ -169,7 +170,8 @@ def test_blocks_and_dags(same, kubo):
     same("block", "rm", root, leaf)
     same("block", "rm", "-f", leaf)
     same("--offline", "block", "get", leaf, fails=True, words=f"could not find {leaf}")
-    same("dag", "import", stdin=car[:-41], fails=True, words=f"could not find {leaf}")
+    # Kubo would wait for a peer that has the leaf.
+    assert f"could not find {leaf}" in ours.run("dag", "import", stdin=car[:-41]).stderr.decode()
     same("dag", "import", "--stats", stdin=car)
     same("block", "put", stdin=bytes((2 << 20) + 1), fails=True, words="produced block is over 2MiB")
 
@@ -216,7 +218,8 @@ def test_commands_about_the_node(ours):
 
 def test_api_auth(tmp_path):
     (tmp_path / "password").write_text("lovelace-1815")
-    with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET, authentication=True, admin_password_file=tmp_path / "password") as locked:
+    with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET, authentication=True,
+                 admin_password_file=tmp_path / "password") as locked:
         ours = Command(tmp_path / "none", f"/ip4/{locked.nodes[0]['address']}/tcp/{locked.nodes[0]['ipfs_api']}")
         assert b"log in first" in ours.run("add", stdin=b"x").stderr
         login = "--api-auth", "basic:admin:lovelace-1815"
