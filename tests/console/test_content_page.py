@@ -18,7 +18,7 @@ def shows(page, selector, texts):
 def fill(page, action, **fields):
     for name, text in fields.items():
         page.find("#" + name.replace("_", "-"))[0].send_keys(text)
-    page.press(action)
+    page.click(".content form button", action)
 
 
 def test_a_path_is_published_with_its_versions_and_text_stays_text(page, cluster, tmp_path):
@@ -39,6 +39,6 @@ def test_a_path_is_published_with_its_versions_and_text_stays_text(page, cluster
 
     fill(page, "Pin", pin_cid=run(cluster, "ipfs", "add", "-Q", tmp_path / "index.html"), pin_name="page")
     page.press("Unpin page")
-    page.press("Unpin")
+    page.click("dialog button", "Unpin")
     shows(page, ".pins td[data-label=name]", ["/<i>site"])
     assert page.complaints() == []

@@ -36,6 +36,7 @@ void IpfsRun::show_progress(const std::string& words, uint64_t done, uint64_t to
 
 Task<Status> IpfsRun::tell(IpfsCall call, Wording wording) {
   co_return co_await client_.lines(std::move(call), [&](const boost::json::object& line) {
+    if (text_member(line, "Type") == "error") return;  // the call fails with it
     if (line.contains("Progress") && array_member(line, "Pins").empty())
       return show_progress(ipfs_progress_words(line.at("Progress")));
     const std::string words = options_.json ? boost::json::serialize(line) : wording(line);

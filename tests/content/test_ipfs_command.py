@@ -1,0 +1,116 @@
+"""`asterism ipfs`, the examples of the docs, and content through an operator's changes."""
+
+import json
+import os
+import pathlib
+import random
+import re
+import subprocess
+
+import requests
+
+from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, command, wait_until
+
+DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs/content.md"
+
+
+def must(cluster, *arguments):
+    done = command(*arguments, "--data", cluster.data, timeout=120)
+    assert done.returncode == 0, done
+    return done.stdout.strip()
+
+
+def refusal(cluster, *arguments):
+    done = command("ipfs", *arguments, "--data", cluster.data)
+    assert done.returncode == 1, done
+    return done.stderr
+
+
+def served(cluster, path, node=0):
+    at = cluster.nodes[node]
+    response = requests.get(f"http://{at['address']}:{at['ipfs_gateway']}{path}", timeout=60)
+    assert response.status_code == 200, response.text
+    return response.content
+
+
+def test_the_examples_of_the_docs(cluster, tmp_path):
+    script = "".join(re.findall(r"```sh\n(.*?)```", DOCS.read_text(), re.S)[:2])
+    script = script.replace("./asterism up --detach\n", "").replace("8180", str(cluster.nodes[2]["ipfs_gateway"]))
+    (tmp_path / "asterism").symlink_to(ASTERISM)
+    (tmp_path / "asterism-data").symlink_to(cluster.data)
+    told = subprocess.run(["sh", "-ec", script], cwd=tmp_path, check=True, stdout=subprocess.PIPE, text=True, timeout=120).stdout
+    assert told.startswith("<h1>Hello</h1>\nsaved copy: 1 file, 15 B\n")
+    assert re.search(r"Greet again\n.*First version\nchanged +index.html\nwrote /site-before: 1 file", told), told
+    assert must(cluster, "fs", "cat", "/site-before/index.html") == "<h1>Hello</h1>"
+    first, latest, second, _ = re.findall(r"http://[\d.:]+(\S+)", told)
+    assert [served(cluster, path, 1) for path in (first, second, latest)] == [b"<h1>Hello</h1>\n", *[b"<h1>Hello again</h1>\n"] * 2]
+    assert must(cluster, "ipfs", "commit", "/site/").startswith("nothing has changed")
+
+
+def test_a_tree_returns_as_it_was_added(cluster, tmp_path):
+    tree = tmp_path / "tree"
+    (tree / "empty").mkdir(parents=True)
+    (tree / ("long " * 40)).mkdir()
+    (tree / ("long " * 40) / 'ä "%41+\n.bin').write_bytes(random.Random(1).randbytes(3_000_000))
+    (tree / "nothing").touch()
+    (tree / ".hidden").write_text("x")
+    (tree / "link").symlink_to("../elsewhere")
+    cid = must(cluster, "ipfs", "add", "-rHQ", "--pin-name", "all", f"{tree}/")
+    assert f"{cid} recursive all" in must(cluster, "ipfs", "pin", "ls")
+    must(cluster, "ipfs", "get", cid, "-o", tmp_path / "copy")
+    subprocess.run(["diff", "-r", "--no-dereference", tree, tmp_path / "copy"], check=True)
+    assert ".hidden" not in must(cluster, "ipfs", "ls", must(cluster, "ipfs", "add", "-rQ", tree))
+    assert "exists already" in refusal(cluster, "get", cid, "-o", tmp_path / "copy")
+    assert "add -r" in refusal(cluster, "add", tree)
+    assert "--cluster" in refusal(cluster, "add", "/site")
+    assert "no link named" in refusal(cluster, "cat", f"{cid}/missing")
+
+
+def test_a_car_brings_back_what_was_collected_and_a_gap_is_an_error(cluster, tmp_path):
+    content = random.Random(2).randbytes(5_000_000)
+    (tmp_path / "file").write_bytes(content)
+    cid = json.loads(must(cluster, "ipfs", "add", "--json", "--cid-version", 1, tmp_path / "file"))["Hash"]
+    car = subprocess.run([ASTERISM, "ipfs", "dag", "export", cid, "--data", cluster.data], check=True, capture_output=True).stdout
+    assert must(cluster, "ipfs", "pin", "rm", cid) == f"unpinned {cid}"
+    assert must(cluster, "ipfs", "gc") == "removed 21 blocks"
+    last_block_bytes = 3 + 36 + len(content) % 262144
+    (tmp_path / "short.car").write_bytes(car[:-last_block_bytes])
+    assert "is not pinned" in refusal(cluster, "dag", "import", tmp_path / "short.car")
+    cut = subprocess.run([ASTERISM, "ipfs", "cat", cid, "--data", cluster.data], capture_output=True)
+    assert cut.returncode == 1 and b"could not find" in cut.stderr and content.startswith(cut.stdout)
+    (tmp_path / "whole.car").write_bytes(car)
+    assert must(cluster, "ipfs", "dag", "import", tmp_path / "whole.car") == f"pinned {cid}"
+    name = must(cluster, "ipfs", "key", "gen", "blog")
+    must(cluster, "ipfs", "name", "publish", "-k", "blog", cid)
+    assert f"{name}  blog  /ipfs/{cid}" in must(cluster, "ipfs", "name", "ls")
+    assert served(cluster, f"/ipns/{name}", 2) == content
+
+
+def stored_mb(cluster):
+    return sum(os.path.getsize(file) for file in (cluster.data / "n1/files").rglob("*") if file.is_file()) / 1e6
+
+
+def test_versions_take_no_copy_and_outlive_their_files_their_nodes_and_their_cluster(tmp_path):
+    contents = [random.Random(seed).randbytes(8_000_000) for seed in (3, 4)]
+    versions = []
+    with Cluster(tmp_path / "first", 3, OTHER_PORT_OFFSET) as first:
+        must(first, "fs", "mkdir", "/films")
+        for content in contents:
+            (tmp_path / "film").write_bytes(content)
+            must(first, "fs", "put", "-f", tmp_path / "film", "/films/")
+            versions.append(json.loads(must(first, "ipfs", "commit", "--json", "/films").splitlines()[-1]))
+        wait_until(lambda: 16 <= stored_mb(first) < 18, 30, "one copy of each version")
+        must(first, "fs", "rm", "-r", "/films")
+        must(first, "ipfs", "gc")
+        must(first, "node", "add")
+        must(first, "node", "decommission", "n1")
+        assert [served(first, f"/ipfs/{each['Version']}/tree/film", 1) for each in versions] == contents
+        must(first, "verify")
+        must(first, "backup", tmp_path / "saved")
+    with Cluster(tmp_path / "second", 1, OTHER_PORT_OFFSET) as second:
+        must(second, "restore", tmp_path / "saved")
+        must(second, "ipfs", "gc")
+        assert served(second, f"/ipns/{versions[0]['Name']}/film") == contents[1]
+        must(second, "ipfs", "checkout", "/films~1", "/films")
+        third = json.loads(must(second, "ipfs", "commit", "--json", "/films").splitlines()[-1])
+        assert (third["Name"], third["Parent"], third["Tree"]) == (versions[0]["Name"], versions[1]["Version"], versions[0]["Tree"])
