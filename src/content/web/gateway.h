@@ -5,17 +5,24 @@
 
 namespace asterism::content {
 
+/// Serves everybody without a login, and changes no pin and no name.
 class Gateway {
  public:
   /// The repository must outlive it.
-  explicit Gateway(Repository& repository) : repository_(repository) {}
+  explicit Gateway(Repository& repository);
+  ~Gateway();
 
-  Status listen(const Address&) { return {}; }
-  void stop() {}
-  void report(MetricsPage&) const {}
+  /// Errors: those of Network::listen.
+  Status listen(const Address& address);
+  /// Cuts off the responses under way.
+  void stop();
+  void report(MetricsPage& page) const;
 
  private:
-  [[maybe_unused]] Repository& repository_;
+  class Server;
+
+  Repository& repository_;
+  std::unique_ptr<Server> server_;
 };
 
 }  // namespace asterism::content
