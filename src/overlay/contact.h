@@ -59,7 +59,7 @@ struct Contact {
   Locator at;
 };
 
-/// Kademlia's k: the contacts in a bucket, and the nodes that a look-up finds.
+/// Kademlia's k, unless a network has another: the contacts in a bucket, and the nodes that a look-up finds.
 inline constexpr size_t bucket_size = 8;
 
 }  // namespace asterism::overlay

@@ -2,7 +2,8 @@
 
 namespace asterism::overlay {
 
-constexpr size_t candidates_max = 8 * bucket_size;
+/// A look-up keeps so many times k candidates.
+constexpr size_t candidate_buckets = 8;
 /// No network is large enough to fill deeper buckets; a node that chose a near key must not cause their refresh.
 constexpr size_t refreshed_buckets_max = 32;
 
@@ -14,8 +15,8 @@ void Kademlia::join(std::vector<Locator> seeds, Instant now) {
 Kademlia::LookupId Kademlia::find(const Key& target, Instant now) {
   const LookupId id = ++last_lookup_;
   Lookup& lookup = lookups_[id] = {.target = target};
-  for (const Contact& contact : table_.nearest(target, 2 * bucket_size, true)) consider(lookup, contact, 1);
-  if (table_.size() < bucket_size) {
+  for (const Contact& contact : table_.nearest(target, 2 * k_, true)) consider(lookup, contact, 1);
+  if (table_.size() < k_) {
     for (const Locator& seed : seeds_) {
       const auto is_seed = [&](const Candidate& each) { return each.contact.at == seed; };
       if (std::ranges::none_of(lookup.candidates, is_seed)) ask({own_, seed}, id, 1, now);
@@ -40,8 +41,12 @@ std::optional<Kademlia::LookupId> Kademlia::answered(uint32_t query, const Conta
   const Pending pending = found->second;
   pending_.erase(found);
   table_.answered(sender, now);
-  end_query(pending, &sender, nearer.first(std::min(nearer.size(), 2 * bucket_size)), now);
+  end_query(pending, &sender, nearer.first(std::min(nearer.size(), 2 * k_)), now);
   return pending.lookup;
+}
+
+void Kademlia::unanswered(uint32_t query, Instant now) {
+  if (const auto pending = pending_.extract(query)) end_query(pending.mapped(), nullptr, {}, now);
 }
 
 void Kademlia::tick(Instant now) {
@@ -83,9 +88,9 @@ Kademlia::Candidate* Kademlia::consider(Lookup& lookup, const Contact& contact, 
   if (place != all.end() && place->contact.key == contact.key)
     return place->contact.at == contact.at ? &*place : nullptr;
   const size_t index = place - all.begin();
-  if (index >= candidates_max) return nullptr;
+  if (index >= candidate_buckets * k_) return nullptr;
   all.insert(place, {contact, hops});
-  if (all.size() > candidates_max) all.pop_back();
+  if (all.size() > candidate_buckets * k_) all.pop_back();
   return &all[index];
 }
 
@@ -111,7 +116,7 @@ void Kademlia::advance(LookupId id, Instant now) {
   size_t alive = 0;
   for (Candidate& each : lookup.candidates) {
     if (each.state == Candidate::State::failed) continue;
-    if (++alive > bucket_size) break;
+    if (++alive > k_) break;
     if (each.state == Candidate::State::answered) {
       if (found.nearest.empty()) found.hops = each.hops;
       found.nearest.push_back(each.contact);
@@ -121,17 +126,17 @@ void Kademlia::advance(LookupId id, Instant now) {
       ask(each.contact, id, each.hops, now);
     }
   }
-  if (lookup.waiting > 0 && found.nearest.size() < bucket_size) return;
+  if (lookup.waiting > 0 && found.nearest.size() < k_) return;
   found.queries = lookup.queries;
   output_.found.push_back(std::move(found));
   lookups_.erase(id);
-  if (id != joining_ || table_.size() < bucket_size) return;
+  if (id != joining_ || table_.size() < k_) return;
   for (size_t bucket = 0; bucket + 1 < std::min(table_.depth(), refreshed_buckets_max); ++bucket)
     if (table_.size_of(bucket) == 0) find(random_key_in(bucket), now);
 }
 
 void Kademlia::refresh(Instant now) {
-  if (table_.size() < bucket_size) {
+  if (table_.size() < k_) {
     refresh_at_ = now + rejoin_after_;
     rejoin_after_ = std::min(2 * rejoin_after_, RoutingTable::stale_after);
     joining_ = last_lookup_ + 1;

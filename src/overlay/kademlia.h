@@ -33,9 +33,9 @@ class Kademlia {
     std::vector<Found> found;  // also of the look-ups that keep the table fresh
   };
 
-  Kademlia(Key own, Random& random) : own_(own), random_(random), table_(own) {}
+  Kademlia(Key own, Random& random, size_t k = bucket_size) : own_(own), k_(k), random_(random), table_(own, k) {}
 
-  /// Joins through these nodes, which are asked again whenever the table has fewer than `bucket_size` contacts.
+  /// Joins through these nodes, which are asked again whenever the table has fewer than k contacts.
   void join(std::vector<Locator> seeds, Instant now);
   /// The caller bounds the number of its look-ups.
   LookupId find(const Key& target, Instant now);
@@ -44,6 +44,14 @@ class Kademlia {
   /// Returns the query's look-up, or nothing if no such query was sent to that locator.
   std::optional<LookupId> answered(uint32_t query, const Contact& sender, std::span<const Contact> nearer, Instant now);
   void tick(Instant now);
+
+  // For protocols with connections. An owner that ends each query itself, and never joins, needs no tick().
+
+  /// A node has proved its key in a handshake.
+  void met(const Contact& contact, Instant now) { table_.answered(contact, now); }
+  void forget(const Key& key) { table_.forget(key); }
+  /// A query has failed.
+  void unanswered(uint32_t query, Instant now);
 
   Instant next_tick() const;
   Output output() { return std::exchange(output_, {}); }
@@ -77,6 +85,7 @@ class Kademlia {
   Key random_key_in(size_t bucket);
 
   Key own_;
+  size_t k_;
   Random& random_;
   RoutingTable table_;
   std::vector<Locator> seeds_;

@@ -15,7 +15,7 @@ void RoutingTable::answered(const Contact& contact, Instant now) {
     if (entry.contact.at == contact.at || entry.failures > 0) entry = {contact, now};
     return;
   }
-  if (bucket.size() == bucket_size) {
+  if (bucket.size() == k_) {
     const auto worst = std::ranges::max_element(bucket, {}, &Entry::failures);
     if (worst->failures == 0) return;
     bucket.erase(worst);
@@ -35,11 +35,17 @@ void RoutingTable::failed(const Contact& contact) {
   size_ -= std::erase_if(buckets_[index], [](const Entry& entry) { return entry.failures >= failures_max; });
 }
 
+void RoutingTable::forget(const Key& key) {
+  const size_t index = own_.shared_bits(key);
+  if (index >= buckets_.size()) return;
+  size_ -= std::erase_if(buckets_[index], [&](const Entry& entry) { return entry.contact.key == key; });
+}
+
 std::optional<Contact> RoutingTable::to_check(const Contact& sender, Instant now) const {
   if (sender.key == own_) return std::nullopt;
   const size_t index = own_.shared_bits(sender.key);
   if (index >= buckets_.size()) return sender;
-  bool room = buckets_[index].size() < bucket_size;
+  bool room = buckets_[index].size() < k_;
   std::optional<Contact> stale;
   for (const Entry& entry : buckets_[index]) {
     if (entry.contact.key == sender.key && entry.failures == 0) return std::nullopt;

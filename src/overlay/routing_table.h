@@ -1,4 +1,4 @@
-// The nodes that one node knows: up to `bucket_size` for each length of the prefix that they share with it. Pure.
+// The nodes that one node knows: up to k for each length of the prefix that they share with it. Pure.
 #pragma once
 
 #include <optional>
@@ -15,11 +15,12 @@ class RoutingTable {
   /// A contact or a bucket is checked after so long without an answer.
   static constexpr Duration stale_after = 15min;
 
-  explicit RoutingTable(Key own) : own_(own) {}
+  explicit RoutingTable(Key own, size_t k = bucket_size) : own_(own), k_(k) {}
 
   void answered(const Contact& contact, Instant now);
   /// After one failure a contact is not handed out and may be replaced; after three it is forgotten.
   void failed(const Contact& contact);
+  void forget(const Key& key);
   /// The contact to ping after a query of `sender`: the sender if there is room for it, or a stale one in its bucket.
   std::optional<Contact> to_check(const Contact& sender, Instant now) const;
   /// Nearest first. `failing_too` includes contacts whose last query failed.
@@ -40,6 +41,7 @@ class RoutingTable {
   };
 
   Key own_;
+  size_t k_;
   std::vector<std::vector<Entry>> buckets_;
   size_t size_ = 0;
 };

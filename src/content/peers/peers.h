@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "content/identity/multiaddr.h"
 #include "content/ipld/blocks.h"
+#include "content/libp2p/counters.h"
 #include "ports/compute.h"
 #include "ports/random.h"
 
@@ -18,7 +19,8 @@ class LocalContent {
   virtual ~LocalContent() = default;
   /// Called at the first connection, and at later ones until it has succeeded.
   virtual Task<Result<PrivateKey>> identity() = 0;
-  /// For each of up to 256 blocks its size, if we have it. Never asked for identity CIDs.
+  /// For each of up to 256 blocks its size, if we have it. Only the hash counts: the DHT knows no
+  /// codec, and asks with `raw`. Never asked for identity CIDs.
   virtual Task<Result<std::vector<std::optional<uint32_t>>>> sizes(std::vector<Cid> cids) = 0;
   /// Of local blocks only.
   virtual std::unique_ptr<BlockSource> open() = 0;
@@ -41,10 +43,6 @@ struct PeersPorts {
   Log log{};
 };
 
-struct BlockCounts {
-  uint64_t blocks = 0, bytes = 0;
-};
-
 struct ConnectedPeer {
   PeerId id{};
   Multiaddr remote{};
@@ -55,10 +53,7 @@ struct ConnectedPeer {
 };
 
 /// All numbers only grow.
-struct PeersCounters {
-  uint64_t connections_accepted = 0, connections_dialled = 0, connections_refused = 0, handshakes_failed = 0;
-  /// On the wire. The node's Traffic has those of accepted connections already.
-  uint64_t accepted_received_bytes = 0, accepted_sent_bytes = 0, dialled_received_bytes = 0, dialled_sent_bytes = 0;
+struct PeersCounters : HostCounters {
   /// Wants and DHT queries of peers, and those of them that failed.
   uint64_t requests = 0, errors = 0;
   BlockCounts sent{}, received{};
