@@ -49,7 +49,6 @@ class Kademlia {
 
   /// A node has proved its key in a handshake.
   void met(const Contact& contact, Instant now) { table_.answered(contact, now); }
-  void forget(const Key& key) { table_.forget(key); }
   /// A query has failed.
   void unanswered(uint32_t query, Instant now);
 

@@ -35,12 +35,6 @@ void RoutingTable::failed(const Contact& contact) {
   size_ -= std::erase_if(buckets_[index], [](const Entry& entry) { return entry.failures >= failures_max; });
 }
 
-void RoutingTable::forget(const Key& key) {
-  const size_t index = own_.shared_bits(key);
-  if (index >= buckets_.size()) return;
-  size_ -= std::erase_if(buckets_[index], [&](const Entry& entry) { return entry.contact.key == key; });
-}
-
 std::optional<Contact> RoutingTable::to_check(const Contact& sender, Instant now) const {
   if (sender.key == own_) return std::nullopt;
   const size_t index = own_.shared_bits(sender.key);

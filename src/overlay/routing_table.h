@@ -20,7 +20,6 @@ class RoutingTable {
   void answered(const Contact& contact, Instant now);
   /// After one failure a contact is not handed out and may be replaced; after three it is forgotten.
   void failed(const Contact& contact);
-  void forget(const Key& key);
   /// The contact to ping after a query of `sender`: the sender if there is room for it, or a stale one in its bucket.
   std::optional<Contact> to_check(const Contact& sender, Instant now) const;
   /// Nearest first. `failing_too` includes contacts whose last query failed.

@@ -96,12 +96,11 @@ Task<void> Host::serve(std::shared_ptr<RemotePeer> peer, std::shared_ptr<Muxer> 
 void Host::end_connection(RemotePeer& peer, const Muxer& connection) {
   std::erase_if(peer.connections, [ended = &connection](const auto& each) { return each.get() == ended; });
   peer.identified.set();
-  if (peer.connections.empty()) {
-    peer.tasks.cancel();
-    peer.gone.set();
-    peers_.erase(peer.id);
-  }
-  ports_.owner.on_connection_ended(peer);
+  if (!peer.connections.empty()) return;
+  peer.tasks.cancel();
+  peer.gone.set();
+  peers_.erase(peer.id);
+  ports_.owner.on_disconnected(peer);
 }
 
 std::vector<std::string> Host::protocols() const {
@@ -130,7 +129,6 @@ Task<Status> Host::take_identify(RemotePeer& peer, MuxStream& stream) {
   CO_TRY(const Bytes message, co_await with_timeout(identify_limit, read_message(stream, Identify::bytes_max)));
   CO_TRY(Identify told, Identify::decode(message));
   peer.identify.update(std::move(told));
-  ports_.owner.on_identified(peer);
   co_return Status();
 }
 

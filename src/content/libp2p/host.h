@@ -15,11 +15,8 @@ class HostOwner {
   virtual bool is_sibling(const PeerId& id) = 0;
   /// At a peer's first connection, before any of its streams is handled.
   virtual void on_connected(RemotePeer& peer) = 0;
-  /// After identify, and after each push.
-  virtual void on_identified(RemotePeer& peer) = 0;
-  /// A connection has ended, and its handlers are destroyed. If it was the last, `peer.gone` is set and the peer's
-  /// tasks are destroyed too.
-  virtual void on_connection_ended(RemotePeer& peer) = 0;
+  /// The peer's last connection has ended, and its handlers and tasks are destroyed.
+  virtual void on_disconnected(RemotePeer& peer) = 0;
 };
 
 /// All must outlive the Host.
@@ -56,6 +53,7 @@ class Host {
   Status listen(const Address& address, Address announced);
   /// Closes everything for good.
   void stop();
+  bool is_stopped() const { return is_stopped_; }
 
   /// Yields a connected peer that is identified, or has failed to be. Equal dials share one attempt, which goes on if
   /// its callers are cancelled. Errors: see Peers::connect().

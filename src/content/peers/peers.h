@@ -89,7 +89,7 @@ class Want {
 /// Does nothing, and has no timer, until a connection is made. Tasks that it returns must end before it is destroyed.
 class Peers {
  public:
-  static constexpr uint64_t default_memory_bytes = 8 << 20;
+  static constexpr uint64_t default_memory_bytes = 16 << 20;
 
   /// `memory_bytes` is for blocks on their way; less than the default counts as the default. `local` and `defects`
   /// must outlive it.
