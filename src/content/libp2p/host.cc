@@ -88,7 +88,7 @@ Task<void> Host::serve(std::shared_ptr<RemotePeer> peer, std::shared_ptr<Muxer> 
   handlers.spawn(ask_identify(*peer));
   const Error reason = co_await connection->run(
       [&](std::unique_ptr<MuxStream> stream) { handlers.spawn(serve_stream(*peer, std::move(stream))); });
-  ports_.log.debug("a connection to {} has ended: {}", peer->id, reason.message);
+  ports_.log.debug("a connection to {} has ended: {}", peer->id.text(), reason.message);
   handlers.cancel();
   end_connection(*peer, *connection);
 }
@@ -116,7 +116,7 @@ Task<void> Host::serve_stream(RemotePeer& peer, std::unique_ptr<MuxStream> strea
   if (served)
     stream->finish();
   else if (served.error().code != ErrorCode::closed)
-    ports_.log.debug("a stream of {} from {} has failed: {}", *protocol, peer.id, served.error().message);
+    ports_.log.debug("a stream of {} from {} has failed: {}", *protocol, peer.id.text(), served.error().message);
 }
 
 Task<void> Host::ask_identify(RemotePeer& peer) {

@@ -70,7 +70,7 @@ Task<Result<std::shared_ptr<RemotePeer>>> Host::dial(DialTarget target) {
   }
   peer->standing = std::max(peer->standing, target.standing);
   co_await peer->identified.wait();
-  if (!peer->is_connected()) co_return fail(ErrorCode::closed, "{} has closed the connection at once", peer->id);
+  if (!peer->is_connected()) co_return fail(ErrorCode::closed, "{} has closed the connection at once", peer->id.text());
   co_return peer;
 }
 
@@ -93,7 +93,7 @@ Task<void> Host::run_dial(std::string key, DialTarget target) {
   for (const Multiaddr& address : target.addresses) {
     peer = co_await dial_address(target, address);
     if (peer) break;
-    peer.error().message = fmt::format("cannot connect to {}: {}", address, peer.error().message);
+    peer.error().message = fmt::format("cannot connect to {}: {}", address.text(), peer.error().message);
   }
   auto ended = dials_.extract(key);
   for (Dialled::Sender& caller : ended.mapped()) caller.send(peer);
@@ -120,7 +120,7 @@ Task<Status> Host::load_identity() {
 
 Status Host::check_foreign(const PeerId& id) {
   if (id == id_ || ports_.owner.is_sibling(id))
-    return fail(ErrorCode::invalid_argument, "{} is a node of this cluster", id);
+    return fail(ErrorCode::invalid_argument, "{} is a node of this cluster", id.text());
   return {};
 }
 

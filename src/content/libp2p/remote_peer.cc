@@ -16,7 +16,8 @@ std::vector<Multiaddr> lan_addresses(const std::vector<Multiaddr>& told, const M
     if (is_near && address.port != 0 && !contains(kept, address)) kept.push_back(std::move(address));
   }
   // Machines also announce the addresses of their containers' bridges, which lead nowhere from here.
-  std::ranges::stable_partition(kept, [&](const Multiaddr& address) { return address.host == teller.host; });
+  const auto same_host = std::ranges::find(kept, teller.host, &Multiaddr::host);
+  if (same_host != kept.end()) std::rotate(kept.begin(), same_host, same_host + 1);
   if (kept.size() > lan_addresses_max) kept.resize(lan_addresses_max);
   return kept;
 }

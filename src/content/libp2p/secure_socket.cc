@@ -21,7 +21,8 @@ Task<Result<PeerId>> SecureSocket::upgrade(const PrivateKey& identity, Random& r
   while (!handshake.is_done()) {
     CO_TRY_STATUS(co_await take_step(handshake));
     if (expected && handshake.remote() && handshake.remote() != expected)
-      co_return fail(ErrorCode::unauthorized, "the peer has the id {}, not {}", *handshake.remote(), *expected);
+      co_return fail(ErrorCode::unauthorized, "the peer has the id {}, not {}", handshake.remote()->text(),
+                     expected->text());
   }
   ciphers_ = handshake.split();
   CO_TRY_STATUS(co_await agree_on(yamux_protocol));

@@ -64,7 +64,7 @@ Task<Result<Bytes>> DhtClient::get_record(PeerId name) {
   const DhtMessage request{.type = DhtMessage::Type::get_value, .key = record_key(name)};
   CO_TRY_STATUS(
       co_await look_up(request, [&](const RemotePeer&, const DhtMessage& answer) { best.offer(answer.value); }));
-  if (!best.record()) co_return fail(ErrorCode::not_found, "no peer has a valid record of {}", name);
+  if (!best.record()) co_return fail(ErrorCode::not_found, "no peer has a valid record of {}", name.text());
   co_return *best.record();
 }
 

@@ -130,7 +130,7 @@ Task<Status> DhtServer::put_record(const DhtMessage& request) {
   best.offer(request.value);
   best.offer(known);
   if (best.record() != request.value)
-    co_return fail(ErrorCode::invalid_argument, "a newer record of {} is stored", name);
+    co_return fail(ErrorCode::invalid_argument, "a newer record of {} is stored", name.text());
   records_.put(sha256(name.bytes()), *request.value, executor_.now());
   co_return Status();
 }

@@ -1,20 +1,18 @@
 #include "content/peers/ledger.h"
 
-#include <algorithm>
-
 namespace asterism::content {
 
 size_t Ledger::apply(std::vector<WantlistEntry> entries, bool replaces_all) {
   if (replaces_all) *this = Ledger();
-  for (const WantlistEntry& entry : entries)
-    if (entry.kind == WantlistEntry::Kind::cancel) erase(entry.cid.hash);
-  std::ranges::stable_sort(entries, std::greater(), &WantlistEntry::priority);
-  size_t dropped = 0;
+  std::multimap<int32_t, WantlistEntry*, std::greater<>> by_priority;
   for (WantlistEntry& entry : entries) {
-    // The asker of an identity CID has its content already.
-    if (entry.kind == WantlistEntry::Kind::cancel || entry.cid.hash.is_identity()) continue;
-    dropped += !add(std::move(entry));
+    if (entry.kind == WantlistEntry::Kind::cancel)
+      erase(entry.cid.hash);
+    else if (!entry.cid.hash.is_identity())  // its asker has the content already
+      by_priority.emplace(entry.priority, &entry);
   }
+  size_t dropped = 0;
+  for (const auto& [priority, entry] : by_priority) dropped += !add(std::move(*entry));
   return dropped;
 }
 

@@ -173,7 +173,7 @@ std::vector<WantlistEntry> WantTable::take_outbox(PeerNumber peer) {
   // Kubo would merge a cancel and a want of one message into a cancel.
   if (is_wanted_again) return entries;
   for (auto& [hash, entry] : std::exchange(source.wants, {})) entries.push_back(std::move(entry));
-  std::ranges::stable_sort(entries, std::greater(), &WantlistEntry::priority);
+  std::ranges::sort(entries, std::greater(), &WantlistEntry::priority);
   return entries;
 }
 
