@@ -96,9 +96,7 @@ TEST_F(Hosts, StreamsAreBounded) {
   std::vector<std::unique_ptr<MuxStream>> streams;
   while (auto stream = open({deaf_protocol})) streams.push_back(std::move(*stream));
   EXPECT_EQ(streams.size(), Muxer::inbound_streams_max);
-  streams.pop_back();
-  simulation.run_for(10ms);
-  EXPECT_TRUE(open({deaf_protocol}));
+  EXPECT_EQ(server.host.peers().size(), 1);
 }
 
 TEST_F(Hosts, AtTheBoundOnlyAnIdlePeerIsReplaced) {

@@ -5,11 +5,14 @@
 
 namespace asterism::content::dht_test {
 
-/// Each peer is connected to its two neighbours only.
+/// Each peer has chosen its two neighbours, and knows no other.
 struct Dht : testing::Test, TestSwarm {
   Dht() {
     for (size_t place = 0; place < 5; ++place) chain.push_back(&add());
-    for (size_t place = 1; place < chain.size(); ++place) connect(*chain[place - 1], *chain[place]);
+    for (size_t place = 1; place < chain.size(); ++place) {
+      connect(*chain[place - 1], *chain[place]);
+      connect(*chain[place], *chain[place - 1]);
+    }
   }
   TestPeer& near() { return *chain.front(); }
   TestPeer& far() { return *chain.back(); }
@@ -27,6 +30,13 @@ TEST_F(Dht, NobodyIsDialledBeforeALookUp) {
 TEST_F(Dht, ABlockIsFetchedFromAPeerThatWasNeverMet) {
   const Cid cid = far().content.blocks.add(codec::dag_pb, "far away");
   EXPECT_EQ(fetch(near(), cid).value(), "far away");
+}
+
+TEST_F(Dht, APeerThatNobodyHasChosenLeadsToNoOtherHost) {
+  TestPeer& visited = add();
+  connect(near(), visited);
+  EXPECT_EQ(fetch(visited, far().content.blocks.add(codec::raw, "far away")).error().code, ErrorCode::not_found);
+  EXPECT_EQ(visited.counters().connections_dialled, 0);
 }
 
 TEST_F(Dht, AllNodesOfAClusterAreProviders) {

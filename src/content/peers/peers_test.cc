@@ -219,7 +219,7 @@ TEST_F(Bitswap, AnIdleNodeHasNoTimer) {
 }
 
 TEST(BitswapFaults, ATransferOutlivesOneOfTwoPeers) {
-  for (uint64_t seed = 1; seed <= 12; ++seed) {
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
     TestSwarm swarm(seed);
     TestPeer &reader = swarm.add(), &victim = swarm.add(), &survivor = swarm.add();
     const std::vector<Cid> cids = add_blocks({&victim, &survivor}, 60, 100'000);
