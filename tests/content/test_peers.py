@@ -1,0 +1,66 @@
+"""Helia and a real cluster fetch from one another over libp2p and bitswap, while a node is killed."""
+
+import json
+import os
+import pathlib
+import subprocess
+import threading
+
+import pytest
+
+from cluster import ROOT, Cluster
+from ipfs_peers import LIMIT_S, check_fetching, check_serving, make_folder
+from npm import install
+
+SCRIPTS = pathlib.Path(__file__).resolve().parent / "helia"
+FOLDER = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release")) / "helia"
+SIZES = pytest.mark.parametrize("files, large_mb", [(100, 24), pytest.param(1000, 200, marks=pytest.mark.long)])
+
+
+class Helia:
+    def __init__(self, process):
+        self.process = process
+        self.address = self.answer()
+
+    def answer(self):
+        watchdog = threading.Timer(LIMIT_S, self.process.kill)
+        watchdog.start()
+        line = self.process.stdout.readline()
+        watchdog.cancel()
+        assert line, "Helia has failed or taken too long"
+        return json.loads(line)
+
+    def ask(self, *words):
+        print(json.dumps([str(word) for word in words]), file=self.process.stdin, flush=True)
+        return self.answer()
+
+    def connect(self, address):
+        assert address.endswith(self.ask("connect", address))
+
+    def add(self, folder):
+        return self.ask("add", folder)
+
+    def get(self, cid, folder):
+        self.ask("get", cid, folder)
+
+
+@pytest.fixture
+def helia():
+    install(SCRIPTS, FOLDER)
+    with subprocess.Popen(["node", "peer.mjs"], cwd=FOLDER, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            yield Helia(process)
+        finally:
+            process.kill()
+
+
+@SIZES
+def test_helia_fetches_from_the_cluster(helia, tmp_path, files, large_mb):
+    with Cluster(tmp_path / "data") as cluster:
+        check_serving(cluster, helia, make_folder(tmp_path / "original", files, large_mb), tmp_path / "copy", told=3)
+
+
+@SIZES
+def test_the_cluster_fetches_from_helia(helia, tmp_path, files, large_mb):
+    with Cluster(tmp_path / "data") as cluster:
+        check_fetching(cluster, helia, make_folder(tmp_path / "original", files, large_mb), tmp_path)
