@@ -9,8 +9,8 @@ import threading
 import pytest
 
 from cluster import ROOT, Cluster
-from ipfs_peers import LIMIT_S, check_fetching, check_serving, make_folder
 from npm import install
+from transfers import LIMIT_S, check_fetching, check_serving, make_folder
 
 SCRIPTS = pathlib.Path(__file__).resolve().parent / "helia"
 FOLDER = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release")) / "helia"

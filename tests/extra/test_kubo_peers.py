@@ -4,13 +4,17 @@ import contextlib
 import json
 import os
 import subprocess
+import sys
 
 import pytest
 
-from cluster import Cluster, wait_until
-from ipfs_peers import RpcNode, check_copy, check_fetching, check_serving, make_folder, nodes_of
+from cluster import ROOT, Cluster, wait_until
+
+sys.path.insert(0, str(ROOT / "tests" / "content"))
+from transfers import RpcNode, check_copy, check_fetching, check_serving, make_folder, nodes_of  # noqa: E402
 
 FILES, LARGE_MB = 1000, 200
+PROVIDER_EVENT = 4
 
 
 @contextlib.contextmanager
@@ -21,8 +25,7 @@ def running_kubo(folder):
     subprocess.run([program, "init", "--profile=test"], env=environment, check=True, capture_output=True)
     config = json.loads((folder / "config").read_text())
     config["Routing"]["Type"] = "dht"
-    config["AutoTLS"] = {"Enabled": False}
-    config["AutoConf"] = {"Enabled": False}
+    config["HTTPRetrieval"] = {"Enabled": False}
     (folder / "config").write_text(json.dumps(config))
     with subprocess.Popen([program, "daemon"], env=environment, stdout=subprocess.PIPE, text=True) as process:
         try:
@@ -53,9 +56,8 @@ def far_kubo(tmp_path, kubo):
 
 
 def providers(node, cid):
-    with node.open("routing/findprovs", cid) as answer:
-        events = [json.loads(line) for line in answer]
-    return {peer["ID"] for event in events if event["Type"] == 4 for peer in event["Responses"]}
+    events = node.rpc.lines("routing/findprovs", cid)
+    return {peer["ID"] for event in events if event["Type"] == PROVIDER_EVENT for peer in event["Responses"]}
 
 
 def test_kubo_fetches_from_the_cluster_of_which_it_knows_one_node(own_cluster, kubo, tmp_path):
@@ -92,5 +94,5 @@ def test_names_resolve_in_both_directions(own_cluster, kubo, tmp_path):
     node.connect(kubo.address)
     wait_until(lambda: providers(kubo, cid), 30, "Kubo to take the cluster into its routing table", every=0.2)
     for publisher, resolver in [(node, kubo), (kubo, node)]:
-        name = publisher.call("name/publish", f"/ipfs/{cid}")["Name"]
-        assert resolver.call("name/resolve", name)["Path"] == f"/ipfs/{cid}"
+        name = publisher.rpc.call("name/publish", f"/ipfs/{cid}")["Name"]
+        assert resolver.rpc.call("name/resolve", name)["Path"] == f"/ipfs/{cid}"

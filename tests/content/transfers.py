@@ -1,23 +1,22 @@
 """Transfers between a cluster and another node of IPFS, which is anything with `address`, connect(), add() and get()."""
 
 import concurrent.futures
+import contextlib
 import filecmp
-import json
+import http.client
 import os
 import pathlib
 import random
 import shutil
 import tarfile
-import urllib.error
-import urllib.parse
-import urllib.request
-from typing import Any, Callable, Iterator, Protocol
+from collections.abc import Callable
+from typing import Protocol
 
 from cluster import Cluster
+from ipfs import Ipfs
 
 LIMIT_S = 120
 LARGE = "large"
-BOUNDARY = "6f1ed002ab5595859014ebf0951522d9"
 
 
 class Node(Protocol):
@@ -34,42 +33,27 @@ class RpcNode:
     """Kubo or a node of the cluster, through Kubo's RPC."""
 
     def __init__(self, host: str, port: int) -> None:
-        self.url = f"http://{host}:{port}/api/v0/"
-        self.id = self.call("id")["ID"]
-        self.address = self.call("id")["Addresses"][0]
-
-    def open(self, command: str, *arguments: str, body: Iterator[bytes] | None = None, **options: str) -> Any:
-        query = [("arg", each) for each in arguments] + [(name.replace("_", "-"), value) for name, value in options.items()]
-        headers = {"Content-Type": f"multipart/form-data; boundary={BOUNDARY}"} if body else {}
-        request = urllib.request.Request(f"{self.url}{command}?{urllib.parse.urlencode(query)}", body, headers, method="POST")
-        try:
-            return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=LIMIT_S)
-        except urllib.error.HTTPError as error:
-            raise RuntimeError(f"{command}: {error.read().decode()}") from None
-
-    def call(self, command: str, *arguments: str, **options: Any) -> Any:
-        """The last line of the answer."""
-        with self.open(command, *arguments, **options) as answer:
-            return json.loads(answer.read().splitlines()[-1])
+        self.rpc = Ipfs(host, port, timeout_s=LIMIT_S)
+        own = self.rpc.call("id")
+        self.id, self.address = own["ID"], own["Addresses"][0]
 
     def peers(self) -> set[str]:
-        return {peer["Peer"] for peer in self.call("swarm/peers")["Peers"] or []}
+        return {peer["Peer"] for peer in self.rpc.call("swarm/peers")["Peers"] or []}
 
     def connect(self, address: str) -> None:
-        self.call("swarm/connect", address)
+        self.rpc.call("swarm/connect", address)
 
     def add(self, folder: pathlib.Path) -> str:
-        def parts() -> Iterator[bytes]:
-            for file in sorted(folder.iterdir()):
-                yield f'--{BOUNDARY}\r\nContent-Disposition: form-data; name="file"; filename="{file.name}"\r\n\r\n'.encode()
-                yield file.read_bytes() + b"\r\n"
-            yield f"--{BOUNDARY}--\r\n".encode()
-        return self.call("add", body=parts(), wrap_with_directory="true")["Hash"]
+        return self.rpc.add_tree({file.name: file.read_bytes() for file in sorted(folder.iterdir())})
 
     def get(self, cid: str, folder: pathlib.Path) -> None:
-        with self.open("get", cid) as answer, tarfile.open(fileobj=answer, mode="r|", bufsize=1 << 16) as archive:
-            for member in archive:
-                if member.isfile():
+        """Writes the files while they arrive."""
+        with contextlib.closing(http.client.HTTPConnection(self.rpc.host, self.rpc.port, timeout=LIMIT_S)) as connection:
+            connection.request("POST", f"/api/v0/get?arg={cid}")
+            answer = connection.getresponse()
+            assert answer.status == 200, answer.read()
+            with tarfile.open(fileobj=answer, mode="r|", bufsize=1 << 16) as archive:
+                for member in filter(tarfile.TarInfo.isfile, archive):
                     with open(folder / pathlib.Path(member.name).name, "wb") as file:
                         shutil.copyfileobj(archive.extractfile(member), file)
 
@@ -132,7 +116,7 @@ def check_fetching(cluster: Cluster, peer: Node, original: pathlib.Path, copies:
     cid = peer.add(original)
     first.connect(peer.address)
     check_copy(second, cid, original, copies / "fetched", meanwhile=lambda: cluster.kill(0))
-    assert second.call("pin/add", cid)["Pins"] == [cid]
-    third.call("swarm/disconnect", peer.address)
+    assert second.rpc.call("pin/add", cid)["Pins"] == [cid]
+    third.rpc.call("swarm/disconnect", peer.address)
     assert not third.peers()
     check_copy(third, cid, original, copies / "stored")
