@@ -1,4 +1,7 @@
 // The commands about the node, its peers and its store: version, id, swarm/*, routing/find*, repo/* and bitswap/stat.
+#include "content/libp2p/identify.h"
+#include "content/peers/bitswap_message.h"
+#include "content/peers/dht_message.h"
 #include "content/repository/holdings.h"
 #include "content/rpc/call.h"
 #include "content/store/collector.h"
@@ -61,12 +64,15 @@ Task<Status> identify(Call& call) {
     CO_TRY_STATUS(call.caller.check_pins(Permission::read));
     CO_TRY(peer, co_await find_known_peer(call, call.arguments[0]));
   }
+  json::array protocols;  // those of other peers are not kept
+  if (call.arguments.empty())
+    protocols = {old_bitswap_protocol, bitswap_protocol, identify_protocol, identify_push_protocol, dht_protocol};
   const std::optional<PublicKey> key = peer.where.id.public_key();
   call.reply.add({{"ID", ids.text(peer.where.id)},
                   {"PublicKey", key ? to_base64(key->encode()) : ""},
                   {"Addresses", addresses_json(peer.where.addresses, peer.where.id)},
                   {"AgentVersion", peer.agent},
-                  {"Protocols", json::array()}});
+                  {"Protocols", protocols}});
   co_return Status();
 }
 
@@ -199,8 +205,7 @@ Task<Status> bitswap_stat(Call& call) {
   const PeersCounters& counters = peers.counters();
   json::array ids;
   for (const ConnectedPeer& peer : peers.connected()) ids.emplace_back(peer.id.text());
-  call.reply.add({{"Wantlist", json::array()},
-                  {"Peers", ids},
+  call.reply.add({{"Peers", ids},
                   {"BlocksReceived", counters.received.blocks},
                   {"DataReceived", counters.received.bytes},
                   {"DupBlksReceived", counters.unwanted_blocks},
