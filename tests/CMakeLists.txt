@@ -50,6 +50,13 @@ add_test(NAME long.streams CONFIGURATIONS long
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.streams PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
+python_test(content.clients 120 content tests/content --ignore tests/content/test_peers.py)
+python_test(content.peers 90 content tests/content/test_peers.py -m "not long")
+add_test(NAME long.content CONFIGURATIONS long
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider -m long tests/content
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(long.content PROPERTIES TIMEOUT 900 LABELS long RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
 python_test(ledger.clients 420 ledger tests/ledger/test_ethereum.py)
 python_test(ledger.mined 150 ledger tests/ledger/test_mined_chain.py)
 python_test(ledger.faults 120 ledger tests/ledger/test_chain_faults.py tests/ledger/test_proof.py
@@ -300,6 +307,15 @@ add_test(NAME extra.sqllogictest CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/extra/test_sqllogictest.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.sqllogictest PROPERTIES TIMEOUT 3600 LABELS extra RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism" SKIP_REGULAR_EXPRESSION "[0-9] skipped")
+# Runs where ASTERISM_KUBO names Kubo's program `ipfs`, as conda-forge has it.
+add_test(NAME extra.kubo CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_kubo_command.py tests/extra/test_kubo_peers.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+add_test(NAME extra.gateway_conformance CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/extra/test_gateway_conformance.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(extra.kubo extra.gateway_conformance PROPERTIES TIMEOUT 900 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism" SKIP_REGULAR_EXPRESSION "[0-9] skipped")
 add_test(NAME extra.mappers CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_mappers.py
