@@ -39,7 +39,7 @@ def test_the_examples_of_the_docs(cluster, tmp_path):
     (tmp_path / "asterism").symlink_to(ASTERISM)
     (tmp_path / "asterism-data").symlink_to(cluster.data)
     told = subprocess.run(["sh", "-ec", script], cwd=tmp_path, check=True, stdout=subprocess.PIPE, text=True, timeout=120).stdout
-    assert told.startswith("<h1>Hello</h1>\nsaved copy: 1 file, 15 B\n")
+    assert told.startswith("<h1>Hello</h1>\nsaved copy: 1 file, 15 bytes\n")
     assert re.search(r"Greet again\n.*First version\nchanged +index.html\nwrote /site-before: 1 file", told), told
     assert must(cluster, "fs", "cat", "/site-before/index.html") == "<h1>Hello</h1>"
     first, latest, second, _ = re.findall(r"http://[\d.:]+(\S+)", told)

@@ -30,7 +30,7 @@ class IpfsCommand {
   /// `most`: -1 for any number.
   IpfsCommand& operands(const char* name, const char* help, int least = 1, int most = 1) {
     CLI::Option* option = app_->add_option(name, options_->operands, help)->required(least > 0)->expected(least, most);
-    option->allow_extra_args(most < 0);
+    option->allow_extra_args(most != 1);
     return *this;
   }
   /// An option that the node gets under its last name, or under `as`.

@@ -1,6 +1,7 @@
 #include "cli/ipfs/upload.h"
 
 #include <filesystem>
+#include <set>
 
 #include "gateway/http_message.h"
 #include "runtime/real/files.h"
@@ -44,7 +45,12 @@ Status IpfsUpload::add_part(std::string path, std::string name, bool is_named, b
     return {};
   }
   parts_.push_back({.kind = Part::Kind::directory, .path = path, .name = name});
-  TRY(const std::vector<std::string> entries, list_folder(path));
+  // list_folder() would leave out links that lead nowhere.
+  std::set<std::string> entries;
+  for (std::filesystem::directory_iterator each(path, error); !error && each != std::default_sentinel;
+       each.increment(error))
+    entries.insert(each->path().filename());
+  if (error) return fail(error_from_errno(error.value(), path));
   for (const std::string& entry : entries)
     if (with_hidden || !entry.starts_with('.'))
       TRY_STATUS(add_part(path + "/" + entry, name + "/" + entry, false, with_hidden));
