@@ -4,7 +4,6 @@ import base64
 import hashlib
 import http.client
 import io
-import json
 import random
 import re
 import tarfile
@@ -14,6 +13,7 @@ import urllib.request
 import pytest
 
 from cluster import Cluster, wait_until
+from ipfs import Ipfs
 
 RAW, DAG_PB = 0x55, 0x70
 PAGE = b"<!DOCTYPE html><title>home</title>"
@@ -70,17 +70,8 @@ SITE = directory_of({"index.html": Block(PAGE), "_redirects": Block(b"/old/* /ne
                      "files": directory_of({"large": LARGE, "a <b>.css": Block(b"a{}")})})
 
 
-def call(cluster, command, car=None):
-    node = cluster.nodes[0]
-    body = b'--edge\r\nContent-Disposition: form-data; name="file"\r\n\r\n' + car + b"\r\n--edge--\r\n" if car else b""
-    request = urllib.request.Request(f"http://{node['address']}:{node['ipfs_api']}/api/v0/{command}", body,
-                                     {"Content-Type": "multipart/form-data; boundary=edge"} if car else {})
-    with urllib.request.urlopen(request, timeout=30) as response:
-        return response.read()
-
-
 def store(cluster, root, without=None):
-    call(cluster, "dag/import?pin-roots=false", car_of(root, without))
+    Ipfs.of(cluster).import_car(car_of(root, without), pin_roots=False)
 
 
 def connect(cluster):
@@ -165,7 +156,7 @@ def test_subdomains_and_dnslink_hosts_obey_redirects(cluster):
 
 def test_a_name_follows_its_record(cluster):
     for root, content in [(SITE.path + "/index.html", PAGE), (SITE.path + "/files/large", b"".join(LEAVES))]:
-        name = "/ipns/" + json.loads(call(cluster, f"name/publish?arg={root}&ttl=90s&allow-offline=true"))["Name"]
+        name = "/ipns/" + Ipfs.of(cluster).call("name/publish", root, ttl="90s", allow_offline=True)["Name"]
         response = ask(cluster, name)
         assert (response.body, response.headers["Cache-Control"]) == (content, "public, max-age=90")
         assert root.encode() in ask(cluster, name + "?format=ipns-record").body
