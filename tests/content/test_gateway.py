@@ -6,13 +6,14 @@ import http.client
 import io
 import random
 import re
+import ssl
 import tarfile
 import urllib.parse
 import urllib.request
 
 import pytest
 
-from cluster import Cluster, wait_until
+from cluster import OTHER_PORT_OFFSET, Cluster, wait_until
 from ipfs import Ipfs
 
 RAW, DAG_PB = 0x55, 0x70
@@ -203,3 +204,17 @@ def test_a_client_that_leaves_a_download_frees_its_connection(cluster):
         assert response.read(1000) == LEAVES[0][:1000]
     connection.close()
     wait_until(lambda: metric(cluster, "connections") == 0, 10, "the gateway has no connection")
+
+
+def test_it_has_the_clusters_tls_and_needs_no_login(tmp_path):
+    (tmp_path / "password").write_text("lovelace-1815")
+    with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET, authentication=True, tls=True,
+                 admin_password_file=tmp_path / "password") as locked:
+        tls, node = ssl.create_default_context(cafile=locked.data / "ca.pem"), locked.nodes[0]
+        Ipfs.of(locked, login=("admin", "lovelace-1815"), tls=tls).import_car(car_of(LARGE))
+        connection = http.client.HTTPSConnection(node["address"], node["ipfs_gateway"], timeout=30, context=tls)
+        connection.request("GET", LARGE.path)
+        assert connection.getresponse().read() == b"".join(LEAVES)
+        connection.request("GET", LARGE.path, headers={"Host": "localhost"})
+        assert connection.getresponse().headers["Location"] == f"https://{LARGE.text}.ipfs.localhost/"
+        connection.close()

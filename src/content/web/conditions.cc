@@ -21,16 +21,16 @@ std::optional<uint64_t> parse_position(std::string_view text) {
 }
 
 /// "first-last", "first-" or "-count", cut to the content, so that it may be empty. None if it is malformed.
-std::optional<FileRange> parse_byte_range(std::string_view text, uint64_t size) {
+std::optional<ByteRange> parse_byte_range(std::string_view text, uint64_t size) {
   const size_t dash = text.find('-');
   if (dash == text.npos) return std::nullopt;
   const std::optional<uint64_t> first = parse_position(text.substr(0, dash));
   const std::optional<uint64_t> last = parse_position(text.substr(dash + 1));
-  if (dash == 0 && last) return FileRange{.offset = size - std::min(*last, size), .size = std::min(*last, size)};
+  if (dash == 0 && last) return ByteRange{.offset = size - std::min(*last, size), .size = std::min(*last, size)};
   const bool is_open = dash + 1 == text.size();
   if (!first || (!is_open && (!last || *last < *first))) return std::nullopt;
-  if (*first >= size) return FileRange{.offset = size, .size = 0};
-  return FileRange{.offset = *first, .size = std::min(last.value_or(size), size - 1) - *first + 1};
+  if (*first >= size) return ByteRange{.offset = size, .size = 0};
+  return ByteRange{.offset = *first, .size = std::min(last.value_or(size), size - 1) - *first + 1};
 }
 
 }  // namespace
@@ -55,7 +55,7 @@ Selection select_range(const HttpRequest& request, std::string_view etag, uint64
   if (version != nullptr && (*version != etag || is_weak(etag))) return whole;
   Selection selection = whole;
   for (const std::string_view item : list_items(std::string_view(*header).substr(unit.size()), ",")) {
-    const std::optional<FileRange> range = parse_byte_range(item, size);
+    const std::optional<ByteRange> range = parse_byte_range(item, size);
     if (!range) return whole;
     if (selection.status != 206) selection = {.status = range->size > 0 ? 206 : 416, .range = *range};
   }

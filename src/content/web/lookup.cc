@@ -1,6 +1,7 @@
 #include "content/web/lookup.h"
 
 #include "base/hash.h"
+#include "content/unixfs/car_stream.h"
 #include "content/unixfs/tar_stream.h"
 #include "content/web/pages.h"
 #include "content/web/redirects_file.h"
@@ -15,6 +16,14 @@ constexpr std::string_view page_media_type = "text/html; charset=utf-8";
 Answer not_acceptable(const Cid& cid, Format wanted) {
   return {plain_response(406, fmt::format("{} is {}, and the gateway does not convert it to {}: ask for ?format=raw",
                                           cid, multicodec_name(cid.codec), names_of(wanted).parameter))};
+}
+
+Result<CarOptions> car_options(const CarWishes& wishes) {
+  CarOptions options{.duplicates = wishes.duplicates};
+  if (wishes.scope == "block") options.scope = DagScope::block;
+  if (wishes.scope == "entity") options.scope = DagScope::entity;
+  TRY(options.bytes, EntityBytes::parse(wishes.entity_bytes));
+  return options;
 }
 
 class Lookup {
@@ -95,7 +104,7 @@ Task<Result<Answer>> Lookup::as_block(Format format) {
 Task<Result<Answer>> Lookup::as_car() {
   // The answer's stream is not called for HEAD, and cannot report a missing block.
   if (question_.request.method == HttpMethod::head) CO_TRY_STATUS(co_await source_.get(path_.cid));
-  const CarOptions& options = wishes_.car;
+  CO_TRY(const CarOptions options, car_options(wishes_.car));
   std::string variant = fmt::format("{} {} {}:{}", static_cast<int>(options.scope), options.duplicates,
                                     options.bytes.from, options.bytes.to.value_or(-1));
   for (const Cid& passed : path_.passed) variant += passed.bytes();

@@ -1,6 +1,7 @@
 // Finds what a request asks for below its root: a file, a page, a block, an archive, or a rule of _redirects.
 #pragma once
 
+#include "content/unixfs/content_path.h"
 #include "content/web/representation.h"
 
 namespace asterism::content::web {

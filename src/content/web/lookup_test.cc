@@ -40,6 +40,8 @@ TEST_F(LookupTest, ARangeReadsOnlyItsBlocks) {
   EXPECT_EQ(*response.header("Content-Range"), "bytes 600000-600009/1000000");
   EXPECT_EQ(blocks.reads.size(), 2u);
   EXPECT_EQ(*ask(cid, "", "Range: bytes=1000000-").header("Content-Range"), "bytes */1000000");
+  EXPECT_LT(ask(cid, "?format=car&entity-bytes=5:6").body.size(), 300'000u);
+  EXPECT_EQ(ask(cid, "?format=car&entity-bytes=6:5").status, 400);
 }
 
 TEST_F(LookupTest, EachFormHasAnEtagOfItsOwn) {

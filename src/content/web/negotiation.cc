@@ -4,6 +4,7 @@
 
 #include "base/ascii.h"
 #include "base/assert.h"
+#include "content/ipld/cid.h"
 #include "content/web/text.h"
 
 namespace asterism::content::web {
@@ -93,23 +94,21 @@ CarVariant read_accept(const HttpRequest& request, Wishes& wishes) {
   return chosen;
 }
 
-Result<CarOptions> read_car_options(const HttpRequest& request, CarVariant variant) {
+Result<CarWishes> read_car_wishes(const HttpRequest& request, CarVariant variant) {
   if (const std::string* version = request.parameter("car-version")) variant.version = *version;
   if (const std::string* order = request.parameter("car-order")) variant.order = *order;
   if (const std::string* dups = request.parameter("car-dups")) variant.dups = *dups;
   if (!variant.is_supported())
     return fail(ErrorCode::invalid_argument, "a CAR has version=1, order=dfs or order=unk, and dups=y or dups=n");
-  CarOptions options{.duplicates = variant.dups == "y"};
+  CarWishes car{.duplicates = variant.dups == "y"};
   if (const std::string* bytes = request.parameter("entity-bytes")) {
-    TRY(options.bytes, EntityBytes::parse(*bytes));
-    options.scope = DagScope::entity;
+    car.entity_bytes = *bytes;
+    car.scope = "entity";
   }
-  const std::string* scope = request.parameter("dag-scope");
-  if (scope == nullptr) return options;
-  if (*scope != "block" && *scope != "entity" && *scope != "all")
+  if (const std::string* scope = request.parameter("dag-scope")) car.scope = *scope;
+  if (car.scope != "block" && car.scope != "entity" && car.scope != "all")
     return fail(ErrorCode::invalid_argument, "dag-scope must be block, entity or all");
-  options.scope = *scope == "block" ? DagScope::block : *scope == "entity" ? DagScope::entity : DagScope::all;
-  return options;
+  return car;
 }
 
 Format own_format(uint64_t number) {
@@ -134,7 +133,7 @@ Result<Wishes> read_wishes(const HttpRequest& request) {
     wishes.format = format_named(*format, &FormatNames::parameter);
   CarVariant variant = read_accept(request, wishes);
   if (wishes.format == Format::car) {
-    TRY(wishes.car, read_car_options(request, std::move(variant)));
+    TRY(wishes.car, read_car_wishes(request, std::move(variant)));
   }
   if (const std::string* filename = request.parameter("filename")) wishes.filename = *filename;
   if (const std::string* download = request.parameter("download")) wishes.is_download = *download == "true";

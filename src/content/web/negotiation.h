@@ -1,7 +1,6 @@
 // In which form a request wants its content: the Accept header and the parameters. Pure.
 #pragma once
 
-#include "content/unixfs/car_stream.h"
 #include "gateway/http_message.h"
 
 namespace asterism::content::web {
@@ -16,11 +15,17 @@ struct FormatNames {
 /// Not for `native`.
 const FormatNames& names_of(Format format);
 
+struct CarWishes {
+  std::string scope = "all";         // or "block" or "entity"
+  std::string entity_bytes = "0:*";  // not checked yet
+  bool duplicates = false;
+};
+
 struct Wishes {
   Format format = Format::native;
   bool is_negotiated = false;  // the format comes from Accept, and not from the URL
   bool accepts_html = false, accepts_any = false;
-  CarOptions car{};
+  CarWishes car{};
   std::string filename{};
   bool is_download = false;
   bool only_if_cached = false;

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "content/ipld/cid.h"
 #include "content/web/test_requests.h"
 
 namespace asterism::content::web::negotiation_test {
@@ -31,11 +32,11 @@ TEST(Negotiation, ParametersOverrideAccept) {
 
 TEST(Negotiation, OptionsOfCars) {
   EXPECT_TRUE(wishes("", car + ";order=foo, " + car + ";order=dfs;dups=y;q=0.5")->car.duplicates);
-  EXPECT_EQ(wishes("", car)->car.scope, DagScope::all);
-  EXPECT_EQ(wishes("?dag-scope=block", car)->car.scope, DagScope::block);
-  EXPECT_EQ(wishes("?entity-bytes=-5:*", car)->car.scope, DagScope::entity);
-  EXPECT_EQ(wishes("?entity-bytes=-5:*", car)->car.bytes.from, -5);
-  for (const char* query : {"?car-version=2", "?car-order=bfs", "?car-dups=1", "?dag-scope=x", "?entity-bytes=5:4"}) {
+  EXPECT_EQ(wishes("", car)->car.scope, "all");
+  EXPECT_EQ(wishes("?dag-scope=block", car)->car.scope, "block");
+  EXPECT_EQ(wishes("?entity-bytes=-5:*", car)->car.scope, "entity");
+  EXPECT_EQ(wishes("?entity-bytes=-5:*", car)->car.entity_bytes, "-5:*");
+  for (const char* query : {"?car-version=2", "?car-order=bfs", "?car-dups=1", "?dag-scope=x"}) {
     EXPECT_FALSE(wishes(query, car)) << query;
     EXPECT_TRUE(wishes(query)) << query;
   }

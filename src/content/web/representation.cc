@@ -1,5 +1,6 @@
 #include "content/web/representation.h"
 
+#include "content/unixfs/resolve.h"
 #include "content/web/conditions.h"
 #include "content/web/media_types.h"
 #include "content/web/text.h"
@@ -119,7 +120,7 @@ Task<Result<Answer>> present(BlockSource& source, const Question& question, Repr
     selection = select_range(question.request, content.etag, content.file->size);
     answer.response.status = selection.status;
   }
-  const FileRange range = selection.range;
+  const FileRange range{.offset = selection.range.offset, .size = selection.range.size};
   if (selection.status == 416) {
     answer.response = plain_response(416, "the range begins after the end of the content");
     answer.response.headers.emplace_back("Content-Range", fmt::format("bytes */{}", content.file->size));

@@ -1,6 +1,7 @@
 // Turns the content that was found for a request into its answer: caching, conditions, ranges and content types.
 #pragma once
 
+#include "content/unixfs/file_stream.h"
 #include "content/web/negotiation.h"
 #include "content/web/target.h"
 

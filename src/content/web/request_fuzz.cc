@@ -11,7 +11,6 @@
 /// The input is the parts of a request and a file _redirects, between bars. A range lies within the content, and no
 /// redirect leaves the gateway's hosts or has a byte that a URL may not have.
 using namespace asterism;
-using namespace asterism::content;
 using namespace asterism::content::web;
 
 static void check_routing(const HttpRequest& request, std::string_view file) {
