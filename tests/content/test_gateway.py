@@ -4,16 +4,17 @@ import base64
 import hashlib
 import http.client
 import io
-import json
 import random
 import re
+import ssl
 import tarfile
 import urllib.parse
 import urllib.request
 
 import pytest
 
-from cluster import Cluster, wait_until
+from cluster import OTHER_PORT_OFFSET, Cluster, wait_until
+from ipfs import Ipfs
 
 RAW, DAG_PB = 0x55, 0x70
 PAGE = b"<!DOCTYPE html><title>home</title>"
@@ -70,17 +71,8 @@ SITE = directory_of({"index.html": Block(PAGE), "_redirects": Block(b"/old/* /ne
                      "files": directory_of({"large": LARGE, "a <b>.css": Block(b"a{}")})})
 
 
-def call(cluster, command, car=None):
-    node = cluster.nodes[0]
-    body = b'--edge\r\nContent-Disposition: form-data; name="file"\r\n\r\n' + car + b"\r\n--edge--\r\n" if car else b""
-    request = urllib.request.Request(f"http://{node['address']}:{node['ipfs_api']}/api/v0/{command}", body,
-                                     {"Content-Type": "multipart/form-data; boundary=edge"} if car else {})
-    with urllib.request.urlopen(request, timeout=30) as response:
-        return response.read()
-
-
 def store(cluster, root, without=None):
-    call(cluster, "dag/import?pin-roots=false", car_of(root, without))
+    Ipfs.of(cluster).import_car(car_of(root, without), pin_roots=False)
 
 
 def connect(cluster):
@@ -165,7 +157,7 @@ def test_subdomains_and_dnslink_hosts_obey_redirects(cluster):
 
 def test_a_name_follows_its_record(cluster):
     for root, content in [(SITE.path + "/index.html", PAGE), (SITE.path + "/files/large", b"".join(LEAVES))]:
-        name = "/ipns/" + json.loads(call(cluster, f"name/publish?arg={root}&ttl=90s&allow-offline=true"))["Name"]
+        name = "/ipns/" + Ipfs.of(cluster).call("name/publish", root, ttl="90s", allow_offline=True)["Name"]
         response = ask(cluster, name)
         assert (response.body, response.headers["Cache-Control"]) == (content, "public, max-age=90")
         assert root.encode() in ask(cluster, name + "?format=ipns-record").body
@@ -212,3 +204,17 @@ def test_a_client_that_leaves_a_download_frees_its_connection(cluster):
         assert response.read(1000) == LEAVES[0][:1000]
     connection.close()
     wait_until(lambda: metric(cluster, "connections") == 0, 10, "the gateway has no connection")
+
+
+def test_it_has_the_clusters_tls_and_needs_no_login(tmp_path):
+    (tmp_path / "password").write_text("lovelace-1815")
+    with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET, authentication=True, tls=True,
+                 admin_password_file=tmp_path / "password") as locked:
+        tls, node = ssl.create_default_context(cafile=locked.data / "ca.pem"), locked.nodes[0]
+        Ipfs.of(locked, login=("admin", "lovelace-1815"), tls=tls).import_car(car_of(LARGE))
+        connection = http.client.HTTPSConnection(node["address"], node["ipfs_gateway"], timeout=30, context=tls)
+        connection.request("GET", LARGE.path)
+        assert connection.getresponse().read() == b"".join(LEAVES)
+        connection.request("GET", LARGE.path, headers={"Host": "localhost"})
+        assert connection.getresponse().headers["Location"] == f"https://{LARGE.text}.ipfs.localhost/"
+        connection.close()
