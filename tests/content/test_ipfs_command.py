@@ -87,7 +87,7 @@ def test_a_car_brings_back_what_was_collected_and_a_gap_is_an_error(cluster, tmp
 
 
 def stored_mb(cluster):
-    return sum(os.path.getsize(file) for file in (cluster.data / "n1/files").rglob("*") if file.is_file()) / 1e6
+    return sum(os.path.getsize(file) for file in (cluster.data / "n1/data/files").rglob("*") if file.is_file()) / 1e6
 
 
 def test_versions_take_no_copy_and_outlive_their_files_their_nodes_and_their_cluster(tmp_path):

@@ -353,7 +353,7 @@ SERVICE_NAMES = {
     "jobs": (r"src/(computing|cli/job)/|console/src/jobs\.", r"computing|job_commands|cli/job/|JobsPage"),
     "swarms": (r"src/(swarm|cli/torrent)/|console/src/swarms\.",
                r"swarm/|describe_swarms|torrent_commands|cli/torrent/|SwarmsPage"),
-    "content": (r"src/(content|cli/ipfs)/|console/src/content\.", r"\bcontent/\w+|\bcontent::|ipfs|ContentPage"),
+    "content": (r"src/(content|cli/ipfs)/|console/src/content\.", r'"content/|describe_content|ipfs|ContentPage'),
     "ledgers": (r"src/(ledger|cli/ledger)/|console/src/(bitcoin|ethereum|chain\w+)\.", r"ledger|ethereum|bitcoin|ChainsPage"),
     "applications": (r"src/(application|cli/app)/|console/src/applications\.",
                      r"application/\w+\.h|application::|erlang|app_commands|cli/app/|ApplicationsPage"),
@@ -376,6 +376,9 @@ def count_service_names(tree):
                 continue
             # So do SQL's views with topics and CQL tables.
             if service in ("log", "tables") and re.match(SERVICE_NAMES["streams"][0], name):
+                continue
+            # Kubo's RPC has the commands swarm/….
+            if service == "swarms" and re.match(SERVICE_NAMES["content"][0], name):
                 continue
             if lines := len(list(filter(re.compile(words, re.I).search, code))):
                 found[f"{service} {name}"] = lines

@@ -27,12 +27,16 @@ PURE_C = {
     "EVP_sha1", "EVP_sha256", "EVP_Digest", "EVP_EncodeBlock", "EVP_DecodeBlock", "HMAC", "PKCS5_PBKDF2_HMAC", "CRYPTO_memcmp",
     "EVP_sha224", "EVP_sha384", "EVP_sha3_224", "EVP_sha3_256", "EVP_sha3_384", "EVP_sha3_512",
     "EVP_md5", "EVP_sha512", "EVP_ripemd160", "ERR_set_mark", "ERR_pop_to_mark",
+    # Its ciphers, signatures and key exchange, with given keys; and addresses as text.
+    "ERR_clear_error", "EVP_chacha20_poly1305", "d2i_PUBKEY", "inet_ntop", "inet_pton",
     # Compression and checksums.
     "LZ4_decompress_safe", "LZ4_compress_default", "LZ4_compressBound", "LZ4_compress_fast", "crc32", "crc32_z", "crc32_iscsi",
     "crc64_jones_refl", "lzf_decompress",
 }
 PURE_C_FORM = re.compile(r"__cxa_(?!thread_atexit)\w+|XXH3_\w+|XXH64\w*|XXH128\w*|XXH_\w+|__asan_\w+|__ubsan_\w+|"
                          r"BN_\w+|EC_\w+|__gmpz_\w+|secp256k1_\w+|"  # arithmetic of OpenSSL, GMP and libsecp256k1
+                         r"EVP_(CIPHER_CTX_|Cipher|DigestSign|DigestVerify|MD_)\w*|"
+                         r"EVP_PKEY_(CTX_free|CTX_new|derive\w*|free|get_\w+|new_raw_\w+)|"
                          r"pg_query_\w+|"  # PostgreSQL's parser, over memory
                          r"utf8proc_\w+|"  # Unicode's tables, which are compiled in and use no locale
                          # Lua without its libraries io, os, package and debug, and without loading files.
@@ -83,12 +87,14 @@ ALLOWED = {
         "sched_yield": "rocksdb_adapters.cc: RocksDB's own threads give way to others",
         "__cxa_thread_atexit": "memtable.cc, likewise: each thread looks entries up with a cursor of its own",
     },
+    "gateway": {
+        "RAND_bytes": "secret_random.cc: keys and passwords must not be predictable; the simulator takes seeded ones",
+    },
     "application": {
         "RAND_bytes": "effects.cc: crypto.random must not be predictable; the simulator takes its seeded numbers instead",
     },
     "keys": {
         "__cxa_thread_atexit": "script/script.cc: each thread has its own cache of compiled scripts",
-        "RAND_bytes": "zookeeper/connection.cc: a session's password must not be predictable; the simulator takes seeded ones",
     },
     "stream": {
         "__cxa_thread_atexit": "functions/regular_expressions.cc: each thread has its own cache of compiled patterns",

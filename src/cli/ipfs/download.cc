@@ -1,7 +1,6 @@
 #include "cli/ipfs/download.h"
 
-#include <filesystem>
-
+#include "runtime/real/local_tree.h"
 #include "runtime/real/process.h"
 
 namespace asterism {
@@ -25,9 +24,8 @@ Status IpfsDownload::begin(const TarEntry& entry) {
   } else {
     root_ = entry.path;
   }
-  std::error_code error;
   // This also refuses the names "." and "..".
-  if (std::filesystem::exists(std::filesystem::symlink_status(path_, error)))
+  if (find_local_entry(path_, false))
     return fail(ErrorCode::already_exists, "{} exists already: name another place with -o", path_);
   if (entry.kind == TarEntry::Kind::directory) {
     directories_.insert(path_);
@@ -38,9 +36,7 @@ Status IpfsDownload::begin(const TarEntry& entry) {
     TRY(file_, open_file(path_, OpenMode::create));
     return {};
   }
-  std::filesystem::create_symlink(entry.target, path_, error);
-  if (error) return fail(error_from_errno(error.value(), path_));
-  return {};
+  return make_link(path_, entry.target);
 }
 
 Status IpfsDownload::finish() const {

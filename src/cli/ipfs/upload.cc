@@ -1,7 +1,6 @@
 #include "cli/ipfs/upload.h"
 
 #include <filesystem>
-#include <set>
 
 #include "gateway/http_message.h"
 #include "runtime/real/files.h"
@@ -27,33 +26,18 @@ Result<IpfsUpload> IpfsUpload::of(const std::vector<std::string>& paths, bool wi
   return upload;
 }
 
-Status IpfsUpload::add_part(std::string path, std::string name, bool is_named, bool with_hidden) {
-  using std::filesystem::file_type;
-  std::error_code error;
-  const file_type type =
-      (is_named ? std::filesystem::status(path, error) : std::filesystem::symlink_status(path, error)).type();
-  if (error) return fail(error_from_errno(error.value(), path));
-  if (type == file_type::symlink) {
-    parts_.push_back({.kind = Part::Kind::symlink, .path = std::move(path), .name = std::move(name)});
-    return {};
-  }
-  if (type != file_type::directory) {
-    if (type != file_type::regular && !is_named)
-      return fail(ErrorCode::invalid_argument, "{} is no file, directory or symbolic link", path);
-    if (const uint64_t size = std::filesystem::file_size(path, error); !error) total_bytes_ += size;
-    parts_.push_back({.path = std::move(path), .name = std::move(name)});
-    return {};
-  }
-  parts_.push_back({.kind = Part::Kind::directory, .path = path, .name = name});
-  // list_folder() would leave out links that lead nowhere.
-  std::set<std::string> entries;
-  for (std::filesystem::directory_iterator each(path, error); !error && each != std::default_sentinel;
-       each.increment(error))
-    entries.insert(each->path().filename());
-  if (error) return fail(error_from_errno(error.value(), path));
-  for (const std::string& entry : entries)
-    if (with_hidden || !entry.starts_with('.'))
-      TRY_STATUS(add_part(path + "/" + entry, name + "/" + entry, false, with_hidden));
+Status IpfsUpload::add_part(const std::string& path, const std::string& name, bool is_named, bool with_hidden) {
+  TRY(LocalEntry entry, find_local_entry(path, is_named));
+  if (entry.kind == LocalEntry::Kind::other && !is_named)
+    return fail(ErrorCode::invalid_argument, "{} is no file, directory or symbolic link", path);
+  if (entry.kind == LocalEntry::Kind::other) entry.kind = LocalEntry::Kind::file;
+  parts_.push_back({.kind = entry.kind, .path = path, .name = name});
+  total_bytes_ += entry.bytes;
+  if (entry.kind != LocalEntry::Kind::directory) return {};
+  TRY(const std::vector<std::string> names, list_local_names(path));
+  for (const std::string& below : names)
+    if (with_hidden || !below.starts_with('.'))
+      TRY_STATUS(add_part(path + "/" + below, name + "/" + below, false, with_hidden));
   return {};
 }
 
@@ -62,15 +46,16 @@ Result<Bytes> IpfsUpload::begin_part(const Part& part) {
   Bytes bytes = fmt::format(
       "--{}\r\nContent-Disposition: form-data; name=\"file\"; filename=\"{}\"\r\nContent-Type: application/{}\r\n\r\n",
       boundary_, percent_encode(part.name), types[static_cast<size_t>(part.kind)]);
-  if (part.kind == Part::Kind::file) {
+  if (part.kind == LocalEntry::Kind::file) {
     reading_.emplace();
     if (part.path == "-") return bytes;
     TRY(*reading_, open_file(part.path, OpenMode::read));
     return bytes;
   }
-  std::error_code error;
-  if (part.kind == Part::Kind::symlink) bytes += std::filesystem::read_symlink(part.path, error).string();
-  if (error) return fail(error_from_errno(error.value(), part.path));
+  if (part.kind == LocalEntry::Kind::link) {
+    TRY(const std::string target, read_link(part.path));
+    bytes += target;
+  }
   return bytes + "\r\n";
 }
 

@@ -1,6 +1,7 @@
 // Files of this machine as the body of Kubo's `add`.
 #pragma once
 
+#include "runtime/real/local_tree.h"
 #include "runtime/real/system_file.h"
 
 namespace asterism {
@@ -20,12 +21,11 @@ class IpfsUpload {
 
  private:
   struct Part {
-    enum class Kind : uint8_t { file, directory, symlink };
-    Kind kind = Kind::file;
+    LocalEntry::Kind kind = LocalEntry::Kind::file;
     std::string path, name;  // here, and in the upload
   };
 
-  Status add_part(std::string path, std::string name, bool is_named, bool with_hidden);
+  Status add_part(const std::string& path, const std::string& name, bool is_named, bool with_hidden);
   Result<Bytes> begin_part(const Part& part);
 
   std::string boundary_;

@@ -3,7 +3,6 @@
 #include "content/libp2p/identify.h"
 #include "content/libp2p/noise_handshake.h"
 #include "content/libp2p/yamux_frame.h"
-#include "runtime/sim/seeded_random.h"
 
 /// Any bytes give the same frames of Noise and of yamux however they are cut, and complete no handshake.
 using namespace asterism;
@@ -46,7 +45,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   // A handshake is slow, so few inputs get one.
   if (size % 16 != 0) return 0;
   static const PrivateKey key(sha256(""));
-  sim::SeededRandom random(1);
+  struct : Random {
+    uint64_t next() override { return 1; }
+  } random;
   NoiseHandshake handshake(key, true, random);
   const bool is_complete = handshake.write() && handshake.read(bytes);
   ASSERT(!is_complete);

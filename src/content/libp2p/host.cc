@@ -21,17 +21,17 @@ Task<Status> answer_pings(RemotePeer&, MuxStream& stream) {
 
 }  // namespace
 
-Host::Host(HostPorts ports) : ports_(std::move(ports)), tasks_(ports_.executor) {
-  handle(identify_protocol, std::bind_front(&Host::answer_identify, this));
-  handle(identify_push_protocol, std::bind_front(&Host::take_identify, this));
+PeerHost::PeerHost(HostPorts ports) : ports_(std::move(ports)), tasks_(ports_.executor) {
+  handle(identify_protocol, std::bind_front(&PeerHost::answer_identify, this));
+  handle(identify_push_protocol, std::bind_front(&PeerHost::take_identify, this));
   handle(ping_protocol, answer_pings);
 }
 
-void Host::handle(std::string_view protocol, Handler handler) {
+void PeerHost::handle(std::string_view protocol, Handler handler) {
   handlers_.emplace(std::string(protocol), std::move(handler));
 }
 
-void Host::stop() {
+void PeerHost::stop() {
   is_stopped_ = true;
   tasks_.cancel();
   listeners_.clear();
@@ -44,12 +44,12 @@ void Host::stop() {
   }
 }
 
-std::shared_ptr<RemotePeer> Host::find(const PeerId& id) const {
+std::shared_ptr<RemotePeer> PeerHost::find(const PeerId& id) const {
   const auto found = peers_.find(id);
   return found != peers_.end() && found->second->is_connected() ? found->second : nullptr;
 }
 
-bool Host::make_room(Standing standing) {
+bool PeerHost::make_room(Standing standing) {
   size_t open = 0;
   RemotePeer* idlest = nullptr;
   for (const auto& [id, peer] : peers_) {
@@ -65,7 +65,7 @@ bool Host::make_room(Standing standing) {
   return true;
 }
 
-std::shared_ptr<RemotePeer> Host::add_connection(const PeerId& id, std::unique_ptr<SecureSocket> socket) {
+std::shared_ptr<RemotePeer> PeerHost::add_connection(const PeerId& id, std::unique_ptr<SecureSocket> socket) {
   std::shared_ptr<RemotePeer>& peer = peers_[id];
   const bool is_new = peer == nullptr;
   if (is_new) peer = std::make_shared<RemotePeer>(ports_.executor, id);
@@ -83,7 +83,7 @@ std::shared_ptr<RemotePeer> Host::add_connection(const PeerId& id, std::unique_p
   return peer;
 }
 
-Task<void> Host::serve(std::shared_ptr<RemotePeer> peer, std::shared_ptr<Muxer> connection) {
+Task<void> PeerHost::serve(std::shared_ptr<RemotePeer> peer, std::shared_ptr<Muxer> connection) {
   TaskGroup handlers(ports_.executor);
   handlers.spawn(ask_identify(*peer));
   const Error reason = co_await connection->run(
@@ -93,7 +93,7 @@ Task<void> Host::serve(std::shared_ptr<RemotePeer> peer, std::shared_ptr<Muxer> 
   end_connection(*peer, *connection);
 }
 
-void Host::end_connection(RemotePeer& peer, const Muxer& connection) {
+void PeerHost::end_connection(RemotePeer& peer, const Muxer& connection) {
   std::erase_if(peer.connections, [ended = &connection](const auto& each) { return each.get() == ended; });
   peer.identified.set();
   if (!peer.connections.empty()) return;
@@ -103,13 +103,13 @@ void Host::end_connection(RemotePeer& peer, const Muxer& connection) {
   ports_.owner.on_disconnected(peer);
 }
 
-std::vector<std::string> Host::protocols() const {
+std::vector<std::string> PeerHost::protocols() const {
   std::vector<std::string> names;
   for (const auto& [name, handler] : handlers_) names.push_back(name);
   return names;
 }
 
-Task<void> Host::serve_stream(RemotePeer& peer, std::unique_ptr<MuxStream> stream) {
+Task<void> PeerHost::serve_stream(RemotePeer& peer, std::unique_ptr<MuxStream> stream) {
   const Result<std::string> protocol = co_await with_timeout(negotiation_limit, accept_protocol(*stream, protocols()));
   if (!protocol) co_return;
   const Status served = co_await handlers_.at(*protocol)(peer, *stream);
@@ -119,20 +119,20 @@ Task<void> Host::serve_stream(RemotePeer& peer, std::unique_ptr<MuxStream> strea
     ports_.log.debug("a stream of {} from {} has failed: {}", *protocol, peer.id.text(), served.error().message);
 }
 
-Task<void> Host::ask_identify(RemotePeer& peer) {
+Task<void> PeerHost::ask_identify(RemotePeer& peer) {
   const auto stream = co_await with_timeout(identify_limit, peer.open({std::string(identify_protocol)}));
   if (stream && co_await take_identify(peer, **stream)) (*stream)->finish();
   peer.identified.set();
 }
 
-Task<Status> Host::take_identify(RemotePeer& peer, MuxStream& stream) {
+Task<Status> PeerHost::take_identify(RemotePeer& peer, MuxStream& stream) {
   CO_TRY(const Bytes message, co_await with_timeout(identify_limit, read_message(stream, Identify::bytes_max)));
   CO_TRY(Identify told, Identify::decode(message));
   peer.identify.update(std::move(told));
   co_return Status();
 }
 
-Task<Status> Host::answer_identify(RemotePeer& peer, MuxStream& stream) {
+Task<Status> PeerHost::answer_identify(RemotePeer& peer, MuxStream& stream) {
   const Identify own{.agent = std::string(agent_name), .listens_at = addresses_, .protocols = protocols()};
   return write_message(stream, own.encode(identity_->public_key(), peer.remote));
 }

@@ -19,7 +19,7 @@ class HostOwner {
   virtual void on_disconnected(RemotePeer& peer) = 0;
 };
 
-/// All must outlive the Host.
+/// All must outlive the PeerHost.
 struct HostPorts {
   Executor& executor;
   Random& random;
@@ -32,7 +32,7 @@ struct HostPorts {
 };
 
 /// It answers identify and ping by itself.
-class Host {
+class PeerHost {
  public:
   /// At the bound, a new connection replaces that of the longest idle peer which the user has not chosen.
   static constexpr size_t connections_max = 64;
@@ -44,8 +44,8 @@ class Host {
   using Handler = std::function<Task<Status>(RemotePeer&, MuxStream&)>;
   using PeerMap = std::map<PeerId, std::shared_ptr<RemotePeer>>;
 
-  explicit Host(HostPorts ports);
-  ~Host() { stop(); }
+  explicit PeerHost(HostPorts ports);
+  ~PeerHost() { stop(); }
 
   /// A stream lives as long as its handler runs. Identify names the protocols that have one.
   void handle(std::string_view protocol, Handler handler);

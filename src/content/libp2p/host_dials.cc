@@ -1,4 +1,4 @@
-// How the connections of a Host come about.
+// How the connections of a PeerHost come about.
 #include "content/libp2p/host.h"
 #include "runtime/io.h"
 #include "runtime/timeout.h"
@@ -19,7 +19,7 @@ std::unexpected<Error> host_has_stopped() { return fail(ErrorCode::closed, "this
 
 }  // namespace
 
-Status Host::listen(const Address& address, Address announced) {
+Status PeerHost::listen(const Address& address, Address announced) {
   if (is_stopped_) return host_has_stopped();
   TRY(std::unique_ptr<Listener> listener, ports_.network.listen(address));
   if (announced.port == 0) announced.port = listener->local_address().port;
@@ -29,7 +29,7 @@ Status Host::listen(const Address& address, Address announced) {
   return {};
 }
 
-Task<void> Host::accept_all(Listener& listener) {
+Task<void> PeerHost::accept_all(Listener& listener) {
   while (true) {
     Result<std::unique_ptr<Stream>> stream = co_await accept(listener);
     if (!stream && stream.error().code == ErrorCode::closed) co_return;
@@ -42,7 +42,7 @@ Task<void> Host::accept_all(Listener& listener) {
   }
 }
 
-Task<void> Host::accept_one(std::unique_ptr<Stream> stream, [[maybe_unused]] Counted handshake) {
+Task<void> PeerHost::accept_one(std::unique_ptr<Stream> stream, [[maybe_unused]] Counted handshake) {
   const Address from = stream->remote_address();
   const auto peer = co_await with_timeout(upgrade_limit, upgrade(std::move(stream), nullptr));
   if (peer) {
@@ -54,7 +54,7 @@ Task<void> Host::accept_one(std::unique_ptr<Stream> stream, [[maybe_unused]] Cou
   ports_.log.debug("a connection from {} has failed: {}", from.to_string(), peer.error().message);
 }
 
-std::shared_ptr<RemotePeer> Host::find_target(const DialTarget& target) const {
+std::shared_ptr<RemotePeer> PeerHost::find_target(const DialTarget& target) const {
   if (target.id) return find(*target.id);
   for (const auto& [id, peer] : peers_)
     for (const Multiaddr& address : target.addresses)
@@ -62,7 +62,7 @@ std::shared_ptr<RemotePeer> Host::find_target(const DialTarget& target) const {
   return nullptr;
 }
 
-Task<Result<std::shared_ptr<RemotePeer>>> Host::dial(DialTarget target) {
+Task<Result<std::shared_ptr<RemotePeer>>> PeerHost::dial(DialTarget target) {
   if (is_stopped_) co_return host_has_stopped();
   std::shared_ptr<RemotePeer> peer = find_target(target);
   if (peer == nullptr) {
@@ -74,7 +74,7 @@ Task<Result<std::shared_ptr<RemotePeer>>> Host::dial(DialTarget target) {
   co_return peer;
 }
 
-Task<Result<std::shared_ptr<RemotePeer>>> Host::share_dial(const DialTarget& target) {
+Task<Result<std::shared_ptr<RemotePeer>>> PeerHost::share_dial(const DialTarget& target) {
   if (target.id) CO_TRY_STATUS(check_foreign(*target.id));
   std::string key = target.id ? target.id->text() : "";
   for (const Multiaddr& address : target.addresses) key += address.text();
@@ -88,7 +88,7 @@ Task<Result<std::shared_ptr<RemotePeer>>> Host::share_dial(const DialTarget& tar
   co_return co_await dialled.receive();
 }
 
-Task<void> Host::run_dial(std::string key, DialTarget target) {
+Task<void> PeerHost::run_dial(std::string key, DialTarget target) {
   Result<std::shared_ptr<RemotePeer>> peer = fail(ErrorCode::unavailable, "no address of the peer may be dialled");
   for (const Multiaddr& address : target.addresses) {
     peer = co_await dial_address(target, address);
@@ -99,7 +99,7 @@ Task<void> Host::run_dial(std::string key, DialTarget target) {
   for (Dialled::Sender& caller : ended.mapped()) caller.send(peer);
 }
 
-Task<Result<std::shared_ptr<RemotePeer>>> Host::dial_address(const DialTarget& target, const Multiaddr& address) {
+Task<Result<std::shared_ptr<RemotePeer>>> PeerHost::dial_address(const DialTarget& target, const Multiaddr& address) {
   Network* network = address.is_name() ? ports_.names : &ports_.network;
   if (network == nullptr) co_return fail(ErrorCode::unsupported, "host names are not resolved here: use an IP address");
   const Duration limit = target.addresses.size() == 1 ? connect_limit : connect_one_of_several_limit;
@@ -110,7 +110,7 @@ Task<Result<std::shared_ptr<RemotePeer>>> Host::dial_address(const DialTarget& t
   co_return peer;
 }
 
-Task<Status> Host::load_identity() {
+Task<Status> PeerHost::load_identity() {
   const Semaphore::Permit turn = co_await loading_identity_.acquire();
   if (identity_) co_return Status();
   CO_TRY(identity_, co_await ports_.owner.identity());
@@ -118,13 +118,13 @@ Task<Status> Host::load_identity() {
   co_return Status();
 }
 
-Status Host::check_foreign(const PeerId& id) {
+Status PeerHost::check_foreign(const PeerId& id) {
   if (id == id_ || ports_.owner.is_sibling(id))
     return fail(ErrorCode::invalid_argument, "{} is a node of this cluster", id.text());
   return {};
 }
 
-Task<Result<std::shared_ptr<RemotePeer>>> Host::upgrade(std::unique_ptr<Stream> stream, const DialTarget* dialled) {
+Task<Result<std::shared_ptr<RemotePeer>>> PeerHost::upgrade(std::unique_ptr<Stream> stream, const DialTarget* dialled) {
   CO_TRY_STATUS(co_await load_identity());
   auto socket = std::make_unique<SecureSocket>(std::move(stream), dialled != nullptr, ports_.counters);
   const DialTarget origin = dialled != nullptr ? *dialled : DialTarget();

@@ -38,7 +38,7 @@ struct TestHost final : HostOwner {
   sim::Machine& machine;
   StreamMemory memory{memory_bytes};
   HostCounters counters;
-  Host host;
+  PeerHost host;
 };
 
 struct Hosts : testing::Test {
@@ -100,12 +100,12 @@ TEST_F(Hosts, StreamsAreBounded) {
 }
 
 TEST_F(Hosts, AtTheBoundOnlyAnIdlePeerIsReplaced) {
-  for (size_t count = 0; count < Host::connections_max; ++count) ASSERT_TRUE(dial(add()));
+  for (size_t count = 0; count < PeerHost::connections_max; ++count) ASSERT_TRUE(dial(add()));
   EXPECT_FALSE(dial(client));
   simulation.run_for(1min);
   EXPECT_TRUE(dial(client));
   simulation.run_for(1s);
-  EXPECT_EQ(server.host.peers().size(), Host::connections_max);
+  EXPECT_EQ(server.host.peers().size(), PeerHost::connections_max);
 }
 
 TEST_F(Hosts, ASilentOrForeignClientIsDropped) {

@@ -24,7 +24,7 @@ struct DialTarget {
 /// teller is there. Names are left out, and all beyond the first few.
 std::vector<Multiaddr> lan_addresses(const std::vector<Multiaddr>& told, const Multiaddr& teller);
 
-/// The Host changes it. It may outlive its connections, and is not used for later ones.
+/// The PeerHost changes it. It may outlive its connections, and is not used for later ones.
 struct RemotePeer {
   RemotePeer(Executor& executor, PeerId peer_id) : id(std::move(peer_id)), tasks(executor) {}
 

@@ -23,7 +23,7 @@ void BlockServer::take_wants(RemotePeer& peer, std::vector<WantlistEntry> wants,
   Client& client = place->second;
   if (is_new) peer.tasks.spawn(serve(client));
   for (const WantlistEntry& want : wants) counters_.requests += want.kind != WantlistEntry::Kind::cancel;
-  counters_.errors += client.ledger.apply(std::move(wants), replaces_all);
+  counters_.errors += client.wantlist.apply(std::move(wants), replaces_all);
   client.has_work.wake_all();
 }
 
@@ -40,13 +40,13 @@ void BlockServer::blocks_added() {
 Task<void> BlockServer::serve(Client& client) {
   while (true) {
     // Only between two batches, so that it includes what the last one has missed.
-    if (std::exchange(client.retries_missing, false)) client.ledger.retry_missing();
-    if (client.ledger.has_queued()) {
-      const std::vector<WantlistEntry> wants = client.ledger.take(wants_answered_at_once);
+    if (std::exchange(client.retries_missing, false)) client.wantlist.retry_missing();
+    if (client.wantlist.has_queued()) {
+      const std::vector<WantlistEntry> wants = client.wantlist.take(wants_answered_at_once);
       if (co_await answer(client, wants)) continue;
       ++counters_.errors;
       // The peer takes no answers now. If it repeats a want, that is a new one.
-      for (const WantlistEntry& want : wants) client.ledger.settle(want.cid.hash);
+      for (const WantlistEntry& want : wants) client.wantlist.settle(want.cid.hash);
     } else if (client.source == nullptr) {
       co_await client.has_work.wait();
     } else if (!co_await with_timeout(source_idle_limit, woken(client.has_work))) {
@@ -69,7 +69,7 @@ Task<BlockServer::Sizes> BlockServer::look_up(const std::vector<WantlistEntry>& 
 
 void BlockServer::add_missing(Client& client, const WantlistEntry& want, BitswapMessage& answer) {
   if (want.sends_dont_have) answer.presences.push_back({.cid = want.cid, .is_present = false});
-  client.ledger.miss(want.cid.hash);
+  client.wantlist.miss(want.cid.hash);
 }
 
 Task<Status> BlockServer::answer(Client& client, std::vector<WantlistEntry> wants) {
@@ -80,12 +80,12 @@ Task<Status> BlockServer::answer(Client& client, std::vector<WantlistEntry> want
   std::vector<Cid> expected;
   for (size_t place = 0; place < wants.size(); ++place) {
     const WantlistEntry& want = wants[place];
-    if (!client.ledger.is_taken(want.cid.hash)) continue;
+    if (!client.wantlist.is_taken(want.cid.hash)) continue;
     if (!sizes[place]) {
       add_missing(client, want, presences);
     } else if (want.kind == WantlistEntry::Kind::have && *sizes[place] > block_instead_of_have_bytes_max) {
       presences.presences.push_back({.cid = want.cid, .is_present = true});
-      client.ledger.settle(want.cid.hash);
+      client.wantlist.settle(want.cid.hash);
     } else {
       blocks.push_back({.want = want, .size = *sizes[place]});
       expected.push_back(want.cid);
@@ -122,11 +122,11 @@ Task<Status> BlockServer::send_blocks(Client& client, std::span<const Present> b
   BitswapMessage message;
   for (const Present& present : blocks) {
     const Cid& cid = present.want.cid;
-    if (!client.ledger.is_taken(cid.hash)) continue;
+    if (!client.wantlist.is_taken(cid.hash)) continue;
     Result<Bytes> block = co_await read_block(client, cid);
     if (block) {
       message.blocks.push_back({.prefix = cid, .bytes = std::move(*block)});
-      client.ledger.settle(cid.hash);
+      client.wantlist.settle(cid.hash);
     } else {
       ++counters_.errors;
       add_missing(client, present.want, message);

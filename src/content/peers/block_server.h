@@ -2,8 +2,8 @@
 #pragma once
 
 #include "content/peers/bitswap_stream.h"
-#include "content/peers/ledger.h"
 #include "content/peers/peers.h"
+#include "content/peers/wantlist.h"
 
 namespace asterism::content {
 
@@ -25,7 +25,7 @@ class BlockServer {
 
     RemotePeer& peer;
     BitswapOutlet outlet;
-    Ledger ledger;
+    Wantlist wantlist;
     bool retries_missing = false;
     std::unique_ptr<BlockSource> source;  // kept while wants keep coming
     WaitQueue has_work;

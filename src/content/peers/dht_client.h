@@ -13,7 +13,7 @@ class DhtClient {
   static constexpr size_t lookups_max = 8;
 
   /// All must outlive it.
-  DhtClient(const PeersPorts& ports, Host& host, DhtServer& server, LocalContent& local, PeersCounters& counters)
+  DhtClient(const PeersPorts& ports, PeerHost& host, DhtServer& server, LocalContent& local, PeersCounters& counters)
       : ports_(ports), host_(host), server_(server), local_(local), counters_(counters) {}
 
   Task<Result<size_t>> provide(Cid cid);
@@ -27,7 +27,7 @@ class DhtClient {
   Task<Result<size_t>> tell_nearest(DhtMessage request);
 
   const PeersPorts& ports_;
-  Host& host_;
+  PeerHost& host_;
   DhtServer& server_;
   LocalContent& local_;
   PeersCounters& counters_;

@@ -34,7 +34,7 @@ Task<Result<DhtMessage>> ask_dht(RemotePeer& peer, const DhtMessage& request) {
   co_return co_await with_timeout(dht_request_limit, exchange_dht_messages(peer, request));
 }
 
-DhtLookup::DhtLookup(Executor& executor, Random& random, Host& host, DhtMessage request, OnAnswer on_answer)
+DhtLookup::DhtLookup(Executor& executor, Random& random, PeerHost& host, DhtMessage request, OnAnswer on_answer)
     : executor_(executor),
       host_(host),
       request_(std::move(request)),

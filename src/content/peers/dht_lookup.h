@@ -17,7 +17,7 @@ class DhtLookup {
   using OnAnswer = std::function<void(const RemotePeer& sender, const DhtMessage& answer)>;
 
   /// The host has a connected peer, and outlives it.
-  DhtLookup(Executor& executor, Random& random, Host& host, DhtMessage request, OnAnswer on_answer);
+  DhtLookup(Executor& executor, Random& random, PeerHost& host, DhtMessage request, OnAnswer on_answer);
 
   /// Sends the request to ever nearer peers. Yields the nearest that have answered, none if it takes too long.
   Task<std::vector<std::shared_ptr<RemotePeer>>> run();
@@ -28,7 +28,7 @@ class DhtLookup {
   Task<Result<std::vector<overlay::Contact>>> ask(DialTarget target);
 
   Executor& executor_;
-  Host& host_;
+  PeerHost& host_;
   const DhtMessage request_;
   const OnAnswer on_answer_;
   overlay::Kademlia kademlia_;

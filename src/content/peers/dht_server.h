@@ -31,7 +31,7 @@ class BestRecord {
 class DhtServer {
  public:
   /// All must outlive it.
-  DhtServer(Executor& executor, Host& host, LocalContent& local, PeersCounters& counters)
+  DhtServer(Executor& executor, PeerHost& host, LocalContent& local, PeersCounters& counters)
       : executor_(executor), host_(host), local_(local), counters_(counters) {}
 
   /// Answers the requests of a stream until it ends. A request that fails resets the stream.
@@ -52,7 +52,7 @@ class DhtServer {
   Task<Status> put_record(const DhtMessage& request);
 
   Executor& executor_;
-  Host& host_;
+  PeerHost& host_;
   LocalContent& local_;
   PeersCounters& counters_;
   DhtStore providers_{provider_bytes_max}, records_{record_bytes_max};

@@ -1,7 +1,7 @@
 #include "base/assert.h"
 #include "content/peers/bitswap_message.h"
 #include "content/peers/dht_message.h"
-#include "content/peers/ledger.h"
+#include "content/peers/wantlist.h"
 
 /// What is decoded as a message of bitswap or of the DHT is the same after it is encoded and decoded again.
 using namespace asterism;
@@ -13,9 +13,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     const Bytes framed = joined(message->encode());
     const Result<BitswapMessage> again = BitswapMessage::decode(Bytes(ByteReader(framed).sized()));
     ASSERT(again && joined(again->encode()) == framed);
-    Ledger ledger;
-    ledger.apply(message->wants, message->replaces_wantlist);
-    ASSERT(ledger.take(Ledger::wants_max).size() == ledger.size());
+    Wantlist wantlist;
+    wantlist.apply(message->wants, message->replaces_wantlist);
+    ASSERT(wantlist.take(Wantlist::wants_max).size() == wantlist.size());
   }
   if (const Result<DhtMessage> message = DhtMessage::decode(bytes)) {
     const Result<DhtMessage> again = DhtMessage::decode(message->encode());

@@ -114,7 +114,7 @@ struct Peers::Parts final : HostOwner {
   LocalContent& local;
   PeersCounters counters;
   StreamMemory memory;
-  Host host;
+  PeerHost host;
   BlockServer server;
   Fetcher fetcher;
   DhtServer dht_server;

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "content/peers/ledger.h"
+#include "content/peers/wantlist.h"
 
 namespace asterism::content::want_table_test {
 
@@ -78,34 +78,34 @@ TEST_F(Wants, APeerThatTalksButNeverSendsIsGivenUp) {
   EXPECT_EQ(now - began, WantTable::answer_limit);
 }
 
-TEST(Ledger, ServesByPriorityWithinAMessage) {
-  Ledger ledger;
-  ledger.apply({{.cid = cid_of(0), .priority = 1}, {.cid = cid_of(1), .priority = 2}, {.cid = cid_of(2)}}, false);
-  ledger.apply({{.cid = cid_of(3), .priority = 9}, {.cid = cid_of(2), .kind = Kind::cancel}}, false);
+TEST(Wantlist, ServesByPriorityWithinAMessage) {
+  Wantlist wantlist;
+  wantlist.apply({{.cid = cid_of(0), .priority = 1}, {.cid = cid_of(1), .priority = 2}, {.cid = cid_of(2)}}, false);
+  wantlist.apply({{.cid = cid_of(3), .priority = 9}, {.cid = cid_of(2), .kind = Kind::cancel}}, false);
   std::vector<Cid> order;
-  for (const WantlistEntry& want : ledger.take(10)) order.push_back(want.cid);
+  for (const WantlistEntry& want : wantlist.take(10)) order.push_back(want.cid);
   EXPECT_EQ(order, std::vector({cid_of(1), cid_of(0), cid_of(3)}));
 }
 
-TEST(Ledger, AWantForTheBlockIsNotSettledByAnEarlierHave) {
-  Ledger ledger;
-  ledger.apply({{.cid = cid_of(0), .kind = Kind::have}}, false);
-  ledger.take(1);
-  ledger.apply({{.cid = cid_of(0)}}, false);
-  ledger.settle(cid_of(0).hash);
-  EXPECT_EQ(kinds_of(ledger.take(1)), std::vector({Kind::block}));
+TEST(Wantlist, AWantForTheBlockIsNotSettledByAnEarlierHave) {
+  Wantlist wantlist;
+  wantlist.apply({{.cid = cid_of(0), .kind = Kind::have}}, false);
+  wantlist.take(1);
+  wantlist.apply({{.cid = cid_of(0)}}, false);
+  wantlist.settle(cid_of(0).hash);
+  EXPECT_EQ(kinds_of(wantlist.take(1)), std::vector({Kind::block}));
 }
 
-TEST(Ledger, AtTheBoundMissingWantsGoFirst) {
-  Ledger ledger;
+TEST(Wantlist, AtTheBoundMissingWantsGoFirst) {
+  Wantlist wantlist;
   std::vector<WantlistEntry> wants;
-  for (size_t number = 0; number <= Ledger::wants_max; ++number) wants.push_back({.cid = cid_of(number)});
-  EXPECT_EQ(ledger.apply(wants, false), 1);
-  ledger.miss(ledger.take(1).at(0).cid.hash);
-  EXPECT_EQ(ledger.apply({wants.back()}, false), 0);
-  EXPECT_EQ(ledger.size(), Ledger::wants_max);
-  ledger.apply({wants.back()}, true);
-  EXPECT_EQ(ledger.size(), 1);
+  for (size_t number = 0; number <= Wantlist::wants_max; ++number) wants.push_back({.cid = cid_of(number)});
+  EXPECT_EQ(wantlist.apply(wants, false), 1);
+  wantlist.miss(wantlist.take(1).at(0).cid.hash);
+  EXPECT_EQ(wantlist.apply({wants.back()}, false), 0);
+  EXPECT_EQ(wantlist.size(), Wantlist::wants_max);
+  wantlist.apply({wants.back()}, true);
+  EXPECT_EQ(wantlist.size(), 1);
 }
 
 }  // namespace asterism::content::want_table_test

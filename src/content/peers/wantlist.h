@@ -8,7 +8,7 @@
 namespace asterism::content {
 
 /// A want is queued, then taken, and then either settled or missing. A missing want stays until it is cancelled.
-class Ledger {
+class Wantlist {
  public:
   /// At the bound a new want replaces the oldest missing one, or is dropped.
   static constexpr size_t wants_max = 2048;

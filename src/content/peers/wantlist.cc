@@ -1,9 +1,9 @@
-#include "content/peers/ledger.h"
+#include "content/peers/wantlist.h"
 
 namespace asterism::content {
 
-size_t Ledger::apply(std::vector<WantlistEntry> entries, bool replaces_all) {
-  if (replaces_all) *this = Ledger();
+size_t Wantlist::apply(std::vector<WantlistEntry> entries, bool replaces_all) {
+  if (replaces_all) *this = Wantlist();
   std::multimap<int32_t, WantlistEntry*, std::greater<>> by_priority;
   for (WantlistEntry& entry : entries) {
     if (entry.kind == WantlistEntry::Kind::cancel)
@@ -16,7 +16,7 @@ size_t Ledger::apply(std::vector<WantlistEntry> entries, bool replaces_all) {
   return dropped;
 }
 
-bool Ledger::add(WantlistEntry entry) {
+bool Wantlist::add(WantlistEntry entry) {
   if (!wants_.contains(entry.cid.hash) && wants_.size() == wants_max) {
     if (missing_.empty()) return false;
     erase(missing_.begin()->second->entry.cid.hash);
@@ -32,14 +32,14 @@ bool Ledger::add(WantlistEntry entry) {
   return true;
 }
 
-void Ledger::erase(Multihash hash) {
+void Wantlist::erase(Multihash hash) {
   const auto found = wants_.find(hash);
   if (found == wants_.end()) return;
   move_to(found->second, State::taken);
   wants_.erase(found);
 }
 
-void Ledger::move_to(Wanted& want, State state) {
+void Wantlist::move_to(Wanted& want, State state) {
   queued_.erase(want.ticket);
   missing_.erase(want.ticket);
   want.state = state;
@@ -48,7 +48,7 @@ void Ledger::move_to(Wanted& want, State state) {
   if (state == State::missing) missing_[want.ticket] = &want;
 }
 
-std::vector<WantlistEntry> Ledger::take(size_t count_max) {
+std::vector<WantlistEntry> Wantlist::take(size_t count_max) {
   std::vector<WantlistEntry> taken;
   while (!queued_.empty() && taken.size() < count_max) {
     Wanted& want = *queued_.begin()->second;
@@ -58,23 +58,23 @@ std::vector<WantlistEntry> Ledger::take(size_t count_max) {
   return taken;
 }
 
-bool Ledger::is_taken(const Multihash& hash) const {
+bool Wantlist::is_taken(const Multihash& hash) const {
   const auto found = wants_.find(hash);
   return found != wants_.end() && found->second.state == State::taken;
 }
 
-void Ledger::settle(const Multihash& hash) {
+void Wantlist::settle(const Multihash& hash) {
   if (is_taken(hash)) wants_.erase(hash);
 }
 
-void Ledger::miss(const Multihash& hash) {
+void Wantlist::miss(const Multihash& hash) {
   if (!is_taken(hash)) return;
   Wanted& want = wants_.at(hash);
   want.entry.sends_dont_have = false;
   move_to(want, State::missing);
 }
 
-void Ledger::retry_missing() {
+void Wantlist::retry_missing() {
   while (!missing_.empty()) move_to(*missing_.begin()->second, State::queued);
 }
 
