@@ -102,9 +102,13 @@ std::vector<PeerAddress> ClusterPeers::siblings() {
 Task<Result<std::vector<std::optional<uint32_t>>>> ClusterPeers::sizes(std::vector<Cid> cids) {
   std::vector<Bytes> hashes;
   for (const Cid& cid : cids) hashes.push_back(cid.hash.bytes());
-  CO_TRY(const std::vector<proto::Located> located, co_await store_.locate(std::move(hashes), false));
+  const Instant began = context_.executor.now();
+  const Result<std::vector<proto::Located>> located = co_await store_.locate(std::move(hashes), false);
+  // Each batch of a peer's wants comes here once, and counts as one request.
+  context_.traffic.count(context_.executor.now() - began, !located);
+  CO_TRY_STATUS(located);
   std::vector<std::optional<uint32_t>> found;
-  for (const proto::Located& block : located)
+  for (const proto::Located& block : *located)
     found.push_back(block.is_stored() ? std::optional(block.bytes()) : std::nullopt);
   co_return found;
 }
