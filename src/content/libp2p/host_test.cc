@@ -7,7 +7,7 @@
 
 namespace asterism::content::host_test {
 
-constexpr uint64_t memory_bytes = 1 << 20;
+constexpr uint64_t memory_bytes = 2 << 20;
 constexpr const char* deaf_protocol = "/deaf";
 
 /// Besides identify and ping it has a protocol whose streams are never read.
@@ -87,7 +87,7 @@ TEST_F(Hosts, UnreadBytesAreBounded) {
     streams.push_back(open({deaf_protocol}).value());
     EXPECT_TRUE(run(streams.back()->send(pieces_of(Bytes(200'000, 'x'))), client));
     simulation.run_for(10ms);
-    EXPECT_LE(server.memory.unread_bytes, memory_bytes);
+    EXPECT_LE(server.memory.unread_bytes, server.memory.unread_bytes_max);
   }
   EXPECT_EQ(std::ranges::count_if(streams, &MuxStream::is_broken), 7);
 }

@@ -45,8 +45,7 @@ class MemoryPool {
 class Muxer;
 
 struct StreamMemory {
-  /// `bytes`: for each of the three uses.
-  explicit StreamMemory(uint64_t bytes) : arriving(bytes), leaving(bytes), unread_bytes_max(bytes) {}
+  explicit StreamMemory(uint64_t bytes) : arriving(bytes / 4), leaving(bytes / 4), unread_bytes_max(bytes / 2) {}
 
   /// For payloads, from their first byte until their owner has passed them on.
   MemoryPool arriving, leaving;

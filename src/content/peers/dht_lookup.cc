@@ -80,8 +80,12 @@ Task<Result<std::vector<overlay::Contact>>> DhtLookup::ask(DialTarget target) {
   CO_TRY(const DhtMessage answer, co_await ask_dht(*peer, request_));
   on_answer_(*peer, answer);
   std::vector<overlay::Contact> closer;
-  for (const PeerAddress& told : answer.closer)
-    if (targets_.size() < dht_targets_max) closer.push_back(remember(peer->follow(told)));
+  for (const PeerAddress& told : answer.closer) {
+    DialTarget next = peer->follow(told);
+    // It would fail for good, although a later answer may name it with an address.
+    if (next.addresses.empty() && host_.find(told.id) == nullptr) continue;
+    if (targets_.size() < dht_targets_max) closer.push_back(remember(std::move(next)));
+  }
   co_return closer;
 }
 

@@ -8,8 +8,8 @@ namespace asterism::content {
 
 namespace {
 
-/// Fetched blocks, and the three uses of StreamMemory.
-constexpr uint64_t memory_uses = 4;
+/// Fetched blocks, and streams.
+constexpr uint64_t memory_uses = 2;
 constexpr Duration redial_pause_min = 1s, redial_pause_max = 60s;
 /// A peer whose connection has broken is dialled once more if a block is missed within this time.
 constexpr Duration lost_peer_lifetime = 30s;

@@ -66,8 +66,13 @@ void WantTable::begin_wait(Entry& entry, Instant now) {
   advance(entry, now);
 }
 
+bool WantTable::has_room_for(size_t in_flight) const {
+  const uint64_t bytes = in_flight * block_estimate_;
+  return bytes <= memory_bytes_ / 2 && held_bytes_ + bytes <= memory_bytes_;
+}
+
 void WantTable::fill(Instant now) {
-  while (!queued_.empty() && expected_bytes() + block_estimate_ <= memory_bytes_) {
+  while (!queued_.empty() && has_room_for(in_flight_.size() + 1)) {
     const auto next = queued_.upper_bound(last_awaited_);
     start(*(next != queued_.end() ? next : queued_.begin())->second, now);
   }
@@ -104,11 +109,11 @@ void WantTable::evict_stale(Instant now) {
 
 /// The blocks are much larger than was estimated, so the latest wants would find no room.
 void WantTable::shed_excess() {
-  if (expected_bytes() <= 2 * memory_bytes_) return;
+  if (in_flight_.size() * block_estimate_ <= memory_bytes_) return;
   std::vector<Entry*> unawaited;
   for (const auto& [sequence, entry] : in_flight_)
     if (entry->waiters == 0) unawaited.push_back(entry);
-  for (; !unawaited.empty() && expected_bytes() > memory_bytes_; unawaited.pop_back()) withdraw(*unawaited.back());
+  for (; !unawaited.empty() && !has_room_for(in_flight_.size()); unawaited.pop_back()) withdraw(*unawaited.back());
 }
 
 WantTable::Arrival WantTable::take_block(PeerNumber peer, const Multihash& hash, Bytes block, Instant now) {

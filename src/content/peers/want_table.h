@@ -41,7 +41,8 @@ class WantTable {
   /// `wrong`: no want of late has had its hash.
   enum class Arrival : uint8_t { taken, evicted, late, wrong };
 
-  /// Blocks that nobody waits for take at most `memory_bytes`.
+  /// Blocks that nobody waits for take at most `memory_bytes`. Half of it may be in flight, which streams can buffer;
+  /// the rest keeps the peers busy while a reader waits for its disk.
   explicit WantTable(uint64_t memory_bytes) : memory_bytes_(memory_bytes) {}
 
   /// The entry lives until each claim is released.
@@ -85,7 +86,7 @@ class WantTable {
   using Line = std::map<uint64_t, Entry*>;  // by sequence
 
   // want_table.cc: which entries are in flight.
-  uint64_t expected_bytes() const { return held_bytes_ + in_flight_.size() * block_estimate_; }
+  bool has_room_for(size_t in_flight) const;
   void fill(Instant now);
   void start(Entry& entry, Instant now);
   void withdraw(Entry& entry);

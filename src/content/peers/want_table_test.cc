@@ -31,7 +31,7 @@ struct Wants : testing::Test {
   }
 
   Instant now;
-  WantTable table{2 * leaf_bytes};
+  WantTable table{4 * leaf_bytes};
 };
 
 TEST_F(Wants, ThoseAfterTheLastAwaitedGoFirst) {
@@ -59,12 +59,11 @@ TEST_F(Wants, ALateBlockIsNotTakenForALie) {
 }
 
 TEST_F(Wants, BlocksThatNobodyTakesGiveWay) {
-  for (size_t number = 0; number < 3; ++number) table.claim(cid_of(number), now);
-  EXPECT_EQ(deliver(0), WantTable::Arrival::taken);
-  EXPECT_EQ(deliver(1), WantTable::Arrival::taken);
-  EXPECT_EQ(deliver(2), WantTable::Arrival::evicted);
-  table.begin_wait(table.claim(cid_of(3), now), now + 2s);
-  EXPECT_EQ(table.evictions(), 2);
+  for (size_t number = 0; number < 5; ++number) table.claim(cid_of(number), now);
+  for (size_t number = 0; number < 4; ++number) EXPECT_EQ(deliver(number), WantTable::Arrival::taken);
+  EXPECT_EQ(deliver(4), WantTable::Arrival::evicted);
+  table.begin_wait(table.claim(cid_of(5), now), now + 2s);
+  EXPECT_EQ(table.evictions(), 3);
 }
 
 TEST_F(Wants, APeerThatTalksButNeverSendsIsGivenUp) {
