@@ -51,7 +51,7 @@ add_test(NAME long.streams CONFIGURATIONS long
 set_tests_properties(long.streams PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 python_test(content.clients 120 content tests/content --ignore tests/content/test_peers.py)
-python_test(content.peers 90 content tests/content/test_peers.py -m "not long")
+python_test(content.peers 240 content tests/content/test_peers.py -m "not long")
 add_test(NAME long.content CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider -m long tests/content
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

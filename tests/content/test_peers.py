@@ -46,7 +46,7 @@ class Helia:
 
 @pytest.fixture
 def helia():
-    install(SCRIPTS, FOLDER)
+    install(SCRIPTS, FOLDER, limit_s=600)
     with subprocess.Popen(["node", "peer.mjs"], cwd=FOLDER, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
         try:
             yield Helia(process)

@@ -1,4 +1,4 @@
-"""Kubo's command `ipfs --api` against a cluster and against Kubo itself: both must print the same. KUBO names Kubo's program."""
+"""Kubo's command `ipfs --api` against a cluster and against Kubo itself: both must print the same. ASTERISM_KUBO names Kubo's program."""
 
 import contextlib
 import os
@@ -18,7 +18,7 @@ PROFILES = ["unixfs-v0-2015", "unixfs-v1-2025"]
 
 class Command:
     def __init__(self, repository, api=None):
-        self.program = os.environ.get("KUBO") or pytest.fail("KUBO must name the program `ipfs`")
+        self.program = os.environ.get("ASTERISM_KUBO") or pytest.skip("ASTERISM_KUBO is not set")
         self.environment = {**os.environ, "IPFS_PATH": str(repository), "IPFS_TELEMETRY": "off"}
         self.options = ["--api", api] if api else []
 

@@ -1,4 +1,4 @@
-"""Kubo and a real cluster as peers: bitswap while a node is killed, and the LAN's DHT. KUBO names Kubo's program."""
+"""Kubo and a real cluster as peers: bitswap while a node is killed, and the LAN's DHT. ASTERISM_KUBO names Kubo's program."""
 
 import contextlib
 import json
@@ -20,7 +20,7 @@ PROVIDER_EVENT = 4
 @contextlib.contextmanager
 def running_kubo(folder):
     """On loopback, without bootstrap peers, mDNS, delegated routers and telemetry."""
-    program = os.environ.get("KUBO") or pytest.fail("KUBO must name the program `ipfs`")
+    program = os.environ.get("ASTERISM_KUBO") or pytest.skip("ASTERISM_KUBO is not set")
     environment = {**os.environ, "IPFS_PATH": str(folder), "IPFS_TELEMETRY": "off"}
     subprocess.run([program, "init", "--profile=test"], env=environment, check=True, capture_output=True)
     config = json.loads((folder / "config").read_text())
