@@ -37,6 +37,13 @@ Result<PbLink> decode_pb_link(BytesView bytes) {
   return link;
 }
 
+bool has_pb_name(BytesView link, std::string_view name) {
+  ByteReader in(link);
+  (void)read_field(in);  // the Hash
+  const std::optional<ProtoField> field = read_field(in);
+  return field && field->is_bytes(pb_field::name) && field->bytes == name;
+}
+
 Result<PbLink> to_pb_link(const Node& node) {
   const Cid* cid = node["Hash"].as_link();
   const std::string* name = node["Name"].as_string();
@@ -63,7 +70,7 @@ Bytes encode_dag_pb(const PbNode& node) {
   return block;
 }
 
-Result<PbNode> decode_dag_pb(BytesView block) {
+Result<PbNode> decode_dag_pb(BytesView block, std::optional<std::string_view> only_named) {
   ByteReader in(block);
   PbNode node;
   bool links_have_ended = false;  // old blocks have Data first, but none has it between links
@@ -72,6 +79,7 @@ Result<PbNode> decode_dag_pb(BytesView block) {
       node.data = field->bytes;
       links_have_ended = !node.links.empty();
     } else if (field->is_bytes(pb_field::links) && !links_have_ended) {
+      if (only_named && !has_pb_name(field->bytes, *only_named)) continue;
       TRY(PbLink link, decode_pb_link(field->bytes));
       node.links.push_back(std::move(link));
     } else {

@@ -19,8 +19,8 @@ struct PbNode {
 
 /// Links first, in the given order.
 Bytes encode_dag_pb(const PbNode& node);
-/// Errors: corrupt.
-Result<PbNode> decode_dag_pb(BytesView block);
+/// With `only_named`, links of other names are neither checked nor kept. Errors: corrupt.
+Result<PbNode> decode_dag_pb(BytesView block, std::optional<std::string_view> only_named = std::nullopt);
 
 /// The form in the data model: {"Data": bytes, "Links": [{"Hash": link, "Name": string, "Tsize": integer}]}.
 Node to_data_model(const PbNode& node);

@@ -16,12 +16,16 @@ std::unexpected<Error> missing_link(std::string_view name, const Cid& under) {
   return fail(ErrorCode::not_found, "{} {:?} under {}", missing_link_text, name, under.text());
 }
 
-/// Paths lead through dag-pb without UnixFS too, by the names of its links.
-Result<UnixfsNode> decode_as_directory(const Cid& cid, const Bytes& block) {
+/// Of a plain directory, it has only the links of that name, since decoding all is slow. Paths lead
+/// through dag-pb without UnixFS too, by the names of its links.
+Result<UnixfsNode> decode_as_directory(const Cid& cid, const Bytes& block, std::string_view name) {
+  TRY(PbNode plain, decode_dag_pb(block, name));
+  UnixfsNode named{.cid = cid, .kind = UnixfsNode::Kind::directory, .links = std::move(plain.links)};
+  const Result<UnixfsData> message = decode_unixfs_data(plain.data.value_or(BytesView()));
+  if (message && message->type == UnixfsData::Type::directory) return named;
   Result<UnixfsNode> node = decode_unixfs(cid, block);
   if (node || node.error().code != ErrorCode::unsupported) return node;
-  TRY(PbNode plain, decode_dag_pb(block));
-  return UnixfsNode{.cid = cid, .kind = UnixfsNode::Kind::directory, .links = std::move(plain.links)};
+  return named;
 }
 
 /// Follows segments within the last block of `resolved`, up to a link or to their end.
@@ -56,7 +60,7 @@ Task<Result<ResolvedPath>> resolve_path(BlockSource& source, ContentPath path) {
       CO_TRY_STATUS(follow_fields(block, rest, resolved));
       continue;
     }
-    CO_TRY(UnixfsNode directory, decode_as_directory(resolved.cid, block));
+    CO_TRY(UnixfsNode directory, decode_as_directory(resolved.cid, block, rest.front()));
     resolved.passed.push_back(resolved.cid);
     CO_TRY(const auto entry, co_await find_entry(source, std::move(directory), rest.front(), &resolved.passed));
     if (!entry) co_return missing_link(rest.front(), resolved.cid);
