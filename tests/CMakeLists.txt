@@ -58,6 +58,7 @@ add_test(NAME long.content CONFIGURATIONS long
 set_tests_properties(long.content PROPERTIES TIMEOUT 900 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
 python_test(ledger.clients 420 ledger tests/ledger/test_ethereum.py)
+python_test(ledger.examples 300 ledger tests/ledger/test_examples.py)
 python_test(ledger.mined 150 ledger tests/ledger/test_mined_chain.py)
 python_test(ledger.faults 120 ledger tests/ledger/test_chain_faults.py tests/ledger/test_proof.py
             tests/ledger/test_fork.py tests/ledger/test_chain_options.py)

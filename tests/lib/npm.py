@@ -16,4 +16,5 @@ def install(sources, folder, limit_s=300):
         assert done.returncode == 0, f"npm cannot install the clients: {done.stderr}"
         stamp.write_text(wanted)
     for script in sources.iterdir():
-        shutil.copy(script, folder)
+        if script.is_file():
+            shutil.copy(script, folder)
