@@ -1,4 +1,4 @@
-"""examples/organisation on three nodes, run as its README says."""
+"""examples/organisation and examples/identity on three nodes, run as their READMEs say."""
 
 import os
 import pathlib
@@ -75,3 +75,19 @@ def test_an_organisation_pays_only_the_proposal_that_succeeds(cluster):
         assert call(cluster, node, governor, "state(uint256)", bonus) == [DEFEATED]
         assert int(ask(cluster, node, "eth_getBalance", treasury, "latest"), 16) == 7 * ETHER
         assert int(ask(cluster, node, "eth_getBalance", supplier, "latest"), 16) == 10003 * ETHER
+
+
+def test_an_identity_rotates_its_key_while_a_node_is_dead(cluster):
+    cluster.kill(0)
+    (skipped, *printed), shown = run_example(cluster, "identity")
+    assert skipped.startswith(f"Skipping http://{address(cluster, 0)}: ")
+    assert printed == shown
+
+    # The restarted node answers with the rotation that it has missed.
+    cluster.start(0)
+    registry = address_of(printed, "registry")
+    old_key, new_key = [int(account, 16) for account in ask(cluster, 1, "eth_accounts")[6:8]]
+    for node in range(3):
+        assert call(cluster, node, registry, "identityOwner(address)", old_key) == [new_key]
+        rotations = events(cluster, node, registry, "DIDOwnerChanged(address,address,uint256)")
+        assert [owner for owner, _ in rotations] == [new_key]
