@@ -39,11 +39,16 @@ const Alphabet* find_alphabet(Multibase base) {
 /// Converts a big-endian number, one digit in each byte. Leading zeros stay as many.
 Bytes change_radix(BytesView digits, size_t from, size_t to) {
   const size_t zeros = std::min(digits.find_first_not_of('\0'), digits.size());
+  constexpr size_t digits_at_once = 6;
   Bytes reversed;
-  for (const char digit : digits.substr(zeros)) {
-    size_t carry = static_cast<uint8_t>(digit);
+  for (size_t at = zeros; at < digits.size(); at += digits_at_once) {
+    uint64_t carry = 0, scale = 1;
+    for (const char digit : digits.substr(at, digits_at_once)) {
+      carry = carry * from + static_cast<uint8_t>(digit);
+      scale *= from;
+    }
     for (char& place : reversed) {
-      carry += static_cast<uint8_t>(place) * from;
+      carry += static_cast<uint8_t>(place) * scale;
       place = static_cast<char>(carry % to);
       carry /= to;
     }

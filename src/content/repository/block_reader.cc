@@ -58,7 +58,12 @@ Task<Result<Bytes>> BlockReader::get(Cid cid) {
   const proto::Located& block = known_.at(cid.hash).located;
   if (!block.is_stored()) co_return co_await fetch(std::move(cid));
   if (!block.has_place()) co_return block.data();
-  co_return co_await read_packed(block);
+  // A block amid others that are expected is part of a stream, which is read once.
+  if (cid.codec == codec::raw || !expected_.empty()) co_return co_await read_packed(block);
+  if (const Bytes* recent = store_.recent_blocks().find(cid.hash)) co_return *recent;
+  CO_TRY(Bytes bytes, co_await read_packed(block));
+  store_.recent_blocks().keep(cid.hash, bytes);
+  co_return bytes;
 }
 
 Task<Result<Bytes>> BlockReader::fetch(Cid cid) {

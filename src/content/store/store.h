@@ -4,6 +4,7 @@
 #include <set>
 
 #include "cluster/service_group.h"
+#include "content/store/recent_blocks.h"
 #include "content/store/state.h"
 #include "gateway/neighbours.h"
 #include "gateway/service.h"
@@ -26,6 +27,7 @@ class Store {
   ServiceContext& context() { return context_; }
   ServiceGroup& group() { return group_; }
   FileAccess& files() { return *context_.neighbours.files; }
+  RecentBlocks& recent_blocks() { return recent_blocks_; }
   static std::string pack_path(uint64_t pack);
 
   /// Creates the group at its first use. Errors: also those of ContentState::take.
@@ -59,6 +61,7 @@ class Store {
 
   ServiceContext& context_;
   ServiceGroup group_;
+  RecentBlocks recent_blocks_;
   std::set<uint64_t> sessions_;
   bool is_renewing_ = false, has_stopped_ = false;
   TaskGroup tasks_;
