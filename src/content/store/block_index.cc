@@ -29,6 +29,12 @@ int place_of_reading(const proto::Block& block, uint64_t codec) {
 
 bool is_unheld(const proto::Block& block) { return block.is_stored() && block.holders() == 0; }
 
+Bytes unheld_key(const proto::Block& block) {
+  Bytes entry;
+  ByteWriter(entry).u64_be(block.unheld_entry());
+  return key_of(KeyKind::unheld, block.touched_tick(), entry);
+}
+
 }  // namespace
 
 void add_child(proto::Reading& parent, const proto::Reading& child, uint64_t links) {
@@ -58,15 +64,17 @@ Result<bool> BlockIndex::is_complete(const Cid& node) const {
   return reading && reading->missing() == 0;
 }
 
-Status BlockIndex::store(BytesView hash, const proto::Block& before, const proto::Block& after) {
-  if (is_unheld(before))
-    TRY_STATUS(write_key(map_, key_of(KeyKind::unheld, before.touched_tick(), hash), std::nullopt));
+Status BlockIndex::store(BytesView hash, const proto::Block& before, proto::Block after) {
+  if (is_unheld(before)) TRY_STATUS(write_key(map_, unheld_key(before), std::nullopt));
+  after.clear_unheld_entry();
   if (is_unheld(after)) {
+    totals_.set_unheld_entries(totals_.unheld_entries() + 1);
+    after.set_unheld_entry(totals_.unheld_entries());
     Bytes time;
     ByteWriter(time).u64_be(static_cast<uint64_t>(after.touched_us()));
-    Bytes key = key_of(KeyKind::unheld, after.touched_tick(), hash);
+    Bytes key = unheld_key(after);
     if (key < totals_.first_unheld()) totals_.set_first_unheld(key);
-    TRY_STATUS(write_key(map_, std::move(key), std::move(time)));
+    TRY_STATUS(write_key(map_, std::move(key), time.append(hash)));
   }
   const bool is_needed = after.is_stored() || after.holders() > 0;
   return write_key(map_, key_of(KeyKind::block, hash),
@@ -132,11 +140,13 @@ Status BlockIndex::hold(const Multihash& hash) {
   return store(hash.bytes(), before, block);
 }
 
-Status BlockIndex::release(const Multihash& hash) {
+Status BlockIndex::release(const Multihash& hash, uint64_t holder_tick) {
   TRY(const proto::Block before, find(hash.bytes()));
   if (before.holders() == 0) return fail(ErrorCode::corrupt, "block {} has lost a holder", to_hex(hash.digest));
   proto::Block block = before;
   block.set_holders(before.holders() - 1);
+  // It queues behind its parent. Otherwise the search for garbage would go back, over all entries that it has removed.
+  block.set_touched_tick(std::max(before.touched_tick(), holder_tick));
   return store(hash.bytes(), before, block);
 }
 
@@ -191,9 +201,10 @@ Result<std::optional<Bytes>> BlockIndex::first_garbage(uint64_t before_tick, int
   const Bytes end = key_of(KeyKind::unheld, before_tick);
   totals_.set_first_unheld(std::max(from, end));
   std::optional<Bytes> hash;
-  TRY_STATUS(map_.scan(from, end, [&](BytesView key, BytesView time) {
+  TRY_STATUS(map_.scan(from, end, [&](BytesView key, BytesView value) {
     totals_.set_first_unheld(Bytes(key));
-    if (static_cast<int64_t>(ByteReader(time).u64_be()) < before_us) hash = key.substr(end.size());
+    ByteReader in(value);
+    if (static_cast<int64_t>(in.u64_be()) < before_us) hash = in.rest();
     return false;
   }));
   return hash;
@@ -205,7 +216,7 @@ Result<size_t> BlockIndex::remove(BytesView hash) {
   size_t links = 0;
   for (const proto::Reading& reading : block.readings()) {
     TRY(const Cid node, node_with(reading.codec(), hash));
-    TRY(const size_t dropped, drop_links(node));
+    TRY(const size_t dropped, drop_links(node, block.touched_tick()));
     links += dropped;
   }
   if (block.has_stamps()) TRY_STATUS(drop_stamps(hash));
@@ -217,14 +228,14 @@ Result<size_t> BlockIndex::remove(BytesView hash) {
   return links;
 }
 
-Result<size_t> BlockIndex::drop_links(const Cid& node) {
+Result<size_t> BlockIndex::drop_links(const Cid& node, uint64_t tick) {
   proto::Links links;
   TRY(const bool has_links, read_record(map_, key_of(KeyKind::links, node.bytes()), links));
   if (!has_links) return 0;
   TRY(const bool waits_for_none, is_complete(node));
   for (const proto::Link& link : links.links()) {
     TRY(const Cid child, Cid::decode(link.node()));
-    TRY_STATUS(release(child.hash));
+    TRY_STATUS(release(child.hash, tick));
     if (!waits_for_none)
       TRY_STATUS(write_key(map_, key_of(KeyKind::waiting, link.node() + node.bytes()), std::nullopt));
   }

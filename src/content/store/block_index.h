@@ -30,7 +30,8 @@ class BlockIndex {
   /// Returns whether the block is stored.
   Result<bool> touch(BytesView hash);
   Status hold(const Multihash& hash);
-  Status release(const Multihash& hash);
+  /// `holder_tick`: when the holder was touched last.
+  Status release(const Multihash& hash, uint64_t holder_tick);
   /// Tells up to `max` waiting nodes that a child is complete. Returns whether more are left.
   Result<bool> settle(size_t max);
   /// The hash of the unheld block that was touched first, if that was before both limits.
@@ -45,13 +46,13 @@ class BlockIndex {
 
  private:
   /// Writes the record, and its entry among the unheld blocks. `before` is what find() gave.
-  Status store(BytesView hash, const proto::Block& before, const proto::Block& after);
+  Status store(BytesView hash, const proto::Block& before, proto::Block after);
   Status add_reading(const Cid& node, const proto::Put& put, proto::Block& block);
   Status queue_completed(const Cid& node);
   /// Returns how many of those that wait for it were told.
   Result<size_t> tell_parents(const Cid& child, size_t max);
   Status complete_child(const Cid& parent, const proto::Reading& child, uint64_t links);
-  Result<size_t> drop_links(const Cid& node);
+  Result<size_t> drop_links(const Cid& node, uint64_t tick);
   Status drop_stamps(BytesView hash);
   Status count_in_pack(uint64_t pack, int change);
 

@@ -14,7 +14,7 @@ enum class KeyKind : char {
   data = 'd',         // hash: the bytes of a block that is in no pack
   empty_pack = 'e',   // pack: no block lies in it
   stamp = 'f',        // Stamp.file: Stamp
-  unheld = 'g',       // Block.touched_tick, hash: a stored block without holders; its touched_us
+  unheld = 'g',       // Block.touched_tick, Block.unheld_entry: touched_us and hash of a stored block without holders
   signing_key = 'k',  // name: Key
   links = 'l',        // node: Links
   totals = 'm',       // Totals

@@ -174,6 +174,7 @@ Status ContentState::unpin(const proto::Unpin& unpin) {
   proto::Pin pin;
   TRY(const bool exists, read_record(map_, key, pin));
   if (!exists || (!unpin.owner().empty() && !has_owner(pin, unpin.owner()))) return {};
+  if (!unpin.name().empty() && unpin.name() != pin.name()) return {};
   if (!unpin.owner().empty() && pin.owners_size() > 1) {
     pin.mutable_owners()->erase(std::ranges::find(pin.owners(), unpin.owner()));
     return write_key(map_, key, pin.SerializeAsString());
@@ -181,7 +182,7 @@ Status ContentState::unpin(const proto::Unpin& unpin) {
   for (const Bytes& node : pin.nodes()) {
     TRY(const Cid cid, Cid::decode(node));
     TRY_STATUS(blocks().touch(cid.hash.bytes()));  // it is kept as long as a block that was just added
-    TRY_STATUS(blocks().release(cid.hash));
+    TRY_STATUS(blocks().release(cid.hash, totals_.tick()));
   }
   totals_.set_pins(totals_.pins() - 1);
   return write_key(map_, key, std::nullopt);

@@ -9,6 +9,15 @@
 
 namespace asterism::content::state_test {
 
+struct WatchedMap : InMemoryMap {
+  Status scan(BytesView from, BytesView to, const Visit& visit) const override {
+    if (from.starts_with(key_of(KeyKind::unheld))) searched_from.emplace_back(from);
+    return InMemoryMap::scan(from, to, visit);
+  }
+
+  mutable std::vector<Bytes> searched_from;
+};
+
 struct ContentStateTest : testing::Test {
   Cid leaf(Bytes bytes) { return known.add(codec::raw, std::move(bytes)); }
   Cid node(const std::vector<Cid>& children) {
@@ -111,7 +120,7 @@ struct ContentStateTest : testing::Test {
   }
 
   TestBlocks known;
-  InMemoryMap map;
+  WatchedMap map;
   Defects defects;
   Duration now = 1h;
 };
@@ -168,6 +177,21 @@ TEST_F(ContentStateTest, ALongChainBecomesCompleteInSeveralCommands) {
   EXPECT_EQ(reading_of(chain.back()).missing(), 1U);
   put({});
   EXPECT_TRUE(pin({.cid = chain.back()}));
+}
+
+TEST_F(ContentStateTest, TheSearchForGarbageNeverGoesBackOverRemovedKeys) {
+  std::vector<Cid> folders;
+  for (int folder = 0; folder < 300; ++folder) {
+    const std::vector files{leaf(fmt::format("{}a", folder)), leaf(fmt::format("{}b", folder))};
+    put(files);
+    folders.push_back(node(files));
+  }
+  put(folders);
+  put({node(folders)});
+  map.searched_from.clear();
+  EXPECT_EQ(collect(), 901U);
+  EXPECT_GT(map.searched_from.size(), 901U);
+  EXPECT_TRUE(std::ranges::is_sorted(map.searched_from));
 }
 
 TEST_F(ContentStateTest, AnOpenSessionKeepsWhatWasPutOrTouchedSinceItBegan) {
