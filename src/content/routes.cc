@@ -92,7 +92,8 @@ Task<Result<json::object>> commit_route(Repository& repository, Caller caller, s
   CO_TRY_STATUS(co_await check_commit(repository.store, caller, path));
   RequestBlocks blocks(repository, Reach::cluster);
   TreeProgress progress;
-  CO_TRY(const Imported tree, co_await import_cluster_tree(blocks, caller, {.path = path}, progress));
+  CO_TRY(const Imported tree,
+         co_await import_cluster_tree(blocks, caller, {.path = path, .with_hidden = true}, progress));
   CO_TRY(const Committed made, co_await commit(blocks, caller, {.key = path, .tree = tree.cid, .message = message}));
   co_return json::object{{"key", path}, {"version", made.version.cid.text()}};
 }

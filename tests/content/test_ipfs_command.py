@@ -1,11 +1,13 @@
 """`asterism ipfs`, the examples of the docs, and content through an operator's changes."""
 
+import http.server
 import json
 import os
 import pathlib
 import random
 import re
 import subprocess
+import threading
 
 import requests
 
@@ -84,6 +86,47 @@ def test_a_car_brings_back_what_was_collected_and_a_gap_is_an_error(cluster, tmp
     must(cluster, "ipfs", "name", "publish", "-k", "blog", cid)
     assert f"{name}  blog  /ipfs/{cid}" in must(cluster, "ipfs", "name", "ls")
     assert served(cluster, f"/ipns/{name}", 2) == content
+    assert must(cluster, "ipfs", "name", "resolve", name) == f"/ipfs/{cid}"
+
+
+def test_a_history_keeps_hidden_files_and_leaves_a_users_pin(cluster, tmp_path):
+    must(cluster, "fs", "mkdir", "/docs")
+    versions = []
+    for text in "first", "second":
+        (tmp_path / ".note").write_text(text)
+        must(cluster, "fs", "put", "-f", tmp_path / ".note", "/docs/")
+        versions.append(must(cluster, "ipfs", "commit", "-Q", "/docs"))
+        if text == "first":
+            must(cluster, "ipfs", "pin", "add", "-n", "release", versions[0])
+    assert [must(cluster, "ipfs", "cat", path) for path in ("/docs~1/.note", "/docs/.note")] == ["first", "second"]
+    assert "--force" in refusal(cluster, "checkout", "/docs~1", "/docs")
+    must(cluster, "ipfs", "checkout", "/docs~1", "/docs", "-f")
+    assert must(cluster, "fs", "cat", "/docs/.note") == "first"
+    assert must(cluster, "ipfs", "pin", "rm", "/docs") == f"unpinned {versions[1]}"
+    must(cluster, "ipfs", "gc")
+    assert must(cluster, "ipfs", "cat", f"{versions[0]}/tree/.note") == "first"
+    must(cluster, "ipfs", "commit", "/docs")
+    assert len(must(cluster, "ipfs", "log", "/docs").splitlines()) == 1
+
+
+def test_the_command_leaves_another_program_on_its_port_alone(tmp_path):
+    asked = []
+
+    class Kubo(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            asked.append(self.path)
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write(b'{"Version":"0.40.1","Commit":""}')
+
+    with http.server.HTTPServer(("127.0.0.1", 5001 + OTHER_PORT_OFFSET), Kubo) as kubo:
+        threading.Thread(target=kubo.serve_forever, daemon=True).start()
+        try:
+            with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET) as beside:
+                assert "another program" in refusal(beside, "gc")
+        finally:
+            kubo.shutdown()
+    assert asked == ["/api/v0/version"]
 
 
 def stored_mb(cluster):

@@ -15,7 +15,7 @@ namespace {
 class IpfsCommand {
  public:
   IpfsCommand(CLI::App& parent, Chosen& chosen, const char* name, const char* help, Task<Status> (IpfsRun::*run)())
-      : app_(parent.add_subcommand(name, help)) {
+      : app_(parent.add_subcommand(name, help)->footer("")) {
     add_data_option(*app_, options_->data);
     if (run != &IpfsRun::cat && run != &IpfsRun::export_car)
       app_->add_flag("--json", options_->json, "Print lines of JSON");
@@ -30,7 +30,7 @@ class IpfsCommand {
   /// `most`: -1 for any number.
   IpfsCommand& operands(const char* name, const char* help, int least = 1, int most = 1) {
     CLI::Option* option = app_->add_option(name, options_->operands, help)->required(least > 0)->expected(least, most);
-    option->allow_extra_args(most != 1);
+    option->allow_extra_args(least != 1 || most != 1);
     return *this;
   }
   /// An option that the node gets under its last name, or under `as`.
@@ -57,7 +57,6 @@ class IpfsCommand {
   }
   IpfsCommand& imports() {
     return uses_cluster_files()
-        .flag("-H,--hidden", &IpfsOptions::hidden, "Also take names that begin with a dot")
         .flag("-Q,--quieter", &IpfsOptions::quiet, "Print only the CID of the whole")
         .passed("--profile", "unixfs-v0-2015, which is Kubo's default, or unixfs-v1-2025")
         .passed("--cid-version", "0 or 1")
@@ -73,7 +72,7 @@ CLI::App& add_ipfs_group(CLI::App& ipfs, const char* name, const char* help) {
   return *ipfs.add_subcommand(name, help)->require_subcommand(1);
 }
 
-constexpr const char* ipfs_path_help = "A CID, CID/PATH or /ipns/NAME/PATH";
+constexpr const char* ipfs_path_help = "CID/PATH, /ipns/NAME/PATH, or a path in a version, such as /site~1/index.html";
 constexpr const char* ipfs_revision_help = "A committed path, or a version's CID; ~N behind it goes back N versions";
 
 void add_ipfs_transfers(CLI::App& ipfs, Chosen& chosen) {
@@ -81,6 +80,7 @@ void add_ipfs_transfers(CLI::App& ipfs, Chosen& chosen) {
       .operands("path", "Files of this machine; - is standard input", 1, -1)
       .flag("-r,--recursive", &IpfsOptions::recursive, "Take directories")
       .flag("--cluster", &IpfsOptions::from_cluster, "The paths are those of the cluster's files, which are not copied")
+      .flag("-H,--hidden", &IpfsOptions::hidden, "Also take names that begin with a dot")
       .passed("--pin-name", "The name of the pin")
       .passed_flag("-w,--wrap-with-directory", "Put the files into one directory", "wrap-with-directory")
       .passed_flag("-n,--only-hash", "Store nothing", "only-hash")
@@ -99,7 +99,8 @@ void add_ipfs_transfers(CLI::App& ipfs, Chosen& chosen) {
 
 void add_ipfs_versions(CLI::App& ipfs, Chosen& chosen) {
   IpfsCommand(ipfs, chosen, "commit", "Publish a directory of the cluster as its next version", &IpfsRun::commit)
-      .operands("path", "A directory of the cluster")
+      .operands("path", "A directory or a file of the cluster")
+      .passed_flag("--no-hidden", "Leave out names that begin with a dot", "hidden", "false")
       .passed("-m,--message", "What has changed")
       .passed("-k,--key", "The key whose name follows the versions (the path)")
       .imports();
@@ -110,7 +111,7 @@ void add_ipfs_versions(CLI::App& ipfs, Chosen& chosen) {
       .operands("revision", ipfs_revision_help, 1, 2);
   IpfsCommand(ipfs, chosen, "checkout", "Write a version, or any CID, into the cluster's files", &IpfsRun::checkout)
       .operands("revision-and-path", "A revision as for log, or /ipfs/CID; then a path of the cluster", 2, 2)
-      .passed_flag("-f,--force", "Replace what is at the path", "replace")
+      .passed_flag("-f,--force", "Remove all that is at the path", "replace")
       .uses_cluster_files();
 }
 
@@ -135,6 +136,7 @@ void add_ipfs_pins_and_names(CLI::App& ipfs, Chosen& chosen) {
   CLI::App& key = add_ipfs_group(ipfs, "key", "Keys, each of which signs one name");
   IpfsCommand(key, chosen, "gen", "Generate a key, and print its name", &IpfsRun::generate_key)
       .operands("key", "What you call it");
+  IpfsCommand(key, chosen, "ls", "The same as name ls", &IpfsRun::list_names);
   IpfsCommand(key, chosen, "rm", "Remove a key for good", &IpfsRun::remove_key).operands("key", "What you call it");
 }
 

@@ -19,6 +19,19 @@ std::unexpected<Error> ipfs_refusal(BytesView answer) {
   return fail(ErrorCode::invalid_argument, "{}", words.empty() ? without_line_end(answer) : words);
 }
 
+/// A node may also ask for a login, or limit requests.
+bool is_of_asterism(const HttpResponse& version) {
+  if (version.status == 200) return version.body.contains(R"("Commit":"asterism")");
+  return version.status == 401 || version.status == 429 || version.status == 503;
+}
+
+template <class T>
+Result<T> blame_ipfs_node(const std::string& node, Result<T> result) {
+  if (result) return result;
+  return fail(result.error().code, "node {} has stopped answering ({}): repeat the command", node,
+              result.error().message);
+}
+
 Task<Status> send_ipfs_upload(HttpClientExchange& exchange, const std::function<Result<Bytes>()>& upload) {
   while (true) {
     CO_TRY(Bytes piece, upload());
@@ -59,7 +72,13 @@ Task<Result<std::unique_ptr<HttpClientExchange>>> IpfsClient::begin(const IpfsCa
                      .headers = headers_for(node),
                      .limit = ipfs_probe_limit};
     // A frozen node accepts connections, and would keep the call.
-    if (!co_await http_call(network, request)) continue;
+    const Result<HttpResponse> version = co_await http_call(network, request);
+    if (!version) continue;
+    if (!is_of_asterism(*version))
+      co_return fail(ErrorCode::unavailable,
+                     "another program, such as Kubo, has {}, so the nodes serve no IPFS: restart them with "
+                     "--ipfs-api-port and --ipfs-port",
+                     request.to.to_string());
     request.target = target;
     request.limit = ipfs_silence_limit;
     if (call.upload) request.headers.emplace_back("Content-Type", "multipart/form-data; boundary=" + boundary_);
@@ -71,10 +90,11 @@ Task<Result<std::unique_ptr<HttpClientExchange>>> IpfsClient::begin(const IpfsCa
 
 Task<Status> IpfsClient::bytes(IpfsCall call, std::function<Status(BytesView)> take) {
   CO_TRY(const std::unique_ptr<HttpClientExchange> exchange, co_await begin(call));
+  const std::string& node = service_.nodes[current_].name;
   if (call.upload) CO_TRY_STATUS(co_await send_ipfs_upload(*exchange, call.upload));
-  CO_TRY(HttpResponse head, co_await exchange->finish());
+  CO_TRY(HttpResponse head, blame_ipfs_node(node, co_await exchange->finish()));
   while (true) {
-    CO_TRY(const Bytes piece, co_await exchange->read());
+    CO_TRY(const Bytes piece, blame_ipfs_node(node, co_await exchange->read()));
     if (piece.empty()) break;
     if (head.status == 200) CO_TRY_STATUS(take(piece));
     if (head.status != 200) head.body += piece;

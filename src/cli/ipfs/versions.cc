@@ -6,9 +6,7 @@
 namespace asterism {
 
 Task<Status> IpfsRun::commit() {
-  IpfsCall call = call_of("asterism/commit");
-  if (options_.hidden) call.query.emplace_back("hidden", "true");
-  return tell(std::move(call), [this](const boost::json::object& made) {
+  return tell(call_of("asterism/commit"), [this](const boost::json::object& made) {
     const std::string version = text_member(made, "Version"), gateway = client_.gateway();
     if (options_.quiet) return version;
     return fmt::format("{} {}\n  this version  {}/ipfs/{}/tree/\n  the latest    {}/ipns/{}/",

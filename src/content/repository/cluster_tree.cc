@@ -156,7 +156,7 @@ Task<Status> export_cluster_tree(RequestBlocks& blocks, Caller caller, Cid root,
   const std::string user = caller.file_user();
   const Result<FileAccess::Info> present = co_await files.find(user, path);
   if (!present && present.error().code != ErrorCode::not_found) co_return fail(present.error());
-  if (present && !replaces) co_return fail(ErrorCode::already_exists, "{} exists already", path);
+  if (present && !replaces) co_return fail(ErrorCode::already_exists, "{} exists already: --force replaces it", path);
   if (path == "/") co_return fail(ErrorCode::invalid_argument, "/ cannot be replaced");
   const std::string beside =
       fmt::format("{}/.checkout-{:016x}", path.substr(0, path.rfind('/')), blocks.repository().context.random.next());

@@ -53,6 +53,7 @@ Result<proto::Update> update_for(const Caller& caller, const proto::Key& key, co
     unpin.set_cid(version.parent->bytes());
     unpin.set_owner(caller.owner());
     unpin.set_may_be_absent(true);
+    unpin.set_name(pin_name);
   }
   const Publication publication{.value = fmt::format("{}{}{}", version_prefix, version.cid, version_suffix),
                                 .ttl = 1min};
@@ -102,6 +103,18 @@ Task<Result<Version>> find_version(RequestBlocks& blocks, std::string revision) 
     CO_TRY(version, co_await read_version(blocks, *version.parent));
   }
   co_return version;
+}
+
+Task<Result<CommittedPath>> find_committed_path(RequestBlocks& blocks, std::string path) {
+  constexpr size_t tries_max = 32;
+  size_t end = path.size();
+  for (size_t tries = 0; tries < tries_max && end > 0 && end != std::string::npos; ++tries) {
+    Result<Version> version = co_await find_version(blocks, path.substr(0, end));
+    if (version) co_return CommittedPath{.version = std::move(*version), .below = path.substr(end)};
+    if (version.error().code != ErrorCode::not_found) co_return fail(version.error());
+    end = path.rfind('/', end - 1);
+  }
+  co_return fail(ErrorCode::not_found, "{} lies in no version", to_utf8(path));
 }
 
 Task<Status> check_commit(Store& store, Caller caller, std::string key) {

@@ -29,6 +29,13 @@ std::optional<Cid> version_in(std::string_view path);
 /// Errors: also not_found, invalid_argument.
 Task<Result<Version>> find_version(RequestBlocks& blocks, std::string revision);
 
+struct CommittedPath {
+  Version version;
+  std::string below;  // empty, or it begins with a slash
+};
+/// Splits "/site~1/a/b" behind the longest revision. Errors: also not_found.
+Task<Result<CommittedPath>> find_committed_path(RequestBlocks& blocks, std::string path);
+
 struct Commit {
   std::string key;  // it is generated if there is none of this name
   Cid tree;

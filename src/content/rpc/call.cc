@@ -1,6 +1,7 @@
 #include "content/rpc/call.h"
 
 #include "content/repository/names.h"
+#include "content/repository/versions.h"
 #include "runtime/timeout.h"
 
 namespace asterism::content::rpc {
@@ -36,7 +37,17 @@ Result<IdStyle> IdStyle::of(std::string_view name) {
   return fail(ErrorCode::invalid_argument, "Unsupported multibase encoding: {}", name);
 }
 
+bool may_be_revision(std::string_view path) {
+  return path.starts_with('/') && !path.starts_with("/ipfs/") && !path.starts_with("/ipns/") &&
+         !path.starts_with("/ipld/");
+}
+
 Task<Result<ResolvedPath>> Call::resolve(std::string path) {
+  if (may_be_revision(path)) {
+    const Result<CommittedPath> found = co_await find_committed_path(blocks, path);
+    if (!found && found.error().code != ErrorCode::not_found) co_return fail(found.error());
+    if (found) path = fmt::format("/ipfs/{}{}", found->version.tree, found->below);
+  }
   CO_TRY(const ResolvedName named, co_await resolve_name(repository, std::move(path), reach));
   CO_TRY(ContentPath parsed, ContentPath::parse(named.path));
   co_return co_await resolve_path(blocks, std::move(parsed));

@@ -44,7 +44,8 @@ struct Call {
   Store& store = repository.store;
   RequestBlocks blocks{repository, reach};
 
-  /// Takes a CID or a path, also under /ipns/. Errors of both: those of resolve_name(), ContentPath and resolve_path().
+  /// Takes a CID or a path, also under /ipns/ or in a version. Errors of both: those of resolve_name(), ContentPath and
+  /// resolve_path().
   Task<Result<ResolvedPath>> resolve(std::string path);
   /// Of the path's last block.
   Task<Result<Cid>> resolve_cid(std::string path);
@@ -69,6 +70,8 @@ struct Command {
   Reach reach = Reach::peers;
 };
 
+/// Whether it has the form of a path of the cluster, such as "/site~1".
+bool may_be_revision(std::string_view path);
 /// {"/": CID}
 json::object link_json(const Cid& cid);
 /// Errors: too_large.

@@ -1,5 +1,6 @@
 // The commands pin/*.
 #include "content/repository/holdings.h"
+#include "content/repository/versions.h"
 #include "content/rpc/call.h"
 #include "content/rpc/pinned_walk.h"
 
@@ -47,12 +48,20 @@ Task<Status> pin_add(Call& call) {
   });
 }
 
+/// A committed path stands for the pin of its history.
+Task<Result<Cid>> resolve_pinned(Call& call, std::string path) {
+  if (may_be_revision(path)) {
+    if (const Result<Version> version = co_await find_version(call.blocks, path)) co_return version->cid;
+  }
+  co_return co_await call.resolve_cid(std::move(path));
+}
+
 Task<Status> pin_rm(Call& call) {
   if (!call.caller.check_pins(Permission::drop)) CO_TRY_STATUS(call.caller.check_pins(Permission::write));
   std::vector<Cid> cids;
   json::array texts;
   for (const std::string& path : call.arguments) {
-    CO_TRY(const Cid cid, co_await call.resolve_cid(path));
+    CO_TRY(const Cid cid, co_await resolve_pinned(call, path));
     if (!call.options.flag("recursive", true)) {
       CO_TRY(const std::optional<Pin> present, co_await find_pin(call.store, cid));
       if (present && !present->is_direct) co_return fail(ErrorCode::invalid_argument, "{} is pinned recursively", cid);

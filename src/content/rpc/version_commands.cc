@@ -41,15 +41,16 @@ Task<Status> with_tree_progress(Call& call) {
   co_return co_await call.with_progress(run(), [&] { return progress_line(progress); });
 }
 
-Task<Result<Imported>> import_argument(Call& call, TreeProgress& progress) {
-  TreeImport order{.path = without_last_slashes(call.arguments[0]), .with_hidden = call.options.flag("hidden")};
+Task<Result<Imported>> import_argument(Call& call, bool takes_hidden_usually, TreeProgress& progress) {
+  TreeImport order{.path = without_last_slashes(call.arguments[0]),
+                   .with_hidden = call.options.flag("hidden", takes_hidden_usually)};
   CO_TRY(order.options, import_options_of(call.options));
   co_return co_await import_cluster_tree(call.blocks, call.caller, std::move(order), progress);
 }
 
 Task<Result<json::object>> add_cluster_tree(Call& call, TreeProgress& progress) {
   CO_TRY_STATUS(check_pin_name(call.options.text("pin-name")));
-  CO_TRY(const Imported root, co_await import_argument(call, progress));
+  CO_TRY(const Imported root, co_await import_argument(call, false, progress));
   std::vector<NewPin> pins;
   if (call.options.flag("pin", true)) pins.push_back({.cid = root.cid, .name = call.options.text("pin-name")});
   CO_TRY_STATUS(co_await call.finish(std::move(pins)));
@@ -59,7 +60,8 @@ Task<Result<json::object>> add_cluster_tree(Call& call, TreeProgress& progress) 
 Task<Result<json::object>> commit_cluster_tree(Call& call, TreeProgress& progress) {
   const std::string key = call.options.text("key", without_last_slashes(call.arguments[0]));
   CO_TRY_STATUS(co_await check_commit(call.store, call.caller, key));
-  CO_TRY(const Imported tree, co_await import_argument(call, progress));
+  // A checkout over the directory would lose what its version lacks.
+  CO_TRY(const Imported tree, co_await import_argument(call, true, progress));
   const Commit order{.key = key, .tree = tree.cid, .message = call.options.text("message")};
   CO_TRY(const Committed done, co_await commit(call.blocks, call.caller, order));
   co_return json::object{{"Version", call.cids.text(done.version.cid)},
