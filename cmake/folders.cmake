@@ -42,15 +42,16 @@ function(link_optimised_first program)
   target_link_options(${program} PRIVATE -Wl,--whole-archive ${archives} -Wl,--no-whole-archive)
 endfunction()
 
-# asterism_folder(NAME [DEPENDS folder…] [LIBRARIES target…] [OPTIMISE_ONLY path…] [UNWINDS])
+# asterism_folder(NAME [DEPENDS folder…] [LIBRARIES target…] [OPTIMISE_ONLY path… [EXCEPT directory]] [UNWINDS])
 #
 # One static library per folder of src/, made of every .cc below it except tests and fuzzers.
 # x_test.cc joins the test binary NAME_test; x_fuzz.cc becomes the fuzzer NAME_x_fuzz.
 # .proto files are compiled; their headers are included as "NAME/x.pb.h".
 # With OPTIMISE_ONLY, the other sources are a second library, asterism_NAME_cold, which is not optimised.
+# EXCEPT adds a directory below one of these paths to that library.
 # Without UNWINDS, what the release build optimises has no code that catches exceptions or cleans up after them.
 function(asterism_folder name)
-  cmake_parse_arguments(arg "UNWINDS" "" "DEPENDS;LIBRARIES;OPTIMISE_ONLY" ${ARGN})
+  cmake_parse_arguments(arg "UNWINDS" "EXCEPT" "DEPENDS;LIBRARIES;OPTIMISE_ONLY" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
   file(GLOB_RECURSE tests CONFIGURE_DEPENDS *_test.cc)
   file(GLOB_RECURSE fuzzers CONFIGURE_DEPENDS *_fuzz.cc)
@@ -58,6 +59,12 @@ function(asterism_folder name)
   list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc ${tests} ${fuzzers})
   if(arg_OPTIMISE_ONLY)
     take_cold_sources(sources cold_sources ${arg_OPTIMISE_ONLY})
+  endif()
+  if(arg_EXCEPT)
+    set(excepted ${sources})
+    list(FILTER excepted INCLUDE REGEX "/${name}/${arg_EXCEPT}/")
+    list(REMOVE_ITEM sources ${excepted})
+    list(APPEND cold_sources ${excepted})
   endif()
 
   set(generated)

@@ -11,6 +11,7 @@
 #include "node/simulation/datacenters.h"
 #include "node/simulation/emergencies.h"
 #include "node/simulation/mining.h"
+#include "node/simulation/stories/story.h"
 #include "runtime/real/core.h"
 #include "runtime/real/process.h"
 
@@ -23,6 +24,7 @@ using simulation::RunResult;
 constexpr int max_jobs = 64;
 constexpr size_t story_lines_shown = 80;  // of a failed run, unless --story asks for all
 constexpr const char* all_events = "events";
+constexpr const char* list_of_stories = "list";
 constexpr const char* majority_attack = "majority-attack";
 
 struct SimOptions {
@@ -34,6 +36,7 @@ struct SimOptions {
   std::string service, story;
   bool miners = false, emergencies = false, datacenters = false;
   bool json = false, until_failure = false, worker = false;
+  bool recording = false;  // as `json`, but majority-attack too has the format of the other stories
 
   bool tells_all() const { return story == all_events; }
   Defects defects() const {
@@ -114,6 +117,38 @@ int tell_attacks(const SimOptions& options) {
     if (!story.failure.empty()) print_error(fmt::format("seed {}: {}", seed, story.failure));
   }
   return ok ? 0 : 1;
+}
+
+int list_stories(const SimOptions& options) {
+  if (options.json) {
+    print_line(simulation::stories_as_json());
+    return 0;
+  }
+  for (const simulation::StoryEntry& entry : simulation::all_stories())
+    print_line(fmt::format("{:<26}{}", entry.name, entry.idea));
+  return 0;
+}
+
+int tell_stories(const simulation::StoryEntry& entry, const SimOptions& options) {
+  bool ok = true;
+  for (uint64_t seed = options.seed; seed < options.seed + options.seeds; ++seed) {
+    const simulation::Story story = entry.run(seed, options.defects());
+    ok &= story.failure.empty();
+    if (options.json || options.recording) {
+      print_line(simulation::story_as_json(entry.name, seed, story));
+    } else {
+      print_line(fmt::format("Seed {}\n{}", seed, dim("seconds")));
+      for (const auto& [at, text] : story.lines) print_line(fmt::format("{:>7.3f}  {}", seconds(at), text));
+    }
+    if (!story.failure.empty()) print_error(fmt::format("seed {}: {}", seed, story.failure));
+  }
+  return ok ? 0 : 1;
+}
+
+std::vector<std::string> story_choices() {
+  std::vector<std::string> names{all_events, list_of_stories};
+  for (const simulation::StoryEntry& entry : simulation::all_stories()) names.emplace_back(entry.name);
+  return names;
 }
 
 /// Runs the seeds in processes of this program, so that one that ends by a broken assertion is a failed seed only.
@@ -342,17 +377,20 @@ void add_sim(CLI::App& app, Chosen& chosen) {
                 "Lose disks and machines for good, and have an operator do what status says");
   sim->add_flag("--datacenters", options->datacenters, "Run all services in three datacenters, and lose one");
   sim->add_option("--story", options->story,
-                  "Print all that happened, also in runs that pass; or tell the story of that name")
-      ->type_name("[" + std::string(majority_attack) + "]")
+                  "Print all that happened, also in runs that pass; or tell the story of that name; `list` names them")
+      ->type_name("[NAME]")
       ->expected(0, 1)
       ->default_str(all_events)
-      ->check(CLI::IsMember({all_events, majority_attack}));
+      ->check(CLI::IsMember(story_choices()));
   sim->add_flag("--json", options->json, "Print one line of JSON for each seed");
   sim->add_option("--step", options->step)->group("");
+  sim->add_flag("--recording", options->recording)->group("");
   sim->add_flag("--worker", options->worker)->group("");
   sim->callback([options, &chosen] {
     chosen = [options] {
-      if (options->story == majority_attack) return tell_attacks(*options);
+      if (options->story == list_of_stories) return list_stories(*options);
+      if (options->story == majority_attack && !options->recording) return tell_attacks(*options);
+      if (const auto* entry = simulation::find_story(options->story)) return tell_stories(*entry, *options);
       return options->worker ? work(*options) : SimRunner(*options).run();
     };
   });

@@ -3,7 +3,7 @@
 #include "gateway/http_client.h"
 #include "ledger/ethereum/development_accounts.h"
 #include "ledger/evm/keccak.h"
-#include "ledger/evm/transaction.h"
+#include "ledger/simulated_payment.h"
 
 namespace asterism::simulation {
 
@@ -12,30 +12,11 @@ namespace json = ledger::json;
 namespace {
 
 constexpr Duration payments_check_limit = 60s, payment_pause_most = 200ms;
-constexpr uint64_t chain_id = 31337, gas_of_payment = 21'000, gas_price = 10'000'000'000;
 constexpr size_t receivers = 3;
 /// That nodes sign for; payers have those before it.
 constexpr size_t shared_account = 9;
 
 ledger::Address address_of(size_t receiver) { return ledger::to_address(0xabc000 + receiver); }
-
-Bytes sign_payment(const ledger::DevelopmentAccount& payer, uint64_t nonce, size_t receiver, uint64_t wei) {
-  ledger::Transaction transaction{.type = ledger::TransactionType::dynamic_fee,
-                                  .chain_id = chain_id,
-                                  .nonce = nonce,
-                                  .gas_limit = gas_of_payment,
-                                  .max_fee_per_gas = gas_price,
-                                  .max_priority_fee_per_gas = 1,
-                                  .to = address_of(receiver),
-                                  .value = wei};
-  transaction.signature = ledger::sign(ledger::signing_hash(transaction), payer.key).value_or(ledger::Signature{});
-  return ledger::encode_transaction(transaction);
-}
-
-uint64_t number_of(const json::value& quantity) {
-  const auto* text = quantity.if_string();
-  return text == nullptr ? 0 : ledger::parse_uint256(std::string_view(*text)).value_or(0).saturated();
-}
 
 }  // namespace
 
@@ -140,7 +121,7 @@ Task<void> PaymentLoad::pay(uint32_t payer) {
 Task<void> PaymentLoad::send_signed(Session& session, uint32_t payer, uint64_t nonce) {
   const uint64_t wei = begin_payment(session.random);
   const Bytes transaction =
-      sign_payment(ledger::development_accounts()[payer], nonce, payments_[wei - 1].receiver, wei);
+      sign_payment(ledger::development_accounts()[payer], nonce, address_of(payments_[wei - 1].receiver), wei);
   while (!verdict_.failed()) {
     const auto answer = co_await session.ask("eth_sendRawTransaction", {ledger::hex(transaction)});
     if (answer.result || answer.refusal == "already known") break;

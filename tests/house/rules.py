@@ -365,6 +365,8 @@ def count_service_names(tree):
     found = {}
     for name in tree.sources() + [name for name in tree.files if name.endswith(".ts")]:
         exempt = is_equipment(name) or name == "src/gateway/neighbours.h"  # what services offer one another
+        # A story shows an idea by one service's own protocol, so no descriptor could stand in for that service.
+        exempt = exempt or name.startswith("src/node/simulation/stories/")
         code = [] if exempt else [line.split("// ")[0] for line in tree.text(name).splitlines()]
         for service, (own, words) in SERVICE_NAMES.items():
             # Ethereum's events, ZMQ and AMQP have topics of their own.

@@ -2,87 +2,24 @@
 
 #include <set>
 
-#include "gateway/client_input.h"
 #include "gateway/workload.h"
+#include "keys/redis/simulated_client.h"
 #include "keys/resp/number.h"
-#include "keys/resp/request.h"
-#include "keys/resp/value.h"
 #include "runtime/sim/growing_history.h"
 #include "runtime/sim/linearizability.h"
-#include "runtime/timeout.h"
 
 namespace asterism::keys::simulated {
 
 namespace {
 
-using Words = std::vector<Bytes>;
 using Type = resp::Value::Type;
 
-constexpr Duration patience = 4s;
 constexpr size_t fruitless_attempts_max = 20, operations_per_register = 12, accounts = 4;
 constexpr BytesView swap_script =
     "local seen = redis.call('get', KEYS[1]) or '' if seen == ARGV[1] then redis.call('set', KEYS[1], ARGV[2]) end "
     "return seen";
 constexpr BytesView transfer_script =
     "redis.call('decrby', KEYS[1], ARGV[1]) return redis.call('incrby', KEYS[2], ARGV[1])";
-
-/// Connects when it needs to, and follows MOVED.
-class Session {
- public:
-  Session(Network& network, std::function<Address()> some_node) : network_(network), some_node_(std::move(some_node)) {}
-
-  /// Sends them at once, and returns the last reply. An error reply is an error. The connection ends with any error,
-  /// after which the commands may or may not have taken effect.
-  Task<Result<resp::Value>> pipeline(std::vector<Words> commands) {
-    Result<resp::Value> reply = co_await with_timeout(patience, exchange(commands));
-    if (reply && reply->type != Type::error) co_return reply;
-    input_.reset();
-    stream_.reset();
-    if (!reply) co_return reply;
-    if (reply->text.starts_with("MOVED")) {
-      const size_t host = reply->text.rfind(' ') + 1, colon = reply->text.rfind(':');
-      moved_to_ = Address{reply->text.substr(host, colon - host),
-                          static_cast<uint16_t>(std::stoi(reply->text.substr(colon + 1)))};
-    }
-    co_return fail(reply->text.starts_with("MOVED") ? ErrorCode::not_leader : ErrorCode::timeout, "{}", reply->text);
-  }
-  /// not_leader: it was not run.
-  Task<Result<resp::Value>> call(Words command) {
-    const std::vector<Words> one{std::move(command)};
-    const Result<resp::Value> reply = co_await pipeline(one);
-    co_return !reply && reply.error().code == ErrorCode::not_leader ? co_await pipeline(one) : reply;
-  }
-  /// How many it has made.
-  size_t connections() const { return connections_; }
-
- private:
-  Task<Result<resp::Value>> exchange(const std::vector<Words>& commands) {
-    if (!stream_) {
-      CO_TRY(stream_, co_await connect(network_, moved_to_ ? *std::exchange(moved_to_, {}) : some_node_()));
-      input_.emplace(*stream_);
-      ++connections_;
-    }
-    Bytes bytes;
-    for (const Words& command : commands)
-      resp::write_request(std::vector<BytesView>(command.begin(), command.end()), bytes);
-    CO_TRY_STATUS(co_await write_all(*stream_, Buffer(std::move(bytes))));
-    std::optional<resp::Value> reply;
-    for (size_t replies = 0; replies < commands.size(); replies += reply.has_value()) {
-      BytesView rest = input_->rest();
-      CO_TRY(reply, resp::take_value(rest));
-      input_->take(input_->rest().size() - rest.size());
-      if (!reply) CO_TRY_STATUS(co_await input_->receive());
-    }
-    co_return std::move(*reply);
-  }
-
-  Network& network_;
-  const std::function<Address()> some_node_;
-  std::optional<Address> moved_to_;
-  std::unique_ptr<Stream> stream_;
-  std::optional<ClientInput> input_;
-  size_t connections_ = 0;
-};
 
 int64_t number_in(const resp::Value& value) { return resp::parse_integer(value.text).value_or(0); }
 

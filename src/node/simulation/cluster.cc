@@ -50,7 +50,8 @@ void SimulatedCluster::install_node(size_t node) {
   node_machine(node).set_process([this, node](sim::Machine& on) -> std::unique_ptr<sim::Process> {
     NodeTuning tuning = shape_.tuning;
     tuning.feature_level = levels_[node];
-    return std::make_unique<NodeProcess>(on, configs_[node], std::move(tuning), shape_.register_groups, checker_);
+    return std::make_unique<NodeProcess>(on, shape_.network_of(on), configs_[node], std::move(tuning),
+                                         shape_.register_groups, checker_);
   });
 }
 

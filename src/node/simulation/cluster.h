@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "node/simulation/network_of.h"
 #include "node/simulation/node_process.h"
 #include "runtime/sim/sim_network.h"
 #include "runtime/sim/simulation.h"
@@ -28,6 +29,7 @@ struct ClusterShape {
   Duration between_datacenters{0};  // one way
   NodeTuning tuning;
   sim::DiskOptions disk;
+  NetworkOf network_of = &sim::Machine::network;
   FeatureLevel founders_level = newest_feature_level;  // that their version supports
   bool skip_sync = false;                              // the planted defect of that name
 };

@@ -19,12 +19,12 @@ std::string name_of(size_t miner) { return fmt::format("miner {}", miner + 1); }
 }  // namespace
 
 struct Miners::Process final : sim::Process {
-  Process(sim::Machine& machine, std::vector<Address> others, Defects defects)
+  Process(sim::Machine& machine, Network& network, std::vector<Address> others, Defects defects)
       : node({.executor = machine.executor(),
               .clock = machine.clock(),
               .random = machine.random(),
               .disk = machine.disk(),
-              .network = machine.network(),
+              .network = network,
               .log = machine.log("bitcoin"),
               .neighbours = [others = std::move(others)] { return others; },
               .defects = defects,
@@ -46,15 +46,17 @@ struct Miners::Process final : sim::Process {
   TaskGroup tasks;
 };
 
-Miners::Miners(sim::Simulation& simulation, Verdict& verdict, size_t count, size_t rewards, Defects defects)
+Miners::Miners(sim::Simulation& simulation, Verdict& verdict, size_t count, size_t rewards, Defects defects,
+               NetworkOf network_of)
     : simulation_(simulation), verdict_(verdict), count_(count) {
   std::vector<Address> addresses;
   for (size_t i = 0; i < count; ++i) addresses.push_back(simulation_.add_machine({}).address(port));
   for (size_t i = 0; i < count; ++i) {
     std::vector<Address> others = addresses;
     others.erase(others.begin() + static_cast<ptrdiff_t>(i));
-    simulation_.machine(i).set_process(
-        [others, defects](sim::Machine& machine) { return std::make_unique<Process>(machine, others, defects); });
+    simulation_.machine(i).set_process([others, defects, network_of](sim::Machine& machine) {
+      return std::make_unique<Process>(machine, network_of(machine), others, defects);
+    });
     simulation_.machine(i).start();
   }
   const auto serve = [&] { return std::ranges::all_of(all(), [&](size_t i) { return !process(i).script.empty(); }); };

@@ -5,6 +5,7 @@
 #include "ledger/bitcoin/node.h"
 #include "ledger/bitcoin/wallet.h"
 #include "node/simulation/journal.h"
+#include "node/simulation/network_of.h"
 #include "runtime/sim/machine.h"
 #include "runtime/sim/sim_network.h"
 
@@ -14,7 +15,8 @@ namespace asterism::simulation {
 class Miners {
  public:
   /// Starts the nodes, and mines until each wallet has `rewards` blocks' coins that may be spent.
-  Miners(sim::Simulation& simulation, Verdict& verdict, size_t count, size_t rewards, Defects defects);
+  Miners(sim::Simulation& simulation, Verdict& verdict, size_t count, size_t rewards, Defects defects,
+         NetworkOf network_of = &sim::Machine::network);
 
   size_t count() const { return count_; }
   bitcoin::BitcoinNode& node(size_t miner);

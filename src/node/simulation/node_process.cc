@@ -22,9 +22,10 @@ uint64_t hash_of_facts(ClusterState& cluster, const datastore::Schema& schema) {
   return xxh3(facts);
 }
 
-NodeProcess::NodeProcess(sim::Machine& machine, NodeConfig config, NodeTuning tuning, uint32_t register_groups,
-                         JournalChecker& checker)
+NodeProcess::NodeProcess(sim::Machine& machine, Network& network, NodeConfig config, NodeTuning tuning,
+                         uint32_t register_groups, JournalChecker& checker)
     : machine_(machine),
+      network_(network),
       config_(std::move(config)),
       tuning_(std::move(tuning)),
       register_groups_(register_groups),
@@ -53,7 +54,7 @@ Task<void> NodeProcess::run() {
       const ShardId group{first_register_group + i};
       tuning.groups[group] = &registers_[group];
     }
-    const NodePorts ports{machine_.executor(), machine_.clock(),     machine_.random(), machine_.network(),
+    const NodePorts ports{machine_.executor(), machine_.clock(),     machine_.random(), network_,
                           machine_.disk(),     machine_.datagrams(), machine_.compute()};
     node_ = std::make_unique<Node>(config_, ports, std::move(tuning), log_);
     Status started = co_await node_->start();

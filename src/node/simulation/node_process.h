@@ -12,7 +12,8 @@ namespace asterism::simulation {
 
 class NodeProcess final : public sim::Process {
  public:
-  NodeProcess(sim::Machine& machine, NodeConfig config, NodeTuning tuning, uint32_t register_groups,
+  /// `network` is the machine's, or wraps it.
+  NodeProcess(sim::Machine& machine, Network& network, NodeConfig config, NodeTuning tuning, uint32_t register_groups,
               JournalChecker& checker);
   ~NodeProcess() override;
   Task<void> stop() override;
@@ -29,6 +30,7 @@ class NodeProcess final : public sim::Process {
   Task<void> run();
 
   sim::Machine& machine_;
+  Network& network_;
   NodeConfig config_;
   NodeTuning tuning_;
   uint32_t register_groups_;

@@ -3,6 +3,8 @@
 #include "ledger/bitcoin/signer.h"
 #include "node/simulation/miners.h"
 #include "node/simulation/mining.h"
+#include "node/simulation/stories/plays.h"
+#include "node/simulation/stories/recorder.h"
 
 namespace asterism::simulation {
 namespace {
@@ -35,7 +37,7 @@ class MajorityAttack {
         percent_(static_cast<uint32_t>(random_.between(percent_least, percent_most))),
         confirmations_(static_cast<uint32_t>(random_.between(1, confirmations_most))),
         price_(random_.between(price_least, price_most) * bitcoin::coin),
-        miners_(simulation_, verdict_, participants, 1, defects) {}
+        miners_(simulation_, verdict_, participants, 1, defects, recorder_.network_of()) {}
 
   MiningStory go() {
     if (!verdict_.failed()) begin();
@@ -44,6 +46,8 @@ class MajorityAttack {
     if (!verdict_.failed()) advise();
     return {std::move(events_), verdict_.what()};
   }
+  /// After go().
+  Story recording() { return recorder_.finish(verdict_.what()); }
 
  private:
   void begin();
@@ -59,8 +63,12 @@ class MajorityAttack {
     return miners_.chain(miner).store().block_of(payment).has_value();
   }
   std::vector<size_t> others() const { return {0, 1, 2, 3, merchant}; }
-  void tell(std::string text) { events_.push_back({simulation_.now() - begun_, height(0), std::move(text)}); }
+  void tell(std::string text) {
+    recorder_.tell(text);
+    events_.push_back({simulation_.now() - begun_, height(0), std::move(text)});
+  }
 
+  Recorder recorder_;
   sim::Simulation simulation_;
   sim::SeededRandom random_;
   const uint32_t percent_, confirmations_;
@@ -85,6 +93,12 @@ int64_t MajorityAttack::balance(size_t miner) {
 
 void MajorityAttack::begin() {
   begun_ = simulation_.now();
+  std::vector<Story::Machine> machines;
+  for (size_t miner = 0; miner < honest_miners; ++miner)
+    machines.push_back({.name = fmt::format("miner{}", miner + 1)});
+  machines.push_back({.name = "attacker"});
+  machines.push_back({.name = "merchant"});
+  recorder_.begin(simulation_, std::move(machines));
   fork_ = height(0);
   merchant_before_ = balance(merchant);
   tell(fmt::format("Four honest miners share {} % of the work; the attacker has {} %. A block takes ten minutes.",
@@ -98,6 +112,7 @@ void MajorityAttack::begin() {
   tell(fmt::format("The attacker pays the merchant {}. The merchant will deliver after {} confirmation{}.", btc(price_),
                    confirmations_, confirmations_ == 1 ? "" : "s"));
   miners_.node(attacker).connections().cut_off(true);
+  for (const size_t other : others()) recorder_.note(Story::Fault::Kind::cut, {attacker, other});
   tell(fmt::format("The attacker leaves the network and mines in secret, from block {} on.", fork_));
   const int64_t amount = 2 * bitcoin::coin;
   if (const auto other = miners_.pay(0, 1, amount)) bystander_ = *other;
@@ -159,6 +174,7 @@ void MajorityAttack::publish() {
   tell(fmt::format("The attacker's branch has {} since block {}, the honest one {}. The attacker reconnects.",
                    blocks(height(attacker) - fork_), fork_, undone));
   miners_.node(attacker).connections().cut_off(false);
+  recorder_.note(Story::Fault::Kind::heal, {});
   if (!miners_.wait("all following the longest branch", [&] { return miners_.agree(miners_.all()); })) return;
   miners_.check_coins();
   tell(fmt::format("All follow the longer branch, as Bitcoin's rules say. {} of the honest miners {} undone.",
@@ -212,5 +228,11 @@ double overtaking_chance(double share, uint32_t blocks) {
 }
 
 MiningStory tell_majority_attack(uint64_t seed, Defects defects) { return MajorityAttack(seed, defects).go(); }
+
+Story record_majority_attack(uint64_t seed, Defects defects) {
+  MajorityAttack attack(seed, defects);
+  attack.go();
+  return attack.recording();
+}
 
 }  // namespace asterism::simulation
