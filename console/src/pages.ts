@@ -1,4 +1,4 @@
-// The pages of the services, in the order of their tabs.
+// The pages of the services and of the stories, in the order of their tabs.
 import {ApplicationsPage} from "./applications";
 import {ChainsPage} from "./chains";
 import {ContentPage} from "./content";
@@ -8,6 +8,7 @@ import {KeysPage} from "./keys";
 import {LogPage} from "./log";
 import type {Keyspace} from "./model";
 import {QueuesPage} from "./queues";
+import {StoriesPage} from "./stories";
 import {StreamsPage} from "./streams";
 import {SwarmsPage} from "./swarms";
 import {Tables} from "./tables";
@@ -43,5 +44,6 @@ export function makePages(complain: (text: string | undefined) => void): PageEnt
     {name: "applications", label: "Applications", page: new ApplicationsPage(complain)},
     {name: "swarms", label: "Swarms", page: new SwarmsPage(complain)},
     {name: "content", label: "Content", page: new ContentPage(complain)},
+    {name: "stories", label: "Stories", page: new StoriesPage()},
   ];
 }

@@ -36,7 +36,7 @@ struct SimOptions {
   std::string service, story;
   bool miners = false, emergencies = false, datacenters = false;
   bool json = false, until_failure = false, worker = false;
-  bool recording = false;  // as `json`, but majority-attack too has the format of the other stories
+  bool recording = false;
 
   bool tells_all() const { return story == all_events; }
   Defects defects() const {
@@ -384,7 +384,7 @@ void add_sim(CLI::App& app, Chosen& chosen) {
       ->check(CLI::IsMember(story_choices()));
   sim->add_flag("--json", options->json, "Print one line of JSON for each seed");
   sim->add_option("--step", options->step)->group("");
-  sim->add_flag("--recording", options->recording)->group("");
+  sim->add_flag("--recording", options->recording, "Print a story as JSON with its messages, also majority-attack");
   sim->add_flag("--worker", options->worker)->group("");
   sim->callback([options, &chosen] {
     chosen = [options] {

@@ -147,6 +147,9 @@ void ClientFaces::add_overview_routes(HttpRouter& router) {
   router.add(HttpMethod::get, "/load", guarded(load, false));
   router.add(HttpMethod::get, "/history", guarded(history, false));
   router.add(HttpMethod::get, "/holdings", guarded(holdings, false));
+  const auto stories = [](HttpRequest) -> Task<HttpResponse> { co_return StoryRequests::list(); };
+  router.add(HttpMethod::get, "/stories", guarded(stories, false));
+  router.add(HttpMethod::post, "/stories/", guarded(std::bind_front(&StoryRequests::run, &stories_), false));
 }
 
 HttpRouter ClientFaces::routes(bool outside) {

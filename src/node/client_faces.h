@@ -9,6 +9,7 @@
 #include "node/console_face.h"
 #include "node/join_requests.h"
 #include "node/node.h"
+#include "node/story_requests.h"
 
 namespace asterism {
 
@@ -57,6 +58,7 @@ class ClientFaces {
   cql::CqlServer cql_;
   HttpGuard& guard_;
   ConsoleFace console_;
+  StoryRequests stories_{ports_.programs};
   std::unique_ptr<JoinRequests> joins_;      // where there is a process around the node
   std::unique_ptr<BackupRequests> backups_;  // where there is a process around the node
   std::unique_ptr<HttpServer> http_;

@@ -1,0 +1,106 @@
+// The page of stories: their list, and the player of one with its lines.
+import {decoded, h, put, say} from "./dom";
+import {get, post} from "./live";
+import {Film, type Story} from "./stories_film";
+
+const sliderStep = 0.1;
+const busyRetryMs = 1000;
+
+export class StoriesPage {
+  private readonly list = h("ul", {class: "story-list"});
+  private readonly title = h("h2", {}, "Story");
+  private readonly note = h("p", {class: "hint", role: "status"});
+  private readonly picture = h("div", {class: "story-picture"});
+  private readonly lines = h("ol", {class: "story-lines", "aria-live": "polite", "aria-label": "What has happened"});
+  private readonly button = h("button", {type: "button", class: "primary", onclick: () => this.play(!this.playing)}, "Play");
+  private readonly slider: HTMLInputElement = h("input", {type: "range", min: 0, step: sliderStep, "aria-label": "Position in the story",
+    oninput: () => this.seek(Number(this.slider.value))});
+  private readonly again = h("a", {}, "Another seed");
+  private readonly player = h("div", {class: "story-player", hidden: true},
+    h("div", {}, this.picture, h("div", {class: "story-controls"}, this.button, this.slider, this.again)), this.lines);
+  readonly element = h("div", {class: "stories"},
+    h("section", {class: "panel"}, this.title, this.note, this.player),
+    h("section", {class: "panel"}, h("h2", {}, "Stories"), this.list));
+
+  private readonly calm = matchMedia("(prefers-reduced-motion: reduce)");
+  private place: string | undefined;
+  private film: Film | undefined;
+  private position = 0;
+  private playing = false;
+  private frame = 0;
+
+  /** `place` is a story's name, and perhaps `/` and a seed. */
+  show(shown: boolean, place: string): void {
+    if (!shown) return this.play(false);
+    if (this.list.childElementCount === 0) void this.loadList();
+    if (place === this.place) return;
+    this.place = place;
+    void this.load(place);
+  }
+
+  private async loadList(): Promise<void> {
+    const stories = (await get("/stories") ?? []) as {name: string; idea: string}[];
+    this.list.replaceChildren(...stories.map(({name, idea}) =>
+      h("li", {}, h("a", {href: `#stories/${name}`}, name), h("span", {}, idea))));
+  }
+
+  private async load(place: string): Promise<void> {
+    const [name, seed = "1"] = place.split("/").map(decoded);
+    this.play(false);
+    this.player.hidden = true;
+    say(this.title, name ? `${name}, seed ${seed}` : "Story");
+    say(this.note, name ? "Simulating…" : "Choose a story. Each runs real nodes in the simulator, apart from this cluster.");
+    if (!name) return;
+    const story: Story & {error?: string} = await post(`/stories/${encodeURIComponent(name)}?seed=${encodeURIComponent(seed)}`, {})
+      .catch(() => ({error: "The node does not answer."}));
+    if (place !== this.place) return;
+    if (story.error?.startsWith("another story")) {
+      window.setTimeout(() => place === this.place && void this.load(place), busyRetryMs);
+      return;
+    }
+    say(this.note, story.error ?? (story.failure ? `The story has not come about: ${story.failure}` : ""));
+    if (story.error) return;
+    this.film = new Film(story);
+    this.picture.replaceChildren(this.film.element);
+    this.lines.replaceChildren();
+    this.slider.max = String(Math.ceil(this.film.length));
+    this.again.href = `#stories/${name}/${Number(seed) + 1}`;
+    this.player.hidden = false;
+    this.seek(0);
+    this.button.focus();
+  }
+
+  private seek(position: number): void {
+    this.play(false);
+    this.draw(position);
+  }
+
+  private play(playing: boolean): void {
+    cancelAnimationFrame(this.frame);
+    this.playing = playing;
+    say(this.button, playing ? "Pause" : "Play");
+    if (!playing) return;
+    const end = Number(this.slider.max);
+    const from = this.position >= end ? 0 : this.position;
+    const began = performance.now();
+    const advance = () => {
+      this.draw(Math.min(end, from + (performance.now() - began) / 1000));
+      if (this.position >= end) this.play(false);
+      else this.frame = requestAnimationFrame(advance);
+    };
+    advance();
+  }
+
+  private draw(position: number): void {
+    const film = this.film!;
+    this.position = position;
+    this.slider.value = String(position);
+    film.draw(position, this.calm.matches);
+    const told = film.linesAt(position);
+    // Lines that stay are not touched, so that a screen reader says each once.
+    while (this.lines.childElementCount > told.length) this.lines.lastElementChild!.remove();
+    for (const line of told.slice(this.lines.childElementCount))
+      this.lines.append(h("li", {}, h("span", {class: "hint"}, `${(line.time_us / 1e6).toFixed(3)} s`), h("span", {}, line.text)));
+    put(this.slider, "aria-valuetext", `line ${told.length} of ${film.lineCount}`);
+  }
+}

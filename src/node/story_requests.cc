@@ -1,0 +1,65 @@
+#include "node/story_requests.h"
+
+#include <charconv>
+
+#include "gateway/json_router.h"
+#include "node/simulation/stories/story.h"
+#include "runtime/programs.h"
+
+namespace asterism {
+namespace {
+
+constexpr ProgramLimits story_limits{.run_time = 45s, .output_bytes = 1 << 20};
+
+/// 1 where none is given.
+std::optional<uint32_t> story_seed(const HttpRequest& request) {
+  const std::string* given = request.parameter("seed");
+  if (given == nullptr) return 1;
+  uint32_t seed = 0;
+  const auto [end, error] = std::from_chars(given->data(), given->data() + given->size(), seed);
+  if (error != std::errc() || end != given->data() + given->size()) return std::nullopt;
+  return seed;
+}
+
+/// A story that fails is a story too. Its one line on standard error fits into the pipe, so nothing reads that.
+Task<Result<Bytes>> read_story(Program& program) {
+  Bytes story;
+  while (true) {
+    CO_TRY(const Bytes more, co_await read(program, ProgramOutput::standard));
+    if (more.empty()) break;
+    story += more;
+  }
+  CO_TRY(const ProgramEnd end, co_await wait(program));
+  if (end.exceeded != ProgramLimit::none)
+    co_return fail(ErrorCode::timeout, "it has passed its limit of time or output");
+  if (!end.code || story.empty()) co_return fail(ErrorCode::internal, "its process has ended without a story");
+  co_return story;
+}
+
+}  // namespace
+
+HttpResponse StoryRequests::list() { return HttpResponse::json(200, simulation::stories_as_json()); }
+
+Task<HttpResponse> StoryRequests::run(HttpRequest request) {
+  if (!is_same_origin(request)) co_return json_error(403, "only pages of this node may do this");
+  const simulation::StoryEntry* entry =
+      simulation::find_story(std::string_view(request.path).substr(sizeof "/stories"));
+  if (entry == nullptr) co_return json_error(404, "there is no such story");
+  const std::optional<uint32_t> seed = story_seed(request);
+  if (!seed) co_return json_error(400, fmt::format("the seed must be a number from 0 to {}", UINT32_MAX));
+  if (programs_ == nullptr) co_return json_error(503, "this node starts no processes");
+  if (!running_.expired()) co_return json_error(429, "another story is being simulated: try again in a moment");
+
+  auto started = programs_->start({.arguments = {"/proc/self/exe", "sim", "--story", std::string(entry->name), "--seed",
+                                                 std::to_string(*seed), "--recording"},
+                                   .limits = story_limits});
+  if (!started) co_return json_error(503, "the simulation cannot start: " + started.error().message);
+  // The child is killed if this request is destroyed.
+  const std::shared_ptr<Program> program = std::move(*started);
+  running_ = program;
+  Result<Bytes> story = co_await read_story(*program);
+  if (!story) co_return json_error(503, "the simulation has failed: " + story.error().message);
+  co_return HttpResponse::json(200, std::move(*story));
+}
+
+}  // namespace asterism
