@@ -45,7 +45,8 @@ def test_the_examples_of_the_docs(cluster, tmp_path):
     assert re.search(r"Greet again\n.*First version\nchanged +index.html\nwrote /site-before: 1 file", told), told
     assert must(cluster, "fs", "cat", "/site-before/index.html") == "<h1>Hello</h1>"
     first, latest, second, _ = re.findall(r"http://[\d.:]+(\S+)", told)
-    assert [served(cluster, path, 1) for path in (first, second, latest)] == [b"<h1>Hello</h1>\n", *[b"<h1>Hello again</h1>\n"] * 2]
+    assert served(cluster, first, 1) == b"<h1>Hello</h1>\n"
+    assert served(cluster, second, 1) == served(cluster, latest, 2) == b"<h1>Hello again</h1>\n"
     assert must(cluster, "ipfs", "commit", "/site/").startswith("nothing has changed")
 
 
@@ -156,4 +157,5 @@ def test_versions_take_no_copy_and_outlive_their_files_their_nodes_and_their_clu
         assert served(second, f"/ipns/{versions[0]['Name']}/film") == contents[1]
         must(second, "ipfs", "checkout", "/films~1", "/films")
         third = json.loads(must(second, "ipfs", "commit", "--json", "/films").splitlines()[-1])
-        assert (third["Name"], third["Parent"], third["Tree"]) == (versions[0]["Name"], versions[1]["Version"], versions[0]["Tree"])
+        assert third["Parent"] == versions[1]["Version"]
+        assert (third["Name"], third["Tree"]) == (versions[0]["Name"], versions[0]["Tree"])

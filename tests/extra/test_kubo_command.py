@@ -1,4 +1,5 @@
-"""Kubo's command `ipfs --api` against a cluster and against Kubo itself: both must print the same. ASTERISM_KUBO names Kubo's program."""
+"""Kubo's command `ipfs --api` against a cluster and against Kubo itself: both must print the same. ASTERISM_KUBO names
+Kubo's program."""
 
 import contextlib
 import os
