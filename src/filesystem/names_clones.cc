@@ -40,7 +40,7 @@ Result<bool> Names::is_shared(uint64_t piece) const {
 Result<Names::Entry> Names::clone(const Caller& caller, BytesView from, BytesView to) {
   if (caller.format < clones_format || !to.starts_with(std::string(services_path) + '/'))
     return fail(ErrorCode::invalid_argument, "{}: a clone lies below {}", shown(to), services_path);
-  TRY(const Entry source, find(caller, from));
+  TRY(Entry source, find(caller, from));
   if (source.kind != Kind::file) return fail(ErrorCode::invalid_argument, "{} is no regular file", from);
   TRY(const Content content, read(caller, from));
   Changes changes;

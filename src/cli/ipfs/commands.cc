@@ -68,6 +68,11 @@ class IpfsCommand {
   std::shared_ptr<IpfsOptions> options_ = std::make_shared<IpfsOptions>();
 };
 
+IpfsCommand add_ipfs_command(CLI::App& parent, Chosen& chosen, const char* name, const char* help,
+                             Task<Status> (IpfsRun::*run)()) {
+  return {parent, chosen, name, help, run};
+}
+
 CLI::App& add_ipfs_group(CLI::App& ipfs, const char* name, const char* help) {
   return *ipfs.add_subcommand(name, help)->require_subcommand(1);
 }
@@ -76,7 +81,7 @@ constexpr const char* ipfs_path_help = "CID/PATH, /ipns/NAME/PATH, or a path in 
 constexpr const char* ipfs_revision_help = "A committed path, or a version's CID; ~N behind it goes back N versions";
 
 void add_ipfs_transfers(CLI::App& ipfs, Chosen& chosen) {
-  IpfsCommand(ipfs, chosen, "add", "Publish files, pin them, and print their CIDs", &IpfsRun::add)
+  add_ipfs_command(ipfs, chosen, "add", "Publish files, pin them, and print their CIDs", &IpfsRun::add)
       .operands("path", "Files of this machine; - is standard input", 1, -1)
       .flag("-r,--recursive", &IpfsOptions::recursive, "Take directories")
       .flag("--cluster", &IpfsOptions::from_cluster, "The paths are those of the cluster's files, which are not copied")
@@ -85,31 +90,32 @@ void add_ipfs_transfers(CLI::App& ipfs, Chosen& chosen) {
       .passed_flag("-w,--wrap-with-directory", "Put the files into one directory", "wrap-with-directory")
       .passed_flag("-n,--only-hash", "Store nothing", "only-hash")
       .imports();
-  IpfsCommand(ipfs, chosen, "cat", "Print a file", &IpfsRun::cat).operands("path", ipfs_path_help, 1, -1);
-  IpfsCommand(ipfs, chosen, "get", "Save a file or a directory on this machine", &IpfsRun::get)
+  add_ipfs_command(ipfs, chosen, "cat", "Print a file", &IpfsRun::cat).operands("path", ipfs_path_help, 1, -1);
+  add_ipfs_command(ipfs, chosen, "get", "Save a file or a directory on this machine", &IpfsRun::get)
       .operands("path", ipfs_path_help)
       .output("Where; it must not exist (the path's last name)");
-  IpfsCommand(ipfs, chosen, "ls", "List a directory", &IpfsRun::list).operands("path", ipfs_path_help);
+  add_ipfs_command(ipfs, chosen, "ls", "List a directory", &IpfsRun::list).operands("path", ipfs_path_help);
   CLI::App& dag = add_ipfs_group(ipfs, "dag", "Move blocks as CAR files");
-  IpfsCommand(dag, chosen, "import", "Store the blocks of CAR files, and pin their roots", &IpfsRun::import_car)
+  add_ipfs_command(dag, chosen, "import", "Store the blocks of CAR files, and pin their roots", &IpfsRun::import_car)
       .operands("file", "CAR files; - is standard input", 1, -1);
-  IpfsCommand(dag, chosen, "export", "Print all blocks of a DAG as a CAR file", &IpfsRun::export_car)
+  add_ipfs_command(dag, chosen, "export", "Print all blocks of a DAG as a CAR file", &IpfsRun::export_car)
       .operands("path", ipfs_path_help);
 }
 
 void add_ipfs_versions(CLI::App& ipfs, Chosen& chosen) {
-  IpfsCommand(ipfs, chosen, "commit", "Publish a directory of the cluster as its next version", &IpfsRun::commit)
+  add_ipfs_command(ipfs, chosen, "commit", "Publish a directory of the cluster as its next version", &IpfsRun::commit)
       .operands("path", "A directory or a file of the cluster")
       .passed_flag("--no-hidden", "Leave out names that begin with a dot", "hidden", "false")
       .passed("-m,--message", "What has changed")
       .passed("-k,--key", "The key whose name follows the versions (the path)")
       .imports();
-  IpfsCommand(ipfs, chosen, "log", "List the versions, latest first", &IpfsRun::log)
+  add_ipfs_command(ipfs, chosen, "log", "List the versions, latest first", &IpfsRun::log)
       .operands("revision", ipfs_revision_help)
       .passed("-n,--max-count", "At most so many", "max");
-  IpfsCommand(ipfs, chosen, "diff", "List what differs between two versions, or from the parent", &IpfsRun::diff)
+  add_ipfs_command(ipfs, chosen, "diff", "List what differs between two versions, or from the parent", &IpfsRun::diff)
       .operands("revision", ipfs_revision_help, 1, 2);
-  IpfsCommand(ipfs, chosen, "checkout", "Write a version, or any CID, into the cluster's files", &IpfsRun::checkout)
+  add_ipfs_command(ipfs, chosen, "checkout", "Write a version, or any CID, into the cluster's files",
+                   &IpfsRun::checkout)
       .operands("revision-and-path", "A revision as for log, or /ipfs/CID; then a path of the cluster", 2, 2)
       .passed_flag("-f,--force", "Remove all that is at the path", "replace")
       .uses_cluster_files();
@@ -117,37 +123,39 @@ void add_ipfs_versions(CLI::App& ipfs, Chosen& chosen) {
 
 void add_ipfs_pins_and_names(CLI::App& ipfs, Chosen& chosen) {
   CLI::App& pin = add_ipfs_group(ipfs, "pin", "Choose what is kept");
-  IpfsCommand(pin, chosen, "add", "Keep a DAG, and fetch what is missing of it from peers", &IpfsRun::add_pins)
+  add_ipfs_command(pin, chosen, "add", "Keep a DAG, and fetch what is missing of it from peers", &IpfsRun::add_pins)
       .operands("path", ipfs_path_help, 1, -1)
       .passed("-n,--name", "The name of the pin");
-  IpfsCommand(pin, chosen, "rm", "Let a DAG be collected", &IpfsRun::remove_pins)
+  add_ipfs_command(pin, chosen, "rm", "Let a DAG be collected", &IpfsRun::remove_pins)
       .operands("path", ipfs_path_help, 1, -1);
-  IpfsCommand(pin, chosen, "ls", "List the pins", &IpfsRun::list_pins);
-  IpfsCommand(ipfs, chosen, "gc", "Remove now all blocks that no pin needs", &IpfsRun::collect_garbage);
+  add_ipfs_command(pin, chosen, "ls", "List the pins", &IpfsRun::list_pins);
+  add_ipfs_command(ipfs, chosen, "gc", "Remove now all blocks that no pin needs", &IpfsRun::collect_garbage);
 
   CLI::App& name = add_ipfs_group(ipfs, "name", "Names of IPNS, which can follow changing content");
-  IpfsCommand(name, chosen, "publish", "Make a key's name lead to a path", &IpfsRun::publish)
+  add_ipfs_command(name, chosen, "publish", "Make a key's name lead to a path", &IpfsRun::publish)
       .operands("path", ipfs_path_help)
       .passed("-k,--key", "The key (self)")
       .passed("--ttl", "How long clients may cache the name (5m)");
-  IpfsCommand(name, chosen, "resolve", "Print where a name leads", &IpfsRun::resolve)
+  add_ipfs_command(name, chosen, "resolve", "Print where a name leads", &IpfsRun::resolve)
       .operands("name", "k51… or a DNSLink name (that of the key self)", 0);
-  IpfsCommand(name, chosen, "ls", "List the names, their keys, and where they lead", &IpfsRun::list_names);
+  add_ipfs_command(name, chosen, "ls", "List the names, their keys, and where they lead", &IpfsRun::list_names);
   CLI::App& key = add_ipfs_group(ipfs, "key", "Keys, each of which signs one name");
-  IpfsCommand(key, chosen, "gen", "Generate a key, and print its name", &IpfsRun::generate_key)
+  add_ipfs_command(key, chosen, "gen", "Generate a key, and print its name", &IpfsRun::generate_key)
       .operands("key", "What you call it");
-  IpfsCommand(key, chosen, "ls", "The same as name ls", &IpfsRun::list_names);
-  IpfsCommand(key, chosen, "rm", "Remove a key for good", &IpfsRun::remove_key).operands("key", "What you call it");
+  add_ipfs_command(key, chosen, "ls", "The same as name ls", &IpfsRun::list_names);
+  add_ipfs_command(key, chosen, "rm", "Remove a key for good", &IpfsRun::remove_key)
+      .operands("key", "What you call it");
 }
 
 void add_ipfs_peers(CLI::App& ipfs, Chosen& chosen) {
   constexpr const char* address_help = "/ip4/ADDRESS/tcp/PORT/p2p/ID";
-  IpfsCommand(ipfs, chosen, "id", "Print a node's address, for peers to connect to", &IpfsRun::show_id);
+  add_ipfs_command(ipfs, chosen, "id", "Print a node's address, for peers to connect to", &IpfsRun::show_id);
   CLI::App& swarm = add_ipfs_group(ipfs, "swarm", "Peers such as Kubo and Helia");
-  IpfsCommand(swarm, chosen, "connect", "Connect the nodes to a peer", &IpfsRun::connect)
+  add_ipfs_command(swarm, chosen, "connect", "Connect the nodes to a peer", &IpfsRun::connect)
       .operands("address", address_help);
-  IpfsCommand(swarm, chosen, "disconnect", "Disconnect them", &IpfsRun::disconnect).operands("address", address_help);
-  IpfsCommand(swarm, chosen, "peers", "List the connected peers", &IpfsRun::list_peers);
+  add_ipfs_command(swarm, chosen, "disconnect", "Disconnect them", &IpfsRun::disconnect)
+      .operands("address", address_help);
+  add_ipfs_command(swarm, chosen, "peers", "List the connected peers", &IpfsRun::list_peers);
 }
 
 }  // namespace

@@ -7,8 +7,9 @@ namespace asterism {
 
 Task<Status> IpfsRun::commit() {
   return tell(call_of("asterism/commit"), [this](const boost::json::object& made) {
-    const std::string version = text_member(made, "Version"), gateway = client_.gateway();
+    std::string version = text_member(made, "Version");
     if (options_.quiet) return version;
+    const std::string gateway = client_.gateway();
     return fmt::format("{} {}\n  this version  {}/ipfs/{}/tree/\n  the latest    {}/ipns/{}/",
                        made.at("IsNew").as_bool() ? "committed" : "nothing has changed since", version, gateway,
                        version, gateway, text_member(made, "Name"));

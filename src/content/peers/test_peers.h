@@ -16,7 +16,10 @@ class TestContent final : public LocalContent {
   Task<Result<PrivateKey>> identity() override { co_return key; }
   Task<Result<std::vector<std::optional<uint32_t>>>> sizes(std::vector<Cid> cids) override {
     while (is_stalled) co_await sleep_for(1s);
-    if (failures > 0 && failures-- > 0) co_return fail(ErrorCode::unavailable, "no leader");
+    if (failures > 0) {
+      --failures;
+      co_return fail(ErrorCode::unavailable, "no leader");
+    }
     std::vector<std::optional<uint32_t>> found;
     for (const Cid& cid : cids) {
       const auto block = blocks.blocks.find(cid.hash);
