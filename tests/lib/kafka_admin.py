@@ -55,14 +55,14 @@ class Answer(io.BytesIO):
 
 
 class WireAdmin:
-    def __init__(self, cluster, name, password, node=0):
+    def __init__(self, cluster, name=None, password=None, node=0):
         host, port = bootstrap(cluster, node).rsplit(":", 1)
-        self.address, self.login = (host, int(port)), f"\0{name}\0{password}".encode()
+        self.address, self.login = (host, int(port)), name and f"\0{name}\0{password}".encode()
 
     def ask(self, api, version, body, skip=4):
         """The response behind `skip` bytes, its throttle time. The version must be a flexible one."""
-        requests = [(17, 1, text(b"PLAIN")), (36, 0, struct.pack(">i", len(self.login)) + self.login),
-                    (api, version, b"\0" + body + b"\0")]
+        requests = [(17, 1, text(b"PLAIN")), (36, 0, struct.pack(">i", len(self.login)) + self.login)] if self.login else []
+        requests.append((api, version, b"\0" + body + b"\0"))
         with socket.create_connection(self.address, 30) as connection, connection.makefile("rb") as answers:
             for key, number, fields in requests:
                 connection.sendall(struct.pack(">ihhih", 10 + len(fields), key, number, 7, -1) + fields)

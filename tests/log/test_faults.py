@@ -8,6 +8,7 @@ import time
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from cluster import command, nodes_agree, wait_until
+from kafka_admin import WireAdmin
 from kafka_clients import Confluent, Member, Python, ask, bootstrap, text
 from kafka_load import Producer
 
@@ -62,12 +63,12 @@ def test_members_keep_their_partitions_when_their_coordinator_is_killed(cluster)
         member.stop()
 
 
-def produce(connection, sequence):
-    """Sends one record to the topic "gap", and returns the error code."""
+def produce(connection, sequence, topic=b"gap"):
+    """Sends one record to a topic of three letters, and returns the error code."""
     builder = DefaultRecordBatchBuilder(2, 0, False, 7, 0, sequence, 1000)
     builder.append(0, None, None, b"value", [])
     batch = builder.build()
-    request = struct.pack(">hhih hhi ih3s iii", 0, 3, 1, -1, -1, -1, 10_000, 1, 3, b"gap", 1, 0, len(batch)) + batch
+    request = struct.pack(">hhih hhi ih3s iii", 0, 3, 1, -1, -1, -1, 10_000, 1, 3, topic, 1, 0, len(batch)) + batch
     connection.sendall(struct.pack(">i", len(request)) + request)
     with connection.makefile("rb") as answers:
         (size,) = struct.unpack(">i", answers.read(4))
@@ -97,6 +98,25 @@ def test_a_batch_behind_one_that_came_before_the_election_is_not_out_of_order(cl
     for node in nodes.values():
         node.close()
     cluster.start(old)
+
+
+def test_a_batch_behind_one_that_came_before_the_replica_is_not_out_of_order(cluster):
+    """So it is also at a node that has just started, and has not opened its replicas yet."""
+    first, second = ((node["address"], node["kafka"]) for node in cluster.nodes[:2])
+    admin = WireAdmin(cluster)
+
+    def is_taken_at(address):
+        with socket.create_connection(address, 20) as connection:
+            return produce(connection, 0, b"new") == 0
+
+    assert command("topic", "create", "new", "--partitions", 1, "--replicas", 1, "--data", cluster.data).returncode == 0
+    wait_until(lambda: admin.reassign("new", {0: [1]}) == [0], 20, "the move to n1 to begin")
+    wait_until(lambda: admin.reassignments() == {} and is_taken_at(first), 20, "the partition on n1")
+    with socket.create_connection(second, 20) as connection:
+        wait_until(lambda: produce(connection, 1, b"new") == NOT_LEADER, 20, "n2 to know the topic")
+        assert admin.reassign("new", {0: [2]}) == [0]
+        wait_until(lambda: is_taken_at(second), 20, "the partition on n2")
+        assert [produce(connection, sequence, b"new") for sequence in (2, 1, 2)] == [NOT_LEADER, 0, 0]
 
 
 def test_a_dead_node_is_not_named_and_all_groups_are_listed(cluster):

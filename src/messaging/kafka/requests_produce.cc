@@ -66,8 +66,8 @@ std::vector<Write> plan_writes(messaging::PartitionedLog& log, Client& client, c
       const BytesView records = each.records.pieces.empty() ? BytesView() : each.records.pieces.front();
       if (result.error == Error::none)
         writes.push_back({result, std::move(partition), messaging::TopicSettings::of(topic->settings), records});
-      else if (partition)
-        result.error = rejection(client, partition->group(), records, result.error);
+      else if (result.error == Error::not_leader_or_follower)
+        result.error = rejection(client, topic->partitions[static_cast<size_t>(each.index)], records, result.error);
     }
   }
   return writes;
