@@ -69,7 +69,7 @@ def test_the_plain_command_names_closed_ports_and_how_to_open_them(debian_machin
     banner = db1.do("on db1")
     print(banner)
     give_login(laptop, db1, banner)
-    assert re.findall(r"port (\d+) .* is off", banner) == "8020 9866 18444 6969 6881 6889 4369 9100".split()
+    assert re.findall(r"port (\d+) .* is off", banner) == "8020 9866 18444 6969 6881 6889 4369 9100 4001".split()
     assert db1.shell("systemctl is-enabled asterism; stat -c '%U:%G %a' /etc/asterism/node.toml") == \
         "enabled\nroot:asterism 640\n"
 
