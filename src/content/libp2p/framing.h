@@ -28,7 +28,8 @@ inline Result<std::optional<Framed>> peek_message(BytesView bytes, size_t bytes_
   const uint64_t size = in.varint();
   if (in.failed() && bytes.size() < varint_bytes_max) return std::nullopt;
   if (in.failed()) return fail(ErrorCode::corrupt, "the length of a message is malformed");
-  if (size > bytes_max) return fail(ErrorCode::too_large, "a message has {} bytes, and {} is the most", size, bytes_max);
+  if (size > bytes_max)
+    return fail(ErrorCode::too_large, "a message has {} bytes, and {} is the most", size, bytes_max);
   if (size > in.remaining()) return std::nullopt;
   const BytesView message = in.raw(size);
   return Framed{.message = message, .consumed = bytes.size() - in.remaining()};

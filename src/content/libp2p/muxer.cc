@@ -112,8 +112,9 @@ Status Muxer::take_stream_part(const YamuxPart& part, const Accept& accept) {
 Status Muxer::admit(uint32_t id, const Accept& accept) {
   if (id == 0 || !is_inbound(id) || streams_.contains(id))
     return fail(ErrorCode::corrupt, "the peer has opened a stream with the wrong id {}", id);
-  const bool has_room = inbound_streams_ < inbound_streams_granted ||
-                        (inbound_streams_ < inbound_streams_max && memory_.inbound_streams < inbound_streams_of_all_max);
+  const bool has_room =
+      inbound_streams_ < inbound_streams_granted ||
+      (inbound_streams_ < inbound_streams_max && memory_.inbound_streams < inbound_streams_of_all_max);
   const uint16_t answer = has_room ? YamuxHeader::ack : YamuxHeader::rst;
   queue({.type = YamuxHeader::Type::window_update, .flags = answer, .stream = id});
   if (has_room) accept(std::make_unique<MuxStream>(shared_from_this(), id));

@@ -59,7 +59,8 @@ Task<Status> propose_protocols(Pipe& pipe, std::vector<std::string> protocols) {
     if (is_first) CO_TRY_STATUS(co_await expect_multistream(pipe));
     CO_TRY(const std::string answer, co_await read_protocol(pipe));
     if (answer == protocol) co_return Status();
-    if (answer != protocol_refused) co_return fail(ErrorCode::corrupt, "the peer took a protocol that was not proposed");
+    if (answer != protocol_refused)
+      co_return fail(ErrorCode::corrupt, "the peer took a protocol that was not proposed");
   }
   co_return fail(ErrorCode::unsupported, "the peer does not speak {}", protocols.front());
 }
