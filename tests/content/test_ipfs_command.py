@@ -110,6 +110,16 @@ def test_a_history_keeps_hidden_files_and_leaves_a_users_pin(cluster, tmp_path):
     assert len(must(cluster, "ipfs", "log", "/docs").splitlines()) == 1
 
 
+def test_a_node_without_a_port_for_peers_says_so_and_fetches(cluster, tmp_path):
+    (tmp_path / "file").write_text("from a peer")
+    cid = must(cluster, "ipfs", "add", "-Q", tmp_path / "file")
+    with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET, ipfs_port=0) as closed:
+        assert "ipfs_address" in refusal(closed, "id")
+        must(closed, "ipfs", "swarm", "connect", must(cluster, "ipfs", "id"))
+        assert must(closed, "ipfs", "cat", cid) == "from a peer"
+        assert "asterism  at n1  sent 0 bytes, received 19 bytes" in must(closed, "ipfs", "swarm", "peers")
+
+
 def test_the_command_leaves_another_program_on_its_port_alone(tmp_path):
     asked = []
 

@@ -1,6 +1,8 @@
 // The subcommands of `asterism ipfs` about directories, pins, names and peers.
 #include <fmt/ranges.h>
 
+#include <boost/json/serialize.hpp>
+
 #include "cli/ask_nodes.h"
 #include "cli/ipfs/ipfs_run.h"
 #include "cli/output.h"
@@ -99,7 +101,11 @@ Task<Status> IpfsRun::list_names() {
 }
 
 Task<Status> IpfsRun::show_id() {
-  return tell(call_of("id"), [](const auto& line) { return ipfs_each(line, "Addresses", ""); });
+  CO_TRY(const boost::json::object node, co_await client_.last_line(call_of("id")));
+  if (array_member(node, "Addresses").empty())
+    co_return fail(ErrorCode::unavailable, "the node does not listen for peers: it needs ipfs_address in node.toml");
+  print_line(options_.json ? boost::json::serialize(node) : ipfs_each(node, "Addresses", ""));
+  co_return Status();
 }
 
 Task<Status> IpfsRun::connect() {
