@@ -49,9 +49,9 @@ TEST(SnapshotManifest, OfAnEarlierVersionMayHaveLeftOutEverything) {
   const std::string text = example().to_text();
   EXPECT_TRUE(SnapshotManifest::parse(text).value().left_out.empty());
   const std::string earlier = text.substr(0, text.find(R"(,"left_out")")) + "}";
-  EXPECT_EQ(
-      SnapshotManifest::parse(sealed(earlier)).value().left_out,
-      (LeftOut{"applications", "chains", "files", "jobs", "keys", "queues", "topics", "torrents", "users", "views"}));
+  EXPECT_EQ(SnapshotManifest::parse(sealed(earlier)).value().left_out,
+            (LeftOut{"applications", "chains", "files", "jobs", "keys", "pins", "queues", "topics", "torrents", "users",
+                     "views"}));
 }
 
 TEST(SnapshotManifest, NamesNoFileElsewhereAndNoOtherFormat) {

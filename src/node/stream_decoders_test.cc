@@ -93,14 +93,15 @@ const Bytes chunked_request = "PUT /a HTTP/1.1\r\nHost: n\r\n" + chunked_field +
 
 struct ChunkedBody {
   Bytes encoded, decoded;
+  int trailer_fields = 0;
 };
 const std::vector<ChunkedBody> chunked_bodies = {
     {"0\r\n\r\n", ""},
     {"00\r\n\r\n", ""},
     {"0;a=\"b\"\r\n\r\n", ""},
-    {"0\r\nConnection: close\r\nA: b\r\n c\r\n\r\n", ""},
+    {"0\r\nConnection: close\r\nA: b\r\n c\r\n\r\n", "", 2},
     {"1\r\n0\r\n0\r\n\r\n", "0"},
-    {"05;x=y\r\n0\r\n\r\n\r\nA\r\n0123456789\r\n0\r\nA:\r\n\r\n", "0\r\n\r\n0123456789"},
+    {"05;x=y\r\n0\r\n\r\n\r\nA\r\n0123456789\r\n0\r\nA:\r\n\r\n", "0\r\n\r\n0123456789", 1},
 };
 
 Task<Status> decode_http_requests(StreamPointer stream, DecodedMessages& out) {
@@ -166,7 +167,8 @@ Protocol http_responses() {
   http.add(ok + "Content-Length: 0\r\n\r\n", "200 1 ");
   http.add(ok + "Content-Length: 2\r\n\r\n{}", "200 1 {}");
   for (const ChunkedBody& body : chunked_bodies)
-    http.add(ok + chunked_field + "\r\n" + body.encoded, "200 1 " + body.decoded);
+    http.add(ok + chunked_field + "\r\n" + body.encoded,
+             fmt::format("200 {} {}", 1 + body.trailer_fields, body.decoded));
   http.add(ok + "\r\nuntil the end", "200 0 until the end");
   return http;
 }
