@@ -78,7 +78,8 @@ def test_a_car_brings_back_what_was_collected_and_a_gap_is_an_error(cluster, tmp
     assert must(cluster, "ipfs", "gc") == "removed 21 blocks"
     last_block_bytes = 3 + 36 + len(content) % 262144
     (tmp_path / "short.car").write_bytes(car[:-last_block_bytes])
-    assert "is not pinned" in refusal(cluster, "dag", "import", tmp_path / "short.car")
+    for form in [], ["--json"]:
+        assert "is not pinned" in refusal(cluster, "dag", "import", *form, tmp_path / "short.car")
     cut = subprocess.run([ASTERISM, "ipfs", "cat", cid, "--data", cluster.data], capture_output=True)
     assert cut.returncode == 1 and b"could not find" in cut.stderr and content.startswith(cut.stdout)
     (tmp_path / "whole.car").write_bytes(car)
@@ -115,7 +116,8 @@ def test_a_node_without_a_port_for_peers_says_so_and_fetches(cluster, tmp_path):
     cid = must(cluster, "ipfs", "add", "-Q", tmp_path / "file")
     with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET, ipfs_port=0) as closed:
         assert "ipfs_address" in refusal(closed, "id")
-        must(closed, "ipfs", "swarm", "connect", must(cluster, "ipfs", "id"))
+        address = must(cluster, "ipfs", "id")
+        assert must(closed, "ipfs", "swarm", "connect", address) == f"connect {address.rpartition('/')[2]} success"
         assert must(closed, "ipfs", "cat", cid) == "from a peer"
         assert "asterism  at n1  sent 0 bytes, received 19 bytes" in must(closed, "ipfs", "swarm", "peers")
 

@@ -39,7 +39,8 @@ Task<Status> IpfsRun::tell(IpfsCall call, Wording wording) {
     if (text_member(line, "Type") == "error") return;  // the call fails with it
     if (line.contains("Progress") && array_member(line, "Pins").empty())
       return show_progress(ipfs_progress_words(line.at("Progress")));
-    const std::string words = options_.json ? boost::json::serialize(line) : wording(line);
+    std::string words = wording(line);  // also with --json, since it may note a failure
+    if (options_.json) words = boost::json::serialize(line);
     if (words.empty()) return;
     bar_.clear();
     print_line(words);
