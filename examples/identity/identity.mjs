@@ -3,53 +3,62 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 import { Resolver } from "did-resolver";
-import { ContractFactory, JsonRpcProvider, encodeBytes32String, toQuantity, toUtf8Bytes } from "ethers";
+import {
+  ContractFactory, FetchRequest, HDNodeWallet, JsonRpcApiProvider, encodeBytes32String, keccak256, toQuantity, toUtf8Bytes,
+} from "ethers";
 import erc1056 from "ethr-did-registry";
 import { getResolver } from "ethr-did-resolver";
 import { SiweMessage, generateNonce } from "siwe";
 
 const YEAR = 365 * 24 * 60 * 60;
 
-// Returns a provider for each node that answers.
-async function connect(urls) {
-  const providers = [];
-  for (const url of urls) {
+// Sends each request to the next node, and repeats it at another one if that node does not answer.
+class Cluster extends JsonRpcApiProvider {
+  constructor(urls) {
     // Without `cacheTimeout: -1`, ethers repeats answers for 250 ms, in which this chain creates several blocks.
-    const provider = new JsonRpcProvider(url, undefined, { cacheTimeout: -1, staticNetwork: true });
-    try {
-      await provider.getNetwork();
-      providers.push(provider);
-    } catch (error) {
-      console.log(`Skipping ${url}: ${error.shortMessage ?? error.message}`);
-    }
+    super(undefined, { cacheTimeout: -1, staticNetwork: true, batchMaxCount: 1 });
+    this.urls = new Set(urls);
+    this.turn = 0;
+    this._start();
   }
-  if (providers.length === 0) {
+
+  async _send(call) {
+    while (this.urls.size > 0) {
+      const url = [...this.urls][this.turn++ % this.urls.size];
+      try {
+        const request = new FetchRequest(url);
+        request.body = call;
+        const response = await request.send();
+        response.assertOk();
+        // A node can die after it has passed a transaction on. The chain then has it, and takes it only once.
+        const isRepeated = response.bodyJson.error?.message === "already known";
+        return [isRepeated ? { id: call.id, result: keccak256(call.params[0]) } : response.bodyJson];
+      } catch (error) {
+        if (this.urls.delete(url)) console.log(`Skipping ${url}: ${error.shortMessage ?? error.message}`);
+      }
+    }
     console.error("No node answers. Pass the URLs of the nodes, such as http://127.0.0.1:8545.");
     process.exit(1);
   }
-  return providers;
 }
 
-const nodes = await connect(process.argv.slice(2));
-let turn = 0;
-const nextNode = () => nodes[turn++ % nodes.length];
+const chain = new Cluster(process.argv.slice(2));
 const mined = async (transaction) => (await transaction).wait();
 
-// The keys are development accounts. Each signs through a different node than the one before.
-const deployer = await nextNode().getSigner(0);
-const oldKey = await nextNode().getSigner(6);
-const newKey = await nextNode().getSigner(7);
+// The development accounts sign here and not on a node, so that a repeated transaction is the same one.
+const accounts = HDNodeWallet.fromPhrase("test test test test test test test test test test test junk", "", "m/44'/60'/0'/0");
+const [deployer, oldKey, newKey] = [0, 6, 7].map((index) => accounts.deriveChild(index).connect(chain));
 
-const { chainId } = await nextNode().getNetwork();
+const { chainId } = await chain.getNetwork();
 const registry = await ContractFactory.fromSolidity(erc1056.EthereumDIDRegistry, deployer).deploy();
 await registry.waitForDeployment();
 console.log(`The registry is ${registry.target}.`);
 
 // Builds the DID document from the registry's events.
 async function resolve(did) {
-  const resolver = new Resolver(getResolver({ chainId, registry: registry.target, provider: nextNode() }));
+  const resolver = new Resolver(getResolver({ chainId, registry: registry.target, provider: chain }));
   const { didDocument, didResolutionMetadata } = await resolver.resolve(did);
-  if (!didDocument) throw new Error(`the DID cannot be resolved: ${didResolutionMetadata.error}`);
+  if (!didDocument) throw new Error(`the DID cannot be resolved: ${didResolutionMetadata.message ?? didResolutionMetadata.error}`);
   return didDocument;
 }
 

@@ -1,7 +1,9 @@
 // An organisation votes on two payments. Usage: node organisation.mjs URL...
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { ContractFactory, JsonRpcProvider, ZeroAddress, formatEther, id, parseEther } from "ethers";
+import {
+  ContractFactory, FetchRequest, HDNodeWallet, JsonRpcApiProvider, ZeroAddress, formatEther, id, keccak256, parseEther,
+} from "ethers";
 import solc from "solc";
 
 const require = createRequire(import.meta.url);
@@ -9,35 +11,42 @@ const DAY = 24 * 60 * 60;
 const [AGAINST, FOR] = [0, 1];
 const STATES = ["pending", "active", "canceled", "defeated", "succeeded", "queued", "expired", "executed"];
 
-// Returns a provider for each node that answers.
-async function connect(urls) {
-  const providers = [];
-  for (const url of urls) {
+// Sends each request to the next node, and repeats it at another one if that node does not answer.
+class Cluster extends JsonRpcApiProvider {
+  constructor(urls) {
     // Without `cacheTimeout: -1`, ethers repeats answers for 250 ms, in which this chain creates several blocks.
-    const provider = new JsonRpcProvider(url, undefined, { cacheTimeout: -1, staticNetwork: true });
-    try {
-      await provider.getNetwork();
-      providers.push(provider);
-    } catch (error) {
-      console.log(`Skipping ${url}: ${error.shortMessage ?? error.message}`);
-    }
+    super(undefined, { cacheTimeout: -1, staticNetwork: true, batchMaxCount: 1 });
+    this.urls = new Set(urls);
+    this.turn = 0;
+    this._start();
   }
-  if (providers.length === 0) {
+
+  async _send(call) {
+    while (this.urls.size > 0) {
+      const url = [...this.urls][this.turn++ % this.urls.size];
+      try {
+        const request = new FetchRequest(url);
+        request.body = call;
+        const response = await request.send();
+        response.assertOk();
+        // A node can die after it has passed a transaction on. The chain then has it, and takes it only once.
+        const isRepeated = response.bodyJson.error?.message === "already known";
+        return [isRepeated ? { id: call.id, result: keccak256(call.params[0]) } : response.bodyJson];
+      } catch (error) {
+        if (this.urls.delete(url)) console.log(`Skipping ${url}: ${error.shortMessage ?? error.message}`);
+      }
+    }
     console.error("No node answers. Pass the URLs of the nodes, such as http://127.0.0.1:8545.");
     process.exit(1);
   }
-  return providers;
 }
 
-const nodes = await connect(process.argv.slice(2));
-let turn = 0;
-const nextNode = () => nodes[turn++ % nodes.length];
+const chain = new Cluster(process.argv.slice(2));
 const mined = async (transaction) => (await transaction).wait();
 
-// The roles are development accounts. Each signs through a different node than the one before.
-async function account(name, index) {
-  return Object.assign(await nextNode().getSigner(index), { name });
-}
+// The development accounts sign here and not on a node, so that a repeated transaction is the same one.
+const accounts = HDNodeWallet.fromPhrase("test test test test test test test test test test test junk", "", "m/44'/60'/0'/0");
+const account = (name, index) => Object.assign(accounts.deriveChild(index).connect(chain), { name });
 
 function compile(file) {
   const input = {
@@ -60,13 +69,12 @@ async function deploy(compiled, ...parameters) {
 
 // Moves the chain's clock past a timestamp.
 async function advancePast(timestamp) {
-  await nextNode().send("evm_setNextBlockTimestamp", [Number(timestamp) + 1]);
-  await nextNode().send("evm_mine", []);
+  await chain.send("evm_setNextBlockTimestamp", [Number(timestamp) + 1]);
+  await chain.send("evm_mine", []);
 }
 
-const read = (contract) => contract.connect(nextNode());
-const balance = async (holder) => `${formatEther(await nextNode().getBalance(holder))} ether`;
-const state = async (proposal) => STATES[await read(governor).state(proposal.id)];
+const balance = async (holder) => `${formatEther(await chain.getBalance(holder))} ether`;
+const state = async (proposal) => STATES[await governor.state(proposal.id)];
 
 async function propose(proposer, recipient, ether) {
   const description = `pay ${ether} ether to ${recipient.name}`;
@@ -78,10 +86,10 @@ async function propose(proposer, recipient, ether) {
 }
 
 async function vote(proposal, ballots) {
-  await advancePast(await read(governor).proposalSnapshot(proposal.id));
+  await advancePast(await governor.proposalSnapshot(proposal.id));
   for (const [member, support] of ballots) await mined(governor.connect(member).castVote(proposal.id, support));
-  await advancePast(await read(governor).proposalDeadline(proposal.id));
-  const { forVotes, againstVotes } = await read(governor).proposalVotes(proposal.id);
+  await advancePast(await governor.proposalDeadline(proposal.id));
+  const { forVotes, againstVotes } = await governor.proposalVotes(proposal.id);
   console.log(`Voting ends with ${forVotes} votes for and ${againstVotes} against: ${await state(proposal)}.`);
 }
 
@@ -98,10 +106,10 @@ async function attempt(action, member, proposal) {
 }
 
 // Deploy the contracts. The treasury is a timelock: it holds the ether, and pays two days after the governor's order.
-const founder = await account("the founder", 0);
-const members = await Promise.all([1, 2, 3, 4].map((number) => account(`member ${number}`, number)));
+const founder = account("the founder", 0);
+const members = [1, 2, 3, 4].map((number) => account(`member ${number}`, number));
 const [member1, member2, member3, member4] = members;
-const supplier = await account("the supplier", 5);
+const supplier = account("the supplier", 5);
 
 const { Shares, Organisation } = compile("Organisation.sol");
 const Timelock = require("@openzeppelin/contracts/build/contracts/TimelockController.json");
@@ -125,7 +133,7 @@ const fixedGas = { gasLimit: 200_000 };
 for (const member of [member1, member2, member3]) await mined(shares.connect(member).delegate(member, fixedGas));
 await mined(shares.connect(member4).delegate(member3, fixedGas));
 for (const member of members) {
-  const [held, votes] = [await read(shares).balanceOf(member), await read(shares).getVotes(member)];
+  const [held, votes] = [await shares.balanceOf(member), await shares.getVotes(member)];
   console.log(`After delegation, ${member.name} has ${held} shares and ${votes} votes.`);
 }
 
@@ -133,7 +141,7 @@ const payment = await propose(member1, supplier, "3");
 await vote(payment, [[member1, FOR], [member2, AGAINST], [member3, FOR]]);
 console.log(`Queueing: ${await attempt("queue", member2, payment)}.`);
 console.log(`Execution before the treasury's delay: ${await attempt("execute", member3, payment)}.`);
-await advancePast(await read(governor).proposalEta(payment.id));
+await advancePast(await governor.proposalEta(payment.id));
 console.log(`Execution after the treasury's delay: ${await attempt("execute", member3, payment)}.`);
 console.log(`The treasury holds ${await balance(treasury)}, and the supplier ${await balance(supplier)}.`);
 
