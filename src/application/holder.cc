@@ -24,7 +24,7 @@ Instance* Holder::instance(std::string_view name) const {
 
 bool Holder::is_departing() const {
   const auto& change = parts_.context.member.cluster.change();
-  return is_drained_ || (change && change->leaves == parts_.context.self && !change->cancelled);
+  return is_drained_ || (change && change->departs(parts_.context.self));
 }
 
 void Holder::drain() {

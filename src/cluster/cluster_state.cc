@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cluster/metadata.pb.h"
+#include "cluster/node_sets.h"
 
 namespace asterism {
 
@@ -19,6 +20,7 @@ static void to_proto(const NodeInfo& node, meta::Node& out) {
   }
   out.set_datacenter(node.place.datacenter);
   out.set_rack(node.place.rack);
+  out.set_machine(node.place.machine.value);
   out.set_host_id(node.host_id);
   for (int64_t token : node.tokens) out.add_tokens(token);
 }
@@ -32,10 +34,63 @@ static NodeInfo from_proto(const meta::Node& in) {
   for (const auto& [protocol, port] : in.endpoints()) node.endpoints[protocol] = static_cast<uint16_t>(port);
   for (const auto& [protocol, advertised] : in.advertised())
     node.advertised[protocol] = {advertised.host(), static_cast<uint16_t>(advertised.port())};
-  node.place = {in.datacenter(), in.rack()};
+  node.place = {.datacenter = in.datacenter(), .rack = in.rack(), .machine = NodeId{in.machine()}};
   node.host_id = in.host_id();
   node.tokens.assign(in.tokens().begin(), in.tokens().end());
   return node;
+}
+
+static MemberRequest read_member_request(const meta::ClusterCommand& command) {
+  MemberRequest request{.dead = command.has_remove_dead() || command.change_members().dead()};
+  const auto add = [&](const meta::ClusterCommand::AddNode& joiner) {
+    request.comes.push_back({.node = from_proto(joiner.node()), .replaces = NodeId{joiner.replaces()}});
+  };
+  if (command.has_add_node()) add(command.add_node());
+  if (command.has_remove_node()) request.leaves.push_back(NodeId{command.remove_node()});
+  if (command.has_remove_dead()) request.leaves.push_back(NodeId{command.remove_dead()});
+  for (const auto& joiner : command.change_members().comes()) add(joiner);
+  for (const uint32_t node : command.change_members().leaves()) request.leaves.push_back(NodeId{node});
+  return request;
+}
+
+static void to_proto(const MemberChange& change, meta::MemberChange& out) {
+  for (const auto& [id, node] : change.comes)
+    to_proto(node, out.has_comes() ? *out.add_more_come() : *out.mutable_comes());
+  for (const NodeId node : change.leaves)
+    out.leaves() != 0 ? out.add_more_leave(node.value) : out.set_leaves(node.value);
+  out.set_cancelled(change.cancelled);
+  out.set_ready(change.ready);
+  out.set_shards(change.shards);
+  out.set_began(change.began);
+  out.set_dead(change.dead);
+  out.set_loses_data(change.loses_data);
+  out.set_late_votes(change.late_votes);
+  for (const NodeId node : change.given_up) out.add_given_up(node.value);
+  out.set_moves(change.moves.value);
+  for (const int64_t token : change.tokens) out.add_tokens(token);
+  for (const NodeId node : change.said_ready) out.add_said_ready(node.value);
+  for (const NodeId node : change.withdrawn) out.add_withdrawn(node.value);
+}
+
+static MemberChange from_proto(const meta::MemberChange& in) {
+  MemberChange change;
+  if (in.has_comes()) change.comes[NodeId{in.comes().id()}] = from_proto(in.comes());
+  for (const meta::Node& node : in.more_come()) change.comes[NodeId{node.id()}] = from_proto(node);
+  if (in.leaves() != 0) change.leaves.insert(NodeId{in.leaves()});
+  for (const uint32_t node : in.more_leave()) change.leaves.insert(NodeId{node});
+  change.cancelled = in.cancelled();
+  change.ready = in.ready();
+  change.shards = in.shards();
+  change.began = in.began();
+  change.dead = in.dead();
+  change.loses_data = in.loses_data();
+  change.late_votes = in.late_votes();
+  for (const uint32_t node : in.given_up()) change.given_up.insert(NodeId{node});
+  change.moves = NodeId{in.moves()};
+  change.tokens.assign(in.tokens().begin(), in.tokens().end());
+  for (const uint32_t node : in.said_ready()) change.said_ready.insert(NodeId{node});
+  for (const uint32_t node : in.withdrawn()) change.withdrawn.insert(NodeId{node});
+  return change;
 }
 
 Result<Bytes> ClusterState::apply(uint64_t index, BytesView command) {
@@ -48,14 +103,13 @@ Result<Bytes> ClusterState::apply(uint64_t index, BytesView command) {
       return bootstrap(parsed);
     case meta::ClusterCommand::kUpdateNode:
       return update_node(from_proto(parsed.update_node()));
+    case meta::ClusterCommand::kChangeMembers:
+      TRY_STATUS(check_active(machines_feature_level));
+      [[fallthrough]];
     case meta::ClusterCommand::kAddNode:
-      TRY_STATUS(add_member(index, from_proto(parsed.add_node().node()), NodeId{parsed.add_node().replaces()}));
-      return Bytes{};
     case meta::ClusterCommand::kRemoveNode:
-      TRY_STATUS(remove_member(index, NodeId{parsed.remove_node()}, false));
-      return Bytes{};
     case meta::ClusterCommand::kRemoveDead:
-      TRY_STATUS(remove_member(index, NodeId{parsed.remove_dead()}, true));
+      TRY_STATUS(change_members(index, read_member_request(parsed)));
       return Bytes{};
     case meta::ClusterCommand::kCaughtUp: {
       const auto& told = parsed.caught_up();
@@ -65,7 +119,7 @@ Result<Bytes> ClusterState::apply(uint64_t index, BytesView command) {
       return Bytes{};
     }
     case meta::ClusterCommand::kReady:
-      if (change_ && change_->subject() == NodeId{parsed.ready()} && !change_->cancelled) change_->ready = true;
+      note_ready(NodeId{parsed.ready()});
       finish_if_done();
       return Bytes{};
     case meta::ClusterCommand::kCancel:
@@ -73,6 +127,7 @@ Result<Bytes> ClusterState::apply(uint64_t index, BytesView command) {
       return Bytes{};
     case meta::ClusterCommand::kRaiseLevel:
       level_ = std::max(level_, parsed.raise_level());
+      ++members_version_;
       spread_groups();
       return Bytes{};
     case meta::ClusterCommand::kMoveTokens: {
@@ -147,13 +202,14 @@ Result<Bytes> ClusterState::bootstrap(const meta::ClusterCommand& command) {
 
 Result<Bytes> ClusterState::update_node(NodeInfo update) {
   auto it = nodes_.find(update.id);
-  const bool comes = change_ && change_->comes && change_->comes->id == update.id;
+  const bool comes = change_ && change_->comes.contains(update.id);
   if (it == nodes_.end() && !comes) return fail(ErrorCode::not_found, "node {} is not a member", update.id);
-  NodeInfo& known = comes ? *change_->comes : it->second;
+  NodeInfo& known = comes ? change_->comes.at(update.id) : it->second;
   update.tokens = known.tokens;
   update.host_id = known.host_id;
   update.place = known.place;
   known = std::move(update);
+  ++members_version_;
   return Bytes{};
 }
 
@@ -184,21 +240,7 @@ Bytes ClusterState::snapshot() const {
     setting.set_name(name);
     setting.set_value(value);
   }
-  if (change_) {
-    auto& change = *out.mutable_change();
-    if (change_->comes) to_proto(*change_->comes, *change.mutable_comes());
-    change.set_leaves(change_->leaves.value);
-    change.set_cancelled(change_->cancelled);
-    change.set_ready(change_->ready);
-    change.set_shards(change_->shards);
-    change.set_began(change_->began);
-    change.set_dead(change_->dead);
-    change.set_loses_data(change_->loses_data);
-    change.set_late_votes(change_->late_votes);
-    for (NodeId node : change_->given_up) change.add_given_up(node.value);
-    change.set_moves(change_->moves.value);
-    for (int64_t token : change_->tokens) change.add_tokens(token);
-  }
+  if (change_) to_proto(*change_, *out.mutable_change());
   return out.SerializeAsString();
 }
 
@@ -209,7 +251,9 @@ Status ClusterState::restore(BytesView snapshot) {
   Placement placement = std::move(placement_);
   const Defects defects = defects_;
   const FeatureLevel supported = supported_level_;
+  const uint64_t version = members_version_;
   *this = ClusterState();
+  members_version_ = version + 1;
   supported_level_ = supported;
   placement_ = std::move(placement);
   defects_ = defects;
@@ -233,21 +277,7 @@ Status ClusterState::restore(BytesView snapshot) {
   next_shard_ = in.next_shard();
   for (uint32_t node : in.removed()) removed_.insert(NodeId{node});
   for (const auto& setting : in.settings()) TRY_STATUS(settings_.set(setting.name(), setting.value()));
-  if (in.has_change()) {
-    change_.emplace();
-    if (in.change().has_comes()) change_->comes = from_proto(in.change().comes());
-    change_->leaves = NodeId{in.change().leaves()};
-    change_->cancelled = in.change().cancelled();
-    change_->ready = in.change().ready();
-    change_->shards = in.change().shards();
-    change_->began = in.change().began();
-    change_->dead = in.change().dead();
-    change_->loses_data = in.change().loses_data();
-    change_->late_votes = in.change().late_votes();
-    for (uint32_t node : in.change().given_up()) change_->given_up.insert(NodeId{node});
-    change_->moves = NodeId{in.change().moves()};
-    change_->tokens.assign(in.change().tokens().begin(), in.change().tokens().end());
-  }
+  if (in.has_change()) change_ = from_proto(in.change());
   return {};
 }
 
@@ -268,14 +298,36 @@ Status ClusterState::check_active(FeatureLevel level) const {
 std::vector<const NodeInfo*> ClusterState::nodes_and_joiner() const {
   std::vector<const NodeInfo*> all;
   for (const auto& [id, node] : nodes_) all.push_back(&node);
-  if (change_ && change_->comes) all.push_back(&*change_->comes);
+  if (change_)
+    for (const auto& [id, node] : change_->comes) all.push_back(&node);
   return all;
 }
 
 const NodeInfo* ClusterState::node(NodeId id) const {
-  if (change_ && change_->comes && change_->comes->id == id) return &*change_->comes;
-  auto it = nodes_.find(id);
-  return it == nodes_.end() ? nullptr : &it->second;
+  if (const auto member = nodes_.find(id); member != nodes_.end()) return &member->second;
+  return change_ && change_->comes.contains(id) ? &change_->comes.at(id) : nullptr;
+}
+
+std::vector<NodeId> ClusterState::nodes_of_machine(NodeId id) const {
+  std::vector<NodeId> found;
+  const NodeInfo* named = node(id);
+  if (named == nullptr) return found;
+  for (const NodeInfo* each : nodes_and_joiner())
+    if (machine_of(each->id, each->place) == machine_of(id, named->place)) found.push_back(each->id);
+  std::ranges::sort(found);
+  return found;
+}
+
+bool ClusterState::is_large() const {
+  return level_ >= relay_feature_level && nodes_.size() + (change_ ? change_->comes.size() : 0) > small_cluster_nodes;
+}
+
+const std::vector<ShardId>& ClusterState::shards_near(NodeId node) const {
+  if (std::exchange(derived_.node, node) == node) return derived_.near;
+  derived_.near.clear();
+  for (const auto& [id, shard] : shards_)
+    if (shard.holds(node) || contains(shard.former, node)) derived_.near.push_back(id);
+  return derived_.near;
 }
 
 std::string ClusterState::name_of(NodeId id) const {
@@ -311,12 +363,14 @@ std::vector<const Shard*> ClusterState::shards_of(const std::string& scope) cons
 void ClusterState::drop_shards(const std::string& scope) {
   std::erase_if(shards_, [&](const auto& entry) { return entry.second.scope == scope; });
   by_scope_.erase(scope);
+  derived_ = {};
   finish_if_done();
 }
 
 void ClusterState::add_node(NodeInfo node) {
   ring_.add(node.id, node.place, node.tokens);
   nodes_[node.id] = std::move(node);
+  ++members_version_;
 }
 
 void ClusterState::add_shard(const std::string& scope, TokenRange range, std::vector<NodeId> replicas) {
@@ -326,6 +380,7 @@ void ClusterState::add_shard(const std::string& scope, TokenRange range, std::ve
 void ClusterState::insert_shard(Shard shard) {
   Shard& added = shards_[shard.id] = std::move(shard);
   by_scope_[added.scope][added.range.to] = &added;
+  derived_ = {};
 }
 
 Bytes ClusterState::bootstrap_command(const std::vector<NodeInfo>& nodes, uint32_t tokens_per_node) {
@@ -355,6 +410,19 @@ Bytes ClusterState::remove_node_command(NodeId node, bool dead) {
     command.set_remove_dead(node.value);
   else
     command.set_remove_node(node.value);
+  return command.SerializeAsString();
+}
+
+Bytes ClusterState::change_members_command(const MemberRequest& request) {
+  meta::ClusterCommand command;
+  auto& change = *command.mutable_change_members();
+  for (const auto& [node, replaces] : request.comes) {
+    auto& joiner = *change.add_comes();
+    to_proto(node, *joiner.mutable_node());
+    joiner.set_replaces(replaces.value);
+  }
+  for (const NodeId node : request.leaves) change.add_leaves(node.value);
+  change.set_dead(request.dead);
   return command.SerializeAsString();
 }
 

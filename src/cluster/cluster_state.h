@@ -76,28 +76,55 @@ struct Shard {
   std::vector<NodeId> movers() const;
 };
 
-/// The one change of members, or of their tokens, that may be under way at a time.
-struct MemberChange {
-  std::optional<NodeInfo> comes;  // not in nodes() yet
-  NodeId leaves;                  // 0: none; still in nodes()
-  bool cancelled = false;         // shards move back
-  bool ready = false;             // the node says that it may come or go
-  uint64_t shards = 0;            // that had to move when it began
-  uint64_t began = 0;             // index in the metadata log
-  bool dead = false;              // the one that only leaves does not answer, and is not asked for anything
-  NodeId moves;                   // a member that gets other tokens, while no node joins or leaves; 0: none
-  std::vector<int64_t> tokens{};  // which it shall have
-  std::set<NodeId> given_up{};    // nodes that an operator has declared dead
-  bool loses_data = false;        // it goes on even if only dead nodes had some data
-  bool late_votes = false;        // the node that comes copies groups, and gets its votes in them as a member
-
-  bool replaces() const { return comes && leaves; }
-  /// The node that no replica has to be compared with; 0: there is none.
-  NodeId without() const { return dead || replaces() ? leaves : NodeId{}; }
-  bool is_dead(NodeId node) const { return node == without() || given_up.contains(node); }
-  /// The node that people name it by.
-  NodeId subject() const { return comes ? comes->id : leaves ? leaves : moves; }
+/// The nodes that shall come and leave together.
+struct MemberRequest {
+  struct Joiner {
+    NodeInfo node;
+    NodeId replaces{};  // a dead member, whose tokens it takes; 0: it has its own
+  };
+  std::vector<Joiner> comes{};
+  std::vector<NodeId> leaves{};  // besides those that are replaced
+  /// Those that leave do not answer: their shards come from the replicas that stay. Always so where nodes come.
+  bool dead = false;
+  /// For Node::change_members: it goes on even if only the dead nodes had some data.
+  bool lose_data = false;
 };
+
+/// The one change of members, or of their tokens, that may be under way at a time. More nodes can enter a change in
+/// which nodes only come.
+struct MemberChange {
+  std::map<NodeId, NodeInfo> comes;  // not in nodes() yet
+  std::set<NodeId> leaves;           // still in nodes()
+  bool cancelled = false;            // shards move back
+  bool ready = false;                // all nodes that are asked have said that they may come or go
+  uint64_t shards = 0;               // that had to move when it began
+  uint64_t began = 0;                // index in the metadata log
+  bool dead = false;                 // those that only leave do not answer, and are not asked for anything
+  NodeId moves;                      // a member that gets other tokens, while no node joins or leaves; 0: none
+  std::vector<int64_t> tokens{};     // which it shall have
+  std::set<NodeId> given_up{};       // nodes that an operator has declared dead
+  bool loses_data = false;           // it goes on even if only dead nodes had some data
+  bool late_votes = false;           // the nodes that come copy groups, and get their votes in them as members
+  std::set<NodeId> said_ready{};     // while not all have
+  std::set<NodeId> withdrawn{};      // of `comes`: their joins are cancelled, while those of the others go on
+
+  bool replaces() const { return !comes.empty() && !leaves.empty(); }
+  /// Whether no replica has to be compared with the nodes that leave.
+  bool leavers_are_dead() const { return dead || replaces(); }
+  bool is_dead(NodeId node) const { return (leavers_are_dead() && leaves.contains(node)) || given_up.contains(node); }
+  /// Whether the node is on its way to become a member; and to be none.
+  bool joins(NodeId node) const { return !cancelled && comes.contains(node) && !withdrawn.contains(node); }
+  bool departs(NodeId node) const { return !cancelled && leaves.contains(node); }
+  /// Whether the change waits for the node to say that it may come or go.
+  bool asks(NodeId node) const;
+  /// Whether the node is one of those that it is named by: they come, or else leave, or else get other tokens.
+  bool concerns(NodeId node) const;
+  /// The first of them.
+  NodeId subject() const { return !comes.empty() ? comes.begin()->first : !leaves.empty() ? *leaves.begin() : moves; }
+};
+
+/// A cluster of more nodes is large: its nodes ping only neighbours, and most get the metadata from other nodes.
+inline constexpr size_t small_cluster_nodes = 12;
 
 /// Section "cluster" of the metadata log. Deterministic; read freely by everybody on the core.
 class ClusterState final : public MetadataSection {
@@ -114,10 +141,16 @@ class ClusterState final : public MetadataSection {
 
   /// The members, as clients see them: one that comes is not among them yet, one that leaves still is.
   const std::map<NodeId, NodeInfo>& nodes() const { return nodes_; }
-  /// The members and the node that comes, which leads groups before it is one.
+  /// The members and the nodes that come, which lead groups before they are members.
   std::vector<const NodeInfo*> nodes_and_joiner() const;
-  /// A member or the node that comes.
+  /// A member or a node that comes.
   const NodeInfo* node(NodeId id) const;
+  /// The members and joiners on that node's machine, ascending; none where it is unknown.
+  std::vector<NodeId> nodes_of_machine(NodeId id) const;
+  /// Differs after nodes have come, gone or changed, and after the level has risen. Only of meaning in this process.
+  uint64_t members_version() const { return members_version_; }
+  /// See small_cluster_nodes. Joiners count.
+  bool is_large() const;
   /// For people; "node 7" where it is unknown.
   std::string name_of(NodeId id) const;
   const std::optional<MemberChange>& change() const { return change_; }
@@ -148,7 +181,12 @@ class ClusterState final : public MetadataSection {
   /// An id that no node had yet.
   NodeId next_node() const;
   const Ring& ring() const { return ring_; }
+  /// The ring as it will be when the change is over.
+  Ring target_ring() const;
   const std::map<ShardId, Shard>& shards() const { return shards_; }
+  /// The shards that a node holds or has left, ascending. Quick when it is asked again for the same node. The list is
+  /// valid until the next command, or the next call.
+  const std::vector<ShardId>& shards_near(NodeId node) const;
   const Shard* shard(ShardId id) const;
   /// Whether the shard has been at that epoch here, or is beyond it, or gone.
   bool has_reached(ShardId id, Epoch epoch) const;
@@ -163,6 +201,8 @@ class ClusterState final : public MetadataSection {
   Status check_assignment(const std::vector<NodeId>& replicas) const;
   /// Errors: already_exists while a node joins or leaves.
   Status check_may_reassign() const;
+  /// Errors: already_exists during a change that no further node can enter.
+  Status check_may_join() const;
 
   /// The replicas that a scope's own strategy wants for a token on a ring. Set once, before anything is applied, by the
   /// section that makes shards.
@@ -198,11 +238,14 @@ class ClusterState final : public MetadataSection {
   static Bytes add_node_command(const NodeInfo& node, NodeId replaces = {});
   /// `dead`: its shards come from the replicas that stay, and it is not asked whether it is ready.
   static Bytes remove_node_command(NodeId node, bool dead = false);
+  /// From machines_feature_level on. A machine's first node leaves only with its others.
+  static Bytes change_members_command(const MemberRequest& request);
   /// A member gets these tokens instead of those that it has `now`. Refused where it has others meanwhile.
   static Bytes move_tokens_command(NodeId node, const std::vector<int64_t>& now, const std::vector<int64_t>& tokens);
   /// A mover has compared itself with what it has to in the shards' present phase.
   static Bytes caught_up_command(NodeId node, const std::vector<std::pair<ShardId, Epoch>>& shards);
   static Bytes ready_command(NodeId node);
+  /// Of a change in which several machines only join, that of this node alone is withdrawn.
   static Bytes cancel_command(NodeId node);
   /// The change under way no longer waits for the data of this node. With `lose_data` only the death of the node
   /// that comes cancels it.
@@ -223,8 +266,14 @@ class ClusterState final : public MetadataSection {
  private:
   Result<Bytes> bootstrap(const meta::ClusterCommand& command);
   Result<Bytes> update_node(NodeInfo update);
-  Status add_member(uint64_t index, NodeInfo node, NodeId replaces);
-  Status remove_member(uint64_t index, NodeId node, bool dead);
+  Status change_members(uint64_t index, MemberRequest request);
+  Status plan_joiner(MemberRequest::Joiner joiner, MemberChange& change, std::set<int64_t>& tokens) const;
+  Status check_machines(const MemberChange& change) const;
+  Status check_enough_stay(const MemberChange& change) const;
+  Ring ring_after(const MemberChange& change) const;
+  bool withdraw(NodeId node);
+  void note_ready(NodeId node);
+  void update_ready();
   Status move_tokens(uint64_t index, NodeId node, std::vector<int64_t> now, std::vector<int64_t> tokens);
   Status cancel_change(NodeId node);
   void turn_back();
@@ -233,8 +282,8 @@ class ClusterState final : public MetadataSection {
   Status place_groups(const meta::ClusterCommand& command);
   void note_caught_up(ShardId id, Epoch epoch, NodeId node);
   Status check_no_change() const;
-  Ring target_ring() const;
-  void begin_moves(uint64_t index);
+  void begin_moves(uint64_t index, const std::vector<NodeId>& newcomers = {},
+                   GroupMap::Moves moves = GroupMap::Moves::replanned);
   void raise_epoch(Shard& shard) const;
   void split_at(int64_t token);
   void aim(Shard& shard, std::vector<NodeId> replicas);
@@ -259,6 +308,14 @@ class ClusterState final : public MetadataSection {
   std::set<NodeId> removed_;
   ClusterSettings settings_;
   FeatureLevel level_ = first_feature_level, supported_level_ = newest_feature_level;
+  uint64_t members_version_ = 0;
+  /// What is costly to find among the shards. Cleared when they are placed anew.
+  struct Derived {
+    std::optional<size_t> moving;
+    NodeId node;
+    std::vector<ShardId> near;  // of that node
+  };
+  mutable Derived derived_;
   Placement placement_;
   Defects defects_;
 };

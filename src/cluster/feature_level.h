@@ -45,6 +45,11 @@ inline constexpr FeatureLevel spread_feature_level = 10;
 inline constexpr FeatureLevel even_leaders_feature_level = 13;
 /// Section cluster's command `place_groups`; RPC `group_loads`.
 inline constexpr FeatureLevel group_load_feature_level = 14;
-inline constexpr FeatureLevel newest_feature_level = 15;
+/// Section cluster's command `change_members`, joins that share a change, and the field `machine` of a node that joins.
+inline constexpr FeatureLevel machines_feature_level = 16;
+/// Large clusters ping only neighbours and relay the metadata: RPCs `gossip`, `metadata_fetch`, `metadata_barrier` and
+/// `metadata_wait_below`.
+inline constexpr FeatureLevel relay_feature_level = 16;
+inline constexpr FeatureLevel newest_feature_level = 16;
 
 }  // namespace asterism

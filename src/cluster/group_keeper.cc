@@ -190,7 +190,7 @@ Task<void> GroupKeeper::look_at_leaderless() {
   if (leaderless.empty() || host_.stopped() || !begun_all_) co_return;
   moving_ = true;  // the permission runs out, and nothing wakes the keeper when a node goes down
   const auto& change = cluster_.change();
-  if (change && (change->without() || !change->given_up.empty())) {
+  if (change && (change->leavers_are_dead() || !change->given_up.empty())) {
     if (defects_.has(defect::wait_for_dead_voters)) co_return;
     // An outdated view might call a node dead that is a member again.
     if (!co_await metadata_.barrier(executor_.now() + time_to_tell)) co_return;
@@ -251,7 +251,8 @@ bool GroupKeeper::change_voters(const GroupInfo& group, News& news) {
   for (NodeId node : wanted)
     if (!now.contains(node)) target.learners.push_back(node);
   const auto& change = cluster_.change();
-  const bool waits_for_join = change && change->late_votes && contains(group.target, change->comes->id);
+  const auto joins = [&](NodeId node) { return change->comes.contains(node); };
+  const bool waits_for_join = change && change->late_votes && std::ranges::any_of(group.target, joins);
   if (waits_for_join && group.copied) return false;
   const bool caught_up = have_caught_up(group.id, wanted);
   if (caught_up && waits_for_join) {

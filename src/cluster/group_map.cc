@@ -18,16 +18,23 @@ class ReplicaPlacer {
   ReplicaPlacer(const GroupMap::Members& members, std::map<NodeId, size_t> held, FeatureLevel level)
       : members_(members),
         held_(std::move(held)),
-        spreads_(level >= spread_feature_level && has_several_places(members)) {
-    for (const auto& [node, place] : members) candidates_.push_back(node);
+        machines_(count_machines(members)),
+        spreads_(level >= spread_feature_level) {
+    std::map<std::pair<std::string_view, std::string_view>, NodeId> racks;
+    for (const auto& [node, place] : members) {
+      candidates_.push_back(node);
+      by_load_.emplace(held_.at(node), node);
+      racks.try_emplace({place.datacenter, place.rack}, node);
+    }
+    for (const auto& [name, node] : racks) racks_.push_back(&members.at(node));
   }
 
   size_t held(NodeId node) const { return held_.at(node); }
 
   void fill(std::vector<NodeId>& replicas, size_t copies) {
-    while (replicas.size() < std::min(copies, members_.size())) {
-      replicas.push_back(spreads_ ? least_crowded(candidates_, replicas, members_, by_load()) : in_new_rack(replicas));
-      ++held_[replicas.back()];
+    while (replicas.size() < std::min(copies, machines_)) {
+      replicas.push_back(spreads_ ? least_crowded_member(replicas) : in_new_rack(replicas));
+      count(replicas.back(), +1);
     }
   }
 
@@ -42,7 +49,10 @@ class ReplicaPlacer {
   }
 
   void spread(std::vector<NodeId>& replicas) {
-    if (!spreads_) return;
+    const auto has_better_rack = [&](NodeId from) {
+      return least_crowding(without(replicas, {from})) < crowding(from, replicas, members_);
+    };
+    if (!spreads_ || std::ranges::none_of(replicas, has_better_rack)) return;
     while (const auto better = better_spread(candidates_, replicas, members_, by_load())) move(replicas, *better);
   }
 
@@ -50,6 +60,7 @@ class ReplicaPlacer {
   NodeId busiest_for(NodeId newcomer, const std::vector<NodeId>& replicas) const {
     NodeId busiest;
     for (NodeId node : replicas) {
+      if (machine_has_copy(newcomer, replicas, members_, node)) continue;
       if (spreads_ && !keeps_spread({.from = node, .to = newcomer}, replicas, members_)) continue;
       if (!busiest || held(node) > held(busiest)) busiest = node;
     }
@@ -58,24 +69,53 @@ class ReplicaPlacer {
 
   void move(std::vector<NodeId>& replicas, CopyMove step) {
     std::ranges::replace(replicas, step.from, step.to);
-    --held_[step.from];
-    ++held_[step.to];
+    count(step.from, -1);
+    count(step.to, +1);
   }
 
  private:
+  void count(NodeId node, int change) {
+    size_t& held = held_.at(node);
+    by_load_.erase({held, node});
+    held += static_cast<size_t>(change);
+    by_load_.emplace(held, node);
+  }
+
+  /// That of one more copy in the best rack, whether or not a machine is free there.
+  Crowding least_crowding(const std::vector<NodeId>& replicas) const {
+    std::vector<const NodePlace*> taken;
+    for (const NodeId node : replicas) taken.push_back(&members_.at(node));
+    Crowding least{.in_datacenter = SIZE_MAX};
+    for (const NodePlace* rack : racks_) {
+      Crowding found;
+      for (const NodePlace* place : taken) {
+        found.in_datacenter += place->datacenter == rack->datacenter;
+        found.in_rack += place->shares_rack(*rack);
+      }
+      least = std::min(least, found);
+    }
+    return least;
+  }
+
+  /// As least_crowded() by load, which mostly takes a look at a few members only.
+  NodeId least_crowded_member(const std::vector<NodeId>& replicas) const {
+    const Crowding least = least_crowding(replicas);
+    for (const auto& [held, node] : by_load_)
+      if (!machine_has_copy(node, replicas, members_) && crowding(node, replicas, members_) == least) return node;
+    return least_crowded(candidates_, replicas, members_, by_load());
+  }
+
   NodeRank by_load() const {
     return [this](NodeId node) { return held(node); };
   }
 
   /// The rule below spread_feature_level, to which a datacenter is no more than its racks.
   NodeId in_new_rack(const std::vector<NodeId>& replicas) const {
-    std::set<NodePlace> taken;
-    for (NodeId node : replicas) taken.insert(members_.at(node));
     NodeId best;
     std::tuple<bool, size_t> best_rank{};
     for (const auto& [node, place] : members_) {
-      if (contains(replicas, node)) continue;
-      const std::tuple rank{taken.contains(place), held(node)};
+      if (machine_has_copy(node, replicas, members_)) continue;
+      const std::tuple rank{crowding(node, replicas, members_).in_rack > 0, held(node)};
       if (!best || rank < best_rank) std::tie(best, best_rank) = std::tuple{node, rank};
     }
     return best;
@@ -84,6 +124,9 @@ class ReplicaPlacer {
   const GroupMap::Members& members_;
   std::vector<NodeId> candidates_;
   std::map<NodeId, size_t> held_;
+  std::set<std::pair<size_t, NodeId>> by_load_;
+  std::vector<const NodePlace*> racks_;
+  const size_t machines_;
   const bool spreads_;
 };
 
@@ -119,6 +162,32 @@ void even_out_leaders(const std::map<ShardId, GroupInfo>& groups, std::map<Shard
     const GroupInfo& group = groups.at(id);
     if (nodes.empty() || group.assigned || same_set(nodes, group.replicas)) continue;
     placer.choose_anew(group.scope, nodes, group.replicas.empty() ? NodeId{} : group.replicas.front());
+  }
+}
+
+/// From the member that holds most, as long as the newcomer holds less than its share.
+void give_share(NodeId newcomer, size_t members, const std::map<ShardId, GroupInfo>& groups, FeatureLevel level,
+                ReplicaPlacer& placer, std::map<ShardId, std::vector<NodeId>>& wanted) {
+  struct Share {
+    size_t replicas = 0, newcomers = 0;
+  };
+  std::map<std::string_view, Share> scopes;
+  size_t total = 0;
+  for (const auto& [id, nodes] : wanted) {
+    Share& scope = scopes[groups.at(id).scope];
+    total += nodes.size();
+    scope.replicas += nodes.size();
+    scope.newcomers += contains(nodes, newcomer);
+  }
+  for (auto& [id, nodes] : wanted) {
+    if (placer.held(newcomer) >= total / members) break;
+    if (contains(nodes, newcomer) || nodes.empty() || groups.at(id).assigned) continue;
+    Share& scope = scopes[groups.at(id).scope];
+    if (level >= late_votes_feature_level && scope.newcomers * members >= scope.replicas) continue;
+    const NodeId busiest = placer.busiest_for(newcomer, nodes);
+    if (!busiest || placer.held(busiest) <= placer.held(newcomer) + 1) continue;
+    placer.move(nodes, {.from = busiest, .to = newcomer});
+    ++scope.newcomers;
   }
 }
 
@@ -170,34 +239,18 @@ void GroupMap::drop(const std::string& scope) {
   std::erase_if(groups_, [&](const auto& entry) { return entry.second.scope == scope; });
 }
 
-void GroupMap::aim(const Members& members, NodeId newcomer, FeatureLevel level) {
+void GroupMap::aim(const Members& members, const std::vector<NodeId>& newcomers, FeatureLevel level, Moves moves) {
+  if (groups_.empty()) return;
   ReplicaPlacer placer(members, load(members), level);
   std::map<ShardId, std::vector<NodeId>> wanted;
-  struct Share {
-    size_t replicas = 0, newcomers = 0;
-  };
-  std::map<std::string_view, Share> scopes;
-  size_t total = 0;
   for (const auto& [id, group] : groups_) {
-    std::vector<NodeId>& nodes = wanted[id] = group.replicas;
+    std::vector<NodeId>& nodes = wanted[id] = moves == Moves::kept ? group.wanted() : group.replicas;
     std::erase_if(nodes, [&](NodeId node) { return !members.contains(node); });
     placer.fill(nodes, group.copies);
     if (!group.assigned) placer.spread(nodes);
-    total += nodes.size();
-    scopes[group.scope].replicas += nodes.size();
-    scopes[group.scope].newcomers += contains(nodes, newcomer);
   }
-  // From the node that holds most, as long as the newcomer holds less than its share.
-  for (auto& [id, nodes] : wanted) {
-    if (!newcomer || !members.contains(newcomer) || placer.held(newcomer) >= total / members.size()) break;
-    if (contains(nodes, newcomer) || nodes.empty() || groups_.at(id).assigned) continue;
-    Share& scope = scopes[groups_.at(id).scope];
-    if (level >= late_votes_feature_level && scope.newcomers * members.size() >= scope.replicas) continue;
-    const NodeId busiest = placer.busiest_for(newcomer, nodes);
-    if (!busiest || placer.held(busiest) <= placer.held(newcomer) + 1) continue;
-    placer.move(nodes, {.from = busiest, .to = newcomer});
-    ++scope.newcomers;
-  }
+  for (const NodeId newcomer : newcomers)
+    if (members.contains(newcomer)) give_share(newcomer, members.size(), groups_, level, placer, wanted);
   if (level >= even_leaders_feature_level) even_out_leaders(groups_, wanted);
   for (auto& [id, group] : groups_) {
     group.reassigning = false;

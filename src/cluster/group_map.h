@@ -60,15 +60,18 @@ class GroupMap {
 
   // `level` is the cluster's: a replayed log must give the places that it gave at first.
 
-  /// Places each group in distinct datacenters and racks as far as there are enough, on the members with the fewest.
-  /// Members that are `down` get only a minority of a group's replicas, as far as there are others. Groups that
-  /// are `assigned` keep the replicas that they come with.
+  /// Places each group on distinct machines, and in distinct datacenters and racks as far as there are enough, on the
+  /// members with the fewest. Members that are `down` get only a minority of a group's replicas, as far as there are
+  /// others. Groups that are `assigned` keep the replicas that they come with.
   void create(std::vector<GroupInfo> groups, const Members& members, FeatureLevel level = newest_feature_level,
               const std::vector<NodeId>& down = {});
   void drop(const std::string& scope);
-  /// Has groups move so that they lie on these members alone. `newcomer` gets its share of them; 0: no newcomer.
-  /// The groups that move even out the leaders. Cancels all reassignments.
-  void aim(const Members& members, NodeId newcomer, FeatureLevel level = newest_feature_level);
+  /// Whether the moves that are under way are planned anew, or go on as far as they can.
+  enum class Moves : uint8_t { replanned, kept };
+  /// Has groups move so that they lie on these members alone. Each newcomer gets its share of them. The groups that
+  /// move even out the leaders. Cancels all reassignments.
+  void aim(const Members& members, const std::vector<NodeId>& newcomers, FeatureLevel level = newest_feature_level,
+           Moves moves = Moves::replanned);
   /// Has the groups move that stand still and can be spread better.
   void spread(const Members& members);
   /// Has the group move to these replicas, whose number is its `copies` once it has arrived. None: cancels that.

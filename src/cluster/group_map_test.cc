@@ -84,20 +84,20 @@ TEST(GroupMap, UsesDistinctRacksWhereThereAreEnough) {
 TEST(GroupMap, NewcomersGetTheirShareAndWhoLeavesKeepsNothing) {
   GroupMap map;
   create(map, 80, members({1, 2, 3}));
-  map.aim(members({1, 2, 3, 4}), NodeId{4});
+  map.aim(members({1, 2, 3, 4}), {NodeId{4}});
   EXPECT_EQ(map.moving(), 60u);
   move_all(map);
   for (const auto& [node, held] : count(map)) EXPECT_EQ(held, 60u) << node.value;
-  map.aim(members({1, 3, 4}), NodeId{});
+  map.aim(members({1, 3, 4}), {});
   move_all(map);
   for (const auto& [id, group] : map.all())
     EXPECT_EQ(std::set(group.replicas.begin(), group.replicas.end()).size(), 3u);
   EXPECT_FALSE(count(map).contains(NodeId{2}));
   // With fewer members than copies there are fewer replicas, until somebody comes.
-  map.aim(members({1, 3}), NodeId{});
+  map.aim(members({1, 3}), {});
   move_all(map);
   EXPECT_EQ(map.all().begin()->second.replicas.size(), 2u);
-  map.aim(members({1, 3, 5}), NodeId{5});
+  map.aim(members({1, 3, 5}), {NodeId{5}});
   move_all(map);
   EXPECT_EQ(map.all().begin()->second.replicas.size(), 3u);
 }
@@ -112,7 +112,7 @@ TEST(GroupMap, ANewcomerTakesItsShareOfEachScope) {
     }
     map.create(std::move(made), members({1, 2, 3}));
   }
-  map.aim(members({1, 2, 3, 4}), NodeId{4});
+  map.aim(members({1, 2, 3, 4}), {NodeId{4}});
   std::map<std::string, size_t> moving;
   for (const auto& [id, group] : map.all()) moving[group.scope] += group.moving();
   for (const auto& [scope, groups] : moving) EXPECT_EQ(groups, 1u) << scope;
@@ -134,7 +134,7 @@ TEST(GroupMap, LeadersStayEvenWhileMembersComeAndGo) {
     GroupMap map;
     create(map, groups, members({1, 2, 3}));
     const auto change_to = [&](const GroupMap::Members& nodes, uint32_t newcomer) {
-      map.aim(nodes, NodeId{newcomer});
+      map.aim(nodes, {NodeId{newcomer}});
       move_all(map);
       auto led = count(map, true);
       for (const auto& [node, place] : nodes)
@@ -158,7 +158,7 @@ TEST(GroupMap, GroupsStaySpreadOverDatacentersWhileMembersComeAndGo) {
         nodes.erase(std::next(nodes.begin(), static_cast<ptrdiff_t>(random() % nodes.size())));
       else
         nodes[NodeId{id}] = {fmt::format("dc{}", random() % 4), fmt::format("rack{}", random() % 2)};
-      map.aim(nodes, leaves ? NodeId{} : NodeId{id});
+      map.aim(nodes, leaves ? std::vector<NodeId>() : std::vector{NodeId{id}});
       move_all(map);
       ASSERT_NO_FATAL_FAILURE(expect_spread(map, nodes)) << "seed " << seed;
     }
@@ -185,9 +185,9 @@ TEST(GroupMap, AMoveThatIsGivenUpGoesBack) {
   GroupMap map;
   create(map, 1, members({1, 2, 3}));
   const auto before = map.all().begin()->second;
-  map.aim(members({1, 2, 4}), NodeId{4});
+  map.aim(members({1, 2, 4}), {NodeId{4}});
   const Epoch moving = map.find(before.id)->epoch;
-  map.aim(members({1, 2, 3}), NodeId{});
+  map.aim(members({1, 2, 3}), {});
   EXPECT_EQ(map.find(before.id)->wanted(), before.replicas);
   EXPECT_TRUE(map.find(before.id)->moving());
   map.moved(before.id, moving);  // too late
@@ -203,7 +203,7 @@ TEST(GroupMap, AReassignedGroupMovesAgainOnlyWhenOneOfItsNodesLeaves) {
   for (uint64_t i = 1; i <= 6; ++i) map.reassign(ShardId{i}, chosen);
   move_all(map);
   map.spread(members({1, 2, 3}, 2));
-  map.aim(members({1, 2, 3, 4}, 2), NodeId{4});
+  map.aim(members({1, 2, 3, 4}, 2), {NodeId{4}});
   EXPECT_EQ(map.moving(), 0u);
   EXPECT_EQ(map.find(ShardId{1})->replicas, chosen);
   map.aim(members({2, 3}, 2), {});

@@ -50,7 +50,7 @@ ReplicaState GroupSurvey::own_state(ShardId group) const {
   const raft::Raft& raft = member_.host.raft(group);
   const GroupInfo* info = member_.cluster.groups().find(group);
   return {.runs = true,
-          .has_leader = bool(raft.leader()),
+          .has_leader = bool(group == metadata_shard ? member_.metadata.leader() : raft.leader()),
           .recovering = raft.recovering(),
           .damaged = member_.host.is_damaged(group),
           .may_lose_entries = info != nullptr && member_.keeper.may_lose_entries(*info),
@@ -66,7 +66,8 @@ Bytes GroupSurvey::answer(Replicas which) const {
   ByteWriter out(answer);
   const auto list = [&](ShardId group) {
     const ReplicaState state = own_state(group);
-    const bool troubled = !state.has_leader || state.recovering || state.damaged;
+    const bool only_follows = group == metadata_shard && member_.host.raft(group).is_outsider();
+    const bool troubled = !state.has_leader || (state.recovering && !only_follows) || state.damaged;
     if (which == Replicas::leading ? member_.host.is_leader(group) : troubled) encode_replica(group, state, out);
   };
   list(metadata_shard);

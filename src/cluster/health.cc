@@ -73,7 +73,7 @@ std::string Health::way_out(const MemberChange& change, const std::set<NodeId>& 
   for (NodeId node : needed) {
     if (change.is_dead(node)) continue;
     // The others may be too few for the replicas.
-    const char* action = change.replaces() && node != change.comes->id ? "replace" : "remove";
+    const char* action = change.replaces() && !change.comes.contains(node) ? "replace" : "remove";
     return fmt::format("Start {0}; if it is gone for good, run asterism node {1} {0}", cluster_.name_of(node), action);
   }
   return "If it stays so, asterism status names what is lost";
@@ -132,20 +132,22 @@ std::string Health::change_waits_for() const {
   if (!nodes.empty())
     return fmt::format("{}, needed for {}. {}", are_down(nodes), list(scopes), way_out(change, nodes));
   if (cluster_.moving() > 0 || change.ready || change.cancelled) return {};
-  if (!member_.liveness.up(change.subject())) return are_down({change.subject()});
-  if (change.comes) return {};
+  for (const NodeInfo* node : cluster_.nodes_and_joiner())
+    if (change.asks(node->id) && !member_.liveness.up(node->id)) nodes.insert(node->id);
+  if (!nodes.empty()) return are_down(nodes);
+  if (!change.comes.empty()) return {};
   for (const auto& [id, node] : cluster_.nodes())
     if (!member_.liveness.up(id)) nodes.insert(id);
-  const std::string words = cluster_.name_of(change.leaves) + " hands over its hints and files";
+  const std::string words = cluster_.name_of(change.subject()) + " hands over its hints and files";
   return nodes.empty() ? words : fmt::format("{}; {}", words, are_down(nodes));
 }
 
-std::string Health::lost_without(NodeId node) const {
+std::string Health::lost_without(const std::set<NodeId>& nodes) const {
   const auto dead = [&](NodeId each) {
-    return each == node || (cluster_.change() && cluster_.change()->is_dead(each));
+    return nodes.contains(each) || (cluster_.change() && cluster_.change()->is_dead(each));
   };
   // A cancelled join cannot go forward again.
-  const bool goes_back = cluster_.change() && cluster_.change()->cancelled && cluster_.change()->comes;
+  const bool goes_back = cluster_.change() && cluster_.change()->cancelled && !cluster_.change()->comes.empty();
   std::set<std::string> scopes;
   for (const auto& [id, shard] : cluster_.shards()) {
     const bool has_no_target = goes_back && shard.moving() && std::ranges::all_of(shard.target, dead);

@@ -39,7 +39,7 @@ class Health {
   /// Why the membership change cannot end; empty if it makes progress, or there is none.
   std::string change_waits_for() const;
   /// The data of which acknowledged writes may be on no other nodes than this one and those declared dead; or empty.
-  std::string lost_without(NodeId node) const;
+  std::string lost_without(const std::set<NodeId>& nodes) const;
 
  private:
   bool has_majority(const std::vector<NodeId>& nodes) const;

@@ -1,111 +1,185 @@
 #include "cluster/liveness.h"
 
 #include <algorithm>
+#include <ranges>
 
+#include "cluster/liveness_parts.h"
 #include "cluster/rpc_methods.h"
 
 namespace asterism {
 
 Liveness::Liveness(NodeId self, Executor& executor, Rpc& rpc, Log log)
-    : self_(self), executor_(executor), rpc_(rpc), log_(std::move(log)) {
-  // The payload is the caller's feature level (varint) and its Groups (u8), as far as its version knew of them. The
-  // answer is empty but for those that are no members any more.
-  rpc.handle(rpc_method::ping, [this](RpcRequest request) -> Task<Result<Bytes>> {
-    ByteReader in(request.payload);
-    const uint64_t level = request.payload.empty() ? first_feature_level : in.varint();
-    if (!in.failed()) levels_[request.from] = static_cast<FeatureLevel>(std::min<uint64_t>(level, UINT32_MAX));
-    const Groups groups = in.at_end() ? Groups::running : static_cast<Groups>(in.u8());
-    if (std::exchange(groups_[request.from], groups) != groups && on_groups_change_) on_groups_change_(request.from);
-    const bool gone = is_gone_ && is_gone_(request.from);
-    co_return gone ? Bytes("gone") : Bytes();
+    : self_(self),
+      executor_(executor),
+      rpc_(rpc),
+      log_(std::move(log)),
+      gossip_(std::make_unique<Gossip>()),
+      tasks_(executor) {
+  gossip_->life = static_cast<uint64_t>(executor.clock().wall_now().us);
+  rpc.handle(rpc_method::ping, [this](RpcRequest request) -> Task<Result<Bytes>> { co_return answer_ping(request); });
+  rpc.handle(rpc_method::gossip,
+             [this](RpcRequest request) -> Task<Result<Bytes>> { co_return answer_gossip(request); });
+  rpc.on_sign([this](NodeId node, bool alive) {
+    if (gossip_->is_used && alive != up(node)) gossip_->doubts.insert(node);
   });
 }
 
+Liveness::~Liveness() { rpc_.on_sign({}); }
+
+// A ping is the caller's feature level (varint) and its Groups (u8), as far as its version knew of them. The answer is
+// empty but for those that are no members any more.
+
+Result<Bytes> Liveness::answer_ping(const RpcRequest& request) {
+  ByteReader in(request.payload);
+  Peer& peer = peers_[request.from];
+  peer.has_called = true;
+  const uint64_t level = request.payload.empty() ? first_feature_level : in.varint();
+  if (!in.failed()) peer.level = static_cast<FeatureLevel>(std::min<uint64_t>(level, UINT32_MAX));
+  note_groups(request.from, in.at_end() ? Groups::running : static_cast<Groups>(in.u8()));
+  return is_gone_ && is_gone_(request.from) ? Bytes("gone") : Bytes();
+}
+
+Task<Status> Liveness::ping(NodeId node) {
+  Bytes request;
+  ByteWriter out(request);
+  out.varint(own_level_);
+  out.u8(static_cast<uint8_t>(groups_of(self_)));
+  CO_TRY(const Bytes answer, co_await rpc_.call(node, rpc_method::ping, std::move(request),
+                                                executor_.now() + ping_timeout, RpcPriority::control));
+  if (!answer.empty() && told_gone_) told_gone_();
+  co_return Status();
+}
+
+void Liveness::note_groups(NodeId node, Groups groups) {
+  if (std::exchange(peers_[node].groups, groups) != groups && on_groups_change_) on_groups_change_(node);
+}
+
 void Liveness::watch(NodeId node) {
-  if (node == self_) return;
-  auto [it, added] = watched_.try_emplace(node, executor_);
-  if (added) it->second.tasks.spawn(ping_loop(node, it->second));
+  if (node == self_ || std::exchange(peers_[node].watched, true)) return;
+  if (tasks_.size() == 0) tasks_.spawn(judge_loop());
+  gossip_->must_choose = true;
+  if (gossip_->is_used)
+    judge(node);
+  else
+    begin_pings(node);
 }
 
 void Liveness::forget(NodeId node) {
-  watched_.erase(node);
-  levels_.erase(node);
-  groups_.erase(node);
+  pinged_.erase(node);
+  peers_.erase(node);
   detector_.forget(node);
+  gossip_->rumours.forget(node);
+  gossip_->suspects.erase(node);
+  gossip_->must_choose = true;
+}
+
+void Liveness::use_gossip(bool gossips) {
+  if (std::exchange(gossip_->is_used, gossips) == gossips) return;
+  gossip_->must_choose = true;
+  if (gossips) return;
+  for (const auto& [node, peer] : peers_)
+    if (peer.watched) begin_pings(node);
 }
 
 Liveness::Groups Liveness::groups_of(NodeId node) const {
   if (node == self_) return own_groups_ ? own_groups_() : Groups::running;
-  const auto told = groups_.find(node);
-  return told == groups_.end() ? Groups::running : told->second;
+  const auto peer = peers_.find(node);
+  return peer == peers_.end() ? Groups::running : peer->second.groups;
 }
 
 std::vector<NodeId> Liveness::callers() const {
   std::vector<NodeId> nodes;
-  for (const auto& [node, groups] : groups_) nodes.push_back(node);
+  for (const auto& [node, peer] : peers_)
+    if (peer.has_called) nodes.push_back(node);
   return nodes;
 }
 
 std::optional<FeatureLevel> Liveness::level_of(NodeId node) const {
   if (node == self_) return own_level_;
-  const auto told = levels_.find(node);
-  return told == levels_.end() || !up(node) ? std::nullopt : std::optional(told->second);
+  if (!up(node)) return std::nullopt;
+  const Rumour* rumour = gossip_->is_used ? gossip_->rumours.find(node) : nullptr;
+  return rumour != nullptr && !rumour->down ? rumour->level : peers_.at(node).level;
 }
 
 bool Liveness::up(NodeId node) const {
   if (node == self_) return true;
-  auto it = watched_.find(node);
-  return it != watched_.end() && it->second.up;
+  const auto peer = peers_.find(node);
+  return peer != peers_.end() && peer->second.up;
 }
 
 bool Liveness::awaits_first_ping() const {
-  return std::ranges::any_of(watched_, [](const auto& entry) { return !entry.second.pinged; });
+  if (gossip_->is_used && gossip_->neighbours.empty()) return true;
+  return std::ranges::any_of(pinged_,
+                             [](const auto& entry) { return entry.second->is_new && entry.second->is_unknown; });
 }
 
-void Liveness::judge(NodeId node, Watched& watched) {
-  const bool up = detector_.alive(node, executor_.now());
-  if (up == watched.up) return;
-  watched.up = up;
-  // Calls in flight to a node that fell silent would wait for TCP's timeout, also after it is back.
+/// This node's own pings outrank rumours.
+void Liveness::judge(NodeId node) {
+  Peer& peer = peers_.at(node);
+  const auto pinged = pinged_.find(node);
+  const bool by_rumour = pinged == pinged_.end() || (pinged->second->is_new && !peer.up && gossip_->is_used);
+  const bool up = peer.watched && (by_rumour ? peer.said_up : detector_.alive(node, executor_.now()));
+  if (up == peer.up) return;
+  peer.up = up;
+  gossip_->must_choose = true;
+  // Its first ping gets the usual time.
+  if (up && by_rumour && pinged != pinged_.end()) detector_.heard(node, executor_.now());
   // A peer that comes back may run another version.
-  if (!up) levels_.erase(node);
+  if (!up) peer.level.reset();
+  // Calls in flight to a node that fell silent would wait for TCP's timeout, also after it is back.
   if (!up) rpc_.reset(node);
-  log_.info("node {} is {}", node, up ? "up" : "suspected to be down");
+  // Every start would list all nodes.
+  if (up && by_rumour)
+    log_.debug("node {} is up", node);
+  else
+    log_.info("node {} is {}", node, up ? "up" : "suspected to be down");
   for (auto& listener : listeners_) listener(node, up);
 }
 
-Task<void> Liveness::ping_loop(NodeId node, Watched& watched) {
-  // A second task judges: a ping under way must not delay the verdict on a silent node.
-  watched.tasks.spawn([](Liveness& self, NodeId id, Watched& of) -> Task<void> {
-    while (true) {
-      const Instant due = self.executor_.now() + ping_every / 2;
-      co_await sleep_until(due);
-      // A node that has stood still itself could hear nobody, so it gives the others time for one more ping.
-      if (self.executor_.now() - due > ping_every / 2) co_await sleep_for(ping_every * 3 / 2);
-      self.judge(id, of);
-    }
-  }(*this, node, watched));
+/// A task of its own judges: a ping under way must not delay the verdict on a silent node.
+Task<void> Liveness::judge_loop() {
   while (true) {
-    Bytes ping;
-    ByteWriter out(ping);
-    out.varint(own_level_);
-    out.u8(static_cast<uint8_t>(groups_of(self_)));
-    auto pong = co_await rpc_.call(node, rpc_method::ping, std::move(ping), executor_.now() + ping_timeout,
-                                   RpcPriority::control);
-    if (pong) {
-      if (!pong->empty() && told_gone_) told_gone_();
-      watched.silent_pings = 0;
-      detector_.heard(node, executor_.now());
-    } else if (pong.error().code == ErrorCode::unavailable) {
+    if (gossip_->is_used) tend_gossip();
+    const Instant due = executor_.now() + ping_every / 2;
+    co_await sleep_until(due);
+    // A node that has stood still itself could hear nobody, so it gives the others time for one more ping.
+    if (executor_.now() - due > ping_every / 2) co_await sleep_for(ping_every * 3 / 2);
+    for (const NodeId node : pinged_ | std::views::keys) judge(node);
+  }
+}
+
+void Liveness::begin_pings(NodeId node) {
+  const auto [entry, is_added] = pinged_.try_emplace(node);
+  if (!is_added) return;
+  Pinged& pinged = *(entry->second = std::make_unique<Pinged>(executor_));
+  pinged.is_unknown = gossip_->rumours.find(node) == nullptr;
+  if (up(node)) detector_.heard(node, executor_.now());
+  pinged.tasks.spawn(ping_loop(node, pinged));
+}
+
+Task<void> Liveness::ping_loop(NodeId node, Pinged& pinged) {
+  while (true) {
+    const Status answered = co_await (gossip_->is_used ? exchange_rumours(node, pinged) : ping(node));
+    const bool was_silent = !answered && answered.error().code == ErrorCode::timeout;
+    if (answered) {
+      pinged.silent_pings = 0;
+      // Pings that hurry with news are no samples of the rhythm.
+      if (pinged.is_new || !up(node) || executor_.now() - pinged.heard_at >= ping_every / 2) {
+        pinged.heard_at = executor_.now();
+        detector_.heard(node, executor_.now());
+      }
+    } else if (answered.error().code == ErrorCode::unavailable) {
       detector_.refused(node);
-    } else if (pong.error().code == ErrorCode::timeout && ++watched.silent_pings >= 2) {
+    } else if (was_silent && ++pinged.silent_pings >= 2) {
       // The other end may be gone without a word: a new connection finds out.
       rpc_.reset(node);
     }
-    watched.pinged = true;
-    const bool was_silent = !pong && pong.error().code == ErrorCode::timeout;
-    if (!was_silent) judge(node, watched);
-    co_await sleep_for(watched.up ? ping_every : ping_down_every);
+    pinged.is_new = false;
+    if (!was_silent) judge(node);
+    const bool has_news = gossip_->is_used && answered && pinged.sent < gossip_->rumours.latest();
+    pinged.ping_at(executor_.now() + (has_news ? Gossip::spread_after : up(node) ? ping_every : ping_down_every));
+    co_await pinged.due.wait();
+    pinged.next_ping.reset();
   }
 }
 

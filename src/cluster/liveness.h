@@ -1,4 +1,5 @@
-// Pings the other nodes and tells which are up.
+// Tells which nodes are up. In a small cluster a node pings all others. In a large one it pings some neighbours, and
+// the pings carry rumours of the rest (liveness_gossip.cc).
 #pragma once
 
 #include <functional>
@@ -20,8 +21,9 @@ class Liveness {
   static constexpr Duration ping_down_every = 50ms;
   static constexpr Duration ping_timeout = 1s;
 
-  /// Registers its RPC handler. The arguments must outlive it.
+  /// Registers its RPC handlers. The arguments must outlive it.
   Liveness(NodeId self, Executor& executor, Rpc& rpc, Log log);
+  ~Liveness();
 
   /// What this node tells the others with each ping: the feature level that it supports.
   void announce(FeatureLevel level) { own_level_ = level; }
@@ -40,6 +42,12 @@ class Liveness {
   /// Starts to watch a node; again: nothing happens.
   void watch(NodeId node);
   void forget(NodeId node);
+  /// Whether only neighbours are pinged from now on. Every watched node must support relay_feature_level then.
+  void use_gossip(bool gossips);
+  /// Whether a node that does so has pinged this one lately.
+  bool hears_gossip() const;
+  /// How many nodes are pinged now.
+  size_t pinged() const { return pinged_.size(); }
   /// Oneself is always up.
   bool up(NodeId node) const;
   /// Whether a watched node counts as down only because its first ping is under way, for ping_timeout at most.
@@ -53,29 +61,51 @@ class Liveness {
   void on_change(std::function<void(NodeId, bool up)> listener) { listeners_.push_back(std::move(listener)); }
 
  private:
-  struct Watched {
-    bool up = false, pinged = false;
-    uint32_t silent_pings = 0;
-    TaskGroup tasks;
-    explicit Watched(Executor& executor) : tasks(executor) {}
+  struct Peer {
+    bool watched = false, up = false, has_called = false;
+    bool said_up = false;  // by rumours
+    Groups groups = Groups::running;
+    std::optional<FeatureLevel> level;
   };
-  Task<void> ping_loop(NodeId node, Watched& watched);
-  void judge(NodeId node, Watched& watched);
+  struct Pinged;
+  struct Gossip;
+
+  void begin_pings(NodeId node);
+  Task<void> ping_loop(NodeId node, Pinged& pinged);
+  Task<Status> ping(NodeId node);
+  Result<Bytes> answer_ping(const RpcRequest& request);
+  Task<void> judge_loop();
+  void judge(NodeId node);
+  void note_groups(NodeId node, Groups groups);
+
+  // liveness_gossip.cc
+  Task<Status> exchange_rumours(NodeId node, Pinged& pinged);
+  Result<Bytes> answer_gossip(const RpcRequest& request);
+  Status hear_rumours(ByteReader& in);
+  void refresh_own_rumour(uint64_t above = 0);
+  void believe(NodeId node, bool up);
+  void spread_soon();
+  void tend_gossip();
+  void choose_neighbours();
+  void accuse(NodeId node, Pinged& pinged);
+  void look_further();
+  void forget_rumours();
 
   NodeId self_;
   Executor& executor_;
   Rpc& rpc_;
   Log log_;
   FailureDetector detector_;
-  std::map<NodeId, Watched> watched_;
+  std::map<NodeId, Peer> peers_;
+  std::unique_ptr<Gossip> gossip_;
+  std::map<NodeId, std::unique_ptr<Pinged>> pinged_;
   FeatureLevel own_level_ = first_feature_level;
-  std::map<NodeId, FeatureLevel> levels_;
   std::function<Groups()> own_groups_;
-  std::map<NodeId, Groups> groups_;
   std::function<void(NodeId)> on_groups_change_;
   std::vector<std::function<void(NodeId, bool)>> listeners_;
   std::function<bool(NodeId)> is_gone_;
   std::function<void()> told_gone_;
+  TaskGroup tasks_;
 };
 
 }  // namespace asterism

@@ -27,11 +27,10 @@ MemberOptions completed(MemberOptions options) {
 /// Whether the next feature level is about to become active: all nodes are up, and none has told of a lower one.
 bool level_rises(const Member& member) {
   const FeatureLevel next = member.cluster.level() + 1;
-  return member.all_up() &&
-         std::ranges::all_of(
-             member.cluster.nodes(),
-             [&](const auto& entry) { return member.liveness.level_of(entry.first).value_or(next) >= next; }) &&
-         next <= member.options.supported_level;
+  return next <= member.options.supported_level && member.all_up() &&
+         std::ranges::all_of(member.cluster.nodes(), [&](const auto& entry) {
+           return member.liveness.level_of(entry.first).value_or(next) >= next;
+         });
 }
 
 }  // namespace
@@ -49,8 +48,10 @@ Bytes random_host_id(Random& random) {
 raft::Configuration Seeds::first_configuration() const {
   raft::Configuration configuration;
   if (!founders) return configuration;
-  for (const NodeInfo& node : nodes)
-    (configuration.voters.size() < max_voters ? configuration.voters : configuration.learners).push_back(node.id);
+  for (const NodeInfo& node : nodes) {
+    const bool votes = configuration.voters.size() < max_voters && !node.place.machine;
+    (votes ? configuration.voters : configuration.learners).push_back(node.id);
+  }
   std::ranges::sort(configuration.voters);
   std::ranges::sort(configuration.learners);
   return configuration;
@@ -83,6 +84,7 @@ Member::Member(MemberPorts its_ports, MemberOptions its_options)
   cluster.set_supported_level(options.supported_level);
   metadata.state().add_section(ClusterState::section_name, cluster);
   metadata.state().set_guard([this] { return cluster.check_level(); });
+  metadata.relay_among(cluster, liveness);
   liveness.announce(options.supported_level);
   liveness.announce([this] {
     if (host.stopped()) return Liveness::Groups::stopped;
@@ -144,8 +146,8 @@ Task<Status> Member::open(OtherOwners others) {
 }
 
 const NodeInfo* Member::seed(NodeId node) const {
-  const auto found = std::ranges::find(seeds_.nodes, node, &NodeInfo::id);
-  return found == seeds_.nodes.end() ? nullptr : &*found;
+  const auto found = std::ranges::lower_bound(seeds_.nodes, node, {}, &NodeInfo::id);
+  return found == seeds_.nodes.end() || found->id != node ? nullptr : &*found;
 }
 
 Status Member::start(Seeds seeds) {
@@ -155,13 +157,16 @@ Status Member::start(Seeds seeds) {
 
 Status Member::listen(Seeds seeds) {
   seeds_ = std::move(seeds);
+  std::ranges::sort(seeds_.nodes, {}, &NodeInfo::id);
   ASSERT(is_open() && seed(options.self) != nullptr);
-  for (const NodeInfo& node : seeds_.nodes) {
-    rpc.set_peer(node.id, node.rpc_address());
-    rpc.warm_up(node.id);
-  }
+  if (seeds_.founders && seeds_.nodes.size() > Seeds::founders_max)
+    return fail(ErrorCode::invalid_argument, "{} nodes found the cluster; the limit is {}: let the others join",
+                seeds_.nodes.size(), Seeds::founders_max);
+  for (const NodeInfo& node : seeds_.nodes) rpc.set_peer(node.id, node.rpc_address());
   TRY_STATUS(rpc.listen(seed(options.self)->rpc_address()));
-  for (const NodeInfo& node : seeds_.nodes) liveness.watch(node.id);
+  // So many seeds are those of a large cluster, whose nodes tell of one another.
+  const size_t stride = seeds_.nodes.size() > Seeds::founders_max ? seeds_.nodes.size() / small_cluster_nodes : 1;
+  for (size_t i = options.self.value % stride; i < seeds_.nodes.size(); i += stride) liveness.watch(seeds_.nodes[i].id);
   return {};
 }
 
@@ -205,7 +210,7 @@ Task<void> Member::campaign_early() {
   for (Duration pause = 2 * options.raft.tick; !metadata.leader() && pause < early_campaigns;) {
     const auto connected = static_cast<size_t>(
         std::ranges::count_if(seeds_.nodes, [&](const NodeInfo& node) { return rpc.connected(node.id); }));
-    const bool asks = connected > std::min(seeds_.nodes.size(), max_voters) / 2;
+    const bool asks = connected > seeds_.first_configuration().voters.size() / 2;
     if (asks) host.campaign(metadata_shard);
     co_await sleep_for(pause);
     if (asks) pause *= 2;
@@ -238,6 +243,10 @@ Status Member::check_membership() const {
   const NodeInfo* known = cluster.node(own.id);
   if (known == nullptr) return fail(ErrorCode::invalid_argument, "node {} is not a member of this cluster", own.id);
   // Replicas are placed by datacenter and rack; a change would need them moved.
+  if (known->place.machine != own.place.machine)
+    return fail(ErrorCode::invalid_argument,
+                "{} is on the machine of node {}, which cannot be changed to that of node {}", own.name,
+                machine_of(own.id, known->place), machine_of(own.id, own.place));
   if (known->place != own.place)
     return fail(ErrorCode::invalid_argument,
                 "{} belongs to datacenter {} and rack {}, which cannot be changed to {} and {}", own.name,
@@ -301,11 +310,8 @@ Task<void> Member::announce_address() {
 Task<void> Member::raise_level() {
   while (cluster.level() < options.supported_level) {
     const FeatureLevel next = cluster.level() + 1;
-    const auto supports = [&](NodeId node) { return liveness.level_of(node).value_or(0) >= next; };
-    const auto& change = cluster.change();
-    const bool all = std::ranges::all_of(cluster.nodes(), [&](const auto& entry) { return supports(entry.first); }) &&
-                     (!change || !change->comes || supports(change->comes->id));
-    if (all && host.is_leader(metadata_shard)) {
+    const auto supports = [&](const NodeInfo* node) { return liveness.level_of(node->id).value_or(0) >= next; };
+    if (host.is_leader(metadata_shard) && std::ranges::all_of(cluster.nodes_and_joiner(), supports)) {
       const auto raised = co_await metadata.propose(ClusterState::section_name, ClusterState::raise_level_command(next),
                                                     ports.executor.now() + own_proposal_limit);
       if (raised) {
@@ -362,12 +368,14 @@ std::optional<Error> Member::failure() const {
 
 Task<Status> Member::close() {
   tasks_.cancel();
+  metadata.stop();
   group_repair_->stop();
   co_return co_await wal_->close();
 }
 
 void Member::stop() {
   tasks_.cancel();
+  metadata.stop();
   if (group_repair_) group_repair_->stop();
   rpc.stop();
 }

@@ -46,6 +46,9 @@ struct Seeds {
   /// The cluster is, or was, founded by exactly these nodes. Otherwise the member was added to it later.
   bool founders = true;
 
+  /// They all are members of the metadata log's Raft group at first.
+  static constexpr size_t founders_max = raft::max_members;
+
   /// Of the metadata log. Empty for a member that was added: it learns it from the leader.
   raft::Configuration first_configuration() const;
 };
@@ -149,6 +152,7 @@ class Member {
   Founding founding_;
   Event takes_part_;  // its first record is durable
   Seeds seeds_;
+  uint64_t followed_version_ = 0;         // of the members
   std::map<NodeId, Instant> removed_at_;  // when this member learned of it
   TaskGroup tasks_;
 };

@@ -25,15 +25,16 @@ std::vector<NodeId> Shard::movers() const {
 }
 
 size_t ClusterState::moving() const {
-  const auto shards = std::ranges::count_if(shards_, [](const auto& entry) { return entry.second.moving(); });
-  return static_cast<size_t>(shards) + groups_.moving();
+  if (!derived_.moving)
+    derived_.moving = std::ranges::count_if(shards_, [](const auto& entry) { return entry.second.moving(); });
+  return *derived_.moving + groups_.moving();
 }
 
 NodeId ClusterState::next_node() const {
   NodeId last;
   if (!nodes_.empty()) last = nodes_.rbegin()->first;
   if (!removed_.empty()) last = std::max(last, *removed_.rbegin());
-  if (change_ && change_->comes) last = std::max(last, change_->comes->id);
+  if (change_ && !change_->comes.empty()) last = std::max(last, change_->comes.rbegin()->first);
   return NodeId{last.value + 1};
 }
 
@@ -41,71 +42,24 @@ Status ClusterState::check_no_change() const {
   if (!change_) return {};
   const NodeInfo* subject = node(change_->subject());
   return fail(ErrorCode::already_exists, "one change of members at a time: {} is {}{}", subject->name,
-              change_->comes   ? "joining"
-              : change_->moves ? "being rebalanced"
-                               : "leaving",
+              !change_->comes.empty() ? "joining"
+              : change_->moves        ? "being rebalanced"
+                                      : "leaving",
               change_->cancelled ? ", on its way back" : "");
 }
 
-Ring ClusterState::target_ring() const {
+Ring ClusterState::target_ring() const { return change_ && !change_->cancelled ? ring_after(*change_) : ring_; }
+
+Ring ClusterState::ring_after(const MemberChange& change) const {
   Ring ring = ring_;
-  if (!change_ || change_->cancelled) return ring;
-  if (change_->leaves) ring.remove(change_->leaves);
-  if (change_->comes) ring.add(change_->comes->id, change_->comes->place, change_->comes->tokens);
-  if (change_->moves) {
-    ring.remove(change_->moves);
-    ring.add(change_->moves, nodes_.at(change_->moves).place, change_->tokens);
+  for (const NodeId node : change.leaves) ring.remove(node);
+  for (const auto& [id, node] : change.comes)
+    if (change.joins(id)) ring.add(id, node.place, node.tokens);
+  if (change.moves) {
+    ring.remove(change.moves);
+    ring.add(change.moves, nodes_.at(change.moves).place, change.tokens);
   }
   return ring;
-}
-
-Status ClusterState::add_member(uint64_t index, NodeInfo node, NodeId replaces) {
-  TRY_STATUS(check_no_change());
-  if (!node.id || nodes_.contains(node.id) || removed_.contains(node.id))
-    return fail(ErrorCode::already_exists, "node id {} was used before", node.id);
-  for (const auto& [id, known] : nodes_)
-    if (known.name == node.name) return fail(ErrorCode::already_exists, "there is a node {} already", node.name);
-  if (replaces) {
-    auto old = nodes_.find(replaces);
-    if (old == nodes_.end()) return fail(ErrorCode::not_found, "node {} is not a member", replaces);
-    if (old->second.place != node.place)
-      return fail(ErrorCode::invalid_argument, "{} must stand where {} stood: in datacenter {} and rack {}", node.name,
-                  old->second.name, old->second.place.datacenter, old->second.place.rack);
-    node.tokens = old->second.tokens;
-  } else if (node.tokens.empty() || std::ranges::any_of(node.tokens, [&](int64_t token) {
-               return token == INT64_MIN || ring_.tokens().contains(token);
-             })) {
-    return fail(ErrorCode::invalid_argument, "{} has no tokens of its own", node.name);
-  }
-  change_.emplace();
-  change_->comes = std::move(node);
-  change_->leaves = replaces;
-  change_->late_votes =
-      !replaces && level_ >= late_votes_feature_level && !defects_.has(defect::vote_before_membership);
-  if (!replaces)
-    for (int64_t token : change_->comes->tokens) split_at(token);
-  begin_moves(index);
-  return {};
-}
-
-Status ClusterState::remove_member(uint64_t index, NodeId node, bool dead) {
-  TRY_STATUS(check_no_change());
-  auto it = nodes_.find(node);
-  if (it == nodes_.end()) return fail(ErrorCode::not_found, "node {} is not a member", node);
-  if (nodes_.size() == 1) return fail(ErrorCode::invalid_argument, "{} is the only node", it->second.name);
-  Ring rest = ring_;
-  rest.remove(node);
-  for (const auto& [id, shard] : shards_)
-    if (placement_(shard.scope, shard.range.to, rest).size() < shard.replicas.size())
-      return fail(ErrorCode::invalid_argument,
-                  "keyspace {} has {} replicas, for which too few nodes would be left: add a node first, or lower its "
-                  "replication factor",
-                  shard.scope, shard.replicas.size());
-  change_.emplace();
-  change_->leaves = node;
-  change_->dead = change_->ready = dead;
-  begin_moves(index);
-  return {};
 }
 
 Status ClusterState::move_tokens(uint64_t index, NodeId node, std::vector<int64_t> now, std::vector<int64_t> tokens) {
@@ -135,17 +89,18 @@ Status ClusterState::move_tokens(uint64_t index, NodeId node, std::vector<int64_
 }
 
 Status ClusterState::cancel_change(NodeId node) {
-  if (!change_ || change_->subject() != node)
+  if (!change_ || !change_->concerns(node))
     return fail(ErrorCode::not_found, "node {} neither joins nor leaves nor gets other tokens", node);
   if (change_->cancelled) return {};
   if (change_->loses_data) return fail(ErrorCode::invalid_argument, "a change with --lose-data cannot be cancelled");
-  turn_back();
+  if (!withdraw(node)) turn_back();
   return {};
 }
 
 void ClusterState::turn_back() {
   change_->cancelled = true;
   change_->ready = change_->late_votes = false;
+  change_->said_ready.clear();
   begin_moves(change_->began);
 }
 
@@ -153,19 +108,22 @@ Status ClusterState::give_up(NodeId dead, bool lose_data) {
   TRY_STATUS(check_active(give_up_feature_level));
   if (!change_) return {};
   const bool passes_over = level_ >= dead_targets_feature_level;
-  if (change_->comes && change_->comes->id == dead && !change_->cancelled) {
-    if (passes_over)
-      turn_back();
-    else
+  if (change_->joins(dead)) {
+    if (!passes_over)
       TRY_STATUS(cancel_change(dead));
+    else if (!withdraw(dead))
+      turn_back();
   }
   if (!change_) return {};
   change_->given_up.insert(dead);
   change_->loses_data |= lose_data;
-  const bool leaves = !change_->comes && change_->leaves == dead;
+  const bool leaves = change_->comes.empty() && change_->leaves.contains(dead);
   // Nothing can go back to a dead node, so it leaves after all.
   const bool resumes = leaves && passes_over && std::exchange(change_->cancelled, false);
-  if (leaves && !change_->cancelled) change_->dead = change_->ready = true;
+  if (leaves && !change_->cancelled) {
+    change_->dead |= std::ranges::includes(change_->given_up, change_->leaves);
+    update_ready();
+  }
   if (resumes) begin_moves(change_->began);
   pass_over_dead();
   finish_if_done();
@@ -234,12 +192,10 @@ std::set<NodeId> ClusterState::needed_to_cancel() const {
   return needed;
 }
 
-void ClusterState::begin_moves(uint64_t index) {
+void ClusterState::begin_moves(uint64_t index, const std::vector<NodeId>& newcomers, GroupMap::Moves moves) {
   const Ring ring = target_ring();
   for (auto& [id, shard] : shards_) aim(shard, placement_(shard.scope, shard.range.to, ring));
-  if (!change_->moves)
-    groups_.aim(future_members(), change_->comes && !change_->cancelled ? change_->comes->id : NodeId{},
-                placement_level());
+  if (!change_->moves) groups_.aim(future_members(), newcomers, placement_level(), moves);
   pass_over_dead();
   change_->shards = moving();
   change_->began = index;
@@ -258,14 +214,21 @@ void ClusterState::split_at(int64_t token) {
     left.range.to = whole.range.after = token;
     ++left.epoch.value;
     ++whole.epoch.value;
-    ranges[token] = &(shards_[left.id] = std::move(left));
+    insert_shard(std::move(left));
   }
 }
 
 /// Begins to move a shard to these replicas, or ends the move that is under way where they are the present ones.
 void ClusterState::aim(Shard& shard, std::vector<NodeId> replicas) {
   if (replicas.empty()) return;
+  derived_ = {};
   const bool stays = same_set(shard.replicas, replicas);
+  const bool shares_change = level_ >= machines_feature_level;
+  // Another node has entered the change, and this move is not affected.
+  if (shares_change && !stays && shard.stand_ins.empty() && same_set(shard.target, replicas)) {
+    shard.target = std::move(replicas);
+    return;
+  }
   if (stays) {
     shard.replicas = std::move(replicas);
     if (!shard.moving()) return;
@@ -273,6 +236,8 @@ void ClusterState::aim(Shard& shard, std::vector<NodeId> replicas) {
     shard.former = without(shard.former, shard.replicas);
     shard.target.clear();
   } else {
+    if (shares_change)
+      for (const NodeId node : without(shard.target, shard.replicas)) shard.former.push_back(node);
     shard.target = std::move(replicas);
     shard.former = without(shard.former, shard.target);
   }
@@ -303,6 +268,7 @@ void ClusterState::note_caught_up(ShardId id, Epoch epoch, NodeId node) {
 }
 
 void ClusterState::switch_over(Shard& shard) {
+  if (derived_.moving) --*derived_.moving;
   shard.former.insert(shard.former.end(), shard.replicas.begin(), shard.replicas.end());
   shard.replicas = std::move(shard.target);
   shard.target.clear();
@@ -318,18 +284,18 @@ void ClusterState::finish_if_done() {
   const MemberChange change = std::move(*change_);
   change_.reset();
   groups_.resume();
-  NodeId gone = change.leaves;
-  if (change.cancelled) {
-    gone = change.comes ? change.comes->id : NodeId{};
-  } else if (gone) {
-    nodes_.erase(gone);
-    ring_.remove(gone);
+  std::set<NodeId> gone = change.cancelled ? std::set<NodeId>() : change.leaves;
+  for (const auto& [id, node] : change.comes)
+    if (!change.joins(id)) gone.insert(id);
+  for (const NodeId node : gone) {
+    nodes_.erase(node);
+    ring_.remove(node);
+    removed_.insert(node);
   }
-  if (gone) {
-    removed_.insert(gone);
-    for (auto& [id, shard] : shards_) std::erase(shard.former, gone);
-  }
-  if (change.comes && !change.cancelled) add_node(*change.comes);
+  for (auto& [id, shard] : shards_) std::erase_if(shard.former, [&](NodeId node) { return gone.contains(node); });
+  for (const auto& [id, node] : change.comes)
+    if (change.joins(id)) add_node(node);
+  ++members_version_;
   if (change.moves && !change.cancelled) {
     NodeInfo node = nodes_.at(change.moves);
     node.tokens = change.tokens;
@@ -337,6 +303,7 @@ void ClusterState::finish_if_done() {
     add_node(std::move(node));
   }
   merge_shards();
+  derived_ = {};
   spread_groups();
 }
 
@@ -374,8 +341,9 @@ GroupMap::Members ClusterState::future_members() const {
   GroupMap::Members members;
   for (const auto& [id, node] : nodes_) members[id] = node.place;
   if (!change_ || change_->cancelled) return members;
-  if (change_->leaves) members.erase(change_->leaves);
-  if (change_->comes) members[change_->comes->id] = change_->comes->place;
+  for (const NodeId node : change_->leaves) members.erase(node);
+  for (const auto& [id, node] : change_->comes)
+    if (change_->joins(id)) members[id] = node.place;
   return members;
 }
 
@@ -394,7 +362,7 @@ std::vector<ShardId> ClusterState::create_groups(const std::string& scope, uint3
   }
   GroupMap::Members members = future_members();
   // Nothing may depend on a node whose join can still fail, unless the group needs it for its number of replicas.
-  if (change_ && change_->late_votes && copies < members.size()) members.erase(change_->comes->id);
+  if (change_ && change_->late_votes && copies <= ring_.machines()) members = ring_.places();
   groups_.create(std::move(groups), members, placement_level(), down);
   return made;
 }
@@ -404,9 +372,11 @@ Status ClusterState::check_assignment(const std::vector<NodeId>& replicas) const
   std::set<NodeId> seen;
   for (const NodeId node : replicas) {
     if (!nodes_.contains(node)) return fail(ErrorCode::invalid_argument, "node {} is no member", node.value);
-    if (change_ && !change_->cancelled && change_->leaves == node)
+    if (change_ && change_->departs(node))
       return fail(ErrorCode::invalid_argument, "node {} is leaving the cluster", node.value);
     if (!seen.insert(node).second) return fail(ErrorCode::invalid_argument, "node {} is named twice", node.value);
+    if (machine_has_copy(node, replicas, ring_.places(), node))
+      return fail(ErrorCode::invalid_argument, "node {} shares its machine with another of the replicas", node.value);
   }
   return {};
 }
@@ -465,6 +435,7 @@ void ClusterState::replace_shards(const std::string& scope) {
     shard.former = without(shard.former, shard.replicas);
     ++shard.epoch.value;
   }
+  derived_ = {};
 }
 
 }  // namespace asterism

@@ -159,7 +159,7 @@ TEST(MemberChange, ANodeThatLeavesGoesWhenItHoldsNothingBack) {
 TEST(MemberChange, ADeadNodeGoesWithoutBeingAsked) {
   Members cluster(4);
   ASSERT_TRUE(cluster.apply(ClusterState::remove_node_command(NodeId{1}, true)));
-  EXPECT_EQ(cluster.state.change()->without(), NodeId{1});
+  EXPECT_TRUE(cluster.state.change()->is_dead(NodeId{1}));
   for (const auto& [id, shard] : cluster.state.shards())
     for (NodeId mover : shard.movers()) EXPECT_NE(mover, NodeId{1});
   ClusterState copy;

@@ -13,13 +13,12 @@ constexpr Duration farewell = 2s;  // in which a node that was removed learns of
 constexpr uint64_t voter_entries_behind = 100;
 
 void Member::follow_metadata() {
-  for (const auto& [id, node] : cluster.nodes()) {
-    if (!seed(id)) rpc.set_peer(id, node.rpc_address());
-    liveness.watch(id);
-  }
-  if (const auto& change = cluster.change(); change && change->comes) {
-    if (!seed(change->comes->id)) rpc.set_peer(change->comes->id, change->comes->rpc_address());
-    liveness.watch(change->comes->id);
+  if (std::exchange(followed_version_, cluster.members_version()) != cluster.members_version()) {
+    liveness.use_gossip(cluster.is_large());
+    for (const NodeInfo* node : cluster.nodes_and_joiner()) {
+      if (!seed(node->id)) rpc.set_peer(node->id, node->rpc_address());
+      liveness.watch(node->id);
+    }
   }
   if (cluster.removed(options.self)) leave();
   news.wake_all();
@@ -52,6 +51,7 @@ void Member::tend_voters() {
            peer->match + voter_entries_behind >= group.last_index();
   };
   facts.may_go = [this](NodeId node) { return gone_for_good(node); };
+  facts.is_up = [this](NodeId node) { return liveness.up(node); };
   auto target = next_configuration(group.configuration(), cluster, facts);
   if (!target) return;
   // Refused while another change is on its way: then it is tried again.
@@ -91,13 +91,14 @@ Task<void> Member::tend_members() {
   std::set<NodeId> known;
   for (const NodeInfo& node : seeds_.nodes) known.insert(node.id);
   for (NodeId caller : liveness.callers()) known.insert(caller);  // join() has watched them
-  while (true) {
-    for (const auto& [id, node] : cluster.nodes()) known.insert(id);
-    if (const auto& change = cluster.change(); change && change->comes) known.insert(change->comes->id);
-    for (auto it = known.begin(); it != known.end();) {
-      const bool gone = !cluster.nodes().empty() && cluster.node(*it) == nullptr && *it != options.self;
-      if (gone) removed_at_.try_emplace(*it, ports.executor.now());
-      it = gone ? known.erase(it) : std::next(it);
+  for (uint64_t version = 0;;) {
+    if (std::exchange(version, cluster.members_version()) != cluster.members_version()) {
+      for (const NodeInfo* node : cluster.nodes_and_joiner()) known.insert(node->id);
+      std::erase_if(known, [&](NodeId node) {
+        const bool gone = !cluster.nodes().empty() && cluster.node(node) == nullptr && node != options.self;
+        if (gone) removed_at_.try_emplace(node, ports.executor.now());
+        return gone;
+      });
     }
     tend_voters();
     forget_peers();

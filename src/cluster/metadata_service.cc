@@ -1,6 +1,7 @@
 #include "cluster/metadata_service.h"
 
 #include "cluster/metadata.pb.h"
+#include "cluster/metadata_relay.h"
 #include "cluster/rpc_methods.h"
 #include "runtime/timeout.h"
 
@@ -14,8 +15,28 @@ MetadataService::MetadataService(NodeId self, Executor& executor, Rpc& rpc, raft
   rpc.handle(rpc_method::metadata_propose, [this](RpcRequest request) { return serve_propose(std::move(request)); });
 }
 
+MetadataService::~MetadataService() = default;
+
+void MetadataService::relay_among(const ClusterState& cluster, const Liveness& liveness) {
+  relay_ = std::make_unique<MetadataRelay>(self_, executor_, rpc_, host_, *this, cluster, liveness, log_);
+}
+
 Status MetadataService::start(raft::Configuration first) {
-  return host_.add_group(metadata_shard, std::move(first), *this);
+  TRY_STATUS(host_.add_group(metadata_shard, std::move(first), *this));
+  if (relay_) relay_->start();
+  return {};
+}
+
+void MetadataService::stop() {
+  if (relay_) relay_->stop();
+}
+
+NodeId MetadataService::leader() const {
+  return relay_ && relay_->is_needed() ? relay_->told_leader() : host_.leader(metadata_shard);
+}
+
+void MetadataService::on_progress() {
+  if (relay_) relay_->note_progress();
 }
 
 Result<Bytes> MetadataService::apply(const raft::Entry& entry) {
@@ -71,6 +92,7 @@ Task<Result<Bytes>> MetadataService::serve_wait(RpcRequest request) {
 
 /// Waits until the nodes that are connected have applied the log up to `index`, or for propagation_limit.
 Task<void> MetadataService::propagate(uint64_t index) {
+  if (relay_ && relay_->is_used()) co_return co_await relay_->wait_for_all(index, executor_.now() + propagation_limit);
   Bytes payload;
   ByteWriter(payload).varint(index);
   TaskGroup waiting(executor_);
@@ -176,7 +198,8 @@ Task<Status> MetadataService::applied(uint64_t index, Instant deadline) {
 
 Task<Status> MetadataService::barrier_loop() {
   while (true) {
-    Status done = co_await host_.read_barrier(metadata_shard);
+    const bool is_relayed = relay_ && relay_->is_needed();
+    Status done = co_await (is_relayed ? relay_->barrier() : host_.read_barrier(metadata_shard));
     if (done) co_return done;
     co_await sleep_for(retry_delay);
   }

@@ -9,6 +9,9 @@
 
 namespace asterism {
 
+class Liveness;
+class MetadataRelay;
+
 /// The Raft group that the metadata log is.
 inline constexpr ShardId metadata_shard{0};
 
@@ -17,6 +20,11 @@ class MetadataService final : public raft::StateMachine {
  public:
   /// Registers its RPC handlers. The arguments must outlive it.
   MetadataService(NodeId self, Executor& executor, Rpc& rpc, raft::Host& host, Log log);
+  ~MetadataService() override;
+
+  /// Lets the cluster be large (metadata_relay.h). Before start(); the arguments must live until stop().
+  void relay_among(const ClusterState& cluster, const Liveness& liveness);
+  void stop();
 
   MetadataState& state() { return state_; }
 
@@ -48,12 +56,13 @@ class MetadataService final : public raft::StateMachine {
   Task<Status> applied(uint64_t index, Instant deadline);
   uint64_t applied_index() const { return state_.applied_index(); }
 
-  NodeId leader() const { return host_.leader(metadata_shard); }
+  NodeId leader() const;
 
   // raft::StateMachine
   Result<Bytes> apply(const raft::Entry& entry) override;
   Bytes snapshot() const override { return state_.snapshot(); }
   Status restore(BytesView snapshot) override;
+  void on_progress() override;
   bool is_essential() const override { return true; }
 
  private:
@@ -76,6 +85,7 @@ class MetadataService final : public raft::StateMachine {
   bool knows_past_ = false;
   size_t known_bytes_ = 0;    // of all metadata at the index, and of what was proposed since
   uint64_t measured_at_ = 0;  // index
+  std::unique_ptr<MetadataRelay> relay_;
 };
 
 }  // namespace asterism

@@ -2,21 +2,48 @@
 
 #include <algorithm>
 #include <limits>
-#include <set>
 #include <utility>
 
 #include "base/assert.h"
+#include "cluster/node_sets.h"
 
 namespace asterism {
 
 void Ring::add(NodeId node, NodePlace place, const std::vector<int64_t>& tokens) {
-  places_[node] = std::move(place);
   for (int64_t token : tokens) tokens_.emplace(token, node);
+  if (places_.contains(node)) return;  // it gets more tokens
+  Datacenter& datacenter = datacenters_[place.datacenter];
+  ++datacenter.racks[place.rack];
+  ++datacenter.machines[asterism::machine_of(node, place)];
+  places_[node] = std::move(place);
 }
 
 void Ring::remove(NodeId node) {
-  places_.erase(node);
+  const auto removed = places_.extract(node);
+  if (removed.empty()) return;
+  const NodePlace& place = removed.mapped();
+  const NodeId machine = asterism::machine_of(node, place);
+  Datacenter& datacenter = datacenters_.at(place.datacenter);
+  if (--datacenter.racks.at(place.rack) == 0) datacenter.racks.erase(place.rack);
+  if (--datacenter.machines.at(machine) == 0) datacenter.machines.erase(machine);
+  if (datacenter.machines.empty()) datacenters_.erase(place.datacenter);
   std::erase_if(tokens_, [&](const auto& entry) { return entry.second == node; });
+}
+
+NodeId Ring::machine_of(NodeId node) const {
+  const auto place = places_.find(node);
+  return place == places_.end() ? node : asterism::machine_of(node, place->second);
+}
+
+size_t Ring::machines() const {
+  size_t count = 0;
+  for (const auto& [name, datacenter] : datacenters_) count += datacenter.machines.size();
+  return count;
+}
+
+size_t Ring::machines_in(const std::string& datacenter) const {
+  const auto found = datacenters_.find(datacenter);
+  return found == datacenters_.end() ? 0 : found->second.machines.size();
 }
 
 std::vector<TokenRange> Ring::ranges() const {
@@ -41,50 +68,60 @@ void Ring::walk(int64_t token, Visit&& visit) const {
 }
 
 std::vector<NodeId> Ring::place_simple(int64_t token, size_t count) const {
-  std::vector<NodeId> chosen;
+  count = std::min(count, machines());
+  std::vector<NodeId> chosen, used_machines;
   walk(token, [&](NodeId node) {
-    if (chosen.size() < count && std::ranges::find(chosen, node) == chosen.end()) chosen.push_back(node);
+    const NodeId machine = machine_of(node);
+    if (chosen.size() < count && !contains(used_machines, machine)) {
+      chosen.push_back(node);
+      used_machines.push_back(machine);
+    }
     return chosen.size() < count;
   });
   return chosen;
 }
 
 std::vector<NodeId> Ring::place_by_rack(int64_t token, const std::map<std::string, size_t>& count) const {
-  struct Datacenter {
-    size_t nodes = 0;
-    std::set<std::string> racks, racks_used;
-    size_t chosen = 0;
-    std::vector<NodeId> skipped;  // on a rack that is used already, in walking order
+  struct Choice {
+    size_t missing = 0, racks_left = 0;
+    std::vector<std::string_view> racks_used{};
+    std::vector<NodeId> skipped{};  // on a rack that is used already, in walking order
   };
-  std::map<std::string, Datacenter> datacenters;
-  for (const auto& [node, place] : places_) {
-    auto& datacenter = datacenters[place.datacenter];
-    ++datacenter.nodes;
-    datacenter.racks.insert(place.rack);
+  std::map<std::string_view, Choice> choices;
+  size_t total = 0;
+  for (const auto& [name, wanted] : count) {
+    const auto datacenter = datacenters_.find(name);
+    if (datacenter == datacenters_.end()) continue;
+    choices[name] = {.missing = std::min(wanted, datacenter->second.machines.size()),
+                     .racks_left = datacenter->second.racks.size()};
+    total += choices[name].missing;
   }
-  std::vector<NodeId> chosen;
-  auto take = [&](Datacenter& datacenter, NodeId node) {
+  std::vector<NodeId> chosen, seen_machines;
+  const auto take = [&](Choice& choice, NodeId node) {
     chosen.push_back(node);
-    ++datacenter.chosen;
+    --choice.missing;
   };
-  std::set<NodeId> seen;
   walk(token, [&](NodeId node) {
     const NodePlace& place = places_.at(node);
-    auto wanted = count.find(place.datacenter);
-    if (wanted == count.end() || !seen.insert(node).second) return true;
-    auto& datacenter = datacenters.at(place.datacenter);
-    const size_t goal = std::min(wanted->second, datacenter.nodes);
-    if (datacenter.chosen >= goal) return true;
-    if (datacenter.racks_used.contains(place.rack) && datacenter.racks_used.size() < datacenter.racks.size()) {
-      datacenter.skipped.push_back(node);
+    const auto found = choices.find(place.datacenter);
+    const NodeId machine = asterism::machine_of(node, place);
+    if (found == choices.end() || found->second.missing == 0 || contains(seen_machines, machine))
+      return chosen.size() < total;
+    Choice& choice = found->second;
+    const bool is_new_rack = std::ranges::find(choice.racks_used, place.rack) == choice.racks_used.end();
+    if (!is_new_rack && choice.racks_left > 0) {
+      if (choice.skipped.size() >= choice.missing) return true;  // more could not be taken
+      seen_machines.push_back(machine);
+      choice.skipped.push_back(node);
       return true;
     }
-    datacenter.racks_used.insert(place.rack);
-    take(datacenter, node);
-    if (datacenter.racks_used.size() == datacenter.racks.size())
-      for (NodeId waiting : std::exchange(datacenter.skipped, {}))
-        if (datacenter.chosen < goal) take(datacenter, waiting);
-    return true;
+    seen_machines.push_back(machine);
+    take(choice, node);
+    if (is_new_rack) choice.racks_used.push_back(place.rack);
+    if (is_new_rack && --choice.racks_left == 0)
+      for (const NodeId waiting : choice.skipped)
+        if (choice.missing > 0) take(choice, waiting);
+    return chosen.size() < total;
   });
   return chosen;
 }

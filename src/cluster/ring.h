@@ -24,9 +24,15 @@ struct TokenRange {
 struct NodePlace {
   std::string datacenter;
   std::string rack;
+  /// The first node of its machine; 0 for that node itself. Two replicas never share a machine.
+  NodeId machine{};
 
   auto operator<=>(const NodePlace&) const = default;
+  bool shares_rack(const NodePlace& other) const { return datacenter == other.datacenter && rack == other.rack; }
 };
+
+/// A machine is known by the id of its first node.
+inline NodeId machine_of(NodeId node, const NodePlace& place) { return place.machine ? place.machine : node; }
 
 /// Deterministic: every node that applied the same metadata log has the same ring.
 class Ring {
@@ -36,21 +42,31 @@ class Ring {
 
   const std::map<int64_t, NodeId>& tokens() const { return tokens_; }
   const std::map<NodeId, NodePlace>& places() const { return places_; }
+  /// A node that is not on the ring is a machine of its own.
+  NodeId machine_of(NodeId node) const;
+  size_t machines() const;
+  size_t machines_in(const std::string& datacenter) const;
   /// One range per token, ascending; the first goes round.
   std::vector<TokenRange> ranges() const;
 
-  /// The first `count` distinct nodes from `token` clockwise, as Cassandra's SimpleStrategy has it.
+  /// The first `count` nodes on distinct machines from `token` clockwise, as Cassandra's SimpleStrategy has it.
   std::vector<NodeId> place_simple(int64_t token, size_t count) const;
   /// `count` nodes in each datacenter, on distinct racks while there are racks left, as Cassandra's
   /// NetworkTopologyStrategy has it.
   std::vector<NodeId> place_by_rack(int64_t token, const std::map<std::string, size_t>& count) const;
 
  private:
+  /// How many nodes each rack and each machine has.
+  struct Datacenter {
+    std::map<std::string, size_t> racks;
+    std::map<NodeId, size_t> machines;
+  };
   template <class Visit>
   void walk(int64_t token, Visit&& visit) const;
 
   std::map<int64_t, NodeId> tokens_;
   std::map<NodeId, NodePlace> places_;
+  std::map<std::string, Datacenter> datacenters_;
 };
 
 /// `per_node` tokens for each of `nodes` nodes that start together: evenly spaced and interleaved, so that every node
@@ -58,7 +74,7 @@ class Ring {
 std::vector<std::vector<int64_t>> even_tokens(size_t nodes, size_t per_node);
 
 /// `count` tokens for a node that joins, which split large ranges so that every node of its datacenter then stores
-/// about as much as any other, for each of these replication factors. Deterministic.
+/// about as much as any other, for each of these replication factors. Deterministic, and linear in the ring's tokens.
 std::vector<int64_t> joining_tokens(const Ring& ring, const NodePlace& place, size_t count,
                                     const std::vector<size_t>& factors);
 

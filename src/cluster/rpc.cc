@@ -193,6 +193,7 @@ Rpc::~Rpc() { stop(); }
 void Rpc::stop() {
   tasks_.cancel();
   peers_.clear();
+  addresses_.clear();
   listener_.reset();
 }
 
@@ -210,13 +211,26 @@ Status Rpc::listen(const Address& address) {
 
 void Rpc::set_peer(NodeId node, const Address& address) {
   if (node == options_.self) return;
-  if (Peer* known = find(node); known != nullptr && known->address == address) return;
-  peers_[node] = std::make_unique<Peer>(node, address, executor_);
-  Peer& peer = *peers_[node];
-  peer.tasks.spawn(peer_loop(peer));
+  if (std::exchange(addresses_[node], address) != address) peers_.erase(node);
 }
 
-void Rpc::remove_peer(NodeId node) { peers_.erase(node); }
+void Rpc::remove_peer(NodeId node) {
+  addresses_.erase(node);
+  peers_.erase(node);
+}
+
+Rpc::Peer* Rpc::find_or_open(NodeId node) {
+  if (Peer* known = find(node)) return known;
+  const auto address = addresses_.find(node);
+  if (address == addresses_.end()) return nullptr;
+  Peer& peer = *(peers_[node] = std::make_unique<Peer>(node, address->second, executor_));
+  peer.tasks.spawn(peer_loop(peer));
+  return &peer;
+}
+
+void Rpc::tell_sign(NodeId node, bool alive) const {
+  if (on_sign_) on_sign_(node, alive);
+}
 
 Rpc::Peer* Rpc::find(NodeId node) const {
   auto it = peers_.find(node);
@@ -233,7 +247,7 @@ void Rpc::reset(NodeId node) {
 }
 
 void Rpc::warm_up(NodeId node) {
-  if (Peer* peer = find(node)) peer->demand.wake_all();
+  if (Peer* peer = find_or_open(node)) peer->demand.wake_all();
 }
 
 Task<Result<Bytes>> Rpc::call(NodeId to, RpcMethod method, Bytes payload, Instant deadline, RpcPriority priority) {
@@ -254,7 +268,7 @@ Task<Result<Bytes>> Rpc::call_self(RpcMethod method, Bytes payload, Instant dead
 template <class Payload>
 Task<Result<Bytes>> Rpc::call_peer(NodeId to, RpcMethod method, Payload payload, Instant deadline,
                                    RpcPriority priority) {
-  Peer* peer = find(to);
+  Peer* peer = find_or_open(to);
   if (peer == nullptr) co_return fail(ErrorCode::not_found, "node {} is not known", to);
   const size_t size = payload_size(payload);
   if (size > RpcFrameDecoder::max_payload_bytes)
@@ -269,7 +283,8 @@ Task<Result<Bytes>> Rpc::call_peer(NodeId to, RpcMethod method, Payload payload,
   Pending pending(*peer, reply.sender(), executor_);
   pending.id = peer->pending.add(pending);
   if (pending.id == 0) co_return fail(ErrorCode::overloaded, "too many calls to node {} wait", to);
-  pending.timer.arm(deadline, [&pending] {
+  pending.timer.arm(deadline, [this, &pending] {
+    tell_sign(pending.peer.node, false);
     pending.finish(fail(ErrorCode::timeout, "node {} did not answer in time", pending.peer.node));
   });
   rpc::Header header;
@@ -277,6 +292,7 @@ Task<Result<Bytes>> Rpc::call_peer(NodeId to, RpcMethod method, Payload payload,
   header.set_request(pending.id);
   header.set_method(method);
   header.set_timeout_us(static_cast<uint64_t>((deadline - now).count() / 1000));
+  ++messages_sent_;
   peer->connection->push(header, std::move(payload), priority);
   peer->demand.wake_all();
   co_return co_await reply.receive();
@@ -299,7 +315,7 @@ void Rpc::send_shared(NodeId to, RpcMethod method, Buffers payload, RpcPriority 
 
 template <class Payload>
 void Rpc::send_to_peer(NodeId to, RpcMethod method, Payload payload, RpcPriority priority) {
-  Peer* peer = find(to);
+  Peer* peer = find_or_open(to);
   if (peer == nullptr) return;
   const size_t size = payload_size(payload);
   if (size > RpcFrameDecoder::max_payload_bytes || peer->connection->queued_bytes + size > options_.max_queued_bytes)
@@ -307,6 +323,7 @@ void Rpc::send_to_peer(NodeId to, RpcMethod method, Payload payload, RpcPriority
   rpc::Header header;
   header.set_kind(rpc::Header::ONE_WAY);
   header.set_method(method);
+  ++messages_sent_;
   peer->connection->push(header, std::move(payload), priority);
   peer->demand.wake_all();
 }
@@ -370,6 +387,7 @@ Task<void> Rpc::peer_loop(Peer& peer) {
       if (executor_.now() - began > 1s) delay = options_.reconnect_delay_least;
     }
     peer.up = false;
+    tell_sign(peer.node, false);
     peer.connection->end();
     peer.connection = std::make_shared<Connection>();
     peer.pending.finish_all(delivered ? ErrorCode::closed : ErrorCode::unavailable,
@@ -480,8 +498,9 @@ Task<void> Rpc::serve(std::unique_ptr<Stream> stream) {
           break;
         }
         from = NodeId{header.node()};
-        if (find(from) == nullptr && !header.host().empty() && header.port() <= UINT16_MAX)
+        if (!addresses_.contains(from) && !header.host().empty() && header.port() <= UINT16_MAX)
           set_peer(from, {header.host(), static_cast<uint16_t>(header.port())});
+        tell_sign(from, true);
         connection->push(hello, Bytes(), RpcPriority::control);
         continue;
       }
@@ -519,6 +538,7 @@ Task<void> Rpc::serve_request(std::shared_ptr<Connection> connection, uint64_t r
   if (!wants_reply || connection->closed) co_return;
   rpc::Header header;
   header.set_request(request);
+  ++messages_sent_;
   if (result) {
     header.set_kind(rpc::Header::REPLY);
     connection->push(header, std::move(*result), RpcPriority::request);

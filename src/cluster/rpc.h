@@ -73,6 +73,15 @@ class Rpc {
   /// Gives the connection to a peer up; calls under way fail with `closed` and a new one is opened on demand.
   void reset(NodeId node);
 
+  /// `alive`: the node has opened a connection to this one. Otherwise a connection to it has failed, or a call has
+  /// timed out. The listener must not call this object.
+  void on_sign(std::function<void(NodeId, bool alive)> listener) { on_sign_ = std::move(listener); }
+  struct Counters {
+    uint64_t messages_sent = 0;  // requests and replies
+    size_t peers = 0;            // that were ever called
+  };
+  Counters counters() const { return {.messages_sent = messages_sent_, .peers = peers_.size()}; }
+
  private:
   struct Connection;
   struct Peer;
@@ -94,6 +103,8 @@ class Rpc {
   Task<void> write_loop(std::shared_ptr<Connection> connection, Stream& stream);
   Task<Result<Bytes>> dispatch(RpcMethod method, RpcRequest request);
   Peer* find(NodeId node) const;
+  Peer* find_or_open(NodeId node);
+  void tell_sign(NodeId node, bool alive) const;
 
   RpcOptions options_;
   Executor& executor_;
@@ -103,7 +114,10 @@ class Rpc {
   std::map<RpcMethod, Handler> handlers_;
   std::unique_ptr<Listener> listener_;
   Address listens_at_;
-  std::map<NodeId, std::unique_ptr<Peer>> peers_;
+  std::map<NodeId, Address> addresses_;
+  std::map<NodeId, std::unique_ptr<Peer>> peers_;  // from their first use on
+  std::function<void(NodeId, bool)> on_sign_;
+  uint64_t messages_sent_ = 0;
   TaskGroup tasks_;
 };
 

@@ -17,5 +17,9 @@ inline constexpr RpcMethod group_propose_since = 9;  // group_propose, refused w
 inline constexpr RpcMethod group_survey = 10;        // group_survey.h
 inline constexpr RpcMethod group_recover = 11;       // group_repair.h
 inline constexpr RpcMethod group_loads = 12;         // group_load.h
+inline constexpr RpcMethod gossip = 13;              // a ping with rumours: liveness.h
+inline constexpr RpcMethod metadata_fetch = 14;      // metadata_relay.h, as the next two
+inline constexpr RpcMethod metadata_barrier = 15;
+inline constexpr RpcMethod metadata_wait_below = 16;
 
 }  // namespace asterism::rpc_method

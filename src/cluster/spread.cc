@@ -1,6 +1,7 @@
 #include "cluster/spread.h"
 
 #include <algorithm>
+#include <set>
 
 namespace asterism {
 
@@ -31,7 +32,23 @@ Crowding crowding(NodeId node, std::span<const NodeId> copies, const NodePlaces&
 }
 
 bool has_several_places(const NodePlaces& places) {
-  return std::ranges::any_of(places, [&](const auto& entry) { return entry.second != places.begin()->second; });
+  return std::ranges::any_of(places,
+                             [&](const auto& entry) { return !entry.second.shares_rack(places.begin()->second); });
+}
+
+size_t count_machines(const NodePlaces& places) {
+  std::set<NodeId> machines;
+  for (const auto& [node, place] : places) machines.insert(machine_of(node, place));
+  return machines.size();
+}
+
+bool machine_has_copy(NodeId node, std::span<const NodeId> copies, const NodePlaces& places, NodeId without) {
+  const auto machine = [&](NodeId of) {
+    const auto place = places.find(of);
+    return place == places.end() ? of : machine_of(of, place->second);
+  };
+  const NodeId own = machine(node);
+  return std::ranges::any_of(copies, [&](NodeId other) { return other != without && machine(other) == own; });
 }
 
 static NodeId least_crowded_without(NodeId without, std::span<const NodeId> candidates, std::span<const NodeId> copies,
@@ -39,7 +56,7 @@ static NodeId least_crowded_without(NodeId without, std::span<const NodeId> cand
   NodeId best;
   std::pair<Crowding, uint64_t> best_cost;
   for (const NodeId node : candidates) {
-    if (std::ranges::find(copies, node) != copies.end()) continue;
+    if (node == without || machine_has_copy(node, copies, places, without)) continue;
     const std::pair cost{crowding(node, copies, places, without), rank(node)};
     if (best && cost >= best_cost) continue;
     best = node;
@@ -54,6 +71,7 @@ NodeId least_crowded(std::span<const NodeId> candidates, std::span<const NodeId>
 }
 
 bool keeps_spread(CopyMove move, std::span<const NodeId> copies, const NodePlaces& places) {
+  if (machine_has_copy(move.to, copies, places, move.from)) return false;
   return crowding(move.to, copies, places, move.from) <= crowding(move.from, copies, places);
 }
 

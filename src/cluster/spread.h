@@ -29,7 +29,11 @@ bool has_several_places(const NodePlaces& places);
 /// Says which of equally crowded nodes is taken: the one with the lowest number, and then the first.
 using NodeRank = std::function<uint64_t(NodeId)>;
 
-/// The candidate that gets one more copy; 0 where all have one.
+size_t count_machines(const NodePlaces& places);
+/// Whether the node's machine has one of the copies. That of `without` does not count.
+bool machine_has_copy(NodeId node, std::span<const NodeId> copies, const NodePlaces& places, NodeId without = {});
+
+/// The candidate that gets one more copy; 0 where all their machines have one.
 NodeId least_crowded(std::span<const NodeId> candidates, std::span<const NodeId> copies, const NodePlaces& places,
                      const NodeRank& rank);
 
@@ -37,7 +41,7 @@ struct CopyMove {
   NodeId from, to;
 };
 
-/// Whether the copies are spread at least as well after the move.
+/// Whether the copies are on distinct machines after the move, and spread at least as well.
 bool keeps_spread(CopyMove move, std::span<const NodeId> copies, const NodePlaces& places);
 
 /// A move of one copy to a candidate that spreads the copies better. Repeated, it ends.

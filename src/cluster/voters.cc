@@ -12,14 +12,27 @@ namespace {
 std::vector<NodeId> choose_voters(const std::vector<NodeId>& candidates, size_t count, const NodePlaces& places,
                                   const NodeRank& rank) {
   std::vector<NodeId> voters;
-  while (voters.size() < std::min(count, candidates.size()))
-    voters.push_back(least_crowded(candidates, voters, places, rank));
+  while (voters.size() < count) {
+    const NodeId next = least_crowded(candidates, voters, places, rank);
+    if (!next) break;  // every machine has a voter
+    voters.push_back(next);
+  }
   return voters;
 }
 
 bool outlives_any_datacenter(const std::vector<NodeId>& voters, const NodePlaces& places) {
   const auto lost_with = [&](NodeId node) { return crowding(node, voters, places).in_datacenter + 1; };
   return std::ranges::all_of(voters, [&](NodeId node) { return 2 * lost_with(node) < voters.size(); });
+}
+
+/// The members that would be the best voters if they had the log.
+std::vector<NodeId> future_voters(const raft::Configuration& now, const ClusterState& cluster,
+                                  const VoterFacts& facts) {
+  std::vector<NodeId> able;
+  for (const auto& [id, node] : cluster.nodes())
+    if (now.is_voter(id) || facts.is_up(id)) able.push_back(id);
+  const auto rank = [&](NodeId node) { return now.is_voter(node) ? 0 : now.contains(node) ? 1 : 2; };
+  return choose_voters(able, count_voters(cluster), cluster.ring().places(), rank);
 }
 
 }  // namespace
@@ -55,10 +68,13 @@ std::optional<raft::ConfigurationTarget> next_configuration(const raft::Configur
   for (NodeId node : now.members()) {
     if (cluster.node(node) == nullptr && facts.may_go(node)) continue;
     const bool keeps_vote = now.is_voter(node) && (lack_majority || !cluster.nodes().contains(node));
-    (keeps_vote ? voters : learners).insert(node);
+    if (keeps_vote) voters.insert(node);
+    if (!cluster.is_large()) learners.insert(node);
   }
-  if (cluster.change() && cluster.change()->comes) learners.insert(cluster.change()->comes->id);
-  for (const auto& [id, node] : cluster.nodes()) learners.insert(id);
+  if (cluster.is_large())
+    for (const NodeId node : future_voters(now, cluster, facts)) learners.insert(node);
+  else
+    for (const NodeInfo* node : cluster.nodes_and_joiner()) learners.insert(node->id);
   std::erase_if(learners, [&](NodeId node) { return voters.contains(node); });
   raft::ConfigurationTarget target;
   target.voters.assign(voters.begin(), voters.end());

@@ -16,6 +16,7 @@ struct VoterFacts {
   std::function<bool(NodeId)> caught_up;
   /// Was a member, and has heard that it is none any more or will not hear it.
   std::function<bool(NodeId)> may_go;
+  std::function<bool(NodeId)> is_up = [](NodeId) { return true; };
 };
 
 /// All members, up to max_voters; or fewer, where only that leaves a majority after the loss of any datacenter.
@@ -25,8 +26,8 @@ size_t count_voters(const ClusterState& cluster);
 std::vector<NodeId> wanted_voters(const raft::Configuration& now, const ClusterState& cluster,
                                   const std::function<bool(NodeId)>& caught_up);
 
-/// What the group should become next; nothing where it is as it should be, or on its way. Every member takes part, and
-/// so does a node that comes.
+/// What the group should become next; nothing where it is as it should be, or on its way. In a small cluster every
+/// member takes part, and so do the nodes that come. In a large one only those are learners that shall become voters.
 std::optional<raft::ConfigurationTarget> next_configuration(const raft::Configuration& now, const ClusterState& cluster,
                                                             const VoterFacts& facts);
 

@@ -439,7 +439,8 @@ Task<void> AntiEntropy::rounds() {
     // The shard that was not looked at for longest, of those that this node looks after.
     std::optional<ShardId> next;
     const uint64_t writes = replica_.counters().writes;
-    for (const auto& [id, shard] : cluster_.shards()) {
+    for (const ShardId id : cluster_.shards_near(self_)) {
+      const Shard& shard = *cluster_.shard(id);
       if (!looks_after(shard)) continue;
       auto known = seen_.find(id);
       // A sole replica has no peer to differ from, and purges only old data: even the first look can wait.

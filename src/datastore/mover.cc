@@ -42,8 +42,8 @@ bool Mover::has_left(const Shard& shard) const {
 
 std::vector<ShardId> Mover::chosen(bool (Mover::*choice)(const Shard&) const) const {
   std::vector<ShardId> found;
-  for (const auto& [id, shard] : cluster_.shards())
-    if ((this->*choice)(shard)) found.push_back(id);
+  for (const ShardId id : cluster_.shards_near(self_))
+    if ((this->*choice)(*cluster_.shard(id))) found.push_back(id);
   return found;
 }
 
@@ -51,7 +51,7 @@ std::vector<ShardId> Mover::chosen(bool (Mover::*choice)(const Shard&) const) co
 bool Mover::leaving() const {
   if (cluster_.removed(self_)) return true;
   const auto& change = cluster_.change();
-  return change && !change->comes && change->leaves == self_ && !change->cancelled && cluster_.moving() == 0;
+  return change && change->comes.empty() && change->departs(self_) && cluster_.moving() == 0;
 }
 
 Task<void> Mover::run() {
@@ -154,8 +154,8 @@ Task<bool> Mover::propose(Bytes command) {
 /// A joining node serves by now. A leaving node may go when no peer waits for writes that it holds.
 Task<void> Mover::say_ready() {
   const auto& change = cluster_.change();
-  if (!change || change->ready || change->cancelled || change->subject() != self_) co_return;
-  if (!change->comes) {
+  if (!change || !change->asks(self_)) co_return;
+  if (change->comes.empty()) {
     if (!leaving() || hints_.waiting() > 0 || (may_leave_ && !co_await may_leave_())) co_return;
     hints_.refuse(true);
     coordinator_.refuse_batches(true);

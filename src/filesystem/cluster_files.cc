@@ -24,9 +24,10 @@ bool may_lack_home(const Error& error) {
 
 }  // namespace
 
-NodeId leaving_node(const ClusterState& cluster) {
+std::vector<NodeId> leaving_nodes(const ClusterState& cluster) {
   const auto& change = cluster.change();
-  return change && !change->cancelled ? change->leaves : NodeId{};
+  if (!change || change->cancelled) return {};
+  return {change->leaves.begin(), change->leaves.end()};
 }
 
 FileUser FileUser::named(std::string name) {
@@ -351,10 +352,11 @@ Task<Result<std::vector<Files::Written>>> ClusterFiles::list_written(FileUser us
 
 std::vector<NodeId> ClusterFiles::choose_nodes(size_t copies, size_t needed, const std::vector<NodeId>& avoided) {
   const ClusterState& cluster = context_.member.cluster;
-  const NodeId leaving = leaving_node(cluster);
+  const std::vector<NodeId> leaving = leaving_nodes(cluster);
   std::vector<NodeId> preferred, spare, nodes;
   for (const auto& [id, node] : cluster.nodes())
-    if (context_.member.liveness.up(id)) (id == leaving || contains(avoided, id) ? spare : preferred).push_back(id);
+    if (context_.member.liveness.up(id))
+      (contains(leaving, id) || contains(avoided, id) ? spare : preferred).push_back(id);
   const auto rank = [&](NodeId node) { return node == context_.self ? 0 : context_.random.next() | 1; };
   const auto fill = [&](const std::vector<NodeId>& candidates, size_t count) {
     while (nodes.size() < count) {

@@ -11,8 +11,8 @@ namespace asterism {
 
 class ClusterWriter;
 
-/// The member that is about to leave for good, and gets no copies any more. 0: none.
-NodeId leaving_node(const ClusterState& cluster);
+/// The members that are about to leave for good, and get no copies any more.
+std::vector<NodeId> leaving_nodes(const ClusterState& cluster);
 
 /// Used by one core.
 class ClusterFiles final : public Files {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/node_sets.h"
 #include "filesystem/cluster_files.h"
 #include "filesystem/defects.h"
 #include "runtime/timeout.h"
@@ -41,7 +42,7 @@ Task<void> Upkeep::lead() {
   };
   bool busy = false;
   for (uint64_t seen = 0;;) {
-    if (!std::exchange(busy, false) && !leaving_node(context_.member.cluster) &&
+    if (!std::exchange(busy, false) && leaving_nodes(context_.member.cluster).empty() &&
         seen == context_.member.metadata.applied_index())
       (void)co_await with_timeout(look_every - least_pause, news(context_.member));
     co_await sleep_for(least_pause);
@@ -57,7 +58,7 @@ Task<void> Upkeep::lead() {
     co_await tidy();
     co_await forget_released();
     co_await give_up_absent();
-    co_await clear_leaving();
+    for (const NodeId leaving : leaving_nodes(context_.member.cluster)) co_await clear_leaving(leaving);
     if (!context_.defects.has(defect::forget_lacking_copies)) busy = co_await copy_lacking();
     if (!busy && spread_is_due() && !std::exchange(moving_, true)) tasks_.spawn(spread());
   }
@@ -131,9 +132,8 @@ Task<void> Upkeep::give_up_absent() {
 }
 
 /// Each of its copies goes from the names when there are enough others.
-Task<void> Upkeep::clear_leaving() {
-  const NodeId leaving = leaving_node(context_.member.cluster);
-  for (uint64_t from = 0; leaving && names_.led() != nullptr;) {
+Task<void> Upkeep::clear_leaving(NodeId leaving) {
+  for (uint64_t from = 0; names_.led() != nullptr;) {
     const auto pieces = names_.led()->places().held_by(leaving, from, pieces_at_once);
     if (!pieces || pieces->empty()) co_return;
     from = pieces->back() + 1;
@@ -141,33 +141,37 @@ Task<void> Upkeep::clear_leaving() {
     step.mutable_lost()->set_node(leaving.value);
     step.mutable_lost()->set_may_return(true);
     for (const uint64_t piece : *pieces)
-      if (co_await clear(piece, leaving)) step.mutable_lost()->add_pieces(piece);
+      if (co_await clear(piece)) step.mutable_lost()->add_pieces(piece);
     if (step.lost().pieces_size() > 0 && !co_await names_.take(administrator, std::move(step))) co_return;
   }
 }
 
-/// Makes copies until the piece does not need that of the leaving node. False where that is not to be had now.
-Task<bool> Upkeep::clear(uint64_t piece, NodeId leaving) {
+/// Makes copies until the piece does not need those of the leaving nodes. False where that is not to be had now.
+Task<bool> Upkeep::clear(uint64_t piece) {
   while (const NamesMachine* machine = names_.led()) {
     const auto place = machine->places().find(piece);
     if (!place || !*place) co_return false;
-    const auto others = (*place)->nodes.size() - static_cast<size_t>(std::ranges::count((*place)->nodes, leaving));
-    if (others >= std::min<size_t>((*place)->copies, context_.member.cluster.nodes().size() - 1)) co_return true;
+    const ClusterState& cluster = context_.member.cluster;
+    const std::vector<NodeId> leaving = leaving_nodes(cluster);
+    NodePlaces staying = cluster.ring().places();
+    for (const NodeId node : leaving) staying.erase(node);
+    const size_t wanted = std::min<size_t>((*place)->copies, count_machines(staying));
+    if (without((*place)->nodes, leaving).size() >= wanted) co_return true;
     if (!co_await add_copy(piece)) co_return false;
   }
   co_return false;
 }
 
 NodeId Upkeep::choose_target(std::vector<NodeId> holders) {
-  std::erase(holders, leaving_node(context_.member.cluster));
+  holders = without(std::move(holders), leaving_nodes(context_.member.cluster));
   return least_crowded(possible_targets(), holders, context_.member.cluster.ring().places(), by_chance());
 }
 
 std::vector<NodeId> Upkeep::possible_targets() const {
   std::vector<NodeId> targets;
-  const NodeId leaving = leaving_node(context_.member.cluster);
+  const std::vector<NodeId> leaving = leaving_nodes(context_.member.cluster);
   for (const auto& [id, node] : context_.member.cluster.nodes())
-    if (id != leaving && context_.member.liveness.up(id)) targets.push_back(id);
+    if (!contains(leaving, id) && context_.member.liveness.up(id)) targets.push_back(id);
   return targets;
 }
 

@@ -42,8 +42,8 @@ class Upkeep {
   Task<void> tidy();
   Task<void> forget_released();
   Task<void> give_up_absent();
-  Task<void> clear_leaving();
-  Task<bool> clear(uint64_t piece, NodeId leaving);
+  Task<void> clear_leaving(NodeId leaving);
+  Task<bool> clear(uint64_t piece);
   Task<bool> copy_lacking();
   Task<Status> add_copy(uint64_t piece);
   Task<Status> copy(uint64_t piece, const PiecePlaces::Place& place, NodeId target);

@@ -36,7 +36,7 @@ Upkeep::Spread Upkeep::spread_state() const {
 /// outlast the look that follows the node's return, so the look is repeated now and then.
 bool Upkeep::spread_is_due() const {
   const ClusterState& cluster = context_.member.cluster;
-  if (!has_several_places(cluster.ring().places()) || leaving_node(cluster)) return false;
+  if (!has_several_places(cluster.ring().places()) || !leaving_nodes(cluster).empty()) return false;
   if (context_.defects.has(defect::crowd_pieces)) return false;
   const Duration again_after = spread_ == Spread::failed ? balance_every : inventory_every;
   return spread_state() == Spread::under_way || context_.executor.now() - spread_at_ >= again_after;
@@ -75,7 +75,8 @@ Task<bool> Upkeep::spread(uint64_t piece, const std::vector<NodeId>& targets, Mo
 Task<void> Upkeep::balance() {
   while (true) {
     co_await sleep_for(balance_every);
-    if (names_.led() == nullptr || leaving_node(context_.member.cluster) || std::exchange(moving_, true)) continue;
+    if (names_.led() == nullptr || !leaving_nodes(context_.member.cluster).empty() || std::exchange(moving_, true))
+      continue;
     Moved moved;
     co_await even_out(moved);
     moving_ = false;

@@ -11,7 +11,7 @@ namespace {
 
 const char* kind_of(const MemberChange& change) {
   if (change.replaces()) return "replace";
-  if (change.comes) return "add";
+  if (!change.comes.empty()) return "add";
   if (change.moves) return "rebalance";
   return change.dead ? "remove" : "decommission";
 }
@@ -48,8 +48,8 @@ std::optional<boost::json::object> change_report(const ClusterState& cluster, co
                           {"settling", phases.settling},
                           {"mib_per_second", cluster.settings().move_mib_per_second}};
   if (const std::string waits = health.change_waits_for(); !waits.empty()) out["waits_for"] = waits;
-  if (change->replaces()) out["replaces"] = cluster.name_of(change->leaves);
-  if (change->comes) out["address"] = change->comes->host;
+  if (change->replaces()) out["replaces"] = cluster.name_of(*change->leaves.begin());
+  if (!change->comes.empty()) out["address"] = change->comes.begin()->second.host;
   return out;
 }
 
@@ -75,8 +75,8 @@ boost::json::array moves_between_nodes(const ClusterState& cluster) {
 
 std::string describe_change(const ClusterState& cluster, const MemberChange& change) {
   const std::string name = cluster.name_of(change.subject());
-  if (change.replaces()) return fmt::format("{} takes the place of {}", name, cluster.name_of(change.leaves));
-  if (change.comes) return name + " joins";
+  if (change.replaces()) return fmt::format("{} takes the place of {}", name, cluster.name_of(*change.leaves.begin()));
+  if (!change.comes.empty()) return name + " joins";
   if (change.moves) return name + " gets other tokens";
   return change.dead ? name + ", which is dead, is removed" : name + " leaves";
 }

@@ -90,9 +90,7 @@ struct JoinPlan {
 /// `resumes`: the machine has claimed its token before. `place`: that of the member that is asked.
 Result<JoinPlan> plan_join(const ClusterState& cluster, const JoinToken::Claim& claim, bool resumes,
                            const boost::json::object& body, const NodePlace& place) {
-  std::vector<const NodeInfo*> members;
-  for (const auto& [id, member] : cluster.nodes()) members.push_back(&member);
-  if (cluster.change() && cluster.change()->comes) members.push_back(&*cluster.change()->comes);
+  const std::vector<const NodeInfo*> members = cluster.nodes_and_joiner();
   const auto replaced = replaced_member(cluster, body);
   for (const NodeInfo* member : members)
     if (resumes && member->name == claim.name && member->host == claim.address && member != replaced.value_or(nullptr))

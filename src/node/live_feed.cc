@@ -78,10 +78,13 @@ void LiveFeed::metadata_changed() {
 void LiveFeed::members_changed() {
   const ClusterState& cluster = node_.cluster();
   const auto& now = cluster.change();
+  const bool same_course =
+      now ? change_ && now->began == change_->began && now->cancelled == change_->cancelled : !change_;
+  if (std::exchange(members_version_, cluster.members_version()) == cluster.members_version() && same_course) return;
   const auto before = std::exchange(change_, now);
   const bool same = now && before && now->began == before->began;
   if (before && !same) {
-    const std::string name = before->comes ? before->comes->name : names_[before->leaves];
+    const std::string name = before->comes.empty() ? names_[before->subject()] : before->comes.begin()->second.name;
     const bool member = cluster.nodes().contains(before->subject());
     if (before->cancelled)
       note("member", fmt::format("{} is {}: the change was turned back", name, member ? "a member as before" : "gone"));
@@ -140,8 +143,7 @@ Task<void> LiveFeed::push_loop() {
 
 void LiveFeed::ask_others() {
   std::vector<NodeId> others;
-  for (const auto& [id, node] : node_.cluster().nodes()) others.push_back(id);
-  if (const auto& change = node_.cluster().change(); change && change->comes) others.push_back(change->comes->id);
+  for (const NodeInfo* node : node_.cluster().nodes_and_joiner()) others.push_back(node->id);
   for (const NodeId id : others) {
     if (id == node_.config().id || peers_[id].asking || !node_.liveness().up(id)) continue;
     peers_[id].asking = true;
@@ -185,14 +187,14 @@ Task<void> LiveFeed::ask_supervisor() {
 /// What it is at most; "joining" and "leaving" are part of the change.
 std::string_view LiveFeed::state_of(const NodeInfo& node, Peer& peer) {
   const auto& change = node_.cluster().change();
-  const bool comes = change && change->comes && change->comes->id == node.id;
+  const bool comes = change && change->comes.contains(node.id);
   if (!node_.liveness().up(node.id)) return comes ? "joining" : "down";
   if (peer.load && executor_.now() - peer.heard > silence_max) return "suspect";
   if (comes) return "joining";
   if (peer.load)
     if (const auto* said = peer.load->if_contains("state"); said && said->is_string() && *said != "serving")
       return said->get_string();
-  return change && !change->cancelled && change->leaves == node.id ? "leaving" : "up";
+  return change && change->departs(node.id) ? "leaving" : "up";
 }
 
 void LiveFeed::watch_state(const NodeInfo& node, std::string_view state) {

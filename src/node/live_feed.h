@@ -79,6 +79,7 @@ class LiveFeed {
   NodeId leader_;
   uint64_t hints_ = 0, repaired_ = 0;
   std::map<NodeId, Peer> peers_;
+  uint64_t members_version_ = 0;
   std::optional<MemberChange> change_;   // as far as it was told
   std::map<NodeId, std::string> names_;  // of the members, as far as they were told
   std::string supervisor_problem_;

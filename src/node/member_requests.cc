@@ -64,10 +64,8 @@ namespace {
 
 /// A member, or the node that comes, of that name.
 Result<NodeId> find_node(const ClusterState& cluster, const std::string& name) {
-  for (const auto& [id, node] : cluster.nodes())
-    if (node.name == name) return id;
-  if (cluster.change() && cluster.change()->comes && cluster.change()->comes->name == name)
-    return cluster.change()->comes->id;
+  for (const NodeInfo* node : cluster.nodes_and_joiner())
+    if (node->name == name) return node->id;
   return fail(ErrorCode::not_found, "the cluster has no node {}", name);
 }
 

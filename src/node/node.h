@@ -205,6 +205,9 @@ class Node {
   /// By service: what it holds in the cluster. A service that does not answer in time is left out.
   Task<boost::json::object> holdings(Instant deadline);
 
+  /// Has nodes come and leave in one change. Joiners get their tokens here, unless they replace a node. Those that are
+  /// replaced or leave as dead must be down. Errors: those of the next three.
+  Task<Status> change_members(MemberRequest request, Instant deadline);
   /// Has a node join, with tokens that are chosen here or, with `replaces`, in place of that one, which must be down.
   /// It is a member once cluster().change() is over. Errors: those of the commands of ClusterState.
   Task<Status> add_member(NodeInfo node, NodeId replaces, Instant deadline, bool lose_data = false);
@@ -215,7 +218,7 @@ class Node {
   Task<Status> remove_dead_member(NodeId node, Instant deadline, bool lose_data = false);
   /// Lets the change under way go on without a node that is down. Errors: likewise.
   Task<Status> give_up(NodeId node, Instant deadline, bool lose_data);
-  /// Turns the change of that node back.
+  /// Turns the change of that node back. Other machines that join in the same change go on.
   Task<Status> cancel_change(NodeId node, Instant deadline);
   /// How even the nodes are by what they store and do, and what steps would make of them.
   Task<BalanceOutlook> balance(Instant deadline);

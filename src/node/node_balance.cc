@@ -13,6 +13,12 @@ constexpr Duration quick = 100ms;
 constexpr int rests_for = 200;                       // times as long as measuring took
 constexpr Duration respect = std::chrono::hours(1);  // pause after an operator cancelled a step
 
+/// A survey asks every node, so a cluster of hundreds has it more seldom: the leader's load stays the same.
+static Duration between_surveys(const NodeTuning& tuning, const ClusterState& cluster) {
+  constexpr size_t nodes_in_period = 50;
+  return tuning.balance_every * std::max<size_t>(1, cluster.nodes().size() / nodes_in_period);
+}
+
 Task<BalanceOutlook> Node::Parts::look_at_balance(size_t most_steps, Instant deadline) {
   const auto scopes = co_await shard_sizes->measure(deadline);
   Ring ring = member->cluster.ring();
@@ -59,7 +65,7 @@ Task<void> Node::Parts::tend_balance() {
   Instant not_before;
   Duration rest = tuning.balance_every;
   while (true) {
-    co_await sleep_for(rest);
+    co_await sleep_for(std::max(rest, between_surveys(tuning, member->cluster)));
     if (std::exchange(balance_cancelled, false)) not_before = ports.executor.now() + respect;
     if (!may_balance() || ports.executor.now() < not_before) {
       watch.begin_anew();
@@ -81,7 +87,7 @@ Task<void> Node::Parts::tend_balance() {
 
 Task<void> Node::Parts::tend_group_balance() {
   constexpr int uneven_looks_wanted = 2;
-  for (int uneven_looks = 0;; co_await sleep_for(tuning.balance_every)) {
+  for (int uneven_looks = 0;; co_await sleep_for(between_surveys(tuning, member->cluster))) {
     std::vector<GroupPlacement> step;
     if (may_balance() && !member->cluster.groups().all().empty()) {
       const LoadSurvey survey = co_await survey_loads(*member, ports.executor.now() + measure_limit);

@@ -85,13 +85,17 @@ Task<bool> Node::Parts::is_down(NodeId node) {
   co_return !member->liveness.up(node);
 }
 
-/// Whether data goes with the node.
-Task<Result<bool>> Node::Parts::check_dead(NodeId node, const char* action, bool lose_data) {
-  const std::string name = member->cluster.name_of(node);
-  if (!co_await is_down(node))
-    co_return fail(ErrorCode::invalid_argument, "{} is up: only a dead node can be {}; decommission this one", name,
-                   action);
-  const std::string lost = health().lost_without(node);
+/// Whether data goes with the nodes.
+Task<Result<bool>> Node::Parts::check_dead(std::set<NodeId> nodes, const char* action, bool lose_data) {
+  std::vector<std::string> names;
+  for (const NodeId node : nodes) {
+    names.push_back(member->cluster.name_of(node));
+    if (!co_await is_down(node))
+      co_return fail(ErrorCode::invalid_argument, "{} is up: only a dead node can be {}; decommission this one",
+                     names.back(), action);
+  }
+  const std::string name = fmt::to_string(fmt::join(names, ", "));
+  const std::string lost = health().lost_without(nodes);
   if (lost.empty()) co_return false;
   if (!lose_data)
     co_return fail(ErrorCode::invalid_argument,
@@ -116,7 +120,7 @@ Status Node::Parts::check_cancel() const {
   const auto& change = member->cluster.change();
   if (!change || change->cancelled) return {};
   for (NodeId node : member->cluster.needed_to_cancel())
-    if (!member->liveness.up(node) && node != change->without())
+    if (!member->liveness.up(node) && !(change->leavers_are_dead() && change->leaves.contains(node)))
       return fail(ErrorCode::invalid_argument,
                   "shards cannot move back to {0}, which is down: start it, or let the change end with asterism node "
                   "remove {0} or replace {0}",
@@ -139,43 +143,75 @@ Task<Status> Node::Parts::turn_rebalance_back(Instant deadline) {
   co_return Status{};
 }
 
-Task<Status> Node::add_member(NodeInfo node, NodeId replaces, Instant deadline, bool lose_data) {
-  Parts& parts = *parts_;
-  if (const NodeId next = cluster().next_node(); node.id.value > next.value + skipped_ids_max)
-    co_return fail(ErrorCode::invalid_argument, "node id {} is too high: the next free id is {}", node.id, next);
-  CO_TRY_STATUS(co_await parts.turn_rebalance_back(deadline));
-  bool loses = false;
-  if (replaces) {
-    CO_TRY(loses, co_await parts.check_dead(replaces, "replaced", lose_data));
-  }
+/// Each joiner's tokens suit the ring with all earlier joiners.
+Task<void> Node::Parts::choose_tokens(MemberRequest& request) {
   std::set<size_t> factors;
-  for (const auto& [id, shard] : parts.member->cluster.shards()) factors.insert(shard.replicas.size());
+  for (const auto& [id, shard] : member->cluster.shards())
+    factors.insert(std::max(shard.replicas.size(), shard.target.size()));
   factors.erase(0);
   if (factors.empty()) factors = {3};
-  const auto& members = parts.member->cluster.nodes();
-  const size_t count = members.empty() ? parts.tuning.tokens_per_node : members.begin()->second.tokens.size();
-  if (node.host_id.empty()) node.host_id = random_host_id(parts.ports.random);
-  if (!replaces)
-    node.tokens = joining_tokens(parts.member->cluster.ring(), node.place, count, {factors.begin(), factors.end()});
-  co_return co_await parts.change_members(ClusterState::add_node_command(node, replaces), loses ? replaces : NodeId{},
-                                          deadline);
+  const auto& members = member->cluster.nodes();
+  const size_t count = members.empty() ? tuning.tokens_per_node : members.begin()->second.tokens.size();
+  Ring ring = member->cluster.target_ring();
+  for (auto& [node, replaces] : request.comes) {
+    if (node.host_id.empty()) node.host_id = random_host_id(ports.random);
+    if (replaces) continue;
+    node.tokens = joining_tokens(ring, node.place, count, {factors.begin(), factors.end()});
+    ring.add(node.id, node.place, node.tokens);
+    if (request.comes.size() > 1) co_await long_turn();
+  }
 }
 
-Task<Status> Node::remove_member(NodeId node, Instant deadline) {
-  CO_TRY_STATUS(co_await parts_->turn_rebalance_back(deadline));
-  co_return co_await parts_->change_members(ClusterState::remove_node_command(node), {}, deadline);
+/// Nodes of earlier versions know only the commands for one node.
+static Bytes command_for(const MemberRequest& request) {
+  if (request.comes.size() + request.leaves.size() != 1) return ClusterState::change_members_command(request);
+  if (request.comes.empty()) return ClusterState::remove_node_command(request.leaves.front(), request.dead);
+  return ClusterState::add_node_command(request.comes.front().node, request.comes.front().replaces);
 }
+
+Task<Status> Node::change_members(MemberRequest request, Instant deadline) {
+  Parts& parts = *parts_;
+  std::set<NodeId> dead;
+  if (request.dead || !request.comes.empty()) dead.insert(request.leaves.begin(), request.leaves.end());
+  bool needs_machines = request.comes.size() + request.leaves.size() > 1;
+  const NodeId next = cluster().next_node();
+  for (const auto& [node, replaces] : request.comes) {
+    if (node.id.value >= next.value + request.comes.size() + skipped_ids_max)
+      co_return fail(ErrorCode::invalid_argument, "node id {} is too high: the next free id is {}", node.id, next);
+    if (replaces) dead.insert(replaces);
+    needs_machines |= bool(node.place.machine);
+  }
+  if (needs_machines) CO_TRY_STATUS(co_await parts.member->wait_for_level(machines_feature_level));
+  bool loses = false;
+  if (!dead.empty()) {
+    CO_TRY(loses, co_await parts.check_dead(dead, request.comes.empty() ? "removed" : "replaced", request.lose_data));
+  }
+  while (true) {
+    CO_TRY_STATUS(co_await parts.turn_rebalance_back(deadline));
+    const uint64_t version = cluster().members_version();
+    co_await parts.choose_tokens(request);
+    const Status changed =
+        co_await parts.change_members(command_for(request), loses ? *dead.begin() : NodeId{}, deadline);
+    // Another node may have chosen the same tokens for another joiner at the same time.
+    const bool may_have_collided = !changed && changed.error().code == ErrorCode::invalid_argument &&
+                                   !request.comes.empty() && cluster().members_version() != version;
+    if (!may_have_collided) co_return changed;
+  }
+}
+
+Task<Status> Node::add_member(NodeInfo node, NodeId replaces, Instant deadline, bool lose_data) {
+  return change_members({.comes = {{.node = std::move(node), .replaces = replaces}}, .lose_data = lose_data}, deadline);
+}
+
+Task<Status> Node::remove_member(NodeId node, Instant deadline) { return change_members({.leaves = {node}}, deadline); }
 
 Task<Status> Node::remove_dead_member(NodeId node, Instant deadline, bool lose_data) {
-  CO_TRY(const bool loses, co_await parts_->check_dead(node, "removed", lose_data));
-  CO_TRY_STATUS(co_await parts_->turn_rebalance_back(deadline));
-  co_return co_await parts_->change_members(ClusterState::remove_node_command(node, true), loses ? node : NodeId{},
-                                            deadline);
+  return change_members({.leaves = {node}, .dead = true, .lose_data = lose_data}, deadline);
 }
 
 Task<Status> Node::give_up(NodeId node, Instant deadline, bool lose_data) {
   CO_TRY_STATUS(co_await parts_->member->wait_for_level(give_up_feature_level));
-  CO_TRY(const bool lost, co_await parts_->check_dead(node, "given up", lose_data));
+  CO_TRY(const bool lost, co_await parts_->check_dead({node}, "given up", lose_data));
   // Shards that are on their way to the node would never arrive.
   const auto& change = cluster().change();
   const auto comes_to_node = [&](const auto& entry) {
@@ -184,8 +220,10 @@ Task<Status> Node::give_up(NodeId node, Instant deadline, bool lose_data) {
   const bool blocks = std::ranges::any_of(cluster().shards(), comes_to_node) ||
                       std::ranges::any_of(cluster().groups().all(), comes_to_node);
   // No list of the metadata shows which groups have given the node their votes.
-  const bool loses = lost || (lose_data && change && change->comes && change->comes->id == node);
-  if (change && blocks && !change->without() && parts_->check_cancel())
+  const bool loses = lost || (lose_data && change && change->comes.contains(node));
+  // Of several joins only that of the dead node ends, by the command below.
+  const bool is_shared = change && change->comes.size() > 1;
+  if (change && blocks && !is_shared && !change->leavers_are_dead() && parts_->check_cancel())
     CO_TRY_STATUS(co_await cancel_change(change->subject(), deadline));
   co_return co_await parts_->change_members(ClusterState::give_up_command(node, loses), {}, deadline);
 }

@@ -131,8 +131,9 @@ struct Node::Parts {
   Task<StuckRows> find_stuck_rows();
   Health health() const;
   Task<void> watch_majorities();
-  Task<Result<bool>> check_dead(NodeId node, const char* action, bool lose_data);
+  Task<Result<bool>> check_dead(std::set<NodeId> nodes, const char* action, bool lose_data);
   Task<Status> change_members(Bytes command, NodeId lost, Instant deadline);
+  Task<void> choose_tokens(MemberRequest& request);
   Status check_cancel() const;
   Task<void> send_clients_away();
   FeatureLevel supported_level() const { return std::min(config.most_feature_level, tuning.feature_level); }

@@ -194,6 +194,7 @@ void Raft::Machine::lead_survivors() {
   }
   std::ranges::sort(next.voters);
   std::ranges::sort(next.learners);
+  next.learners.resize(std::min(next.learners.size(), max_members - next.voters.size()));
   hard_.recovering = false;
   state_dirty_ = true;
   recovery_answers_ = {};

@@ -122,7 +122,13 @@ void Host::at_index(ShardId group, LogIndex index, std::weak_ptr<AtIndex> listen
 }
 
 bool Host::recovering() const {
-  return std::ranges::any_of(groups_, [](const auto& entry) { return entry.second->raft->recovering(); }) ||
+  const auto recovers = [](const auto& entry) {
+    const Raft& raft = *entry.second->raft;
+    // Its log says that it recovers, so it does that when it becomes a member.
+    const bool only_follows = entry.second->machine.is_essential() && raft.is_outsider() && raft.applied_index();
+    return raft.recovering() && !only_follows;
+  };
+  return std::ranges::any_of(groups_, recovers) ||
          std::ranges::any_of(starting_, [](const auto& entry) { return entry.second->log->hard_state().recovering; });
 }
 
@@ -167,6 +173,7 @@ void Host::carry_out(Group& group) {
                           {ErrorCode::corrupt, "the other nodes went on without entries that were committed here"});
   }
   for (const Message& message : output.messages) send_message(message);
+  const bool progresses = output.soft_state || !output.committed.empty() || (output.write && output.write->snapshot);
   if (output.write) write(group, std::move(*output.write));
   if (output.soft_state) {
     const bool lost = group.role == Role::leader && output.soft_state->role != Role::leader;
@@ -189,6 +196,7 @@ void Host::carry_out(Group& group) {
   for (auto& chunk : output.received_chunks) receive_chunk(group, std::move(chunk));
   for (const ChunkRequest& request : output.chunk_requests) send_chunk(group, request);
   if (!output.committed.empty()) apply(group, std::move(output.committed));
+  if (progresses) group.machine.on_progress();
   finish_reads(group);
   if (on_change_ && (output.soft_state || output.configuration_changed)) on_change_(group.id);
   if (group.raft->has_output()) touch(group);

@@ -42,6 +42,8 @@ class StateMachine {
 
   /// Whether the node cannot go on without the group: then the host stops where it would end the group as damaged.
   virtual bool is_essential() const { return false; }
+  /// Called after entries of any kind were applied, or the group's leader changed. It must not call the host.
+  virtual void on_progress() {}
   /// Asked on the leader. It need not be the same on all replicas.
   virtual Activity activity() const { return {}; }
 };
@@ -112,6 +114,20 @@ class Host {
   void report_unreachable(NodeId node);
   void report_reachable(NodeId node);
 
+  // For nodes that follow a group without being members (host_relay.cc). The group has no kept log and no stored map.
+
+  struct LogEnd {
+    LogIndex index{};
+    Term term{};
+  };
+  /// The last entry that is applied here.
+  LogEnd applied_end(ShardId group) const;
+  /// What is applied here behind that index, for take_relayed() on another node: some entries, perhaps none, or the
+  /// snapshot.
+  Bytes relay(ShardId group, LogIndex after) const;
+  /// Errors: corrupt, unavailable (the host has stopped).
+  Status take_relayed(ShardId group, BytesView relayed);
+
   struct Committed {
     LogIndex index;
     Result<Bytes> outcome;
@@ -169,7 +185,7 @@ class Host {
   /// Calls the listener when the group's stored map is exactly at that index, unless the listener is destroyed before.
   using AtIndex = std::function<void(const StoredMap&)>;
   void at_index(ShardId group, LogIndex index, std::weak_ptr<AtIndex> listener);
-  /// Whether any group still makes good a lost disk.
+  /// Whether any group still makes good a lost disk. An essential group that this node only follows need not.
   bool recovering() const;
   /// Records refer to kept logs only while this says so: earlier releases cannot read such records.
   void allow_references(std::function<bool()> allowed) { references_allowed_ = std::move(allowed); }

@@ -1,6 +1,6 @@
 // The step machine behind raft.h. Its parts: machine.cc (time, dispatch, output), election.cc (chapter 3.4, 9.6),
 // replication.cc (leader, 3.5), follower.cc, membership.cc (chapter 4, 3.10), reads.cc (6.4), snapshot.cc (chapter 5),
-// recovery.cc (config.h).
+// recovery.cc (config.h), relay.cc (replicas that are no members).
 #pragma once
 
 #include "raft/log.h"
@@ -46,6 +46,10 @@ class Raft::Machine {
   SnapshotMeta describe_snapshot() const;
   void send_snapshot_chunk(NodeId to, const SnapshotMeta& meta, uint64_t offset, Payload data, bool done);
   void snapshot_received(const SnapshotMeta& meta, bool intact);
+
+  // relay.cc
+  void learn(const Relayed& relayed);
+  bool is_outsider() const;
 
   Config config_;
   HardState hard_;
@@ -186,6 +190,10 @@ class Raft::Machine {
   void tick_snapshots();
   void on_snapshot_chunk(const Message& m);
   void on_snapshot_reply(const Message& m);
+  void install_snapshot(const SnapshotMeta& meta);
+
+  // relay.cc
+  void learn_entries(const Relayed& relayed);
 
   // recovery.cc
   uint64_t life_of(NodeId node) const;

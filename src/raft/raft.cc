@@ -25,6 +25,7 @@ Raft::Raft(Raft&&) noexcept = default;
 
 void Raft::tick() { machine_->tick(); }
 void Raft::step(Message message) { machine_->step(std::move(message)); }
+void Raft::learn(const Relayed& relayed) { machine_->learn(relayed); }
 Result<LogIndex> Raft::propose(std::span<const Buffer> payloads) { return machine_->propose(payloads); }
 Result<LogIndex> Raft::propose_config_change(ConfigurationTarget target) {
   return machine_->propose_config_change(std::move(target));
@@ -54,6 +55,7 @@ Role Raft::role() const { return machine_->role_; }
 Term Raft::term() const { return machine_->hard_.term; }
 NodeId Raft::leader() const { return machine_->leader_; }
 bool Raft::recovering() const { return machine_->hard_.recovering; }
+bool Raft::is_outsider() const { return machine_->is_outsider(); }
 LogIndex Raft::commit_index() const { return machine_->hard_.commit; }
 LogIndex Raft::applied_index() const { return machine_->applied_; }
 LogIndex Raft::last_index() const { return machine_->log_.last_index(); }

@@ -25,6 +25,20 @@ struct Survivors {
   Term known{};
 };
 
+/// Entries that a replica has applied, as it passes them on to another one.
+struct Relayed {
+  /// The sender's own, which is at least that of the leader that committed them.
+  Term term{};
+  /// The last entry that the sender has applied.
+  LogIndex applied{};
+  Term applied_term{};
+  /// The entry before the first; or the snapshot that the first one follows.
+  LogIndex before{};
+  Term before_term{};
+  std::optional<SnapshotMeta> snapshot{};
+  std::vector<Entry> entries{};
+};
+
 /// The host's loop for a group: call inputs in any order and number, then take() and carry out what it holds, then, as
 /// writes become durable, persisted(). Inputs tolerate lost, repeated and reordered messages. Not reentrant.
 class Raft {
@@ -38,6 +52,9 @@ class Raft {
   void tick();
   /// A message for this node and group arrived. One from outside the group is answered but cannot do harm.
   void step(Message message);
+  /// Takes committed entries from any replica, which is how a node follows a group without being a member. The bytes
+  /// of a snapshot must be with the host. What does not fit the log is ignored; see also Output::diverged.
+  void learn(const Relayed& relayed);
   /// Appends to the log; the i-th payload gets the returned index + i in term(). It is committed when `committed`
   /// holds an entry with that index and that term; an entry there of another term means that it is lost.
   /// not_leader (ask leader()), overloaded, unavailable (leadership is being handed over): nothing was done.
@@ -98,6 +115,8 @@ class Raft {
   Term term() const;
   NodeId leader() const;
   bool recovering() const;
+  /// Whether it knows a configuration, and is no member of it.
+  bool is_outsider() const;
   LogIndex commit_index() const;
   LogIndex applied_index() const;
   LogIndex last_index() const;

@@ -12,6 +12,11 @@ uint64_t Raft::Machine::life_of(NodeId node) const {
 // promised. True where it was news.
 bool Raft::Machine::learn_life(NodeId node, uint64_t life) {
   if (life <= life_of(node)) return false;
+  // Only members' promises count, and a member that returns recovers in a new life.
+  if (hard_.incarnations.size() >= max_members)
+    std::erase_if(hard_.incarnations, [&](const Incarnation& known) {
+      return known.node != config_.id && known.node != node && !configuration().contains(known.node);
+    });
   auto at = std::ranges::lower_bound(hard_.incarnations, node, {}, &Incarnation::node);
   if (at != hard_.incarnations.end() && at->node == node) {
     at->life = life;
@@ -33,7 +38,7 @@ void Raft::Machine::tell_later_life(NodeId node) {
 }
 
 void Raft::Machine::tick_recovery() {
-  if (now_ % config_.heartbeat_ticks != 0) return;
+  if (now_ % config_.heartbeat_ticks != 0 || is_outsider()) return;
   for (NodeId node : configuration().members()) {
     if (node == config_.id || !configuration().is_voter(node)) continue;
     send({.kind = MessageKind::recover, .to = node, .incarnation = life_of(config_.id)});

@@ -87,12 +87,16 @@ void Raft::Machine::snapshot_received(const SnapshotMeta& meta, bool intact) {
     return;
   }
   if (meta.index <= hard_.commit) return;
+  install_snapshot(meta);
+  send({.kind = MessageKind::append_reply, .to = leader_, .index = meta.index});
+}
+
+void Raft::Machine::install_snapshot(const SnapshotMeta& meta) {
   log_.restore(meta);
   history_.reset(meta.index, meta.configuration);
   configuration_appended();
   hard_.commit = applied_ = handed_ = meta.index;
   handed_bytes_ = 0;
-  send({.kind = MessageKind::append_reply, .to = leader_, .index = meta.index});
 }
 
 void Raft::Machine::on_snapshot_reply(const Message& m) {

@@ -111,8 +111,10 @@ std::map<NodeId, Address> EventSource::addresses() const {
 }
 
 void EventSource::metadata_changed() {
-  nodes_changed();
-  tokens_changed();
+  if (std::exchange(members_version_, cluster_.members_version()) != cluster_.members_version()) {
+    nodes_changed();
+    tokens_changed();
+  }
   if (schema_index_ == schema_.version_index()) return;
   auto changes = schema_changes(keyspaces_, schema_.keyspaces());
   schema_index_ = schema_.version_index();

@@ -45,7 +45,7 @@ class EventSource {
   const datastore::Schema& schema_;
   const Liveness& liveness_;
   std::function<void(const wire::Event&)> tell_;
-  uint64_t schema_index_ = 0;
+  uint64_t schema_index_ = 0, members_version_ = 0;
   Keyspaces keyspaces_;
   std::map<NodeId, Address> nodes_;
   std::map<NodeId, std::vector<int64_t>> tokens_;

@@ -9,14 +9,17 @@ static std::string find_unsettled_group(SimulatedCluster& cluster, ShardId id, c
   for (NodeId node : replicas) {
     const raft::Host& host = cluster.serving(node.value - 1)->raft_host();
     if (!host.has_group(id)) return fmt::format("group {} does not run on n{}", id, node);
-    if (host.raft(id).recovering()) return fmt::format("group {} recovers on n{}", id, node);
+    const bool only_follows = id == metadata_shard && host.raft(id).is_outsider();
+    if (host.raft(id).recovering() && !only_follows) return fmt::format("group {} recovers on n{}", id, node);
     if (host.is_damaged(id)) return fmt::format("group {} is damaged on n{}", id, node);
     if (host.is_leader(id)) leading = &host.raft(id);
   }
   if (leading == nullptr) return fmt::format("group {} has no leader", id);
   const raft::Configuration& now = leading->configuration();
-  if (now.joint() || !same_set(id == metadata_shard ? now.members() : now.voters, replicas))
-    return fmt::format("the voters of group {} are not its replicas", id);
+  const bool is_relayed = id == metadata_shard && cluster.freshest()->cluster().is_large();
+  const bool has_replicas = is_relayed ? now.learners.empty() && without(now.voters, replicas).empty()
+                                       : same_set(id == metadata_shard ? now.members() : now.voters, replicas);
+  if (now.joint() || !has_replicas) return fmt::format("the voters of group {} are not its replicas", id);
   return {};
 }
 
