@@ -11,6 +11,7 @@
 #include "node/simulation/datacenters.h"
 #include "node/simulation/emergencies.h"
 #include "node/simulation/mining.h"
+#include "node/simulation/scale.h"
 #include "node/simulation/stories/story.h"
 #include "runtime/real/core.h"
 #include "runtime/real/process.h"
@@ -29,7 +30,7 @@ constexpr const char* majority_attack = "majority-attack";
 
 struct SimOptions {
   uint64_t seed = 1, seeds = 1, step = 1;
-  std::optional<uint32_t> nodes;
+  std::optional<uint32_t> nodes, scale;
   uint32_t seconds = 15;
   int jobs = 1;
   std::vector<std::string> plant;
@@ -98,7 +99,7 @@ int work(const SimOptions& options) {
 /// Tells the same attack, as each seed has it happen.
 int tell_attacks(const SimOptions& options) {
   bool ok = true;
-  for (uint64_t seed = options.seed; seed < options.seed + options.seeds; ++seed) {
+  for (uint64_t seed = options.seed; seed - options.seed < options.seeds; ++seed) {
     const simulation::MiningStory story = simulation::tell_majority_attack(seed, options.defects());
     ok &= story.failure.empty();
     if (!options.json) print_line(fmt::format("Seed {}\n{}", seed, dim("  h:min  block")));
@@ -115,8 +116,50 @@ int tell_attacks(const SimOptions& options) {
         print_line(fmt::format("{:>4}:{:02}  {:>5}  {}", minutes / 60, minutes % 60, height, text));
     }
     if (!story.failure.empty()) print_error(fmt::format("seed {}: {}", seed, story.failure));
+    if (!ok && options.until_failure) break;
   }
   return ok ? 0 : 1;
+}
+
+std::string json_of(uint64_t seed, uint32_t nodes, const simulation::ScaleResult& result) {
+  JsonLine line;
+  line.number("seed", static_cast<int64_t>(seed))
+      .text("trace", fmt::format("{:016x}", result.trace))
+      .boolean("ok", result.failure.empty())
+      .number("nodes", nodes)
+      .number("ops", static_cast<int64_t>(result.operations))
+      .raw("idle_messages_per_s", fmt::format("{:.1f}", result.messages_mean))
+      .raw("idle_messages_per_s_most", fmt::format("{:.1f}", result.messages_most))
+      .number("node_bytes", static_cast<int64_t>(result.node_bytes))
+      .number("metadata_bytes", static_cast<int64_t>(result.metadata_bytes))
+      .number("joined", result.joined)
+      .number("died", result.died)
+      .raw("join_s", fmt::format("{:.2f}", seconds(result.join_time)))
+      .raw("notice_s", fmt::format("{:.2f}", seconds(result.notice_time)))
+      .raw("removal_s", fmt::format("{:.2f}", seconds(result.removal_time)))
+      .raw("simulated_s", fmt::format("{:.3f}", seconds(result.simulated)));
+  if (!result.failure.empty()) line.text("failure", result.failure);
+  return line.str();
+}
+
+/// One seed, in this process: its memory is a part of the result.
+int run_at_scale(const SimOptions& options) {
+  const RealClock clock;
+  const Instant began = clock.now();
+  const auto resident = [] { return resident_bytes(current_process()).value_or(0); };
+  const auto tell = [&](Duration at, const std::string& line) {
+    if (!options.json)
+      print_line(fmt::format("{:>9.1f} {:>6.0f} {:>6}  {}", seconds(at), seconds(clock.now() - began), resident() >> 20,
+                             line));
+  };
+  if (!options.json) print_line(dim("simulated real s    MiB"));
+  const simulation::ScaleResult result =
+      simulation::run_scale({.seed = options.seed, .nodes = *options.scale, .resident_bytes = resident, .tell = tell});
+  if (options.json) print_line(json_of(options.seed, *options.scale, result));
+  if (result.failure.empty()) return 0;
+  if (options.tells_all()) (void)write_descriptor(2, result.story);
+  print_error(fmt::format("seed {}: {}", options.seed, result.failure));
+  return 1;
 }
 
 int list_stories(const SimOptions& options) {
@@ -131,7 +174,7 @@ int list_stories(const SimOptions& options) {
 
 int tell_stories(const simulation::StoryEntry& entry, const SimOptions& options) {
   bool ok = true;
-  for (uint64_t seed = options.seed; seed < options.seed + options.seeds; ++seed) {
+  for (uint64_t seed = options.seed; seed - options.seed < options.seeds; ++seed) {
     const simulation::Story story = entry.run(seed, options.defects());
     ok &= story.failure.empty();
     if (options.json || options.recording) {
@@ -141,6 +184,7 @@ int tell_stories(const simulation::StoryEntry& entry, const SimOptions& options)
       for (const auto& [at, text] : story.lines) print_line(fmt::format("{:>7.3f}  {}", seconds(at), text));
     }
     if (!story.failure.empty()) print_error(fmt::format("seed {}: {}", seed, story.failure));
+    if (!ok && options.until_failure) break;
   }
   return ok ? 0 : 1;
 }
@@ -360,7 +404,7 @@ void add_sim(CLI::App& app, Chosen& chosen) {
       ->capture_default_str()
       ->check(CLI::Range(1, 100'000'000));
   sim->add_option("--nodes", options->nodes, "Nodes of each cluster; the seed decides otherwise")
-      ->check(CLI::Range(3, 9));
+      ->check(CLI::Range(3, 32));
   sim->add_option("--seconds", options->seconds, "Virtual seconds of load and faults")
       ->capture_default_str()
       ->check(CLI::Range(1, 3600));
@@ -376,6 +420,10 @@ void add_sim(CLI::App& app, Chosen& chosen) {
   sim->add_flag("--emergencies", options->emergencies,
                 "Lose disks and machines for good, and have an operator do what status says");
   sim->add_flag("--datacenters", options->datacenters, "Run all services in three datacenters, and lose one");
+  sim->add_option("--scale", options->scale, "Run one cluster of so many nodes: it stands idle, grows and loses a rack")
+      ->check(CLI::Range(simulation::ScaleOptions::nodes_least, simulation::ScaleOptions::nodes_most))
+      ->excludes("--seeds", "--nodes", "--seconds", "--jobs", "--plant", "--service", "--miners", "--emergencies",
+                 "--datacenters");
   sim->add_option("--story", options->story,
                   "Print all that happened, also in runs that pass; or tell the story of that name; `list` names them")
       ->type_name("[NAME]")
@@ -391,6 +439,7 @@ void add_sim(CLI::App& app, Chosen& chosen) {
       if (options->story == list_of_stories) return list_stories(*options);
       if (options->story == majority_attack && !options->recording) return tell_attacks(*options);
       if (const auto* entry = simulation::find_story(options->story)) return tell_stories(*entry, *options);
+      if (options->scale) return run_at_scale(*options);
       return options->worker ? work(*options) : SimRunner(*options).run();
     };
   });

@@ -45,19 +45,19 @@ class TokenSearch {
   }
   void erase(int64_t value) { std::erase(tokens_, Token{.value = value, .node = joiner()}); }
 
-  /// The best place for one more token in one of the largest ranges.
+  /// The best place for one more token in one of the most promising ranges.
   int64_t best() {
     measure();
     std::vector<std::pair<double, size_t>> ranges;
-    for (size_t i = 0; i < size(); ++i) ranges.emplace_back(-share_of(i), i);
-    const std::span largest = std::span(ranges).first(std::min(ranges.size(), joining_ranges_tried));
-    std::ranges::partial_sort(ranges, ranges.begin() + std::ssize(largest));
+    for (size_t i = 0; i < size(); ++i) ranges.emplace_back(-promise_of(i), i);
+    const std::span tried = std::span(ranges).first(std::min(ranges.size(), joining_ranges_tried));
+    std::ranges::partial_sort(ranges, ranges.begin() + std::ssize(tried));
     int64_t chosen = 0;
     double least = std::numeric_limits<double>::infinity();
-    for (const auto& [negative_share, range] : largest) {
+    for (const auto& [rank, range] : tried) {
       const auto after = static_cast<uint64_t>(tokens_[previous(range)].value);
       for (int part = 1; part < range_parts; ++part) {
-        const double share = -negative_share / range_parts * part;
+        const double share = share_of(range) / range_parts * part;
         const auto token = static_cast<int64_t>(after + static_cast<uint64_t>(std::ldexp(share, 64)));
         if (token == std::numeric_limits<int64_t>::min() || ring_.tokens().contains(token)) continue;
         const double cost = cost_of_split(range, share);
@@ -77,6 +77,16 @@ class TokenSearch {
   size_t joiner() const { return machines_.size() - 1; }
   size_t previous(size_t range) const { return (range == 0 ? size() : range) - 1; }
   double share_of(size_t range) const { return ring_share(tokens_[previous(range)].value, tokens_[range].value); }
+
+  /// Large ranges promise much, and far more those whose last holder, which a split relieves, stores much.
+  double promise_of(size_t range) const {
+    constexpr int load_weight = 8;
+    const Holders& holders = holders_[range];
+    double load = 0;
+    for (size_t f = 0; f < factors_.size(); ++f)
+      load += stored_[f][holders[std::min(factors_[f], holders.size()) - 1]] / static_cast<double>(factors_[f]);
+    return share_of(range) * std::pow(load, load_weight);
+  }
 
   /// Makes the holders of a range those of the range before it, which that node owns.
   void step_back(Holders& holders, size_t owner) const {

@@ -76,6 +76,7 @@ void Liveness::forget(NodeId node) {
 void Liveness::use_gossip(bool gossips) {
   if (std::exchange(gossip_->is_used, gossips) == gossips) return;
   gossip_->must_choose = true;
+  gossip_->silent_rounds = 0;
   if (gossips) return;
   for (const auto& [node, peer] : peers_)
     if (peer.watched) begin_pings(node);

@@ -12,6 +12,8 @@ namespace asterism {
 constexpr Duration time_to_object = 400ms;
 constexpr Duration accuse_again_least = 2s, accuse_again_most = 32s;
 constexpr Duration gossip_heard_for = 2s;
+/// Of tend_gossip(), which a node that stands still does not count.
+constexpr uint64_t cut_off_rounds = 15;
 
 // Request: the callee's life as far as it is known (varint), the last change that the caller has of it (varint),
 // rumours. Answer: u8 1 if the caller is no member any more, the callee's life and last change (varints), rumours.
@@ -75,6 +77,7 @@ void Liveness::refresh_own_rumour(uint64_t above) {
 Status Liveness::hear_rumours(ByteReader& in) {
   TRY(const std::vector<Rumour> rumours, Rumours::read(in));
   const uint64_t before = gossip_->rumours.latest();
+  gossip_->silent_rounds = 0;
   for (const Rumour& rumour : rumours) {
     if (rumour.node == self_) {
       // An accusation, or what this node said before it started again.
@@ -109,8 +112,7 @@ void Liveness::tend_gossip() {
   refresh_own_rumour();
   for (const auto& [node, until] : std::map(gossip_->suspects))
     if (until <= executor_.now()) believe(node, false);
-  const auto is_up = [this](NodeId node) { return up(node); };
-  if (std::ranges::none_of(pinged_ | std::views::keys, is_up)) forget_rumours();
+  if (gossip_->silent_rounds++ == cut_off_rounds) forget_rumours();
   for (const auto& [node, pinged] : pinged_) accuse(node, *pinged);
   if (std::exchange(gossip_->must_choose, false)) choose_neighbours();
   // Others than neighbours are pinged as long as rumours say something else of them.
@@ -192,14 +194,8 @@ void Liveness::look_further() {
   }
 }
 
-/// A node that reaches none of those that it pings is cut off. What it has heard gets stale, and its accusations are
-/// worth nothing.
+/// A node that hears from nobody is cut off. What it has heard gets stale, and its accusations are worth nothing.
 void Liveness::forget_rumours() {
-  const auto is_new = [](const auto& entry) { return entry.second->is_new && entry.second->is_unknown; };
-  const auto is_said_up = [](const auto& entry) { return entry.second.said_up; };
-  const bool is_pinged = gossip_->called_at && executor_.now() - *gossip_->called_at < 2 * ping_every;
-  if (pinged_.empty() || is_pinged || std::ranges::any_of(pinged_, is_new) || std::ranges::none_of(peers_, is_said_up))
-    return;
   const uint64_t own_version = gossip_->rumours.find(self_)->version;
   gossip_->rumours = {};
   ++gossip_->life;

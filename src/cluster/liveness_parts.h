@@ -47,6 +47,7 @@ struct Liveness::Gossip {
   std::set<NodeId> doubts;             // a call or a connection contradicts what is believed of them
   NodeId swept;                        // the last one that was tried of those that are down
   bool most_are_down = false;
+  uint64_t silent_rounds = 0;  // since rumours, or none, came from any node
   std::optional<Instant> called_at;
 };
 

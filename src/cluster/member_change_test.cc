@@ -132,14 +132,13 @@ TEST(MemberChange, EveryStepRaisesTheEpoch) {
   }
 }
 
-TEST(MemberChange, OnlyOneAtATime) {
+TEST(MemberChange, NoNodeLeavesWhileOneJoins) {
   Members cluster(4);
   ASSERT_TRUE(cluster.add(5));
-  const Status second = cluster.add(6);
+  const Status second = cluster.apply(ClusterState::remove_node_command(NodeId{1}));
   ASSERT_FALSE(second);
   EXPECT_EQ(second.error().code, ErrorCode::already_exists);
   EXPECT_EQ(second.error().message, "one change of members at a time: n5 is joining");
-  EXPECT_FALSE(cluster.apply(ClusterState::remove_node_command(NodeId{1})));
 }
 
 TEST(MemberChange, ANodeThatLeavesGoesWhenItHoldsNothingBack) {

@@ -86,11 +86,19 @@ void Member::forget_peers() {
   }
 }
 
+/// The founders' configuration is in no entry, and nodes that get the log relayed must learn who votes.
+static bool restate_voters(raft::Host& host) {
+  if (!host.is_leader(metadata_shard)) return false;
+  const raft::Configuration& now = host.raft(metadata_shard).configuration();
+  return host.change_configuration(metadata_shard, {now.voters, now.learners, now.priorities}).has_value();
+}
+
 Task<void> Member::tend_members() {
   co_await metadata.know_past();
   std::set<NodeId> known;
   for (const NodeInfo& node : seeds_.nodes) known.insert(node.id);
   for (NodeId caller : liveness.callers()) known.insert(caller);  // join() has watched them
+  bool is_restated = false;
   for (uint64_t version = 0;;) {
     if (std::exchange(version, cluster.members_version()) != cluster.members_version()) {
       for (const NodeInfo* node : cluster.nodes_and_joiner()) known.insert(node->id);
@@ -101,6 +109,7 @@ Task<void> Member::tend_members() {
       });
     }
     tend_voters();
+    if (!is_restated && cluster.is_large()) is_restated = restate_voters(host);
     forget_peers();
     co_await sleep_for(tend_every);
   }

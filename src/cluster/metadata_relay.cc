@@ -11,8 +11,6 @@ namespace asterism {
 /// A fetch waits so long for news.
 constexpr Duration fetch_waits = 10s, fetch_limit = 60s;
 constexpr Duration relay_pause = 100ms, source_avoided_for = 2s, relayed_barrier_limit = 3s;
-/// Nodes with different views of the members may fetch from one another for a moment.
-constexpr uint8_t relay_depth_max = 8;
 
 std::vector<NodeId> relay_sources(NodeId self, const std::vector<NodeId>& nodes, const std::vector<NodeId>& voters) {
   std::vector<NodeId> order = voters;
@@ -186,40 +184,38 @@ Task<Result<Bytes>> MetadataRelay::serve_barrier(RpcRequest request) {
   co_return answer;
 }
 
-// Request: the index (varint) and the depth (u8).
+// Request: the index, and the node that began to wait for it (varints).
 
 Task<void> MetadataRelay::wait_for_all(uint64_t index, Instant deadline) {
   TaskGroup waiting(executor_);
   for (const NodeId voter : host_.raft(metadata_shard).configuration().voters)
-    if (liveness_.up(voter)) waiting.spawn(wait_at(voter, index, deadline, 0));
+    if (liveness_.up(voter)) waiting.spawn(wait_at(voter, {.index = index, .origin = self_}, deadline));
   co_await waiting.join();
 }
 
-Task<void> MetadataRelay::wait_at(NodeId node, uint64_t index, Instant deadline, uint8_t depth) {
+Task<void> MetadataRelay::wait_at(NodeId node, Wait wait, Instant deadline) {
   Bytes request;
   ByteWriter out(request);
-  out.varint(index);
-  out.u8(depth);
+  out.varint(wait.index);
+  out.varint(wait.origin.value);
   (void)co_await rpc_.call(node, rpc_method::metadata_wait_below, std::move(request), deadline);
-}
-
-Task<void> MetadataRelay::wait_below(uint64_t index, Instant deadline, uint8_t depth) {
-  if (depth >= relay_depth_max) co_return;
-  std::erase_if(children_, [&](const auto& entry) { return entry.second < executor_.now(); });
-  TaskGroup waiting(executor_);
-  for (const auto& [child, until] : children_)
-    if (liveness_.up(child) && !host_.raft(metadata_shard).configuration().is_voter(child))
-      waiting.spawn(wait_at(child, index, deadline, depth + 1));
-  co_await waiting.join();
 }
 
 Task<Result<Bytes>> MetadataRelay::serve_wait(RpcRequest request) {
   ByteReader in(request.payload);
-  const uint64_t index = in.varint();
-  const uint8_t depth = in.u8();
+  const Wait wait{.index = in.varint(), .origin = NodeId{static_cast<uint32_t>(in.varint())}};
   if (in.failed()) co_return fail(ErrorCode::corrupt, "a malformed request to wait for the metadata log");
-  CO_TRY_STATUS(co_await metadata_.applied(index, request.deadline));
-  co_await wait_below(index, request.deadline, depth);
+  CO_TRY_STATUS(co_await metadata_.applied(wait.index, request.deadline));
+  const auto is_over = [&](const auto& entry) { return entry.second < executor_.now(); };
+  std::erase_if(waits_, is_over);
+  std::erase_if(children_, is_over);
+  // A node that has changed its source lately is the child of several, and they may be its children too.
+  if (!waits_.emplace(wait, request.deadline).second) co_return Bytes();
+  TaskGroup waiting(executor_);
+  for (const auto& [child, until] : children_)
+    if (liveness_.up(child) && !host_.raft(metadata_shard).configuration().is_voter(child))
+      waiting.spawn(wait_at(child, wait, request.deadline));
+  co_await waiting.join();
   co_return Bytes();
 }
 

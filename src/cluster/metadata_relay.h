@@ -39,6 +39,12 @@ class MetadataRelay {
   Task<void> wait_for_all(uint64_t index, Instant deadline);
 
  private:
+  struct Wait {
+    uint64_t index = 0;
+    NodeId origin{};
+    auto operator<=>(const Wait&) const = default;
+  };
+
   Task<void> run();
   NodeId choose_source();
   Task<Status> fetch(NodeId source);
@@ -47,8 +53,7 @@ class MetadataRelay {
   Task<Result<Bytes>> serve_wait(RpcRequest request);
   Task<void> run_barriers();
   Task<Status> ask_source_for_barrier();
-  Task<void> wait_at(NodeId node, uint64_t index, Instant deadline, uint8_t depth);
-  Task<void> wait_below(uint64_t index, Instant deadline, uint8_t depth);
+  Task<void> wait_at(NodeId node, Wait wait, Instant deadline);
   Status check_running() const;
 
   NodeId self_;
@@ -62,6 +67,7 @@ class MetadataRelay {
   NodeId source_, told_leader_;
   std::map<NodeId, Instant> failed_at_;              // of sources
   std::map<NodeId, Instant> children_;               // with the time at which each will have asked again
+  std::map<Wait, Instant> waits_;                    // that were passed on, with their deadlines
   std::vector<OneShot<uint64_t>::Sender> barriers_;  // that have not begun
   WaitQueue progress_, barrier_wanted_;
   TaskGroup tasks_;

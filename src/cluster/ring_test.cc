@@ -1,8 +1,12 @@
 #include "cluster/ring.h"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <set>
+
+#include "runtime/sim/seeded_random.h"
 
 namespace asterism {
 namespace ring_test {
@@ -25,6 +29,92 @@ TEST(Ring, EvenTokensGiveEveryNodeTheSameShare) {
     EXPECT_LT(size, third + third / 100);
     EXPECT_GT(size, third - third / 100);
   }
+}
+
+/// Up to three datacenters with up to four racks. A machine has up to so many nodes.
+Ring random_ring(Random& random, uint64_t cores_most) {
+  Ring ring;
+  uint32_t id = 0;
+  const uint64_t datacenters = random.between(1, 3), racks = random.between(1, 4);
+  for (uint64_t machines = random.between(1, 12); machines > 0; --machines) {
+    NodePlace place{fmt::format("dc{}", random.below(datacenters)), fmt::format("rack{}", random.below(racks))};
+    const NodeId first{id + 1};
+    for (uint64_t cores = random.between(1, cores_most); cores > 0; --cores) {
+      ring.add(NodeId{++id}, place, {static_cast<int64_t>(random.next()), static_cast<int64_t>(random.next())});
+      place.machine = first;
+    }
+  }
+  return ring;
+}
+
+/// NetworkTopologyStrategy as Cassandra describes it, walking the whole ring. Stored logs depend on the order too.
+std::vector<NodeId> walk_by_rack(const Ring& ring, int64_t token, const std::map<std::string, size_t>& count) {
+  std::map<std::string, std::set<std::string>> racks_left;
+  for (const auto& [node, place] : ring.places()) racks_left[place.datacenter].insert(place.rack);
+  std::vector<std::pair<int64_t, NodeId>> tokens(ring.tokens().begin(), ring.tokens().end());
+  std::ranges::rotate(tokens, std::ranges::lower_bound(tokens, std::pair(token, NodeId())));
+  std::map<std::string, size_t> missing = count;
+  std::map<std::string, std::vector<NodeId>> skipped;
+  std::set<NodeId> seen;
+  std::vector<NodeId> chosen;
+  for (const auto& [each, node] : tokens) {
+    const NodePlace& place = ring.places().at(node);
+    if (!seen.insert(ring.machine_of(node)).second) continue;
+    std::vector<NodeId>& waiting = skipped[place.datacenter];
+    std::set<std::string>& left = racks_left[place.datacenter];
+    std::vector<NodeId> taken;
+    (left.empty() || left.erase(place.rack) > 0 ? taken : waiting).push_back(node);
+    if (left.empty()) std::ranges::copy(std::exchange(waiting, {}), std::back_inserter(taken));
+    taken.resize(std::min(taken.size(), missing[place.datacenter]));
+    missing[place.datacenter] -= taken.size();
+    std::ranges::copy(taken, std::back_inserter(chosen));
+  }
+  return chosen;
+}
+
+TEST(Ring, NoStrategyPutsTwoReplicasOnOneMachine) {
+  sim::SeededRandom random(1);
+  for (int round = 0; round < 2000; ++round) {
+    Ring ring = random_ring(random, round % 2 == 0 ? 1 : 4);
+    if (ring.places().size() > 1 && random.chance(0.3)) ring.remove(ring.places().rbegin()->first);
+    const auto token = static_cast<int64_t>(random.next());
+    const size_t factor = random.between(1, 5);
+    const std::map<std::string, size_t> count{{"dc0", factor}, {"dc1", random.below(4)}, {"nowhere", 2}};
+    ASSERT_EQ(ring.place_by_rack(token, count), walk_by_rack(ring, token, count)) << round;
+    std::set<NodeId> machines;
+    for (const NodeId node : ring.place_simple(token, factor))
+      ASSERT_TRUE(machines.insert(ring.machine_of(node)).second);
+    ASSERT_EQ(machines.size(), std::min(factor, ring.machines()));
+  }
+}
+
+/// Of what each node stores with three replicas.
+double most_off_the_mean(const Ring& ring) {
+  std::map<NodeId, double> stored;
+  for (const TokenRange& range : ring.ranges())
+    for (const NodeId node : ring.place_simple(range.to, 3))
+      stored[node] += static_cast<double>(static_cast<uint64_t>(range.to) - static_cast<uint64_t>(range.after));
+  const double mean = 3 * 0x1p64 / static_cast<double>(ring.places().size());
+  double most = 0;
+  for (const auto& [node, amount] : stored) most = std::max(most, std::abs(amount / mean - 1));
+  return most;
+}
+
+TEST(Ring, FurtherNodesOfAMachineShareItsDataEvenly) {
+  Ring ring = three_nodes();
+  for (uint32_t id = 4; id <= 12; ++id) {
+    NodePlace place = ring.places().at(NodeId{(id - 1) % 3 + 1});
+    place.machine = NodeId{(id - 1) % 3 + 1};
+    ring.add(NodeId{id}, place, joining_tokens(ring, place, 16, {3}));
+    if (id % 3 == 0) EXPECT_LT(most_off_the_mean(ring), 0.1) << id;
+  }
+}
+
+TEST(Ring, AClusterThatGrowsToHundredsStaysEven) {
+  Ring ring = three_nodes();
+  const NodePlace place{"dc1", "rack0"};
+  for (uint32_t id = 4; id <= 200; ++id) ring.add(NodeId{id}, place, joining_tokens(ring, place, 16, {3}));
+  EXPECT_LT(most_off_the_mean(ring), 0.2);
 }
 
 TEST(Ring, RangesCoverEveryTokenOnce) {

@@ -211,7 +211,10 @@ Status Rpc::listen(const Address& address) {
 
 void Rpc::set_peer(NodeId node, const Address& address) {
   if (node == options_.self) return;
-  if (std::exchange(addresses_[node], address) != address) peers_.erase(node);
+  Address& known = addresses_[node];
+  if (known == address) return;
+  known = address;
+  peers_.erase(node);
 }
 
 void Rpc::remove_peer(NodeId node) {

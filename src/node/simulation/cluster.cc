@@ -32,7 +32,10 @@ SimulatedCluster::SimulatedCluster(sim::Simulation& simulation, ClusterShape sha
     config.data_folder = "/";
     config.seeds = seeds;
     config.joined = i >= shape_.nodes;
-    if (config.joined) config.seeds.push_back({config.id, config.name, config.address, config.rpc_port});
+    if (config.joined) config.seeds.push_back({config.id, config.name, config.address, config.rpc_port, config.place});
+    for (const ServiceDescriptor& service : all_services())
+      if (!service.required && !shape_.services.empty() && !shape_.services.contains(service.name))
+        config.turn_off(service);
     configs_.push_back(config);
     present_.push_back(!config.joined);
     levels_.push_back(config.joined ? newest_feature_level : shape_.founders_level);

@@ -26,6 +26,8 @@ struct ClusterShape {
   uint32_t register_groups = 0;
   /// Of each node and then of each client. Empty: all are in one rack.
   std::vector<NodePlace> places;
+  /// The services that are on besides tables. None: all.
+  std::set<std::string_view> services;
   Duration between_datacenters{0};  // one way
   NodeTuning tuning;
   sim::DiskOptions disk;

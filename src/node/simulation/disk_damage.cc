@@ -1,21 +1,13 @@
 #include "node/simulation/disk_damage.h"
 
+#include "runtime/sim/empty_folder.h"
+
 #include "storage/record.h"
 
 namespace asterism::simulation {
 
 constexpr Duration down_most = 2s;
 constexpr double emptied_share = 0.25;
-
-void empty_folder(sim::FileStore& store, const std::string& folder) {
-  store.connect();
-  for (const DirectoryEntry& entry : store.list(folder).value_or(std::vector<DirectoryEntry>())) {
-    const std::string path = folder.empty() ? entry.name : folder + "/" + entry.name;
-    if (entry.directory) empty_folder(store, path);
-    ASSERT((entry.directory ? store.remove_directory(path) : store.remove(path)).has_value());
-  }
-  (void)store.sync_directory(folder);
-}
 
 static Bytes content_of(sim::FileStore& store, const std::string& path) {
   return store.read(*store.find(path).value(), 0, UINT32_MAX).value();
@@ -94,7 +86,7 @@ void DiskDamage::strike() {
   sim::FileStore& store = machine.disk().store();
   if (random_.chance(emptied_share)) {
     const std::string folder = random_.chance(0.5) ? Member::wal_folder : "";
-    empty_folder(store, folder);
+    sim::empty_folder(store, folder);
     machine.tell(fmt::format("its disk loses everything in '{}'", folder));
   } else {
     const std::string place =

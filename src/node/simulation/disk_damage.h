@@ -5,9 +5,6 @@
 
 namespace asterism::simulation {
 
-/// Removes all files below a folder of a stopped machine, durably. "" is the whole disk.
-void empty_folder(sim::FileStore& store, const std::string& folder);
-
 class DiskDamage {
  public:
   /// About every `mean`, where the rest of the cluster is whole then.

@@ -5,6 +5,7 @@
 #include "node/simulation/liveness_check.h"
 #include "node/simulation/node_call.h"
 #include "node/simulation/operator.h"
+#include "runtime/sim/empty_folder.h"
 
 namespace asterism::simulation {
 namespace {
@@ -121,7 +122,7 @@ Task<Destruction> EmergencyRun::empty_disk() {
   cluster_->bury(victim, sim::Crash::kill);
   const bool whole_disk = random_.chance(0.5);
   tell(fmt::format("n{} loses {}", victim + 1, whole_disk ? "its disk" : "its write-ahead log"));
-  empty_folder(disk(victim), whole_disk ? "" : Member::wal_folder);
+  sim::empty_folder(disk(victim), whole_disk ? "" : Member::wal_folder);
   const Destruction destruction{1, whole_disk ? Instant{} : simulation_.now() - files_lag_most};
   damaged_any_ = true;
   co_await restart({victim, behind});

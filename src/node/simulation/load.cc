@@ -92,14 +92,22 @@ Task<bool> Load::until_done(Session& session, const std::function<Task<Answer>()
 
 Task<void> Load::set_up() {
   Session& session = *workers_[0]->session;
-  const std::vector<std::pair<std::string, uint32_t>> keyspaces = {
-      {"strong", plan_.replicas}, {"weak", plan_.weak_replicas}, {"growing", plan_.growing_from}};
+  std::vector<std::pair<std::string, uint32_t>> keyspaces = {{"strong", plan_.replicas}};
+  std::vector<TableName> tables{registers, rows, deletes, wide, expiring, batched};
+  if (!plan_.by_rack) {
+    keyspaces.insert(keyspaces.end(), {{"weak", plan_.weak_replicas}, {"growing", plan_.growing_from}});
+    tables.insert(tables.end(), {weak, growing});
+  }
   for (const auto& [name, replicas] : keyspaces) {
-    const auto create = [&session, name, replicas] { return session.create_keyspace(name, replicas, 5s); };
+    const std::string by_rack = fmt::format(
+        "CREATE KEYSPACE {} WITH replication = {{'class': 'NetworkTopologyStrategy', 'replication_factor': {}}}", name,
+        replicas);
+    const auto create = [&] {
+      return plan_.by_rack ? session.change(by_rack, 5s) : session.create_keyspace(name, replicas, 5s);
+    };
     if (!co_await until_done(session, create, tables_set_up_limit))
       co_return verdict_.fail("keyspaces cannot be created");
   }
-  const std::array<TableName, 8> tables{registers, rows, deletes, wide, expiring, batched, weak, growing};
   for (const TableName& table : tables) {
     const auto create = [this, &session, table] { return session.create_table(table, plan_.grace_s, 5s); };
     if (!co_await until_done(session, create, tables_set_up_limit)) co_return verdict_.fail("tables cannot be created");

@@ -28,6 +28,7 @@ struct LoadPlan {
   /// gc_grace_seconds of the tables; none: what was deleted is not forgotten in a run.
   std::optional<uint32_t> grace_s = {};
   bool damage = false;   // disks lose data, and with it logged batches that only their coordinator holds
+  bool by_rack = false;  // "strong" has its replicas in distinct racks, and is the only keyspace
   uint32_t journal = 1;  // the metadata log
   uint32_t churn = 1;    // tables that are created, truncated and dropped; the number of workers that do it
 

@@ -178,7 +178,9 @@ Task<void> Load::final_check() {
       co_await check_partition(session, table, key, partition);
       if (verdict_.failed()) co_return;
     }
-  for (size_t node = 0; node < cluster_.nodes(); ++node) {
+  // All nodes apply each one's entry of the journal, so a large cluster is sampled.
+  constexpr size_t nodes_tried = 20;
+  for (size_t node = 0; node < cluster_.nodes(); node += std::max<size_t>(1, cluster_.nodes() / nodes_tried)) {
     if (!cluster_.present(node)) continue;
     session.move_to(node);
     const TableName table{"strong", "rows"};

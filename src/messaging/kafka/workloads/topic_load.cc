@@ -59,8 +59,11 @@ class TopicLoad::Session : public KafkaSession {
 };
 
 TopicLoad::TopicLoad(ClientView& cluster, Verdict& verdict, Random& plan)
+    : TopicLoad(cluster, verdict, TopicPlan::from(plan)) {}
+
+TopicLoad::TopicLoad(ClientView& cluster, Verdict& verdict, TopicPlan plan)
     : Workload(cluster, verdict, 82),
-      plan_(TopicPlan::from(plan)),
+      plan_(plan),
       partitions_(plan_.partitions),
       leaders_(plan_.partitions + 1),
       seen_(plan_.partitions + 1),

@@ -23,6 +23,7 @@ struct TopicPlan {
 class TopicLoad : public Workload {
  public:
   TopicLoad(ClientView& cluster, Verdict& verdict, Random& plan);
+  TopicLoad(ClientView& cluster, Verdict& verdict, TopicPlan plan);
   std::string describe() const override { return plan_.describe(); }
 
   /// Fails the verdict where that takes more than the limit.
