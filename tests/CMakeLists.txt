@@ -13,7 +13,8 @@ python_test(house 120 house tests/house)
 add_test(NAME lint COMMAND ${CMAKE_SOURCE_DIR}/cmake/lint --build ${CMAKE_BINARY_DIR})
 set_tests_properties(lint PROPERTIES TIMEOUT 1200 LABELS house SKIP_RETURN_CODE 77)
 add_custom_target(lint COMMAND ${CMAKE_SOURCE_DIR}/cmake/lint --all --build ${CMAKE_BINARY_DIR} USES_TERMINAL)
-python_test(sim 1500 sim tests/sim)
+python_test(sim 1500 sim tests/sim --ignore tests/sim/test_scale.py)
+python_test(sim.scale 200 sim tests/sim/test_scale.py)
 add_executable(example example/main.cc)
 target_link_libraries(example PRIVATE asterism_cli)
 target_compile_options(example PRIVATE ${unoptimised})
@@ -23,6 +24,7 @@ set_property(TEST example APPEND PROPERTY ENVIRONMENT "ASTERISM=$<TARGET_FILE:ex
 python_test(cli.up 600 cli tests/cli)
 python_test(machines.package 400 cli tests/machines/test_package_cluster.py)
 python_test(machines.program 120 cli tests/machines/test_forwarded_ports.py tests/machines/test_without_package.py)
+python_test(machines.cores 90 cli tests/machines/test_cores.py)
 python_test(backup 300 backup tests/backup)
 python_test(conformance 240 conformance tests/conformance)
 python_test(console 360 console tests/console)
@@ -129,11 +131,15 @@ python_test(fault.balance 360 fault tests/fault/test_balance.py)
 set_tests_properties(fault.faults fault.conditional swarms.clients PROPERTIES RESOURCE_LOCK bridge)
 # It compares latencies of some milliseconds.
 set_tests_properties(fault.overload PROPERTIES RUN_SERIAL ON)
+# Thirty processes, whose notice of a death it times.
+python_test(machines.thirty 120 cli tests/machines/test_thirty_machines.py)
+set_tests_properties(machines.thirty PROPERTIES RUN_SERIAL ON)
 
 # The tests that follow measure, or need the whole machine: they hold the lock "cluster" and run one at a time.
 # ./asterism test -C long -L long: ten minutes of faults, 50 crashes, a minute of overload, what idle nodes cost, what
 # requests cost with many tables and shards, a minute of hostile bytes at every door (ASTERISM_EDGES_SECONDS), a million
-# files (ASTERISM_FILES), the slow emergencies, 3,000 more seeds of the simulator and another search for each planted bug.
+# files (ASTERISM_FILES), the slow emergencies, 3,000 more seeds of the simulator and another search for each planted bug,
+# a thousand simulated nodes.
 # ./asterism test -C extra -L extra: cqlsh from PyPI, HDFS's clients, a newcomer's first hour on a new clone, the Debian
 # package, everything on a new Debian 12; random statements beside Cassandra where ASTERISM_CASSANDRA names one that runs;
 # blocks to and from btcd where ASTERISM_BTCD names its program; Hadoop's client and Spark where spark-submit is on the
@@ -143,6 +149,11 @@ add_test(NAME long.sim CONFIGURATIONS long
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.sim PROPERTIES TIMEOUT 7200 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;SIM_FIRST_SEED=100001;SIM_SEEDS=3000")
+add_test(NAME long.scale CONFIGURATIONS long
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider -m long tests/sim/test_scale.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(long.scale PROPERTIES TIMEOUT 3600 LABELS long RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.emergencies CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider -m long tests/fault tests/log
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

@@ -207,12 +207,30 @@ static bool waits_for_metadata(const NodeAnswer& answer, const boost::json::obje
   });
 }
 
-const char* state_word(const NodeAnswer& answer, const std::vector<NodeAnswer>& all) {
+static bool has_name(const boost::json::object& change, std::string_view list, const std::string& name) {
+  const auto is_it = [&](const boost::json::value& each) { return each.is_string() && each.get_string() == name; };
+  return std::ranges::any_of(array_member(change, list), is_it);
+}
+
+/// Earlier releases name one node, and have no lists.
+static bool is_subject(const boost::json::object& change, const std::string& name) {
+  return text_member(change, "node") == name || has_name(change, "nodes", name);
+}
+
+bool is_about(const boost::json::object& change, const std::string& name) {
+  return is_subject(change, name) || has_name(change, "machines", name);
+}
+
+bool is_member(const boost::json::object& status, const std::string& name) {
+  return has_member_named(array_member(status, "nodes"), name);
+}
+
+static const char* state_of_node(const NodeAnswer& answer, const std::vector<NodeAnswer>& all) {
   const boost::json::object* fresh = freshest(all);
   if (!answer.status) return answer.up_elsewhere ? "up" : waits_for_metadata(answer, fresh) ? "starting" : "down";
   if (text_member(*answer.status, "state") == "left") return "left";
-  const boost::json::value* node = fresh ? find_member(*fresh, "change.node") : nullptr;
-  if (node && node->is_string() && node->get_string() == std::string_view(answer.config.name)) {
+  const boost::json::value* change = fresh ? fresh->if_contains("change") : nullptr;
+  if (change && change->is_object() && is_subject(change->get_object(), answer.config.name)) {
     const boost::json::value* what = find_member(*fresh, "change.what");
     if (what && *what != "rebalance") return *what == "decommission" || *what == "remove" ? "leaving" : "joining";
   }
@@ -221,14 +239,25 @@ const char* state_word(const NodeAnswer& answer, const std::vector<NodeAnswer>& 
   return text_member(*answer.status, "state") == "serving" && !is_awaited(answer, all) ? "up" : "starting";
 }
 
+const char* state_word(const NodeAnswer& answer, const std::vector<NodeAnswer>& all) {
+  const char* own = state_of_node(answer, all);
+  const bool is_drained = own == std::string_view("drained");
+  if (!is_drained && own != std::string_view("up")) return own;
+  for (const NodeAnswer& further : answer.further)
+    if (const char* other = state_of_node(further, all); other != std::string_view(own))
+      return is_drained || other == std::string_view("drained") ? "draining" : other;
+  return own;
+}
+
 Result<boost::json::object> ask_problems(const std::vector<NodeAnswer>& answers) {
   return ask_freshest(answers, "/problems", is_server_chosen() ? StatusQuestion::remote_limit : 2s);
 }
 
 Result<boost::json::object> ask_holdings(const std::vector<NodeAnswer>& answers) {
   std::vector<NodeAnswer> able = answers;
-  std::erase_if(able,
-                [](const NodeAnswer& answer) { return !answer.status || !answer.status->contains("leaderless"); });
+  std::erase_if(able, [](const NodeAnswer& answer) {
+    return !answer.status || !answer.status->contains("leaderless") || answer.config.is_further();
+  });
   return ask_freshest(able, "/holdings", is_server_chosen() ? StatusQuestion::remote_limit : 2s);
 }
 

@@ -22,7 +22,8 @@ struct NodeAnswer {
   std::optional<ProcessName> process;
   /// The response to GET /status, or why there is no answer.
   Result<boost::json::object> status;
-  bool up_elsewhere = false;  // see add_other_members()
+  bool up_elsewhere = false;          // see add_other_members()
+  std::vector<NodeAnswer> further{};  // see by_machine() in cluster/machine_answers.h
 };
 
 /// Asks all these nodes at once for their status, while the core runs.
@@ -65,6 +66,7 @@ Result<boost::json::object> ask_holdings(const std::vector<NodeAnswer>& answers)
 /// ready to be stopped. starting: it answers, and does not serve yet, or not all others have seen yet that it is back,
 /// so that the next one cannot be restarted without a failed request. joining, leaving: it is the subject of the change
 /// of members that is under way. left: it is no member any more. full: its disk is. down: it does not answer.
+/// With further nodes it is the machine's state, which is up or drained only if all of them are.
 const char* state_word(const NodeAnswer& answer, const std::vector<NodeAnswer>& all);
 
 /// One call to one node, whose address the call need not have; with TLS where the node has it. Any status is a success.
@@ -85,10 +87,16 @@ Status post_to_cluster(const std::string& data, const std::string& target, const
 /// fetch and send for it now. Nothing where there is none.
 std::optional<boost::json::object> change_under_way(const std::vector<NodeAnswer>& answers);
 
+/// Whether the node, or the machine of that name, comes or goes by the change, or gets other tokens or more cores.
+bool is_about(const boost::json::object& change, const std::string& name);
+
 /// Whether the node of this status reaches most of the metadata's voters. True for versions that do not say.
 bool reaches_majority(const boost::json::object& status);
 /// For each node that answers and calls others down that answer too: "db1 cannot reach db2, db3".
 std::vector<std::string> broken_links(const std::vector<NodeAnswer>& answers);
+
+/// Whether the node of this status knows a member of that name.
+bool is_member(const boost::json::object& status, const std::string& name);
 
 /// The status of the node that has applied most of the metadata log, and of those one that reaches a majority; null
 /// where none answers.

@@ -5,10 +5,14 @@
 #include <set>
 
 #include "cli/output.h"
+#include "node/further_nodes.h"
 #include "runtime/real/files.h"
 
 namespace asterism {
 namespace {
+
+/// The most nodes that found a cluster together. The other cores join it.
+constexpr size_t founders_max = 64;
 
 Result<uint16_t> port_of(std::string_view name, int port) {
   if (port >= 1 && port <= UINT16_MAX) return static_cast<uint16_t>(port);
@@ -144,7 +148,7 @@ Status check_places(const std::vector<MemberConfig>& known, size_t members, cons
   if (static_cast<size_t>(wanted) > members)
     return fail(ErrorCode::invalid_argument, "{} {} too few for {} racks: choose more with --nodes",
                 plural(members, "node"), members == 1 ? "is" : "are", wanted);
-  for (size_t k = 1; k <= known.size(); ++k)
+  for (size_t k = 1; k <= std::min(known.size(), members); ++k)
     if (known[k - 1].place != place_of(k, first_datacenter, options))
       return fail(ErrorCode::invalid_argument,
                   "{} holds a cluster with other racks or datacenters: leave out --racks and --datacenters, or use "
@@ -154,6 +158,32 @@ Status check_places(const std::vector<MemberConfig>& known, size_t members, cons
 }
 
 std::string pid_path(const NodeConfig& config) { return config.data_folder + "/node.pid"; }
+
+/// 0 if the machine has no node on that core yet.
+NodeId id_of_core(const NodeConfig& first, uint32_t core) {
+  const std::string name = further_name(first.name, core);
+  for (const MemberConfig& seed : first.seeds)
+    if (seed.place.machine == first.id && seed.name == name) return seed.id;
+  const Bytes text = read_file(further_folder(first, core) + "/node.id").value_or("");
+  NodeId id;
+  std::from_chars(text.data(), text.data() + text.size(), id.value);
+  return id;
+}
+
+size_t count_machines(const std::vector<MemberConfig>& members) {
+  return static_cast<size_t>(std::ranges::count_if(members, [](auto& member) { return !member.place.machine; }));
+}
+
+/// All first nodes come before all second ones, since founders get their tokens in the order of their ids.
+std::vector<MemberConfig> founders_of(const std::vector<NodeConfig>& firsts, size_t cores) {
+  std::vector<MemberConfig> founders;
+  for (uint32_t core = 1; core <= cores; ++core)
+    for (const NodeConfig& first : firsts) {
+      const NodeId id{static_cast<uint32_t>(founders.size() + 1)};
+      founders.push_back(core == 1 ? first.as_member() : further_node(first, core, id).as_member());
+    }
+  return founders;
+}
 
 }  // namespace
 
@@ -184,6 +214,37 @@ Result<std::vector<NodeConfig>> read_cluster(const std::string& data) {
   }
   std::ranges::sort(nodes, {}, &NodeConfig::id);
   return nodes;
+}
+
+std::vector<NodeConfig> further_nodes_of(const NodeConfig& first) {
+  std::vector<NodeConfig> nodes;
+  if (is_remote(first) || first.is_further()) return nodes;
+  for (uint32_t core = 2; core <= cores_max; ++core) {
+    const NodeId id = id_of_core(first, core);
+    if (!id) break;
+    nodes.push_back(further_node(first, core, id));
+  }
+  return nodes;
+}
+
+std::vector<NodeConfig> with_further_nodes(std::vector<NodeConfig> firsts) {
+  for (size_t i = 0, count = firsts.size(); i < count; ++i)
+    std::ranges::move(further_nodes_of(firsts[i]), std::back_inserter(firsts));
+  return firsts;
+}
+
+Status write_further_id(const NodeConfig& further) {
+  TRY_STATUS(make_folders(further.data_folder));
+  return write_file(further.data_folder + "/node.id", fmt::format("{}\n", further.id));
+}
+
+Status check_enough_cores(const NodeConfig& first) {
+  const size_t nodes = further_nodes_of(first).size() + 1;
+  if (nodes <= first.cores) return {};
+  return fail(ErrorCode::invalid_argument,
+              "{0} has data on {1} cores, and cannot go back to {2}: keep cores = {1}, or add a machine with fewer and "
+              "run asterism node decommission {0}",
+              first.name, nodes, first.cores);
 }
 
 std::string where_to_find_cluster(const std::string& data) {
@@ -224,7 +285,7 @@ static bool has_changed(const std::string& data, const std::vector<NodeConfig>& 
   if (std::ranges::any_of(nodes, &NodeConfig::joined)) return true;
   // Founding writes all settings before any node starts. So this member was lost, and must not come back empty.
   const auto has_run = [](const NodeConfig& node) { return file_exists(node.data_folder + "/data"); };
-  if (nodes.size() < nodes.front().seeds.size() && std::ranges::any_of(nodes, has_run)) return true;
+  if (nodes.size() < count_machines(nodes.front().seeds) && std::ranges::any_of(nodes, has_run)) return true;
   auto names = list_folder(data);
   return names && std::ranges::any_of(*names, [&](const std::string& name) {
            return file_exists(data + "/" + name + "/node.toml.left");
@@ -235,6 +296,7 @@ static bool has_changed(const std::string& data, const std::vector<NodeConfig>& 
 /// settings were written by hand or by a join, and cannot be derived from the number of members.
 static bool has_local_layout(const NodeConfig& node) {
   const auto is_local = [](const MemberConfig& member) {
+    if (member.place.machine) return true;
     return member.name == fmt::format("n{}", member.id) && member.address == fmt::format("127.0.0.{}", member.id);
   };
   return node.data_folder.ends_with("/" + node.name) && std::ranges::all_of(node.seeds, is_local);
@@ -250,7 +312,9 @@ static Result<std::vector<NodeConfig>> with_changed_ports(std::vector<NodeConfig
     const uint16_t old_rpc_port = node.rpc_port;
     TRY_STATUS(apply(node, options));
     if (node.rpc_port == old_rpc_port) continue;
-    for (MemberConfig& member : node.seeds) member.rpc_port = node.rpc_port;
+    for (MemberConfig& member : node.seeds)
+      member.rpc_port =
+          member.place.machine ? static_cast<uint16_t>(member.rpc_port + node.rpc_port - old_rpc_port) : node.rpc_port;
   }
   if (nodes == before) return nodes;
   for (const NodeConfig& node : nodes)
@@ -269,8 +333,8 @@ Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& opti
   if (known) TRY_STATUS(check_datacenter(nodes, options));
   if (known) TRY_STATUS(check_listening(nodes, options));
   if (known && has_changed(data, nodes)) return with_changed_ports(std::move(nodes), options);
-  const auto members =
-      known ? nodes.front().seeds.size() : static_cast<size_t>(options.nodes.value_or(listens(options) ? 1 : 3));
+  const auto members = known ? count_machines(nodes.front().seeds)
+                             : static_cast<size_t>(options.nodes.value_or(listens(options) ? 1 : 3));
   if (known && options.nodes && static_cast<size_t>(*options.nodes) != members)
     return fail(ErrorCode::invalid_argument,
                 "{} holds a cluster of {}, not {}: leave out --nodes, or use another folder with --data", options.data,
@@ -284,6 +348,8 @@ Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& opti
   if (founded_whole && !new_ports) return nodes;
 
   // A folder that founding left incomplete is completed: the settings follow from the number of members.
+  const size_t founding_cores = known ? nodes.front().seeds.size() / members
+                                      : std::min<size_t>(options.cores.value_or(1), founders_max / members);
   const std::vector<NodeConfig> before = std::move(nodes);
   nodes.clear();
   for (size_t k = 1; k <= members; ++k) {
@@ -296,6 +362,8 @@ Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& opti
     config.address = options.address.empty() ? fmt::format("127.0.0.{}", k) : options.address;
     config.data_folder = fmt::format("{}/{}", data, config.name);
     config.place = known ? before.front().seeds[k - 1].place : place_of(k, datacenter, options);
+    if (!known) config.cores = options.cores.value_or(1);
+    if (known) config.cores = std::max(config.cores, static_cast<uint32_t>(founding_cores));
     if (!known || new_ports) TRY_STATUS(apply_ports(config, options));
     if (known && !new_ports) {
       config.http_port = before.front().http_port;
@@ -305,8 +373,7 @@ Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& opti
     }
     nodes.push_back(std::move(config));
   }
-  std::vector<MemberConfig> seeds;
-  for (const NodeConfig& node : nodes) seeds.push_back({node.id, node.name, node.address, node.rpc_port, node.place});
+  const std::vector<MemberConfig> seeds = founders_of(nodes, founding_cores);
   for (NodeConfig& node : nodes) {
     if (running_process(node))
       return fail(ErrorCode::already_exists, "{} is running, so that its ports cannot be changed: stop it first",
@@ -321,6 +388,8 @@ Status change_settings(std::vector<NodeConfig>& nodes, const ClusterOptions& opt
   for (NodeConfig& node : nodes) {
     NodeConfig changed = node;
     changed.memory_mib = options.memory_mib.value_or(node.memory_mib);
+    changed.cores = options.cores.value_or(node.cores);
+    TRY_STATUS(check_enough_cores(changed));
     apply_settings(changed.settings, options);
     apply_reach(changed, options);
     if (changed == node) continue;

@@ -4,6 +4,8 @@
 //   node.pem, node.key  its certificate, where `up --tls` made one; ca.pem and ca.key of the cluster signed it
 //   node.secret  made by its process: commands that show it can read the folder
 //   audit.log  logins, and changes of schemas and users
+//   core2/, core3/, …  the folders of the machine's further nodes (node/further_nodes.h), without node.toml. One that
+//                      was added later has node.id
 // A node that left the cluster has node.toml.left instead of node.toml, and is not counted any more.
 #pragma once
 
@@ -23,6 +25,7 @@ inline constexpr const char* packaged_cluster_folder = "/var/lib/asterism";
 struct ClusterOptions {
   std::string data = default_data_folder;
   std::optional<int> nodes;               // 3 where nothing says otherwise
+  std::optional<uint32_t> cores;          // of each machine; 1 where nothing says otherwise
   std::optional<int> racks, datacenters;  // 1 where nothing says otherwise
   std::string datacenter;                 // the first one's name; dc1 where nothing says otherwise
   std::optional<int> http_port, rpc_port;
@@ -47,10 +50,20 @@ Result<NodeConfig> load_node_config(const std::string& folder);
 /// Writes node.toml into data_folder atomically and durably.
 Status save_node_config(const NodeConfig& config);
 
-/// The nodes that the folder knows, in order of their ids; empty where it has none. Errors: invalid_argument, io.
+/// The first nodes of the machines that the folder knows, in order of their ids; empty where it has none. Errors:
+/// invalid_argument, io.
 Result<std::vector<NodeConfig>> read_cluster(const std::string& data);
 /// As read_cluster(), but never empty. Errors: also not_found, if the folder holds no cluster.
 Result<std::vector<NodeConfig>> nodes_of_cluster(const std::string& data);
+
+/// The machine's further nodes that have an id, by their cores. They may be fewer than `first.cores` asks for.
+std::vector<NodeConfig> further_nodes_of(const NodeConfig& first);
+/// These first nodes, and behind all of them their further nodes.
+std::vector<NodeConfig> with_further_nodes(std::vector<NodeConfig> firsts);
+/// Records the id of a further node that the first node's seeds do not list.
+Status write_further_id(const NodeConfig& further);
+/// Errors: invalid_argument if the machine has more nodes than `first.cores`.
+Status check_enough_cores(const NodeConfig& first);
 
 /// For the message about a folder without a cluster: how to start one, or where the package has its own.
 std::string where_to_find_cluster(const std::string& data);
@@ -66,7 +79,8 @@ Status retire_node(const NodeConfig& config);
 /// `datacenters` or `datacenter` contradict the folder.
 Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& options);
 
-/// Writes the per-node options to the settings. Errors: already_exists where a node runs on others.
+/// Writes the per-node options to the settings. Errors: already_exists where a node runs on others; those of
+/// check_enough_cores().
 Status change_settings(std::vector<NodeConfig>& nodes, const ClusterOptions& options);
 
 /// Closes data/ and node.log to other accounts, and lets them read ca.pem. Returns what could not be changed: a node

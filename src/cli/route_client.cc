@@ -27,8 +27,10 @@ struct RouteClient::Attempt {
 
 Result<RouteClient> RouteClient::open(RealCore& core, const std::string& data, RouteService service) {
   TRY(std::vector<NodeConfig> configs, nodes_to_ask(data));
+  // Some routes need ports that only a machine's first node has.
+  std::erase_if(configs, std::mem_fn(&NodeConfig::is_further));
   std::vector<OpenedNode> nodes;
-  Error unreadable;
+  Error unreadable{ErrorCode::unavailable, "the cluster names no machine"};
   for (NodeConfig& config : configs) {
     if (auto tls = asking_tls(core, config))
       nodes.push_back({std::move(config), std::move(*tls)});

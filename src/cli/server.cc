@@ -149,7 +149,7 @@ ServerView view_in_status(const boost::json::object& status, bool has_logins) {
   base.cluster_name = text_member(status, "cluster");
   base.authentication = has_logins;
   base.insecure = true;  // the ports that a member reports are served on its address
-  std::vector<NodeConfig> members, down;
+  std::vector<NodeConfig> members, further, down;
   for (const boost::json::value& value : array_member(status, "nodes") | std::views::take(server_members_max)) {
     const boost::json::object* member = value.if_object();
     if (member == nullptr) continue;
@@ -158,8 +158,9 @@ ServerView view_in_status(const boost::json::object& status, bool has_logins) {
     if (config.name == text_member(status, "name"))
       members.insert(members.begin(), std::move(config));
     else
-      (is_up ? members : down).push_back(std::move(config));
+      (!is_up ? down : config.is_further() ? further : members).push_back(std::move(config));
   }
+  std::ranges::move(further, std::back_inserter(members));
   ServerView view{.members = std::move(members), .down = {}, .has_majority = reaches_majority(status)};
   for (NodeConfig& member : down) {
     view.down.insert(member.id);
@@ -256,7 +257,7 @@ Result<std::vector<NodeConfig>> nodes_to_ask(const std::string& data) {
   ChosenServer& chosen = chosen_server();
   if (!chosen.given) {
     TRY(std::vector<NodeConfig> nodes, read_cluster(data));
-    if (!nodes.empty()) return nodes;
+    if (!nodes.empty()) return with_further_nodes(std::move(nodes));
     return fail(ErrorCode::not_found, "{} holds no cluster: {}, or name one with --server HOST", data,
                 where_to_find_cluster(data));
   }
@@ -280,6 +281,7 @@ NodeConfig member_config(NodeConfig base, const boost::json::object& member) {
   base.name = text_member(member, "name");
   base.address = text_member(member, "address");
   base.place = {text_member(member, "datacenter"), text_member(member, "rack")};
+  base.place.machine = NodeId{static_cast<uint32_t>(integer_member(member, "machine"))};
   const boost::json::value* ports = member.if_contains("ports");
   if (ports == nullptr || !ports->is_object()) return base;
   base.http_port = static_cast<uint16_t>(integer_member(ports->get_object(), "http"));

@@ -33,8 +33,9 @@ void choose_server(Server server);
 bool is_server_chosen();
 
 /// The members of the chosen server's cluster, or else the nodes in the folder; at least one. The first call asks the
-/// server, and blocks meanwhile. The member that answered comes first, and those that are down last. Errors:
-/// not_found if the folder holds no cluster; unavailable, unauthorized and invalid_argument, saying what to do.
+/// server, and blocks meanwhile. The member that answered comes first, those that are down last, and the first nodes of
+/// machines before further ones. Errors: not_found if the folder holds no cluster; unavailable, unauthorized and
+/// invalid_argument, saying what to do.
 Result<std::vector<NodeConfig>> nodes_to_ask(const std::string& data);
 /// Whether the chosen server, which had a majority, called the member down.
 bool is_called_down(const NodeConfig& member);

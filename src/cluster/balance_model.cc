@@ -76,7 +76,9 @@ Model::Model(const Ring& ring, const std::vector<BalanceScope>& scopes) : load_i
   std::map<NodeId, size_t> numbers;
   std::map<std::string, size_t> datacenters;
   std::map<std::pair<size_t, std::string>, size_t> racks;
+  std::map<NodeId, size_t> machines;
   for (const auto& [id, place] : ring.places()) {
+    machine_.push_back(number_of(machines, machine_of(id, place)));
     numbers[id] = ids_.size();
     ids_.push_back(id);
     datacenter_.push_back(number_of(datacenters, place.datacenter));
@@ -88,6 +90,9 @@ Model::Model(const Ring& ring, const std::vector<BalanceScope>& scopes) : load_i
     if (racks.size() > known) ++racks_[datacenter_.back()];
   }
   rack_count_ = racks.size();
+  machine_count_ = machines.size();
+  machines_.resize(datacenters.size());
+  for (const auto& [name, number] : datacenters) machines_[number] = ring.machines_in(name);
   for (const auto& [token, node] : ring.tokens()) tokens_.push_back({token, numbers.at(node)});
   std::map<PlacementRule, std::pair<std::vector<const Parts*>, std::vector<const Parts*>>> by_rule;
   std::vector<const Parts*> loads;
@@ -107,7 +112,7 @@ Model::Model(const Ring& ring, const std::vector<BalanceScope>& scopes) : load_i
       group.load_at.push_back(group.load.sum_at(token.at));
     }
   }
-  seen_.resize(ids_.size());
+  machine_seen_.resize(machine_count_);
   rack_used_.resize(rack_count_);
   found_.resize(members_.size());
   used_.resize(members_.size());
@@ -117,9 +122,9 @@ Model::Model(const Ring& ring, const std::vector<BalanceScope>& scopes) : load_i
 double Model::mean_load() const {
   double sum = 0;
   for (const Group& group : groups_) {
-    size_t replicas = group.rule.simple ? std::min(*group.rule.simple, ids_.size()) : 0;
+    size_t replicas = group.rule.simple ? std::min(*group.rule.simple, machine_count_) : 0;
     if (!group.rule.simple)
-      for (size_t d = 0; d < members_.size(); ++d) replicas += std::min(group.wanted[d], members_[d]);
+      for (size_t d = 0; d < members_.size(); ++d) replicas += std::min(group.wanted[d], machines_[d]);
     sum += group.load.all() * static_cast<double>(replicas);
   }
   return ids_.empty() ? 0 : sum / static_cast<double>(ids_.size());
@@ -135,9 +140,11 @@ void Model::place(const Group& group, size_t from) {
 void Model::place_simple(size_t from, size_t count) {
   ++walk_;
   chosen_.clear();
+  count = std::min(count, machine_count_);
   for (size_t i = 0, at = from; i < tokens_.size() && chosen_.size() < count; ++i, ++at) {
     if (at == tokens_.size()) at = 0;
-    if (std::exchange(seen_[tokens_[at].node], walk_) != walk_) chosen_.push_back(tokens_[at].node);
+    const size_t node = tokens_[at].node;
+    if (std::exchange(machine_seen_[machine_[node]], walk_) != walk_) chosen_.push_back(node);
   }
 }
 
@@ -149,7 +156,7 @@ void Model::place_by_rack(size_t from, const std::vector<size_t>& wanted) {
   std::ranges::fill(used_, 0);
   for (auto& skipped : skipped_) skipped.clear();
   size_t missing = 0;
-  for (size_t d = 0; d < wanted.size(); ++d) missing += std::min(wanted[d], members_[d]);
+  for (size_t d = 0; d < wanted.size(); ++d) missing += std::min(wanted[d], machines_[d]);
   const auto take = [&](size_t d, size_t node) {
     chosen_.push_back(node);
     ++found_[d];
@@ -158,8 +165,8 @@ void Model::place_by_rack(size_t from, const std::vector<size_t>& wanted) {
   for (size_t i = 0, at = from; i < tokens_.size() && missing > 0; ++i, ++at) {
     if (at == tokens_.size()) at = 0;
     const size_t node = tokens_[at].node, d = datacenter_[node];
-    const size_t goal = std::min(wanted[d], members_[d]);
-    if (goal == 0 || std::exchange(seen_[node], walk_) == walk_ || found_[d] >= goal) continue;
+    const size_t goal = std::min(wanted[d], machines_[d]);
+    if (goal == 0 || std::exchange(machine_seen_[machine_[node]], walk_) == walk_ || found_[d] >= goal) continue;
     if (rack_used_[rack_[node]] == walk_ && used_[d] < racks_[d]) {
       skipped_[d].push_back(node);
       continue;

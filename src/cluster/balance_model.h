@@ -87,16 +87,17 @@ class Model {
   double squares(std::vector<double>& amounts) const;
 
   std::vector<NodeId> ids_;
-  std::vector<size_t> datacenter_, rack_;  // of each node; racks are numbered over all datacenters
-  std::vector<size_t> members_, racks_;    // of each datacenter
-  size_t rack_count_ = 0;
+  std::vector<size_t> datacenter_, rack_;           // of each node; racks are numbered over all datacenters
+  std::vector<size_t> machine_;                     // of each node
+  std::vector<size_t> members_, racks_, machines_;  // of each datacenter
+  size_t rack_count_ = 0, machine_count_ = 0;
   std::vector<Token> tokens_;
   std::vector<Group> groups_;
   Amounts load_in_all_;  // of one replica, over all groups
   std::vector<double> bytes_, load_;
   // For one walk; entries visited in it carry its number.
   uint64_t walk_ = 0;
-  std::vector<uint64_t> seen_, rack_used_;
+  std::vector<uint64_t> machine_seen_, rack_used_;
   std::vector<size_t> chosen_, found_, used_;
   std::vector<std::vector<size_t>> skipped_;
 };

@@ -70,6 +70,28 @@ TEST(Balance, TheModelPlacesAsTheRingDoes) {
   }
 }
 
+TEST(Balance, TheModelKeepsReplicasOnDistinctMachinesAsTheRingDoes) {
+  for (uint64_t seed = 1; seed <= 200; ++seed) {
+    RandomCluster cluster = random_cluster(seed);
+    std::mt19937_64 random(~seed);
+    for (auto [first, place] : std::map(cluster.ring.places())) {
+      place.machine = first;
+      for (size_t further = random() % 3; further > 0; --further)
+        cluster.ring.add(NodeId{static_cast<uint32_t>(++cluster.nodes)}, place, random_tokens(random));
+    }
+    std::map<NodeId, double> stored;
+    double sum = 0;
+    for (const TokenRange& range : cluster.ring.ranges())
+      for (NodeId node : cluster.scopes[0].rule.place(range.to, cluster.ring)) {
+        const double width = static_cast<double>(static_cast<uint64_t>(range.to) - static_cast<uint64_t>(range.after));
+        stored[node] += width;
+        sum += width;
+      }
+    for (const auto& [node, share] : stored_shares(cluster.ring, cluster.scopes))
+      EXPECT_NEAR(share, stored[node] / sum * static_cast<double>(cluster.nodes), 1e-9) << seed;
+  }
+}
+
 TEST(Balance, RandomClustersConvergeAndStay) {
   size_t even = 0, could = 0;
   for (uint64_t seed = 1; seed <= 150; ++seed) {

@@ -208,8 +208,9 @@ Result<Bytes> ClusterState::update_node(NodeInfo update) {
   update.tokens = known.tokens;
   update.host_id = known.host_id;
   update.place = known.place;
+  // Each joiner announces its ports for clients, which nobody needs before it is a member.
+  if (!comes || update.rpc_address() != known.rpc_address()) ++members_version_;
   known = std::move(update);
-  ++members_version_;
   return Bytes{};
 }
 

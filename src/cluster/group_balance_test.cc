@@ -10,8 +10,9 @@ namespace asterism {
 namespace {
 
 struct LoadedGroups {
-  LoadedGroups(uint32_t nodes, uint32_t count) {
-    for (uint32_t node = 1; node <= nodes; ++node) members[NodeId{node}] = {};
+  LoadedGroups(uint32_t machines, uint32_t count, uint32_t cores = 1) {
+    for (uint32_t node = 1; node <= machines * cores; ++node)
+      members[NodeId{node}].machine = NodeId{node <= machines ? 0 : (node - 1) % machines + 1};
     std::vector<GroupInfo> all(count);
     for (uint32_t number = 0; number < count; ++number) {
       all[number].id = ShardId{number + 1};
@@ -65,6 +66,17 @@ TEST(GroupBalance, ReplicasLeaveTheNodesOfAHotGroup) {
   const auto before = beside_hot();
   cluster.balance();
   EXPECT_LT(beside_hot(), before);
+}
+
+TEST(GroupBalance, ReplicasThatMoveStayOnDistinctMachines) {
+  LoadedGroups cluster(3, 16, 2);
+  for (uint64_t id = 1; id <= 16; ++id) cluster.loads[ShardId{id}] = id == 5 ? 0.3 : 0.015;
+  EXPECT_GT(cluster.balance(), 1);
+  for (const auto& [id, group] : cluster.groups.all()) {
+    ASSERT_EQ(group.replicas.size(), 3);
+    for (const NodeId node : group.replicas)
+      EXPECT_FALSE(machine_has_copy(node, group.replicas, cluster.members, node)) << id.value;
+  }
 }
 
 TEST(GroupBalance, EvenOrLightLoadsAndASingleBusyGroupChangeNothing) {

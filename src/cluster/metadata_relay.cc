@@ -65,14 +65,21 @@ NodeId MetadataRelay::told_leader() const {
   return told_leader_ && told_leader_ != self_ && liveness_.up(told_leader_) ? told_leader_ : NodeId();
 }
 
+const std::vector<NodeId>& MetadataRelay::own_sources() {
+  const std::vector<NodeId>& voters = host_.raft(metadata_shard).configuration().voters;
+  if (tree_.members_version == cluster_.members_version() && tree_.voters == voters) return tree_.sources;
+  tree_ = {.members_version = cluster_.members_version(), .voters = voters};
+  std::vector<NodeId> nodes;
+  for (const NodeInfo* node : cluster_.nodes_and_joiner()) nodes.push_back(node->id);
+  std::ranges::sort(nodes);
+  if (cluster_.node(self_) != nullptr) tree_.sources = relay_sources(self_, nodes, voters);
+  return tree_.sources;
+}
+
 /// The best one that is up; of those that have failed lately, the one that did so first. 0: there is none.
 NodeId MetadataRelay::choose_source() {
   std::erase_if(failed_at_, [&](const auto& entry) { return executor_.now() - entry.second > source_avoided_for; });
-  std::vector<NodeId> nodes, sources;
-  for (const NodeInfo* node : cluster_.nodes_and_joiner()) nodes.push_back(node->id);
-  std::ranges::sort(nodes);
-  if (cluster_.node(self_) != nullptr)
-    sources = relay_sources(self_, nodes, host_.raft(metadata_shard).configuration().voters);
+  std::vector<NodeId> sources = own_sources();
   std::erase_if(sources, [&](NodeId node) { return !liveness_.up(node); });
   // What this node knows of the cluster may be too old, or nothing. Those that ping it know more.
   const auto has_failed = [&](NodeId node) { return failed_at_.contains(node); };

@@ -39,6 +39,11 @@ class MetadataRelay {
   Task<void> wait_for_all(uint64_t index, Instant deadline);
 
  private:
+  /// This node's sources, and what they follow from.
+  struct Tree {
+    uint64_t members_version = 0;
+    std::vector<NodeId> voters{}, sources{};
+  };
   struct Wait {
     uint64_t index = 0;
     NodeId origin{};
@@ -46,6 +51,7 @@ class MetadataRelay {
   };
 
   Task<void> run();
+  const std::vector<NodeId>& own_sources();
   NodeId choose_source();
   Task<Status> fetch(NodeId source);
   Task<Result<Bytes>> serve_fetch(RpcRequest request);
@@ -64,6 +70,7 @@ class MetadataRelay {
   const ClusterState& cluster_;
   const Liveness& liveness_;
   Log log_;
+  Tree tree_;
   NodeId source_, told_leader_;
   std::map<NodeId, Instant> failed_at_;              // of sources
   std::map<NodeId, Instant> children_;               // with the time at which each will have asked again

@@ -1,6 +1,7 @@
 #include "computing/coordinator.h"
 
 #include "computing/publisher.h"
+#include "computing/records/holders.h"
 #include "computing/tasks/methods.h"
 
 namespace asterism::computing {
@@ -166,11 +167,13 @@ Result<proto::Assignment> Coordinator::assign(const LiveJob& live, const proto::
     return assignment;
   }
   TRY(*assignment.mutable_split(), group_.table()->split(job.id(), attempt.task()));
-  auto& holders = *assignment.mutable_holders();
-  for (const auto& [node, report] : reports_)
-    if (report.slots() > 0) holders.Add(node);
-  std::rotate(holders.begin(), holders.begin() + static_cast<int>(job.id() % holders.size()), holders.end());
-  holders.Truncate(std::min(holders.size(), static_cast<int>(job.reduces()) + 1));
+  std::vector<Holder> able;
+  for (const auto& [node, report] : reports_) {
+    const NodeInfo* info = context_.member.cluster.node({node});
+    if (report.slots() > 0)
+      able.push_back({{node}, info != nullptr ? machine_of(info->id, info->place) : NodeId{node}});
+  }
+  for (const Holder& holder : choose_holders(able, job.id(), job.reduces())) assignment.add_holders(holder.node.value);
   return assignment;
 }
 

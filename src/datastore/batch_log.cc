@@ -74,13 +74,14 @@ Task<Status> BatchLog::remove(uint64_t id) {
   co_return co_await replica_.write_own(std::move(changes));
 }
 
-/// Another node that is up, of this datacenter where there is one, in another rack where there is one.
+/// A node of another machine that is up, of this datacenter where there is one, in another rack where there is one.
 std::optional<NodeId> BatchLog::choose_other() {
   const NodeInfo* own = cluster_.node(self_);
   std::vector<NodeId> best;
   int best_rank = -1;
   for (const auto& [id, node] : cluster_.nodes()) {
     if (id == self_ || !liveness_.up(id)) continue;
+    if (own != nullptr && machine_of(id, node.place) == machine_of(self_, own->place)) continue;
     const bool near = own != nullptr && node.place.datacenter == own->place.datacenter;
     const int rank = near ? 1 + (node.place.rack != own->place.rack) : 0;
     if (rank > best_rank) best.clear();

@@ -381,7 +381,7 @@ Task<Result<std::shared_ptr<PieceWriter>>> ClusterFiles::begin_piece(uint8_t cop
   }
   const uint64_t piece = next_piece_++;
   const size_t wanted = copies != 0 ? copies : copies_unless_told;
-  const size_t needed = std::min(wanted, context_.member.cluster.nodes().size()) / 2 + 1;
+  const size_t needed = std::min(wanted, context_.member.cluster.ring().machines()) / 2 + 1;
   std::vector<NodeId> nodes = choose_nodes(wanted, needed, avoided);
   if (nodes.size() < needed)
     co_return fail(ErrorCode::unavailable, "{} nodes are up, and {} are needed for a file", nodes.size(), needed);
@@ -416,7 +416,11 @@ Task<std::map<NodeId, Files::Space>> ClusterFiles::spaces() {
   std::map<NodeId, Space> all;
   for (const auto& [node, info] : std::map(context_.member.cluster.nodes())) {
     if (node != context_.self && !context_.member.liveness.up(node)) continue;
-    if (const auto one = co_await pieces_.space(node)) all[node] = {one->used_bytes, one->free_bytes};
+    const auto one = co_await pieces_.space(node);
+    if (!one) continue;
+    // The nodes of a machine share its disk.
+    const size_t sharing = std::max<size_t>(context_.member.cluster.nodes_of_machine(node).size(), 1);
+    all[node] = {one->used_bytes, one->free_bytes / sharing};
   }
   co_return all;
 }

@@ -83,7 +83,7 @@ Task<void> FileBrowser::add_copies(FileUser user, std::string path, const Names:
   size_t wanted = names.size();
   if (!parts.empty()) {
     wanted = std::min<size_t>(entry.copies != 0 ? entry.copies : ClusterFiles::copies_unless_told,
-                              context_.member.cluster.nodes().size());
+                              context_.member.cluster.ring().machines());
     copies = SIZE_MAX;
   }
   for (const FileReader::Part& part : parts) {

@@ -24,7 +24,7 @@ Task<Result<LostPieces>> find_lost_pieces(ClusterFiles& files) {
   if (!files.names().exists()) co_return lost;
   files::proto::Question question;
   question.mutable_lost()->set_max(lost_pieces_max);
-  question.mutable_lost()->set_members(static_cast<uint32_t>(cluster.nodes().size()));
+  question.mutable_lost()->set_members(static_cast<uint32_t>(cluster.ring().machines()));
   for (const NodeId node : cluster.removed_nodes()) question.mutable_lost()->add_removed(node.value);
   const auto answer = co_await files.names().ask(administrator, std::move(question));
   if (!answer && answer.error().code == ErrorCode::unsupported) co_return lost;  // an older version leads the names

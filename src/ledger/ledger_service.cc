@@ -82,6 +82,9 @@ class LedgerService final : public Service {
     co_return held;
   }
   std::vector<ServiceRoute> routes() override {
+    const NodeInfo* self = context_.member.cluster.node(context_.self);
+    // A request would begin a chain that no other node learns of.
+    if (self != nullptr && !has_mined_chains(*self)) return {};
     const auto answer = [this](HttpRequest request, Caller caller) -> Task<HttpResponse> {
       co_return HttpResponse::json(200, co_await served().answer(std::move(request.body), std::move(caller)));
     };

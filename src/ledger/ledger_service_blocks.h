@@ -8,16 +8,18 @@
 #include "cluster/member.h"
 #include "gateway/service_backup.h"
 #include "ledger/chain.h"
+#include "ledger/ledger_service_peers.h"
 
 namespace asterism::ledger {
 
 inline constexpr const char* blocks_item = "blocks";
 
-/// Adds the part "CHAIN-NODE" for each member. One that is down counts only if `is_used`.
+/// Adds the part "CHAIN-NODE" for each machine. One that is down counts only if `is_used`.
 inline void plan_each_node(const Member& member, std::string_view chain, bool is_used, BackupPlan& plan) {
   // The first member is restored first, and so keeps the names of its wallets.
   const size_t first = plan.parts.size();
   for (const auto& [id, node] : member.cluster.nodes()) {
+    if (!has_mined_chains(node)) continue;
     const bool is_up = member.liveness.up(id);
     if (is_up || is_used)
       plan.parts.push_back(

@@ -9,4 +9,7 @@ namespace asterism::ledger {
 /// 8… places away, so that any two nodes are a few hops apart.
 std::vector<asterism::Address> neighbours(const ServiceContext& context, const std::string& port);
 
+/// A machine keeps a mined chain once, on the node that has its ports.
+bool has_mined_chains(const NodeInfo& node);
+
 }  // namespace asterism::ledger

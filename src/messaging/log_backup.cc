@@ -348,7 +348,7 @@ Task<Result<Topic>> LogBackup::create_topic(BackupRecord head, bool replace, Bac
     // Unlike PartitionedLog::drop(), this keeps the permissions on the topic.
     CO_TRY_STATUS(co_await log_.propose(Topics::drop(wanted.name), deadline()));
   }
-  const auto members = static_cast<int32_t>(context_.member.cluster.nodes().size());
+  const auto members = static_cast<int32_t>(context_.member.cluster.ring().machines());
   if (wanted.copies > members) {
     in.note(fmt::format("topic {} gets a replication factor of {} instead of {}, and keeps it when nodes join",
                         wanted.name, members, wanted.copies));

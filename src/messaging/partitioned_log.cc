@@ -185,15 +185,21 @@ Task<Result<Bytes>> PartitionedLog::call_leader(ShardId group, RpcMethod method,
 }
 
 int32_t PartitionedLog::default_copies() const {
-  return std::min(copies_unless_told, static_cast<int32_t>(context_.member.cluster.nodes().size()));
+  return std::min(copies_unless_told, static_cast<int32_t>(context_.member.cluster.ring().machines()));
 }
 
 Status PartitionedLog::check(const NewTopic& topic) const {
   if (!topic.is_internal) TRY_STATUS(check_topic_name(topic.name));
-  const auto members = static_cast<int32_t>(context_.member.cluster.nodes().size());
+  const auto members = static_cast<int32_t>(context_.member.cluster.ring().machines());
   if (topic.partitions != -1 &&
       (topic.partitions < 1 || topic.partitions > static_cast<int32_t>(Topics::partitions_max)))
     return fail(ErrorCode::invalid_argument, "Number of partitions must be from 1 to {}", Topics::partitions_max);
+  if (topic.copies > members && std::cmp_greater(context_.member.cluster.nodes().size(), members))
+    return fail(
+        ErrorCode::invalid_argument,
+        "Unable to replicate the partition {} time(s): The brokers run on only {} machine(s), and replicas never "
+        "share one.",
+        topic.copies, members);
   if (topic.copies != -1 && (topic.copies < 1 || topic.copies > members))
     return fail(ErrorCode::invalid_argument,
                 "Unable to replicate the partition {} time(s): The target replication factor of {} cannot be reached "

@@ -128,8 +128,8 @@ BackupRequests::Answer BackupRequests::tell_schema(HttpRequest) {
   CO_TRY_STATUS(co_await node_.metadata().barrier(executor_.now() + decide_limit));
   boost::json::object datacenters;
   for (const auto& [id, node] : node_.cluster().nodes()) {
-    boost::json::value& count = datacenters[node.place.datacenter];
-    count = count.is_int64() ? count.get_int64() + 1 : 1;
+    if (datacenters.contains(node.place.datacenter)) continue;
+    datacenters[node.place.datacenter] = node_.cluster().ring().machines_in(node.place.datacenter);
   }
   const boost::json::object answer{{"schema", to_hex(node_.schema().snapshot())},
                                    {"applied", static_cast<int64_t>(node_.metadata().applied_index())},

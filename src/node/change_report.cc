@@ -29,6 +29,24 @@ std::vector<NodeId> missing(const std::vector<NodeId>& some, const std::vector<N
   return found;
 }
 
+/// Adds the names of the nodes that the change is about, and of their machines.
+void name_subjects(const ClusterState& cluster, const MemberChange& change, boost::json::object& out) {
+  boost::json::array nodes, machines;
+  std::set<NodeId> named;
+  bool has_first = false;
+  for (const NodeInfo* node : cluster.nodes_and_joiner()) {
+    if (!change.concerns(node->id)) continue;
+    nodes.emplace_back(node->name);
+    if (change.withdrawn.contains(node->id)) continue;
+    has_first |= !node->place.machine;
+    if (const NodeId machine = machine_of(node->id, node->place); named.insert(machine).second)
+      machines.emplace_back(cluster.name_of(machine));
+  }
+  out["nodes"] = std::move(nodes);
+  out["machines"] = std::move(machines);
+  out["adds_cores"] = !change.comes.empty() && !has_first;
+}
+
 }  // namespace
 
 std::optional<boost::json::object> change_report(const ClusterState& cluster, const Health& health) {
@@ -47,6 +65,7 @@ std::optional<boost::json::object> change_report(const ClusterState& cluster, co
                           {"copying", phases.copying},
                           {"settling", phases.settling},
                           {"mib_per_second", cluster.settings().move_mib_per_second}};
+  name_subjects(cluster, *change, out);
   if (const std::string waits = health.change_waits_for(); !waits.empty()) out["waits_for"] = waits;
   if (change->replaces()) out["replaces"] = cluster.name_of(*change->leaves.begin());
   if (!change->comes.empty()) out["address"] = change->comes.begin()->second.host;

@@ -4,6 +4,7 @@
 
 #include "gateway/scram.h"
 #include "gateway/url.h"
+#include "node/machine_changes.h"
 #include "node/member_requests.h"
 #include "node/node_environment.h"
 #include "node/node_rpc.h"
@@ -61,22 +62,26 @@ Result<std::vector<std::string>> requested_host_names(const boost::json::object&
 Result<const NodeInfo*> replaced_member(const ClusterState& cluster, const boost::json::object& body) {
   TRY(const std::string name, required_text(body, "replaces", false));
   if (name.empty()) return nullptr;
-  for (const auto& [id, member] : cluster.nodes())
-    if (member.name == name) return &member;
+  TRY(const NodeId id, find_machine(cluster, name));
+  if (cluster.nodes().contains(id)) return cluster.node(id);
   return fail(ErrorCode::not_found, "the cluster has no node {}", name);
 }
 
-/// The members that the node `id` contacts first.
+/// The members that the machine `id` contacts first.
 boost::json::array contacts_for(const ClusterState& cluster, NodeId id) {
+  // node.toml holds 1,000 members, the machine's own nodes included.
+  constexpr size_t contacts_max = 1000 - cores_max;
   boost::json::array members;
-  for (const auto& [member_id, member] : cluster.nodes())
-    if (member_id != id)
-      members.push_back({{"id", member_id.value},
-                         {"name", member.name},
-                         {"address", member.host},
-                         {"rpc", member.rpc_port},
-                         {"datacenter", member.place.datacenter},
-                         {"rack", member.place.rack}});
+  for (const auto& [member_id, member] : cluster.nodes()) {
+    if (machine_of(member_id, member.place) == id || members.size() == contacts_max) continue;
+    members.push_back({{"id", member_id.value},
+                       {"name", member.name},
+                       {"address", member.host},
+                       {"rpc", member.rpc_port},
+                       {"datacenter", member.place.datacenter},
+                       {"rack", member.place.rack}});
+    if (member.place.machine) members.back().get_object()["machine"] = member.place.machine.value;
+  }
   return members;
 }
 
@@ -85,16 +90,29 @@ struct JoinPlan {
   NodeId id;
   NodePlace place;     // unless the machine chooses another
   bool known = false;  // an earlier attempt has begun its change
+  size_t cores = 1;    // the nodes that come now
 };
+
+/// One below machines_feature_level: the machine adds the others when the level has risen.
+Result<size_t> cores_to_take(const ClusterState& cluster, const boost::json::object& body) {
+  if (!body.contains("cores") || cluster.level() < machines_feature_level) return 1;
+  TRY(const int64_t cores, required_number(body, "cores"));
+  if (cores < 1 || cores > cores_max) return fail(ErrorCode::corrupt, "cores must be from 1 to {}", cores_max);
+  return static_cast<size_t>(cores);
+}
 
 /// `resumes`: the machine has claimed its token before. `place`: that of the member that is asked.
 Result<JoinPlan> plan_join(const ClusterState& cluster, const JoinToken::Claim& claim, bool resumes,
                            const boost::json::object& body, const NodePlace& place) {
-  const std::vector<const NodeInfo*> members = cluster.nodes_and_joiner();
+  std::vector<const NodeInfo*> members = cluster.nodes_and_joiner();
+  std::erase_if(members, [](const NodeInfo* member) { return static_cast<bool>(member->place.machine); });
   const auto replaced = replaced_member(cluster, body);
   for (const NodeInfo* member : members)
     if (resumes && member->name == claim.name && member->host == claim.address && member != replaced.value_or(nullptr))
-      return JoinPlan{.id = member->id, .place = member->place, .known = true};
+      return JoinPlan{.id = member->id,
+                      .place = member->place,
+                      .known = true,
+                      .cores = cluster.nodes_of_machine(member->id).size()};
   if (!replaced) return fail(replaced.error());
   for (const NodeInfo* member : members) {
     if (member->name == claim.name)
@@ -104,14 +122,18 @@ Result<JoinPlan> plan_join(const ClusterState& cluster, const JoinToken::Claim& 
       return fail(ErrorCode::already_exists, "{} is the address of {}: choose another --address", claim.address,
                   member->name);
   }
-  if (cluster.change())
+  if (cluster.change() && (*replaced != nullptr || !cluster.check_may_join()))
     return fail(ErrorCode::already_exists, "one change of members at a time: try again when this one is over");
-  return JoinPlan{.id = cluster.next_node(), .place = *replaced != nullptr ? (*replaced)->place : place};
+  TRY(const size_t cores, cores_to_take(cluster, body));
+  return JoinPlan{
+      .id = cluster.next_node(), .place = *replaced != nullptr ? (*replaced)->place : place, .cores = cores};
 }
 
 /// The member's node.toml, from which a joining machine takes the ports and settings of the services.
 std::string shared_settings(NodeConfig own) {
   own.admin.clear();
+  own.cores = 1;
+  own.seeds = {own.as_member()};
   return format_node_config(own);
 }
 
@@ -213,6 +235,9 @@ Task<Result<HttpResponse>> JoinRequests::give_settings(Joiner joiner) {
   const ClusterState& cluster = node_.cluster();
   const NodeConfig& own = node_.config();
   const JoinToken::Claim& claim = joiner.claim;
+  if (own.is_further())
+    co_return fail(ErrorCode::invalid_argument, "{} is one core of {}: join by way of that machine's HTTP port",
+                   own.name, cluster.name_of(own.place.machine));
   CO_TRY(const std::string authority, environment_.authority());
   CO_TRY(const std::string request, required_text(joiner.body, "request", !authority.empty()));
   const auto& tokens = node_.access().tokens().all();
@@ -224,7 +249,8 @@ Task<Result<HttpResponse>> JoinRequests::give_settings(Joiner joiner) {
   check.id = plan.id;
   check.name = claim.name;
   check.address = claim.address;
-  check.seeds = {{check.id, check.name, check.address, check.rpc_port, check.place}};
+  check.cores = static_cast<uint32_t>(plan.cores);
+  check.seeds = {check.as_member()};
   CO_TRY_STATUS(check_node_config(check));
   if (!authority.empty()) CO_TRY_STATUS(co_await check_can_sign());
   CO_TRY_STATUS(co_await node_.metadata().propose(AccessState::section_name,
@@ -236,6 +262,7 @@ Task<Result<HttpResponse>> JoinRequests::give_settings(Joiner joiner) {
   }
   const boost::json::object answer{{"id", plan.id.value},
                                    {"known", plan.known},
+                                   {"cores", plan.cores},
                                    {"replaces", text_or_empty(joiner.body, "replaces")},
                                    {"cluster", own.cluster_name},
                                    {"authentication", own.authentication},
@@ -252,7 +279,7 @@ Task<Result<HttpResponse>> JoinRequests::give_settings(Joiner joiner) {
 
 Task<HttpResponse> JoinRequests::begin(HttpRequest request) {
   auto joiner = admit(request);
-  Status done;
+  Result<NodeId> done;
   std::string what = "JOIN";
   if (joiner) {
     what =
@@ -263,26 +290,29 @@ Task<HttpResponse> JoinRequests::begin(HttpRequest request) {
   } else {
     done = fail(joiner.error());
   }
-  node_.audit().change("", request.from, what, done);
-  co_return done ? HttpResponse::json(200, R"({"ok":true})") : refusal(done.error());
+  node_.audit().change("", request.from, what, done ? Status() : Status(fail(done.error())));
+  co_return done ? HttpResponse::json(200, fmt::format(R"({{"ok":true,"id":{}}})", *done)) : refusal(done.error());
 }
 
-Task<Status> JoinRequests::begin_joining(Joiner joiner) {
+Task<Result<NodeId>> JoinRequests::begin_joining(Joiner joiner) {
   const auto& tokens = node_.access().tokens().all();
   const auto token = tokens.find(joiner.token);
   const JoinToken::Claim* claim = token == tokens.end() ? nullptr : token->second.claim_of(joiner.claim.claimant);
   if (claim == nullptr || *claim != joiner.claim)
     co_return fail(ErrorCode::unauthorized, "this machine did not ask for the settings of {} yet", joiner.claim.name);
   const boost::json::value* node = joiner.body.if_contains("node");
-  const auto info = node != nullptr && node->is_object() ? read_joining_node(node->get_object()) : std::nullopt;
-  if (!info || info->name != claim->name || info->host != claim->address)
+  const auto info = node != nullptr && node->is_object() ? read_joining_machine(node->get_object()) : std::nullopt;
+  if (!info || info->name != claim->name || info->address != claim->address)
     co_return fail(ErrorCode::corrupt, "node must be the settings of {} at {}", claim->name, claim->address);
   const NodeInfo* known = node_.cluster().node(info->id);
-  if (known != nullptr && known->name == info->name && known->host == info->host) co_return Status{};
+  if (known != nullptr && known->name == info->name && known->host == info->address) co_return known->id;
   CO_TRY(const NodeInfo* replaced, replaced_member(node_.cluster(), joiner.body));
-  const NodeId replaces = replaced != nullptr ? replaced->id : NodeId{};
-  const bool lose_data = joiner.body.contains("lose_data") && joiner.body.at("lose_data") == true;
-  co_return co_await node_.add_member(*info, replaces, executor_.now() + decide_limit, lose_data);
+  const auto says = [&](const char* flag) { return joiner.body.contains(flag) && joiner.body.at(flag) == true; };
+  MachineJoin join{.first = *info,
+                   .replaces = replaced != nullptr ? replaced->id : NodeId{},
+                   .lose_data = says("lose_data"),
+                   .any_id = says("any_id")};
+  co_return co_await add_machine(node_, std::move(join), executor_.now() + decide_limit);
 }
 
 Task<HttpResponse> JoinRequests::change_tokens(HttpRequest request, const char* what) {

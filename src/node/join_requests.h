@@ -2,8 +2,9 @@
 //
 //   GET  /join/authority   {"cluster", "authority"}: the nodes' CA, in PEM; "" where nodes speak plainly. No secret.
 //   POST /join/settings    what a machine needs to be a node, and its certificate, against the token. Optional are
-//                          "names", host names for the certificate, and "replaces", the name of a dead member.
-//   POST /join/begin       has that node join, as POST /members/add does; optional are "replaces" and "lose_data".
+//                          "names", host names for the certificate, "cores", and "replaces", a dead machine's name.
+//   POST /join/begin       has that machine join, as POST /members/add does; optional are "replaces", "lose_data" and
+//                          "any_id", with which it takes the ids that are free then. Answers the first as "id".
 //   POST /tokens/add, /tokens/list, /tokens/drop   of a caller that can read the node's folder, or of a superuser.
 //
 // Bodies are JSON objects. A token is checked in the same time whether it exists or not, not too often for one address,
@@ -43,7 +44,8 @@ class JoinRequests {
   /// What both requests of a machine begin with. Errors: corrupt, overloaded, unauthorized.
   Result<Joiner> admit(const HttpRequest& request);
   Task<Result<HttpResponse>> give_settings(Joiner joiner);
-  Task<Status> begin_joining(Joiner joiner);
+  /// Returns the id of the machine's first node.
+  Task<Result<NodeId>> begin_joining(Joiner joiner);
   /// Where this node does not have the authority's key: words that say which one does. Errors: invalid_argument.
   Task<Status> check_can_sign();
   Result<std::string> token_list() const;

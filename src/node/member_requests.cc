@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/hash.h"
+#include "node/machine_changes.h"
 #include "node/request_parts.h"
 
 namespace asterism {
@@ -33,14 +34,18 @@ std::optional<uint32_t> number_of(const boost::json::object& object, const char*
 
 }  // namespace
 
-std::optional<NodeInfo> read_joining_node(const boost::json::object& object) {
+std::optional<NodeConfig> read_joining_machine(const boost::json::object& object) {
   const auto id = number_of(object, "id", UINT32_MAX - 1);
   const auto name = text_of(object, "name"), address = text_of(object, "address");
   const auto datacenter = text_of(object, "datacenter"), rack = text_of(object, "rack");
   const auto rpc = number_of(object, "rpc", UINT16_MAX), cql = number_of(object, "cql", UINT16_MAX),
              http = number_of(object, "http", UINT16_MAX);
+  const auto cores = object.contains("cores") ? number_of(object, "cores", cores_max) : 1;
+  if (!cores || id > UINT32_MAX - *cores) return std::nullopt;
   if (!id || !name || !address || !datacenter || !rack || !rpc || !cql || !http) return std::nullopt;
   NodeConfig check;
+  for (auto& [port, face] : check.faces) face.port = 0;
+  check.cores = *cores;
   check.id = NodeId{*id};
   check.name = *name;
   check.address = *address;
@@ -48,48 +53,47 @@ std::optional<NodeInfo> read_joining_node(const boost::json::object& object) {
   check.rpc_port = static_cast<uint16_t>(*rpc);
   check.faces.at("cql").port = static_cast<uint16_t>(*cql);
   check.http_port = static_cast<uint16_t>(*http);
-  check.seeds = {{check.id, check.name, check.address, check.rpc_port, check.place}};
+  check.seeds = {check.as_member()};
   if (!check_node_config(check)) return std::nullopt;
+  return check;
+}
+
+NodeInfo joiner_of(const NodeConfig& config) {
   NodeInfo node;
-  node.id = check.id;
-  node.name = check.name;
-  node.host = check.address;
-  node.rpc_port = check.rpc_port;
-  node.endpoints = {{"cql", check.cql().port}, {"http", check.http_port}};
-  node.place = check.place;
+  node.id = config.id;
+  node.name = config.name;
+  node.host = config.address;
+  node.rpc_port = config.rpc_port;
+  node.endpoints = {{"cql", config.cql().port}, {"http", config.http_port}};
+  node.place = config.place;
   return node;
 }
 
 namespace {
 
-/// A member, or the node that comes, of that name.
-Result<NodeId> find_node(const ClusterState& cluster, const std::string& name) {
-  for (const NodeInfo* node : cluster.nodes_and_joiner())
-    if (node->name == name) return node->id;
-  return fail(ErrorCode::not_found, "the cluster has no node {}", name);
-}
-
 Task<Status> carry_out(Node& node, MemberAction action, const boost::json::object& object, Instant deadline) {
   const bool lose_data = object.contains("lose_data") && object.at("lose_data") == true;
   if (action == MemberAction::add) {
-    const auto joiner = read_joining_node(object);
+    const auto joiner = read_joining_machine(object);
     if (!joiner) co_return fail(ErrorCode::corrupt, "{}", bad_request);
     NodeId replaces;
     if (object.contains("replaces")) {
       const auto name = text_of(object, "replaces");
       if (!name) co_return fail(ErrorCode::corrupt, "{}", bad_request);
-      CO_TRY(replaces, find_node(node.cluster(), *name));
+      CO_TRY(replaces, find_machine(node.cluster(), *name));
     }
-    co_return co_await node.add_member(*joiner, replaces, deadline, lose_data);
+    MachineJoin join{.first = *joiner, .replaces = replaces, .lose_data = lose_data};
+    CO_TRY(std::ignore, co_await add_machine(node, std::move(join), deadline));
+    co_return Status();
   }
   if (action == MemberAction::rebalance) co_return co_await node.rebalance(deadline);
   const auto name = text_of(object, "name");
   if (!name) co_return fail(ErrorCode::corrupt, "{}", bad_request);
-  CO_TRY(const NodeId id, find_node(node.cluster(), *name));
-  if (action == MemberAction::remove) co_return co_await node.remove_member(id, deadline);
-  if (action == MemberAction::remove_dead) co_return co_await node.remove_dead_member(id, deadline, lose_data);
-  if (action == MemberAction::give_up) co_return co_await node.give_up(id, deadline, lose_data);
-  co_return co_await node.cancel_change(id, deadline);
+  CO_TRY(const NodeId id, find_machine(node.cluster(), *name));
+  if (action == MemberAction::remove) co_return co_await decommission_machine(node, id, deadline);
+  if (action == MemberAction::remove_dead) co_return co_await remove_dead_machine(node, id, lose_data, deadline);
+  if (action == MemberAction::give_up) co_return co_await give_up_machine(node, id, lose_data, deadline);
+  co_return co_await cancel_machine(node, id, deadline);
 }
 
 }  // namespace

@@ -10,10 +10,10 @@ namespace asterism {
 enum class MemberAction : uint8_t { add, remove, remove_dead, give_up, cancel, rebalance };
 const char* to_string(MemberAction action);
 
-/// add: {"id", "name", "address", "rpc", "cql", "http", "datacenter", "rack"} and, where it takes the place of another
-/// node, {"replaces": name}. rebalance: {}. The others: {"name"}. Those about a dead node take {"lose_data": true}.
-/// Answers 200 with {"ok": true} once the change has begun; 400 or 409 with a sentence where it is refused; 503 where
-/// the metadata log has no leader.
+/// add: {"id", "name", "address", "rpc", "cql", "http", "datacenter", "rack"}, with several nodes "cores" and, where it
+/// takes the place of another machine, {"replaces": name}. Names are those of machines. rebalance: {}. The others:
+/// {"name"}. Those about a dead node take {"lose_data": true}. Answers 200 with {"ok": true} once the change has begun;
+/// 400 or 409 with a sentence where it is refused; 503 where the metadata log has no leader.
 Task<HttpResponse> change_members(Node& node, Executor& executor, MemberAction action, HttpRequest request);
 
 /// POST /recover with {"lose_data": bool}: Node::recover. Answers {"groups": [{"service", "what"}]}.
@@ -32,7 +32,9 @@ Task<HttpResponse> reset_password(Node& node, Executor& executor, HttpRequest re
 /// {"name", "value"}, both strings. Answers likewise.
 Task<HttpResponse> change_setting(Node& node, Executor& executor, HttpRequest request);
 
-/// The node of a request to add one; nothing where its settings make no sense.
-std::optional<NodeInfo> read_joining_node(const boost::json::object& object);
+/// The machine of a request to add one; nothing where its settings make no sense.
+std::optional<NodeConfig> read_joining_machine(const boost::json::object& object);
+/// What the metadata gets to know of a node before it has started.
+NodeInfo joiner_of(const NodeConfig& config);
 
 }  // namespace asterism

@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "gateway/scram.h"
+#include "node/further_nodes.h"
 #include "ports/loopback.h"
 
 #define TOML_EXCEPTIONS 0
@@ -259,6 +260,7 @@ Result<MemberConfig> read_member(const toml::table& table) {
   TRY(member.address, in.text("address"));
   TRY(member.rpc_port, in.port("rpc_port"));
   TRY(member.place, read_place(in));
+  TRY(member.place.machine.value, in.number_or("machine", UINT32_MAX, 0));
   TRY_STATUS(in.no_others());
   return member;
 }
@@ -299,12 +301,12 @@ bool NodeConfig::lacks_secret(const ServicePort& port) const {
 }
 
 void NodeConfig::turn_off(const ServiceDescriptor& service) {
-  if (service.ports.empty()) off.insert(service.name);
+  if (service.ports.empty() || is_further()) off.insert(service.name);
   for (const ServicePort& port : service.ports) faces.at(port.name).port = 0;
 }
 
 bool NodeConfig::is_off(const ServiceDescriptor& service) const {
-  if (service.ports.empty()) return off.contains(service.name);
+  if (service.ports.empty() || is_further()) return off.contains(service.name);
   return std::ranges::all_of(service.ports, [&](const ServicePort& port) { return faces.at(port.name).port == 0; });
 }
 
@@ -318,6 +320,27 @@ static Status check_ports(const NodeConfig& config) {
   for (const auto& [service, port] : all_ports()) TRY_STATUS(take(config.faces.at(port.name).port, port.name));
   TRY_STATUS(take(config.http_port, "http"));
   TRY_STATUS(take(config.rpc_port, "rpc"));
+  if (config.cores == 1) return {};
+  const uint32_t first = first_port_of_core(config.rpc_port, 2);
+  const uint32_t last = first_port_of_core(config.rpc_port, config.cores + 1) - 1;
+  if (last > UINT16_MAX)
+    return fail(ErrorCode::invalid_argument, "{} cores need the ports {} to {}: choose a lower rpc_port", config.cores,
+                first, last);
+  if (const auto within = taken.lower_bound(static_cast<uint16_t>(first));
+      within != taken.end() && within->first <= last)
+    return fail(ErrorCode::invalid_argument, "{} cores need the ports {} to {}: choose another {}_port", config.cores,
+                first, last, within->second);
+  return {};
+}
+
+static Status check_cores(const NodeConfig& config) {
+  if (config.cores < 1 || config.cores > cores_max)
+    return fail(ErrorCode::invalid_argument, "cores {} must be from 1 to {}", config.cores, cores_max);
+  if (config.cores == 1) return {};
+  if (!config.advertise.empty()) return fail(ErrorCode::invalid_argument, "advertise is for a machine of one core");
+  if (const std::string name = further_name(config.name, config.cores); !is_name(name))
+    return fail(ErrorCode::invalid_argument, "name '{}' is too long for {} cores: '{}' has more than 64 characters",
+                config.name, config.cores, name);
   return {};
 }
 
@@ -343,6 +366,7 @@ Status check_node_config(const NodeConfig& config) {
   if (!is_place_name(config.place.datacenter) || !is_place_name(config.place.rack))
     return invalid(fmt::format("datacenter '{}' and rack '{}' must be 1 to 64 of [A-Za-z0-9_-]",
                                config.place.datacenter, config.place.rack));
+  TRY_STATUS(check_cores(config));
   TRY_STATUS(check_ports(config));
   TRY_STATUS(check_advertise(config));
   const auto levels = {"debug", "info", "warning", "error"};
@@ -362,7 +386,7 @@ Status check_node_config(const NodeConfig& config) {
     if (!is_name(member.name) || !is_address(member.address) || !is_place_name(member.place.datacenter) ||
         !is_place_name(member.place.rack) || !ids.insert(member.id).second || !names.insert(member.name).second)
       return invalid(fmt::format("member '{}' is wrong or there twice", member.name));
-    has_self |= member == MemberConfig{config.id, config.name, config.address, config.rpc_port, config.place};
+    has_self |= member == config.as_member();
   }
   if (!has_self)
     return invalid(
@@ -413,6 +437,7 @@ Result<NodeConfig> parse_node_config(std::string_view text) {
   }
   TRY(config.log_level, in.text("log_level"));
   TRY(config.memory_mib, in.number_or("memory_mib", most_memory_mib, config.memory_mib));
+  TRY(config.cores, in.number_or("cores", cores_max, config.cores));
   TRY(config.place, read_place(in));
   TRY(config.authentication, in.flag_or("authentication", config.authentication));
   TRY(config.admin, in.text_or("admin", config.admin));
@@ -439,6 +464,7 @@ std::string format_node_config(const NodeConfig& config) {
                       format_services(config), config.http_port, config.rpc_port, config.log_level);
   if (!config.advertise.empty()) text += fmt::format("advertise = \"{}\"\n", config.advertise);
   text += fmt::format("memory_mib = {}\n", config.memory_mib);
+  if (config.cores != 1) text += fmt::format("cores = {}\n", config.cores);
   text += format_place(config.place);
   if (config.authentication) text += "authentication = true\n";
   if (!config.admin.empty()) text += fmt::format("admin = \"{}\"\n", config.admin);
@@ -447,9 +473,11 @@ std::string format_node_config(const NodeConfig& config) {
     text += fmt::format("most_feature_level = {}\n", config.most_feature_level);
   if (config.joined) text += "joined = true\n";
   text += format_tls(config.tls);
-  for (const MemberConfig& member : config.seeds)
+  for (const MemberConfig& member : config.seeds) {
     text += fmt::format("\n[[member]]\nid = {}\nname = \"{}\"\naddress = \"{}\"\nrpc_port = {}\n{}", member.id,
                         member.name, member.address, member.rpc_port, format_place(member.place));
+    if (member.place.machine) text += fmt::format("machine = {}\n", member.place.machine);
+  }
   return text;
 }
 

@@ -17,6 +17,7 @@
 namespace asterism {
 
 inline constexpr uint32_t least_memory_mib = 64, most_memory_mib = 1 << 20;
+inline constexpr uint32_t cores_max = 32;
 inline constexpr const char* admin_role = "admin";
 inline const NodePlace default_place{"dc1", "rack1"};
 
@@ -65,7 +66,7 @@ struct NodeConfig {
   /// One for each of all_ports(), by its name.
   using Faces = std::map<std::string_view, ServiceFace>;
   Faces faces = standard_faces();
-  std::set<std::string_view> off;  // services without ports that are off
+  std::set<std::string_view> off;  // services that are off and have no ports; on a further node, all that are off
   ServiceSettings settings;
   /// Names of 1 to 64 of [A-Za-z0-9_-]. Replicas are placed by them, so they never change once the cluster is founded.
   NodePlace place = default_place;
@@ -74,6 +75,8 @@ struct NodeConfig {
   std::string log_level = "info";   // debug, info, warning or error
   /// What the node may take of the machine's memory, in MiB (NodeTuning::within).
   uint32_t memory_mib = 256;
+  /// Of a machine's first node: how many nodes the machine shall run, itself included (further_nodes.h).
+  uint32_t cores = 1;
   /// Clients must log in. The same on every node.
   bool authentication = false;
   /// The password of role `admin_role` in the form of RFC 5803 (gateway/scram.h), for a cluster in which no superuser
@@ -104,6 +107,8 @@ struct NodeConfig {
   bool is_off(const ServiceDescriptor& service) const;
   static Faces standard_faces();
   Address rpc() const { return {address, rpc_port}; }
+  MemberConfig as_member() const { return {id, name, address, rpc_port, place}; }
+  bool is_further() const { return static_cast<bool>(place.machine); }
   bool operator==(const NodeConfig&) const = default;
 };
 

@@ -102,11 +102,16 @@ std::string Node::status_json() {
   status["state"] = to_string(parts.state());
   status["cluster"] = parts.config.cluster_name;
   status["uptime_s"] = static_cast<double>((parts.ports.executor.now() - parts.started).count()) * 1e-9;
+  boost::json::array voters;
+  if (parts.member->host.has_group(metadata_shard))
+    for (const NodeId voter : parts.member->host.raft(metadata_shard).configuration().voters)
+      voters.emplace_back(name_of(voter));
   status["metadata"] = {{"leader", name_of(parts.member->metadata.leader())},
+                        {"voters", std::move(voters)},
                         {"majority", health().metadata_has_majority()},
                         {"applied", parts.member->metadata.applied_index()}};
   boost::json::array nodes;
-  for (const auto& [id, node] : parts.member->cluster.nodes())
+  for (const auto& [id, node] : parts.member->cluster.nodes()) {
     nodes.push_back({{"name", node.name},
                      {"id", id.value},
                      {"address", node.host},
@@ -115,6 +120,8 @@ std::string Node::status_json() {
                      {"datacenter", node.place.datacenter},
                      {"rack", node.place.rack},
                      {"up", parts.member->liveness.up(id)}});
+    if (node.place.machine) nodes.back().get_object()["machine"] = node.place.machine.value;
+  }
   status["nodes"] = std::move(nodes);
   status["next_node"] = parts.member->cluster.next_node().value;
   if (auto change = change_report(parts.member->cluster, health())) status["change"] = std::move(*change);

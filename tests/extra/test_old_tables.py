@@ -2,6 +2,7 @@
 they are. Opt-in: ASTERISM_OLD_DATA names tar archives, separated by colons. Each has a folder `data` that `asterism up`
 wrote, without logins, with any tables that have rows."""
 
+import json
 import os
 import tarfile
 
@@ -126,3 +127,27 @@ def test_old_tables_get_the_new_features(archive, tmp_path):
         counters_count(session, tables[0].keyspace)
         wait_until(lambda: command("verify", "--data", cluster.data).returncode == 0, 60, "the replicas to agree", every=1)
     print(f"{archive}: {len(tables)} tables with {sum(len(table.rows) for table in tables)} rows")
+
+
+@pytest.mark.parametrize("archive", ARCHIVES)
+def test_old_folders_keep_one_core_and_can_be_given_a_second(archive, tmp_path):
+    def cores(cluster):
+        status = json.loads(command("status", "--json", "--data", cluster.data).stdout)
+        return None if "change" in status else {node["cores"] for node in status["nodes"]}
+
+    def cells(cluster):
+        with connect(cluster) as driver:
+            session = driver.connect()
+            keyspaces = [each for name, each in driver.metadata.keyspaces.items() if not name.startswith("system")]
+            return [OldTable(session, table).cells for keyspace in keyspaces for table in keyspace.tables.values()]
+
+    with tarfile.open(archive) as opened:
+        opened.extractall(tmp_path)
+    with Cluster(tmp_path / "data", nodes=None) as cluster:
+        assert cores(cluster) == {1}
+        before = cells(cluster)
+    with Cluster(tmp_path / "data", nodes=None, cores=2) as cluster:
+        wait_until(lambda: cores(cluster) == {2}, 120, "the second cores", every=0.2)
+        assert any(before) and cells(cluster) == before
+        verified = command("verify", "--data", cluster.data)
+        assert verified.returncode == 0, verified

@@ -38,7 +38,7 @@ PORT_OFFSET = claim_port_offset()
 OTHER_PORT_OFFSET = PORT_OFFSET + 500
 # Linux gives ports from here on to outgoing connections, so a test cannot rely on finding one of them free.
 FIRST_EPHEMERAL_PORT = 32768
-HIGHEST_STANDARD_PORT = 18444
+HIGHEST_STANDARD_PORT = 18519  # of a machine's third core
 # The miners' standard port, 30303, would be ephemeral with any offset.
 MINERS_PORT = 18303
 # Of the fixture small_disk.
@@ -229,7 +229,7 @@ class Cluster:
 
     def log_tails(self, lines=15):
         said = []
-        for path in [self.data.parent / (self.data.name + ".up.log"), *sorted(self.data.glob("n*/node.log"))]:
+        for path in [self.data.parent / (self.data.name + ".up.log"), *sorted(self.data.glob("n*/**/node.log"))]:
             if path.exists():
                 said.append(f"--- {path}\n" + "\n".join(path.read_text(errors="replace").splitlines()[-lines:]))
         return "\n" + "\n".join(said)

@@ -1,6 +1,6 @@
 """Clients of every service, as a program for a laptop whose folder has ca.pem and password. Each client repeats a numbered
-write and remembers which ones were acknowledged. Arguments: the command line with the options that name the cluster, and
-the hosts. It answers each line of its input with a line:
+write and remembers which ones were acknowledged. Arguments: the command line with the options that name the cluster, the
+kinds of clients with commas, and the hosts. It answers each line of its input with a line:
 
   HOST      when each client has had a write acknowledged that began after this line; by that host, if it chooses one
   finish    when all that was acknowledged has been read back; then it ends"""
@@ -18,6 +18,7 @@ import threading
 import time
 import types
 
+import redis
 import requests
 from cassandra.auth import PlainTextAuthProvider
 
@@ -28,7 +29,7 @@ from cluster import ROOT, wait_until
 from hdfs_connection import HdfsConnection
 from kafka_load import Producer
 
-COMMAND, *HOSTS = sys.argv[1:]
+COMMAND, KINDS, *HOSTS = sys.argv[1:]
 PASSWORD = pathlib.Path("password").read_text().strip()
 PATIENCE_S = 120
 
@@ -151,6 +152,47 @@ class Files(Client):
             assert webhdfs("GET", self.host, f"/files/{number}", "OPEN").content == content
 
 
+class LargeFiles(Client):
+    """Each is too large to lie with its name, and so has a piece."""
+
+    chooses_host = True
+
+    @staticmethod
+    def content(number):
+        return b"%8d" % number * 40_000
+
+    def write(self, number, host):
+        webhdfs("PUT", host, f"/large/{number}", "CREATE", self.content(number))
+
+    def check(self):
+        for number in self.acknowledged:
+            assert webhdfs("GET", self.host, f"/large/{number}", "OPEN").content == self.content(number)
+
+
+class Keys(Client):
+    """A client of Redis Cluster, which is made anew after a failure."""
+
+    pause_s = 0.05
+    client = None
+
+    def connected(self, host):
+        self.client = self.client or redis.RedisCluster(host, 6380, username="admin", password=PASSWORD, ssl=True,
+                                                        ssl_ca_certs="ca.pem", socket_timeout=5)
+        return self.client
+
+    def write(self, number, host):
+        try:
+            self.connected(host).set(f"key {number}", number)
+        except Exception:
+            self.client = None
+            raise
+
+    def check(self):
+        self.client = None
+        for number in self.acknowledged:
+            assert self.connected(HOSTS[0]).get(f"key {number}") == b"%d" % number
+
+
 class Jobs(Client):
     pause_s = 2
 
@@ -241,7 +283,7 @@ class Bitcoin(Client):
 
 
 def main():
-    clients = [kind() for kind in Client.__subclasses__()]
+    clients = [kind() for kind in Client.__subclasses__() if kind.__name__ in KINDS.split(",")]
     stopping = threading.Event()
     threads = [threading.Thread(target=client.repeat, args=[stopping], daemon=True) for client in clients]
     for thread in threads:

@@ -6,13 +6,15 @@ import select
 import sys
 import time
 
+USUAL_KINDS = "Tables,Log,Files,Jobs,Swarms,Applications,Ethereum,Bitcoin"
+
 
 @contextlib.contextmanager
-def load_from(laptop, command, hosts):
+def load_from(laptop, command, hosts, kinds=USUAL_KINDS):
     """Gives a function of a host and an occasion, which waits until all clients go on there. At the end all that was
     acknowledged must be there. `command` is a line for the shell that runs `asterism`, with {} for its words."""
     began = time.monotonic()
-    with laptop.start(sys.executable, pathlib.Path(__file__).with_name("clients.py"), command, *hosts) as clients:
+    with laptop.start(sys.executable, pathlib.Path(__file__).with_name("clients.py"), command, kinds, *hosts) as clients:
         def ask(line, occasion):
             print(line, file=clients.stdin, flush=True)
             assert select.select([clients.stdout], [], [], 600)[0], f"the clients do not answer {occasion}"

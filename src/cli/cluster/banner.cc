@@ -6,6 +6,7 @@
 #include "cli/cluster_folder.h"
 #include "cli/node_tls.h"
 #include "cli/output.h"
+#include "node/further_nodes.h"
 
 namespace asterism {
 
@@ -47,6 +48,11 @@ std::string password_notice(std::string_view password) {
 NodeConfig as_clients_see(NodeConfig node) {
   if (!node.advertise.empty()) node.address = node.advertise;
   return node;
+}
+
+std::string cores_note(const NodeConfig& node) {
+  return fmt::format("with {} cores, clients and other machines must also reach the ports {} to {}", node.cores,
+                     first_port_of_core(node.rpc_port, 2), first_port_of_core(node.rpc_port, node.cores + 1) - 1);
 }
 
 std::vector<std::string> closed_port_notes(const NodeConfig& node) {

@@ -25,4 +25,7 @@ NodeConfig as_clients_see(NodeConfig node);
 /// One line for each port that the settings name and that stays closed for lack of protection.
 std::vector<std::string> closed_port_notes(const NodeConfig& node);
 
+/// For a machine of several cores: which ports they take.
+std::string cores_note(const NodeConfig& node);
+
 }  // namespace asterism

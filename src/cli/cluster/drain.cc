@@ -8,7 +8,6 @@
 #include "cli/commands.h"
 #include "cli/look_until.h"
 #include "cli/output.h"
-#include "runtime/real/files.h"
 
 namespace asterism {
 namespace {
@@ -23,17 +22,28 @@ struct DrainOptions {
 };
 
 /// The node's own status.
-Result<boost::json::object> status_of_node(const std::string& data, const std::string& name) {
-  TRY(const auto answers, ask_status(data));
-  for (const NodeAnswer& answer : answers)
-    if (answer.config.name == name) return answer.status;
-  return fail(ErrorCode::not_found, "{} has no node {}", data, name);
+Result<boost::json::object> status_of_node(const NodeConfig& node) {
+  return ask_node(node, {.target = "/status", .limit = StatusQuestion::local_limit});
 }
 
-Status wait_until_drained(const DrainOptions& options) {
+bool is_drained(const NodeConfig& node) {
+  const auto status = status_of_node(node);
+  return status && text_member(*status, "state") == "drained";
+}
+
+/// The machine's nodes, without cores that are being added: those have no clients yet.
+std::vector<NodeConfig> nodes_to_drain(const NodeConfig& first) {
+  std::vector<NodeConfig> nodes = with_further_nodes({first});
+  if (const auto status = status_of_node(first))
+    std::erase_if(nodes, [&](const NodeConfig& node) { return node.is_further() && !is_member(*status, node.name); });
+  std::erase_if(nodes, is_drained);
+  return nodes;
+}
+
+Status wait_until_drained(const NodeConfig& node) {
   Error last{ErrorCode::timeout, "it does not answer"};
   const auto outcome = look_until(drain_limit, [&]() -> std::optional<Status> {
-    const auto status = status_of_node(options.data, options.name);
+    const auto status = status_of_node(node);
     if (!status) {
       last = status.error();
       return std::nullopt;
@@ -47,13 +57,16 @@ Status wait_until_drained(const DrainOptions& options) {
     return std::nullopt;
   });
   if (outcome) return *outcome;
-  return fail(ErrorCode::timeout, "{} is not drained yet: {}", options.name, last.message);
+  return fail(ErrorCode::timeout, "{} is not drained yet: {}", node.name, last.message);
 }
 
 Status drain(const DrainOptions& options, const NodeConfig& config) {
   if (!running_process(config)) return fail(ErrorCode::not_found, "{} does not run", config.name);
-  TRY_STATUS(post_to_node(config, options.force ? "/drain?force=true" : "/drain", drain_post_limit));
-  return wait_until_drained(options);
+  const std::vector<NodeConfig> nodes = nodes_to_drain(config);
+  for (const NodeConfig& node : nodes)
+    TRY_STATUS(post_to_node(node, options.force ? "/drain?force=true" : "/drain", drain_post_limit));
+  for (const NodeConfig& node : nodes) TRY_STATUS(wait_until_drained(node));
+  return {};
 }
 
 void print_drain_outcome(const DrainOptions& options, const char* event, const NodeConfig& config, const char* words) {
@@ -63,8 +76,7 @@ void print_drain_outcome(const DrainOptions& options, const char* event, const N
 
 Status run_drain(const DrainOptions& options) {
   TRY(const NodeConfig config, find_node(options.data, options.name));
-  const auto status = status_of_node(options.data, options.name);
-  if (!status || text_member(*status, "state") != "drained") TRY_STATUS(drain(options, config));
+  TRY_STATUS(drain(options, config));
   print_drain_outcome(
       options, "node_drained", config,
       "{0} serves no clients any more and may be stopped; asterism node start {0} --data {1} brings it back");
@@ -73,9 +85,7 @@ Status run_drain(const DrainOptions& options) {
 
 Status run_stop(const DrainOptions& options) {
   TRY(const NodeConfig config, find_node(options.data, options.name));
-  if (!running_process(config)) return fail(ErrorCode::not_found, "{} does not run", config.name);
-  const auto status = status_of_node(options.data, options.name);
-  if (!status || text_member(*status, "state") != "drained") TRY_STATUS(drain(options, config));
+  TRY_STATUS(drain(options, config));
   TRY_STATUS(stop_process(config));
   print_drain_outcome(options, "node_stopped", config,
                       "{0} has stopped; asterism node start {0} --data {1} brings it back");
@@ -96,10 +106,7 @@ void add_drain_command(CLI::App& node, Chosen& chosen, const char* name, const c
 }  // namespace
 
 Status stop_drained(const NodeConfig& config) {
-  if (!running_process(config)) return {};
-  TRY(const std::string folder, absolute_path(config.data_folder + "/.."));
-  const auto status = status_of_node(folder, config.name);
-  if (!status || text_member(*status, "state") != "drained") return {};
+  if (!running_process(config) || std::ranges::none_of(with_further_nodes({config}), is_drained)) return {};
   return stop_process(config);
 }
 

@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "cli/ask_nodes.h"
+#include "cli/cluster/cores_option.h"
 #include "cli/cluster/launch.h"
 #include "cli/cluster/members.h"
 #include "cli/cluster/own_authority.h"
@@ -16,6 +17,7 @@
 #include "cli/passwords.h"
 #include "gateway/http_client.h"
 #include "gateway/join_token.h"
+#include "node/further_nodes.h"
 #include "ports/loopback.h"
 #include "runtime/io.h"
 #include "runtime/real/certificates.h"
@@ -98,7 +100,7 @@ Result<Address> try_to_connect(RealCore& core, const Address& to) {
 Status check_port_between_nodes(Joining& joining) {
   for (const MemberConfig& seed : joining.config.seeds) {
     // Only the member that has answered is known to run.
-    if (seed.address != joining.member.host || seed.id == joining.config.id) continue;
+    if (seed.address != joining.member.host || machine_of(seed.id, seed.place) == joining.config.id) continue;
     const Address to{seed.address, seed.rpc_port};
     if (const auto connected = try_to_connect(joining.core, to); !connected)
       return fail(ErrorCode::unavailable,
@@ -243,7 +245,11 @@ bool flag_of(const boost::json::object& object, const char* name) {
 }
 
 Result<NodePlace> place_at(const boost::json::object& object) {
-  return NodePlace{text_member(object, "datacenter"), text_member(object, "rack")};
+  NodePlace place{text_member(object, "datacenter"), text_member(object, "rack")};
+  if (object.contains("machine")) {
+    TRY(place.machine.value, required_number(object, "machine", UINT32_MAX - 1));
+  }
+  return place;
 }
 
 /// Takes the member's services, with their ports and settings. A port without TLS that the member has opened to other
@@ -299,7 +305,10 @@ Status take_settings(Joining& joining, const boost::json::object& said) {
     seed.rpc_port = static_cast<uint16_t>(port);
     config.seeds.push_back(std::move(seed));
   }
-  config.seeds.push_back({config.id, config.name, config.address, config.rpc_port, config.place});
+  // A cluster of an earlier release takes one node. The other cores join when it has been upgraded.
+  const uint32_t taken = required_number(said, "cores", cores_max).value_or(1);
+  config.cores = std::max(config.cores, taken);
+  std::ranges::move(members_of_new_machine(config, taken), std::back_inserter(config.seeds));
   std::ranges::sort(config.seeds, {}, &MemberConfig::id);
   return check_node_config(config);
 }
@@ -307,6 +316,7 @@ Status take_settings(Joining& joining, const boost::json::object& said) {
 /// The settings, and with TLS the certificate. They are in the folder afterwards.
 Status fetch_settings(Joining& joining) {
   TRY(boost::json::object body, credentials(joining));
+  body["cores"] = joining.config.cores;
   const std::string key_path = joining.folder + "/node.key";
   if (!joining.plain()) {
     if (!file_exists(key_path)) TRY_STATUS(write_file(key_path, make_private_key()));
@@ -353,9 +363,12 @@ Status begin_joining(Joining& joining) {
   TRY(boost::json::object body, credentials(joining));
   body["node"] = introduction(config);
   body["lose_data"] = joining.options.lose_data;
-  TRY([[maybe_unused]] const auto begun, ask_member(joining, joining.network(), HttpMethod::post, "/join/begin",
-                                                    boost::json::serialize(body), join_begin_limit));
-  return {};
+  body["any_id"] = true;
+  TRY(const auto begun, ask_member(joining, joining.network(), HttpMethod::post, "/join/begin",
+                                   boost::json::serialize(body), join_begin_limit));
+  // A machine that joins at the same time has taken the id, and this one has got another.
+  const bool has_other_id = begun.contains("id") && integer_member(begun, "id") != config.id.value;
+  return has_other_id ? fetch_settings(joining) : Status();
 }
 
 /// Starts its process, or waits for one that an earlier attempt started: without it that one may end when it serves.
@@ -393,6 +406,7 @@ Status begin_here(Joining& joining) {
     return fail(ErrorCode::invalid_argument, "--tls-name takes up to {} host names, and no IP address", tls_names_max);
   if (joining.plain() && !options.tls_names.empty())
     return fail(ErrorCode::invalid_argument, "--tls-name needs a cluster with TLS");
+  config.cores = options.cores.value_or(1);
   NodeConfig check = config;
   check.id = NodeId{1};
   check.seeds = {{check.id, check.name, check.address, check.rpc_port, check.place}};
@@ -414,6 +428,7 @@ void add_join_options(CLI::App& command, JoinOptions& join) {
   command.add_option("--datacenter", join.datacenter, "Where it stands (where the other one does)");
   command.add_option("--rack", join.rack, "In which rack it stands (in that of the other one)");
   command.add_option("--tls-name", join.tls_names, "More host names for its certificate")->delimiter(',');
+  add_cores_option(command, join.cores, "How many cores it uses, or all; can be raised later (1, or as before)");
   CLI::Option* replace =
       command.add_option("--replace", join.replace, "Take the place of this dead node, such as n2")->needs(joins);
   command.add_flag("--lose-data", join.lose_data, "Go on although only the dead node has some rows or records")

@@ -1,6 +1,7 @@
 // Joining a cluster from another machine, with a token: asterism node start --join.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,7 @@ struct JoinOptions {
   std::string address;     // where the node listens; from where the member is reached, where it is empty
   std::string data;        // its folder becomes <data>/<name>
   std::string rack, datacenter;
+  std::optional<uint32_t> cores;       // 1 where nothing says otherwise
   std::vector<std::string> tls_names;  // host names for the certificate, beside the machine's own
   std::string replace;                 // the dead member whose place the node takes
   bool lose_data = false;              // although only that member has some data

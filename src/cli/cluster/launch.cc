@@ -6,6 +6,7 @@
 #include "cli/cluster/packaged_service.h"
 #include "cli/cluster_folder.h"
 #include "cli/output.h"
+#include "node/further_nodes.h"
 #include "ports/loopback.h"
 #include "runtime/real/line_socket.h"
 #include "runtime/real/machine.h"
@@ -24,6 +25,11 @@ std::string launch_report(const Status& status) {
       .str();
 }
 
+bool says_it_has_left(const Error& error) {
+  // The words of Member::check_membership().
+  return error.code == ErrorCode::not_found && error.message.contains("has left this cluster");
+}
+
 static Status read_report(const NodeConfig& config, const std::optional<std::string>& line) {
   boost::system::error_code error;
   boost::json::value report = line ? boost::json::parse(*line, error) : boost::json::value();
@@ -40,23 +46,29 @@ static Status read_report(const NodeConfig& config, const std::optional<std::str
               message && message->is_string() ? std::string_view(message->get_string()) : "unknown error");
 }
 
-Result<std::unique_ptr<NodeLaunch>> NodeLaunch::start(RealCore& core, const NodeConfig& config,
-                                                      const std::string& supervisor_socket,
+Result<std::unique_ptr<NodeLaunch>> NodeLaunch::start(RealCore& core, const NodeConfig& first, const LaunchOptions& how,
                                                       std::function<void(Status)> ready) {
+  const NodeConfig config = how.core == 1 ? first : further_node(first, how.core, {});
   SpawnOptions options;
   options.program = own_program();
-  options.arguments = {"node", "run", "--name", config.name, "--data", config.data_folder, "--report"};
+  options.arguments = {"node", "run", "--name", first.name, "--data", first.data_folder, "--report"};
   if (config.insecure) options.arguments.push_back("--insecure");
   for (const auto& [service, port] : all_ports())
-    if (config.faces.at(port.name).port == 0) {
+    if (first.faces.at(port.name).port == 0) {
       options.arguments.emplace_back("--without");
       options.arguments.emplace_back(port.name);
     }
-  if (!supervisor_socket.empty())
-    for (const std::string& argument : {std::string("--supervised-by"), std::to_string(current_process().pid),
-                                        std::string("--supervisor-socket"), supervisor_socket})
-      options.arguments.push_back(argument);
-  options.output_path = log_path(config);
+  const auto add = [&](const char* option, std::string value) {
+    options.arguments.emplace_back(option);
+    options.arguments.push_back(std::move(value));
+  };
+  if (how.core != 1) add("--core", std::to_string(how.core));
+  if (how.ends_with_this) add("--supervised-by", std::to_string(current_process().pid));
+  if (!how.supervisor_socket.empty()) add("--supervisor-socket", how.supervisor_socket);
+  if (how.logs_here)
+    options.arguments.emplace_back("--no-log-file");
+  else
+    options.output_path = log_path(config);
   options.detached = true;
   options.with_pipe = true;
   TRY(Child child, spawn(options));
@@ -69,7 +81,7 @@ Result<std::unique_ptr<NodeLaunch>> NodeLaunch::start(RealCore& core, const Node
   return launch;
 }
 
-Status await_killed(RealCore& core, const NodeConfig& config) {
+static Status await_killed_node(RealCore& core, const NodeConfig& config) {
   const auto process = running_process(config);
   if (!process || !is_ending(*process)) return {};
   bool ended = false;
@@ -77,6 +89,11 @@ Status await_killed(RealCore& core, const NodeConfig& config) {
   if (watch && !core.run_until([&] { return ended; }, ending_limit))
     return fail(ErrorCode::timeout, "{} was killed, but its process {} has not ended for {} s", config.name,
                 process->pid, std::chrono::duration<double>(ending_limit).count());
+  return {};
+}
+
+Status await_killed(RealCore& core, const NodeConfig& config) {
+  for (const NodeConfig& node : with_further_nodes({config})) TRY_STATUS(await_killed_node(core, node));
   return {};
 }
 
@@ -144,10 +161,17 @@ Status check_reachable_address(const std::string& address) {
               fmt::join(interface_addresses(), ", "));
 }
 
-Status check_ports_free(RealCore& core, const NodeConfig& config) {
+static Status check_own_ports_free(RealCore& core, const NodeConfig& config) {
   for (const Address& address : {config.cql(), config.http(), config.rpc()})
     if (auto listener = core.network().listen(address); !listener)
       return fail(listener.error().code, "{}: {}", config.name, listener.error().message);
+  return {};
+}
+
+Status check_ports_free(RealCore& core, const NodeConfig& config) {
+  TRY_STATUS(check_own_ports_free(core, config));
+  for (uint32_t each = 2; each <= config.cores; ++each)
+    TRY_STATUS(check_own_ports_free(core, further_node(config, each, {})));
   return {};
 }
 

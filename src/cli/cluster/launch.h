@@ -9,13 +9,19 @@
 
 namespace asterism {
 
+struct LaunchOptions {
+  uint32_t core = 1;                // which of the machine's nodes; the first starts the others
+  bool ends_with_this = false;      // the node ends when this process does
+  std::string supervisor_socket{};  // where `asterism up` answers (supervisor.h)
+  bool logs_here = false;           // to this process's standard error instead of node.log
+};
+
 class NodeLaunch {
  public:
   /// Starts `asterism node run`. `ready` is called once from the loop, with the error that the process reported or
-  /// with `closed` where it ended without a word. With `supervisor_socket`, where this process answers (supervisor.h),
-  /// the node ends when this process does. The child is not reaped: watch it.
-  static Result<std::unique_ptr<NodeLaunch>> start(RealCore& core, const NodeConfig& config,
-                                                   const std::string& supervisor_socket,
+  /// with `closed` where it ended without a word. `first` is the machine's first node. The child is not reaped: watch
+  /// it.
+  static Result<std::unique_ptr<NodeLaunch>> start(RealCore& core, const NodeConfig& first, const LaunchOptions& how,
                                                    std::function<void(Status)> ready);
   const ProcessName& process() const { return process_; }
 
@@ -25,8 +31,8 @@ class NodeLaunch {
   std::unique_ptr<LineReader> reader_;
 };
 
-/// Waits for a process of the node that was killed and still ends, for example behind a sync: until it has, it keeps
-/// the node's ports and files. Runs the loop. Errors: timeout.
+/// Waits for the machine's processes that were killed and still end, for example behind a sync: until then they keep
+/// their ports and files. Runs the loop. Errors: timeout.
 Status await_killed(RealCore& core, const NodeConfig& config);
 
 /// Starts the process of a node in the background and waits until it serves. Errors: already_exists where it runs or a
@@ -37,6 +43,9 @@ Result<ProcessName> launch_and_wait(NodeConfig& config);
 /// Ends the process of a node, where it runs: politely at first. It has ended, or was killed, afterwards.
 Status stop_process(const NodeConfig& config);
 
+/// Whether a node did not start because it is no member any more.
+bool says_it_has_left(const Error& error);
+
 /// The line that a node's process writes to descriptor `child_pipe` once it serves or knows that it never will.
 std::string launch_report(const Status& status);
 
@@ -44,7 +53,7 @@ std::string launch_report(const Status& status);
 Error explain_port_in_use(const Error& error);
 /// invalid_argument unless this machine has the address and other machines can reach it.
 Status check_reachable_address(const std::string& address);
-/// already_exists where one of the node's ports cannot be listened on.
+/// already_exists where one of the ports that the machine's nodes need cannot be listened on.
 Status check_ports_free(RealCore& core, const NodeConfig& config);
 
 }  // namespace asterism

@@ -108,7 +108,12 @@ class Logs {
 
   void add(const NodeConfig& node, uint64_t last_bytes) {
     const bool wanted = options_.nodes.empty() || std::ranges::find(options_.nodes, node.name) != options_.nodes.end();
-    if (!wanted || std::ranges::find(sources_, node.name, &LogSource::node) != sources_.end()) return;
+    if (!wanted) return;
+    for (const NodeConfig& each : with_further_nodes({node})) add_sources(each, last_bytes);
+  }
+
+  void add_sources(const NodeConfig& node, uint64_t last_bytes) {
+    if (std::ranges::find(sources_, node.name, &LogSource::node) != sources_.end()) return;
     name_width_ = std::max(name_width_, node.name.size());
     sources_.emplace_back(node.name, log_path(node), false, last_bytes);
     sources_.emplace_back(node.name, audit_path(node), true, last_bytes);

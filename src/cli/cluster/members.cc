@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 
 #include "cli/ask_nodes.h"
+#include "cli/cluster/cores_option.h"
 #include "cli/cluster/launch.h"
 #include "cli/cluster/own_authority.h"
 #include "cli/cluster/packaged_service.h"
@@ -11,6 +12,7 @@
 #include "cli/look_until.h"
 #include "cli/output.h"
 #include "cli/progress_bar.h"
+#include "node/further_nodes.h"
 #include "ports/loopback.h"
 #include "runtime/real/files.h"
 
@@ -26,6 +28,7 @@ struct MemberCommandOptions {
   std::string name;
   std::vector<std::string> also_dead;  // removed after it
   std::string datacenter, rack;
+  std::optional<uint32_t> cores;
   bool json = false, cancel = false, lose_data = false;
 };
 
@@ -52,10 +55,17 @@ bool flag_at(const boost::json::object& object, std::string_view path) {
   return value && value->is_bool() && value->get_bool();
 }
 
-bool is_member(const boost::json::object& status, const std::string& name) {
-  return std::ranges::any_of(array_member(status, "nodes"), [&](const boost::json::value& node) {
-    return node.is_object() && text_member(node.get_object(), "name") == name;
-  });
+bool has_change_about(const boost::json::object& status, const std::string& name) {
+  const boost::json::value* change = status.if_contains("change");
+  return change != nullptr && change->is_object() && is_about(change->get_object(), name);
+}
+
+/// The machines that a change is about.
+std::vector<std::string> machines_in(const boost::json::object& change) {
+  std::vector<std::string> names;
+  for (const boost::json::value& name : array_member(change, "machines"))
+    if (name.is_string()) names.push_back(printable(std::string_view(name.get_string())));
+  return names.empty() ? std::vector{text_at(change, "node")} : names;
 }
 
 void show(ProgressBar& bar, const boost::json::object& change) {
@@ -73,7 +83,7 @@ Result<boost::json::object> status_of_cluster(const std::string& data) {
 
 /// Whether that change of that node is under way. `what`: add, replace, decommission or remove.
 bool shows_change(const boost::json::object& status, std::string_view what, const std::string& node) {
-  return text_at(status, "change.what") == what && text_at(status, "change.node") == node &&
+  return text_at(status, "change.what") == what && has_change_about(status, node) &&
          !flag_at(status, "change.cancelled");
 }
 
@@ -160,7 +170,7 @@ Status wait_for(const MemberCommandOptions& options, Watched& watched) {
       return fail(ErrorCode::unavailable, "no node answers any more; the change goes on when the cluster does");
     if (!fresh) return std::nullopt;
     const auto change = change_under_way(*answers);
-    if (!change || text_at(*change, "node") != watched.name) {
+    if (!change || !is_about(*change, watched.name)) {
       watched.member = is_member(*fresh, watched.name);
       return Status();
     }
@@ -207,8 +217,11 @@ Result<NodeConfig> find_member_config(const MemberCommandOptions& options) {
     if (auto local = find_node(options.data, options.name)) return local;
   TRY(auto answers, ask_status(options.data));
   add_other_members(answers);
-  for (NodeAnswer& answer : answers)
-    if (answer.config.name == options.name) return std::move(answer.config);
+  for (NodeAnswer& answer : answers) {
+    if (answer.config.name != options.name) continue;
+    if (!answer.config.is_further()) return std::move(answer.config);
+    return fail(ErrorCode::invalid_argument, "{} is one core of a machine: name the machine", options.name);
+  }
   if (is_server_chosen()) return fail(ErrorCode::not_found, "the cluster has no node {}", options.name);
   return find_node(options.data, options.name);
 }
@@ -246,7 +259,8 @@ void print_change_outcome(const MemberCommandOptions& options, const char* event
 /// The settings of the node that comes: those of the others, the next id and address, and all nodes as contacts.
 Result<NodeConfig> new_node(const MemberCommandOptions& options, const boost::json::object& status,
                             const std::vector<NodeConfig>& nodes, const NodeConfig* replaced) {
-  const auto id = static_cast<uint32_t>(std::max<uint64_t>(count_at(status, "next_node"), nodes.back().id.value + 1));
+  const NodeId highest = std::ranges::max(nodes, {}, &NodeConfig::id).id;
+  const auto id = static_cast<uint32_t>(std::max<uint64_t>(count_at(status, "next_node"), highest.value + 1));
   if (id > 250) return fail(ErrorCode::invalid_argument, "this machine has no address left for node {}", id);
   TRY(const std::string data, absolute_path(options.data));
   NodeConfig config = replaced ? *replaced : nodes.front();
@@ -258,9 +272,12 @@ Result<NodeConfig> new_node(const MemberCommandOptions& options, const boost::js
   if (!options.datacenter.empty()) config.place.datacenter = options.datacenter;
   if (!options.rack.empty()) config.place.rack = options.rack;
   config.seeds.clear();
-  for (const NodeConfig& node : nodes)
-    config.seeds.push_back({node.id, node.name, node.address, node.rpc_port, node.place});
-  config.seeds.push_back({config.id, config.name, config.address, config.rpc_port, config.place});
+  config.cores = options.cores.value_or(config.cores);
+  for (const NodeConfig& node : nodes) config.seeds.push_back(node.as_member());
+  // Below that level the other cores join later.
+  const bool takes_all = count_at(status, "feature_level.active") >= machines_feature_level;
+  std::ranges::move(members_of_new_machine(config, takes_all ? config.cores : 1), std::back_inserter(config.seeds));
+  std::ranges::sort(config.seeds, {}, &MemberConfig::id);
   TRY_STATUS(check_node_config(config));
   return config;
 }
@@ -303,6 +320,16 @@ Status check_one_machine(const MemberCommandOptions& options) {
               "other machines cannot reach a node on this one's loopback. Let a machine join:\n{}", steps);
 }
 
+/// The machine of this folder whose join, or replacement of that member, an earlier command has begun.
+std::optional<NodeConfig> find_begun(const boost::json::object& status, const std::vector<NodeConfig>& nodes,
+                                     const std::string& replaced) {
+  if (text_at(status, "change.replaces") != replaced) return std::nullopt;
+  for (const NodeConfig& node : nodes)
+    if (shows_change(status, replaced.empty() ? "add" : "replace", node.name) && !is_member(status, node.name))
+      return node;
+  return std::nullopt;
+}
+
 /// Adds a node or, with a name in the options, replaces that one. A change that an earlier command began goes on.
 Status join_node(const MemberCommandOptions& options) {
   TRY_STATUS(check_one_machine(options));
@@ -320,22 +347,19 @@ Status join_node(const MemberCommandOptions& options) {
   TRY(const boost::json::object status, status_of_cluster(options.data));
   // A dead node may have gone with the other change. Then the new one is simply added.
   const std::string member_replaced = replacing && is_member(status, options.name) ? options.name : "";
-  Watched watched{text_at(status, "change.node")};
-  const bool resumes = text_at(status, "change.what") == (member_replaced.empty() ? "add" : "replace") &&
-                       text_at(status, "change.replaces") == member_replaced && !flag_at(status, "change.cancelled");
   NodeConfig config;
-  if (resumes) {
-    TRY(config, find_node(options.data, watched.name));
+  if (auto begun = find_begun(status, nodes, member_replaced)) {
+    config = std::move(*begun);
   } else {
-    TRY(config, new_node(options, status, nodes, replaced ? &*replaced : nullptr));
+    TRY(config, new_node(options, status, with_further_nodes(nodes), replaced ? &*replaced : nullptr));
     TRY_STATUS(begin_local_join(options, config, member_replaced));
-    watched.name = config.name;
   }
+  Watched watched{config.name};
   if (!running_process(config)) {
     auto launched = launch_and_wait(config);
     const auto now = status_of_cluster(options.data);
-    const bool cancelled = now && (text_at(*now, "change.node") == config.name ? flag_at(*now, "change.cancelled")
-                                                                               : !is_member(*now, config.name));
+    const bool cancelled = now && (has_change_about(*now, config.name) ? flag_at(*now, "change.cancelled")
+                                                                       : !is_member(*now, config.name));
     if (!launched && !cancelled)
       return fail(launched.error().code, "{}\n  Try again, or turn the change back with asterism node cancel {}",
                   launched.error().message, config.name);
@@ -346,7 +370,7 @@ Status join_node(const MemberCommandOptions& options) {
     return fail(ErrorCode::closed, "the change was cancelled: {} is gone again", config.name);
   }
   if (replaced) TRY_STATUS(put_away(*replaced));
-  TRY_STATUS(wait_until_it_serves(config));
+  for (const NodeConfig& node : with_further_nodes({config})) TRY_STATUS(wait_until_it_serves(node));
   TRY_STATUS(wait_for_replicas(options));
   const std::string shards = plural(watched.shards, "shard");
   const std::string words =
@@ -387,8 +411,7 @@ Status leave(const MemberCommandOptions& options, bool dead) {
   Watched watched{options.name};
   const char* what = dead ? "remove" : "decommission";
   // A dead node may have gone with the other change, and a live one after an earlier command was interrupted.
-  const bool was_member =
-      config.id.value < count_at(status, "next_node") && text_at(status, "change.node") != config.name;
+  const bool was_member = config.id.value < count_at(status, "next_node") && !has_change_about(status, config.name);
   const bool has_gone = !is_member(status, options.name) && (dead || was_member);
   if (!has_gone && !shows_change(status, what, options.name)) {
     Status answer = post_to_cluster(options.data, dead ? "/members/remove_dead" : "/members/remove",
@@ -398,7 +421,8 @@ Status leave(const MemberCommandOptions& options, bool dead) {
   TRY_STATUS(give_up(options, options.also_dead));
   TRY_STATUS(wait_for(options, watched));
   if (watched.member) return fail(ErrorCode::closed, "the change was cancelled: {} is a member as before", config.name);
-  if (running_process(config)) wait_for_last_clients(config);
+  for (const NodeConfig& node : with_further_nodes({config}))
+    if (running_process(node)) wait_for_last_clients(node);
   TRY_STATUS(put_away(config));
   if (options.also_dead.empty()) TRY_STATUS(wait_for_replicas(options));
   const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
@@ -435,6 +459,8 @@ void add_member_command(CLI::App& node, Chosen& chosen, const char* name, const 
   if (run == decommission) command->add_flag("--cancel", options->cancel, "Move its shards back: it stays");
   if (run == remove_dead || (run == join_node && name_help))
     command->add_flag("--lose-data", options->lose_data, "Go on although only this node has some rows or records");
+  if (run == join_node)
+    add_cores_option(*command, options->cores, "How many cores it uses, or all (as n1, or the dead node)");
   if (!name_help) {
     command->add_option("--datacenter", options->datacenter, "Where it stands (where n1 does)");
     command->add_option("--rack", options->rack, "In which rack it stands (in that of n1)");
@@ -445,12 +471,14 @@ void add_member_command(CLI::App& node, Chosen& chosen, const char* name, const 
 }  // namespace
 
 boost::json::object introduction(const NodeConfig& config) {
+  const auto is_own_further = [&](const MemberConfig& seed) { return seed.place.machine == config.id; };
   return {{"id", config.id.value},
           {"name", config.name},
           {"address", config.address},
           {"rpc", config.rpc_port},
           {"cql", config.cql().port},
           {"http", config.http_port},
+          {"cores", 1 + std::ranges::count_if(config.seeds, is_own_further)},
           {"datacenter", config.place.datacenter},
           {"rack", config.place.rack}};
 }
@@ -475,14 +503,18 @@ Result<ChangeEnd> wait_for_change(const std::string& data, const std::string& na
 }
 
 std::string describe_change(const boost::json::object& change) {
-  const std::string name = text_at(change, "node"), what = text_at(change, "what");
+  const std::vector<std::string> machines = machines_in(change);
+  const std::string name = fmt::to_string(fmt::join(machines, ", ")), what = text_at(change, "what");
+  const bool is_one = machines.size() == 1;
+  const char* joins =
+      flag_at(change, "adds_cores") ? (is_one ? " gets more cores" : " get more cores") : (is_one ? " joins" : " join");
   const bool back = flag_at(change, "cancelled");
   std::string words = what == "decommission" ? name + " leaves"
                       : what == "remove"     ? name + ", which is dead, is removed"
                       : what == "rebalance"  ? name + " gets other tokens"
                       : what == "replace" ? fmt::format("{} takes the place of {}", name, text_at(change, "replaces"))
-                                          : name + " joins";
-  if (back) words = name + " goes back to what it was";
+                                          : name + joins;
+  if (back) words = name + (is_one ? " goes back to what it was" : " go back to what they were");
   const uint64_t moving = count_at(change, "moving");
   words += moving == 0 ? ": all shards are where they should be"
                        : fmt::format(": {} of {} still move", moving, plural(count_at(change, "shards"), "shard"));

@@ -27,7 +27,7 @@ struct ChangeEnd {
 /// node in the folder answers any more.
 Result<ChangeEnd> wait_for_change(const std::string& data, const std::string& name, bool quiet);
 
-/// The description of a joining node: the body of POST /members/add, and a part of that of /join/begin.
+/// The description of a joining machine: the body of POST /members/add, and a part of that of /join/begin.
 boost::json::object introduction(const NodeConfig& config);
 
 /// The current change in a node's status, in words: "n4 joins: 12 of 60 shards still move".

@@ -6,6 +6,7 @@
 #include "cli/cluster/drain.h"
 #include "cli/cluster/join.h"
 #include "cli/cluster/launch.h"
+#include "cli/cluster/machine_answers.h"
 #include "cli/cluster/members.h"
 #include "cli/cluster/node_run.h"
 #include "cli/cluster/own_authority.h"
@@ -31,8 +32,9 @@ void wait_until_used(const std::string& data, const std::string& name) {
   (void)look_until(use_limit, [&]() -> std::optional<Status> {
     const auto answers = ask_status(data);
     if (!answers) return Status();
-    const auto own = std::ranges::find(*answers, name, [](const NodeAnswer& each) { return each.config.name; });
-    if (own != answers->end() && state_word(*own, *answers) == std::string_view("starting")) return std::nullopt;
+    const std::vector<NodeAnswer> machines = by_machine(*answers);
+    const auto own = std::ranges::find(machines, name, [](const NodeAnswer& each) { return each.config.name; });
+    if (own != machines.end() && state_word(*own, *answers) == std::string_view("starting")) return std::nullopt;
     return Status();
   });
 }
@@ -45,6 +47,15 @@ Status add_tls_names(const JoinOptions& options, const NodeConfig& config) {
   return turn_tls_on(cluster, nodes);
 }
 
+Status set_cores(std::optional<uint32_t> cores, NodeConfig& config) {
+  ClusterOptions cluster;
+  cluster.cores = cores;
+  std::vector nodes{config};
+  TRY_STATUS(change_settings(nodes, cluster));
+  config = nodes.front();
+  return {};
+}
+
 Status start_node(const NodeStartOptions& options) {
   const JoinOptions& join = options.join;
   if (!join.member.empty() || !join.token_file.empty()) {
@@ -55,9 +66,13 @@ Status start_node(const NodeStartOptions& options) {
   }
   if (options.name.empty()) return fail(ErrorCode::invalid_argument, "name the node to start, such as n2");
   TRY(NodeConfig config, find_node(join.data, options.name));
-  config.insecure |= join.insecure;
-  TRY_STATUS(check_exposure(config));
+  NodeConfig exposed = config;
+  exposed.insecure |= join.insecure;
+  TRY_STATUS(check_exposure(exposed));
   TRY_STATUS(stop_drained(config));
+  TRY_STATUS(set_cores(join.cores, config));
+  config.insecure = exposed.insecure;
+  const size_t new_cores = config.cores - 1 - further_nodes_of(config).size();
   TRY_STATUS(add_tls_names(join, config));
   TRY(const ProcessName process, launch_and_wait(config));
   wait_until_used(join.data, options.name);
@@ -65,6 +80,9 @@ Status start_node(const NodeStartOptions& options) {
     print_line(node_json(config, process.pid));
   else
     print_line(fmt::format("{} serves CQL on {} as process {}", config.name, config.cql().to_string(), process.pid));
+  if (new_cores > 0 && !join.json)
+    print_line(
+        fmt::format("It gets {} while it serves: asterism status shows the progress", plural(new_cores, "more core")));
   return {};
 }
 
@@ -100,6 +118,9 @@ void add_node(CLI::App& app, Chosen& chosen) {
   run->group("");
   run->add_option("--name", run_options->name, "The node that the folder must belong to");
   run->add_option("--data", run_options->data, "The node's own folder")->required();
+  run->add_option("--core", run_options->core, "Be the further node of that core")
+      ->check(CLI::Range(uint32_t{1}, cores_max));
+  run->add_flag("--no-log-file", run_options->no_log_file, "Log to standard error, also with --report");
   run->add_flag("--insecure", run_options->insecure, "As insecure = true in node.toml");
   run->add_option("--without", run_options->without, "A port of a service that is off now, such as kafka")
       ->allow_extra_args(false);

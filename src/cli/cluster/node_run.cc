@@ -2,6 +2,7 @@
 
 #include <csignal>
 
+#include "cli/cluster/further_processes.h"
 #include "cli/cluster/launch.h"
 #include "cli/cluster/serve.h"
 #include "cli/cluster_folder.h"
@@ -16,7 +17,7 @@
 namespace asterism {
 namespace {
 
-constexpr Duration clean_stop_limit = 1s;
+constexpr Duration clean_stop_limit = 1s, further_stop_limit = 1200ms;
 
 LogLevel level_of(const std::string& name) {
   for (LogLevel level : {LogLevel::debug, LogLevel::info, LogLevel::warning, LogLevel::error})
@@ -61,6 +62,25 @@ Status check_own_data(const NodeConfig& config, Random& random) {
   return {};
 }
 
+/// The settings of the node that the options name.
+Result<NodeConfig> config_to_run(const NodeRunOptions& options) {
+  TRY(NodeConfig first, load_node_config(options.data));
+  if (!options.name.empty() && first.name != options.name)
+    return fail(ErrorCode::invalid_argument, "{} belongs to {}, not to {}", options.data, first.name, options.name);
+  first.insecure |= options.insecure;
+  for (const std::string& port : options.without) {
+    const auto face = first.faces.find(port);
+    if (face == first.faces.end()) return fail(ErrorCode::invalid_argument, "no service has a port '{}'", port);
+    face->second.port = 0;
+  }
+  TRY_STATUS(check_enough_cores(first));
+  if (options.core == 1) return first;
+  std::vector<NodeConfig> further = further_nodes_of(first);
+  if (options.core - 2 >= further.size())
+    return fail(ErrorCode::invalid_argument, "{} has no node on core {}", first.name, options.core);
+  return std::move(further[options.core - 2]);
+}
+
 /// Everything that the process owns, in the order in which it may be destroyed from the end.
 struct NodeProcess {
   NodeConfig config;
@@ -68,27 +88,20 @@ struct NodeProcess {
   std::unique_ptr<LogSink> sink, audit_sink;
   RealCore core;
   std::unique_ptr<Disk> disk;
+  std::optional<FurtherProcesses> further;  // on a first node with several cores
   std::unique_ptr<ServingNode> node;
   TaskGroup tasks{core.executor()};
-  bool stopping = false;
+  bool stopping = false, reported = false;
   Status outcome;
 
   Status prepare(const NodeRunOptions& options) {
-    TRY(config, load_node_config(options.data));
-    if (!options.name.empty() && config.name != options.name)
-      return fail(ErrorCode::invalid_argument, "{} belongs to {}, not to {}", options.data, config.name, options.name);
-    config.insecure |= options.insecure;
-    for (const std::string& port : options.without) {
-      const auto face = config.faces.find(port);
-      if (face == config.faces.end()) return fail(ErrorCode::invalid_argument, "no service has a port '{}'", port);
-      face->second.port = 0;
-    }
+    TRY(config, config_to_run(options));
     TRY_STATUS(check_exposure(config));
     auto locked = FileLock::acquire(config.data_folder + "/node.lock");
     if (!locked) return fail(locked.error().code, "{} is already running in {}", config.name, config.data_folder);
     lock.emplace(std::move(*locked));
     TRY_STATUS(write_pid_file(config));
-    if (options.report) {
+    if (options.report && !options.no_log_file) {
       TRY(sink, FileLogSink::open(log_path(config)));
     } else {
       sink = std::make_unique<DescriptorLogSink>(2);
@@ -98,36 +111,19 @@ struct NodeProcess {
     TRY(disk, core.open_disk(config.data_folder + "/data"));
     TRY_STATUS(check_own_data(config, core.random()));
     for (const Error& error : set_file_modes(config)) log().warning("{}", error.message);
+    for (const NodeConfig& each : further_nodes_of(config)) TRY_STATUS(await_killed(core, each));
     return {};
   }
   Audit audit() const { return Audit(Log(*audit_sink, config.name)); }
   Log log() const { return Log(*sink, config.name, level_of(config.log_level)); }
 };
 
-void report(const NodeRunOptions& options, const Status& status) {
+void report(NodeProcess& process, const NodeRunOptions& options, const Status& status) {
+  if (std::exchange(process.reported, true)) return;
   if (!status) print_error(explain_port_in_use(status.error()).message);
   if (!options.report) return;
   (void)write_descriptor(child_pipe, launch_report(status) + "\n");
   close_descriptor(child_pipe);
-}
-
-Task<void> start(NodeProcess& process, const NodeRunOptions& options) {
-  auto started = co_await start_serving(process.core, *process.disk, process.config, options.supervisor_socket,
-                                        process.log(), process.audit());
-  if (started) {
-    process.node = std::move(*started);
-    process.log().info("serves CQL on {}", process.config.cql().to_string());
-    if (!has_served(process.config))
-      if (const Status noted = write_file(served_path(process.config), std::to_string(process.config.id.value)); !noted)
-        process.log().warning("a deletion of data/ would go unnoticed: {}", noted.error().message);
-    release_code_pages();
-    report(options, {});
-    co_return;
-  }
-  process.outcome = fail(std::move(started.error()));
-  process.log().error("cannot start: {}", process.outcome.error().message);
-  report(options, process.outcome);
-  process.core.stop();
 }
 
 Task<Result<bool>> stop_node(ServingNode& node) {
@@ -136,24 +132,69 @@ Task<Result<bool>> stop_node(ServingNode& node) {
 }
 
 Task<void> stop(NodeProcess& process) {
-  process.log().info("stops");
+  const Instant begun = process.core.clock().now();
+  if (process.further) process.further->begin_stop();
   if (process.node && !co_await with_timeout(clean_stop_limit, stop_node(*process.node)))
     process.log().warning("did not stop within {} s", std::chrono::duration<double>(clean_stop_limit).count());
+  if (process.further) co_await process.further->await_ends(begun + further_stop_limit);
   process.core.stop();
+}
+
+void fail_machine(NodeProcess& process, const NodeRunOptions& options, const Error& error) {
+  if (std::exchange(process.stopping, true)) return;
+  process.outcome = fail(error);
+  process.log().error("{}: {}", process.reported ? "stops with all its cores" : "cannot start", error.message);
+  report(process, options, process.outcome);
+  process.tasks.spawn(stop(process));
+}
+
+/// Reports when all of the machine's nodes serve, and ends the machine when one of them has ended.
+void follow_nodes(NodeProcess& process, const NodeRunOptions& options) {
+  if (process.further && process.further->failure()) return fail_machine(process, options, *process.further->failure());
+  if (process.stopping || !process.node || (process.further && !process.further->all_serve())) return;
+  report(process, options, {});
+}
+
+Status start_further_nodes(NodeProcess& process, const NodeRunOptions& options) {
+  if (process.config.cores == 1) return {};
+  const LaunchOptions how{.supervisor_socket = options.supervisor_socket, .logs_here = !options.report};
+  process.further.emplace(process.core, process.config, how, process.log(), [&] { follow_nodes(process, options); });
+  return process.further->start();
+}
+
+Task<void> start(NodeProcess& process, const NodeRunOptions& options) {
+  // Before this node, which may need them as founders or voters.
+  if (const Status further = start_further_nodes(process, options); !further)
+    co_return fail_machine(process, options, further.error());
+  auto started = co_await start_serving(process.core, *process.disk, process.config, options.supervisor_socket,
+                                        process.log(), process.audit());
+  if (!started) co_return fail_machine(process, options, started.error());
+  process.node = std::move(*started);
+  process.log().info("serves CQL on {}", process.config.cql().to_string());
+  if (!has_served(process.config))
+    if (const Status noted = write_file(served_path(process.config), std::to_string(process.config.id.value)); !noted)
+      process.log().warning("a deletion of data/ would go unnoticed: {}", noted.error().message);
+  if (process.further) process.node->run_beside([&process](Node& node) { return process.further->add_missing(node); });
+  release_code_pages();
+  follow_nodes(process, options);
 }
 
 }  // namespace
 
 int run_node_process(const NodeRunOptions& options) {
-  if (options.supervised_by && !end_with_parent(*options.supervised_by, SIGTERM)) return 1;
+  // A first node that ends without stopping the further ones was killed, and so is all of its machine.
+  const int parent_signal = options.core == 1 ? SIGTERM : SIGKILL;
+  if (options.supervised_by && !end_with_parent(*options.supervised_by, parent_signal)) return 1;
   raise_descriptor_limit();
   NodeProcess process;
   if (Status prepared = process.prepare(options); !prepared) {
-    report(options, prepared);
+    report(process, options, prepared);
     return 1;
   }
   process.core.on_signals({SIGTERM, SIGINT}, [&](int) {
-    if (!std::exchange(process.stopping, true)) process.tasks.spawn(stop(process));
+    if (std::exchange(process.stopping, true)) return;
+    process.log().info("stops");
+    process.tasks.spawn(stop(process));
   });
   process.tasks.spawn(start(process, options));
   process.core.run();

@@ -1,6 +1,7 @@
-// The foreground process of one node.
+// The foreground process of one node. That of a machine's first node also runs the further ones.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -9,7 +10,9 @@ namespace asterism {
 
 struct NodeRunOptions {
   std::string name;
-  std::string data;                  // the node's own folder
+  std::string data;                  // the folder of the machine's first node
+  uint32_t core = 1;                 // which of the machine's nodes
+  bool no_log_file = false;          // log to standard error, also with `report`
   bool report = false;               // write launch_report() to descriptor `child_pipe`; log to node.log
   bool insecure = false;             // as in node.toml
   std::vector<std::string> without;  // ports of services that are off now
@@ -17,7 +20,7 @@ struct NodeRunOptions {
   std::string supervisor_socket;     // where that process answers; empty: nowhere
 };
 
-/// Serves until SIGTERM or SIGINT.
+/// Serves until SIGTERM or SIGINT, or until a further node ends, which is a failure.
 int run_node_process(const NodeRunOptions& options);
 
 }  // namespace asterism

@@ -46,7 +46,8 @@ Result<ProcessName> start_packaged_service(const NodeConfig& config) {
   std::optional<ProcessName> process;
   const auto answered = look_until(service_start_limit, [&]() -> std::optional<Status> {
     process = running_process(config);
-    if (process && ask_node(config, {.target = "/status"})) return Status();
+    const auto answers = [](const NodeConfig& node) { return ask_node(node, {.target = "/status"}).has_value(); };
+    if (process && std::ranges::all_of(with_further_nodes({config}), answers)) return Status();
     return std::nullopt;
   });
   if (answered) return *process;

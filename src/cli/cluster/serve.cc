@@ -59,7 +59,7 @@ class ProcessEnvironment final : public NodeEnvironment {
 
 /// Whether other nodes could have joined it: from other machines, or in the cluster's folder.
 bool may_have_peers(const NodeConfig& config) {
-  const auto nodes = read_cluster(config.data_folder + "/..");
+  const auto nodes = read_cluster(config.data_folder + (config.is_further() ? "/../.." : "/.."));
   return !is_loopback(config.address) || (nodes && nodes->size() > 1);
 }
 
@@ -84,7 +84,10 @@ class RestartingNode final : public ServingNode {
         log_(std::move(log)),
         audit_(std::move(audit)),
         tasks_(core.executor()) {}
-  ~RestartingNode() override { tasks_.cancel(); }
+  ~RestartingNode() override {
+    tasks_.cancel();
+    beside_.cancel();
+  }
 
   Task<Status> start() {
     if (Status published = environment_.publish_secret(); !published)
@@ -107,8 +110,13 @@ class RestartingNode final : public ServingNode {
   }
   Task<void> stop() override {
     tasks_.cancel();
+    beside_.cancel();
     if (node_) co_await node_->stop();
     node_.reset();
+  }
+  void run_beside(std::function<Task<void>(Node&)> task) override {
+    companion_ = std::move(task);
+    beside_.spawn(companion_(*node_));
   }
 
  private:
@@ -143,6 +151,7 @@ class RestartingNode final : public ServingNode {
     while (true) {
       const Error why = co_await node_->failed();
       log_.error("starts again because of {}", why.to_string());
+      beside_.cancel();
       Status started;
       do {
         node_.reset();
@@ -151,6 +160,7 @@ class RestartingNode final : public ServingNode {
         started = co_await node_->start();
         if (!started) log_.error("cannot start again: {}", started.error().to_string());
       } while (!started);
+      if (companion_) beside_.spawn(companion_(*node_));
     }
   }
 
@@ -166,7 +176,8 @@ class RestartingNode final : public ServingNode {
   Log log_;
   Audit audit_;
   std::unique_ptr<Node> node_;
-  TaskGroup tasks_;
+  std::function<Task<void>(Node&)> companion_;
+  TaskGroup tasks_, beside_{core_.executor()};
 };
 
 }  // namespace

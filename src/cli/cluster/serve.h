@@ -11,11 +11,15 @@
 
 namespace asterism {
 
+class Node;
+
 class ServingNode {
  public:
   virtual ~ServingNode() = default;
   /// Ends connections and makes everything durable. Bounded by the caller: it is destroyed after a second at most.
   virtual Task<void> stop() = 0;
+  /// Runs the task with the node, and anew with each node that takes its place after a failure of the disk.
+  virtual void run_beside(std::function<Task<void>(Node&)> task) = 0;
 };
 
 /// Completes once the node serves clients. `supervisor_socket`: where `asterism up` answers, or empty. `core`, `disk`

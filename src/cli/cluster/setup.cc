@@ -5,6 +5,7 @@
 #include "base/ascii.h"
 #include "cli/cluster/banner.h"
 #include "cli/cluster/commands.h"
+#include "cli/cluster/cores_option.h"
 #include "cli/cluster/first_superuser.h"
 #include "cli/cluster/join.h"
 #include "cli/cluster/launch.h"
@@ -14,6 +15,7 @@
 #include "cli/cluster/up.h"
 #include "cli/node_tls.h"
 #include "cli/output.h"
+#include "node/further_nodes.h"
 #include "runtime/real/files.h"
 #include "runtime/real/machine.h"
 
@@ -67,7 +69,8 @@ Status name_first_node(const JoinOptions& options) {
   config.name = options.name.empty() ? node_name_of_address(config.address) : options.name;
   if (!options.datacenter.empty()) config.place.datacenter = options.datacenter;
   if (!options.rack.empty()) config.place.rack = options.rack;
-  config.seeds = {{config.id, config.name, config.address, config.rpc_port, config.place}};
+  config.cores = *options.cores;
+  config.seeds = members_of_new_machine(config, config.cores);
   // An attempt that failed may have left a certificate for another address, and a password that nobody has seen.
   if (config.tls.certificate == "node.pem") config.tls = {};
   config.authentication = false;
@@ -79,14 +82,17 @@ Status name_first_node(const JoinOptions& options) {
 void print_first_node(const NodeConfig& node, const std::string& token) {
   const std::string folder = packaged_cluster_folder;
   print_line(bold(fmt::format("{} is the first node of a cluster with TLS and logins", node.name)));
-  print_line(
-      fmt::format("\nWithin an hour, run this on {}, one after the other:", plural(first_token_uses, "machine")));
+  print_line(fmt::format("\nWithin an hour, run this on {}:", plural(first_token_uses, "machine")));
   print_line(bold(fmt::format("  asterism setup --join {}", node.address)));
   print_line(fmt::format("It asks for this token:\n  {}\n", token));
   print_hints({{http_url(node), "opens the console"},
                {"asterism status" + data_argument(folder), "shows the nodes"},
                {authority_path(folder), "is what clients must trust"},
                {folder + "/ca.key", "lets machines join: keep a copy"}});
+}
+
+void print_cores(const NodeConfig& node) {
+  if (node.cores > 1) print_line("  " + cores_note(node));
 }
 
 void print_closed_ports(const NodeConfig& node) {
@@ -97,6 +103,7 @@ Status start_first_node(NodeConfig& node) {
   TRY(std::ignore, launch_and_wait(node));
   TRY(const std::string token, make_join_token(packaged_cluster_folder, first_token_uses));
   print_first_node(node, token);
+  print_cores(node);
   print_closed_ports(node);
   return {};
 }
@@ -124,6 +131,7 @@ Status set_up_joining_machine(JoinOptions options) {
   if (options.token_file.empty()) options.token_file = "-";
   TRY_STATUS(join_cluster(options));
   TRY(const NodeConfig node, load_node_config(packaged_node_folder));
+  print_cores(node);
   print_closed_ports(node);
   return {};
 }
@@ -137,6 +145,10 @@ Status run_setup(const CLI::App& command, SetupOptions options) {
                   option->get_name());
   TRY_STATUS(check_may_start_packaged_service());
   TRY_STATUS(check_not_set_up(joins));
+  if (!node.cores) {
+    const NodeConfig packaged = load_node_config(packaged_node_folder).value_or(NodeConfig());
+    node.cores = packaged.cores != 1 ? packaged.cores : all_cores(packaged.memory_mib);
+  }
   if (node.name.empty()) {
     node.name = node_name_of_machine();
     if (!node.name.empty() && node.name == node.replace) node.name += "-new";
@@ -153,6 +165,7 @@ void add_setup(CLI::App& app, Chosen& chosen) {
   add_join_options(*setup, options->node);
   setup->get_option("--token")->needs("--join");
   setup->get_option("--name")->description("The name of the node (the machine's host name)");
+  setup->get_option("--cores")->description("How many cores it uses (all)");
   setup->option_defaults()->group(first_machine_group);
   setup->add_option("--admin-password-file", options->cluster.admin_password_file,
                     "Its first line is admin's password, which is then not made up and not printed");

@@ -4,6 +4,7 @@
 
 #include "cli/ask_nodes.h"
 #include "cli/cluster/commands.h"
+#include "cli/cluster/machine_answers.h"
 #include "cli/cluster/members.h"
 #include "cli/cluster/service_table.h"
 #include "cli/cluster_folder.h"
@@ -22,7 +23,12 @@ std::string metadata_leader(const boost::json::object* status) {
 }
 
 std::optional<uint64_t> resident(const NodeAnswer& answer) {
-  if (answer.process) return resident_bytes(*answer.process);
+  if (answer.process) {
+    std::optional<uint64_t> sum = resident_bytes(*answer.process);
+    for (const NodeAnswer& further : answer.further)
+      if (sum) *sum += resident(further).value_or(0);
+    return sum;
+  }
   const boost::json::value* bytes = answer.status ? find_member(*answer.status, "load.resident_bytes") : nullptr;
   if (bytes == nullptr || !bytes->is_int64()) return std::nullopt;
   return static_cast<uint64_t>(bytes->get_int64());
@@ -45,6 +51,10 @@ boost::json::object node_object(const NodeAnswer& answer, const std::vector<Node
                            {"pid", nullptr},
                            {"cql", config.cql().port},
                            {"http", config.http_port}};
+  if (!config.is_further()) node["cores"] = answer.further.size() + 1;
+  boost::json::array further;
+  for (const NodeAnswer& each : answer.further) further.push_back(node_object(each, answers));
+  if (!further.empty()) node["further_nodes"] = std::move(further);
   if (answer.process) node["pid"] = answer.process->pid;
   if (auto bytes = resident(answer)) node["resident_bytes"] = *bytes;
   if (!answer.status) {
@@ -123,6 +133,8 @@ void print_nodes(const std::vector<NodeAnswer>& answers) {
       answers, [&](const NodeAnswer& answer) { return answer.config.place != answers.front().config.place; });
   std::vector<std::vector<std::string>> rows{
       {"node", "state", racks ? "place" : "datacenter", "CQL", "HTTP", "process", "up for", "memory", "version"}};
+  const bool has_cores = std::ranges::any_of(answers, [](const NodeAnswer& answer) { return !answer.further.empty(); });
+  if (has_cores) rows.back().insert(rows.back().end() - 1, "cores");
   for (const NodeAnswer& answer : answers) {
     const NodeConfig& config = answer.config;
     const std::string phase = answer.status ? text_member(*answer.status, "state") : "";
@@ -131,6 +143,7 @@ void print_nodes(const std::vector<NodeAnswer>& answers) {
                     config.place.datacenter + (racks ? "/" + config.place.rack : ""), config.cql().to_string(),
                     http_url(config), answer.process ? std::to_string(answer.process->pid) : "-",
                     age(number_member(answer, "uptime_s")), memory(resident(answer)), version.empty() ? "-" : version});
+    if (has_cores) rows.back().insert(rows.back().end() - 1, std::to_string(answer.further.size() + 1));
   }
   constexpr size_t state_column = 1;
   const std::vector<size_t> widths = column_widths(rows, {8, 12, 16, 22, 30, 9, 9});
@@ -247,13 +260,14 @@ int run_status(const std::string& data, bool json) {
   add_relayed_status(*answers);
   add_own_warnings(*answers, core.clock().now() - begun, problems);
   const std::vector<ServiceRow> services = service_rows(*answers, holdings);
+  const std::vector<NodeAnswer> machines = by_machine(*answers);
   if (json) {
-    print_json(*answers, services, problems);
+    print_json(machines, services, problems);
   } else {
-    print_table(*answers);
-    print_services(services, *answers);
+    print_table(machines);
+    print_services(services, machines);
     print_last_complaints(*answers);
-    print_help_for_dead(*answers);
+    print_help_for_dead(machines);
     print_problems(array_member(problems, "hot"), coloured("hot", Colour::yellow));
     print_problems(array_member(problems, "warnings"), coloured("warning", Colour::yellow));
     print_problems(array_member(problems, "errors"), coloured("error", Colour::red));

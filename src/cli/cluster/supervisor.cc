@@ -16,9 +16,6 @@
 
 namespace asterism {
 
-/// In the error of Member::check_membership().
-constexpr std::string_view has_left_cluster = "has left this cluster";
-
 /// How long nodes get to end by themselves.
 static constexpr Duration term_limit = 1500ms;
 static constexpr Duration isolate_limit = 2s, slow_start = 10s;
@@ -142,7 +139,7 @@ void Supervisor::look_at_folders() {
 }
 
 Status Supervisor::launch(Node& node) {
-  TRY(node.launch, NodeLaunch::start(core_, node.config, socket_,
+  TRY(node.launch, NodeLaunch::start(core_, node.config, {.ends_with_this = true, .supervisor_socket = socket_},
                                      [this, &node](const Status& status) { became_ready(node, status); }));
   node.state = State::starting;
   node.adopted = false;
@@ -167,8 +164,7 @@ void Supervisor::became_ready(Node& node, const Status& status) {
     node.state = State::up;
     return announce_ready();
   }
-  const bool has_left =
-      status.error().code == ErrorCode::not_found && status.error().message.contains(has_left_cluster);
+  const bool has_left = says_it_has_left(status.error());
   const bool is_last = std::ranges::count(nodes_, false, &Node::left) == 1;
   if (!has_left || is_last) return fail_start(status.error());
   if (Status retired = go_on_without(node); !retired) fail_start(retired.error());
@@ -223,10 +219,13 @@ void Supervisor::answer(const std::string& question, LineReply reply) {
     return reply(boost::json::serialize(names));
   }
   if (action == "add") return change_members(action, "", std::move(reply));
-  auto found = std::ranges::find(nodes_, name, [](const Node& node) { return node.config.name; });
+  // What is done to a further node is done to its machine.
+  auto found = std::ranges::find_if(nodes_, [&](const Node& node) {
+    return std::ranges::count(with_further_nodes({node.config}), name, &NodeConfig::name) > 0;
+  });
   if (found == nodes_.end()) return reply(error_line("there is no such node"));
   if (action == "decommission" || action == "remove" || action == "cancel")
-    return change_members(action, name, std::move(reply));
+    return change_members(action, found->config.name, std::move(reply));
   act(*found, action, std::move(reply));
 }
 
@@ -237,7 +236,8 @@ std::string Supervisor::list() const {
                         : is_stopped(node.watch->process()) ? "frozen"
                         : node.state == State::starting     ? "starting"
                                                             : "running";
-    nodes[node.config.name] = {{"state", state}, {"cut_off", node.cut_off}, {"adopted", node.adopted}};
+    for (const NodeConfig& each : with_further_nodes({node.config}))
+      nodes[each.name] = {{"state", state}, {"cut_off", node.cut_off}, {"adopted", node.adopted}};
   }
   boost::json::object list{{"nodes", std::move(nodes)}};
   if (!problem_.empty()) list["problem"] = problem_;
@@ -251,6 +251,9 @@ void Supervisor::act(Node& node, const std::string& action, LineReply reply) {
   if ((action == "start") == (node.watch != nullptr))
     return reply(error_line(node.config.name + (node.watch ? " is running" : " is down")));
   if (signal != 0) {
+    for (const NodeConfig& further : further_nodes_of(node.config))
+      if (const auto process = running_process(further); process && signal != SIGKILL)
+        (void)send_signal(*process, signal);
     const Status sent = send_signal(node.watch->process(), signal);
     return reply(sent ? "{}" : error_line(sent.error().message));
   }
@@ -301,17 +304,24 @@ void Supervisor::members_changed(ExitStatus status) {
 }
 
 /// Asks the node, since only it can disconnect from its peers.
+static Task<Status> ask_to_isolate(Network& network, NodeConfig node, bool isolated) {
+  const auto answer = co_await http_call(network, {.to = node.http(),
+                                                   .method = HttpMethod::post,
+                                                   .target = "/local/isolated",
+                                                   .headers = {{"Content-Type", "application/json"}},
+                                                   .body = isolated ? R"({"isolated":true})" : R"({"isolated":false})",
+                                                   .limit = isolate_limit});
+  if (!answer) co_return fail(answer.error().code, "{} does not answer: {}", node.name, answer.error().message);
+  if (answer->status == 404) co_return fail(ErrorCode::unsupported, "{} was not started by asterism up", node.name);
+  if (answer->status != 200) co_return fail(ErrorCode::internal, "{}", answer->body);
+  co_return Status();
+}
+
 Task<void> Supervisor::set_isolated(Node& node, bool isolated, LineReply reply) {
-  const auto answer =
-      co_await http_call(core_.network(), {.to = node.config.http(),
-                                           .method = HttpMethod::post,
-                                           .target = "/local/isolated",
-                                           .headers = {{"Content-Type", "application/json"}},
-                                           .body = isolated ? R"({"isolated":true})" : R"({"isolated":false})",
-                                           .limit = isolate_limit});
-  if (!answer) co_return reply(error_line(node.config.name + " does not answer: " + answer.error().message));
-  if (answer->status == 404) co_return reply(error_line(node.config.name + " was not started by asterism up"));
-  if (answer->status != 200) co_return reply(error_line(answer->body));
+  const std::vector<NodeConfig> nodes = with_further_nodes(std::vector(1, node.config));
+  for (const NodeConfig& each : nodes)
+    if (const Status done = co_await ask_to_isolate(core_.network(), each, isolated); !done)
+      co_return reply(error_line(done.error().message));
   node.cut_off = isolated;
   reply("{}");
 }
@@ -381,6 +391,8 @@ void Supervisor::print_banner() const {
   hint(background_ ? as_typed(down_command()) : "Ctrl-C", "stops all nodes; their data stays");
   print_line("");
   print_hints(hints);
+  const Node& largest = *std::ranges::max_element(members, {}, [](const Node& node) { return node.config.cores; });
+  if (largest.config.cores > 1) print_line("  " + cores_note(largest.config));
   for (const auto& [service, why] : services_off_) print_line("  " + why);
   for (const std::string& why : closed_port_notes(first)) print_line("  " + why);
   if (admin_password_) print_line("  " + password_notice(bold(*admin_password_)));

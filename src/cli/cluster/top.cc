@@ -3,6 +3,7 @@
 #include <csignal>
 
 #include "cli/cluster/commands.h"
+#include "cli/cluster/machine_answers.h"
 #include "cli/cluster/top_view.h"
 #include "cli/output.h"
 
@@ -68,7 +69,7 @@ class Top {
     std::vector<NodeAnswer> answers = question.answers();
     add_other_members(answers);
     if (!quit_) add_relayed_status(answers);
-    view_.take(answers, core_.clock().now());
+    view_.take(by_machine(answers), core_.clock().now());
     return {};
   }
 

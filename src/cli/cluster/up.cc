@@ -4,6 +4,7 @@
 
 #include "cli/cluster/all_addresses.h"
 #include "cli/cluster/commands.h"
+#include "cli/cluster/cores_option.h"
 #include "cli/cluster/launch.h"
 #include "cli/cluster/supervisor.h"
 #include "cli/output.h"
@@ -78,6 +79,8 @@ static Status apply_listen(const std::string& listen, ClusterOptions& cluster) {
                 "may read and write everything",
                 listen);
   if (address == all_addresses) {
+    if (cluster.cores.value_or(1) != 1)
+      return fail(ErrorCode::invalid_argument, "--listen 0.0.0.0 runs on one core: leave out --cores");
     if (!cluster.advertise.empty()) return {};
     return fail(ErrorCode::invalid_argument,
                 "--listen 0.0.0.0 needs --advertise NAME, the host that clients connect to, such as localhost");
@@ -109,6 +112,7 @@ void add_up(CLI::App& app, Chosen& chosen) {
                "Return when all nodes serve, and leave them running until asterism down");
   up->add_option("--nodes", options->cluster.nodes, "How many nodes a new cluster gets (3)")
       ->check(CLI::Range(1, max_local_nodes));
+  add_cores_option(*up, options->cluster.cores, "How many cores each of them uses, or all; can be raised later (1)");
   up->add_option("--racks", options->cluster.racks, "Over how many racks a new cluster's nodes are spread (1)")
       ->check(CLI::Range(1, max_local_nodes));
   up->add_option("--datacenters", options->cluster.datacenters,

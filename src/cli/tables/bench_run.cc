@@ -142,6 +142,9 @@ Task<Status> BenchRun::connect() {
   CO_TRY(const auto client, co_await cluster_->connect(connect_limit, bench_version));
   CO_TRY(const auto ring, co_await read_ring(*client, cluster_->nodes(), core_.executor().now() + bench_schema_limit));
   nodes_ = ring.size();
+  std::set<std::string> hosts;
+  for (const auto& node : ring) hosts.insert(node.address.host);
+  machines_ = hosts.size();
   for (size_t i = 0; i < nodes_; ++i)
     for (int64_t token : ring[i].tokens) ring_.emplace_back(token, i);
   std::ranges::sort(ring_);
@@ -185,7 +188,7 @@ Task<Status> BenchRun::statement(std::string text) {
 }
 
 Task<Status> BenchRun::make_tables() {
-  const size_t replicas = options_.replication > 0 ? options_.replication : std::min<size_t>(3, nodes_);
+  const size_t replicas = options_.replication > 0 ? options_.replication : std::min<size_t>(3, machines_);
   CO_TRY_STATUS(co_await statement(
       fmt::format("CREATE KEYSPACE IF NOT EXISTS {} WITH replication = {{'class': 'NetworkTopologyStrategy', "
                   "'replication_factor': {}}}",

@@ -29,7 +29,7 @@ struct BenchOptions {
   uint64_t rows = 100'000;
   uint32_t value_bytes = 100;
   uint64_t rate = 0;         // operations per second; 0: as many as `concurrency` of them reach
-  uint32_t replication = 0;  // 0: three, or as many as there are nodes
+  uint32_t replication = 0;  // 0: three, or as many as there are machines
   cql::wire::Consistency consistency = cql::wire::Consistency::local_quorum;
   bool relaxed = false;
   bool keep = false;
@@ -110,7 +110,7 @@ class BenchRun {
   const BenchKind kind_;  // read, if mixed
   std::unique_ptr<CqlCluster> cluster_;
   std::unique_ptr<ServerLoad> load_;
-  size_t nodes_ = 0;
+  size_t nodes_ = 0, machines_ = 0;
   std::vector<Connection> connections_;
   std::vector<std::pair<int64_t, size_t>> ring_;  // tokens, sorted, and the node that owns the range up to each
   size_t turn_ = 0;

@@ -19,9 +19,11 @@ class TablesDemo final : public DemoPart {
     const auto is_marked = [](const auto& row) { return row[0] == "orders" && row[1] == demo_mark; };
     if (std::ranges::any_of(rows, is_marked)) co_return Status();
     if (!rows.empty()) co_return fail(ErrorCode::already_exists, "the keyspace {} is not the demo's", demo_name);
+    std::set<std::string> machines;
+    for (const Address& node : cluster_->nodes()) machines.insert(node.host);
     CO_TRY_STATUS(co_await execute(fmt::format(
         "CREATE KEYSPACE IF NOT EXISTS {} WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': {}}}",
-        demo_name, std::min(clients_.size(), replicas))));
+        demo_name, std::min(machines.size(), replicas))));
     CO_TRY_STATUS(co_await execute(fmt::format(
         "CREATE TABLE IF NOT EXISTS {} (slot int PRIMARY KEY, number bigint, customer text, item text, total decimal) "
         "WITH comment = '{}'",

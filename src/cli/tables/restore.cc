@@ -10,6 +10,7 @@
 #include "cli/tables/cql_access.h"
 #include "cli/tables/restore_run.h"
 #include "datastore/descriptor.h"
+#include "node/further_nodes.h"
 #include "node/services.h"
 
 namespace asterism {
@@ -131,6 +132,22 @@ Status restore_backup(const RestoreArguments& given) {
   return {};
 }
 
+/// The snapshot of a machine's first node stands for those of its further nodes too.
+void add_snapshots_of_further_nodes(std::vector<std::string>& folders) {
+  std::vector<std::string> named;
+  for (const std::string& folder : folders) named.push_back(absolute_path(folder).value_or(folder));
+  for (const std::string& folder : named) {
+    const size_t inside = folder.rfind("/data/snapshots/");
+    if (inside == std::string::npos) continue;
+    NodeConfig first;
+    first.data_folder = folder.substr(0, inside);
+    for (uint32_t core = 2; core <= cores_max; ++core) {
+      std::string further = further_folder(first, core) + folder.substr(inside);
+      if (file_exists(further) && std::ranges::count(named, further) == 0) folders.push_back(std::move(further));
+    }
+  }
+}
+
 int run_restore(RestoreArguments& given) {
   for (const std::string& folder : given.options.folders) {
     if (const auto names = list_folder(folder); !names) {
@@ -147,6 +164,7 @@ int run_restore(RestoreArguments& given) {
     if (!restored) print_error(restored.error().message);
     return restored ? 0 : 1;
   }
+  add_snapshots_of_further_nodes(given.options.folders);
   RealCore core;
   RestoreRun run(core, given.options);
   bool interrupted = false;

@@ -30,8 +30,12 @@ static proto::Attempt::Outcome outcome_of(const Status& status) {
 
 std::string hidden_folder(const ServiceContext& context) {
   const auto parent = [](const std::string& path) { return path.substr(0, path.rfind('/')); };
-  const std::string own = parent(context.disk_path);
-  const bool among_others = own.ends_with("/" + context.member.cluster.name_of(context.self));
+  const ClusterState& cluster = context.member.cluster;
+  const NodeInfo* self = cluster.node(context.self);
+  // The folder of a further node lies in that of its machine, which holds the keys.
+  const bool is_further = self != nullptr && self->place.machine;
+  const std::string own = is_further ? parent(parent(context.disk_path)) : parent(context.disk_path);
+  const bool among_others = own.ends_with("/" + cluster.name_of(is_further ? self->place.machine : context.self));
   return among_others && !parent(own).empty() ? parent(own) : own;
 }
 

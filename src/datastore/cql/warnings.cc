@@ -40,10 +40,7 @@ std::vector<std::string> replication_warnings(const datastore::Keyspace& keyspac
     size_t factor = 0;
     if (std::from_chars(value.data(), value.data() + value.size(), factor).ec != std::errc()) continue;  // the class
     const bool is_datacenter = option != "replication_factor";
-    size_t nodes = 0;
-    for (const auto& [id, node] : cluster.nodes()) {
-      if (!is_datacenter || node.place.datacenter == option) ++nodes;
-    }
+    const size_t nodes = is_datacenter ? cluster.ring().machines_in(option) : cluster.ring().machines();
     if (nodes == 0 || factor <= nodes) continue;
     warnings.push_back(fmt::format("Your replication factor {} for keyspace {} is higher than the number of nodes {}",
                                    factor, keyspace.name, nodes));

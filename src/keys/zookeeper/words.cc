@@ -13,7 +13,7 @@ constexpr std::string_view not_serving = "This ZooKeeper instance is not current
 constexpr Duration word_limit = 2s;
 
 std::string_view mode_of(const Server& server) {
-  if (server.context.member.cluster.nodes().size() == 1) return "standalone";
+  if (server.context.member.cluster.ring().machines() == 1) return "standalone";
   if (server.group.is_leader()) return "leader";
   return server.group.machine() || !server.group.id() ? "follower" : "observer";
 }

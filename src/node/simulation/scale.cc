@@ -129,11 +129,7 @@ bool ScaleRun::change_members(const MemberRequest& request) {
 
 bool ScaleRun::begin_join(size_t first, size_t end) {
   MemberRequest request;
-  for (size_t node = first; node < end; ++node) {
-    NodeInfo& joiner = request.comes.emplace_back(cluster_->prepare_to_join(node)).node;
-    // Otherwise each announces its ports in an entry of its own, which one thread applies for all nodes.
-    if (end <= options_.nodes) joiner.endpoints = cluster_->serving(0)->cluster().node(NodeId{1})->endpoints;
-  }
+  for (size_t node = first; node < end; ++node) request.comes.push_back({.node = cluster_->prepare_to_join(node)});
   if (!change_members(request)) return false;
   for (size_t node = first; node < end; ++node) cluster_->node_machine(node).start();
   return true;

@@ -55,6 +55,7 @@ Status sync_file_system(const std::string& folder) {
 }
 
 Status remove_file(const std::string& path) { return unlink_file(path); }
+Status rename_path(const std::string& from, const std::string& to) { return rename_file(from, to); }
 Status make_folders(const std::string& path) { return make_folder(path); }
 bool file_exists(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
 

@@ -25,6 +25,8 @@ Status write_file_unsynced(const std::string& path, Buffer content);
 /// Makes all files durable that lie on the same file system as the folder.
 Status sync_file_system(const std::string& folder);
 Status remove_file(const std::string& path);
+/// Of a file or a folder. Not durable by itself.
+Status rename_path(const std::string& from, const std::string& to);
 Status make_folders(const std::string& path);
 /// Clears and sets permission bits of a file or folder, unless it has that mode already. Errors: not_found, io.
 Status change_file_mode(const std::string& path, uint32_t cleared, uint32_t set);

@@ -5,7 +5,13 @@
 #include <limits.h>
 #include <net/if.h>
 #include <netdb.h>
+#include <sched.h>
 #include <unistd.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "runtime/real/files.h"
 
 namespace asterism {
 
@@ -46,5 +52,35 @@ Result<std::string> address_of_host(const std::string& host) {
 }
 
 bool runs_as_root() { return ::geteuid() == 0; }
+
+/// The numbers at the beginning of a file of the topmost visible control group. None for "max", which is no limit.
+static std::vector<uint64_t> control_group_limit(const std::string& name) {
+  const Bytes text = read_file("/sys/fs/cgroup/" + name).value_or("");
+  std::vector<uint64_t> numbers;
+  for (const char *at = text.data(), *end = at + text.size(); at < end;) {
+    uint64_t number = 0;
+    const auto read = std::from_chars(at, end, number);
+    if (read.ec != std::errc()) break;
+    numbers.push_back(number);
+    at = read.ptr + 1;
+  }
+  return numbers;
+}
+
+uint32_t usable_cores() {
+  cpu_set_t allowed;
+  const long online =
+      ::sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? CPU_COUNT(&allowed) : ::sysconf(_SC_NPROCESSORS_ONLN);
+  auto cores = static_cast<uint64_t>(std::max(online, 1L));
+  if (const auto quota_and_period = control_group_limit("cpu.max"); quota_and_period.size() == 2)
+    cores = std::clamp<uint64_t>(quota_and_period[0] / std::max<uint64_t>(quota_and_period[1], 1), 1, cores);
+  return static_cast<uint32_t>(cores);
+}
+
+uint64_t usable_memory_bytes() {
+  const auto physical = static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(::getpagesize());
+  const auto limit = control_group_limit("memory.max");
+  return limit.empty() ? physical : std::min(physical, limit.front());
+}
 
 }  // namespace asterism

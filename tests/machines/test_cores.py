@@ -1,0 +1,59 @@
+"""Machines of two cores with TLS and logins, each in a network namespace, under the clients of a laptop."""
+
+import concurrent.futures
+import json
+import shutil
+
+from cluster import ASTERISM, wait_until
+from cores import assert_apart, assert_shards_and_voters_apart, holders_of_pieces
+from laptop_load import load_from
+from machines import machines
+
+PASSWORD = "a long password"
+LOGIN = "--ca ca.pem --user admin --password-file password"
+
+
+def states(machine):
+    return {node["name"]: (node["state"], node["cores"]) for node in json.loads(machine.must("status", "--json"))["nodes"]}
+
+
+def test_machines_join_together_and_one_that_is_killed_is_replaced_without_a_loss(tmp_path):
+    with machines(tmp_path, 4) as (laptop, db1, db2, db3, db4):
+        for machine in laptop, db1:
+            (machine.folder / "password").write_text(PASSWORD + "\n")
+        banner = db1.must("up", "--detach", "--listen", "db1", "--cores", 2, "--tls", "--authentication",
+                          "--admin-password-file", "password", "--plain", "files")
+        assert "18500 to 18509" in banner
+        shutil.copy(db1.folder / "asterism-data/ca.pem", laptop.folder)
+        token = db1.must("node", "token", "--uses", 3)
+
+        def join(machine, *more):
+            return machine.must("node", "start", "--join", "db1", "--token", "-", "--name", machine.name, "--cores", 2, *more,
+                                given=token)
+
+        def get(path):
+            return json.loads(laptop.run("curl", "-sS", "--cacert", "ca.pem", "-u", f"admin:{PASSWORD}",
+                                         f"https://db1:18501{path}").stdout)
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            assert all("is a member" in said for said in pool.map(join, (db2, db3)))
+        assert states(db2) == dict.fromkeys(("n1", "db2", "db3"), ("up", 2))
+
+        hosts = [machine.name for machine in (db1, db2, db3, db4)]
+        with load_from(laptop, f"{ASTERISM} {{}} --server db1 --ca ca.pem", hosts, "Tables,Log,LargeFiles,Keys") as goes_on:
+            goes_on("db3", "on three machines")
+            assert len(assert_shards_and_voters_apart(get)) == 6
+            db3.kill_all()
+            wait_until(lambda: states(db1)["db3"] == ("down", 2), 10, "db3 to be down")
+            goes_on("db2", "while a machine is dead")
+            assert "db4 has taken the place of db3" in join(db4, "--replace", "db3")
+            goes_on("db4", "after its replacement")
+
+        remote = json.loads(laptop.must("status", "--json", "--server", "db2", *LOGIN.split()))["nodes"]
+        assert {node["name"]: (node["state"], node["cores"]) for node in remote} == dict.fromkeys(("n1", "db2", "db4"), ("up", 2))
+        assert assert_shards_and_voters_apart(get) == {name + core for name in ("n1", "db2", "db4") for core in ("", "-core2")}
+        folders = [next(machine.folder.glob("asterism-data/*/node.toml")).parent for machine in (db1, db2, db4)]
+        pieces = holders_of_pieces(folders)
+        assert sum(len(nodes) == 3 for nodes in pieces.values()) >= 3
+        for nodes in pieces.values():
+            assert_apart(nodes, len(nodes))
