@@ -6,6 +6,7 @@
 
 #include "cluster/metadata_relay.h"
 #include "cluster/node_sets.h"
+#include "cluster/rpc_methods.h"
 #include "cluster/rumours.h"
 #include "cluster/test_member.h"
 #include "runtime/sim/empty_folder.h"
@@ -139,6 +140,18 @@ TEST_F(LargeCluster, AllNoticeADeathAndAReturnWithinTwoSeconds) {
   EXPECT_EQ(suspicions.size(), 0u);
 }
 
+TEST_F(LargeCluster, ManyThatDieAtOnceAreNoticedOnceByEach) {
+  // Connections that exist end otherwise than those that are being opened.
+  for (uint32_t i = 0; i < size; ++i)
+    for (uint32_t other = 1; other <= size; ++other) node(i).rpc.send(NodeId{other}, rpc_method::metadata_wait, {});
+  simulation.run_for(1s);
+  constexpr uint32_t dead = 12;
+  for (uint32_t i = size - dead; i < size; ++i) simulation.machine(i).crash(sim::Crash::power);
+  EXPECT_TRUE(soon([&] { return views_are_right(); }, 1400ms));
+  simulation.run_for(3s);
+  EXPECT_EQ(suspicions.size(), dead * (size - dead));
+}
+
 TEST_F(LargeCluster, ANodeThatDiesWithAllThatPingItIsNoticed) {
   const NodeId victim{40};
   for (size_t ring = 0; ring < neighbour_rings; ++ring) {
@@ -213,6 +226,17 @@ TEST_F(LargeCluster, TheLogReachesAllPastDeadSourcesAndADeadLeader) {
   simulation.run_for(2500ms);
   ASSERT_TRUE(propose(size - 1));
   EXPECT_TRUE(soon([&] { return all([](Node& each) { return each.count == 1; }); }, 1s));
+}
+
+TEST_F(LargeCluster, NobodyNamesALeaderWithoutAMajority) {
+  const NodeId leader = node(0).metadata.leader();
+  for (uint32_t i = 0, killed = 0; killed < 3; ++i) {
+    if (i + 1 == leader.value) continue;
+    simulation.machine(i).crash(sim::Crash::kill);
+    ++killed;
+  }
+  EXPECT_FALSE(barrier(size - 1));
+  EXPECT_TRUE(soon([&] { return all([](Node& each) { return !each.metadata.leader(); }); }, 5s));
 }
 
 TEST_F(LargeCluster, NodesThatAreFarBehindOrHaveLostTheirDisksGetASnapshot) {

@@ -114,17 +114,17 @@ bool Liveness::awaits_first_ping() const {
                              [](const auto& entry) { return entry.second->is_new && entry.second->is_unknown; });
 }
 
-/// This node's own pings outrank rumours.
+/// This node's own pings outrank rumours, once one of them has had an outcome.
 void Liveness::judge(NodeId node) {
   Peer& peer = peers_.at(node);
   const auto pinged = pinged_.find(node);
-  const bool by_rumour = pinged == pinged_.end() || (pinged->second->is_new && !peer.up && gossip_->is_used);
+  const bool by_rumour = pinged == pinged_.end() || (pinged->second->is_new && gossip_->is_used);
   const bool up = peer.watched && (by_rumour ? peer.said_up : detector_.alive(node, executor_.now()));
   if (up == peer.up) return;
   peer.up = up;
   gossip_->must_choose = true;
-  // Its first ping gets the usual time.
-  if (up && by_rumour && pinged != pinged_.end()) detector_.heard(node, executor_.now());
+  // The detector goes on from what rumours have said: a first ping gets the usual time, and its failure revives nobody.
+  if (by_rumour && pinged != pinged_.end()) up ? detector_.heard(node, executor_.now()) : detector_.refused(node);
   // A peer that comes back may run another version.
   if (!up) peer.level.reset();
   // Calls in flight to a node that fell silent would wait for TCP's timeout, also after it is back.

@@ -88,7 +88,8 @@ Member::Member(MemberPorts its_ports, MemberOptions its_options)
   liveness.announce(options.supported_level);
   liveness.announce([this] {
     if (host.stopped()) return Liveness::Groups::stopped;
-    const bool recovers = host.has_group(metadata_shard) && host.raft(metadata_shard).recovering();
+    const raft::Raft* log = host.has_group(metadata_shard) ? &host.raft(metadata_shard) : nullptr;
+    const bool recovers = log != nullptr && log->recovering() && !log->is_outsider();
     return recovers ? Liveness::Groups::recovering : Liveness::Groups::running;
   });
   liveness.on_change([this](NodeId node, bool) { tell_host_of(node); });

@@ -11,6 +11,8 @@ namespace asterism {
 /// A fetch waits so long for news.
 constexpr Duration fetch_waits = 10s, fetch_limit = 60s;
 constexpr Duration relay_pause = 100ms, source_avoided_for = 2s, relayed_barrier_limit = 3s;
+/// Nodes that fetch from one another in a circle would go on naming a leader that none of them hears of.
+constexpr uint64_t word_steps_max = 12;
 
 std::vector<NodeId> relay_sources(NodeId self, const std::vector<NodeId>& nodes, const std::vector<NodeId>& voters) {
   std::vector<NodeId> order = voters;
@@ -62,7 +64,13 @@ bool MetadataRelay::is_needed() const {
 }
 
 NodeId MetadataRelay::told_leader() const {
-  return told_leader_ && told_leader_ != self_ && liveness_.up(told_leader_) ? told_leader_ : NodeId();
+  return told_.leader && told_.leader != self_ && liveness_.up(told_.leader) ? told_.leader : NodeId();
+}
+
+MetadataRelay::Word MetadataRelay::word_for_children() const {
+  if (!is_needed()) return {.leader = host_.leader(metadata_shard)};
+  return told_leader() && told_.steps < word_steps_max ? Word{.leader = told_.leader, .steps = told_.steps + 1}
+                                                       : Word();
 }
 
 const std::vector<NodeId>& MetadataRelay::own_sources() {
@@ -95,22 +103,22 @@ Task<void> MetadataRelay::run() {
   while (!host_.stopped()) {
     source_ = is_needed() ? choose_source() : NodeId();
     if (!source_) {
-      told_leader_ = {};
+      told_ = {};
       co_await sleep_for(cluster_.is_large() ? relay_pause : 5 * relay_pause);
       continue;
     }
     const raft::LogIndex before = host_.raft(metadata_shard).commit_index();
     const Status fetched = co_await fetch(source_);
     const bool has_more = host_.raft(metadata_shard).commit_index() > before;
-    if (fetched && (told_leader_ || has_more)) continue;
+    if (fetched && (told_.leader || has_more)) continue;
     log_.debug("node {} is no source of the metadata: {}", source_, fetched ? "no leader" : fetched.error().message);
     failed_at_[source_] = executor_.now();
     co_await sleep_for(relay_pause);
   }
 }
 
-// Request: the last entry that the caller has applied and its term, and the leader that it knows (varints). Answer: the
-// leader (varint), and the bytes of raft::Host::relay().
+// Request: the last entry that the caller has applied, its term, and the Word that the caller has (varints). Answer:
+// the Word, and the bytes of raft::Host::relay().
 
 Task<Status> MetadataRelay::fetch(NodeId source) {
   while (host_.applied_end(metadata_shard).index < host_.raft(metadata_shard).commit_index()) {
@@ -122,35 +130,37 @@ Task<Status> MetadataRelay::fetch(NodeId source) {
   ByteWriter out(request);
   out.varint(end.index.value);
   out.varint(end.term.value);
-  out.varint(told_leader_.value);
+  out.varint(told_.leader.value);
+  out.varint(told_.steps);
   CO_TRY(const Bytes answer,
          co_await rpc_.call(source, rpc_method::metadata_fetch, std::move(request), executor_.now() + fetch_limit));
   ByteReader in(answer);
-  const NodeId leader{static_cast<uint32_t>(in.varint())};
+  const Word word{.leader = NodeId{static_cast<uint32_t>(in.varint())}, .steps = in.varint()};
   CO_TRY_STATUS(host_.take_relayed(metadata_shard, in.rest()));
-  if (std::exchange(told_leader_, leader) != leader) progress_.wake_all();
+  if (std::exchange(told_, word) != word) progress_.wake_all();
   co_return Status();
 }
 
 Task<Result<Bytes>> MetadataRelay::serve_fetch(RpcRequest request) {
   ByteReader in(request.payload);
   const raft::Host::LogEnd theirs{.index = raft::LogIndex{in.varint()}, .term = raft::Term{in.varint()}};
-  const NodeId their_leader{static_cast<uint32_t>(in.varint())};
+  const Word their_word{.leader = NodeId{static_cast<uint32_t>(in.varint())}, .steps = in.varint()};
   if (in.failed()) co_return fail(ErrorCode::corrupt, "a malformed request for the metadata log");
-  // Two nodes that fetched from each other would go on naming a leader that neither hears of.
-  const auto leader = [&] { return is_needed() && source_ == request.from ? NodeId() : metadata_.leader(); };
   const Instant until = executor_.now() + fetch_waits;
   children_[request.from] = until;
   while (true) {
     CO_TRY_STATUS(check_running());
     const raft::Host::LogEnd own = host_.applied_end(metadata_shard);
-    const bool has_news = own.index > theirs.index || own.term > theirs.term || leader() != their_leader;
-    if (has_news || !leader() || executor_.now() >= until) break;
+    const bool has_news = own.index > theirs.index || own.term > theirs.term || word_for_children() != their_word;
+    if (has_news || !their_word.leader || executor_.now() >= until) break;
     (void)co_await with_deadline(until, woken(progress_));
   }
   children_[request.from] = executor_.now() + MetadataService::propagation_limit;
   Bytes answer;
-  ByteWriter(answer).varint(leader().value);
+  const Word word = word_for_children();
+  ByteWriter out(answer);
+  out.varint(word.leader.value);
+  out.varint(word.steps);
   co_return answer + host_.relay(metadata_shard, theirs.index);
 }
 
@@ -174,7 +184,7 @@ Task<void> MetadataRelay::run_barriers() {
 }
 
 Task<Status> MetadataRelay::ask_source_for_barrier() {
-  if (!source_ || !told_leader_) co_return fail(ErrorCode::unavailable, "the metadata log has no leader");
+  if (!source_ || !told_.leader) co_return fail(ErrorCode::unavailable, "the metadata log has no leader");
   const Instant deadline = executor_.now() + relayed_barrier_limit;
   CO_TRY(const Bytes answer, co_await rpc_.call(source_, rpc_method::metadata_barrier, {}, deadline));
   ByteReader in(answer);

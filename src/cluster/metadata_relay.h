@@ -44,6 +44,12 @@ class MetadataRelay {
     uint64_t members_version = 0;
     std::vector<NodeId> voters{}, sources{};
   };
+  /// A leader, and through how many nodes the word of it has come.
+  struct Word {
+    NodeId leader{};
+    uint64_t steps = 0;
+    bool operator==(const Word&) const = default;
+  };
   struct Wait {
     uint64_t index = 0;
     NodeId origin{};
@@ -53,6 +59,7 @@ class MetadataRelay {
   Task<void> run();
   const std::vector<NodeId>& own_sources();
   NodeId choose_source();
+  Word word_for_children() const;
   Task<Status> fetch(NodeId source);
   Task<Result<Bytes>> serve_fetch(RpcRequest request);
   Task<Result<Bytes>> serve_barrier(RpcRequest request);
@@ -71,7 +78,8 @@ class MetadataRelay {
   const Liveness& liveness_;
   Log log_;
   Tree tree_;
-  NodeId source_, told_leader_;
+  NodeId source_;
+  Word told_;
   std::map<NodeId, Instant> failed_at_;              // of sources
   std::map<NodeId, Instant> children_;               // with the time at which each will have asked again
   std::map<Wait, Instant> waits_;                    // that were passed on, with their deadlines

@@ -18,6 +18,8 @@ constexpr size_t write_batch_bytes = 1 << 20;
 /// After so many writes without them, bulk frames go before requests: a flood of records must not stop files and jobs.
 constexpr size_t batches_without_bulk_max = 2;
 constexpr size_t max_error_bytes = 4096;
+/// A node of a large cluster would otherwise keep a connection to every node that it has ever called.
+constexpr Duration close_unused_after = 60s;
 
 static size_t payload_size(const Bytes& payload) { return payload.size(); }
 static size_t payload_size(const Buffers& payload) { return size_of(payload); }
@@ -140,6 +142,7 @@ class Rpc::PendingCalls {
     slots_[id % most_slots].call = nullptr;
     free_.push_back(static_cast<uint32_t>(id % most_slots));
   }
+  bool empty() const { return free_.size() == slots_.size(); }
   void finish_all(ErrorCode code, const char* why) {
     for (size_t i = 0; i < slots_.size(); ++i)
       if (slots_[i].call != nullptr) slots_[i].call->finish(fail(code, "{}", why));
@@ -159,6 +162,8 @@ struct Rpc::Peer {
   Address address;
   std::shared_ptr<Connection> connection;  // frames may queue here before the stream is up
   bool up = false;
+  bool is_used = false;      // since close_when_unused() has looked
+  bool was_unused = false;   // so the conversation has ended
   Stream* stream = nullptr;  // while a conversation goes on
   PendingCalls pending;
   WaitQueue demand;
@@ -168,6 +173,15 @@ struct Rpc::Peer {
     connection = std::make_shared<Connection>();
   }
   ~Peer() { pending.finish_all(ErrorCode::closed, "the node is no longer known"); }
+
+  /// Frames that come afterwards wait for the next connection.
+  Task<void> close_when_unused() {
+    do co_await sleep_for(close_unused_after);
+    while (std::exchange(is_used, false) || !pending.empty() || connection->queued_bytes > 0);
+    was_unused = true;
+    up = false;
+    std::exchange(connection, std::make_shared<Connection>())->end();
+  }
 };
 
 Rpc::Pending::~Pending() {
@@ -296,6 +310,7 @@ Task<Result<Bytes>> Rpc::call_peer(NodeId to, RpcMethod method, Payload payload,
   header.set_method(method);
   header.set_timeout_us(static_cast<uint64_t>((deadline - now).count() / 1000));
   ++messages_sent_;
+  peer->is_used = true;
   peer->connection->push(header, std::move(payload), priority);
   peer->demand.wake_all();
   co_return co_await reply.receive();
@@ -327,6 +342,7 @@ void Rpc::send_to_peer(NodeId to, RpcMethod method, Payload payload, RpcPriority
   header.set_kind(rpc::Header::ONE_WAY);
   header.set_method(method);
   ++messages_sent_;
+  peer->is_used = true;
   peer->connection->push(header, std::move(payload), priority);
   peer->demand.wake_all();
 }
@@ -383,6 +399,7 @@ Task<void> Rpc::peer_loop(Peer& peer) {
       peer.stream = stream->get();
       Status ended = co_await converse(peer, **stream);
       peer.stream = nullptr;
+      if (std::exchange(peer.was_unused, false)) continue;
       // A peer with an unexpected identity has served nothing.
       delivered = ended.error().code != ErrorCode::invalid_argument;
       if (!delivered) log_.warning("node {} is not there: {}", peer.node, ended.error().to_string());
@@ -411,6 +428,7 @@ Task<Status> Rpc::converse(Peer& peer, Stream& stream) {
   CO_TRY_STATUS(co_await write(stream, encode_rpc_head(hello, {})));
   TaskGroup writer(executor_);
   writer.spawn(write_loop(peer.connection, stream));
+  writer.spawn(peer.close_when_unused());
   co_return co_await read_replies(peer, stream);
 }
 

@@ -99,6 +99,20 @@ struct Cluster {
   }
 };
 
+TEST(Rpc, AnUnusedConnectionEndsAndNoCallFailsForIt) {
+  Cluster cluster;
+  // One of these begins at any stage of the closing.
+  for (Duration late = -300us; late <= 300us; late += 20us) {
+    ASSERT_TRUE(cluster.call(0, 2, echo, "a")->ok());
+    cluster.simulation.run_for(119s);
+    ASSERT_TRUE(cluster.node(0).rpc.connected(NodeId{2}));
+    cluster.simulation.run_for(1s + late);
+    ASSERT_TRUE(cluster.call(0, 2, echo, "b")->ok());
+    cluster.simulation.run_for(190s);
+    ASSERT_EQ(cluster.simulation.network().connection_count(), 0u);
+  }
+}
+
 TEST(Rpc, CallsAnswerInBothDirectionsAndToOneself) {
   Cluster cluster;
   EXPECT_EQ(cluster.call(0, 2, echo, "a")->result->value(), "1:a");

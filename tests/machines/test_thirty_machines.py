@@ -67,14 +67,14 @@ def test_thirty_machines_serve_through_kills_and_notice_each_within_two_seconds(
         assert len(view["metadata"]["voters"]) == 5
         follower, other_follower = [name for name in everyone if name not in view["metadata"]["voters"]][-2:]
 
-        hosts = [machine.name for machine in everyone.values()]
+        hosts = list(dict.fromkeys(["db1", "db2", "db3", follower, other_follower]))
         with load_from(laptop, f"{ASTERISM} {{}} --server db1 --ca ca.pem", hosts, "Tables,Log,LargeFiles,Keys") as goes_on:
             def lose(name, fault):
                 others = [machine for machine in everyone.values() if machine is not everyone[name]]
                 took_s = seconds_until_all_notice(others, ids[name], fault)
                 print(f"{name}, by {fault.__name__}: all {len(others)} others know it after {took_s:.2f} s")
                 assert took_s < NOTICE_LIMIT_S
-                goes_on(others[-1].name, f"without {name}")
+                goes_on(other_follower if name == follower else follower, f"without {name}")
 
             for name in follower, view_of(db1)["metadata"]["leader"]:
                 lose(name, everyone[name].kill_all)

@@ -97,13 +97,13 @@ Node* SimulatedCluster::freshest() {
   return best;
 }
 
-NodeInfo SimulatedCluster::prepare_to_join(size_t machine) {
+NodeInfo SimulatedCluster::prepare_to_join(size_t machine, NodeId first) {
   NodeConfig& config = configs_[machine];
-  const MemberConfig own = config.seeds.back();
+  if (first) config.place.machine = first;
   config.seeds.clear();
   for (const auto& [id, node] : freshest()->cluster().nodes())
     config.seeds.push_back({id, node.name, node.host, node.rpc_port, node.place});
-  config.seeds.push_back(own);
+  config.seeds.push_back(config.as_member());
   NodeInfo info;
   info.id = config.id;
   info.name = config.name;

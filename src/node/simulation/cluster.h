@@ -70,7 +70,8 @@ class SimulatedCluster final : public ClientView {
   /// The present node that knows most of the metadata; null where none serves.
   Node* freshest();
   /// Gives a spare machine the members that freshest() knows as its seeds. Returns what it tells them of itself.
-  NodeInfo prepare_to_join(size_t node);
+  /// With `first`, placement takes it for a further node of that node's machine, though faults hit them apart.
+  NodeInfo prepare_to_join(size_t node, NodeId first = {});
   /// The machine dies, and runs no node when a fault or its end starts it, until revive().
   void bury(size_t node, sim::Crash how);
   void revive(size_t node);

@@ -35,6 +35,15 @@ std::string find_unsettled(SimulatedCluster& cluster, uint64_t entry_bytes_most)
     if (const uint64_t bytes = cluster.serving(id.value - 1)->raft_host().kept_entry_bytes(); bytes > entry_bytes_most)
       return fmt::format("{} holds {} bytes of entries in memory", node.name, bytes);
   }
+  const auto share_a_machine = [&](const std::vector<NodeId>& copies) {
+    return std::ranges::any_of(
+        copies, [&](NodeId copy) { return machine_has_copy(copy, copies, state.ring().places(), copy); });
+  };
+  const auto has_two_on_a_machine = [&](const auto& entry) { return share_a_machine(entry.second.replicas); };
+  if (std::ranges::any_of(state.shards(), has_two_on_a_machine) ||
+      std::ranges::any_of(state.groups().all(), has_two_on_a_machine) ||
+      share_a_machine(cluster.freshest()->raft_host().raft(metadata_shard).configuration().voters))
+    return "two replicas or voters share a machine";
   std::string found = find_unsettled_group(cluster, metadata_shard, members);
   for (const auto& [id, group] : state.groups().all())
     if (found.empty()) found = find_unsettled_group(cluster, id, group.replicas);

@@ -54,6 +54,9 @@ MemberPlan MemberPlan::from(Random& random) {
                                                  : MemberStep::replace;
     plan.steps.push_back({what, maybe_cancelled()});
   }
+  for (Step& step : plan.steps)
+    if (step.what == MemberStep::add && random.chance(0.5))
+      step.companions = static_cast<uint32_t>(random.between(1, 2));
   // The range in front of a token that goes moves as a whole; those of a node that comes are new shards.
   for (uint64_t more = random.below(4); more > 0; --more) {
     const auto where = static_cast<ptrdiff_t>(random.below(plan.steps.size() + 1));
@@ -67,7 +70,9 @@ MemberPlan MemberPlan::from(Random& random) {
 }
 
 size_t MemberPlan::spares() const {
-  return static_cast<size_t>(std::ranges::count_if(steps, [](const Step& step) { return comes(step.what); }));
+  size_t count = 0;
+  for (const Step& step : steps) count += comes(step.what) + step.companions;
+  return count;
 }
 
 bool MemberPlan::loses_disks() const {
@@ -84,6 +89,7 @@ std::string MemberPlan::describe() const {
   for (const Step& step : steps) {
     text += !text.empty() ? ", " : calm ? "members, without other faults: " : "members: ";
     text += to_string(step.what);
+    if (step.companions > 0) text += fmt::format(" with {} more", step.companions);
     if (step.cancelled_after)
       text += fmt::format(" (cancelled after {} ms)", step.cancelled_after->count() / 1'000'000);
   }
@@ -108,12 +114,15 @@ Task<void> MemberLoad::work() {
   for (const MemberPlan::Step& step : plan_.steps) {
     co_await sleep_for(sim::random_between(random_, 0ms, plan_.pause_most));
     if (stopping_ || verdict_.failed()) break;
+    TaskGroup companions(cluster_.client_machine(0).executor());
+    for (uint32_t i = 0; i < step.companions; ++i) companions.spawn(accompany());
     if (step.what == MemberStep::upgrade)
       co_await upgrade();
     else if (step.what == MemberStep::rebalance)
       co_await rebalance(step);
     else
       co_await carry_out(step);
+    co_await companions.join();
     if (step.what != MemberStep::upgrade && step.what != MemberStep::rebalance) co_await wait_for_replicas();
   }
   working_ = false;
@@ -157,7 +166,7 @@ Task<bool> MemberLoad::begin(MemberStep what, size_t subject, size_t replaced, N
     const bool taken = co_await ask(request);
     // An unanswered attempt may have been taken.
     const ClusterState* state = freshest();
-    const bool begun = state != nullptr && ((state->change() && state->change()->subject() == id) ||
+    const bool begun = state != nullptr && ((state->change() && state->change()->concerns(id)) ||
                                             (comes(what) && state->nodes().contains(id)) || state->removed(id));
     if (taken || begun) co_return true;
     // A node that was killed counts as up for a moment; or it was started again.
@@ -179,7 +188,7 @@ Task<void> MemberLoad::finish(MemberPlan::Step step, size_t subject) {
   bool cancelled = false;
   while (!verdict_.failed()) {
     const ClusterState* state = freshest();
-    const bool over = state != nullptr && (!state->change() || state->change()->subject() != id);
+    const bool over = state != nullptr && (!state->change() || !state->change()->concerns(id));
     const bool known = state != nullptr && (state->nodes().contains(id) || state->removed(id));
     if (over && known) co_return;
     if (step.cancelled_after && !cancelled && cluster_.simulation().now() - began >= *step.cancelled_after)
@@ -319,7 +328,16 @@ Task<void> MemberLoad::wait_for_replicas() {
   while (!verdict_.failed() && !co_await ask(none_missing)) co_await sleep_for(100ms);
 }
 
-Task<void> MemberLoad::carry_out(MemberPlan::Step step) {
+Task<void> MemberLoad::accompany() {
+  co_await sleep_for(sim::random_between(random_, 0ms, 1s));
+  MemberPlan::Step step{.what = MemberStep::add};
+  if (random_.chance(0.3)) step.cancelled_after = sim::random_between(random_, 1ms, 1s);
+  const NodeConfig& other = cluster_.config(cluster_.some_node(random_));
+  co_await carry_out(step, !other.joined && random_.chance(0.5) ? other.id : NodeId{});
+}
+
+/// `machine`: the first node of the joiner's machine, unless that is the joiner.
+Task<void> MemberLoad::carry_out(MemberPlan::Step step, NodeId machine) {
   size_t subject = cluster_.some_node(random_), replaced = 0;
   while (freshest() == nullptr) co_await sleep_for(100ms);
   if (stopping_) co_return;  // Everything heals, and the machines of the steps that have not begun run by then.
@@ -327,7 +345,7 @@ Task<void> MemberLoad::carry_out(MemberPlan::Step step) {
   if (comes(step.what)) {
     replaced = subject;
     subject = cluster_.founders() + used_++;
-    joiner = cluster_.prepare_to_join(subject);
+    joiner = cluster_.prepare_to_join(subject, machine);
   }
   // As `node add` does, some nodes start only when their change has begun.
   const bool starts_late = comes(step.what) && random_.chance(0.5);
@@ -336,8 +354,8 @@ Task<void> MemberLoad::carry_out(MemberPlan::Step step) {
   const size_t dead = step.what == MemberStep::replace ? replaced : subject;
   if (kills) {
     cluster_.set_present(dead, false);
-    sim::Machine& machine = cluster_.node_machine(dead);
-    if (machine.running()) machine.crash(random_.chance(0.5) ? sim::Crash::kill : sim::Crash::power);
+    sim::Machine& victim = cluster_.node_machine(dead);
+    if (victim.running()) victim.crash(random_.chance(0.5) ? sim::Crash::kill : sim::Crash::power);
   }
   const bool begun = co_await begin(step.what, subject, replaced, joiner);
   if (begun && starts_late) co_await start_late(subject);

@@ -19,6 +19,9 @@ struct MemberPlan {
   struct Step {
     MemberStep what = MemberStep::add;
     std::optional<Duration> cancelled_after = {};
+    /// Of an `add`: so many more nodes begin to join a moment later. Some are further nodes of machines, and some joins
+    /// are cancelled.
+    uint32_t companions = 0;
   };
   std::vector<Step> steps;
   Duration pause_most = 3s;  // before each
@@ -47,7 +50,8 @@ class MemberLoad {
 
  private:
   Task<void> work();
-  Task<void> carry_out(MemberPlan::Step step);
+  Task<void> carry_out(MemberPlan::Step step, NodeId machine = {});
+  Task<void> accompany();
   Task<void> start_late(size_t subject);
   Task<void> wait_for_replicas();
   Task<void> upgrade();
