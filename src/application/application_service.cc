@@ -107,24 +107,27 @@ class ApplicationService final : public Service, public UserPrograms {
 }  // namespace
 
 ServiceDescriptor describe_applications() {
-  return {
-      .name = "applications",
-      .ports =
-          {{.name = "epmd",
-            .standard = PortMapper::standard_port,
-            .clients = "Erlang's port lookups",
-            .plain = true,
-            .may_be_taken = true,
-            .secret = &erlang_cookie},
-           {.name = "erlang", .standard = 9100, .clients = "Erlang nodes", .plain = true, .secret = &erlang_cookie}},
-      .settings = {&erlang_cookie, &application_hosts},
-      .resources = {resources},
-      .data_folder = "applications",
-      .backup = {.item = "application"},
-      .defects = defect::all,
-      .make = make_service<ApplicationService>,
-      .make_workload = make_application_workload,
-      .workload_weight = 1};
+  return {.name = "applications",
+          .ports = {{.name = "epmd",
+                     .standard = PortMapper::standard_port,
+                     .clients = "Erlang's port lookups",
+                     .plain = true,
+                     .may_be_taken = true,
+                     .secret = &erlang_cookie},
+                    {.name = "erlang",
+                     .standard = 9100,
+                     .clients = "Erlang nodes",
+                     .plain = true,
+                     .secret = &erlang_cookie,
+                     .place_on_core = 6}},
+          .settings = {&erlang_cookie, &application_hosts},
+          .resources = {resources},
+          .data_folder = "applications",
+          .backup = {.item = "application"},
+          .defects = defect::all,
+          .make = make_service<ApplicationService>,
+          .make_workload = make_application_workload,
+          .workload_weight = 1};
 }
 
 }  // namespace asterism::application

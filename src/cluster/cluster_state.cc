@@ -296,7 +296,7 @@ Status ClusterState::check_active(FeatureLevel level) const {
               "this needs feature level {}, and the cluster is at {} until every node supports more", level, level_);
 }
 
-std::vector<const NodeInfo*> ClusterState::nodes_and_joiner() const {
+std::vector<const NodeInfo*> ClusterState::nodes_and_joiners() const {
   std::vector<const NodeInfo*> all;
   for (const auto& [id, node] : nodes_) all.push_back(&node);
   if (change_)
@@ -313,7 +313,7 @@ std::vector<NodeId> ClusterState::nodes_of_machine(NodeId id) const {
   std::vector<NodeId> found;
   const NodeInfo* named = node(id);
   if (named == nullptr) return found;
-  for (const NodeInfo* each : nodes_and_joiner())
+  for (const NodeInfo* each : nodes_and_joiners())
     if (machine_of(each->id, each->place) == machine_of(id, named->place)) found.push_back(each->id);
   std::ranges::sort(found);
   return found;
@@ -334,6 +334,11 @@ const std::vector<ShardId>& ClusterState::shards_near(NodeId node) const {
 std::string ClusterState::name_of(NodeId id) const {
   const NodeInfo* known = node(id);
   return known != nullptr ? known->name : fmt::format("node {}", id);
+}
+
+std::string ClusterState::machine_name(NodeId id) const {
+  const NodeInfo* known = node(id);
+  return name_of(known != nullptr ? machine_of(id, known->place) : id);
 }
 
 const Shard* ClusterState::shard(ShardId id) const {

@@ -142,17 +142,20 @@ class ClusterState final : public MetadataSection {
   /// The members, as clients see them: one that comes is not among them yet, one that leaves still is.
   const std::map<NodeId, NodeInfo>& nodes() const { return nodes_; }
   /// The members and the nodes that come, which lead groups before they are members.
-  std::vector<const NodeInfo*> nodes_and_joiner() const;
+  std::vector<const NodeInfo*> nodes_and_joiners() const;
   /// A member or a node that comes.
   const NodeInfo* node(NodeId id) const;
   /// The members and joiners on that node's machine, ascending; none where it is unknown.
   std::vector<NodeId> nodes_of_machine(NodeId id) const;
-  /// Differs after nodes have come, gone or changed, and after the level has risen. Only of meaning in this process.
+  /// Differs after nodes have come, gone or changed, and after the level has risen; not for a joiner's ports for
+  /// clients. Only of meaning in this process.
   uint64_t members_version() const { return members_version_; }
   /// See small_cluster_nodes. Joiners count.
   bool is_large() const;
   /// For people; "node 7" where it is unknown.
   std::string name_of(NodeId id) const;
+  /// That of the node's machine, which commands take.
+  std::string machine_name(NodeId id) const;
   const std::optional<MemberChange>& change() const { return change_; }
   const ClusterSettings& settings() const { return settings_; }
   /// The feature level that is active.

@@ -6,6 +6,12 @@
 
 namespace asterism {
 
+/// Whether it is a further node of a machine whose first node is up.
+static bool is_down_alone(const Member& member, NodeId node) {
+  const NodeInfo* known = member.cluster.node(node);
+  return known != nullptr && known->place.machine && member.liveness.up(known->place.machine);
+}
+
 ScopeName Health::name_of(const std::string& scope) const {
   const auto found = names_.find(scope);
   return found != names_.end() ? found->second : ScopeName{"cluster", scope};
@@ -22,7 +28,10 @@ bool Health::has_majority(const std::vector<NodeId>& nodes) const {
 
 std::string Health::are_down(const std::set<NodeId>& nodes) const {
   std::vector<std::string> names;
-  for (NodeId node : nodes) names.push_back(cluster_.name_of(node));
+  for (NodeId node : nodes) {
+    std::string name = is_down_alone(member_, node) ? cluster_.name_of(node) : cluster_.machine_name(node);
+    if (std::ranges::count(names, name) == 0) names.push_back(std::move(name));
+  }
   return fmt::format("{} {} down", fmt::join(names, ", "), names.size() == 1 ? "is" : "are");
 }
 
@@ -72,9 +81,13 @@ bool Health::voters_are_complete() const {
 std::string Health::way_out(const MemberChange& change, const std::set<NodeId>& needed) const {
   for (NodeId node : needed) {
     if (change.is_dead(node)) continue;
+    if (is_down_alone(member_, node))
+      return fmt::format("Let the other machines reach {}, or restart {}",
+                         cluster_.node(node)->rpc_address().to_string(), cluster_.machine_name(node));
     // The others may be too few for the replicas.
     const char* action = change.replaces() && !change.comes.contains(node) ? "replace" : "remove";
-    return fmt::format("Start {0}; if it is gone for good, run asterism node {1} {0}", cluster_.name_of(node), action);
+    return fmt::format("Start {0}; if it is gone for good, run asterism node {1} {0}", cluster_.machine_name(node),
+                       action);
   }
   return "If it stays so, asterism status names what is lost";
 }
@@ -132,13 +145,13 @@ std::string Health::change_waits_for() const {
   if (!nodes.empty())
     return fmt::format("{}, needed for {}. {}", are_down(nodes), list(scopes), way_out(change, nodes));
   if (cluster_.moving() > 0 || change.ready || change.cancelled) return {};
-  for (const NodeInfo* node : cluster_.nodes_and_joiner())
+  for (const NodeInfo* node : cluster_.nodes_and_joiners())
     if (change.asks(node->id) && !member_.liveness.up(node->id)) nodes.insert(node->id);
   if (!nodes.empty()) return are_down(nodes);
   if (!change.comes.empty()) return {};
   for (const auto& [id, node] : cluster_.nodes())
     if (!member_.liveness.up(id)) nodes.insert(id);
-  const std::string words = cluster_.name_of(change.subject()) + " hands over its hints and files";
+  const std::string words = cluster_.machine_name(change.subject()) + " hands over its hints and files";
   return nodes.empty() ? words : fmt::format("{}; {}", words, are_down(nodes));
 }
 

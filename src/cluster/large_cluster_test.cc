@@ -60,6 +60,9 @@ class LargeCluster : public testing::Test {
     }
     for (uint32_t i = 0; i < size; ++i) simulation.machine(i).start();
     ASSERT_TRUE(soon([&] { return all([](Node& each) { return each.ready && each.all_up(); }); }, 10s));
+    // At once, while the nodes turn from learners into fetchers.
+    ASSERT_TRUE(propose(size / 2));
+    ASSERT_TRUE(all([](Node& each) { return each.count == 1; }));
     simulation.run_for(3s);
     suspicions.clear();
   }
@@ -202,7 +205,7 @@ TEST_F(LargeCluster, AFewThatStartAloneFindOneAnother) {
 TEST_F(LargeCluster, EveryNodeHasAProposalWhenItReturns) {
   for (uint32_t round = 1; round <= 6; ++round) {
     ASSERT_TRUE(propose(round * 9));
-    EXPECT_TRUE(all([&](Node& each) { return each.count == round; })) << round;
+    EXPECT_TRUE(all([&](Node& each) { return each.count == 1 + round; })) << round;
   }
 }
 
@@ -215,9 +218,9 @@ TEST_F(LargeCluster, ABarrierWaitsForWhatItsSourceHasNotPassedOn) {
   simulation.network().clog(sources[1].value - 1, sources[0].value - 1, 300ms);
   Node& teller = node(sources[1].value - 1);
   ASSERT_TRUE(finish(teller, teller.metadata.tell("count", "x", teller.ports.executor.now() + 5s)));
-  ASSERT_EQ(node(last).count, 0u);
+  ASSERT_EQ(node(last).count, 1u);
   ASSERT_TRUE(barrier(last));
-  EXPECT_EQ(node(last).count, 1u);
+  EXPECT_EQ(node(last).count, 2u);
 }
 
 TEST_F(LargeCluster, TheLogReachesAllPastDeadSourcesAndADeadLeader) {
@@ -225,7 +228,7 @@ TEST_F(LargeCluster, TheLogReachesAllPastDeadSourcesAndADeadLeader) {
   for (const uint32_t i : {leader, 5u, 6u}) simulation.machine(i).crash(sim::Crash::power);
   simulation.run_for(2500ms);
   ASSERT_TRUE(propose(size - 1));
-  EXPECT_TRUE(soon([&] { return all([](Node& each) { return each.count == 1; }); }, 1s));
+  EXPECT_TRUE(soon([&] { return all([](Node& each) { return each.count == 2; }); }, 1s));
 }
 
 TEST_F(LargeCluster, NobodyNamesALeaderWithoutAMajority) {
@@ -249,7 +252,7 @@ TEST_F(LargeCluster, NodesThatAreFarBehindOrHaveLostTheirDisksGetASnapshot) {
     install(i, true);
   }
   for (const uint32_t i : late) simulation.machine(i).start();
-  const auto is_whole = [](Node& each) { return each.ready && each.count == 10 && !each.host.recovering(); };
+  const auto is_whole = [](Node& each) { return each.ready && each.count == 11 && !each.host.recovering(); };
   EXPECT_TRUE(soon([&] { return all(is_whole); }, 10s));
 }
 
@@ -278,6 +281,7 @@ TEST(RelaySources, FormShallowTreesWithFewChildren) {
     const std::vector<NodeId> sources = relay_sources(node, nodes, voters);
     EXPECT_LE(sources.size(), voters.size() + 2);
     EXPECT_FALSE(contains(sources, node));
+    EXPECT_TRUE(contains(relay_children_of(sources.front(), nodes, voters), node));
     EXPECT_LE(++children[sources.front()], relay_children);
   }
 }

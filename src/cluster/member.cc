@@ -312,7 +312,7 @@ Task<void> Member::raise_level() {
   while (cluster.level() < options.supported_level) {
     const FeatureLevel next = cluster.level() + 1;
     const auto supports = [&](const NodeInfo* node) { return liveness.level_of(node->id).value_or(0) >= next; };
-    if (host.is_leader(metadata_shard) && std::ranges::all_of(cluster.nodes_and_joiner(), supports)) {
+    if (host.is_leader(metadata_shard) && std::ranges::all_of(cluster.nodes_and_joiners(), supports)) {
       const auto raised = co_await metadata.propose(ClusterState::section_name, ClusterState::raise_level_command(next),
                                                     ports.executor.now() + own_proposal_limit);
       if (raised) {

@@ -15,7 +15,7 @@ constexpr uint64_t voter_entries_behind = 100;
 void Member::follow_metadata() {
   if (std::exchange(followed_version_, cluster.members_version()) != cluster.members_version()) {
     liveness.use_gossip(cluster.is_large());
-    for (const NodeInfo* node : cluster.nodes_and_joiner()) {
+    for (const NodeInfo* node : cluster.nodes_and_joiners()) {
       if (!seed(node->id)) rpc.set_peer(node->id, node->rpc_address());
       liveness.watch(node->id);
     }
@@ -101,7 +101,7 @@ Task<void> Member::tend_members() {
   bool is_restated = false;
   for (uint64_t version = 0;;) {
     if (std::exchange(version, cluster.members_version()) != cluster.members_version()) {
-      for (const NodeInfo* node : cluster.nodes_and_joiner()) known.insert(node->id);
+      for (const NodeInfo* node : cluster.nodes_and_joiners()) known.insert(node->id);
       std::erase_if(known, [&](NodeId node) {
         const bool gone = !cluster.nodes().empty() && cluster.node(node) == nullptr && node != options.self;
         if (gone) removed_at_.try_emplace(node, ports.executor.now());

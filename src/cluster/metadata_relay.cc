@@ -1,6 +1,7 @@
 #include "cluster/metadata_relay.h"
 
 #include <algorithm>
+#include <set>
 
 #include "cluster/node_sets.h"
 #include "cluster/rpc_methods.h"
@@ -14,9 +15,25 @@ constexpr Duration relay_pause = 100ms, source_avoided_for = 2s, relayed_barrier
 /// Nodes that fetch from one another in a circle would go on naming a leader that none of them hears of.
 constexpr uint64_t word_steps_max = 12;
 
-std::vector<NodeId> relay_sources(NodeId self, const std::vector<NodeId>& nodes, const std::vector<NodeId>& voters) {
+static std::vector<NodeId> relay_order(const std::vector<NodeId>& nodes, const std::vector<NodeId>& voters) {
   std::vector<NodeId> order = voters;
   std::ranges::set_difference(nodes, voters, std::back_inserter(order));
+  return order;
+}
+
+std::vector<NodeId> relay_children_of(NodeId self, const std::vector<NodeId>& nodes,
+                                      const std::vector<NodeId>& voters) {
+  const std::vector<NodeId> order = relay_order(nodes, voters);
+  const size_t first =
+      voters.size() + relay_children * static_cast<size_t>(std::ranges::find(order, self) - order.begin());
+  std::vector<NodeId> children;
+  for (size_t place = first; place < std::min(first + relay_children, order.size()); ++place)
+    children.push_back(order[place]);
+  return children;
+}
+
+std::vector<NodeId> relay_sources(NodeId self, const std::vector<NodeId>& nodes, const std::vector<NodeId>& voters) {
+  const std::vector<NodeId> order = relay_order(nodes, voters);
   std::vector<NodeId> sources;
   auto place = static_cast<size_t>(std::ranges::find(order, self) - order.begin());
   while (!voters.empty() && place >= voters.size()) {
@@ -73,21 +90,23 @@ MetadataRelay::Word MetadataRelay::word_for_children() const {
                                                        : Word();
 }
 
-const std::vector<NodeId>& MetadataRelay::own_sources() {
+const MetadataRelay::Tree& MetadataRelay::tree() {
   const std::vector<NodeId>& voters = host_.raft(metadata_shard).configuration().voters;
-  if (tree_.members_version == cluster_.members_version() && tree_.voters == voters) return tree_.sources;
+  if (tree_.members_version == cluster_.members_version() && tree_.voters == voters) return tree_;
   tree_ = {.members_version = cluster_.members_version(), .voters = voters};
-  std::vector<NodeId> nodes;
-  for (const NodeInfo* node : cluster_.nodes_and_joiner()) nodes.push_back(node->id);
+  std::vector<NodeId>& nodes = tree_.nodes;
+  for (const NodeInfo* node : cluster_.nodes_and_joiners()) nodes.push_back(node->id);
   std::ranges::sort(nodes);
-  if (cluster_.node(self_) != nullptr) tree_.sources = relay_sources(self_, nodes, voters);
-  return tree_.sources;
+  if (cluster_.node(self_) == nullptr) return tree_;
+  tree_.sources = relay_sources(self_, nodes, voters);
+  tree_.children = relay_children_of(self_, nodes, voters);
+  return tree_;
 }
 
 /// The best one that is up; of those that have failed lately, the one that did so first. 0: there is none.
 NodeId MetadataRelay::choose_source() {
   std::erase_if(failed_at_, [&](const auto& entry) { return executor_.now() - entry.second > source_avoided_for; });
-  std::vector<NodeId> sources = own_sources();
+  std::vector<NodeId> sources = tree().sources;
   std::erase_if(sources, [&](NodeId node) { return !liveness_.up(node); });
   // What this node knows of the cluster may be too old, or nothing. Those that ping it know more.
   const auto has_failed = [&](NodeId node) { return failed_at_.contains(node); };
@@ -104,7 +123,7 @@ Task<void> MetadataRelay::run() {
     source_ = is_needed() ? choose_source() : NodeId();
     if (!source_) {
       told_ = {};
-      co_await sleep_for(cluster_.is_large() ? relay_pause : 5 * relay_pause);
+      (void)co_await with_timeout(is_used() ? relay_pause : 5 * relay_pause, woken(progress_));
       continue;
     }
     const raft::LogIndex before = host_.raft(metadata_shard).commit_index();
@@ -204,9 +223,22 @@ Task<Result<Bytes>> MetadataRelay::serve_barrier(RpcRequest request) {
 // Request: the index, and the node that began to wait for it (varints).
 
 Task<void> MetadataRelay::wait_for_all(uint64_t index, Instant deadline) {
+  co_await wait_at_all(tree().voters, {.index = index, .origin = self_}, deadline);
+}
+
+/// The children of a node that seems down are asked in its place: they may still fetch from it.
+Task<void> MetadataRelay::wait_at_all(std::vector<NodeId> nodes, Wait wait, Instant deadline) {
   TaskGroup waiting(executor_);
-  for (const NodeId voter : host_.raft(metadata_shard).configuration().voters)
-    if (liveness_.up(voter)) waiting.spawn(wait_at(voter, {.index = index, .origin = self_}, deadline));
+  std::set<NodeId> seen;
+  while (!nodes.empty()) {
+    const NodeId node = nodes.back();
+    nodes.pop_back();
+    if (!seen.insert(node).second) continue;
+    if (liveness_.up(node) || rpc_.connected(node))
+      waiting.spawn(wait_at(node, wait, deadline));
+    else
+      std::ranges::copy(relay_children_of(node, tree().nodes, tree().voters), std::back_inserter(nodes));
+  }
   co_await waiting.join();
 }
 
@@ -228,11 +260,11 @@ Task<Result<Bytes>> MetadataRelay::serve_wait(RpcRequest request) {
   std::erase_if(children_, is_over);
   // A node that has changed its source lately is the child of several, and they may be its children too.
   if (!waits_.emplace(wait, request.deadline).second) co_return Bytes();
-  TaskGroup waiting(executor_);
+  // Those of the tree may not have begun to fetch.
+  std::vector<NodeId> children = tree().children;
   for (const auto& [child, until] : children_)
-    if (liveness_.up(child) && !host_.raft(metadata_shard).configuration().is_voter(child))
-      waiting.spawn(wait_at(child, wait, request.deadline));
-  co_await waiting.join();
+    if (!contains(tree().voters, child)) children.push_back(child);
+  co_await wait_at_all(std::move(children), wait, request.deadline);
   co_return Bytes();
 }
 

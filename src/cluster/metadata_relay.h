@@ -14,6 +14,9 @@ inline constexpr size_t relay_children = 8;
 /// and `voters` ascend.
 std::vector<NodeId> relay_sources(NodeId self, const std::vector<NodeId>& nodes, const std::vector<NodeId>& voters);
 
+/// The nodes whose first source is `self`.
+std::vector<NodeId> relay_children_of(NodeId self, const std::vector<NodeId>& nodes, const std::vector<NodeId>& voters);
+
 /// A part of the MetadataService. Used by one core.
 class MetadataRelay {
  public:
@@ -39,10 +42,10 @@ class MetadataRelay {
   Task<void> wait_for_all(uint64_t index, Instant deadline);
 
  private:
-  /// This node's sources, and what they follow from.
+  /// This node's place in the trees, and what that follows from.
   struct Tree {
     uint64_t members_version = 0;
-    std::vector<NodeId> voters{}, sources{};
+    std::vector<NodeId> nodes{}, voters{}, sources{}, children{};
   };
   /// A leader, and through how many nodes the word of it has come.
   struct Word {
@@ -57,7 +60,7 @@ class MetadataRelay {
   };
 
   Task<void> run();
-  const std::vector<NodeId>& own_sources();
+  const Tree& tree();
   NodeId choose_source();
   Word word_for_children() const;
   Task<Status> fetch(NodeId source);
@@ -66,6 +69,7 @@ class MetadataRelay {
   Task<Result<Bytes>> serve_wait(RpcRequest request);
   Task<void> run_barriers();
   Task<Status> ask_source_for_barrier();
+  Task<void> wait_at_all(std::vector<NodeId> nodes, Wait wait, Instant deadline);
   Task<void> wait_at(NodeId node, Wait wait, Instant deadline);
   Status check_running() const;
 

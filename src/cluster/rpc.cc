@@ -263,10 +263,6 @@ void Rpc::reset(NodeId node) {
   if (Peer* peer = find(node); peer != nullptr && peer->stream != nullptr) peer->stream->close();
 }
 
-void Rpc::warm_up(NodeId node) {
-  if (Peer* peer = find_or_open(node)) peer->demand.wake_all();
-}
-
 Task<Result<Bytes>> Rpc::call(NodeId to, RpcMethod method, Bytes payload, Instant deadline, RpcPriority priority) {
   if (to == options_.self) return call_self(method, std::move(payload), deadline);
   return call_peer(to, method, std::move(payload), deadline, priority);

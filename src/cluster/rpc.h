@@ -67,8 +67,7 @@ class Rpc {
   void send(NodeId to, RpcMethod method, Bytes payload, RpcPriority priority = RpcPriority::control);
   void send_shared(NodeId to, RpcMethod method, Buffers payload, RpcPriority priority = RpcPriority::control);
 
-  /// Opens the connection to a peer before it is needed.
-  void warm_up(NodeId node);
+  /// A connection is opened by the first call, and closed after a minute or two without one.
   bool connected(NodeId node) const;
   /// Gives the connection to a peer up; calls under way fail with `closed` and a new one is opened on demand.
   void reset(NodeId node);

@@ -74,7 +74,7 @@ std::optional<raft::ConfigurationTarget> next_configuration(const raft::Configur
   if (cluster.is_large())
     for (const NodeId node : future_voters(now, cluster, facts)) learners.insert(node);
   else
-    for (const NodeInfo* node : cluster.nodes_and_joiner()) learners.insert(node->id);
+    for (const NodeInfo* node : cluster.nodes_and_joiners()) learners.insert(node->id);
   std::erase_if(learners, [&](NodeId node) { return voters.contains(node); });
   raft::ConfigurationTarget target;
   target.voters.assign(voters.begin(), voters.end());

@@ -46,7 +46,7 @@ Task<void> Coordinator::coordinate() {
   while (true) {
     TaskGroup asking(context_.executor);
     std::erase_if(reports_, [this](const auto& each) { return !context_.member.cluster.node({each.first}); });
-    for (const NodeInfo* node : context_.member.cluster.nodes_and_joiner()) asking.spawn(exchange(node->id));
+    for (const NodeInfo* node : context_.member.cluster.nodes_and_joiners()) asking.spawn(exchange(node->id));
     co_await asking.join();
     orders_.clear();
     const bool recorded = (co_await record_ends()).has_value();

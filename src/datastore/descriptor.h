@@ -13,7 +13,7 @@ inline constexpr const char* store_folder = "store";
 inline ServiceDescriptor describe_tables() {
   return {.name = "tables",
           .required = true,
-          .ports = {{.name = "cql", .standard = 9042, .clients = "CQL clients"}},
+          .ports = {{.name = "cql", .standard = 9042, .clients = "CQL clients", .place_on_core = 2}},
           .data_folder = store_folder,
           .defects = defect::of_tables,
           .make_emergency_workload = simulation::make_emergency_keyspaces};

@@ -92,23 +92,26 @@ class FilesService final : public Service {
 }  // namespace
 
 ServiceDescriptor describe_files() {
-  return {
-      .name = "files",
-      .ports = {{.name = "hdfs",
-                 .standard = 8020,
-                 .clients = "HDFS clients",
-                 .plain = true,
-                 .example = "HADOOP_NAMENODE={} hdfs ls /",
-                 .use = "lists files; any HDFS client works"},
-                {.name = "hdfs_data", .standard = 9866, .clients = "contents of files for HDFS clients", .plain = true},
-                {.name = "webhdfs", .standard = 9870, .clients = "WebHDFS clients"}},
-      .settings = {&trash_minutes},
-      .data_folder = files_folder,
-      .backup = {.item = "directory"},
-      .memory_share = 8,
-      .defects = defect::of_files,
-      .make = make_service<FilesService>,
-      .make_workload = simulation::make_workload<simulation::FileLoad>};
+  return {.name = "files",
+          .ports = {{.name = "hdfs",
+                     .standard = 8020,
+                     .clients = "HDFS clients",
+                     .plain = true,
+                     .example = "HADOOP_NAMENODE={} hdfs ls /",
+                     .use = "lists files; any HDFS client works"},
+                    {.name = "hdfs_data",
+                     .standard = 9866,
+                     .clients = "contents of files for HDFS clients",
+                     .plain = true,
+                     .place_on_core = 4},
+                    {.name = "webhdfs", .standard = 9870, .clients = "WebHDFS clients"}},
+          .settings = {&trash_minutes},
+          .data_folder = files_folder,
+          .backup = {.item = "directory"},
+          .memory_share = 8,
+          .defects = defect::of_files,
+          .make = make_service<FilesService>,
+          .make_workload = simulation::make_workload<simulation::FileLoad>};
 }
 
 }  // namespace asterism

@@ -40,6 +40,9 @@ struct ServicePort {
   const ServiceSetting* secret = nullptr;
   /// A command that `up` suggests, {} being the address, and what it does.
   std::string_view example{}, use{};
+  /// Where the protocol tells clients about the other nodes, a machine's further nodes serve it too: on this one of
+  /// their ten ports, from 2 to 9, which never changes. 0: the first node alone serves it.
+  uint8_t place_on_core = 0;
 
   std::string option() const {
     std::string text = "--" + std::string(name) + "-port";

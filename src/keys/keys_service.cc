@@ -96,7 +96,7 @@ ServiceDescriptor describe_keys() {
                      .clients = "Redis clients",
                      .example = "redis-cli -u redis://{}",
                      .use = "opens a prompt for keys; any Redis client works"},
-                    {.name = cluster_port, .standard = 6380, .clients = "clients of Redis Cluster"},
+                    {.name = cluster_port, .standard = 6380, .clients = "clients of Redis Cluster", .place_on_core = 5},
                     zookeeper::client_port},
           .settings = {&staleness_max_setting},
           .resources = {database_resources, channel_resources, zookeeper::znode_resources},

@@ -99,7 +99,7 @@ Task<std::vector<json::object>> LogReport::gather(Instant deadline) {
   ServiceContext& context = log_.context();
   std::vector<json::object> reports;
   TaskGroup asking(context.executor);
-  for (const NodeInfo* node : context.member.cluster.nodes_and_joiner())
+  for (const NodeInfo* node : context.member.cluster.nodes_and_joiners())
     if (context.member.liveness.up(node->id))
       asking.spawn([](Rpc& rpc, NodeId to, Instant until, std::vector<json::object>& into) -> Task<void> {
         const auto told = co_await rpc.call(to, log_leads, {}, until);
@@ -153,7 +153,7 @@ Task<Result<json::object>> LogReport::collect_topic(std::string name, Instant de
   const Topic* topic = log_.topics().find(name);
   if (topic == nullptr) co_return fail(ErrorCode::not_found, "there is no topic {}", name);
   std::map<NodeId, std::string> names;
-  for (const NodeInfo* node : log_.context().member.cluster.nodes_and_joiner()) names[node->id] = node->name;
+  for (const NodeInfo* node : log_.context().member.cluster.nodes_and_joiners()) names[node->id] = node->name;
   json::array partitions, settings, groups;
   for (const ShardId group : topic->partitions) {
     const PartitionPlace place = log_.place(group);

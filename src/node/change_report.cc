@@ -34,7 +34,7 @@ void name_subjects(const ClusterState& cluster, const MemberChange& change, boos
   boost::json::array nodes, machines;
   std::set<NodeId> named;
   bool has_first = false;
-  for (const NodeInfo* node : cluster.nodes_and_joiner()) {
+  for (const NodeInfo* node : cluster.nodes_and_joiners()) {
     if (!change.concerns(node->id)) continue;
     nodes.emplace_back(node->name);
     if (change.withdrawn.contains(node->id)) continue;

@@ -23,17 +23,17 @@ std::string further_folder(const NodeConfig& first, uint32_t core) {
 }
 
 static void give_ports(NodeConfig& node, const NodeConfig& first, uint32_t core) {
-  auto next = static_cast<uint16_t>(first_port_of_core(first.rpc_port, core));
-  node.rpc_port = next++;
-  node.http_port = next++;
-  // The nodes of a machine share a port that any program may serve for them.
-  for (const auto& [service, port] : all_ports())
-    if (!port.may_be_taken) node.faces.at(port.name) = {};
-  ASSERT(ports_of_each_node().size() + 2 <= ports_of_a_core);
-  for (const std::string_view port : ports_of_each_node()) {
-    const uint16_t number = next++;
-    const NodeConfig::ServiceFace& of_first = first.faces.at(port);
-    if (of_first.port != 0) node.faces.at(port) = {.port = number, .advertised = {of_first.advertised.host}};
+  const uint32_t lowest = first_port_of_core(first.rpc_port, core);
+  node.rpc_port = static_cast<uint16_t>(lowest);
+  node.http_port = static_cast<uint16_t>(lowest + 1);
+  for (const auto& [service, port] : all_ports()) {
+    ASSERT(port.place_on_core < ports_of_a_core);
+    // The nodes of a machine share a port that any program may serve for them.
+    if (port.may_be_taken) continue;
+    const NodeConfig::ServiceFace& of_first = first.faces.at(port.name);
+    NodeConfig::ServiceFace& own = node.faces.at(port.name) = {};
+    if (port.place_on_core == 0 || of_first.port == 0) continue;
+    own = {.port = static_cast<uint16_t>(lowest + port.place_on_core), .advertised = {of_first.advertised.host}};
   }
 }
 

@@ -6,7 +6,7 @@
 
 namespace asterism {
 
-/// Each further node has so many ports in a row: between nodes, for HTTP, and then ports_of_each_node().
+/// Each further node has so many ports in a row: between nodes, for HTTP, and then by ServicePort::place_on_core.
 inline constexpr uint32_t ports_of_a_core = 10;
 
 /// 18500 for core 2 with the standard port between nodes. May exceed 65535, which check_node_config() refuses.

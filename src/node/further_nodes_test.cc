@@ -30,7 +30,7 @@ TEST(FurtherNodes, HavePortsOfTheirOwnInTheDocumentedRange) {
       if (const uint16_t number = node.faces.at(port.name).port; number != 0 && !port.may_be_taken)
         ports.insert(number);
   }
-  EXPECT_EQ(ports.size(), (cores_max - 1) * (2 + ports_of_each_node().size()));
+  EXPECT_EQ(ports.size(), (cores_max - 1) * 7);
   EXPECT_EQ(*ports.begin(), 18500);
   EXPECT_LE(*ports.rbegin(), 18809);
 }

@@ -104,7 +104,7 @@ Result<size_t> cores_to_take(const ClusterState& cluster, const boost::json::obj
 /// `resumes`: the machine has claimed its token before. `place`: that of the member that is asked.
 Result<JoinPlan> plan_join(const ClusterState& cluster, const JoinToken::Claim& claim, bool resumes,
                            const boost::json::object& body, const NodePlace& place) {
-  std::vector<const NodeInfo*> members = cluster.nodes_and_joiner();
+  std::vector<const NodeInfo*> members = cluster.nodes_and_joiners();
   std::erase_if(members, [](const NodeInfo* member) { return static_cast<bool>(member->place.machine); });
   const auto replaced = replaced_member(cluster, body);
   for (const NodeInfo* member : members)

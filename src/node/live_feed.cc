@@ -143,7 +143,7 @@ Task<void> LiveFeed::push_loop() {
 
 void LiveFeed::ask_others() {
   std::vector<NodeId> others;
-  for (const NodeInfo* node : node_.cluster().nodes_and_joiner()) others.push_back(node->id);
+  for (const NodeInfo* node : node_.cluster().nodes_and_joiners()) others.push_back(node->id);
   for (const NodeId id : others) {
     if (id == node_.config().id || peers_[id].asking || !node_.liveness().up(id)) continue;
     peers_[id].asking = true;
@@ -226,7 +226,7 @@ boost::json::object LiveFeed::node_object(const NodeInfo& node) {
 
 std::string LiveFeed::view_message() {
   boost::json::array nodes;
-  for (const NodeInfo* node : node_.cluster().nodes_and_joiner()) nodes.push_back(node_object(*node));
+  for (const NodeInfo* node : node_.cluster().nodes_and_joiners()) nodes.push_back(node_object(*node));
   const NodeId leader = node_.metadata().leader();
   boost::json::object view{{"type", "view"},
                            {"self", node_.config().name},

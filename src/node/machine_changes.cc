@@ -8,7 +8,7 @@
 namespace asterism {
 
 Result<NodeId> find_machine(const ClusterState& cluster, const std::string& name) {
-  for (const NodeInfo* node : cluster.nodes_and_joiner()) {
+  for (const NodeInfo* node : cluster.nodes_and_joiners()) {
     if (node->name != name) continue;
     if (!node->place.machine) return node->id;
     return fail(ErrorCode::invalid_argument, "{} is one core of {}: name that machine", name,

@@ -142,7 +142,7 @@ Task<Node::Parts::StuckRows> Node::Parts::find_stuck_rows() {
   const ClusterState& cluster = member->cluster;
   std::set<NodeId> emptied;
   TaskGroup asking(ports.executor);
-  for (const NodeInfo* node : cluster.nodes_and_joiner())
+  for (const NodeInfo* node : cluster.nodes_and_joiners())
     if (member->liveness.up(node->id))
       asking.spawn(note_if_rebuilding(member->rpc, node->id, ports.executor.now() + state_limit, emptied));
   co_await asking.join();

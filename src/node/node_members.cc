@@ -89,10 +89,11 @@ Task<bool> Node::Parts::is_down(NodeId node) {
 Task<Result<bool>> Node::Parts::check_dead(std::set<NodeId> nodes, const char* action, bool lose_data) {
   std::vector<std::string> names;
   for (const NodeId node : nodes) {
-    names.push_back(member->cluster.name_of(node));
+    const std::string machine = member->cluster.machine_name(node);
+    if (std::ranges::count(names, machine) == 0) names.push_back(machine);
     if (!co_await is_down(node))
       co_return fail(ErrorCode::invalid_argument, "{} is up: only a dead node can be {}; decommission this one",
-                     names.back(), action);
+                     machine, action);
   }
   const std::string name = fmt::to_string(fmt::join(names, ", "));
   const std::string lost = health().lost_without(nodes);
@@ -124,7 +125,7 @@ Status Node::Parts::check_cancel() const {
       return fail(ErrorCode::invalid_argument,
                   "shards cannot move back to {0}, which is down: start it, or let the change end with asterism node "
                   "remove {0} or replace {0}",
-                  member->cluster.name_of(node));
+                  member->cluster.machine_name(node));
   return {};
 }
 

@@ -39,11 +39,6 @@ std::vector<DeclaredPort> all_ports() {
   return all;
 }
 
-std::span<const std::string_view> ports_of_each_node() {
-  static constexpr std::string_view ports[] = {"cql", "kafka", "hdfs_data", "redis_cluster", "erlang"};
-  return ports;
-}
-
 std::vector<const ServiceSetting*> all_settings() {
   std::vector<const ServiceSetting*> all;
   for (const ServiceDescriptor& service : all_services()) std::ranges::copy(service.settings, std::back_inserter(all));

@@ -13,9 +13,6 @@ struct DeclaredPort {
   const ServicePort& port;
 };
 std::vector<DeclaredPort> all_ports();
-/// The ports whose protocols tell clients about the other nodes. Only a machine's first node serves the rest. The order
-/// gives the numbers (further_nodes.h), so new ones go last.
-std::span<const std::string_view> ports_of_each_node();
 std::vector<const ServiceSetting*> all_settings();
 /// The engine's too.
 std::vector<Defect> all_defects();

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import signal
+import socket
 import urllib.request
 
 import confluent_kafka.admin
@@ -74,7 +75,8 @@ def two_cores(tmp_path_factory):
 def shares_of_first_nodes(cluster, service):
     """Of each machine's requests."""
     def requests(node):
-        return float(re.search(rf'asterism_service_requests_total{{service="{service}"}} (\S+)', fetch(node, "/metrics").decode())[1])
+        metrics = fetch(node, "/metrics").decode()
+        return float(re.search(rf'asterism_service_requests_total{{service="{service}"}} (\S+)', metrics)[1])
     return [requests(first) / (requests(first) + requests(first["further_nodes"][0])) for first in status(cluster)["nodes"]]
 
 
@@ -183,6 +185,39 @@ def test_a_machine_ends_and_starts_as_a_whole(two_cores):
     must(two_cores, "node", "stop", "n3")
     assert not any(map(is_alive, pids))
     two_cores.start(2)
+
+
+def test_a_core_that_hangs_is_named_and_stopped_by_force(two_cores):
+    pids = processes(two_cores, "n1")
+    os.kill(pids[1], signal.SIGSTOP)
+    assert "n1-core2 does not answer" in command("status", "--data", two_cores.data).stdout
+    assert "--force stops n1" in refusal(two_cores, "node", "stop", "n1")
+    must(two_cores, "node", "stop", "n1", "--force")
+    wait_until(lambda: not any(map(is_alive, pids)), 10, "all processes of n1 to end")
+    two_cores.start(0)
+
+
+def test_a_machine_does_not_start_with_a_foreign_folder_or_a_taken_port(two_cores):
+    further = status(two_cores)["nodes"][2]["further_nodes"][0]
+    must(two_cores, "node", "stop", "n3", "--force")
+    served = two_cores.data / "n3/core2/node.served"
+    own = served.read_text()
+    served.write_text((two_cores.data / "n2/core2/node.served").read_text())
+    assert "is the folder of another core or machine" in refusal(two_cores, "node", "start", "n3")
+    served.write_text(own)
+    kafka_port = further["cql"] + 1
+    with socket.create_server((further["address"], kafka_port)):
+        assert str(kafka_port) in refusal(two_cores, "node", "start", "n3")
+    two_cores.start(2)
+
+
+def test_fifteen_nodes_know_a_table_as_soon_as_it_is_made(tmp_path):
+    with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET, cores=5) as cluster:
+        must(cluster, "cql", "-e", "CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
+        for machine in status(cluster)["nodes"]:
+            for node in machine, *machine["further_nodes"]:
+                assert "shop" in json.loads(fetch(node, "/status"))["shards"]["keyspaces"], node
+        assert_placed_well(cluster, 15)
 
 
 def test_machines_of_other_sizes_are_added_replaced_and_taken_out(tmp_path):

@@ -8,13 +8,13 @@ from cluster import OTHER_PORT_OFFSET, PORT_OFFSET, PORT_OFFSETS
 
 # Ports that tests choose themselves, and to which they add their offset.
 OF_TESTS = {5000, 6378, 6890, 6891, 6899, 7100, 8080, 8083, 9043, 9093, 9192, 9193, 16613, 18303, 18332, 18333}
+OF_TESTS |= set(range(18500, 18520))  # of second and third cores
 HTTP, RPC = 7070, 7000
-OF_CORES_2_AND_3 = range(18500, 18520)
 
 
 def standard_ports():
     table = (pathlib.Path(__file__).parents[2] / "docs" / "cluster.md").read_text()
-    return {HTTP, RPC, *OF_CORES_2_AND_3, *map(int, re.findall(r"-port` \| ([1-9]\d+) \|", table))}
+    return {HTTP, RPC, *map(int, re.findall(r"-port` \| ([1-9]\d+) \|", table))}
 
 
 def shared_ports(offsets):

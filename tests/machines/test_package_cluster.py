@@ -1,6 +1,7 @@
 """Clusters that are set up from the Debian package by the commands of docs/cluster.md."""
 
 import json
+import os
 import re
 
 from cluster import wait_until
@@ -157,3 +158,14 @@ def test_root_gives_the_node_another_name_and_admin_another_password(debian_mach
     assert "it refused admin" in laptop.run("asterism", *status).stderr
     (laptop.folder / "password").write_text("anew\n")
     laptop.must(*status)
+
+
+def test_setup_takes_the_cores_that_it_may_use_and_root_gives_it_more(debian_machines, package):
+    _, db1 = debian_machines(1)
+    db1.install(package)
+    db1.shell(f"taskset -c {min(os.sched_getaffinity(0))} asterism setup")
+    assert db1.members()["db1"]["cores"] == 1
+    db1.must("node", "stop", "db1", *DATA)
+    db1.must("node", "start", "db1", "--cores", 3, *DATA)
+    wait_until(lambda: db1.members()["db1"]["cores"] == 3, 60, "the new cores", every=0.3)
+    assert "db1-core3 serves CQL" in db1.shell("cat /run/journal")

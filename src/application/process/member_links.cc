@@ -19,7 +19,7 @@ MemberLinks::MemberLinks(Member& member, Processes& processes, RpcMethod method)
 NodeId MemberLinks::member_named(std::string_view node) const {
   for (const auto& [id, peer] : peers_)
     if (peer->name == node) return id;
-  for (const NodeInfo* info : member_.cluster.nodes_and_joiner())
+  for (const NodeInfo* info : member_.cluster.nodes_and_joiners())
     if (node.starts_with(info->name) && node_name(*info) == node) return info->id;
   return {};
 }

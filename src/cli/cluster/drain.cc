@@ -85,7 +85,13 @@ Status run_drain(const DrainOptions& options) {
 
 Status run_stop(const DrainOptions& options) {
   TRY(const NodeConfig config, find_node(options.data, options.name));
-  TRY_STATUS(drain(options, config));
+  const auto hangs = [](const NodeConfig& node) { return running_process(node) && !status_of_node(node); };
+  const std::vector<NodeConfig> nodes = with_further_nodes({config});
+  const auto hanging = std::ranges::find_if(nodes, hangs);
+  if (hanging == nodes.end()) TRY_STATUS(drain(options, config));
+  if (hanging != nodes.end() && !options.force)
+    return fail(ErrorCode::timeout, "{} does not answer, so it cannot be drained: --force stops {} without that",
+                hanging->name, config.name);
   TRY_STATUS(stop_process(config));
   print_drain_outcome(options, "node_stopped", config,
                       "{0} has stopped; asterism node start {0} --data {1} brings it back");

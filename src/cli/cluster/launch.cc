@@ -170,8 +170,17 @@ static Status check_own_ports_free(RealCore& core, const NodeConfig& config) {
 
 Status check_ports_free(RealCore& core, const NodeConfig& config) {
   TRY_STATUS(check_own_ports_free(core, config));
-  for (uint32_t each = 2; each <= config.cores; ++each)
-    TRY_STATUS(check_own_ports_free(core, further_node(config, each, {})));
+  for (uint32_t each = 2; each <= config.cores; ++each) {
+    const NodeConfig further = further_node(config, each, {});
+    TRY_STATUS(check_own_ports_free(core, further));
+    // It would lead partitions that no client reaches, while the machine seems to serve them.
+    for (const auto& [service, port] : all_ports()) {
+      const Address address = further.service_address(port.name);
+      if (port.place_on_core == 0 || address.port == 0) continue;
+      if (auto listener = core.network().listen(address); !listener)
+        return fail(listener.error().code, "{}: {}", further.name, listener.error().message);
+    }
+  }
   return {};
 }
 

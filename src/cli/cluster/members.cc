@@ -222,7 +222,9 @@ Result<NodeConfig> find_member_config(const MemberCommandOptions& options) {
     if (!answer.config.is_further()) return std::move(answer.config);
     return fail(ErrorCode::invalid_argument, "{} is one core of a machine: name the machine", options.name);
   }
-  if (is_server_chosen()) return fail(ErrorCode::not_found, "the cluster has no node {}", options.name);
+  const auto is_here = [](const NodeAnswer& answer) { return file_exists(answer.config.data_folder); };
+  if (is_server_chosen() || !std::ranges::all_of(answers, is_here))
+    return fail(ErrorCode::not_found, "the cluster has no node {}", options.name);
   return find_node(options.data, options.name);
 }
 
@@ -381,13 +383,24 @@ Status join_node(const MemberCommandOptions& options) {
   return {};
 }
 
+/// A node that joins on another machine is not among the members yet.
+NodeConfig joiner_elsewhere(const std::string& name) {
+  NodeConfig config;
+  config.name = name;
+  config.address.clear();
+  return config;
+}
+
+Result<NodeConfig> find_member_or_joiner(const MemberCommandOptions& options) {
+  Result<NodeConfig> member = find_member_config(options);
+  if (member || member.error().code != ErrorCode::not_found) return member;
+  const auto status = status_of_cluster(options.data);
+  return status && has_change_about(*status, options.name) ? joiner_elsewhere(options.name) : member;
+}
+
 Status cancel(const MemberCommandOptions& options) {
-  // A node that joins on another machine is not among the members yet. The cluster refuses a name that it does not
-  // know.
-  NodeConfig elsewhere;
-  elsewhere.name = options.name;
-  elsewhere.address.clear();
-  const NodeConfig config = find_member_config(options).value_or(elsewhere);
+  // The cluster refuses a name that it does not know.
+  const NodeConfig config = find_member_config(options).value_or(joiner_elsewhere(options.name));
   Watched watched{options.name};
   TRY_STATUS(post_to_cluster(options.data, "/members/cancel", {{"name", options.name}}));
   TRY_STATUS(wait_for(options, watched));
@@ -401,7 +414,7 @@ Status cancel(const MemberCommandOptions& options) {
 /// A node leaves: by itself or, where it is dead, without being asked.
 Status leave(const MemberCommandOptions& options, bool dead) {
   if (options.cancel) return cancel(options);
-  TRY(const NodeConfig config, find_member_config(options));
+  TRY(const NodeConfig config, find_member_or_joiner(options));
   if (const auto process = running_process(config); dead && process)
     return fail(ErrorCode::invalid_argument,
                 "{} runs as process {}: only a dead node can be removed. Decommission it, or stop it first",
@@ -428,7 +441,7 @@ Status leave(const MemberCommandOptions& options, bool dead) {
   const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
   const bool has_losses = problems && !array_member(*problems, "errors").empty();
   const char* advice = has_losses ? "may hold data that asterism status reports as lost" : "can be deleted";
-  const std::string folder = is_remote(config) ? "on its machine" : config.data_folder;
+  const std::string folder = file_exists(config.data_folder) ? config.data_folder : "on its machine";
   print_change_outcome(options, "node_removed", config, watched,
                        fmt::format("{} has left the cluster: {} moved. Its folder {} {}", config.name,
                                    plural(watched.shards, "shard"), folder, advice));

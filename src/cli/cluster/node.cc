@@ -81,8 +81,8 @@ Status start_node(const NodeStartOptions& options) {
   else
     print_line(fmt::format("{} serves CQL on {} as process {}", config.name, config.cql().to_string(), process.pid));
   if (new_cores > 0 && !join.json)
-    print_line(
-        fmt::format("It gets {} while it serves: asterism status shows the progress", plural(new_cores, "more core")));
+    print_line(fmt::format("It gets {} while it serves, from feature level {} on: asterism status shows the progress",
+                           plural(new_cores, "more core"), machines_feature_level));
   return {};
 }
 

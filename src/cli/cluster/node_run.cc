@@ -47,6 +47,10 @@ Status check_deleted_data(const NodeConfig& config) {
 /// A node's folder and its data/ hold the same random number, so that the volume of another node or cluster shows.
 Status check_own_data(const NodeConfig& config, Random& random) {
   const std::string outer_path = config.data_folder + "/node.volume", inner_path = config.data_folder + "/data/volume";
+  // The id of a further node follows from its folder's name.
+  if (config.is_further() && !read_file(served_path(config)).value_or("").empty() && !has_served(config))
+    return fail(ErrorCode::invalid_argument, "{} is the folder of another core or machine: put that of {} there",
+                config.data_folder, config.name);
   const Result<Bytes> outer = read_file(outer_path), inner = read_file(inner_path);
   if (outer && inner) {
     if (*outer == *inner) return {};

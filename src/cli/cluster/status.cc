@@ -208,6 +208,11 @@ void print_help_for_dead(const std::vector<NodeAnswer>& answers) {
   // A cluster that is stopped as a whole has lost no node.
   if (freshest(answers) == nullptr) return;
   for (const NodeAnswer& answer : answers) {
+    for (const NodeAnswer& further : answer.further)
+      if (answer.status && !further.status)
+        print_line(dim(
+            fmt::format("  {0} does not answer; to restart {1}: asterism node stop {1} --force, then node start {1}",
+                        further.config.name, answer.config.name)));
     if (answer.process || state_word(answer, answers) != std::string_view("down")) continue;
     const char* replacement = is_loopback(answer.config.address) ? "node replace" : "setup --join MEMBER --replace";
     print_line(dim(fmt::format("  to bring {0} back: asterism node start {0}; if it is gone for good: asterism {1} {0}",

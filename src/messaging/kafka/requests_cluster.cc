@@ -60,7 +60,7 @@ Task<FindCoordinatorResponse> Broker::serve(Client& client, FindCoordinatorReque
     if (!is_transaction) found = co_await log_.find_coordinator(key, deadline);
     if (is_transaction && active) found = co_await log_.transactions().find_coordinator(key, deadline);
     Address address;
-    for (const NodeInfo* node : context().member.cluster.nodes_and_joiner())
+    for (const NodeInfo* node : context().member.cluster.nodes_and_joiners())
       if (node->id == found) address = node->client_address(endpoint_name);
     if (address.port == 0) {
       answered.error = Error::coordinator_not_available;

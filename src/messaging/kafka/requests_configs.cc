@@ -111,7 +111,7 @@ void find_configs(PartitionedLog& log, const Client& client, DescribeConfigsResp
     answered.error = Error::invalid_request;
     answered.error_message = "Settings are only supported for topics and brokers.";
   } else if (answered.name == std::to_string(self.value)) {
-    for (const NodeInfo* node : log.context().member.cluster.nodes_and_joiner())
+    for (const NodeInfo* node : log.context().member.cluster.nodes_and_joiners())
       if (node->id == self) answered.configs = broker_configs(log, *node);
   } else if (!answered.name.empty()) {  // no name: what clients have set for all brokers, which is nothing
     answered.error = Error::invalid_request;

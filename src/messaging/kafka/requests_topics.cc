@@ -77,7 +77,7 @@ Task<Result<messaging::ReplicaLists>> read_assignments(PartitionedLog& log, cons
 /// The nodes that are up. A node that sees no majority names all: it may be the one that is cut off, or has just
 /// started, and its clients must not forget the others.
 std::vector<MetadataResponse::Broker> Broker::brokers() const {
-  const auto nodes = context().member.cluster.nodes_and_joiner();
+  const auto nodes = context().member.cluster.nodes_and_joiners();
   const auto is_up = [&](const NodeInfo* node) { return context().member.liveness.up(node->id); };
   const bool sees_majority = 2 * static_cast<size_t>(std::ranges::count_if(nodes, is_up)) > nodes.size();
   std::vector<MetadataResponse::Broker> found;
