@@ -53,8 +53,8 @@ void play_cap(Stage& stage) {
   stage.tell("A shop's sign is stored twice on {} nodes: a table's row says '{}', and a key says '{}'.", Stage::nodes,
              row, key);
   stage.cut_off(alone);
-  stage.tell("The network is partitioned: {} is cut off from {} and {}. Clients reach both sides.", stage.name(alone),
-             stage.name(first), stage.name(second));
+  stage.tell("The nodes have noticed a partition: {} is cut off from {} and {}. Clients reach both sides.",
+             stage.name(alone), stage.name(first), stage.name(second));
   show_available_tables(stage, inside, outside);
   show_consistent_keys(stage, inside, outside);
   const Reply refused = write_sign(outside, Consistency::quorum, "gone");
@@ -62,13 +62,16 @@ void play_cap(Stage& stage) {
   stage.tell("At QUORUM the table on {} refuses too: \"{}\".", outside.node_name(), refused.text);
 
   stage.heal();
+  stage.tell("The partition heals.");
   Reply read;
   stage.poll("an answer after the partition", 200ms, [&] {
     read = outside.command({"GET", "door"});
     return read.ok;
   });
   stage.expect(read.text == "open", "after the partition the key is '{}'", read.text);
-  stage.tell("The partition heals, and {} answers GET door with '{}'.", outside.node_name(), read.text);
+  stage.tell("{} answers GET door with '{}'.", outside.node_name(), read.text);
+  stage.poll("the sides agreeing on the row", 200ms, [&] { return read_sign(inside) == read_sign(outside); });
+  stage.tell("The table says '{}' on both sides: the other acknowledged write is lost.", read_sign(inside));
 
   stage.tell("Lesson (CAP): a node that is cut off can answer or be sure that it is right, but not both.");
   stage.tell("Your choice: tables choose for each request, by ONE or QUORUM; keys always need a majority.");

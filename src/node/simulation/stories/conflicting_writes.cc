@@ -47,7 +47,7 @@ void play_conflicting_writes(Stage& stage) {
   stage.begin();
   stage.tell("Each of {} nodes has a replica of Ada's row: {}.", Stage::nodes, profile_text(original));
   stage.cut_off(alone);
-  stage.tell("The network is partitioned: {} is cut off from the other nodes.", stage.name(alone));
+  stage.tell("The nodes have noticed a partition: {} is cut off from the other nodes.", stage.name(alone));
   update_profile(stage, early, "mail = 'ada@new', city = 'Paris'");
   stage.pause(stage.random().between(100, 900) * 1ms);
   update_profile(stage, late, "city = 'Turin', phone = '222'");
@@ -55,7 +55,7 @@ void play_conflicting_writes(Stage& stage) {
   expect_profile(stage, late, {"ada@old", "Turin", "222"});
 
   stage.heal();
-  stage.tell("The partition heals.");
+  stage.tell("The partition heals. Each side has kept its write for the other, as a hint.");
   const Instant healed = stage.now();
   Profile merged;
   stage.poll("the replicas becoming equal", 200ms, [&] {

@@ -37,8 +37,8 @@ void play_lost_machine_application(Stage& stage) {
   Actor visitor(stage, 1, Stage::others(host)[stage.random().below(2)]);
 
   stage.begin();
-  stage.tell("An application in Lua runs on {}, which holds a lease for it, in epoch {}.", stage.name(host),
-             before.number_at("/applications/0/epoch"));
+  stage.tell("An application in Lua runs on {}, which holds a lease: a right to run it that expires unless renewed.",
+             stage.name(host));
   stage.tell("It counts visits twice: in a variable, and with state.put, which writes to a majority of the nodes.");
   const int64_t visits = stage.random().between(3, 9);
   Reply counted;
@@ -59,8 +59,8 @@ void play_lost_machine_application(Stage& stage) {
   });
   const int64_t epoch = after.number_at("/applications/0/epoch");
   stage.expect(epoch > before.number_at("/applications/0/epoch"), "the new instance has the old epoch {}", epoch);
-  stage.tell("The lease expires. {} after the failure, {} runs the application, in epoch {}.",
-             time_text(stage.now() - died), after.text_at("/applications/0/node"), epoch);
+  stage.tell("The lease expires. {} after the failure, {} runs the application.", time_text(stage.now() - died),
+             after.text_at("/applications/0/node"));
   counted = visitor.must(add_visit(visitor));
   stage.expect(counted.number_at("/result/saved") == visits + 1 && counted.number_at("/result/in_memory") == 1,
                "after {} visits and a takeover, one more is answered with {}", visits, counted.text);

@@ -161,6 +161,7 @@ void MajorityAttack::find_honest_block(size_t miner) {
   const uint64_t now = height(merchant);
   if (!confirmed_at_ && has_confirmed(merchant, payment_id_)) {
     confirmed_at_ = now;
+    if (!has_confirmed(merchant, bystander_)) return verdict_.fail("the block lacks the honest miners' payment");
     tell(fmt::format("The honest miners' block {} has both payments.", now));
   }
   if (delivered_ || !confirmed_at_ || now + 1 < *confirmed_at_ + confirmations_) return;

@@ -28,10 +28,15 @@ void Recorder::begin(sim::Simulation& simulation, std::vector<Story::Machine> ma
   story_.machines = std::move(machines);
 }
 
-void Recorder::tell(std::string text) { story_.lines.push_back({now(), std::move(text)}); }
+void Recorder::tell(std::string text) {
+  const Duration at = story_.faults.empty() ? now() : std::max(now(), story_.faults.back().at);
+  story_.lines.push_back({at, std::move(text)});
+}
 
 void Recorder::note(Story::Fault::Kind kind, std::vector<size_t> machines) {
-  story_.faults.push_back({now(), kind, std::move(machines)});
+  // Only times order the lists, so a fault comes a microsecond after the lines that were told before it.
+  const Duration at = story_.lines.empty() ? now() : std::max<Duration>(now(), story_.lines.back().at + 1us);
+  story_.faults.push_back({at, kind, std::move(machines)});
 }
 
 void Recorder::note_message(size_t from, size_t to, std::string what) {
