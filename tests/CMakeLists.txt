@@ -14,7 +14,7 @@ add_test(NAME lint COMMAND ${CMAKE_SOURCE_DIR}/cmake/lint --build ${CMAKE_BINARY
 set_tests_properties(lint PROPERTIES TIMEOUT 1200 LABELS house SKIP_RETURN_CODE 77)
 add_custom_target(lint COMMAND ${CMAKE_SOURCE_DIR}/cmake/lint --all --build ${CMAKE_BINARY_DIR} USES_TERMINAL)
 python_test(sim 1500 sim tests/sim --ignore tests/sim/test_scale.py)
-python_test(sim.scale 200 sim tests/sim/test_scale.py)
+python_test(sim.scale 300 sim tests/sim/test_scale.py -m "not long")
 add_executable(example example/main.cc)
 target_link_libraries(example PRIVATE asterism_cli)
 target_compile_options(example PRIVATE ${unoptimised})

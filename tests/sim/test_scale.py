@@ -11,8 +11,7 @@ ASTERISM = os.environ["ASTERISM"]
 
 
 def sim(*arguments):
-    done = subprocess.run(["nice", "-n", "19", ASTERISM, "sim", "--json", *map(str, arguments)], stdout=subprocess.PIPE,
-                          text=True)
+    done = subprocess.run([ASTERISM, "sim", "--json", *map(str, arguments)], stdout=subprocess.PIPE, text=True)
     results = [json.loads(line) for line in done.stdout.splitlines()]
     assert [result for result in results if not result["ok"]] == []
     assert done.returncode == 0 and results
@@ -39,5 +38,5 @@ def test_a_seed_of_a_large_cluster_repeats():
 
 @pytest.mark.parametrize("kind, seeds", [([], 6), (["--datacenters"], 1)], ids=["faults", "datacenters"])
 def test_fourteen_nodes_keep_their_promises(kind, seeds):
-    results = sim(*kind, "--nodes", 14, "--seconds", 8, "--seeds", seeds, "--jobs", 2)
+    results = sim(*kind, "--nodes", 14, "--seconds", 8, "--seeds", seeds)
     assert sum(result["ops"] for result in results) > 300 * seeds
