@@ -164,6 +164,8 @@ Task<void> Liveness::ping_loop(NodeId node, Pinged& pinged) {
     const bool was_silent = !answered && answered.error().code == ErrorCode::timeout;
     if (answered) {
       pinged.silent_pings = 0;
+      // The time that a connection took, or a suspected silence, would count as rhythm and delay the next verdict.
+      if (gossip_->is_used && (pinged.is_new || !up(node))) detector_.refused(node);
       // Pings that hurry with news are no samples of the rhythm.
       if (pinged.is_new || !up(node) || executor_.now() - pinged.heard_at >= ping_every / 2) {
         pinged.heard_at = executor_.now();
