@@ -130,6 +130,8 @@ TEST(RedisReplicas, NodesWithATinyCacheAnswerAsAMapInMemoryDoesAcrossCrashes) {
     nodes.start_all();
   }
   Node& asked = nodes.node(0);
+  // Until its pings have found out, it may hold a connection to the process that has crashed.
+  asked.machine.simulation().run_for(2 * Liveness::ping_timeout);
   EXPECT_THAT(finish(asked.machine, asked.service->verify(asked.ports.executor.now() + 60s)), testing::IsEmpty());
 }
 
