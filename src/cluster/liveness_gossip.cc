@@ -61,11 +61,12 @@ bool Liveness::hears_gossip() const {
   return gossip_->called_at && executor_.now() - *gossip_->called_at < gossip_heard_for;
 }
 
-/// Makes a new one if this node is otherwise than its rumour says, or if that is not above the version.
+/// Makes a new one if this node is otherwise than its rumour says, or if that is not above the version. The first is
+/// numbered by the clock, so that a restart is news.
 void Liveness::refresh_own_rumour(uint64_t above) {
   const Rumour* known = gossip_->rumours.find(self_);
   Rumour own{.node = self_,
-             .version = known != nullptr ? known->version : 0,
+             .version = known != nullptr ? known->version : gossip_->life / 1000,
              .level = own_level_,
              .groups = static_cast<uint8_t>(groups_of(self_))};
   if (known != nullptr && own == *known && own.version > above) return;
@@ -88,6 +89,8 @@ Status Liveness::hear_rumours(ByteReader& in) {
     if (!rumour.down) {
       note_groups(rumour.node, static_cast<Groups>(rumour.groups));
       believe(rumour.node, true);
+      // It may have lost power and started again unnoticed. A ping finds the dead connection before a request does.
+      if (gossip_->is_used && rpc_.connected(rumour.node)) gossip_->doubts.insert(rumour.node);
     } else if (peers_[rumour.node].said_up) {
       gossip_->suspects.try_emplace(rumour.node, executor_.now() + time_to_object);
     }
