@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <random>
 
+#include "cluster/tokens.h"
+
 namespace asterism {
 namespace balance_test {
 

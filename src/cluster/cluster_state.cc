@@ -4,6 +4,7 @@
 
 #include "cluster/metadata.pb.h"
 #include "cluster/node_sets.h"
+#include "cluster/tokens.h"
 
 namespace asterism {
 
@@ -194,7 +195,7 @@ Result<Bytes> ClusterState::bootstrap(const meta::ClusterCommand& command) {
   auto tokens = even_tokens(static_cast<size_t>(bootstrap.nodes_size()), bootstrap.tokens_per_node());
   for (int i = 0; i < bootstrap.nodes_size(); ++i) {
     NodeInfo node = from_proto(bootstrap.nodes(i));
-    node.tokens = std::move(tokens[static_cast<size_t>(i)]);
+    if (node.tokens.empty()) node.tokens = std::move(tokens[static_cast<size_t>(i)]);
     add_node(std::move(node));
   }
   return Bytes{};
@@ -392,7 +393,15 @@ void ClusterState::insert_shard(Shard shard) {
 Bytes ClusterState::bootstrap_command(const std::vector<NodeInfo>& nodes, uint32_t tokens_per_node) {
   meta::ClusterCommand command;
   auto& bootstrap = *command.mutable_bootstrap();
-  for (const auto& node : nodes) to_proto(node, *bootstrap.add_nodes());
+  // Versions without machines compute the tokens themselves, and may be among founders of one core.
+  const bool has_cores = std::ranges::any_of(nodes, [](const NodeInfo& node) { return bool(node.place.machine); });
+  const auto tokens =
+      has_cores ? founding_tokens(nodes, tokens_per_node) : std::vector<std::vector<int64_t>>(nodes.size());
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    NodeInfo founder = nodes[i];
+    founder.tokens = tokens[i];
+    to_proto(founder, *bootstrap.add_nodes());
+  }
   bootstrap.set_tokens_per_node(tokens_per_node);
   return command.SerializeAsString();
 }

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "cluster/test_member.h"
+#include "cluster/tokens.h"
 
 namespace asterism {
 namespace group_keeper_test {

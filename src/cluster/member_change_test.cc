@@ -3,6 +3,7 @@
 #include <cmath>
 
 #include "cluster/cluster_state.h"
+#include "cluster/tokens.h"
 
 namespace asterism {
 namespace member_change_test {

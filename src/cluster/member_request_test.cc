@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "cluster/cluster_state.h"
+#include "cluster/tokens.h"
 #include "cluster/voters.h"
 
 namespace asterism {
@@ -44,12 +45,9 @@ struct Cluster {
   }
 
   Status change(MemberRequest request) {
-    Ring ring = state.target_ring();
-    for (auto& [node, replaces] : request.comes) {
-      if (replaces) continue;
-      node.tokens = joining_tokens(ring, node.place, 4, {3});
-      ring.add(node.id, node.place, node.tokens);
-    }
+    JoinerTokens tokens(state, request);
+    for (auto& [node, replaces] : request.comes)
+      if (!replaces) node.tokens = tokens.choose(node);
     return apply(ClusterState::change_members_command(request));
   }
 

@@ -69,13 +69,4 @@ class Ring {
   std::map<std::string, Datacenter> datacenters_;
 };
 
-/// `per_node` tokens for each of `nodes` nodes that start together: evenly spaced and interleaved, so that every node
-/// owns the same share.
-std::vector<std::vector<int64_t>> even_tokens(size_t nodes, size_t per_node);
-
-/// `count` tokens for a node that joins, which split large ranges so that every node of its datacenter then stores
-/// about as much as any other, for each of these replication factors. Deterministic, and linear in the ring's tokens.
-std::vector<int64_t> joining_tokens(const Ring& ring, const NodePlace& place, size_t count,
-                                    const std::vector<size_t>& factors);
-
 }  // namespace asterism

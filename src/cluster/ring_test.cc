@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <set>
 
+#include "cluster/tokens.h"
 #include "runtime/sim/seeded_random.h"
 
 namespace asterism {
@@ -16,19 +17,6 @@ Ring three_nodes() {
   auto tokens = even_tokens(3, 16);
   for (uint32_t i = 0; i < 3; ++i) ring.add(NodeId{i + 1}, {"dc1", "rack" + std::to_string(i)}, tokens[i]);
   return ring;
-}
-
-TEST(Ring, EvenTokensGiveEveryNodeTheSameShare) {
-  std::map<NodeId, unsigned __int128> share;
-  Ring ring = three_nodes();
-  for (auto range : ring.ranges())
-    share[ring.tokens().at(range.to)] += static_cast<uint64_t>(range.to) - static_cast<uint64_t>(range.after);
-  ASSERT_EQ(share.size(), 3u);
-  const auto third = (static_cast<unsigned __int128>(1) << 64) / 3;
-  for (auto& [node, size] : share) {
-    EXPECT_LT(size, third + third / 100);
-    EXPECT_GT(size, third - third / 100);
-  }
 }
 
 /// Up to three datacenters with up to four racks. A machine has up to so many nodes.
@@ -86,35 +74,6 @@ TEST(Ring, NoStrategyPutsTwoReplicasOnOneMachine) {
       ASSERT_TRUE(machines.insert(ring.machine_of(node)).second);
     ASSERT_EQ(machines.size(), std::min(factor, ring.machines()));
   }
-}
-
-/// Of what each node stores with three replicas.
-double most_off_the_mean(const Ring& ring) {
-  std::map<NodeId, double> stored;
-  for (const TokenRange& range : ring.ranges())
-    for (const NodeId node : ring.place_simple(range.to, 3))
-      stored[node] += static_cast<double>(static_cast<uint64_t>(range.to) - static_cast<uint64_t>(range.after));
-  const double mean = 3 * 0x1p64 / static_cast<double>(ring.places().size());
-  double most = 0;
-  for (const auto& [node, amount] : stored) most = std::max(most, std::abs(amount / mean - 1));
-  return most;
-}
-
-TEST(Ring, FurtherNodesOfAMachineShareItsDataEvenly) {
-  Ring ring = three_nodes();
-  for (uint32_t id = 4; id <= 12; ++id) {
-    NodePlace place = ring.places().at(NodeId{(id - 1) % 3 + 1});
-    place.machine = NodeId{(id - 1) % 3 + 1};
-    ring.add(NodeId{id}, place, joining_tokens(ring, place, 16, {3}));
-    if (id % 3 == 0) EXPECT_LT(most_off_the_mean(ring), 0.1) << id;
-  }
-}
-
-TEST(Ring, AClusterThatGrowsToHundredsStaysEven) {
-  Ring ring = three_nodes();
-  const NodePlace place{"dc1", "rack0"};
-  for (uint32_t id = 4; id <= 200; ++id) ring.add(NodeId{id}, place, joining_tokens(ring, place, 16, {3}));
-  EXPECT_LT(most_off_the_mean(ring), 0.2);
 }
 
 TEST(Ring, RangesCoverEveryTokenOnce) {

@@ -1,7 +1,9 @@
 #include "datastore/simulated_replicas.h"
-#include "datastore/defects.h"
 
 #include <algorithm>
+
+#include "cluster/tokens.h"
+#include "datastore/defects.h"
 
 namespace asterism::datastore {
 namespace {

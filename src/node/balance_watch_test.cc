@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "cluster/tokens.h"
+
 namespace asterism {
 namespace balance_watch_test {
 

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "cluster/ring.h"
+#include "cluster/tokens.h"
 
 namespace asterism {
 
@@ -144,21 +145,12 @@ Task<Status> Node::Parts::turn_rebalance_back(Instant deadline) {
   co_return Status{};
 }
 
-/// Each joiner's tokens suit the ring with all earlier joiners.
 Task<void> Node::Parts::choose_tokens(MemberRequest& request) {
-  std::set<size_t> factors;
-  for (const auto& [id, shard] : member->cluster.shards())
-    factors.insert(std::max(shard.replicas.size(), shard.target.size()));
-  factors.erase(0);
-  if (factors.empty()) factors = {3};
-  const auto& members = member->cluster.nodes();
-  const size_t count = members.empty() ? tuning.tokens_per_node : members.begin()->second.tokens.size();
-  Ring ring = member->cluster.target_ring();
+  JoinerTokens tokens(member->cluster, request);
   for (auto& [node, replaces] : request.comes) {
     if (node.host_id.empty()) node.host_id = random_host_id(ports.random);
     if (replaces) continue;
-    node.tokens = joining_tokens(ring, node.place, count, {factors.begin(), factors.end()});
-    ring.add(node.id, node.place, node.tokens);
+    node.tokens = tokens.choose(node);
     if (request.comes.size() > 1) co_await long_turn();
   }
 }
@@ -189,6 +181,7 @@ Task<Status> Node::change_members(MemberRequest request, Instant deadline) {
   }
   while (true) {
     CO_TRY_STATUS(co_await parts.turn_rebalance_back(deadline));
+    if (cluster().nodes().empty()) co_return fail(ErrorCode::unavailable, "the cluster is not founded yet");
     const uint64_t version = cluster().members_version();
     co_await parts.choose_tokens(request);
     const Status changed =
