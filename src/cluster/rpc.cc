@@ -274,6 +274,22 @@ Task<Result<Bytes>> Rpc::call_shared(NodeId to, RpcMethod method, Buffers payloa
   return call_peer(to, method, std::move(payload), deadline, priority);
 }
 
+Task<std::vector<Result<Bytes>>> Rpc::call_all(std::vector<NodeId> nodes, RpcMethod method, Bytes payload,
+                                               Duration limit, RpcPriority priority) {
+  std::vector<Result<Bytes>> answers(nodes.size());
+  size_t next = 0;
+  const auto call_in_turn = [&]() -> Task<void> {
+    while (next < nodes.size()) {
+      const size_t own = next++;
+      answers[own] = co_await call(nodes[own], method, payload, executor_.now() + limit, priority);
+    }
+  };
+  TaskGroup callers(executor_);
+  while (callers.size() < std::min(nodes.size(), called_at_once)) callers.spawn(call_in_turn());
+  co_await callers.join();
+  co_return answers;
+}
+
 Task<Result<Bytes>> Rpc::call_self(RpcMethod method, Bytes payload, Instant deadline) {
   co_return co_await with_deadline(deadline, dispatch(method, RpcRequest{options_.self, std::move(payload), deadline}));
 }

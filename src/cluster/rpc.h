@@ -63,6 +63,10 @@ class Rpc {
                            RpcPriority priority = RpcPriority::request);
   /// The same with a payload in pieces, which are not copied on their way to another node.
   Task<Result<Bytes>> call_shared(NodeId to, RpcMethod method, Buffers payload, Instant deadline, RpcPriority priority);
+  /// The answers, in the order of the nodes. So many calls are under way at once, and each may take `limit`.
+  static constexpr size_t called_at_once = 64;
+  Task<std::vector<Result<Bytes>>> call_all(std::vector<NodeId> nodes, RpcMethod method, Bytes payload, Duration limit,
+                                            RpcPriority priority = RpcPriority::request);
   /// Sends and forgets; lost where there is no connection within the reconnect delay or the queue is full.
   void send(NodeId to, RpcMethod method, Bytes payload, RpcPriority priority = RpcPriority::control);
   void send_shared(NodeId to, RpcMethod method, Buffers payload, RpcPriority priority = RpcPriority::control);

@@ -167,6 +167,22 @@ TEST(Rpc, ManyCallsAtOnceFindTheirAnswers) {
   }
 }
 
+TEST(Rpc, AllNodesAreCalledSideBySideAndEachHasItsOwnTime) {
+  Cluster cluster(Rpc::called_at_once + 3);
+  std::vector<NodeId> nodes;
+  for (uint32_t id = cluster.simulation.machine_count(); id > 0; --id) nodes.push_back(NodeId{id});
+  cluster.simulation.machine(1).crash(sim::Crash::kill);
+  std::vector<Result<Bytes>> answers;
+  const auto call_all = [&]() -> Task<void> { answers = co_await cluster.node(0).rpc.call_all(nodes, slow, "x", 11s); };
+  cluster.simulation.machine(0).spawn(call_all());
+  cluster.simulation.run_for(5s);
+  EXPECT_EQ(cluster.node(3).slow_started, 1u);
+  EXPECT_EQ(cluster.node(2).slow_started, 0u) << "it waits for its turn";
+  cluster.simulation.run_for(16s);
+  ASSERT_EQ(answers.size(), nodes.size());
+  for (size_t i = 0; i < nodes.size(); ++i) EXPECT_EQ(answers[i].value_or(""), nodes[i] == NodeId{2} ? "" : "x") << i;
+}
+
 TEST(Rpc, AnIsolatedNodeReachesNobodyAndIsReachedByNobodyUntilItIsHealed) {
   Cluster cluster(3);
   EXPECT_TRUE(cluster.call(0, 2, echo, "a")->ok());

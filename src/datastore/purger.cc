@@ -158,13 +158,14 @@ Task<Result<Duration>> Purger::ask_all(const Shard& shard, Instant deadline) {
   const RequestView view{metadata_.applied_index(), {{shard.id, shard.epoch}}};
   std::vector<NodeId> members;
   for (const auto& [id, node] : cluster_.nodes()) members.push_back(id);
+  Bytes request;
+  ByteWriter out(request);
+  view.encode(out);
+  const std::vector<Result<Bytes>> replies = co_await rpc_.call_all(members, rpc_method::oldest_waiting, request,
+                                                                    deadline - executor_.now(), RpcPriority::bulk);
+  if (executor_.now() > deadline) co_return fail(ErrorCode::timeout, "the members took too long to answer");
   Duration oldest{0};
-  for (NodeId member : members) {
-    Bytes request;
-    ByteWriter out(request);
-    view.encode(out);
-    const auto reply =
-        co_await rpc_.call(member, rpc_method::oldest_waiting, std::move(request), deadline, RpcPriority::bulk);
+  for (const Result<Bytes>& reply : replies) {
     if (!reply) co_return fail(reply.error());
     ByteReader in(*reply);
     oldest = std::max<Duration>(oldest, std::chrono::seconds(in.u32_le()));

@@ -33,12 +33,14 @@ Status TableBackup::check_whole() const {
 Task<BackupPlan> TableBackup::plan(Instant) {
   BackupPlan plan;
   std::set<NodeId> saving;
-  for (const auto& [id, node] : std::map(member_.cluster.nodes())) {
-    if (!member_.liveness.up(id)) continue;
-    if (!co_await member_.rpc.call(id, rpc_method::has_all_rows, {}, member_.ports.executor.now() + is_whole_limit))
-      continue;
-    saving.insert(id);
-    plan.parts.push_back({.name = node.name, .node = id});
+  std::vector<NodeId> nodes;
+  for (const auto& [id, node] : member_.cluster.nodes())
+    if (member_.liveness.up(id)) nodes.push_back(id);
+  const auto is_whole = co_await member_.rpc.call_all(nodes, rpc_method::has_all_rows, {}, is_whole_limit);
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    if (!is_whole[i]) continue;
+    saving.insert(nodes[i]);
+    plan.parts.push_back({.name = member_.cluster.name_of(nodes[i]), .node = nodes[i]});
   }
   // A majority of a shard's replicas has every row that a quorum acknowledged, while the shard keeps its epoch.
   std::map<std::string, std::vector<uint64_t>> without_quorum;  // by keyspace

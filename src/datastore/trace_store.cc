@@ -85,9 +85,9 @@ Task<Result<Bytes>> TraceStore::fetch_all(Instant deadline) {
   for (const auto& [id, node] : cluster_.nodes())
     if (id != self_ && liveness_.up(id)) others.push_back(id);
   Bytes all = find({});
-  for (const NodeId node : others) {
-    CO_TRY(const Bytes more, co_await rpc_.call(node, fetch_traces_method, {}, deadline));
-    all += more;
+  for (const Result<Bytes>& more : co_await rpc_.call_all(others, fetch_traces_method, {}, deadline - clock_.now())) {
+    if (!more) co_return more;
+    all += *more;
   }
   co_return all;
 }

@@ -43,17 +43,18 @@ Duration Node::Parts::steady_for() const {
 
 /// A member that is down, or was until just now, for this node or another one.
 Task<Node::Parts::Unsteady> Node::Parts::find_unsteady() {
-  std::vector<std::pair<NodeId, std::string>> members;
-  for (const auto& [id, node] : member->cluster.nodes()) members.emplace_back(id, node.name);
+  std::vector<NodeId> others;
+  for (const auto& [id, node] : member->cluster.nodes()) {
+    if (!member->liveness.up(id)) co_return Unsteady{member->cluster.machine_name(id), true};
+    if (id != config.id) others.push_back(id);
+  }
+  const auto answers = co_await member->rpc.call_all(others, rpc_method::node_steady, {}, departure_ask_limit);
   Unsteady found;
-  for (const auto& [id, name] : members) {
-    if (id == config.id) continue;
-    if (!member->liveness.up(id)) co_return Unsteady{name, true};
-    auto steady =
-        co_await member->rpc.call(id, rpc_method::node_steady, {}, ports.executor.now() + departure_ask_limit);
-    ByteReader in(steady ? BytesView(*steady) : BytesView());
+  for (size_t i = 0; i < others.size(); ++i) {
+    ByteReader in(answers[i] ? BytesView(*answers[i]) : BytesView());
     const uint64_t ms = in.u64_le();
-    if (in.failed() || ms < static_cast<uint64_t>(steady_least / 1ms)) found.name = name;
+    if (in.failed() || ms < static_cast<uint64_t>(steady_least / 1ms))
+      found.name = member->cluster.machine_name(others[i]);
   }
   co_return found;
 }
@@ -62,9 +63,8 @@ Task<void> Node::Parts::tell_departure(uint8_t what) {
   std::vector<NodeId> others;
   for (const auto& [id, node] : member->cluster.nodes())
     if (id != config.id && member->liveness.up(id)) others.push_back(id);
-  for (NodeId other : others)
-    (void)co_await member->rpc.call(other, rpc_method::node_departure, Bytes(1, static_cast<char>(what)),
-                                    ports.executor.now() + departure_ask_limit);
+  co_await member->rpc.call_all(others, rpc_method::node_departure, Bytes(1, static_cast<char>(what)),
+                                departure_ask_limit);
 }
 
 Task<void> Node::Parts::tell_serving() { return tell_departure(node_serves); }
