@@ -153,8 +153,11 @@ int run_at_scale(const SimOptions& options) {
                              line));
   };
   if (!options.json) print_line(dim("simulated real s    MiB"));
-  const simulation::ScaleResult result =
-      simulation::run_scale({.seed = options.seed, .nodes = *options.scale, .resident_bytes = resident, .tell = tell});
+  const simulation::ScaleResult result = simulation::run_scale({.seed = options.seed,
+                                                                .nodes = *options.scale,
+                                                                .defects = options.defects(),
+                                                                .resident_bytes = resident,
+                                                                .tell = tell});
   if (options.json) print_line(json_of(options.seed, *options.scale, result));
   if (result.failure.empty()) return 0;
   if (options.tells_all()) (void)write_descriptor(2, result.story);
@@ -422,7 +425,7 @@ void add_sim(CLI::App& app, Chosen& chosen) {
   sim->add_flag("--datacenters", options->datacenters, "Run all services in three datacenters, and lose one");
   sim->add_option("--scale", options->scale, "Run one cluster of so many nodes: it stands idle, grows and loses a rack")
       ->check(CLI::Range(simulation::ScaleOptions::nodes_least, simulation::ScaleOptions::nodes_most))
-      ->excludes("--seeds", "--nodes", "--seconds", "--jobs", "--plant", "--service", "--miners", "--emergencies",
+      ->excludes("--seeds", "--nodes", "--seconds", "--jobs", "--service", "--miners", "--emergencies",
                  "--datacenters");
   sim->add_option("--story", options->story,
                   "Print all that happened, also in runs that pass; or tell the story of that name; `list` names them")

@@ -1,5 +1,5 @@
 // Planted bugs that only an emergency shows: a lost or damaged disk, or a death during a change of members. And those
-// of datacenters and of a GroupSet.
+// of datacenters, of large clusters and of a GroupSet.
 #pragma once
 
 #include "raft/defects.h"
@@ -29,6 +29,13 @@ inline constexpr Defect crowd_voters{"crowd_voters"};
 inline constexpr Defect crowd_pieces{"crowd_pieces"};
 
 inline constexpr Defect of_datacenters[] = {crowd_groups, crowd_voters, crowd_pieces};
+
+/// A node of a large cluster tells nobody that a neighbour is down.
+inline constexpr Defect keep_suspicions{"keep_suspicions"};
+/// A node of a large cluster fetches the metadata from its parent in the tree, also while that one is down.
+inline constexpr Defect fetch_from_dead_parent{"fetch_from_dead_parent"};
+
+inline constexpr Defect of_large_clusters[] = {keep_suspicions, fetch_from_dead_parent};
 
 // Only a service with a GroupSet shows these. Its descriptor lists the ones that its workload finds.
 

@@ -8,11 +8,12 @@
 
 namespace asterism {
 
-Liveness::Liveness(NodeId self, Executor& executor, Rpc& rpc, Log log)
+Liveness::Liveness(NodeId self, Executor& executor, Rpc& rpc, Log log, Defects defects)
     : self_(self),
       executor_(executor),
       rpc_(rpc),
       log_(std::move(log)),
+      defects_(std::move(defects)),
       gossip_(std::make_unique<Gossip>()),
       tasks_(executor) {
   gossip_->life = static_cast<uint64_t>(executor.clock().wall_now().us);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/defects.h"
 #include "cluster/failure_detector.h"
 #include "cluster/feature_level.h"
 #include "cluster/rpc.h"
@@ -22,7 +23,7 @@ class Liveness {
   static constexpr Duration ping_timeout = 1s;
 
   /// Registers its RPC handlers. The arguments must outlive it.
-  Liveness(NodeId self, Executor& executor, Rpc& rpc, Log log);
+  Liveness(NodeId self, Executor& executor, Rpc& rpc, Log log, Defects defects = {});
   ~Liveness();
 
   /// What this node tells the others with each ping: the feature level that it supports.
@@ -95,6 +96,7 @@ class Liveness {
   Executor& executor_;
   Rpc& rpc_;
   Log log_;
+  Defects defects_;
   FailureDetector detector_;
   std::map<NodeId, Peer> peers_;
   std::unique_ptr<Gossip> gossip_;

@@ -3,6 +3,7 @@
 #include <array>
 #include <ranges>
 
+#include "cluster/defects.h"
 #include "cluster/liveness_parts.h"
 #include "cluster/rpc_methods.h"
 
@@ -157,7 +158,7 @@ void Liveness::choose_neighbours() {
 
 /// A node that only this one cannot reach objects each time, so it is accused less and less often.
 void Liveness::accuse(NodeId node, Pinged& pinged) {
-  if (up(node)) {
+  if (up(node) || defects_.has(defect::keep_suspicions)) {
     pinged.accuse_at = executor_.now();
     pinged.accuse_pause = accuse_again_least;
     return;

@@ -67,7 +67,7 @@ Member::Member(MemberPorts its_ports, MemberOptions its_options)
           [this](NodeId to, Buffers batch) { rpc.send_shared(to, rpc_method::raft, std::move(batch)); },
           options.log.child("raft")),
       metadata(options.self, ports.executor, rpc, host, options.log.child("metadata")),
-      liveness(options.self, ports.executor, rpc, options.log.child("liveness")),
+      liveness(options.self, ports.executor, rpc, options.log.child("liveness"), options.defects),
       log_files(ports.disk, ports.clock),
       keeper(options.self, ports.executor, metadata, cluster, host, liveness, options.log.child("groups"),
              options.defects),
@@ -84,7 +84,7 @@ Member::Member(MemberPorts its_ports, MemberOptions its_options)
   cluster.set_supported_level(options.supported_level);
   metadata.state().add_section(ClusterState::section_name, cluster);
   metadata.state().set_guard([this] { return cluster.check_level(); });
-  metadata.relay_among(cluster, liveness);
+  metadata.relay_among(cluster, liveness, options.defects);
   liveness.announce(options.supported_level);
   liveness.announce([this] {
     if (host.stopped()) return Liveness::Groups::stopped;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "cluster/defects.h"
 #include "cluster/node_sets.h"
 #include "cluster/rpc_methods.h"
 #include "runtime/timeout.h"
@@ -49,7 +50,7 @@ std::vector<NodeId> relay_sources(NodeId self, const std::vector<NodeId>& nodes,
 }
 
 MetadataRelay::MetadataRelay(NodeId self, Executor& executor, Rpc& rpc, raft::Host& host, MetadataService& metadata,
-                             const ClusterState& cluster, const Liveness& liveness, Log log)
+                             const ClusterState& cluster, const Liveness& liveness, Log log, Defects defects)
     : self_(self),
       executor_(executor),
       rpc_(rpc),
@@ -58,6 +59,7 @@ MetadataRelay::MetadataRelay(NodeId self, Executor& executor, Rpc& rpc, raft::Ho
       cluster_(cluster),
       liveness_(liveness),
       log_(std::move(log)),
+      defects_(std::move(defects)),
       tasks_(executor) {
   rpc.handle(rpc_method::metadata_fetch, [this](RpcRequest request) { return serve_fetch(std::move(request)); });
   rpc.handle(rpc_method::metadata_barrier, [this](RpcRequest request) { return serve_barrier(std::move(request)); });
@@ -107,6 +109,7 @@ const MetadataRelay::Tree& MetadataRelay::tree() {
 NodeId MetadataRelay::choose_source() {
   std::erase_if(failed_at_, [&](const auto& entry) { return executor_.now() - entry.second > source_avoided_for; });
   std::vector<NodeId> sources = tree().sources;
+  if (defects_.has(defect::fetch_from_dead_parent) && !sources.empty()) return sources.front();
   std::erase_if(sources, [&](NodeId node) { return !liveness_.up(node); });
   // What this node knows of the cluster may be too old, or nothing. Those that ping it know more.
   const auto has_failed = [&](NodeId node) { return failed_at_.contains(node); };

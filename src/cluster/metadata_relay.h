@@ -22,7 +22,7 @@ class MetadataRelay {
  public:
   /// Registers its RPC handlers. The arguments must outlive it.
   MetadataRelay(NodeId self, Executor& executor, Rpc& rpc, raft::Host& host, MetadataService& metadata,
-                const ClusterState& cluster, const Liveness& liveness, Log log);
+                const ClusterState& cluster, const Liveness& liveness, Log log, Defects defects);
 
   /// Once the group runs here.
   void start();
@@ -81,6 +81,7 @@ class MetadataRelay {
   const ClusterState& cluster_;
   const Liveness& liveness_;
   Log log_;
+  Defects defects_;
   Tree tree_;
   NodeId source_;
   Word told_;

@@ -17,8 +17,9 @@ MetadataService::MetadataService(NodeId self, Executor& executor, Rpc& rpc, raft
 
 MetadataService::~MetadataService() = default;
 
-void MetadataService::relay_among(const ClusterState& cluster, const Liveness& liveness) {
-  relay_ = std::make_unique<MetadataRelay>(self_, executor_, rpc_, host_, *this, cluster, liveness, log_);
+void MetadataService::relay_among(const ClusterState& cluster, const Liveness& liveness, Defects defects) {
+  relay_ = std::make_unique<MetadataRelay>(self_, executor_, rpc_, host_, *this, cluster, liveness, log_,
+                                           std::move(defects));
 }
 
 Status MetadataService::start(raft::Configuration first) {

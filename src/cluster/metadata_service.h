@@ -1,6 +1,7 @@
 // The metadata log as its users see it: propose, wait, read.
 #pragma once
 
+#include "base/defects.h"
 #include "cluster/cluster_state.h"
 #include "cluster/metadata_log.h"
 #include "cluster/rpc.h"
@@ -23,7 +24,7 @@ class MetadataService final : public raft::StateMachine {
   ~MetadataService() override;
 
   /// Lets the cluster be large (metadata_relay.h). Before start(); the arguments must live until stop().
-  void relay_among(const ClusterState& cluster, const Liveness& liveness);
+  void relay_among(const ClusterState& cluster, const Liveness& liveness, Defects defects);
   void stop();
 
   MetadataState& state() { return state_; }

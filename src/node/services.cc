@@ -49,6 +49,7 @@ std::vector<Defect> all_defects() {
   std::vector<Defect> all(std::begin(defect::of_engine), std::end(defect::of_engine));
   std::ranges::copy(defect::of_emergencies, std::back_inserter(all));
   std::ranges::copy(defect::of_datacenters, std::back_inserter(all));
+  std::ranges::copy(defect::of_large_clusters, std::back_inserter(all));
   for (const ServiceDescriptor& service : all_services()) std::ranges::copy(service.defects, std::back_inserter(all));
   return all;
 }

@@ -31,6 +31,14 @@ def test_a_cluster_forms_grows_and_loses_a_rack_at_a_flat_cost(nodes):
     assert large["node_bytes"] * (nodes + large["joined"]) < 16 << 30
 
 
+@pytest.mark.parametrize("defect, step", [("keep_suspicions", "the notice of the dead rack"),
+                                          ("fetch_from_dead_parent", "the removal")])
+def test_planted_bugs_of_gossip_and_relay_are_found(defect, step):
+    done = subprocess.run([ASTERISM, "sim", "--json", "--scale", "30", "--plant", defect], capture_output=True, text=True)
+    assert done.returncode == 1
+    assert step in json.loads(done.stdout)["failure"]
+
+
 def test_a_seed_of_a_large_cluster_repeats():
     traces = [sim("--scale", 20, "--seed", seed)[0]["trace"] for seed in (2, 2, 3)]
     assert traces[0] == traces[1] != traces[2]

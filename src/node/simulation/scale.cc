@@ -86,6 +86,7 @@ ScaleRun::ScaleRun(const ScaleOptions& options)
   shape.tuning.memtable_bytes = shape.tuning.state_bytes = shape.tuning.wal_segment_bytes = 256 << 10;
   shape.tuning.snapshot_after_bytes = 64 << 10;
   shape.tuning.tokens_per_node = 4;
+  shape.tuning.defects = options.defects;
   cluster_ = std::make_unique<SimulatedCluster>(simulation_, shape, journal_);
 }
 

@@ -4,6 +4,7 @@
 #include <functional>
 #include <string>
 
+#include "base/defects.h"
 #include "base/time.h"
 
 namespace asterism::simulation {
@@ -13,6 +14,7 @@ struct ScaleOptions {
 
   uint64_t seed = 1;
   uint32_t nodes = 100;
+  Defects defects;
   /// Of this process, which holds all nodes and their disks.
   std::function<uint64_t()> resident_bytes;
   /// Gets a line after each step.
