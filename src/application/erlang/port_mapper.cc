@@ -59,7 +59,9 @@ Task<Status> PortMapper::register_elsewhere(const PortEntry& own) {
   CO_TRY_STATUS(co_await write(wire.stream(), encode_port_request({PortRequest::Kind::alive, own})));
   CO_TRY_STATUS(co_await with_timeout(mapper_request_limit, wire.fill(2)));
   if (wire.buffered()[1] != 0) co_return fail(ErrorCode::already_exists, "another node has the name");
-  co_return co_await wire.fill(encode_alive_response(0).size() + 1);
+  // An epmd that ends is no failure: the next attempt takes its port, or finds its successor.
+  (void)co_await wire.fill(encode_alive_response(0).size() + 1);
+  co_return Status();
 }
 
 Task<void> PortMapper::serve(std::unique_ptr<Stream> stream) {
