@@ -5,14 +5,12 @@
 #include <set>
 
 #include "cli/output.h"
+#include "cluster/member.h"
 #include "node/further_nodes.h"
 #include "runtime/real/files.h"
 
 namespace asterism {
 namespace {
-
-/// The most nodes that found a cluster together. The other cores join it.
-constexpr size_t founders_max = 64;
 
 Result<uint16_t> port_of(std::string_view name, int port) {
   if (port >= 1 && port <= UINT16_MAX) return static_cast<uint16_t>(port);
@@ -348,8 +346,9 @@ Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& opti
   if (founded_whole && !new_ports) return nodes;
 
   // A folder that founding left incomplete is completed: the settings follow from the number of members.
+  // Cores beyond the most founders join later.
   const size_t founding_cores = known ? nodes.front().seeds.size() / members
-                                      : std::min<size_t>(options.cores.value_or(1), founders_max / members);
+                                      : std::min<size_t>(options.cores.value_or(1), Seeds::founders_max / members);
   const std::vector<NodeConfig> before = std::move(nodes);
   nodes.clear();
   for (size_t k = 1; k <= members; ++k) {

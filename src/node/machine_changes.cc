@@ -21,9 +21,6 @@ Result<NodeId> find_machine(const ClusterState& cluster, const std::string& name
 static Task<Status> propose_machine(Node& node, const MachineJoin& join, Instant deadline) {
   const NodeConfig& first = join.first;
   const std::vector<NodeId> dead = node.cluster().nodes_of_machine(join.replaces);
-  // Clusters below machines_feature_level know only this form.
-  if (first.cores == 1 && dead.size() <= 1)
-    co_return co_await node.add_member(joiner_of(first), join.replaces, deadline, join.lose_data);
   MemberRequest request{.lose_data = join.lose_data};
   request.comes.push_back({joiner_of(first)});
   for (uint32_t core = 2; core <= first.cores; ++core)
@@ -76,15 +73,12 @@ Task<Result<std::vector<NodeConfig>>> add_cores(Node& first, Instant deadline) {
 }
 
 Task<Status> decommission_machine(Node& node, NodeId machine, Instant deadline) {
-  MemberRequest request{.leaves = node.cluster().nodes_of_machine(machine)};
-  if (request.leaves.size() == 1) co_return co_await node.remove_member(machine, deadline);
-  co_return co_await node.change_members(std::move(request), deadline);
+  return node.change_members({.leaves = node.cluster().nodes_of_machine(machine)}, deadline);
 }
 
 Task<Status> remove_dead_machine(Node& node, NodeId machine, bool lose_data, Instant deadline) {
-  MemberRequest request{.leaves = node.cluster().nodes_of_machine(machine), .dead = true, .lose_data = lose_data};
-  if (request.leaves.size() == 1) co_return co_await node.remove_dead_member(machine, deadline, lose_data);
-  co_return co_await node.change_members(std::move(request), deadline);
+  return node.change_members({.leaves = node.cluster().nodes_of_machine(machine), .dead = true, .lose_data = lose_data},
+                             deadline);
 }
 
 Task<Status> give_up_machine(Node& node, NodeId machine, bool lose_data, Instant deadline) {
