@@ -24,7 +24,7 @@ set_property(TEST example APPEND PROPERTY ENVIRONMENT "ASTERISM=$<TARGET_FILE:ex
 python_test(cli.up 600 cli tests/cli)
 python_test(machines.package 400 cli tests/machines/test_package_cluster.py)
 python_test(machines.program 120 cli tests/machines/test_forwarded_ports.py tests/machines/test_without_package.py)
-python_test(machines.cores 90 cli tests/machines/test_machine_cores.py)
+python_test(machines.cores 150 cli tests/machines/test_machine_cores.py)
 python_test(backup 300 backup tests/backup)
 python_test(conformance 240 conformance tests/conformance)
 python_test(console 360 console tests/console)

@@ -85,7 +85,9 @@ std::string Health::way_out(const MemberChange& change, const std::set<NodeId>& 
       return fmt::format("Let the other machines reach {}, or restart {}",
                          cluster_.node(node)->rpc_address().to_string(), cluster_.machine_name(node));
     // The others may be too few for the replicas.
-    const char* action = change.replaces() && !change.comes.contains(node) ? "replace" : "remove";
+    const auto is_machine = [](const auto& entry) { return !entry.second.place.machine; };
+    const bool adds_cores_only = !change.comes.empty() && std::ranges::none_of(change.comes, is_machine);
+    const char* action = adds_cores_only || (change.replaces() && !change.comes.contains(node)) ? "replace" : "remove";
     return fmt::format("Start {0}; if it is gone for good, run asterism node {1} {0}", cluster_.machine_name(node),
                        action);
   }

@@ -123,7 +123,7 @@ Task<bool> Node::Parts::may_leave() {
   co_return true;
 }
 
-/// Notes the served ports in `own`. A port that is taken is logged and left out.
+/// Notes the served ports in `own`. A port that is taken is reported and left out.
 void Node::Parts::listen_for_services(NodeInfo& own) {
   own.endpoints = {{"cql", config.cql().port}, {"http", config.http_port}};
   for (const auto& [service, port] : all_ports()) {
@@ -134,7 +134,8 @@ void Node::Parts::listen_for_services(NodeInfo& own) {
                   port.secret->option);
     if (served == services.end() || address.port == 0) continue;
     if (Status listening = served->second->listen(port.name, address); !listening) {
-      log.warning("{} are not served: {}", port.clients, listening.error().message);
+      unserved.push_back(fmt::format("{} are not served: {}", port.clients, listening.error().message));
+      log.warning("{}", unserved.back());
       continue;
     }
     const std::string name(port.name);

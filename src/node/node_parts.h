@@ -42,6 +42,7 @@ struct Node::Parts {
   Log log;
   Instant started;
   bool serving = false, rebuilding = false, full = false;
+  std::vector<std::string> unserved;  // for each port that could not be opened, whose it is and why
   bool log_lost = false;
   bool must_reopen = false;    // the start has found that the log is lost
   bool hole_accepted = false;  // the store was set aside because it lacks what the log let go

@@ -14,6 +14,7 @@ boost::json::object Node::Parts::load_object() {
   out["clock_us"] = ports.clock.wall_now().us;
   if (tuning.environment != nullptr) out["version"] = tuning.environment->version();
   if (rebuilding) out["lacks_rows"] = !tables->anti_entropy.gave_up_lost_rows();
+  if (!unserved.empty()) out["unserved"] = boost::json::array(unserved.begin(), unserved.end());
   if (!faces) return out;
   const cql::CqlCounters& cql = faces->cql_server().counters();
   const LoadWindow::Load& lately = load.load(ports.executor.now(), tables->coordinator.counters(), cql, loop_lag,

@@ -5,6 +5,7 @@ import os
 import re
 import signal
 import socket
+import subprocess
 import urllib.request
 
 import confluent_kafka.admin
@@ -12,7 +13,7 @@ import pytest
 
 import cql
 import keys
-from cluster import OTHER_PORT_OFFSET, Cluster, command, is_alive, wait_until
+from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, command, is_alive, wait_until
 from cores import assert_apart, assert_shards_and_voters_apart, holders_of_pieces
 from kafka_load import Producer
 
@@ -211,6 +212,31 @@ def test_a_machine_does_not_start_with_a_foreign_folder_or_a_taken_port(two_core
     two_cores.start(2)
 
 
+def test_status_names_a_port_that_a_first_node_could_not_open(two_cores):
+    first = two_cores.nodes[2]
+    must(two_cores, "node", "stop", "n3", "--force")
+    with socket.create_server((first["address"], first["kafka"])):
+        two_cores.start(2)
+    warnings = [warning["what"] for warning in status(two_cores)["warnings"]]
+    assert any(what.startswith("on n3, Kafka clients are not served") and str(first["kafka"]) in what for what in warnings)
+    must(two_cores, "node", "stop", "n3", "--force")
+    assert "more core" not in must(two_cores, "node", "start", "n3")
+    assert "not served" not in must(two_cores, "status")
+
+
+def test_without_a_majority_commands_advise_no_replacement(tmp_path):
+    with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET, cores=2) as cluster:
+        for machine in 1, 2:
+            cluster.kill(machine)
+        wait_until(lambda: "run asterism restore" in must(cluster, "status"), 10, "the advice")
+        assert "node replace" not in must(cluster, "status")
+        assert "the metadata has no majority" in refusal(cluster, "recover", "--lose-data")
+        removal = [ASTERISM, "node", "remove", "n3", "--data", cluster.data]
+        with subprocess.Popen(removal, stderr=subprocess.PIPE, text=True) as process:
+            assert "the metadata has no majority" in process.stderr.readline()
+            process.kill()
+
+
 def test_fifteen_nodes_know_a_table_as_soon_as_it_is_made(tmp_path):
     with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET, cores=5) as cluster:
         must(cluster, "cql", "-e", "CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
@@ -269,4 +295,20 @@ def test_the_join_of_more_cores_can_be_cancelled(tmp_path):
         cluster.thaw(2)
         wait_until(lambda: list(cluster.data.glob("n1/core2.left-*")), 10, "the folder to be set aside")
         wait_until(lambda: states(cluster) == dict.fromkeys(("n1", "n2", "n3"), ("up", 1)), 20, "machines of one core")
+        assert count_rows(cluster) == 600
+
+
+def test_a_machine_that_dies_while_it_gets_cores_is_replaced_as_status_advises(tmp_path):
+    with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET) as cluster:
+        with_rows(cluster).cluster.shutdown()
+        must(cluster, "bench", "write", "--rows", 100_000, "--seconds", 1, "--keep")
+        must(cluster, "settings", "move_mib_per_second", 1)
+        cluster.kill(0)
+        must(cluster, "node", "start", "n1", "--cores", 2)
+        wait_until(lambda: "n1 gets more cores" in must(cluster, "status"), 20, "the change")
+        os.kill(status(cluster)["nodes"][0]["pid"], signal.SIGKILL)
+        wait_until(lambda: "Start n1; if it is gone for good, run asterism node replace n1" in must(cluster, "status"), 20, "advice")
+        must(cluster, "settings", "move_mib_per_second", 64)
+        assert "has taken the place of n1" in must(cluster, "node", "replace", "n1")
+        assert_placed_well(cluster, 4)
         assert count_rows(cluster) == 600

@@ -57,3 +57,25 @@ def test_machines_join_together_and_one_that_is_killed_is_replaced_without_a_los
         assert sum(len(nodes) == 3 for nodes in pieces.values()) >= 3
         for nodes in pieces.values():
             assert_apart(nodes, len(nodes))
+
+
+def test_a_join_behind_a_firewall_says_what_it_waits_for_and_can_be_given_up(tmp_path):
+    with machines(tmp_path, 3) as (_, db1, db2, db3):
+        (db1.folder / "password").write_text(PASSWORD + "\n")
+        db1.must("up", "--detach", "--listen", "db1", "--tls", "--authentication", "--admin-password-file", "password")
+        token = db1.must("node", "token", "--uses", 2)
+        join = ["node", "start", "--join", "db1", "--token", "token", "--cores", 2]
+        for machine in db2, db3:
+            (machine.folder / "token").write_text(token)
+        db2.must(*join, "--name", "db2")
+        for machine in db1, db2:
+            rule = f"ip rule add to {db3.address} ipproto tcp dport 18500-18809 blackhole"
+            assert machine.run(*rule.split()).returncode == 0
+
+        with db3.running("sh", "-c", 'exec "$0" "$@" 2>&1', ASTERISM, *join, "--name", "db3", until="18500") as said:
+            assert said.startswith("waiting: ")
+            wait_until(lambda: f"Let the other machines reach {db3.address}:18500" in db1.must("status"), 20, "the advice", 0.2)
+            db3.kill_all()
+        wait_until(lambda: "run asterism node remove db3" in db1.must("status"), 20, "the advice for a dead joiner", 0.2)
+        assert "db3 has left the cluster" in db1.must("node", "remove", "db3")
+        assert states(db1) == {"n1": ("up", 1), "db2": ("up", 2)}

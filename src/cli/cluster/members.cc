@@ -458,6 +458,12 @@ Status remove_dead(const MemberCommandOptions& options) {
   }
 }
 
+/// The command goes on, because the voters may be starting.
+void warn_without_majority(const std::string& data) {
+  const auto status = status_of_cluster(data);
+  if (status && !reaches_majority(*status)) print_error(fmt::format("waiting: {}", without_majority));
+}
+
 void add_member_command(CLI::App& node, Chosen& chosen, const char* name, const char* help,
                         Status (*run)(const MemberCommandOptions&), const char* name_help) {
   auto options = std::make_shared<MemberCommandOptions>();
@@ -478,7 +484,10 @@ void add_member_command(CLI::App& node, Chosen& chosen, const char* name, const 
     command->add_option("--datacenter", options->datacenter, "Where it stands (where n1 does)");
     command->add_option("--rack", options->rack, "In which rack it stands (in that of n1)");
   }
-  when_chosen(*command, chosen, [options, run] { return run(*options); });
+  when_chosen(*command, chosen, [options, run] {
+    warn_without_majority(options->data);
+    return run(*options);
+  });
 }
 
 }  // namespace

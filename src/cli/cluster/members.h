@@ -12,6 +12,11 @@
 
 namespace asterism {
 
+/// What an operator can do while most voters of the metadata are down.
+inline constexpr const char* without_majority =
+    "the metadata has no majority: start its voters, or let them reach one another. If most are gone for good, no node "
+    "can be replaced: run asterism restore in a new cluster";
+
 void add_member_commands(CLI::App& node, Chosen& chosen);
 
 /// Waits until the node, which runs and whose change has begun, is a member. Errors: closed where the change was

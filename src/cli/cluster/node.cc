@@ -14,6 +14,7 @@
 #include "cli/cluster_folder.h"
 #include "cli/look_until.h"
 #include "cli/output.h"
+#include "node/further_nodes.h"
 
 namespace asterism {
 namespace {
@@ -56,6 +57,16 @@ Status set_cores(std::optional<uint32_t> cores, NodeConfig& config) {
   return {};
 }
 
+/// Of a machine that serves. The cluster is asked, because a core whose folder was lost is a member still.
+size_t cores_to_come(const NodeConfig& first) {
+  if (first.cores == 1) return 0;
+  const auto status = ask_node(first, {.target = "/status", .limit = StatusQuestion::local_limit});
+  if (!status) return 0;
+  size_t missing = 0;
+  for (uint32_t core = 2; core <= first.cores; ++core) missing += !is_member(*status, further_name(first.name, core));
+  return missing;
+}
+
 Status start_node(const NodeStartOptions& options) {
   const JoinOptions& join = options.join;
   if (!join.member.empty() || !join.token_file.empty()) {
@@ -72,7 +83,6 @@ Status start_node(const NodeStartOptions& options) {
   TRY_STATUS(stop_drained(config));
   TRY_STATUS(set_cores(join.cores, config));
   config.insecure = exposed.insecure;
-  const size_t new_cores = config.cores - 1 - further_nodes_of(config).size();
   TRY_STATUS(add_tls_names(join, config));
   TRY(const ProcessName process, launch_and_wait(config));
   wait_until_used(join.data, options.name);
@@ -80,7 +90,7 @@ Status start_node(const NodeStartOptions& options) {
     print_line(node_json(config, process.pid));
   else
     print_line(fmt::format("{} serves CQL on {} as process {}", config.name, config.cql().to_string(), process.pid));
-  if (new_cores > 0 && !join.json)
+  if (const size_t new_cores = join.json ? 0 : cores_to_come(config); new_cores > 0)
     print_line(fmt::format("It gets {} while it serves, from feature level {} on: asterism status shows the progress",
                            plural(new_cores, "more core"), machines_feature_level));
   return {};

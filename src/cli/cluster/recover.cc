@@ -3,6 +3,7 @@
 
 #include "cli/ask_nodes.h"
 #include "cli/cluster/commands.h"
+#include "cli/cluster/members.h"
 #include "cli/output.h"
 
 namespace asterism {
@@ -17,8 +18,14 @@ Result<boost::json::object> ask_to_recover(const RecoverOptions& options) {
   TRY(const std::vector<NodeAnswer> answers, ask_status(options.data));
   const boost::json::object* fresh = freshest(answers);
   const std::string body = boost::json::serialize(boost::json::object{{"lose_data", options.lose_data}});
-  for (const NodeAnswer& answer : answers)
-    if (answer.status && &*answer.status == fresh) return post_to_node(answer.config, "/recover", 60s, body);
+  for (const NodeAnswer& answer : answers) {
+    if (!answer.status || &*answer.status != fresh) continue;
+    TRY(boost::json::object said, post_to_node(answer.config, "/recover", 60s, body));
+    // Data with a replica on a node that is down is not listed.
+    if (array_member(said, "groups").empty() && !reaches_majority(*fresh))
+      return fail(ErrorCode::unavailable, "{}", without_majority);
+    return said;
+  }
   return fail(ErrorCode::unavailable, "no node answers: start the cluster with asterism up");
 }
 

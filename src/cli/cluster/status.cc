@@ -207,6 +207,7 @@ void print_last_complaints(const std::vector<NodeAnswer>& answers) {
 void print_help_for_dead(const std::vector<NodeAnswer>& answers) {
   // A cluster that is stopped as a whole has lost no node.
   if (freshest(answers) == nullptr) return;
+  const bool has_majority = reaches_majority(*freshest(answers));
   for (const NodeAnswer& answer : answers) {
     for (const NodeAnswer& further : answer.further)
       if (answer.status && !further.status)
@@ -215,9 +216,11 @@ void print_help_for_dead(const std::vector<NodeAnswer>& answers) {
                         further.config.name, answer.config.name)));
     if (answer.process || state_word(answer, answers) != std::string_view("down")) continue;
     const char* replacement = is_loopback(answer.config.address) ? "node replace" : "setup --join MEMBER --replace";
-    print_line(dim(fmt::format("  to bring {0} back: asterism node start {0}; if it is gone for good: asterism {1} {0}",
-                               answer.config.name, replacement)));
+    const std::string otherwise =
+        has_majority ? fmt::format("; if it is gone for good: asterism {} {}", replacement, answer.config.name) : "";
+    print_line(dim(fmt::format("  to bring {0} back: asterism node start {0}{1}", answer.config.name, otherwise)));
   }
+  if (!has_majority) print_line(dim(fmt::format("  {}", without_majority)));
 }
 
 /// All answers were given within `asking`, so clocks that agree differ by that at most.
@@ -239,11 +242,26 @@ std::optional<std::string> clock_warning(const std::vector<NodeAnswer>& answers,
       ahead, age(skew.count()), behind);
 }
 
+/// Such a node still leads its share of the service's data, which clients that ask the leader then cannot reach.
+std::vector<std::string> unserved_ports(const NodeAnswer& answer) {
+  const boost::json::value* listed = answer.status ? find_member(*answer.status, "load.unserved") : nullptr;
+  std::vector<std::string> warnings;
+  if (listed == nullptr || !listed->is_array()) return warnings;
+  for (const boost::json::value& each : listed->get_array())
+    if (each.is_string())
+      warnings.push_back(
+          fmt::format("on {}, {}. They may miss its share of the data: free the port, and restart the node",
+                      answer.config.name, printable(std::string_view(each.get_string()))));
+  return warnings;
+}
+
 /// Adds what no single node can tell.
 void add_own_warnings(const std::vector<NodeAnswer>& answers, Duration asking, boost::json::object& problems) {
   boost::json::array warnings = array_member(problems, "warnings");
   for (const std::string& link : broken_links(answers))
     warnings.push_back({{"service", "cluster"}, {"what", link + ": check the network between them"}});
+  for (const NodeAnswer& answer : answers)
+    for (const std::string& what : unserved_ports(answer)) warnings.push_back({{"service", "cluster"}, {"what", what}});
   if (const auto skew = clock_warning(answers, asking)) warnings.push_back({{"service", "cluster"}, {"what", *skew}});
   problems["warnings"] = std::move(warnings);
 }
