@@ -5,6 +5,15 @@ import {Film, type Story} from "./stories_film";
 
 const sliderStep = 0.1;
 const busyRetryMs = 1000;
+const minuteUs = 60e6;
+/** A story of this length or more, such as one of mined blocks, shows hours and minutes. */
+const longStoryUs = 10 * minuteUs;
+
+function timeText(timeUs: number, lengthUs: number): string {
+  if (lengthUs < longStoryUs) return `${(timeUs / 1e6).toFixed(3)} s`;
+  const minutes = Math.floor(timeUs / minuteUs);
+  return minutes < 60 ? `${minutes} min` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
+}
 
 export class StoriesPage {
   private readonly list = h("ul", {class: "story-list"});
@@ -25,6 +34,7 @@ export class StoriesPage {
   private readonly calm = matchMedia("(prefers-reduced-motion: reduce)");
   private place: string | undefined;
   private film: Film | undefined;
+  private lengthUs = 0;
   private position = 0;
   private playing = false;
   private frame = 0;
@@ -61,6 +71,7 @@ export class StoriesPage {
     say(this.note, story.error ?? (story.failure ? `The story has not come about: ${story.failure}` : ""));
     if (story.error) return;
     this.film = new Film(story);
+    this.lengthUs = Math.max(0, ...story.lines.map((line) => line.time_us));
     this.picture.replaceChildren(this.film.element);
     this.lines.replaceChildren();
     this.slider.max = String(Math.ceil(this.film.length));
@@ -100,7 +111,7 @@ export class StoriesPage {
     // Lines that stay are not touched, so that a screen reader says each once.
     while (this.lines.childElementCount > told.length) this.lines.lastElementChild!.remove();
     for (const line of told.slice(this.lines.childElementCount))
-      this.lines.append(h("li", {}, h("span", {class: "hint"}, `${(line.time_us / 1e6).toFixed(3)} s`), h("span", {}, line.text)));
+      this.lines.append(h("li", {}, h("span", {class: "hint"}, timeText(line.time_us, this.lengthUs)), h("span", {}, line.text)));
     put(this.slider, "aria-valuetext", `line ${told.length} of ${film.lineCount}`);
   }
 }

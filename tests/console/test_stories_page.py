@@ -58,6 +58,15 @@ def test_a_story_is_played_by_keyboard_as_the_command_tells_it(page, cluster):
     assert page.text(".stories h2") == "<b>bold, seed 1"
 
 
+def test_a_story_of_hours_shows_hours_and_minutes(page, cluster):
+    told = [json.loads(line) for line in command("sim", "--story", "majority-attack", "--json").stdout.splitlines()]
+    page.open(cluster.nodes[0]["address"], cluster.nodes[0]["http"], "/#stories/majority-attack")
+    wait_until(lambda: page.texts(LINES), 30, "the first line")
+    page.find(".story-controls input")[0].send_keys(Keys.END)
+    times = page.texts(".story-lines .hint")
+    assert (times[0], times[-1]) == ("0 min", "{} h {} min".format(*divmod(told[-1]["minutes"], 60)))
+
+
 def test_the_node_runs_one_story_at_a_time_and_checks_the_request(cluster):
     def ask(target, **headers):
         node = cluster.nodes[0]
