@@ -185,6 +185,7 @@ Task<HttpResponse> balance_page(Node& node, Executor& executor) {
       for (int64_t token : known->tokens) moved += !changed->second.contains(token);
     const auto after = outlook.after.find(id);
     nodes.push_back({{"name", name_of(id)},
+                     {"machine_name", cluster.machine_name(id)},
                      {"share", share},
                      {"share_after", after != outlook.after.end() ? after->second : share},
                      {"load_share", share_of(outlook.load_before, id)},

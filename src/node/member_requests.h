@@ -20,10 +20,10 @@ Task<HttpResponse> change_members(Node& node, Executor& executor, MemberAction a
 Task<HttpResponse> recover_groups(Node& node, Executor& executor, HttpRequest request);
 
 /// GET /balance: {"ring", "unevenness", "unevenness_after", "load_mean", "load_matters", "load_excess",
-/// "load_excess_after", "nodes": [{"name", "share", "share_after", "load_share", "load_share_after", "tokens_moved"}],
-/// "steps": names}. `ring` differs where tokens do. A share is what the node stores, or does, beside the mean of its
-/// datacenter; after: as if all steps were carried out. The mean load is in reads of a small row a second by node, 0
-/// where it is not known.
+/// "load_excess_after", "nodes": [{"name", "machine_name", "share", "share_after", "load_share", "load_share_after",
+/// "tokens_moved"}], "steps": names}. `ring` differs where tokens do. A share is what the node stores, or does, beside
+/// the mean of its datacenter; after: as if all steps were carried out. The mean load is in reads of a small row a
+/// second by node, 0 where it is not known.
 Task<HttpResponse> balance_page(Node& node, Executor& executor);
 
 /// {"name", "verifier"}: gives the role another password, as parse_verifiers() reads it. Answers likewise.

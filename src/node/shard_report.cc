@@ -30,8 +30,8 @@ boost::json::object shard_object(const Shard& shard) {
 
 boost::json::array nodes_of(const ClusterState& cluster) {
   boost::json::array nodes;
-  const auto add = [&](const NodeInfo& node) { nodes.push_back({{"id", node.id.value}, {"name", node.name}}); };
-  for (const NodeInfo* node : cluster.nodes_and_joiners()) add(*node);
+  for (const NodeInfo* node : cluster.nodes_and_joiners())
+    nodes.push_back({{"id", node->id.value}, {"name", node->name}, {"machine_name", cluster.machine_name(node->id)}});
   return nodes;
 }
 

@@ -188,6 +188,7 @@ Task<Result<boost::json::object>> Snapshots::create(std::string name) {
   boost::json::array parts;
   for (const Asked& asked : taken)
     parts.push_back({{"node", cluster_.name_of(asked.node)},
+                     {"machine_name", cluster_.machine_name(asked.node)},
                      {"bytes", number_or_zero(*asked.answer, "bytes")},
                      {"files", number_or_zero(*asked.answer, "files")},
                      {"ms", number_or_zero(*asked.answer, "ms")},
@@ -249,7 +250,10 @@ Task<Result<boost::json::object>> Snapshots::list() {
                    {"missing", texts(missing)},
                    {"error", of.error}});
   }
-  co_return boost::json::object{{"snapshots", std::move(all)}, {"down", texts(down)}};
+  boost::json::object machine_names;
+  for (const auto& [id, node] : cluster_.nodes()) machine_names[node.name] = cluster_.machine_name(id);
+  co_return boost::json::object{
+      {"snapshots", std::move(all)}, {"down", texts(down)}, {"machine_names", std::move(machine_names)}};
 }
 
 Task<Status> Snapshots::remove(std::string name) {

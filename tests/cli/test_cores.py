@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shutil
 import signal
 import socket
 import subprocess
@@ -135,6 +136,58 @@ def test_commands_show_machines(two_cores):
     assert {json.loads(line)["node"] for line in must(two_cores, "logs", "n2", "--json").splitlines()} == {"n2", "n2-core2"}
     assert "name the machine" in refusal(two_cores, "node", "decommission", "n2-core2")
     assert "cannot go back to 1" in refusal(two_cores, "node", "start", "n2", "--cores", 1)
+
+
+def nodes_by_machine(nodes):
+    return {name: [node for node in nodes if node["name"] in (name, f"{name}-core2")] for name in ("n1", "n2", "n3")}
+
+
+def test_shards_sums_up_by_machine(two_cores):
+    with_rows(two_cores).cluster.shutdown()
+    said = json.loads(must(two_cores, "shards", "cores", "--json"))
+    assert len(said["nodes"]) == 6 and any("n1-core2" in shard["replicas"] for shard in said["shards"])
+    heading, *rows = [line.split() for line in must(two_cores, "shards", "cores", "--summary").splitlines()]
+    assert heading[0] == "machine"
+    for row, machine, (name, nodes) in zip(rows, said["machines"], nodes_by_machine(said["nodes"]).items(), strict=True):
+        primary = sum(node["primary_ranges"] for node in nodes)
+        # With three replicas each of the three machines has every shard.
+        assert row[:5] == [name, "up", str(said["total"]), "-", str(primary)] and row[7] == "100.0"
+        assert (machine["name"], machine["shards"], machine["primary_ranges"]) == (name, said["total"], primary)
+        assert machine["store_bytes"] == sum(node["store_bytes"] for node in nodes)
+
+
+def test_rebalance_shows_the_mean_of_each_machines_cores(two_cores):
+    with cql.connect(two_cores) as driver:
+        session = driver.connect()
+        # With a single replica the machines' shares differ.
+        cql.keyspace(session, "uneven", 1)
+        nodes = json.loads(must(two_cores, "rebalance", "--dry-run", "--json"))["nodes"]
+        heading, *rows = [line.split() for line in must(two_cores, "rebalance", "--dry-run").splitlines()]
+        session.execute("DROP KEYSPACE uneven")
+    assert heading[0] == "machine" and rows[3][:2] == ["100", "%"]
+    for row, (name, cores) in zip(rows, nodes_by_machine(nodes).items()):
+        assert [core["machine_name"] for core in cores] == [name, name] and row[0] == name
+        assert float(row[1]) == pytest.approx(50 * sum(core["share"] for core in cores), abs=0.06)
+        assert int(row[-1]) == sum(core["tokens_moved"] for core in cores)
+
+
+def test_snapshot_sums_up_by_machine_and_names_all_folders(two_cores):
+    with_rows(two_cores).cluster.shutdown()
+    title, _, *rows = [line.split() for line in must(two_cores, "snapshot", "create", "text").splitlines()]
+    assert title[:5] == ["Snapshot", "text", "of", "3", "machines,"]
+    assert [row[0] for row in rows[::2]] == ["n1", "n2", "n3"]
+    assert sorted(row[-1] for row in rows) == sorted(map(str, two_cores.data.glob("n*/**/snapshots/text")))
+    for name, files, *_ in rows[::2]:
+        assert int(files) == sum(path.is_file() for path in two_cores.data.glob(f"{name}/**/snapshots/text/**/*"))
+    parts = json.loads(must(two_cores, "snapshot", "create", "json", "--json"))["nodes"]
+    assert len(parts) == 6 and all(part["node"].split("-")[0] == part["machine_name"] for part in parts)
+
+    assert re.search(r"^  text .* n1 n2 n3$", must(two_cores, "snapshot", "list"), re.M)
+    assert {len(each["nodes"]) for each in json.loads(must(two_cores, "snapshot", "list", "--json"))["snapshots"]} == {6}
+    shutil.rmtree(two_cores.data / "n2/core2/data/snapshots/text")
+    for folder in list(two_cores.data.glob("n3/**/snapshots/text")):
+        shutil.rmtree(folder)
+    assert "n1 n2  (not found: n3 and n2-core2)" in must(two_cores, "snapshot", "list")
 
 
 def test_an_application_on_a_further_node_is_reached_on_the_machines_port(two_cores, tmp_path):

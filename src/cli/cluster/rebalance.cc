@@ -23,6 +23,13 @@ struct Done {
   uint64_t shards = 0;
 };
 
+/// Sums over the nodes of a machine.
+struct MachineBalance {
+  std::string name;
+  uint32_t cores = 0;
+  double share = 0, share_after = 0, load_share = 0, load_share_after = 0, tokens_moved = 0;
+};
+
 double number_or_zero(const boost::json::object& object, std::string_view name) {
   const boost::json::value* value = object.if_contains({name.data(), name.size()});
   return value && value->is_number() ? value->to_number<double>() : 0;
@@ -59,22 +66,50 @@ bool load_matters(const boost::json::object& seen) {
   return matters && matters->is_bool() && matters->get_bool();
 }
 
-void print_balance(const boost::json::object& seen) {
-  constexpr const char* row = "  {:10}{:>10}{:>10}{:>12}{:>10}{:>16}";
-  const auto share = [](double value) { return fmt::format("{:.1f} %", value * 100); };
-  const double mean = number_or_zero(seen, "load_mean");
-  const auto load = [&](double value) { return mean > 0 ? share(value) : "-"; };
-  print_line(dim(fmt::format(fmt::runtime(row), "node", "stores", "then", "load", "then", "tokens moved")));
+/// A node of an earlier release is a machine of its own.
+std::string machine_name_in(const boost::json::object& node) {
+  return text_member(node, node.contains("machine_name") ? "machine_name" : "name");
+}
+
+std::vector<MachineBalance> machines_of(const boost::json::object& seen) {
+  std::vector<MachineBalance> machines;
   for (const boost::json::value& value : array_member(seen, "nodes")) {
     if (!value.is_object()) continue;
     const boost::json::object& node = value.get_object();
-    print_line(fmt::format(fmt::runtime(row), text_member(node, "name"), share(number_or_zero(node, "share")),
-                           share(number_or_zero(node, "share_after")), load(number_or_zero(node, "load_share")),
-                           load(number_or_zero(node, "load_share_after")), number_or_zero(node, "tokens_moved")));
+    const std::string name = machine_name_in(node);
+    auto machine = std::ranges::find(machines, name, &MachineBalance::name);
+    if (machine == machines.end()) machine = machines.insert(machine, {.name = name});
+    ++machine->cores;
+    machine->share += number_or_zero(node, "share");
+    machine->share_after += number_or_zero(node, "share_after");
+    machine->load_share += number_or_zero(node, "load_share");
+    machine->load_share_after += number_or_zero(node, "load_share_after");
+    machine->tokens_moved += number_or_zero(node, "tokens_moved");
   }
-  print_line(dim("  100 % is the mean of a datacenter's nodes"));
-  print_line(dim(fmt::format("  load: of replicas, as of reading {:.0f} small rows a second by node{}", mean,
-                             load_matters(seen) ? "" : "; too little to move anything for")));
+  return machines;
+}
+
+bool has_several_cores(const boost::json::object& seen) {
+  return std::ranges::any_of(machines_of(seen), [](const MachineBalance& machine) { return machine.cores > 1; });
+}
+
+void print_balance(const boost::json::object& seen) {
+  constexpr const char* row = "  {:10}{:>10}{:>10}{:>12}{:>10}{:>16}";
+  const double mean = number_or_zero(seen, "load_mean");
+  const bool has_cores = has_several_cores(seen);
+  print_line(dim(fmt::format(fmt::runtime(row), has_cores ? "machine" : "node", "stores", "then", "load", "then",
+                             "tokens moved")));
+  for (const MachineBalance& machine : machines_of(seen)) {
+    const auto share = [&](double sum) { return fmt::format("{:.1f} %", sum / machine.cores * 100); };
+    const auto load = [&](double sum) { return mean > 0 ? share(sum) : "-"; };
+    print_line(fmt::format(fmt::runtime(row), machine.name, share(machine.share), share(machine.share_after),
+                           load(machine.load_share), load(machine.load_share_after), machine.tokens_moved));
+  }
+  print_line(dim(has_cores ? "  100 % is the mean of a datacenter's cores; a machine shows the mean of its own"
+                           : "  100 % is the mean of a datacenter's nodes"));
+  print_line(
+      dim(fmt::format("  load: of replicas, as of reading {:.0f} small rows a second by {}{}", mean,
+                      has_cores ? "core" : "node", load_matters(seen) ? "" : "; too little to move anything for")));
 }
 
 Status run_steps(const RebalanceOptions& options, Done& done) {
@@ -118,10 +153,12 @@ void print_rebalance_outcome(const RebalanceOptions& options, const Done& done, 
     line.raw("load_excess", fmt::format("{:.4f}", number_or_zero(after, "load_excess")));
     return print_line(line.str());
   }
+  // The balancer evens nodes, so the figures are those of single cores.
+  const char* unit = has_several_cores(after) ? "core" : "node";
   if (done.steps == 0)
-    return print_line(fmt::format("nothing moved: no node stores more than {:.1f} % off the mean, or no step helps{}",
-                                  is * 100, load_words(after)));
-  print_line(fmt::format("no node stores more than {:.1f} % off the mean, where it was {:.1f} %: {} moved in {}{}",
+    return print_line(fmt::format("nothing moved: no {} stores more than {:.1f} % off the mean, or no step helps{}",
+                                  unit, is * 100, load_words(after)));
+  print_line(fmt::format("no {} stores more than {:.1f} % off the mean, where it was {:.1f} %: {} moved in {}{}", unit,
                          is * 100, was * 100, plural(done.shards, "shard"), plural(done.steps, "step"),
                          load_words(after)));
 }
@@ -154,7 +191,7 @@ void add_rebalance(CLI::App& app, Chosen& chosen) {
       app.add_subcommand("rebalance", "Give nodes other tokens until all store and do about the same");
   add_data_option(*rebalance, options->data);
   rebalance->add_flag("--dry-run", options->dry_run,
-                      "Only show what each node stores and does, and what it would then");
+                      "Only show what each machine stores and does, and what it would then");
   rebalance->add_flag("--json", options->json, "Print one line of JSON");
   rebalance->footer(
       "A step moves at most four tokens of one node, with the shards that follow from it; asterism node cancel turns "

@@ -1,4 +1,4 @@
-// asterism shards: where every shard lies, and what each node has of them.
+// asterism shards: where every shard lies, and what each machine has of them.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <boost/json.hpp>
@@ -7,6 +7,7 @@
 #include <map>
 
 #include "cli/ask_nodes.h"
+#include "cli/cluster/machine_answers.h"
 #include "cli/output.h"
 #include "cli/tables/commands.h"
 
@@ -50,6 +51,7 @@ struct NodeRow {
 struct Shards {
   uint64_t applied = 0;
   std::map<uint64_t, std::string> names;
+  std::map<std::string, std::string> machines;  // by the names of their nodes
   std::vector<ShardRow> rows;
 };
 
@@ -99,6 +101,12 @@ ShardRow row_of(const Shards& shards, const boost::json::object& object) {
   return row;
 }
 
+void add_node(Shards& shards, const boost::json::object& node) {
+  const std::string name = text_member(node, "name");
+  shards.names[unsigned_member(node, "id")] = name;
+  if (node.contains("machine_name")) shards.machines[name] = text_member(node, "machine_name");
+}
+
 /// All pages, which may come from different versions of the metadata.
 Result<Shards> read_pages(const NodeConfig& node, const std::string& keyspace, bool& changed) {
   Shards shards;
@@ -113,8 +121,7 @@ Result<Shards> read_pages(const NodeConfig& node, const std::string& keyspace, b
     changed |= page > 0 && applied != shards.applied;
     shards.applied = applied;
     for (const boost::json::value& known : array_member(answer, "nodes"))
-      if (known.is_object())
-        shards.names[unsigned_member(known.get_object(), "id")] = text_member(known.get_object(), "name");
+      if (known.is_object()) add_node(shards, known.get_object());
     for (const boost::json::value& shard : array_member(answer, "shards"))
       if (shard.is_object()) shards.rows.push_back(row_of(shards, shard.get_object()));
     const uint64_t next = unsigned_member(answer, "next");
@@ -191,15 +198,45 @@ std::vector<NodeRow> count_nodes(const std::vector<NodeAnswer>& answers, const S
   return nodes;
 }
 
+/// Counts as if each machine were one node, so a shard that only changes its core neither comes nor goes.
+std::vector<NodeRow> count_machines(const std::vector<NodeAnswer>& answers, Shards shards) {
+  const auto rename = [&](std::string& node) {
+    if (const auto machine = shards.machines.find(node); machine != shards.machines.end()) node = machine->second;
+  };
+  for (auto& [id, name] : shards.names) rename(name);
+  for (ShardRow& shard : shards.rows) {
+    std::ranges::for_each(shard.replicas, rename);
+    std::ranges::for_each(shard.target, rename);
+  }
+  return count_nodes(by_machine(answers), shards);
+}
+
 boost::json::array json_names(const std::vector<std::string>& names) {
   boost::json::array out;
   for (const std::string& name : names) out.emplace_back(name);
   return out;
 }
 
-void print_json(const Shards& shards, const std::vector<NodeRow>& nodes, bool summary) {
+boost::json::array json_summaries(const std::vector<NodeRow>& nodes) {
+  boost::json::array summaries;
+  for (const NodeRow& node : nodes)
+    summaries.push_back({{"name", node.name},
+                         {"state", node.state},
+                         {"shards", node.shards},
+                         {"primary_ranges", node.primary},
+                         {"primary_share", node.primary_share},
+                         {"stored_share", node.stored_share},
+                         {"coming", node.coming},
+                         {"going", node.going},
+                         {"store_bytes", node.bytes ? boost::json::value(*node.bytes) : boost::json::value()},
+                         {"work_s", node.work_s ? boost::json::value(*node.work_s) : boost::json::value()}});
+  return summaries;
+}
+
+void print_json(const Shards& shards, const std::vector<NodeRow>& nodes, const std::vector<NodeRow>& machines,
+                bool summary) {
   boost::json::object line{{"applied", shards.applied}, {"total", shards.rows.size()}};
-  boost::json::array rows, summaries;
+  boost::json::array rows;
   for (const ShardRow& shard : shards.rows) {
     boost::json::object row{{"id", shard.id},
                             {"keyspace", shard.keyspace},
@@ -214,19 +251,9 @@ void print_json(const Shards& shards, const std::vector<NodeRow>& nodes, bool su
                      {"settling", shard.settling}};
     rows.push_back(std::move(row));
   }
-  for (const NodeRow& node : nodes)
-    summaries.push_back({{"name", node.name},
-                         {"state", node.state},
-                         {"shards", node.shards},
-                         {"primary_ranges", node.primary},
-                         {"primary_share", node.primary_share},
-                         {"stored_share", node.stored_share},
-                         {"coming", node.coming},
-                         {"going", node.going},
-                         {"store_bytes", node.bytes ? boost::json::value(*node.bytes) : boost::json::value()},
-                         {"work_s", node.work_s ? boost::json::value(*node.work_s) : boost::json::value()}});
   if (!summary) line["shards"] = std::move(rows);
-  line["nodes"] = std::move(summaries);
+  line["nodes"] = json_summaries(nodes);
+  line["machines"] = json_summaries(machines);
   print_line(boost::json::serialize(line));
 }
 
@@ -257,7 +284,7 @@ void print_shards(const Shards& shards) {
   if (!text.empty()) print_line(text);
 }
 
-void print_nodes(const std::vector<NodeRow>& nodes) {
+void print_summaries(const std::vector<NodeRow>& nodes, std::string_view heading) {
   size_t name_width = 6;
   double most = 0;
   for (const NodeRow& node : nodes) {
@@ -271,7 +298,7 @@ void print_nodes(const std::vector<NodeRow>& nodes) {
                        primary, owns, holds, stored, load);
   };
   print_line(dim(
-      line("node", fmt::format("{:<10}", "state"), "shards", "moves", "primary", "owns", "holds", "stored", "load")));
+      line(heading, fmt::format("{:<10}", "state"), "shards", "moves", "primary", "owns", "holds", "stored", "load")));
   for (const NodeRow& node : nodes) {
     const Colour colour = node.state == "up" ? Colour::green : node.state == "down" ? Colour::red : Colour::yellow;
     std::string moves;
@@ -297,12 +324,13 @@ Status show_shards(const ShardOptions& options) {
   if (!shards)
     return fail(shards.error().code, "{} does not tell its shards: {}", asked->config.name, shards.error().message);
   const std::vector<NodeRow> nodes = count_nodes(answers, *shards);
+  const std::vector<NodeRow> machines = count_machines(answers, *shards);
   if (options.json) {
-    print_json(*shards, nodes, options.summary);
+    print_json(*shards, nodes, machines, options.summary);
     return {};
   }
   if (!options.summary) print_shards(*shards);
-  print_nodes(nodes);
+  print_summaries(machines, machines.size() < nodes.size() ? "machine" : "node");
   return {};
 }
 
@@ -310,13 +338,14 @@ Status show_shards(const ShardOptions& options) {
 
 void add_shards(CLI::App& app, Chosen& chosen) {
   auto options = std::make_shared<ShardOptions>();
-  CLI::App* shards = app.add_subcommand("shards", "Show where shards lie and move, and what each node has of them");
+  CLI::App* shards = app.add_subcommand("shards", "Show where shards lie and move, and what each machine has of them");
   shards->add_option("keyspace", options->keyspace, "Only the shards of this keyspace");
   add_data_option(*shards, options->data);
-  shards->add_flag("--summary", options->summary, "Only the nodes");
+  shards->add_flag("--summary", options->summary, "Only the machines");
   shards->add_flag("--json", options->json, "Print one line of JSON");
   shards->footer(
-      "Of each node: how many shards it stores, +those that come and -those that go while members change, and of how\n"
+      "Of each machine: how many shards it stores, +those that come and -those that go while members change, and of "
+      "how\n"
       "many it is the first replica; which share of the ring it owns as first replica and which it holds in all, both\n"
       "the mean over keyspaces; the bytes of its tables' files, which rows reach some time after they are written;\n"
       "and its load over the last minutes, as of reading so many small rows a second. The bar shows the share that it\n"

@@ -1,6 +1,8 @@
 // asterism snapshot: copies of a cluster's tables, beside its data.
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <boost/json.hpp>
+#include <ranges>
 
 #include "cli/ask_nodes.h"
 #include "cli/backup/backup_nodes.h"
@@ -22,11 +24,27 @@ struct SnapshotOptions {
   bool json = false;
 };
 
-/// "n1 n2"
-std::string words_in(const boost::json::object& object, const char* name, const char* between = " ") {
+/// The parts that the nodes of one machine have made.
+struct MachinePart {
+  std::string name;
+  int64_t files = 0, bytes = 0, ms = 0;
+  std::vector<std::string> folders{};
+};
+
+/// The nodes in the list `key` of `object`, as in "n1 n2". A machine's first node stands for its further ones.
+/// `listing` is the response to /snapshots/list.
+std::string machines_in(const boost::json::object& listing, const boost::json::object& object, const char* key,
+                        const char* between = " ") {
+  const boost::json::value* names = listing.if_contains("machine_names");
+  const boost::json::object* machine_names = names ? names->if_object() : nullptr;
+  const boost::json::array& nodes = array_member(object, key);
   std::string words;
-  for (const boost::json::value& each : array_member(object, name))
-    if (each.is_string()) words += (words.empty() ? "" : between) + printable(std::string_view(each.get_string()));
+  for (const boost::json::value& node : nodes) {
+    if (!node.is_string()) continue;
+    const boost::json::value* machine = machine_names ? machine_names->if_contains(node.get_string()) : nullptr;
+    const bool is_covered = machine && *machine != node && std::ranges::find(nodes, *machine) != nodes.end();
+    if (!is_covered) words += (words.empty() ? "" : between) + printable(std::string_view(node.get_string()));
+  }
   return words;
 }
 
@@ -47,6 +65,39 @@ Result<boost::json::object> ask(const SnapshotOptions& options, const char* targ
   return std::move(value.get_object());
 }
 
+std::vector<MachinePart> parts_by_machine(const boost::json::object& made) {
+  std::vector<MachinePart> parts;
+  for (const boost::json::value& value : array_member(made, "nodes")) {
+    if (!value.is_object()) continue;
+    const boost::json::object& node = value.get_object();
+    // A node of an earlier release is a machine of its own.
+    const std::string name = text_member(node, node.contains("machine_name") ? "machine_name" : "node");
+    auto part = std::ranges::find(parts, name, &MachinePart::name);
+    if (part == parts.end()) part = parts.insert(part, {.name = name});
+    part->files += integer_member(node, "files");
+    part->bytes += integer_member(node, "bytes");
+    part->ms = std::max(part->ms, integer_member(node, "ms"));
+    part->folders.push_back(text_member(node, "folder"));
+  }
+  return parts;
+}
+
+void print_made(const std::string& name, const boost::json::object& made) {
+  constexpr const char* row = "  {:8}{:>7}{:>12}{:>10}   {}";
+  const std::vector<MachinePart> parts = parts_by_machine(made);
+  const char* noun = parts.size() < array_member(made, "nodes").size() ? "machine" : "node";
+  print_line(fmt::format("Snapshot {} of {}, {}", name, plural(parts.size(), noun),
+                         time_text(integer_member(made, "taken_us"))));
+  print_line(dim(fmt::format(row, noun, "files", "bytes", "time", "folder")));
+  for (const MachinePart& part : parts) {
+    print_line(fmt::format(row, part.name, part.files, size_text(static_cast<uint64_t>(part.bytes)),
+                           fmt::format("{} ms", part.ms), part.folders.front()));
+    // A copy of the snapshot needs the folders of all cores.
+    for (const std::string& folder : part.folders | std::views::drop(1))
+      print_line(fmt::format(row, "", "", "", "", folder));
+  }
+}
+
 Status create(const SnapshotOptions& options) {
   if (!is_snapshot_name(options.name))
     return fail(ErrorCode::invalid_argument,
@@ -63,16 +114,7 @@ Status create(const SnapshotOptions& options) {
     print_line(boost::json::serialize(*made));
     return {};
   }
-  print_line(fmt::format("Snapshot {} of {}, {}", options.name, plural(array_member(*made, "nodes").size(), "node"),
-                         time_text(integer_member(*made, "taken_us"))));
-  print_line(dim(fmt::format("  {:8}{:>7}{:>12}{:>10}   {}", "node", "files", "bytes", "time", "folder")));
-  for (const boost::json::value& value : array_member(*made, "nodes")) {
-    if (!value.is_object()) continue;
-    const boost::json::object& node = value.get_object();
-    print_line(fmt::format("  {:8}{:>7}{:>12}{:>10}   {}", text_member(node, "node"), integer_member(node, "files"),
-                           size_text(static_cast<uint64_t>(integer_member(node, "bytes"))),
-                           fmt::format("{} ms", integer_member(node, "ms")), text_member(node, "folder")));
-  }
+  print_made(options.name, *made);
   print_error(printable(describe_left_out(left_out)));
   return {};
 }
@@ -88,9 +130,9 @@ Status list(const SnapshotOptions& options) {
   for (const boost::json::value& value : array_member(found, "snapshots")) {
     if (!value.is_object()) continue;
     const boost::json::object& each = value.get_object();
-    const std::string name = text_member(each, "name"), missing = words_in(each, "missing", " and ");
+    const std::string name = text_member(each, "name"), missing = machines_in(found, each, "missing", " and ");
     const int64_t taken_us = integer_member(each, "taken_us");
-    std::string nodes = words_in(each, "nodes");
+    std::string nodes = machines_in(found, each, "nodes");
     if (!missing.empty()) nodes += fmt::format("  (not found: {})", missing);
     print_line(fmt::format("  {:24}{:23}{:>10}   {}", name, taken_us > 0 ? time_text(taken_us) : "-",
                            size_text(static_cast<uint64_t>(integer_member(each, "bytes"))),
@@ -98,7 +140,7 @@ Status list(const SnapshotOptions& options) {
     if (const std::string error = text_member(each, "error"); !error.empty())
       notes += fmt::format("{}: {}; asterism snapshot delete {} removes it\n", name, error, name);
   }
-  if (const std::string down = words_in(found, "down", " and "); !down.empty())
+  if (const std::string down = machines_in(found, found, "down", " and "); !down.empty())
     notes += fmt::format("{} did not answer, and may have more\n", down);
   if (!notes.empty()) (void)write_descriptor(2, notes);
   return {};
