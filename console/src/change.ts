@@ -1,13 +1,14 @@
 // The change of members: what it is, how far it is, how long it may still take, and the way back.
 import {h, put, say} from "./dom";
-import {count, duration, type Change, type View} from "./model";
+import type {MachineView} from "./machines";
+import {count, duration, type Change} from "./model";
 
 const lingers_ms = 8000;
 
 function title(change: Change): string {
   if (change.cancelled) return `${change.node} goes back to what it was`;
   switch (change.what) {
-    case "add": return `${change.node} joins`;
+    case "add": return change.adds_cores ? `${change.node} gets more cores` : `${change.node} joins`;
     case "replace": return `${change.node} takes the place of ${change.replaces}`;
     case "remove": return `${change.node}, which is dead, is removed`;
     case "rebalance": return `${change.node} gets other tokens`;
@@ -38,7 +39,7 @@ export class ChangePanel {
       h("div", {class: "row"}, this.name, this.number, this.cancel), this.bar, this.detail, this.spoken);
   }
 
-  update(view: View): void {
+  update(view: MachineView): void {
     if (view.change) this.show(view.change, view.local);
     else if (this.now) this.end(view);
   }
@@ -75,11 +76,12 @@ export class ChangePanel {
     this.quarter = quarter;
   }
 
-  private end(view: View): void {
+  private end(view: MachineView): void {
     const change = this.now!;
     this.now = undefined;
-    const member = view.nodes.some((node) => node.id === change.id);
+    const member = change.adds_cores || view.machineOf.has(change.id);
     const words = change.cancelled ? `Everything is back: ${change.node} is ${member ? "a member as before" : "gone again"}`
+                : change.adds_cores ? `${change.node} has more cores`
                 : member ? `${change.node} is a member` : `${change.node} has left the cluster`;
     put(this.element, "data-state", "done");
     say(this.name, words);

@@ -4,6 +4,7 @@ import {Curves, type Histories} from "./curves";
 import {h, options, put, say, time} from "./dom";
 import {Levels} from "./levels";
 import {get, Live} from "./live";
+import {byMachine, type MachineView} from "./machines";
 import type {ClusterEvent, Keyspace, Message, View} from "./model";
 import {askAndAct, Nodes} from "./nodes";
 import {makePages} from "./pages";
@@ -33,13 +34,13 @@ const curves = new Curves();
 const services = new Services(curves);
 const nodes = new Nodes(curves, complain);
 const change = new ChangePanel(async (node) => complain(await askAndAct(node, "cancel")));
-const add = h("button", {type: "button", class: "add", hidden: true, "aria-label": "Add a node"}, "Add a node");
-add.addEventListener("click", async () => complain(await askAndAct("new", "add")));
+const add = h("button", {type: "button", class: "add", hidden: true});
+add.addEventListener("click", async () => complain(await askAndAct("new", "add", view?.hasCores ? "add-machine" : "add")));
 const sky = new Sky((id) => nodes.mark(id));
 const levels = new Levels();
 const pages = makePages(complain);
 
-let view: View | undefined;
+let view: MachineView | undefined;
 let newest = 0;
 
 function showEvents(news: ClusterEvent[]): void {
@@ -53,25 +54,36 @@ function showEvents(news: ClusterEvent[]): void {
   while (events.childElementCount > eventsMax) events.lastElementChild!.remove();
 }
 
-function showView(news: View): void {
+async function loadHistory(): Promise<void> {
+  const histories = (await get("/history")) ?? {};
+  curves.remember(histories as Histories, view!.machines);
+}
+
+function showView(ofNodes: View): void {
+  // The history is by node, and only a view tells the nodes' machines.
+  if (!view) void loadHistory();
+  const news = byMachine(ofNodes);
+  const noun = news.hasCores ? "machine" : "node";
   view = news;
   say(title, news.cluster === "asterism" ? "" : news.cluster);
-  const up = news.nodes.filter((node) => node.state === "up" || node.state === "leaving").length;
-  const members = news.nodes.filter((node) => node.state !== "joining").length;
-  say(summary, `${up} of ${members} nodes up · ${news.shards} shards · seen from ${news.self}`);
+  const up = news.machines.filter(({state}) => state === "up" || state === "leaving").length;
+  const members = news.machines.filter(({state}) => state !== "joining").length;
+  say(summary, `${up} of ${members} ${noun}s up · ${news.shards} shards · seen from ${news.self}`);
   say(warnings, news.warnings.join("\n"));
   warnings.hidden = news.warnings.length === 0;
   curves.add(news);
-  services.update(news);
+  services.update(ofNodes);
   sky.setView(news);
   nodes.update(news);
   change.update(news);
   legend.classList.toggle("changing", news.change !== undefined);
+  say(add, `Add a ${noun}`);
+  put(add, "aria-label", `Add a ${noun}`);
   add.hidden = !news.local;
   add.disabled = news.change !== undefined;
-  levels.setView(news);
-  // Below many nodes the events would be hard to find.
-  const column = news.nodes.length > 4 ? left : right;
+  levels.setView(ofNodes);
+  // Below many cards the events would be hard to find.
+  const column = news.machines.length > 4 ? left : right;
   if (eventsPanel.parentElement !== column) column.append(eventsPanel);
 }
 
@@ -102,7 +114,7 @@ function setOpen(open: boolean): void {
   if (banner.hidden === open) return;
   banner.hidden = open;
   if (open) return;
-  const others = view?.nodes.filter((node) => node.name !== view!.self) ?? [];
+  const others = view?.machines.filter(({name}) => name !== view!.self) ?? [];
   banner.replaceChildren(`${view ? view.self : "This node"} does not answer. `, others.length > 0 && "Go on at " || "",
     ...others.flatMap((node, i) => [i > 0 ? " · " : "",
       h("a", {href: `${location.protocol}//${node.address}:${node.http}/${location.hash}`}, node.name)]));
@@ -144,4 +156,3 @@ chosen.addEventListener("change", choose);
 window.addEventListener("hashchange", route);
 route();
 const live = new Live(receive, setOpen);
-void get("/history").then((histories) => curves.remember((histories ?? {}) as Histories));

@@ -1,6 +1,7 @@
-// The last hour of each node and service: what the nodes remember when the page opens, and then what they push.
+// The last hour of each machine and service: what the nodes remember when the page opens, and then what they push.
 import {put, svg} from "./dom";
-import {trafficOf, type View} from "./model";
+import {machineName, type Machine, type MachineView} from "./machines";
+import {trafficOf} from "./model";
 
 const spanMinMs = 60_000, spanMaxMs = 3_600_000, pointEveryMs = 1000;
 const width = 120, height = 30;
@@ -33,31 +34,33 @@ export class Curves {
     return this.curves.get(key)!;
   }
 
-  remember(histories: Histories): void {
+  remember(histories: Histories, machines: Machine[]): void {
     // The nodes' steps end up to a step apart. They are drawn at the same times, so that they add up.
     const endMs = Date.now() - 1000 * (Object.values(histories)[0]?.traffic.age_s ?? 0);
-    const addSteps = (curve: Curve, steps: Steps, values: number[], divisor: number) => values.forEach((value, i) => {
+    const sum = (a: number, b: number): number => a + b;
+    const addSteps = (curve: Curve, steps: Steps, values: number[], divisor: number, combine = sum) => values.forEach((value, i) => {
       const middleMs = endMs - (values.length - i - 0.5) * steps.step_s * 1000;
-      curve.set(middleMs, (curve.get(middleMs) ?? 0) + value / divisor);
+      curve.set(middleMs, combine(curve.get(middleMs) ?? 0, value / divisor));
       this.begin = Math.min(this.begin, middleMs);
     });
     for (const [node, {traffic, services}] of Object.entries(histories)) {
-      addSteps(this.of("requests", node), traffic, traffic.requests, traffic.step_s);
-      addSteps(this.of("latency", node), traffic, traffic.slow_us, 1000);
+      const machine = machineName(machines, node);
+      addSteps(this.of("requests", machine), traffic, traffic.requests, traffic.step_s);
+      addSteps(this.of("latency", machine), traffic, traffic.slow_us, 1000, Math.max);
       for (const [service, steps] of Object.entries(services))
         addSteps(this.of("service", service), steps, steps.requests, steps.step_s);
     }
   }
 
-  add(view: View): void {
+  add(view: MachineView): void {
     const now = Date.now();
     if (now - this.latest < pointEveryMs) return;
     this.latest = now;
-    for (const node of view.nodes) {
-      const traffic = trafficOf(node.load);
-      this.of("requests", node.name).set(now, traffic?.requests_s ?? 0);
-      this.of("latency", node.name).set(now, traffic?.slow_ms ?? 0);
-      for (const [service, {requests_s}] of Object.entries(node.load?.services ?? {})) {
+    for (const machine of view.machines) {
+      const traffic = trafficOf(machine.load);
+      this.of("requests", machine.name).set(now, traffic?.requests_s ?? 0);
+      this.of("latency", machine.name).set(now, traffic?.slow_ms ?? 0);
+      for (const [service, {requests_s}] of Object.entries(machine.load?.services ?? {})) {
         const curve = this.of("service", service);
         curve.set(now, (curve.get(now) ?? 0) + requests_s);
       }

@@ -41,6 +41,8 @@ export interface ClusterNode {
   http: number;
   datacenter: string;
   rack: string;
+  /** Of a further node: the id of its machine's first node, which comes before it in the view. */
+  machine?: number;
   state: string;
   load?: Load;
   process?: {state: "running" | "frozen" | "starting" | "down"; cut_off: boolean; adopted: boolean};
@@ -57,6 +59,7 @@ export interface Change {
   moving: number;
   copying: number;
   settling: number;
+  adds_cores?: boolean;
   replaces?: string;
   waits_for?: string;
 }
@@ -120,7 +123,7 @@ export function trafficOf(load: Load | undefined): Pick<Traffic, "requests_s" | 
   return {requests_s: load.reads_s + (load.writes_s ?? 0), slow_ms: load.slow_ms ?? 0};
 }
 
-/** A hue for each node, far apart for neighbours. All lie from blue to violet: green, yellow and red tell health. */
+/** A hue for each machine, far apart for neighbours. All lie from blue to violet: green, yellow and red tell health. */
 export function hue(id: number): number {
   const first = [222, 292, 194, 258, 312, 208, 275, 240];
   return first[id - 1] ?? 194 + ((id * 47) % 119);

@@ -1,6 +1,7 @@
-// The constellation: nodes as stars on a ring, the shards of one keyspace around them.
+// The constellation: machines as stars on a ring, the shards of one keyspace around them.
 import {put, say, svg} from "./dom";
-import {alive, count, hue, required, short, trafficOf, type ClusterNode, type Move, type Shard, type View} from "./model";
+import {type Machine, type MachineView} from "./machines";
+import {alive, count, hue, required, short, trafficOf, type Move, type Shard} from "./model";
 
 const size = 640, middle = size / 2, starRing = 178, moveRing = 243, shardRing = 262, healthRing = 288;
 
@@ -36,6 +37,11 @@ interface Star {
   rate: SVGTextElement;
 }
 
+/** By the ids of nodes: a replica lives as long as its own node does, whatever the machine's other cores do. */
+function nodeStates(view: MachineView | undefined): Map<number, string> {
+  return new Map(view?.machines.flatMap((machine) => machine.nodes).map((node) => [node.id, node.state]));
+}
+
 export class Sky {
   readonly element: SVGSVGElement;
   private readonly lines = svg("g", {class: "lines"});
@@ -45,7 +51,7 @@ export class Sky {
   private readonly total = svg("text", {class: "total", x: middle, y: middle + 4});
   private readonly unit = svg("text", {class: "unit", x: middle, y: middle + 26}, "requests per second");
   private readonly made = new Map<number, Star>();
-  private view?: View;
+  private view?: MachineView;
   private shards: Shard[] = [];
   private picked?: number;
   private streamKey = "";
@@ -83,12 +89,11 @@ export class Sky {
     this.drawShards();
   }
 
-  setView(view: View): void {
-    const states = (from?: View) => from?.nodes.map((node) => `${node.id}${node.state}`).join() ?? "";
-    const changed = states(this.view) !== states(view);
+  setView(view: MachineView): void {
+    const changed = [...nodeStates(this.view)].join() !== [...nodeStates(view)].join();
     this.view = view;
     for (const [id, star] of this.made)
-      if (!view.nodes.some((node) => node.id === id)) {
+      if (!view.machines.some((machine) => machine.id === id)) {
         const {group} = star;
         group.classList.add("gone");
         put(group, "tabindex", "-1");
@@ -96,41 +101,41 @@ export class Sky {
         setTimeout(() => group.remove(), 1600);
         this.made.delete(id);
       }
-    view.nodes.forEach((node, i) => this.drawStar(node, i / view.nodes.length, node.name === view.leader));
+    view.machines.forEach((machine, i) => this.drawStar(machine, i / view.machines.length, machine.name === view.leader));
     if (changed) {
-      this.drawLines(view.nodes);
+      this.drawLines(view.machines);
       this.drawShards();
     }
     this.drawStreams(view);
-    const sum = view.nodes.reduce((all, node) => all + (trafficOf(node.load)?.requests_s ?? 0), 0);
+    const sum = view.machines.reduce((all, machine) => all + (trafficOf(machine.load)?.requests_s ?? 0), 0);
     say(this.total, short(sum));
   }
 
-  private drawStar(node: ClusterNode, at: number, leads: boolean): void {
-    let star = this.made.get(node.id);
+  private drawStar(machine: Machine, at: number, leads: boolean): void {
+    let star = this.made.get(machine.id);
     if (!star) {
-      const shade = svg("radialGradient", {id: `glow-${node.id}`}, svg("stop", {offset: 0, "stop-opacity": 0.75}),
+      const shade = svg("radialGradient", {id: `glow-${machine.id}`}, svg("stop", {offset: 0, "stop-opacity": 0.75}),
                         svg("stop", {offset: 0.35, "stop-opacity": 0.28}), svg("stop", {offset: 1, "stop-opacity": 0}));
-      const glow = svg("circle", {class: "glow", r: 30, fill: `url(#glow-${node.id})`});
+      const glow = svg("circle", {class: "glow", r: 30, fill: `url(#glow-${machine.id})`});
       const name = svg("text", {class: "name"}), rate = svg("text", {class: "rate"});
       const group = svg("g", {class: "star", tabindex: 0, role: "button", "aria-pressed": "false"},
                         shade, svg("circle", {class: "halo", r: 30}), glow, svg("path", {class: "core", d: starShape(17)}),
                         svg("circle", {class: "crown", r: 23}), name, rate);
-      group.style.setProperty("--hue", String(hue(node.id)));
-      group.addEventListener("click", () => this.pick(node.id));
+      group.style.setProperty("--hue", String(hue(machine.id)));
+      group.addEventListener("click", () => this.pick(machine.id));
       group.addEventListener("keydown", (event) => {
         if (event.key !== "Enter" && event.key !== " ") return;
         event.preventDefault();
-        this.pick(node.id);
+        this.pick(machine.id);
       });
       this.stars.append(group);
-      this.made.set(node.id, (star = {group, glow, name, rate}));
+      this.made.set(machine.id, (star = {group, glow, name, rate}));
     }
     const [x, y] = point(starRing, at);
     star.group.style.transform = `translate(${x.toFixed(1)}px, ${y.toFixed(1)}px)`;
-    put(star.group, "class", `star ${node.state}${leads ? " leads" : ""}${node.process?.cut_off ? " cut-off" : ""}`);
-    star.group.style.setProperty("--there", this.presence(node).toFixed(2));
-    const traffic = trafficOf(node.load)?.requests_s ?? 0;
+    put(star.group, "class", `star ${machine.state}${leads ? " leads" : ""}${machine.process?.cut_off ? " cut-off" : ""}`);
+    star.group.style.setProperty("--there", this.presence(machine).toFixed(2));
+    const traffic = trafficOf(machine.load)?.requests_s ?? 0;
     star.glow.style.setProperty("--grow", (1 + Math.min(Math.log10(1 + traffic) / 4, 1.2)).toFixed(2));
     // Names stand between the star and the shards.
     const [dx, dy] = point(1, at).map((value) => value - middle) as [number, number];
@@ -138,28 +143,28 @@ export class Sky {
       put(text, "x", (dx * 47).toFixed(1));
       put(text, "y", (dy * 46 + shift).toFixed(1));
     }
-    say(star.name, node.name);
-    say(star.rate, node.state === "up" ? short(traffic) + "/s" : node.state);
+    say(star.name, machine.name);
+    say(star.rate, machine.state === "up" ? short(traffic) + "/s" : machine.state);
     put(star.group, "aria-label",
-        `${node.name}, ${node.state}${leads ? ", leads the metadata log" : ""}. Show its shards.`);
+        `${machine.name}, ${machine.state}${leads ? ", leads the metadata log" : ""}. Show its shards.`);
   }
 
   /** A star that comes grows with its shards, and one that leaves fades with them. */
-  private presence(node: ClusterNode): number {
+  private presence(machine: Machine): number {
     const change = this.view?.change;
     if (!change) return 1;
     const done = change.shards === 0 ? 1 : 1 - Math.min(change.moving / change.shards, 1);
-    if (node.state === "joining") return 0.6 + 0.4 * done;
-    return node.state === "leaving" ? 1 - 0.65 * done : 1;
+    if (machine.state === "joining") return 0.6 + 0.4 * done;
+    return machine.state === "leaving" ? 1 - 0.65 * done : 1;
   }
 
-  /** Where shards move from and to: one curve for each two nodes. */
-  private drawStreams(view: View): void {
+  /** Where shards move from and to: one curve for each two machines. */
+  private drawStreams(view: MachineView): void {
     const moves = view.moves ?? [];
-    const key = moves.map((move) => `${move.from} ${move.to}`).join() + view.nodes.length;
+    const key = moves.map((move) => `${move.from} ${move.to}`).join() + view.machines.length;
     if (key !== this.streamKey) {
       this.streamKey = key;
-      const place = new Map(view.nodes.map((node, i) => [node.id, point(starRing, i / view.nodes.length)]));
+      const place = new Map(view.machines.map((machine, i) => [machine.id, point(starRing, i / view.machines.length)]));
       this.streams.replaceChildren(...moves.filter((move) => place.has(move.from) && place.has(move.to)).map((move) => {
         const [x1, y1] = place.get(move.from)!, [x2, y2] = place.get(move.to)!;
         // Bent towards the middle, and past the number that stands there.
@@ -173,7 +178,7 @@ export class Sky {
         return path;
       }));
     }
-    const names = new Map(view.nodes.map((node) => [node.id, node.name]));
+    const names = new Map(view.machines.map((machine) => [machine.id, machine.name]));
     for (const path of this.streams.children) {
       const [from, to] = path.getAttribute("data-move")!.split(" ").map(Number);
       const move = moves.find((one) => one.from === from && one.to === to) as Move;
@@ -185,20 +190,27 @@ export class Sky {
   }
 
   /** Between all that see each other while they are few, else between neighbours. */
-  private drawLines(nodes: ClusterNode[]): void {
-    const up = nodes.map((node, i) => ({node, i})).filter(({node}) => node.state !== "down");
+  private drawLines(machines: Machine[]): void {
+    const up = machines.map((machine, i) => ({machine, i})).filter(({machine}) => machine.state !== "down");
     const lines: SVGLineElement[] = [];
     up.forEach((a, k) => up.forEach((b, l) => {
       if (l <= k || (up.length > 5 && l !== k + 1 && !(k === 0 && l === up.length - 1))) return;
-      const [x1, y1] = point(starRing, a.i / nodes.length), [x2, y2] = point(starRing, b.i / nodes.length);
+      const [x1, y1] = point(starRing, a.i / machines.length), [x2, y2] = point(starRing, b.i / machines.length);
       lines.push(svg("line", {x1, y1, x2, y2}));
     }));
     this.lines.replaceChildren(...lines);
   }
 
+  private machineId(node: number): number {
+    return this.view?.machineOf.get(node)?.id ?? node;
+  }
+
+  private machineNames(nodes: number[]): string {
+    return nodes.map((node) => this.view?.machineOf.get(node)?.name ?? node).join(", ");
+  }
+
   private drawShards(): void {
-    const names = new Map(this.view?.nodes.map((node) => [node.id, node.name]));
-    const states = new Map(this.view?.nodes.map((node) => [node.id, node.state]));
+    const states = nodeStates(this.view);
     // Half a gap on each side, and never more than the shard itself.
     const paths: SVGElement[] = [];
     for (const shard of this.shards) {
@@ -208,30 +220,30 @@ export class Sky {
       const gap = Math.min(0.0012, (to - from) / 4);
       const able = alive(shard.replicas, states), all = shard.replicas.length;
       const health = able === all ? "full" : able >= required("QUORUM", all) ? "some" : able > 0 ? "few" : "none";
-      const dim = this.picked !== undefined && !shard.replicas.includes(this.picked) &&
-                  !shard.target?.includes(this.picked);
+      const holders = [...shard.replicas, ...(shard.target ?? [])].map((node) => this.machineId(node));
+      const dim = this.picked !== undefined && !holders.includes(this.picked);
       const headless = states.get(shard.replicas[0] ?? 0) === "down";
       const inner = svg("path", {class: `shard${dim ? " dim" : ""}${headless ? " headless" : ""}`, d: arc(shardRing, from + gap, to - gap)},
-                        svg("title", {}, `Replicas on ${shard.replicas.map((id) => names.get(id) ?? id).join(", ")}; ` +
-                            `${able} of ${all} live` + this.describeMove(shard, names)));
-      inner.style.setProperty("--hue", String(hue(shard.replicas[0] ?? 0)));
+                        svg("title", {}, `Replicas on ${this.machineNames(shard.replicas)}; ` +
+                            `${able} of ${all} live` + this.describeMove(shard)));
+      inner.style.setProperty("--hue", String(hue(this.machineId(shard.replicas[0] ?? 0))));
       if (shard.target) paths.push(this.movingArc(shard, from + gap, to - gap));
       paths.push(inner, svg("path", {class: `health ${health}`, d: arc(healthRing, from + gap, to - gap)}));
     }
     this.ring.replaceChildren(...paths);
   }
 
-  private describeMove(shard: Shard, names: Map<number, string>): string {
+  private describeMove(shard: Shard): string {
     if (!shard.target) return "";
-    const others = shard.target.filter((id) => !shard.replicas.includes(id)).map((id) => names.get(id) ?? id);
-    return `; ${shard.settling ? "settling" : "copying"}` + (others.length > 0 ? ` to ${others.join(", ")}` : "");
+    const others = shard.target.filter((id) => !shard.replicas.includes(id));
+    return `; ${shard.settling ? "settling" : "copying"}` + (others.length > 0 ? ` to ${this.machineNames(others)}` : "");
   }
 
-  /** Inside the ring, in the colour of the node that it moves to: broken while it is copied, whole while it settles. */
+  /** Inside the ring, in the colour of the machine that it moves to: broken while it is copied, whole while it settles. */
   private movingArc(shard: Shard, from: number, to: number): SVGElement {
     const path = svg("path", {class: `moving ${shard.settling ? "settling" : "copying"}`, d: arc(moveRing, from, to)});
     const comes = shard.target!.find((id) => !shard.replicas.includes(id)) ?? shard.target![0] ?? 0;
-    path.style.setProperty("--hue", String(hue(comes)));
+    path.style.setProperty("--hue", String(hue(this.machineId(comes))));
     return path;
   }
 }

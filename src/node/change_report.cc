@@ -93,9 +93,9 @@ boost::json::array moves_between_nodes(const ClusterState& cluster) {
 }
 
 std::string describe_change(const ClusterState& cluster, const MemberChange& change) {
-  const std::string name = cluster.name_of(change.subject());
+  const std::string name = cluster.machine_name(change.subject());
   if (change.replaces()) return fmt::format("{} takes the place of {}", name, cluster.name_of(*change.leaves.begin()));
-  if (!change.comes.empty()) return name + " joins";
+  if (!change.comes.empty()) return name + (change.comes.begin()->second.place.machine ? " gets more cores" : " joins");
   if (change.moves) return name + " gets other tokens";
   return change.dead ? name + ", which is dead, is removed" : name + " leaves";
 }

@@ -1,5 +1,6 @@
 #include "node/live_feed.h"
 
+#include <algorithm>
 #include <boost/json.hpp>
 
 #include "node/change_report.h"
@@ -24,6 +25,24 @@ const char* name_of(datastore::ColumnKind kind) {
       break;
   }
   return "regular";
+}
+
+/// Whether every node is a machine of its own. Takes constant time, unlike a search for a machine's nodes.
+bool has_only_single_cores(const ClusterState& cluster) {
+  return !cluster.change() && cluster.ring().machines() == cluster.ring().places().size();
+}
+
+/// The event for a node that went up or down, in terms of its machine. Empty where there is nothing to tell.
+std::string describe_liveness(Node& observer, NodeId changed, bool up) {
+  const ClusterState& cluster = observer.cluster();
+  const std::string name = cluster.machine_name(changed);
+  size_t others_up = 0, others_down = 0;
+  if (!has_only_single_cores(cluster))
+    for (const NodeId other : cluster.nodes_of_machine(changed))
+      if (other != changed) ++(observer.liveness().up(other) ? others_up : others_down);
+  if (up) return others_down == 0 ? name + " is up" : "";
+  if (others_up == 0) return name + " went down";
+  return others_down == 0 ? fmt::format("a core of {} went down", name) : "";
 }
 
 }  // namespace
@@ -52,7 +71,7 @@ LiveFeed::LiveFeed(Node& node, Executor& executor, NodeEnvironment* environment)
   node.metadata().state().on_change([weak = std::weak_ptr(self_)] {
     if (auto self = weak.lock()) (*self)->metadata_changed();
   });
-  for (const auto& [id, member] : node.cluster().nodes()) names_[id] = member.name;
+  for (const auto& [id, member] : node.cluster().nodes()) names_[id] = node.cluster().machine_name(id);
   tasks_.spawn(push_loop());
 }
 
@@ -66,7 +85,8 @@ void LiveFeed::note(std::string kind, std::string text) {
 }
 
 void LiveFeed::node_changed(NodeId node, bool up) {
-  note(up ? "up" : "down", fmt::format("{} {}", node_.cluster().name_of(node), up ? "is up" : "went down"));
+  std::string text = describe_liveness(node_, node, up);
+  if (!text.empty()) note(up ? "up" : "down", std::move(text));
   if (consoles_ > 0) publish();
 }
 
@@ -84,19 +104,24 @@ void LiveFeed::members_changed() {
   const auto before = std::exchange(change_, now);
   const bool same = now && before && now->began == before->began;
   if (before && !same) {
-    const std::string name = before->comes.empty() ? names_[before->subject()] : before->comes.begin()->second.name;
-    const bool member = cluster.nodes().contains(before->subject());
+    const NodeInfo* joiner = before->comes.empty() ? nullptr : &before->comes.begin()->second;
+    const NodeId subject = joiner ? machine_of(joiner->id, joiner->place) : before->subject();
+    const bool adds_cores = subject != before->subject();
+    const std::string name = joiner && !adds_cores ? joiner->name : names_[subject];
+    const bool member = cluster.nodes().contains(subject);
     if (before->cancelled)
       note("member", fmt::format("{} is {}: the change was turned back", name, member ? "a member as before" : "gone"));
+    else if (adds_cores)
+      note("member", fmt::format("{} has more cores: {} shards moved", name, before->shards));
     else
       note("member", member ? fmt::format("{} is a member: {} shards moved", name, before->shards)
                             : fmt::format("{} has left the cluster: {} shards moved", name, before->shards));
   }
   names_.clear();
-  for (const auto& [id, node] : cluster.nodes()) names_[id] = node.name;
+  for (const auto& [id, node] : cluster.nodes()) names_[id] = cluster.machine_name(id);
   if (now && !same) note("member", fmt::format("{}: {} shards move", describe_change(cluster, *now), now->shards));
   if (same && now->cancelled && !before->cancelled)
-    note("member", fmt::format("{} goes back to what it was", cluster.name_of(now->subject())));
+    note("member", fmt::format("{} goes back to what it was", cluster.machine_name(now->subject())));
   if (consoles_ > 0 && (!same || now->cancelled != before->cancelled)) publish();
 }
 
@@ -117,7 +142,7 @@ void LiveFeed::schema_changed() {
 /// Detects events that show only in counters, while a console is watching.
 void LiveFeed::watch_counters() {
   if (const NodeId leader = node_.metadata().leader(); leader && leader != leader_) {
-    if (leader_) note("leader", fmt::format("{} leads the metadata log", node_.cluster().name_of(leader)));
+    if (leader_) note("leader", fmt::format("{} leads the metadata log", node_.cluster().machine_name(leader)));
     leader_ = leader;
   }
   const uint64_t hints = node_.hints().waiting();
@@ -200,9 +225,12 @@ std::string_view LiveFeed::state_of(const NodeInfo& node, Peer& peer) {
 void LiveFeed::watch_state(const NodeInfo& node, std::string_view state) {
   std::string& before = peers_[node.id].state;
   if (before == state) return;
-  if (state == "draining") note("member", node.name + " is drained: it sends its clients elsewhere");
-  if (state == "drained") note("member", node.name + " is drained: it may be stopped");
   before = state;
+  if (state == "draining" && !node.place.machine)
+    note("member", node.name + " is drained: it sends its clients elsewhere");
+  const auto is_drained = [&](NodeId id) { return peers_[id].state == "drained"; };
+  if (is_drained(node.id) && std::ranges::all_of(node_.cluster().nodes_of_machine(node.id), is_drained))
+    note("member", node_.cluster().machine_name(node.id) + " is drained: it may be stopped");
 }
 
 boost::json::object LiveFeed::node_object(const NodeInfo& node) {
@@ -210,6 +238,7 @@ boost::json::object LiveFeed::node_object(const NodeInfo& node) {
   boost::json::object out{{"id", node.id.value},     {"name", node.name},         {"address", node.host},
                           {"cql", node.port("cql")}, {"http", node.port("http")}, {"datacenter", node.place.datacenter},
                           {"rack", node.place.rack}};
+  if (node.place.machine) out["machine"] = node.place.machine.value;
   Peer& peer = peers_[node.id];
   if (self) {
     peer.load = node_.load();

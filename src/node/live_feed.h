@@ -81,7 +81,7 @@ class LiveFeed {
   std::map<NodeId, Peer> peers_;
   uint64_t members_version_ = 0;
   std::optional<MemberChange> change_;   // as far as it was told
-  std::map<NodeId, std::string> names_;  // of the members, as far as they were told
+  std::map<NodeId, std::string> names_;  // of the members' machines, as far as they were told
   std::string supervisor_problem_;
   boost::json::object processes_;  // by name, from the supervisor
   bool asking_supervisor_ = false;
