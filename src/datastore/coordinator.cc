@@ -566,6 +566,9 @@ Task<Served<ReadPage>> Coordinator::read_once(const TablePtr& table, ReadCommand
   for (NodeId node : requirement.all_counted())
     if (liveness_.up(node)) up.push_back(node);
   if (auto lack = too_few_up(requirement, consistency, liveness_)) co_return std::unexpected(std::move(*lack));
+  // Of equally near replicas, one asks that with the next id, for whatever shard: its requests then share messages.
+  if (std::ranges::count(up, options_.self) > 0)
+    std::ranges::sort(up, {}, [&](NodeId node) { return static_cast<uint32_t>(node.value - options_.self.value); });
   sort_nearest_first(up, options_.self, cluster_.ring().places());
 
   auto state = std::make_shared<ReadState>();

@@ -14,6 +14,18 @@ TEST(Coordinator, ReadsGoRoundASlowReplica) {
   EXPECT_LT(cluster.simulation.now() - began, 300ms);
 }
 
+TEST(Coordinator, EachReplicaAsksTheSameOtherOneForAllShards) {
+  SimulatedReplicas cluster;
+  constexpr int keys = 60;
+  const auto sent_by = [&](size_t node) { return cluster.node(node % 3).member.rpc.counters().messages_sent; };
+  for (size_t at = 0; at < 3; ++at) {
+    const uint64_t next = sent_by(at + 1), other = sent_by(at + 2);
+    for (int key = 0; key < keys; ++key) ASSERT_TRUE(cluster.read(at, std::to_string(key), Consistency::quorum));
+    EXPECT_GE(sent_by(at + 1) - next, keys);
+    EXPECT_LT(sent_by(at + 2) - other, keys / 6) << "only pings";
+  }
+}
+
 TEST(Coordinator, ReadRepairRepairsBeforeItAnswers) {
   DivergedReplicas cluster;
   EXPECT_EQ(cluster.read(2, "old", Consistency::one).value_or("none"), "1") << "the stale replica asks itself";
