@@ -15,7 +15,7 @@ namespace {
 constexpr uint32_t scale_founders = 5, scale_clients = 4, racks_most = 20;
 /// Nodes that one command names while the cluster forms, and the commands by which it grows under load.
 constexpr uint32_t formed_at_once = 250, join_commands = 5;
-constexpr Duration scale_step_limit = 300s, scale_look_every = 50ms;
+constexpr Duration scale_step_limit = 60s, scale_look_every = 50ms;
 constexpr Duration idle_after = 10s, idle_for = 20s, loaded_for = 3s;
 constexpr Duration notice_limit = 2s;
 
