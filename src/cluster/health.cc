@@ -149,7 +149,7 @@ std::string Health::change_waits_for() const {
   if (cluster_.moving() > 0 || change.ready || change.cancelled) return {};
   for (const NodeInfo* node : cluster_.nodes_and_joiners())
     if (change.asks(node->id) && !member_.liveness.up(node->id)) nodes.insert(node->id);
-  if (!nodes.empty()) return are_down(nodes);
+  if (!nodes.empty()) return fmt::format("{}. {}", are_down(nodes), way_out(change, nodes));
   if (!change.comes.empty()) return {};
   for (const auto& [id, node] : cluster_.nodes())
     if (!member_.liveness.up(id)) nodes.insert(id);

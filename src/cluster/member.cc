@@ -266,8 +266,9 @@ Task<Status> Member::join(std::function<Status()> may_wait) {
     for (NodeId caller : liveness.callers()) liveness.watch(caller);
     if (ports.executor.now() >= tell_at) {
       options.log.warning(
-          "waits for the metadata, which only a leader sends: a majority of its voters must run "
-          "with their logs");
+          "waits for the metadata, which only a leader sends: a majority of its voters must run with their logs, and "
+          "reach {}",
+          seed(options.self)->rpc_address().to_string());
       tell_at = tell_at + tell_of_wait_again;
     }
     co_await sleep_for(member_poll);

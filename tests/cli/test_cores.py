@@ -363,5 +363,5 @@ def test_a_machine_that_dies_while_it_gets_cores_is_replaced_as_status_advises(t
         wait_until(lambda: "Start n1; if it is gone for good, run asterism node replace n1" in must(cluster, "status"), 20, "advice")
         must(cluster, "settings", "move_mib_per_second", 64)
         assert "has taken the place of n1" in must(cluster, "node", "replace", "n1")
-        assert_placed_well(cluster, 4)
+        assert sorted(states(cluster).values()) == [("up", 1), ("up", 1), ("up", 2)]
         assert count_rows(cluster) == 600

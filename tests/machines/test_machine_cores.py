@@ -73,7 +73,7 @@ def test_a_join_behind_a_firewall_says_what_it_waits_for_and_can_be_given_up(tmp
             assert machine.run(*rule.split()).returncode == 0
 
         with db3.running("sh", "-c", 'exec "$0" "$@" 2>&1', ASTERISM, *join, "--name", "db3", until="18500") as said:
-            assert said.startswith("waiting: ")
+            assert "waiting: db3 does not serve yet" in said
             wait_until(lambda: f"Let the other machines reach {db3.address}:18500" in db1.must("status"), 20, "the advice", 0.2)
             db3.kill_all()
         wait_until(lambda: "run asterism node remove db3" in db1.must("status"), 20, "the advice for a dead joiner", 0.2)

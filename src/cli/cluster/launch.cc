@@ -13,7 +13,7 @@
 
 namespace asterism {
 
-constexpr Duration start_limit = 60s;
+constexpr Duration usual_start = 10s, start_limit = 60s;
 constexpr Duration stop_limit = 10s, ending_limit = 10s, supervisor_limit = 5s;
 
 std::string launch_report(const Status& status) {
@@ -110,6 +110,17 @@ static void follow_supervisor(RealCore& core, NodeConfig& config) {
     if (std::ranges::count(names.get_array(), boost::json::value(service.name)) > 0) config.turn_off(service);
 }
 
+static std::string describe_slow_start(const NodeConfig& config) {
+  std::string ports = std::to_string(config.rpc_port);
+  if (config.cores > 1)
+    ports += fmt::format(" and {} to {}", first_port_of_core(config.rpc_port, 2),
+                         first_port_of_core(config.rpc_port, config.cores) + ports_of_a_core - 1);
+  return fmt::format(
+      "waiting: {} does not serve yet. It needs a majority of the cluster, and the machines must reach one another on "
+      "{}; see {}",
+      config.name, ports, log_path(config));
+}
+
 Result<ProcessName> launch_and_wait(NodeConfig& config) {
   RealCore core;
   follow_supervisor(core, config);
@@ -122,7 +133,9 @@ Result<ProcessName> launch_and_wait(NodeConfig& config) {
   if (needs_packaged_service(config)) return start_packaged_service(config);
   std::optional<Status> ready;
   TRY(auto launch, NodeLaunch::start(core, config, {}, [&](Status status) { ready = std::move(status); }));
-  if (!core.run_until([&] { return ready.has_value(); }, start_limit))
+  const auto has_reported = [&] { return ready.has_value(); };
+  if (!core.run_until(has_reported, usual_start)) print_error(describe_slow_start(config));
+  if (!core.run_until(has_reported, start_limit - usual_start))
     return fail(ErrorCode::timeout, "{} runs as process {} but does not serve yet: see {} and asterism status",
                 config.name, launch->process().pid, log_path(config));
   TRY_STATUS(*ready);

@@ -344,9 +344,9 @@ void add_shards(CLI::App& app, Chosen& chosen) {
   shards->add_flag("--summary", options->summary, "Only the machines");
   shards->add_flag("--json", options->json, "Print one line of JSON");
   shards->footer(
-      "Of each machine: how many shards it stores, +those that come and -those that go while members change, and of "
-      "how\n"
-      "many it is the first replica; which share of the ring it owns as first replica and which it holds in all, both\n"
+      "Of each machine: how many shards it stores, +those that come and -those that go while members change, and of\n"
+      "how many it is the first replica; which share of the ring it owns as first replica and which it holds in all, "
+      "both\n"
       "the mean over keyspaces; the bytes of its tables' files, which rows reach some time after they are written;\n"
       "and its load over the last minutes, as of reading so many small rows a second. The bar shows the share that it\n"
       "holds beside the largest.");
