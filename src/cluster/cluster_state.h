@@ -168,6 +168,10 @@ class ClusterState final : public MetadataSection {
   Status check_active(FeatureLevel level) const;
   /// Shards that still have to move.
   size_t moving() const;
+  /// Without the groups. Shards also move without a change of members, after replace_shards().
+  size_t moving_shards() const;
+  /// Whether members change or shards move.
+  bool is_changing() const { return change_ || moving_shards() > 0; }
   using NodeTest = std::function<bool(NodeId)>;
   /// Whether the replicas that are `asked` have every write that a quorum of the shard acknowledged. In each datacenter
   /// that takes a majority or, if a replica there is `dead`, half of them.
@@ -218,8 +222,9 @@ class ClusterState final : public MetadataSection {
   /// One leaderless shard per range of the ring.
   void create_shards(const std::string& scope);
   void drop_shards(const std::string& scope);
-  /// Gives every shard of a scope the replicas that its strategy wants now; the epoch rises where they differ. Not
-  /// while members change.
+  /// Gives every shard of a scope the replicas that its strategy wants now. From filled_replicas_feature_level on, it
+  /// moves there if one of them is new. It only loses replicas at once, because those may be dead. Not while members
+  /// change.
   void replace_shards(const std::string& scope);
 
   /// Groups with the numbers from `first` on, each with so many replicas where there are members for them. `index` is

@@ -24,10 +24,12 @@ std::vector<NodeId> Shard::movers() const {
   return coming;
 }
 
-size_t ClusterState::moving() const {
+size_t ClusterState::moving() const { return moving_shards() + groups_.moving(); }
+
+size_t ClusterState::moving_shards() const {
   if (!derived_.moving)
     derived_.moving = std::ranges::count_if(shards_, [](const auto& entry) { return entry.second.moving(); });
-  return *derived_.moving + groups_.moving();
+  return *derived_.moving;
 }
 
 NodeId ClusterState::next_node() const {
@@ -90,7 +92,7 @@ Status ClusterState::move_tokens(uint64_t index, NodeId node, std::vector<int64_
 
 Status ClusterState::cancel_change(NodeId node) {
   if (!change_ || !change_->concerns(node))
-    return fail(ErrorCode::not_found, "node {} neither joins nor leaves nor gets other tokens", node);
+    return fail(ErrorCode::not_found, "{} neither joins nor leaves nor gets other tokens", machine_name(node));
   if (change_->cancelled) return {};
   if (change_->loses_data) return fail(ErrorCode::invalid_argument, "a change with --lose-data cannot be cancelled");
   if (!withdraw(node)) turn_back();
@@ -430,6 +432,12 @@ void ClusterState::replace_shards(const std::string& scope) {
   for (auto& [id, shard] : shards_) {
     if (shard.scope != scope) continue;
     std::vector<NodeId> replicas = placement_(scope, shard.range.to, ring_);
+    const bool has_new_replica = !without(replicas, shard.replicas).empty();
+    if (level_ >= filled_replicas_feature_level && has_new_replica && !shard.replicas.empty()) {
+      aim(shard, std::move(replicas));
+      continue;
+    }
+    if (shard.moving()) aim(shard, shard.replicas);
     if (replicas == shard.replicas) continue;
     shard.replicas = std::move(replicas);
     shard.former = without(shard.former, shard.replicas);

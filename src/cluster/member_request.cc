@@ -74,12 +74,14 @@ Status ClusterState::check_enough_stay(const MemberChange& change) const {
   if (rest.places().empty())
     return fail(ErrorCode::invalid_argument, "{} is the only {}", name_of(*change.leaves.begin()),
                 change.leaves.size() == 1 ? "node" : "machine");
-  for (const auto& [id, shard] : shards_)
-    if (placement_(shard.scope, shard.range.to, rest).size() < shard.replicas.size())
+  for (const auto& [id, shard] : shards_) {
+    const size_t replicas = (shard.moving() ? shard.target : shard.replicas).size();
+    if (placement_(shard.scope, shard.range.to, rest).size() < replicas)
       return fail(ErrorCode::invalid_argument,
                   "keyspace {} has {} replicas, for which too few nodes would be left: add a node first, or lower its "
                   "replication factor",
-                  shard.scope, shard.replicas.size());
+                  shard.scope, replicas);
+  }
   return {};
 }
 

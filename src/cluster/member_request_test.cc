@@ -146,6 +146,38 @@ TEST(MemberRequest, TheLastCancelledJoinerTurnsTheChangeBack) {
   EXPECT_EQ(cluster.state.nodes().size(), 3u);
 }
 
+TEST(MemberRequest, ShardsMoveToTheReplicasThatTheirKeyspaceGets) {
+  for (const FeatureLevel level : {filled_replicas_feature_level - 1, filled_replicas_feature_level}) {
+    Cluster cluster(three, level);
+    const auto replicate = [&](size_t factor) {
+      cluster.state.set_placement(
+          [factor](const std::string&, int64_t token, const Ring& ring) { return ring.place_simple(token, factor); });
+      cluster.state.replace_shards("a");
+    };
+    const Shard& shard = cluster.state.shards().begin()->second;
+    replicate(1);
+    EXPECT_FALSE(cluster.state.is_changing());
+    const std::vector<NodeId> single = shard.replicas;
+    ASSERT_EQ(single.size(), 1u);
+    replicate(3);
+    if (level < filled_replicas_feature_level) {
+      EXPECT_EQ(shard.replicas.size(), 3u) << "as stored logs have it";
+      EXPECT_FALSE(cluster.state.is_changing());
+      continue;
+    }
+    EXPECT_EQ(shard.replicas, single);
+    EXPECT_EQ(cluster.state.moving_shards(), 12u);
+    cluster.catch_up();
+    replicate(1);
+    EXPECT_EQ(shard.replicas, single);
+    EXPECT_FALSE(cluster.state.is_changing()) << "it is taken back";
+    replicate(3);
+    ASSERT_TRUE(cluster.change({.comes = {{info(4)}}}));
+    cluster.finish();
+    for (const auto& [id, each] : cluster.state.shards()) EXPECT_EQ(each.replicas.size(), 3u);
+  }
+}
+
 TEST(MemberRequest, MoreCoresTakeHalfOfTheirMachinesGroups) {
   Cluster cluster(three);
   ASSERT_TRUE(cluster.change({.comes = {{info(4, 1)}, {info(5, 2)}, {info(6, 3)}}}));

@@ -60,7 +60,7 @@ Task<void> Mover::run() {
   while (true) {
     hints_.refuse(leaving());
     coordinator_.refuse_batches(leaving());
-    if (cluster_.change()) {
+    if (cluster_.is_changing()) {
       dropped = false;
       if (!co_await catch_up()) {
         co_await say_ready();
@@ -102,7 +102,7 @@ std::optional<ShardId> Mover::next() {
 }
 
 Task<void> Mover::catch_up_some() {
-  while (cluster_.change()) {
+  while (cluster_.is_changing()) {
     const std::optional<ShardId> id = next();
     if (!id) {
       if (working_ == 0) break;
@@ -120,7 +120,8 @@ Task<void> Mover::catch_up_some() {
 }
 
 Task<void> Mover::catch_up_with(Shard shard) {
-  Status caught = co_await anti_entropy_.catch_up(shard, *cluster_.change(), executor_.now() + shard_limit);
+  Status caught =
+      co_await anti_entropy_.catch_up(shard, cluster_.change().value_or(MemberChange()), executor_.now() + shard_limit);
   if (!caught) {
     ++counters_.failed;
     log_.debug("shard {} has to catch up later: {}", shard.id, caught.error().to_string());
@@ -190,7 +191,7 @@ Task<bool> Mover::drop_former() {
       for (auto& [from, to] : key_runs(table, shard->range)) {
         // Another change may bring the shard back at any time.
         shard = cluster_.shard(id);
-        if (cluster_.change() || shard == nullptr || !has_left(*shard)) co_return false;
+        if (cluster_.is_changing() || shard == nullptr || !has_left(*shard)) co_return false;
         if (!replica_.stores_between(from, to).value_or(true)) continue;
         if (!co_await replica_.drop_range(from, to)) co_return false;
         ++counters_.dropped_ranges;

@@ -65,7 +65,7 @@ void Purger::found(ShardId shard, uint32_t table, int64_t first_s) {
 /// Whether every member has been up since, and no shard was moving then or is now.
 bool Purger::steady(const Shard& shard, Instant since) const {
   const Shard* now = cluster_.shard(shard.id);
-  if (cluster_.level() < purge_feature_level || cluster_.change() || now == nullptr || now->epoch != shard.epoch)
+  if (cluster_.level() < purge_feature_level || cluster_.is_changing() || now == nullptr || now->epoch != shard.epoch)
     return false;
   if (options_.defects.has(defect::purge_before_all_know)) return true;
   return steady_since_ < since &&
@@ -197,7 +197,7 @@ Task<void> Purger::tell(const Shard& shard, const std::vector<std::pair<uint32_t
 
 Status Purger::check(const RequestView& view) const {
   const Shard* shard = view.shards.size() == 1 ? cluster_.shard(view.shards.front().first) : nullptr;
-  if (shard == nullptr || shard->epoch != view.shards.front().second || cluster_.change())
+  if (shard == nullptr || shard->epoch != view.shards.front().second || cluster_.is_changing())
     return fail(ErrorCode::wrong_epoch, "shards have changed or move");
   if (service_.rebuilding()) return fail(ErrorCode::unavailable, "node {} is being rebuilt", self_);
   return {};
@@ -309,7 +309,7 @@ Task<Status> Purger::sweep(ShardId id, uint32_t table) {
   const int64_t until_s = service_.purge_points().until_s(id, epoch, table);
   const auto holds = [&] {
     const Shard* now = cluster_.shard(id);
-    return now != nullptr && now->epoch == epoch && !cluster_.change() &&
+    return now != nullptr && now->epoch == epoch && !cluster_.is_changing() &&
            schema_.table(owning_table(table)) != nullptr &&
            service_.purge_points().until_s(id, epoch, table) == until_s;
   };

@@ -65,6 +65,11 @@ Result<Requirement> require(Consistency consistency, const std::vector<NodeId>& 
 Result<Requirement> require(Consistency consistency, const Shard& shard, bool write, const ClusterState& cluster,
                             const std::string& local_datacenter) {
   TRY(Requirement now, require(consistency, shard.replicas, cluster, local_datacenter));
+  // Fewer replicas than the level asks for have all writes, as long as each write reaches all of them.
+  Quorum& first = now.quorums.front();
+  const bool is_counted = consistency == Consistency::two || consistency == Consistency::three;
+  if (is_counted && first.required <= shard.target.size())
+    first.required = std::min(first.required, static_cast<uint32_t>(first.nodes.size()));
   if (!shard.moving() || !(write || shard.settling)) return now;
   TRY(Requirement next, require(consistency, shard.target, cluster, local_datacenter));
   for (Quorum& quorum : next.quorums) now.quorums.push_back(std::move(quorum));

@@ -49,8 +49,8 @@ Task<Status> Node::Parts::move_tokens(NodeId node, std::vector<int64_t> tokens, 
 
 /// Only the leader of the metadata log begins a step by itself, and only where nothing else is the matter.
 bool Node::Parts::may_balance() const {
-  return member->host.is_leader(metadata_shard) && member->cluster.settings().balancer && !member->cluster.change() &&
-         member->cluster.level() >= balance_feature_level && member->all_up();
+  return member->host.is_leader(metadata_shard) && member->cluster.settings().balancer &&
+         !member->cluster.is_changing() && member->cluster.level() >= balance_feature_level && member->all_up();
 }
 
 Task<void> Node::Parts::tend_load() {

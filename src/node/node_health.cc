@@ -190,8 +190,12 @@ Task<std::vector<Problem>> Node::find_problems(Instant deadline) {
   }
   if (!health().voters_are_complete())
     problems.push_back({"cluster", "the voters of the metadata are not complete yet", false, 1});
-  if (const size_t moving = cluster().change() ? 0 : cluster().moving(); moving > 0)
+  if (const size_t moving = cluster().change() ? 0 : cluster().groups().moving(); moving > 0)
     problems.push_back({"cluster", fmt::format("groups whose new replica has no vote yet: {}", moving), false, moving});
+  if (const size_t moving = cluster().change() ? 0 : cluster().moving_shards(); moving > 0)
+    problems.push_back({"tables",
+                        fmt::format("shards whose new replicas are being filled after ALTER KEYSPACE: {}", moving),
+                        false, moving});
   const Instant answered_by = parts.ports.executor.now() + state_limit;
   const std::vector<StuckGroup> stuck = co_await parts.member->group_repair().find_stuck(answered_by);
   std::ranges::move(describe_stuck(health(), stuck), std::back_inserter(problems));

@@ -90,6 +90,15 @@ Task<Outcome> StatementExecutor::execute(const Plan& plan, const QueryOptions& o
   return change_schema(plan, options);
 }
 
+/// Those of a small keyspace are then in use when ALTER KEYSPACE returns. False: not all are filled.
+static Task<bool> wait_for_new_replicas(const ClusterState& cluster, const Clock& clock, Instant deadline) {
+  constexpr Duration limit = 1s, look_every = 20ms;  // Java's driver waits 2 s for an answer
+  const Instant until = std::min(deadline - limit, clock.now() + limit);
+  const auto are_filled = [&] { return cluster.change() || cluster.moving_shards() == 0; };
+  while (!are_filled() && clock.now() < until) co_await sleep_for(look_every);
+  co_return are_filled();
+}
+
 Task<Outcome> StatementExecutor::change_schema(const Plan& plan, const QueryOptions& options) {
   const auto& schema_plan = *std::get<std::shared_ptr<const SchemaPlan>>(plan.body);
   const uint64_t checked_version = catalog_.schema.version_index();
@@ -123,6 +132,9 @@ Task<Outcome> StatementExecutor::change_schema(const Plan& plan, const QueryOpti
   const datastore::Keyspace* keyspace = catalog_.schema.keyspace(plan.keyspace);
   if (plan.table.empty() && keyspace != nullptr)
     outcome.warnings = replication_warnings(*keyspace, catalog_.schema.cluster());
+  const bool alters_keyspace = std::holds_alternative<AlterKeyspace>(schema_plan.statement);
+  if (alters_keyspace && !co_await wait_for_new_replicas(catalog_.schema.cluster(), clock_, options.deadline))
+    outcome.warnings.emplace_back("New replicas are still being filled: asterism status shows the progress");
   co_return outcome;
 }
 

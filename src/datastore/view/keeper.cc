@@ -169,7 +169,7 @@ Task<Status> ViewKeeper::compare(uint32_t view, Progress& progress) {
 
 /// The row points into `storage`. While shards move, a future replica may have a write that no read shows.
 Task<Result<Row>> ViewKeeper::read_everywhere(const TablePtr& table, const RowKey& key, ReadResult& storage) {
-  if (member_.cluster.change()) co_return fail(ErrorCode::unavailable, "shards move");
+  if (member_.cluster.is_changing()) co_return fail(ErrorCode::unavailable, "shards move");
   const ReadCommand command = key.read(*table);
   const auto page = co_await coordinator_.read(table, command, Consistency::all, executor_.now() + view_read_limit);
   if (!page) co_return fail(ErrorCode::unavailable, "{}", page.error().message);
