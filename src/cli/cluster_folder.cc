@@ -239,10 +239,11 @@ Status write_further_id(const NodeConfig& further) {
 Status check_enough_cores(const NodeConfig& first) {
   const size_t nodes = further_nodes_of(first).size() + 1;
   if (nodes <= first.cores) return {};
-  return fail(ErrorCode::invalid_argument,
-              "{0} has data on {1} cores, and cannot go back to {2}: keep cores = {1}, or add a machine with fewer and "
-              "run asterism node decommission {0}",
-              first.name, nodes, first.cores);
+  return fail(
+      ErrorCode::invalid_argument,
+      "{0} has data on {1} cores, and cannot go back to {2}: keep cores = {1}, or add a machine with fewer and "
+      "run asterism node decommission {0}. If more cores were cancelled while it was down, start it once with {1}",
+      first.name, nodes, first.cores);
 }
 
 std::string where_to_find_cluster(const std::string& data) {

@@ -115,6 +115,8 @@ Result<JoinPlan> plan_join(const ClusterState& cluster, const JoinToken::Claim& 
                       .cores = cluster.nodes_of_machine(member->id).size()};
   if (!replaced) return fail(replaced.error());
   for (const NodeInfo* member : members) {
+    if (member->name == claim.name && member == *replaced)
+      return fail(ErrorCode::already_exists, "the node that replaces {} needs another --name", claim.name);
     if (member->name == claim.name)
       return fail(ErrorCode::already_exists,
                   "there is a node {0} already: choose another --name, or say --replace {0} if it is dead", claim.name);

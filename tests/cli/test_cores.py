@@ -360,7 +360,9 @@ def test_a_machine_that_dies_while_it_gets_cores_is_replaced_as_status_advises(t
         must(cluster, "node", "start", "n1", "--cores", 2)
         wait_until(lambda: "n1 gets more cores" in must(cluster, "status"), 20, "the change")
         os.kill(status(cluster)["nodes"][0]["pid"], signal.SIGKILL)
-        wait_until(lambda: "Start n1; if it is gone for good, run asterism node replace n1" in must(cluster, "status"), 20, "advice")
+        advice = "Start n1; if it is gone for good, run asterism node replace n1"
+        wait_until(lambda: advice in must(cluster, "status"), 20, "the advice")
+        assert must(cluster, "status").count("gone for good") == 1
         must(cluster, "settings", "move_mib_per_second", 64)
         assert "has taken the place of n1" in must(cluster, "node", "replace", "n1")
         assert sorted(states(cluster).values()) == [("up", 1), ("up", 1), ("up", 2)]

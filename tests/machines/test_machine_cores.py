@@ -45,6 +45,8 @@ def test_machines_join_together_and_one_that_is_killed_is_replaced_without_a_los
             assert len(assert_shards_and_voters_apart(get)) == 6
             db3.kill_all()
             wait_until(lambda: states(db1)["db3"] == ("down", 2), 10, "db3 to be down")
+            summary = {machine["name"]: machine for machine in json.loads(db1.must("shards", "--summary", "--json"))["machines"]}
+            assert (summary["db2"]["state"], summary["db3"]["state"]) == ("up", "down") and summary["db2"]["work_s"] is not None
             goes_on("db2", "while a machine is dead")
             assert "db4 has taken the place of db3" in join(db4, "--replace", "db3")
             goes_on("db4", "after its replacement")

@@ -58,13 +58,19 @@ Status set_cores(std::optional<uint32_t> cores, NodeConfig& config) {
 }
 
 /// Of a machine that serves. The cluster is asked, because a core whose folder was lost is a member still.
-size_t cores_to_come(const NodeConfig& first) {
-  if (first.cores == 1) return 0;
+void tell_of_cores_to_come(const NodeConfig& first) {
+  if (first.cores == 1) return;
   const auto status = ask_node(first, {.target = "/status", .limit = StatusQuestion::local_limit});
-  if (!status) return 0;
+  if (!status) return;
   size_t missing = 0;
   for (uint32_t core = 2; core <= first.cores; ++core) missing += !is_member(*status, further_name(first.name, core));
-  return missing;
+  if (missing == 0) return;
+  const boost::json::value* level = find_member(*status, "feature_level.active");
+  if (level != nullptr && level->is_int64() && level->get_int64() < machines_feature_level)
+    return print_line(
+        fmt::format("It gets {} once the feature level is {}", plural(missing, "more core"), machines_feature_level));
+  print_line(
+      fmt::format("It gets {} while it serves: asterism status shows the progress", plural(missing, "more core")));
 }
 
 Status start_node(const NodeStartOptions& options) {
@@ -90,9 +96,7 @@ Status start_node(const NodeStartOptions& options) {
     print_line(node_json(config, process.pid));
   else
     print_line(fmt::format("{} serves CQL on {} as process {}", config.name, config.cql().to_string(), process.pid));
-  if (const size_t new_cores = join.json ? 0 : cores_to_come(config); new_cores > 0)
-    print_line(fmt::format("It gets {} while it serves, from feature level {} on: asterism status shows the progress",
-                           plural(new_cores, "more core"), machines_feature_level));
+  if (!join.json) tell_of_cores_to_come(config);
   return {};
 }
 

@@ -34,12 +34,18 @@ bool has_served(const NodeConfig& config) { return read_file(served_path(config)
 Status check_deleted_data(const NodeConfig& config) {
   const std::string data = config.data_folder + "/data";
   if (!has_served(config)) return {};
-  if (!file_exists(data + "/" + Member::wal_folder))
-    return fail(
-        ErrorCode::invalid_argument,
-        "it was a member with data, and {0} is gone. Put that back; or delete {3}, and it copies everything from "
-        "the other nodes; or delete {1}, start the other nodes and run asterism node replace {2}",
-        data + "/" + Member::wal_folder, config.data_folder, config.name, served_path(config));
+  const std::string wal = data + "/" + Member::wal_folder;
+  if (!file_exists(wal)) {
+    // A core cannot be replaced without its machine.
+    const std::string replacement =
+        config.is_further() ? ""
+                            : fmt::format("; or delete {}, start the other nodes and run asterism node replace {}",
+                                          config.data_folder, config.name);
+    return fail(ErrorCode::invalid_argument,
+                "it was a member with data, and {} is gone. Put that back; or delete {}, and it copies everything from "
+                "the other nodes{}",
+                wal, served_path(config), replacement);
+  }
   if (file_exists(data + "/store")) return {};
   return write_file(data + "/" + rebuilding_mark, "");
 }

@@ -208,6 +208,8 @@ void print_help_for_dead(const std::vector<NodeAnswer>& answers) {
   // A cluster that is stopped as a whole has lost no node.
   if (freshest(answers) == nullptr) return;
   const bool has_majority = reaches_majority(*freshest(answers));
+  const std::string change_waits_for =
+      text_member(change_under_way(answers).value_or(boost::json::object()), "waits_for");
   for (const NodeAnswer& answer : answers) {
     for (const NodeAnswer& further : answer.further)
       if (answer.status && !further.status)
@@ -215,10 +217,15 @@ void print_help_for_dead(const std::vector<NodeAnswer>& answers) {
             fmt::format("  {0} does not answer; to restart {1}: asterism node stop {1} --force, then node start {1}",
                         further.config.name, answer.config.name)));
     if (answer.process || state_word(answer, answers) != std::string_view("down")) continue;
-    const char* replacement = is_loopback(answer.config.address) ? "node replace" : "setup --join MEMBER --replace";
-    const std::string otherwise =
-        has_majority ? fmt::format("; if it is gone for good: asterism {} {}", replacement, answer.config.name) : "";
-    print_line(dim(fmt::format("  to bring {0} back: asterism node start {0}{1}", answer.config.name, otherwise)));
+    const std::string& name = answer.config.name;
+    const bool is_here = is_loopback(answer.config.address);
+    std::string advice =
+        fmt::format("  to bring {0} back: asterism node start {0}{1}", name, is_here ? "" : " on its machine");
+    const bool change_has_advice = change_waits_for.contains(fmt::format("Start {};", name));
+    if (has_majority && !change_has_advice)
+      advice += fmt::format("; if it is gone for good: asterism {} {}",
+                            is_here ? "node replace" : "setup --join MEMBER --replace", name);
+    print_line(dim(advice));
   }
   if (!has_majority) print_line(dim(fmt::format("  {}", without_majority)));
 }

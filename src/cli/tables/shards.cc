@@ -316,14 +316,17 @@ void print_summaries(const std::vector<NodeRow>& nodes, std::string_view heading
 }
 
 Status show_shards(const ShardOptions& options) {
-  TRY(const auto answers, ask_status(options.data));
+  TRY(auto answers, ask_status(options.data));
   const NodeAnswer* asked = freshest_node(answers);
   if (!asked) return fail(ErrorCode::unavailable, "no node answers: start the cluster with asterism up");
   TRY_STATUS(check_keyspace(*asked, options.keyspace));
   const Result<Shards> shards = read_shards(asked->config, options.keyspace);
   if (!shards)
     return fail(shards.error().code, "{} does not tell its shards: {}", asked->config.name, shards.error().message);
+  // Programs know the state "elsewhere" of nodes, so only machines get what the members say of one another.
   const std::vector<NodeRow> nodes = count_nodes(answers, *shards);
+  add_other_members(answers);
+  add_relayed_status(answers);
   const std::vector<NodeRow> machines = count_machines(answers, *shards);
   if (options.json) {
     print_json(*shards, nodes, machines, options.summary);
