@@ -51,6 +51,9 @@ def test_reads_and_writes_are_whole_while_the_new_replicas_are_filled(shop):
     ask(session, "INSERT INTO shop.t (k) VALUES (-1)", LEVELS.THREE)
     assert [count(session, level) for level in (LEVELS.ONE, LEVELS.TWO, LEVELS.QUORUM)] == [ROWS + 1] * 3
     assert is_filling(cluster)
+    cql.keyspace(session, "other", 3)
+    assert not session.execute("ALTER KEYSPACE other WITH durable_writes = true").response_future.warnings
+    assert is_filling(cluster)
     assert run(cluster, "settings", "move_mib_per_second", 64).returncode == 0
     wait_until(lambda: not is_filling(cluster), 30, "the new replicas", every=0.2)
     cluster.kill(1)

@@ -91,10 +91,14 @@ Task<Outcome> StatementExecutor::execute(const Plan& plan, const QueryOptions& o
 }
 
 /// Those of a small keyspace are then in use when ALTER KEYSPACE returns. False: not all are filled.
-static Task<bool> wait_for_new_replicas(const ClusterState& cluster, const Clock& clock, Instant deadline) {
+static Task<bool> wait_for_new_replicas(const ClusterState& cluster, std::string keyspace, const Clock& clock,
+                                        Instant deadline) {
   constexpr Duration limit = 1s, look_every = 20ms;  // Java's driver waits 2 s for an answer
   const Instant until = std::min(deadline - limit, clock.now() + limit);
-  const auto are_filled = [&] { return cluster.change() || cluster.moving_shards() == 0; };
+  const auto are_filled = [&] {
+    // While members change, the replication cannot, so moves are not those of this statement.
+    return cluster.change() || std::ranges::none_of(cluster.shards_of(keyspace), &Shard::moving);
+  };
   while (!are_filled() && clock.now() < until) co_await sleep_for(look_every);
   co_return are_filled();
 }
@@ -133,7 +137,8 @@ Task<Outcome> StatementExecutor::change_schema(const Plan& plan, const QueryOpti
   if (plan.table.empty() && keyspace != nullptr)
     outcome.warnings = replication_warnings(*keyspace, catalog_.schema.cluster());
   const bool alters_keyspace = std::holds_alternative<AlterKeyspace>(schema_plan.statement);
-  if (alters_keyspace && !co_await wait_for_new_replicas(catalog_.schema.cluster(), clock_, options.deadline))
+  if (alters_keyspace &&
+      !co_await wait_for_new_replicas(catalog_.schema.cluster(), plan.keyspace, clock_, options.deadline))
     outcome.warnings.emplace_back("New replicas are still being filled: asterism status shows the progress");
   co_return outcome;
 }
