@@ -6,6 +6,7 @@
 
 #include "cli/commands.h"
 #include "cli/output.h"
+#include "cluster/cluster_state.h"
 #include "cluster/defects.h"
 #include "node/services.h"
 #include "node/simulation/datacenters.h"
@@ -384,6 +385,14 @@ int SimRunner::run() {
   return failed_ > 0 || broken_ || interrupted ? 1 : 0;
 }
 
+/// A planted bug in code that so few nodes never run, so that the checks would pass.
+std::optional<Defect> unused_defect(const SimOptions& options) {
+  if (options.scale.value_or(options.nodes.value_or(0)) > small_cluster_nodes) return std::nullopt;
+  for (const Defect defect : defect::of_large_clusters)
+    if (options.defects().has(defect)) return defect;
+  return std::nullopt;
+}
+
 std::string known_defects() {
   std::string names;
   for (const Defect& defect : all_defects()) names += fmt::format("{}{}", names.empty() ? "" : ", ", defect.name);
@@ -439,6 +448,11 @@ void add_sim(CLI::App& app, Chosen& chosen) {
   sim->add_flag("--worker", options->worker)->group("");
   sim->callback([options, &chosen] {
     chosen = [options] {
+      if (const auto unused = unused_defect(*options)) {
+        print_error(fmt::format("{} shows only in a cluster of more than {} nodes: say --scale 30", unused->name,
+                                small_cluster_nodes));
+        return 2;
+      }
       if (options->story == list_of_stories) return list_stories(*options);
       if (options->story == majority_attack && !options->recording) return tell_attacks(*options);
       if (const auto* entry = simulation::find_story(options->story)) return tell_stories(*entry, *options);

@@ -39,6 +39,12 @@ def test_planted_bugs_of_gossip_and_relay_are_found(defect, step):
     assert step in json.loads(done.stdout)["failure"]
 
 
+@pytest.mark.parametrize("size", [[], ["--scale", "10"]])
+def test_such_a_bug_is_refused_for_a_small_cluster(size):
+    done = subprocess.run([ASTERISM, "sim", *size, "--plant", "keep_suspicions"], capture_output=True, text=True)
+    assert done.returncode == 2 and "--scale 30" in done.stderr
+
+
 def test_a_seed_of_a_large_cluster_repeats():
     traces = [sim("--scale", 20, "--seed", seed)[0]["trace"] for seed in (2, 2, 3)]
     assert traces[0] == traces[1] != traces[2]
