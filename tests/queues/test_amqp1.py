@@ -130,6 +130,13 @@ def test_subscriptions(cluster, connect):
     assert api(cluster, "GET", "exchanges", "/", "amq.topic", "bindings", "source").json() == []
 
 
+def test_a_temporary_subscription_is_unbound_when_its_detach_is_answered(cluster, connect):
+    connections = [connect(node) for node in range(3)]
+    for connection in connections * 20:
+        connection.create_receiver("topic://brief", name=str(uuid.uuid4())).close()
+        assert api(cluster, "GET", "exchanges", "/", "amq.topic", "bindings", "source").json() == []
+
+
 def test_a_transaction_takes_effect_at_its_commit(cluster, connect):
     connection = connect()
     send(connection, "input", "a")

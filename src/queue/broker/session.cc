@@ -219,7 +219,10 @@ Task<Result<uint64_t>> Session::delete_queue(Bytes name, bool if_unused, bool if
   command.mutable_delete_queue()->set_if_unused(if_unused);
   command.mutable_delete_queue()->set_if_empty(if_empty);
   CO_TRY(const proto::Outcome outcome, co_await propose(std::move(command)));
-  exclusive_queues_.erase(name);
+  const auto own = exclusive_queues_.extract(name);
+  // An auto-delete queue has gone with its last consumer, and a caretaker would unbind it only after the answer.
+  if (outcome.missing() && own)
+    CO_TRY_STATUS(co_await broker_.exchanges.unbind_deleted(queue_name(vhost(), name, own.mapped().id)));
   if (!outcome.missing())
     CO_TRY_STATUS(co_await broker_.exchanges.unbind_deleted(outcome.queue().definition().queue()));
   co_return outcome.queue().state().ready();
