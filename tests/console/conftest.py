@@ -44,26 +44,28 @@ class Page:
     def text(self, selector):
         return (self.texts(selector) or [""])[0]
 
+    def attributes(self, selector, name):
+        """In one step too: the page may replace an element between find() and a question about it."""
+        return self.driver.execute_script(
+            "return [...document.querySelectorAll(arguments[0])].map((found) => found.getAttribute(arguments[1]))",
+            selector, name)
+
     def state(self, name):
-        found = self.find(f".card[data-node={name}]")
-        return found[0].get_attribute("data-state") if found else None
+        return (self.attributes(f".card[data-node={name}]", "data-state") or [None])[0]
 
     def press(self, label, seconds=20):
         """Presses the button with that accessible name."""
-        def ready():
-            found = self.find(f"button[aria-label='{label}']")
-            return found and found[0].is_enabled() and found[0]
-        wait_until(ready, seconds, f"the button {label}").click()
+        self.click(f"button[aria-label='{label}']:enabled", seconds=seconds)
 
-    def click(self, selector, text):
-        """Clicks the element with that text, also where the page draws it anew meanwhile."""
+    def click(self, selector, text=None, seconds=20):
+        """Clicks the first element, or the one with that text, also where the page draws it anew meanwhile."""
         def clicked():
             with contextlib.suppress(StaleElementReferenceException, ElementClickInterceptedException):
                 for element in self.find(selector):
-                    if element.text == text:
+                    if text is None or element.text == text:
                         element.click()
                         return True
-        wait_until(clicked, 20, f"{text} in {selector}")
+        wait_until(clicked, seconds, f"{text or 'something'} to click in {selector}")
 
     def size(self, width, height, phone=False):
         self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {

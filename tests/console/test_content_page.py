@@ -33,7 +33,7 @@ def test_a_path_is_published_with_its_versions_and_text_stays_text(page, cluster
         messages.insert(0, text)
         shows(page, ".versions td[data-label=message]", messages)
     shows(page, ".pins td[data-label=name]", ["/<i>site"])
-    links = [link.get_attribute("href") for link in page.find(".versions a") + page.find(".names td[data-label=name] a")]
+    links = page.attributes(".versions a", "href") + page.attributes(".names td[data-label=name] a", "href")
     assert [requests.get(link, timeout=20).text for link in links] == [*messages, messages[0]]
     assert all(f":{cluster.nodes[1]['ipfs_gateway']}/" in link for link in links)
 

@@ -12,7 +12,7 @@ def test_a_result_is_a_chart_and_a_job_is_killed(page, cluster, tmp_path):
                    "--background", *data).returncode == 0
     page.open(cluster.nodes[0]["address"], cluster.nodes[0]["http"], "/#jobs")
     wait_until(lambda: len(page.find(".job-list a")) == 2, 20, "the list")
-    page.find(".job-list a")[1].click()
+    page.click(".job-list a[href='#jobs/1']")
     wait_until(lambda: page.texts(".chart td") == ["<b>day</b>", "", "1", "night", "", "2"], 20, "the chart")
 
     page.open(cluster.nodes[1]["address"], cluster.nodes[1]["http"], "/#jobs/2")

@@ -72,7 +72,7 @@ def test_a_topic_is_opened(page, shop):
     page.open(shop.nodes[2]["address"], shop.nodes[2]["http"], "/#log")
     wait_until(lambda: cells(page, "topics", name)[3:4] == ["123"], 20, "the topic")
     assert "4" in page.texts(".groups td:nth-child(5)") and fits()
-    page.find(f".topics a[href='#log/{name}']")[0].click()
+    page.click(f".topics a[href='#log/{name}']")
     wait_until(lambda: column(4) == [f"record {i}" for i in range(70, 120)], 20, "the latest records")
     wait_until(lambda: cells(page, "partitions", "0")[3:5] == ["0", "120"], 20, "the partitions")
     assert cells(page, "topic-settings", "retention.ms")[1] == "-1"

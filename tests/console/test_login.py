@@ -33,7 +33,7 @@ def test_who_logs_in_sees_the_cluster_live_and_has_the_prompt(page, guarded):
     page.open(node["address"], node["http"], "/#tables")
     statement = page.find("#statement")[0]
     statement.send_keys("SELECT cluster_name FROM system.local", Keys.CONTROL, Keys.ENTER)
-    wait_until(lambda: [cell.text for cell in page.find(".result td")] == ["asterism"], 20, "the row")
+    wait_until(lambda: page.texts(".result td") == ["asterism"], 20, "the row")
     assert page.complaints() == []
 
 

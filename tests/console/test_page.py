@@ -91,9 +91,8 @@ def test_the_node_that_serves_the_page_may_die(page, shop):
     wait_until(lambda: all_up(page), 20, "three nodes up")
     page.press("Kill n1")
     wait_until(lambda: "n1 does not answer" in page.text(".banner"), 20, "the page to say so")
-    links = page.find(".banner a")
-    assert [link.text for link in links] == ["n2", "n3"]
-    links[0].click()
+    assert page.texts(".banner a") == ["n2", "n3"]
+    page.click(".banner a", "n2")
     wait_until(lambda: page.text(".summary").endswith("seen from n2"), 20, "the console of n2")
     page.press("Start n1")
     # The others hear of it a little before it serves pages.
@@ -122,7 +121,7 @@ def test_the_prompt_shows_rows_pages_and_where_an_error_is(page, shop):
     Select(page.find("#consistency")[0]).select_by_value("ALL")
     statement.clear()
     statement.send_keys("SELECT name, mail FROM customers WHERE name = 'grace'", Keys.CONTROL, Keys.ENTER)
-    wait_until(lambda: [cell.text for cell in page.find(".result td")] == ["grace", "grace@example.org"], 20, "the row")
+    wait_until(lambda: page.texts(".result td") == ["grace", "grace@example.org"], 20, "the row")
     assert page.complaints() == []
 
 
@@ -147,7 +146,7 @@ def test_the_prompt_runs_statements_in_turn_up_to_an_error(page, shop):
     page.find("#statement")[0].send_keys("DROP KEYSPACE turns;\nUSE shop; SELEC 1; DROP KEYSPACE shop", Keys.CONTROL, Keys.ENTER)
     wait_until(lambda: "Statement 3 of 4: SyntaxError at line 2, column 11" in page.text(".note"), 20, "the error")
     assert page.text("pre.where") == "USE shop; SELEC 1\n          ^"
-    wait_until(lambda: [key.get_attribute("data-key") for key in page.find(".tree > details")] == ["shop"], 20, "one keyspace")
+    wait_until(lambda: page.attributes(".tree > details", "data-key") == ["shop"], 20, "one keyspace")
 
 
 def test_a_fault_needs_a_confirmation_where_nodes_are_not_on_loopback(page, shop):
