@@ -26,7 +26,7 @@ Task<Result<NodeId>> add_machine(Node& node, MachineJoin join, Instant deadline)
 /// machines_feature_level; those of Node::change_members.
 Task<Result<std::vector<NodeConfig>>> add_cores(Node& first, Instant deadline);
 
-/// Errors: those of Node::remove_member, and of Node::remove_dead_member.
+/// Errors: those of Node::change_members.
 Task<Status> decommission_machine(Node& node, NodeId machine, Instant deadline);
 Task<Status> remove_dead_machine(Node& node, NodeId machine, bool lose_data, Instant deadline);
 /// Node::give_up for each of its nodes.

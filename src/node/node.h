@@ -205,17 +205,10 @@ class Node {
   /// By service: what it holds in the cluster. A service that does not answer in time is left out.
   Task<boost::json::object> holdings(Instant deadline);
 
-  /// Has nodes come and leave in one change. Joiners get their tokens here, unless they replace a node. Those that are
-  /// replaced or leave as dead must be down. Errors: those of the next three.
+  /// Has nodes come and leave in one change, which is over when cluster().change() is. Joiners get their tokens here,
+  /// unless they replace a node. Errors: those of the commands of ClusterState; invalid_argument where a node that is
+  /// replaced or leaves as dead is up, or has the only copy of some data and that may not be lost.
   Task<Status> change_members(MemberRequest request, Instant deadline);
-  /// Has a node join, with tokens that are chosen here or, with `replaces`, in place of that one, which must be down.
-  /// It is a member once cluster().change() is over. Errors: those of the commands of ClusterState.
-  Task<Status> add_member(NodeInfo node, NodeId replaces, Instant deadline, bool lose_data = false);
-  /// Moves the shards of a member away; then it is none any more.
-  Task<Status> remove_member(NodeId node, Instant deadline);
-  /// The same for a member that is down, which is not asked for anything. Errors: invalid_argument where it is up, or
-  /// has the only copy of some data and that may not be lost.
-  Task<Status> remove_dead_member(NodeId node, Instant deadline, bool lose_data = false);
   /// Lets the change under way go on without a node that is down. Errors: likewise.
   Task<Status> give_up(NodeId node, Instant deadline, bool lose_data);
   /// Turns the change of that node back. Other machines that join in the same change go on.

@@ -193,16 +193,6 @@ Task<Status> Node::change_members(MemberRequest request, Instant deadline) {
   }
 }
 
-Task<Status> Node::add_member(NodeInfo node, NodeId replaces, Instant deadline, bool lose_data) {
-  return change_members({.comes = {{.node = std::move(node), .replaces = replaces}}, .lose_data = lose_data}, deadline);
-}
-
-Task<Status> Node::remove_member(NodeId node, Instant deadline) { return change_members({.leaves = {node}}, deadline); }
-
-Task<Status> Node::remove_dead_member(NodeId node, Instant deadline, bool lose_data) {
-  return change_members({.leaves = {node}, .dead = true, .lose_data = lose_data}, deadline);
-}
-
 Task<Status> Node::give_up(NodeId node, Instant deadline, bool lose_data) {
   CO_TRY_STATUS(co_await parts_->member->wait_for_level(give_up_feature_level));
   CO_TRY(const bool lost, co_await parts_->check_dead({node}, "given up", lose_data));

@@ -158,9 +158,9 @@ Task<bool> MemberLoad::begin(MemberStep what, size_t subject, size_t replaced, N
   const NodeId id{static_cast<uint32_t>(subject + 1)};
   const NodeId dead = what == MemberStep::replace ? NodeId{static_cast<uint32_t>(replaced + 1)} : NodeId{};
   const std::function<Task<Status>(Node&, Instant)> request = [=](Node& node, Instant deadline) {
-    if (what == MemberStep::decommission) return node.remove_member(id, deadline);
-    if (what == MemberStep::remove) return node.remove_dead_member(id, deadline);
-    return node.add_member(info, dead, deadline);
+    if (what == MemberStep::decommission) return node.change_members({.leaves = {id}}, deadline);
+    if (what == MemberStep::remove) return node.change_members({.leaves = {id}, .dead = true}, deadline);
+    return node.change_members({.comes = {{.node = info, .replaces = dead}}}, deadline);
   };
   for (int tries = 0; !verdict_.failed();) {
     const bool taken = co_await ask(request);

@@ -38,11 +38,12 @@ Task<Status> Operator::ask(Request request) {
 Task<std::optional<size_t>> Operator::join(NodeId replaces, bool lose_data) {
   while (cluster_.freshest() == nullptr) co_await sleep_for(command_again_after);
   const NodeInfo joiner = cluster_.prepare_to_join(next_spare_);
+  const MemberRequest request{.comes = {{.node = joiner, .replaces = replaces}}, .lose_data = lose_data};
   const Status begun = co_await ask([=](Node& node, Instant deadline) -> Task<Status> {
     // An attempt without an answer may have been taken.
     CO_TRY_STATUS(co_await node.metadata().barrier(deadline));
     if (node.cluster().node(joiner.id) != nullptr) co_return Status();
-    co_return co_await node.add_member(joiner, replaces, deadline, lose_data);
+    co_return co_await node.change_members(request, deadline);
   });
   if (!begun) {
     refusal_ = begun.error();
@@ -66,7 +67,9 @@ Task<std::optional<size_t>> Operator::replace(size_t dead) {
 
 Task<bool> Operator::decommission(size_t node) {
   cluster_.simulation().tell(sim::Simulation::no_machine, fmt::format("the operator decommissions n{}", node + 1));
-  const auto request = [node](Node& asked, Instant deadline) { return asked.remove_member(id_of(node), deadline); };
+  const auto request = [node](Node& asked, Instant deadline) {
+    return asked.change_members({.leaves = {id_of(node)}}, deadline);
+  };
   co_return (co_await ask(request)).has_value();
 }
 
@@ -95,8 +98,9 @@ Task<Status> Operator::take_out(size_t dead, bool lose_data) {
     co_return Status();
   }
   cluster_.simulation().tell(sim::Simulation::no_machine, fmt::format("the operator removes n{}", id));
-  co_return co_await ask(
-      [=](Node& node, Instant deadline) { return node.remove_dead_member(id, deadline, lose_data); });
+  co_return co_await ask([=](Node& node, Instant deadline) {
+    return node.change_members({.leaves = {id}, .dead = true, .lose_data = lose_data}, deadline);
+  });
 }
 
 /// As the commands do, without waiting for anything.
