@@ -246,6 +246,28 @@ def test_a_running_epmd_a_private_cookie_and_logins(tmp_path):
         epmd.wait()
 
 
+def test_a_node_takes_the_port_of_an_epmd_that_ends(tmp_path):
+    port = 4369 + OTHER_PORT_OFFSET
+    epmd = subprocess.Popen(["epmd", "-address", "127.0.0.1", "-port", str(port)])
+
+    def names():
+        with socket.create_connection(("127.0.0.1", port), timeout=20) as connection:
+            connection.sendall(b"\0\1n")
+            return connection.makefile("rb").read()
+
+    try:
+        wait_until(lambda: answers("127.0.0.1", port), 20, "epmd")
+        with Cluster(tmp_path / "data", nodes=1, port_offset=OTHER_PORT_OFFSET) as cluster:
+            wait_until(lambda: b"name " in names(), 20, "the registration")
+            epmd.terminate()
+            epmd.wait()
+            wait_until(lambda: answers("127.0.0.1", port), 20, "the node to take the port")
+            assert b"name " in names() and "not registered" not in cluster.log(0)
+    finally:
+        epmd.kill()
+        epmd.wait()
+
+
 def check_permissions(cluster, password):
     def cql(statement):
         done = command("cql", "--data", cluster.data, "--user", "admin", "--password-file", password, "-e", statement)
