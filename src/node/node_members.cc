@@ -99,6 +99,9 @@ Task<Result<bool>> Node::Parts::check_dead(std::set<NodeId> nodes, const char* a
   const std::string name = fmt::to_string(fmt::join(names, ", "));
   const std::string lost = health().lost_without(nodes);
   if (lost.empty()) co_return false;
+  // The advice below would not let the change begin.
+  if (!lose_data && !health().metadata_has_majority())
+    co_return fail(ErrorCode::unavailable, "the metadata has no majority");
   if (!lose_data)
     co_return fail(ErrorCode::invalid_argument,
                    "start {} again, or say --lose-data to lose for good the data that only it has of: {}", name, lost);

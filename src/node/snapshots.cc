@@ -111,9 +111,12 @@ static std::vector<std::pair<ShardId, Epoch>> epochs_of(const ClusterState& clus
 }
 
 Status Snapshots::check_still(const std::vector<NodeId>& nodes) const {
-  if (cluster_.change() || cluster_.moving() > 0)
+  if (cluster_.change())
     return fail(ErrorCode::unavailable,
                 "nodes join or leave, and shards move: try again when asterism status shows no change any more");
+  if (cluster_.moving() > 0)
+    return fail(ErrorCode::unavailable,
+                "shards move to other replicas: try again when asterism shards shows no move any more");
   if (const std::string down = down_words(nodes); !down.empty())
     return fail(ErrorCode::unavailable,
                 "{} is down, and a snapshot is of all nodes: bring it back with asterism node start, or remove it from "

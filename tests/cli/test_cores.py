@@ -6,7 +6,6 @@ import re
 import shutil
 import signal
 import socket
-import subprocess
 import urllib.request
 
 import confluent_kafka.admin
@@ -14,7 +13,7 @@ import pytest
 
 import cql
 import keys
-from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, command, is_alive, wait_until
+from cluster import OTHER_PORT_OFFSET, Cluster, command, is_alive, wait_until
 from cores import assert_apart, assert_shards_and_voters_apart, holders_of_pieces
 from kafka_load import Producer
 
@@ -135,7 +134,8 @@ def test_commands_show_machines(two_cores):
     assert [node["name"] for node in top] == ["n1", "n2", "n3"]
     assert {json.loads(line)["node"] for line in must(two_cores, "logs", "n2", "--json").splitlines()} == {"n2", "n2-core2"}
     assert "name the machine" in refusal(two_cores, "node", "decommission", "n2-core2")
-    assert "cannot go back to 1" in refusal(two_cores, "node", "start", "n2", "--cores", 1)
+    fewer = refusal(two_cores, "node", "start", "n2", "--cores", 1)
+    assert "cannot go back to 1" in fewer and "start it once with 2" in fewer
 
 
 def nodes_by_machine(nodes):
@@ -165,6 +165,8 @@ def test_rebalance_shows_the_mean_of_each_machines_cores(two_cores):
         heading, *rows = [line.split() for line in must(two_cores, "rebalance", "--dry-run").splitlines()]
         session.execute("DROP KEYSPACE uneven")
     assert heading[0] == "machine" and rows[3][:2] == ["100", "%"]
+    assert rows[4][:4] == ["steps", "even", "single", "cores,"]
+    assert float(rows[4][8]) == pytest.approx(100 * max(abs(node["share"] - 1) for node in nodes), abs=0.06)
     for row, (name, cores) in zip(rows, nodes_by_machine(nodes).items()):
         assert [core["machine_name"] for core in cores] == [name, name] and row[0] == name
         assert float(row[1]) == pytest.approx(50 * sum(core["share"] for core in cores), abs=0.06)
@@ -265,6 +267,17 @@ def test_a_machine_does_not_start_with_a_foreign_folder_or_a_taken_port(two_core
     two_cores.start(2)
 
 
+def test_a_core_that_has_lost_its_data_copies_it_as_its_error_advises(two_cores):
+    with_rows(two_cores).cluster.shutdown()
+    must(two_cores, "node", "stop", "n3", "--force")
+    shutil.rmtree(two_cores.data / "n3/core2/data")
+    said = refusal(two_cores, "node", "start", "n3")
+    assert "node replace" not in said
+    os.remove(re.search(r"or delete (\S+core2/node.served), and it copies everything", said)[1])
+    two_cores.start(2)
+    wait_until(lambda: command("verify", "--data", two_cores.data).returncode == 0, 60, "the core's replicas", every=0.5)
+
+
 def test_status_names_a_port_that_a_first_node_could_not_open(two_cores):
     first = two_cores.nodes[2]
     must(two_cores, "node", "stop", "n3", "--force")
@@ -279,15 +292,15 @@ def test_status_names_a_port_that_a_first_node_could_not_open(two_cores):
 
 def test_without_a_majority_commands_advise_no_replacement(tmp_path):
     with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET, cores=2) as cluster:
+        with cql.connect(cluster) as driver:
+            cql.keyspace(driver.connect(), "single", 1)
         for machine in 1, 2:
             cluster.kill(machine)
         wait_until(lambda: "run asterism restore" in must(cluster, "status"), 10, "the advice")
         assert "node replace" not in must(cluster, "status")
         assert "the metadata has no majority" in refusal(cluster, "recover", "--lose-data")
-        removal = [ASTERISM, "node", "remove", "n3", "--data", cluster.data]
-        with subprocess.Popen(removal, stderr=subprocess.PIPE, text=True) as process:
-            assert "the metadata has no majority" in process.stderr.readline()
-            process.kill()
+        said = refusal(cluster, "node", "remove", "n3")
+        assert "run asterism restore" in said and "--lose-data" not in said
 
 
 def test_fifteen_nodes_know_a_table_as_soon_as_it_is_made(tmp_path):

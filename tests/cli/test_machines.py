@@ -269,10 +269,12 @@ def test_one_command_replaces_a_dead_machine(site):
     laptop, new = site.laptop, site.db[4]
     laptop.must("cql", "-e", "INSERT INTO shop.t (k) VALUES (99)")
     assert "the cluster has no node n9" in join(site, new, "--replace", "n9").stderr
+    assert "needs another --name" in join(site, new, "--replace", SECOND, "--name", SECOND).stderr
     assert f"{SECOND} is up" in join(site, new, "--replace", SECOND).stderr
     site.db[2].kill_all()
     wait_until(lambda: states(laptop)[SECOND] == "down", 60, "the machine to be missed")
-    assert f"--replace {SECOND}" in laptop.must("status")
+    assert f"asterism setup --join MEMBER --replace {SECOND}" in laptop.must("status")
+    assert f"asterism node start --join MEMBER --replace {SECOND}" in site.db[1].must("status")
     replaced = join(site, new, "--replace", SECOND)
     assert f"n203-0-113-4 has taken the place of {SECOND}" in replaced.stdout, replaced
 

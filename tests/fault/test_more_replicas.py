@@ -51,6 +51,7 @@ def test_reads_and_writes_are_whole_while_the_new_replicas_are_filled(shop):
     ask(session, "INSERT INTO shop.t (k) VALUES (-1)", LEVELS.THREE)
     assert [count(session, level) for level in (LEVELS.ONE, LEVELS.TWO, LEVELS.QUORUM)] == [ROWS + 1] * 3
     assert is_filling(cluster)
+    assert "shards move to other replicas" in run(cluster, "snapshot", "create", "early").stderr
     cql.keyspace(session, "other", 3)
     assert not session.execute("ALTER KEYSPACE other WITH durable_writes = true").response_future.warnings
     assert is_filling(cluster)

@@ -107,6 +107,9 @@ void print_balance(const boost::json::object& seen) {
   }
   print_line(dim(has_cores ? "  100 % is the mean of a datacenter's cores; a machine shows the mean of its own"
                            : "  100 % is the mean of a datacenter's nodes"));
+  if (has_cores)
+    print_line(dim(fmt::format("  steps even single cores, of which one stores {:.1f} % off the mean",
+                               number_or_zero(seen, "unevenness") * 100)));
   print_line(
       dim(fmt::format("  load: of replicas, as of reading {:.0f} small rows a second by {}{}", mean,
                       has_cores ? "core" : "node", load_matters(seen) ? "" : "; too little to move anything for")));

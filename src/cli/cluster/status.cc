@@ -6,6 +6,7 @@
 #include "cli/cluster/commands.h"
 #include "cli/cluster/machine_answers.h"
 #include "cli/cluster/members.h"
+#include "cli/cluster/packaged_service.h"
 #include "cli/cluster/service_table.h"
 #include "cli/cluster_folder.h"
 #include "cli/columns.h"
@@ -204,6 +205,15 @@ void print_last_complaints(const std::vector<NodeAnswer>& answers) {
   }
 }
 
+/// The command that replaces a machine other than this one. From outside the cluster, the package is assumed.
+const char* replacement_elsewhere(const std::vector<NodeAnswer>& answers) {
+  const auto runs_without_package = [](const NodeAnswer& answer) {
+    return answer.process && !needs_packaged_service(answer.config);
+  };
+  return std::ranges::any_of(answers, runs_without_package) ? "node start --join MEMBER --replace"
+                                                            : "setup --join MEMBER --replace";
+}
+
 void print_help_for_dead(const std::vector<NodeAnswer>& answers) {
   // A cluster that is stopped as a whole has lost no node.
   if (freshest(answers) == nullptr) return;
@@ -224,7 +234,7 @@ void print_help_for_dead(const std::vector<NodeAnswer>& answers) {
     const bool change_has_advice = change_waits_for.contains(fmt::format("Start {};", name));
     if (has_majority && !change_has_advice)
       advice += fmt::format("; if it is gone for good: asterism {} {}",
-                            is_here ? "node replace" : "setup --join MEMBER --replace", name);
+                            is_here ? "node replace" : replacement_elsewhere(answers), name);
     print_line(dim(advice));
   }
   if (!has_majority) print_line(dim(fmt::format("  {}", without_majority)));
