@@ -61,7 +61,11 @@ std::vector<Problem> Health::lost_majorities() const {
     for (NodeId node : down(replicas)) affected.nodes.insert(node);
   };
   look_at("the metadata", member_.host.raft(metadata_shard).configuration().voters);
-  for (const auto& [id, shard] : cluster_.shards()) look_at(shard.scope, shard.replicas);
+  for (const auto& [id, shard] : cluster_.shards()) {
+    look_at(shard.scope, shard.replicas);
+    // Writes need these too. During a change, change_waits_for() names them.
+    if (!cluster_.change()) look_at(shard.scope, shard.target);
+  }
   for (const auto& [id, group] : cluster_.groups().all()) look_at(group.scope, group.replicas);
   std::vector<Problem> problems;
   for (const auto& [service, affected] : services)
@@ -120,6 +124,27 @@ Problem Health::describe(const StuckGroup& stuck) const {
           true};
 }
 
+/// The nodes that are down, and without which the shard's move cannot end.
+std::vector<NodeId> Health::missed_by(const Shard& shard, const MemberChange& change) const {
+  if (!shard.moving()) return {};
+  const bool enough = cluster_.may_move(shard, change, [&](NodeId node) { return member_.liveness.up(node); });
+  std::vector<NodeId> missed = down(shard.movers());
+  for (NodeId node : down(shard.replicas))
+    if (!enough || (!contains(shard.target, node) && !change.is_dead(node))) missed.push_back(node);
+  return missed;
+}
+
+std::string Health::moves_wait_for() const {
+  std::set<NodeId> nodes;
+  std::set<std::string> scopes;
+  for (const auto& [id, shard] : cluster_.shards()) {
+    const std::vector<NodeId> missed = missed_by(shard, MemberChange());
+    nodes.insert(missed.begin(), missed.end());
+    if (!missed.empty()) scopes.insert(shard.scope);
+  }
+  return nodes.empty() ? "" : fmt::format("{}, needed for {}", are_down(nodes), list(scopes));
+}
+
 std::string Health::change_waits_for() const {
   if (!cluster_.change()) return {};
   if (!metadata_has_majority()) return "the metadata has no majority";
@@ -130,13 +155,8 @@ std::string Health::change_waits_for() const {
     scopes.insert(scope);
     nodes.insert(node);
   };
-  for (const auto& [id, shard] : cluster_.shards()) {
-    if (!shard.moving()) continue;
-    const bool enough = cluster_.may_move(shard, change, [&](NodeId node) { return member_.liveness.up(node); });
-    for (NodeId node : down(shard.movers())) needs(shard.scope, node);
-    for (NodeId node : down(shard.replicas))
-      if (!enough || (!contains(shard.target, node) && !change.is_dead(node))) needs(shard.scope, node);
-  }
+  for (const auto& [id, shard] : cluster_.shards())
+    for (NodeId node : missed_by(shard, change)) needs(shard.scope, node);
   for (const auto& [id, group] : cluster_.groups().all()) {
     if (!group.moving() || group.copied) continue;
     for (NodeId node : down(group.target))

@@ -38,6 +38,8 @@ class Health {
   Problem describe(const StuckGroup& stuck) const;
   /// Why the membership change cannot end; empty if it makes progress, or there is none.
   std::string change_waits_for() const;
+  /// The same for shards that move without a change, after ALTER KEYSPACE.
+  std::string moves_wait_for() const;
   /// The data of which acknowledged writes may be on no other nodes than this one and those declared dead; or empty.
   std::string lost_without(const std::set<NodeId>& nodes) const;
 
@@ -45,6 +47,7 @@ class Health {
   bool has_majority(const std::vector<NodeId>& nodes) const;
   std::vector<NodeId> down(std::vector<NodeId> nodes) const;
   std::string are_down(const std::set<NodeId>& nodes) const;
+  std::vector<NodeId> missed_by(const Shard& shard, const MemberChange& change) const;
   std::string way_out(const MemberChange& change, const std::set<NodeId>& needed) const;
   std::string list(const std::set<std::string>& scopes) const;
 

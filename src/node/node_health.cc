@@ -192,10 +192,11 @@ Task<std::vector<Problem>> Node::find_problems(Instant deadline) {
     problems.push_back({"cluster", "the voters of the metadata are not complete yet", false, 1});
   if (const size_t moving = cluster().change() ? 0 : cluster().groups().moving(); moving > 0)
     problems.push_back({"cluster", fmt::format("groups whose new replica has no vote yet: {}", moving), false, moving});
-  if (const size_t moving = cluster().change() ? 0 : cluster().moving_shards(); moving > 0)
-    problems.push_back({"tables",
-                        fmt::format("shards whose new replicas are being filled after ALTER KEYSPACE: {}", moving),
-                        false, moving});
+  if (const size_t moving = cluster().change() ? 0 : cluster().moving_shards(); moving > 0) {
+    std::string what = fmt::format("shards whose replicas are being filled after ALTER KEYSPACE: {}", moving);
+    if (const std::string missed = health().moves_wait_for(); !missed.empty()) what += "; " + missed;
+    problems.push_back({"tables", std::move(what), false, moving});
+  }
   const Instant answered_by = parts.ports.executor.now() + state_limit;
   const std::vector<StuckGroup> stuck = co_await parts.member->group_repair().find_stuck(answered_by);
   std::ranges::move(describe_stuck(health(), stuck), std::back_inserter(problems));
