@@ -61,7 +61,7 @@ struct Shard {
   std::vector<NodeId> caught_up{};  // of the movers, in this phase
   bool settling = false;
   std::vector<NodeId> former{};     // replicas that it moved away from: they may still store its rows
-  std::vector<NodeId> stand_ins{};  // all of the target that lives, where a mover was given up
+  std::vector<NodeId> stand_ins{};  // all of the target that lives, after a give-up or where replicas are dropped
 
   bool has_replica(NodeId node) const;
   bool moving() const { return !target.empty(); }
@@ -222,10 +222,10 @@ class ClusterState final : public MetadataSection {
   /// One leaderless shard per range of the ring.
   void create_shards(const std::string& scope);
   void drop_shards(const std::string& scope);
-  /// Gives every shard of a scope the replicas that its strategy wants now. From filled_replicas_feature_level on, it
-  /// moves there if one of them is new. It only loses replicas at once, because those may be dead. Not while members
-  /// change.
-  void replace_shards(const std::string& scope);
+  /// Gives every shard of a scope the replicas that its strategy wants now: at once below
+  /// filled_replicas_feature_level, and from then on by a move. That does not wait for the `abandoned` nodes, unless a
+  /// shard has no other replica. Not while members change.
+  void replace_shards(const std::string& scope, const std::vector<NodeId>& abandoned = {});
 
   /// Groups with the numbers from `first` on, each with so many replicas where there are members for them. `index` is
   /// that of the command that is applied, and `down` is its Member::down_for_placement(). Returns their ids.
@@ -295,6 +295,7 @@ class ClusterState final : public MetadataSection {
   void raise_epoch(Shard& shard) const;
   void split_at(int64_t token);
   void aim(Shard& shard, std::vector<NodeId> replicas);
+  void move_to_replication(Shard& shard, std::vector<NodeId> replicas, const std::vector<NodeId>& abandoned);
   GroupMap::Members future_members() const;
   void pass_over_dead();
   void switch_over(Shard& shard);

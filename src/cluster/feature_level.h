@@ -50,7 +50,7 @@ inline constexpr FeatureLevel machines_feature_level = 16;
 /// Large clusters ping only neighbours and relay the metadata: RPCs `gossip`, `metadata_fetch`, `metadata_barrier` and
 /// `metadata_wait_below`.
 inline constexpr FeatureLevel relay_feature_level = 16;
-/// Shards move to the replicas that a keyspace gets when its replication is altered.
+/// Shards move when the replication of their keyspace is altered; SchemaCommand.down.
 inline constexpr FeatureLevel filled_replicas_feature_level = 17;
 inline constexpr FeatureLevel newest_feature_level = 17;
 

@@ -244,7 +244,9 @@ void ClusterState::aim(Shard& shard, std::vector<NodeId> replicas) {
     shard.former = without(shard.former, shard.target);
   }
   shard.caught_up.clear();
-  shard.stand_ins.clear();
+  // A change may take over a move to fewer replicas.
+  const bool fills_all = level_ >= filled_replicas_feature_level && !shard.stand_ins.empty();
+  shard.stand_ins = fills_all ? shard.target : std::vector<NodeId>();
   shard.settling = false;
   raise_epoch(shard);
 }
@@ -428,13 +430,25 @@ void ClusterState::create_shards(const std::string& scope) {
   pass_over_dead();
 }
 
-void ClusterState::replace_shards(const std::string& scope) {
+/// Any quorum of fewer replicas may lie among those that have missed a write, so all that stay catch up.
+void ClusterState::move_to_replication(Shard& shard, std::vector<NodeId> replicas,
+                                       const std::vector<NodeId>& abandoned) {
+  std::vector<NodeId> rest = without(shard.replicas, abandoned);
+  if (!rest.empty() && rest.size() < shard.replicas.size()) {
+    shard.replicas = std::move(rest);
+    ++shard.epoch.value;
+  }
+  aim(shard, std::move(replicas));
+  const bool drops_replicas = shard.moving() && !without(shard.replicas, shard.target).empty();
+  if (drops_replicas) shard.stand_ins = shard.target;
+}
+
+void ClusterState::replace_shards(const std::string& scope, const std::vector<NodeId>& abandoned) {
   for (auto& [id, shard] : shards_) {
     if (shard.scope != scope) continue;
     std::vector<NodeId> replicas = placement_(scope, shard.range.to, ring_);
-    const bool has_new_replica = !without(replicas, shard.replicas).empty();
-    if (level_ >= filled_replicas_feature_level && has_new_replica && !shard.replicas.empty()) {
-      aim(shard, std::move(replicas));
+    if (level_ >= filled_replicas_feature_level && !replicas.empty() && !shard.replicas.empty()) {
+      move_to_replication(shard, std::move(replicas), abandoned);
       continue;
     }
     if (shard.moving()) aim(shard, shard.replicas);

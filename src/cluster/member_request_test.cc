@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "cluster/cluster_state.h"
+#include "cluster/node_sets.h"
 #include "cluster/tokens.h"
 #include "cluster/voters.h"
 
@@ -16,24 +17,33 @@ NodeInfo info(uint32_t id, uint32_t machine = 0) {
   return node;
 }
 
-/// Shards and groups have three replicas.
+/// Groups have three replicas, and so have shards at first.
 struct Cluster {
   ClusterState state;
   uint64_t index = 0;
+  size_t factor = 3;
 
   explicit Cluster(const std::vector<NodeInfo>& founders, FeatureLevel level = newest_feature_level) {
-    state.set_placement(
-        [](const std::string&, int64_t token, const Ring& ring) { return ring.place_simple(token, 3); });
+    state.set_placement(placement());
     EXPECT_TRUE(apply(ClusterState::bootstrap_command(founders, 4)));
     EXPECT_TRUE(apply(ClusterState::raise_level_command(level)));
     state.create_shards("a");
     state.create_groups("topic/", 0, 24, 3, ++index);
   }
 
+  ClusterState::Placement placement() {
+    return [this](const std::string&, int64_t token, const Ring& ring) { return ring.place_simple(token, factor); };
+  }
+
+  void replicate(size_t copies, const std::vector<NodeId>& abandoned = {}) {
+    factor = copies;
+    state.replace_shards("a", abandoned);
+  }
+
   /// What is applied to a copy from a snapshot has the same effect.
   Status apply(const Bytes& command) {
     ClusterState copy;
-    copy.set_placement([](const std::string&, int64_t token, const Ring& ring) { return ring.place_simple(token, 3); });
+    copy.set_placement(placement());
     EXPECT_TRUE(copy.restore(state.snapshot()));
     const auto outcome = state.apply(++index, command);
     EXPECT_EQ(copy.apply(index, command).has_value(), outcome.has_value());
@@ -146,36 +156,54 @@ TEST(MemberRequest, TheLastCancelledJoinerTurnsTheChangeBack) {
   EXPECT_EQ(cluster.state.nodes().size(), 3u);
 }
 
-TEST(MemberRequest, ShardsMoveToTheReplicasThatTheirKeyspaceGets) {
-  for (const FeatureLevel level : {filled_replicas_feature_level - 1, filled_replicas_feature_level}) {
-    Cluster cluster(three, level);
-    const auto replicate = [&](size_t factor) {
-      cluster.state.set_placement(
-          [factor](const std::string&, int64_t token, const Ring& ring) { return ring.place_simple(token, factor); });
-      cluster.state.replace_shards("a");
-    };
-    const Shard& shard = cluster.state.shards().begin()->second;
-    replicate(1);
+TEST(MemberRequest, BelowItsLevelAReplicationHoldsAtOnceAsStoredLogsHaveIt) {
+  Cluster cluster(three, filled_replicas_feature_level - 1);
+  for (const size_t factor : {1, 3}) {
+    cluster.replicate(factor);
+    EXPECT_EQ(cluster.state.shards().begin()->second.replicas.size(), factor);
     EXPECT_FALSE(cluster.state.is_changing());
-    const std::vector<NodeId> single = shard.replicas;
-    ASSERT_EQ(single.size(), 1u);
-    replicate(3);
-    if (level < filled_replicas_feature_level) {
-      EXPECT_EQ(shard.replicas.size(), 3u) << "as stored logs have it";
-      EXPECT_FALSE(cluster.state.is_changing());
-      continue;
-    }
-    EXPECT_EQ(shard.replicas, single);
-    EXPECT_EQ(cluster.state.moving_shards(), 12u);
-    cluster.catch_up();
-    replicate(1);
-    EXPECT_EQ(shard.replicas, single);
-    EXPECT_FALSE(cluster.state.is_changing()) << "it is taken back";
-    replicate(3);
-    ASSERT_TRUE(cluster.change({.comes = {{info(4)}}}));
-    cluster.finish();
-    for (const auto& [id, each] : cluster.state.shards()) EXPECT_EQ(each.replicas.size(), 3u);
   }
+}
+
+TEST(MemberRequest, ShardsMoveToTheReplicasThatTheirKeyspaceGets) {
+  Cluster cluster(three);
+  const Shard& shard = cluster.state.shards().begin()->second;
+  cluster.replicate(1);
+  EXPECT_EQ(shard.replicas.size(), 3u);
+  cluster.catch_up();
+  cluster.catch_up();
+  const std::vector<NodeId> single = shard.replicas;
+  ASSERT_EQ(single.size(), 1u);
+  EXPECT_EQ(shard.former.size(), 2u);
+  cluster.replicate(3);
+  EXPECT_EQ(shard.replicas, single);
+  EXPECT_EQ(cluster.state.moving_shards(), 12u);
+  cluster.catch_up();
+  cluster.replicate(1);
+  EXPECT_EQ(shard.replicas, single);
+  EXPECT_FALSE(cluster.state.is_changing()) << "it is taken back";
+  cluster.replicate(3);
+  ASSERT_TRUE(cluster.change({.comes = {{info(4)}}}));
+  cluster.finish();
+}
+
+TEST(MemberRequest, AllThatStayOfFiveReplicasCatchUpAlsoWhenAChangeTakesTheMoveOver) {
+  Cluster cluster({info(1), info(2), info(3), info(4), info(5)});
+  cluster.replicate(5);
+  cluster.catch_up();
+  cluster.catch_up();
+  const auto expect_all_to_catch_up = [&] {
+    for (const auto& [id, shard] : cluster.state.shards()) {
+      EXPECT_EQ(shard.replicas.size(), 5u);
+      EXPECT_EQ(shard.movers().size(), 3u);
+      EXPECT_TRUE(same_set(shard.movers(), shard.target));
+    }
+  };
+  cluster.replicate(3);
+  expect_all_to_catch_up();
+  ASSERT_TRUE(cluster.change({.comes = {{info(6)}}}));
+  expect_all_to_catch_up();
+  cluster.finish();
 }
 
 TEST(MemberRequest, MoreCoresTakeHalfOfTheirMachinesGroups) {

@@ -19,7 +19,7 @@ class CqlReplicas : public ::testing::Test, public SimulatedReplicas {
   /// After a schema change it lets every node build its indexes.
   Rows query(const std::string& text, size_t at = 0, int32_t page_size = 5000) {
     const cql::VirtualTables none;
-    const auto changes = cql::make_schema_changes(node(at).metadata);
+    const auto changes = cql::make_schema_changes(node(at).metadata, node(at).member.liveness);
     cql::StatementExecutor executor({node(at).schema, none}, node(at).coordinator, *changes,
                                     machine(at).executor().clock(), random_);
     const auto plan = cql::make_plan(text, "ks", executor.catalog());

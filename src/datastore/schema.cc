@@ -319,6 +319,18 @@ Result<Bytes> Schema::apply(uint64_t index, BytesView command) {
   return Bytes{};
 }
 
+/// Those that are down in a datacenter which the keyspace's replication leaves out.
+static std::vector<NodeId> abandoned_nodes(const pb::SchemaCommand& command, const Keyspace& keyspace,
+                                           const ClusterState& cluster) {
+  std::vector<NodeId> abandoned;
+  if (cluster.level() < filled_replicas_feature_level || keyspace.replication.at("class") != topology_strategy)
+    return abandoned;
+  for (const uint32_t id : command.down())
+    if (const NodeInfo* node = cluster.node(NodeId{id}); node && !keyspace.replication.contains(node->place.datacenter))
+      abandoned.push_back(node->id);
+  return abandoned;
+}
+
 Status Schema::change(BytesView command) {
   pb::SchemaCommand parsed;
   if (!parsed.ParseFromArray(command.data(), static_cast<int>(command.size())))
@@ -338,9 +350,11 @@ Status Schema::change(BytesView command) {
         return fail(ErrorCode::invalid_argument, "The replication of '{}' cannot change while nodes join or leave",
                     altered.name);
       it->second.durable_writes = altered.durable_writes;
-      if (!moves) return {};
+      const std::vector<NodeId> abandoned = abandoned_nodes(parsed, altered, cluster_);
+      // The statement is repeated when a datacenter dies while shards move away from it.
+      if (!moves && (abandoned.empty() || cluster_.change())) return {};
       it->second.replication = std::move(altered.replication);
-      cluster_.replace_shards(altered.name);
+      cluster_.replace_shards(altered.name, abandoned);
       return {};
     }
     case pb::SchemaCommand::kDropKeyspace: {
@@ -665,8 +679,9 @@ Bytes Schema::create_keyspace(const Keyspace& keyspace) {
   return serialized(command);
 }
 
-Bytes Schema::alter_keyspace(const Keyspace& keyspace) {
+Bytes Schema::alter_keyspace(const Keyspace& keyspace, const std::vector<NodeId>& down) {
   pb::SchemaCommand command;
+  for (const NodeId node : down) command.add_down(node.value);
   to_proto(keyspace, *command.mutable_alter_keyspace());
   return serialized(command);
 }

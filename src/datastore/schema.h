@@ -164,7 +164,8 @@ class Schema final : public MetadataSection {
 
   // Encoded commands for MetadataService::propose. Outcomes: already_exists, not_found, invalid_argument.
   static Bytes create_keyspace(const Keyspace& keyspace);
-  static Bytes alter_keyspace(const Keyspace& keyspace);
+  /// Members that are `down` in a datacenter which the replication leaves out lose their replicas at once.
+  static Bytes alter_keyspace(const Keyspace& keyspace, const std::vector<NodeId>& down = {});
   static Bytes drop_keyspace(const std::string& name);
   /// Column ids and the table's number are assigned when it is applied; `id` must be set.
   static Bytes create_table(const Table& table);

@@ -39,7 +39,7 @@ ClientFaces::ClientFaces(Node& node, NodePorts ports, NodeEnvironment* environme
       ports_(ports),
       log_(std::move(log)),
       prepared_(max_prepared, max_prepared_bytes),
-      changes_(cql::make_schema_changes(node.metadata())),
+      changes_(cql::make_schema_changes(node.metadata(), node.liveness())),
       statements_(cql::Catalog{node.schema(), virtual_tables_}, node.tables(), *changes_, ports.clock, ports.random),
       authenticator_(node.authenticator()),
       limits_(node.access()),

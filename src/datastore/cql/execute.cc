@@ -106,7 +106,12 @@ static Task<bool> wait_for_new_replicas(const ClusterState& cluster, std::string
 Task<Outcome> StatementExecutor::change_schema(const Plan& plan, const QueryOptions& options) {
   const auto& schema_plan = *std::get<std::shared_ptr<const SchemaPlan>>(plan.body);
   const uint64_t checked_version = catalog_.schema.version_index();
-  auto step = make_schema_step(schema_plan, catalog_, random_, next_timestamp_us());
+  const datastore::Keyspace* before = catalog_.schema.keyspace(plan.keyspace);
+  const auto replication_before = before != nullptr ? before->replication : std::map<std::string, std::string>();
+  std::vector<NodeId> down;
+  for (const auto& [id, node] : catalog_.schema.cluster().nodes())
+    if (changes_.is_down(id)) down.push_back(id);
+  auto step = make_schema_step(schema_plan, catalog_, random_, next_timestamp_us(), std::move(down));
   if (!step) co_return refused(std::move(step.error()));
   if (!step->command.empty()) {
     const Bytes then = access_command(schema_plan, options.principal);
@@ -136,10 +141,15 @@ Task<Outcome> StatementExecutor::change_schema(const Plan& plan, const QueryOpti
   const datastore::Keyspace* keyspace = catalog_.schema.keyspace(plan.keyspace);
   if (plan.table.empty() && keyspace != nullptr)
     outcome.warnings = replication_warnings(*keyspace, catalog_.schema.cluster());
-  const bool alters_keyspace = std::holds_alternative<AlterKeyspace>(schema_plan.statement);
-  if (alters_keyspace &&
-      !co_await wait_for_new_replicas(catalog_.schema.cluster(), plan.keyspace, clock_, options.deadline))
-    outcome.warnings.emplace_back("New replicas are still being filled: asterism status shows the progress");
+  if (keyspace == nullptr || !std::holds_alternative<AlterKeyspace>(schema_plan.statement)) co_return outcome;
+  const ClusterState& cluster = catalog_.schema.cluster();
+  if (cluster.level() < filled_replicas_feature_level && keyspace->replication != replication_before)
+    outcome.warnings.push_back(
+        fmt::format("Below feature level {} replicas count before they are filled: reads may "
+                    "miss rows until asterism verify reports no differences",
+                    filled_replicas_feature_level));
+  if (!co_await wait_for_new_replicas(cluster, plan.keyspace, clock_, options.deadline))
+    outcome.warnings.emplace_back("Replicas are still being filled: asterism status shows the progress");
   co_return outcome;
 }
 

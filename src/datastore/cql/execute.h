@@ -17,8 +17,9 @@
 #include "runtime/channel.h"
 
 namespace asterism {
+class Liveness;
 class MetadataService;
-}
+}  // namespace asterism
 
 namespace asterism::cql {
 
@@ -97,8 +98,10 @@ class SchemaChanges {
   /// Completes once the record (MetadataState::encode_record) is applied on this node. Errors: as
   /// MetadataService::propose.
   virtual Task<Result<Bytes>> propose(Bytes record, Instant deadline) = 0;
+  /// Whether the member is known to be down.
+  virtual bool is_down(NodeId) const { return false; }
 };
-std::unique_ptr<SchemaChanges> make_schema_changes(MetadataService& metadata);
+std::unique_ptr<SchemaChanges> make_schema_changes(MetadataService& metadata, const Liveness& liveness);
 
 /// Executes statements for all sessions of a core. Its arguments must outlive it, and it must outlive its tasks.
 class StatementExecutor {

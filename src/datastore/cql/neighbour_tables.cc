@@ -81,7 +81,7 @@ NeighbourTables::NeighbourTables(Member& member, datastore::TableParts& tables, 
       logins_(logins),
       audit_(std::move(audit)),
       plans_(neighbour_plans_max, neighbour_plans_bytes_max),
-      changes_(make_schema_changes(member.metadata)),
+      changes_(make_schema_changes(member.metadata, member.liveness)),
       statements_(Catalog{tables.schema, virtual_tables_}, tables.coordinator, *changes_, member.ports.clock,
                   member.ports.random) {
   add_system_tables(virtual_tables_,

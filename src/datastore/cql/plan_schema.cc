@@ -188,8 +188,12 @@ class TableMaker {
 /// Makes the step of each kind of statement.
 class StepMaker {
  public:
-  StepMaker(const Catalog& catalog, Random& random, int64_t timestamp_us)
-      : catalog_(catalog), schema_(catalog.schema), random_(random), timestamp_us_(timestamp_us) {}
+  StepMaker(const Catalog& catalog, Random& random, int64_t timestamp_us, std::vector<NodeId> down)
+      : catalog_(catalog),
+        schema_(catalog.schema),
+        random_(random),
+        timestamp_us_(timestamp_us),
+        down_(std::move(down)) {}
 
   Answer<SchemaStep> operator()(const CreateKeyspace& statement) {
     TRY_STATUS(refuse_system(statement.name));
@@ -226,8 +230,8 @@ class StepMaker {
     keyspace.replication = old->replication;
     keyspace.durable_writes = old->durable_writes;
     TRY_STATUS(keyspace_options(statement.options, schema_, keyspace));
-    return SchemaStep{Schema::alter_keyspace(keyspace), changed(SchemaChange::Change::updated, keyspace.name), false,
-                      statement.if_exists};
+    return SchemaStep{Schema::alter_keyspace(keyspace, down_), changed(SchemaChange::Change::updated, keyspace.name),
+                      false, statement.if_exists};
   }
 
   Answer<SchemaStep> operator()(const DropKeyspace& statement) {
@@ -417,6 +421,7 @@ class StepMaker {
   const Schema& schema_;
   Random& random_;
   int64_t timestamp_us_;
+  std::vector<NodeId> down_;
 };
 
 }  // namespace
@@ -490,8 +495,8 @@ wire::ErrorResponse already_exists(const std::string& keyspace, const std::strin
 }
 
 Answer<SchemaStep> make_schema_step(const SchemaPlan& plan, const Catalog& catalog, Random& random,
-                                    int64_t timestamp_us) {
-  return std::visit(StepMaker(catalog, random, timestamp_us), plan.statement);
+                                    int64_t timestamp_us, std::vector<NodeId> down) {
+  return std::visit(StepMaker(catalog, random, timestamp_us, std::move(down)), plan.statement);
 }
 
 }  // namespace asterism::cql

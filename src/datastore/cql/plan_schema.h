@@ -27,9 +27,9 @@ struct SchemaStep {
 
 /// Rejects statements that no schema makes possible, so that PREPARE fails as EXECUTE would.
 Answer<void> refuse_unsupported(const SchemaPlan& plan);
-/// Checks the statement and makes the command. `timestamp_us` is the time of the change.
+/// Checks the statement and makes the command. `timestamp_us` is the time of the change; `down`: members that are.
 Answer<SchemaStep> make_schema_step(const SchemaPlan& plan, const Catalog& catalog, Random& random,
-                                    int64_t timestamp_us);
+                                    int64_t timestamp_us, std::vector<NodeId> down = {});
 
 /// Changes of permissions in the same step: the creator of a resource gets all of them, and grants on a dropped one are
 /// revoked. A command of AccessState, or empty.

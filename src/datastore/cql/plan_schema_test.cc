@@ -48,6 +48,17 @@ Replication topology(Replication factors) {
   return factors;
 }
 
+TEST_F(Definitions, AnotherReplicationGetsAWarningWhereShardsCannotMoveYet) {
+  const auto warnings = [&](const std::string& options) {
+    return execute(plan("ALTER KEYSPACE made WITH " + options), {}).warnings;
+  };
+  ASSERT_LT(cluster_.level(), filled_replicas_feature_level);
+  replication("{'class': 'SimpleStrategy', 'replication_factor': 1}");
+  EXPECT_THAT(warnings("replication = {'class': 'SimpleStrategy', 'replication_factor': 2}"),
+              ::testing::ElementsAre(HasSubstr("reads may miss rows")));
+  EXPECT_TRUE(warnings("durable_writes = false").empty());
+}
+
 TEST_F(Definitions, AKeyspaceHasReplicasWhateverIsLeftOut) {
   const Replication one{{"class", "SimpleStrategy"}, {"replication_factor", "1"}};
   EXPECT_EQ(replication("{'class': 'SimpleStrategy'}"), one);

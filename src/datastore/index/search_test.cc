@@ -82,7 +82,9 @@ TEST_F(Indexes, FindWhatFilteringFindsAlthoughReplicasDiffer) {
 }
 
 TEST_F(Indexes, AskEachNodeOnce) {
+  start_movers();
   query("ALTER KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}");
+  ASSERT_TRUE(simulation.run_until([&] { return !node(0).cluster.is_changing(); }, 60s));
   make_numbers(3000);
   query("CREATE INDEX ON a (c)");
   const uint64_t reads = node(0).coordinator.counters().reads;

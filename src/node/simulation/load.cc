@@ -354,16 +354,24 @@ Task<void> Load::journal_request(Worker& worker) {
                                   : co_await read_entries(cluster_, node, journal_, plan_.patience));
 }
 
-/// Raises the replication factor of "growing" once.
+/// Raises the replication factor of "growing", and lowers it again, also while its shards still move.
 Task<void> Load::grow(Worker& worker) {
+  co_await replicate(worker, plan_.growing_to);
+  // Below that level, lowering it may lose rows.
+  Node* node = cluster_.freshest();
+  if (node != nullptr && node->cluster().level() >= filled_replicas_feature_level)
+    co_await replicate(worker, plan_.growing_from);
+  --working_;
+}
+
+Task<void> Load::replicate(Worker& worker, uint32_t factor) {
   co_await sleep_for(sim::random_between(worker.random, 1s, 8s));
   while (plan_.growing_to > plan_.growing_from && !stopping_ && !verdict_.failed()) {
-    const Answer answer = co_await worker.session->alter_keyspace("growing", plan_.growing_to, plan_.patience);
+    const Answer answer = co_await worker.session->alter_keyspace("growing", factor, plan_.patience);
     count(answer);
     if (answer.done()) break;
     co_await sleep_for(200ms);
   }
-  --working_;
 }
 
 Task<void> Load::churn(Worker& worker, uint32_t number) {

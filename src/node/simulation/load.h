@@ -20,7 +20,7 @@ struct LoadPlan {
   uint32_t wide = 2;       // partitions of many rows, read in slices and pages
   uint32_t weak = 0;       // rows at ONE and ANY in the keyspace "weak": nothing is promised before the end
   uint32_t weak_replicas = 1;
-  uint32_t growing = 0;  // rows in the keyspace "growing", whose replication factor rises during the run
+  uint32_t growing = 0;  // rows in the keyspace "growing", whose replication factor rises and falls
   uint32_t growing_from = 1, growing_to = 3;
   uint32_t expiring = 1;  // rows that live for a few seconds
   uint32_t batches = 1;   // rows of several partitions at once, logged and unlogged
@@ -74,6 +74,7 @@ class Load {
   Task<void> churn(Worker& worker, uint32_t number);
   Task<void> churn_table(Worker& worker, TableName name);
   Task<void> grow(Worker& worker);
+  Task<void> replicate(Worker& worker, uint32_t factor);
   Task<void> add_columns(Worker& worker);
   Task<void> one(Worker& worker, Kind kind);
   Task<void> insert(Worker& worker, const TableName& table, Consistency level, uint32_t ttl_s = 0);
