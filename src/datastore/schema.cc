@@ -320,15 +320,33 @@ Result<Bytes> Schema::apply(uint64_t index, BytesView command) {
 }
 
 /// Those that are down in a datacenter which the keyspace's replication leaves out.
-static std::vector<NodeId> abandoned_nodes(const pb::SchemaCommand& command, const Keyspace& keyspace,
+static std::vector<NodeId> abandoned_nodes(const std::vector<uint32_t>& down, const Keyspace& keyspace,
                                            const ClusterState& cluster) {
   std::vector<NodeId> abandoned;
   if (cluster.level() < filled_replicas_feature_level || keyspace.replication.at("class") != topology_strategy)
     return abandoned;
-  for (const uint32_t id : command.down())
+  for (const uint32_t id : down)
     if (const NodeInfo* node = cluster.node(NodeId{id}); node && !keyspace.replication.contains(node->place.datacenter))
       abandoned.push_back(node->id);
   return abandoned;
+}
+
+Status Schema::alter_keyspace_now(Keyspace altered, const std::vector<uint32_t>& down) {
+  auto it = keyspaces_.find(altered.name);
+  if (it == keyspaces_.end()) return fail(ErrorCode::not_found, "Keyspace '{}' doesn't exist", altered.name);
+  TRY_STATUS(check_replication(altered.replication));
+  name_datacenters(altered.replication);
+  const bool moves = it->second.replication != altered.replication;
+  if (moves && cluster_.change())
+    return fail(ErrorCode::invalid_argument, "The replication of '{}' cannot change while nodes join or leave",
+                altered.name);
+  it->second.durable_writes = altered.durable_writes;
+  const std::vector<NodeId> abandoned = abandoned_nodes(down, altered, cluster_);
+  // The statement is repeated when a datacenter dies while shards move away from it.
+  if (!moves && (abandoned.empty() || cluster_.change())) return {};
+  it->second.replication = std::move(altered.replication);
+  cluster_.replace_shards(altered.name, abandoned);
+  return {};
 }
 
 Status Schema::change(BytesView command) {
@@ -339,24 +357,8 @@ Status Schema::change(BytesView command) {
   switch (parsed.command_case()) {
     case pb::SchemaCommand::kCreateKeyspace:
       return create_keyspace_now(from_proto(parsed.create_keyspace()));
-    case pb::SchemaCommand::kAlterKeyspace: {
-      Keyspace altered = from_proto(parsed.alter_keyspace());
-      auto it = keyspaces_.find(altered.name);
-      if (it == keyspaces_.end()) return fail(ErrorCode::not_found, "Keyspace '{}' doesn't exist", altered.name);
-      TRY_STATUS(check_replication(altered.replication));
-      name_datacenters(altered.replication);
-      const bool moves = it->second.replication != altered.replication;
-      if (moves && cluster_.change())
-        return fail(ErrorCode::invalid_argument, "The replication of '{}' cannot change while nodes join or leave",
-                    altered.name);
-      it->second.durable_writes = altered.durable_writes;
-      const std::vector<NodeId> abandoned = abandoned_nodes(parsed, altered, cluster_);
-      // The statement is repeated when a datacenter dies while shards move away from it.
-      if (!moves && (abandoned.empty() || cluster_.change())) return {};
-      it->second.replication = std::move(altered.replication);
-      cluster_.replace_shards(altered.name, abandoned);
-      return {};
-    }
+    case pb::SchemaCommand::kAlterKeyspace:
+      return alter_keyspace_now(from_proto(parsed.alter_keyspace()), {parsed.down().begin(), parsed.down().end()});
     case pb::SchemaCommand::kDropKeyspace: {
       auto it = keyspaces_.find(parsed.drop_keyspace());
       if (it == keyspaces_.end())

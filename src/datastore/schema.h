@@ -186,6 +186,7 @@ class Schema final : public MetadataSection {
  private:
   Status change(BytesView command);
   Status create_keyspace_now(Keyspace keyspace);
+  Status alter_keyspace_now(Keyspace altered, const std::vector<uint32_t>& down);
   Status create_table_now(Table table);
   Status alter_table_now(const AlterTableCommand& command);
   Result<Keyspace*> keyspace_for_types(const std::string& name);

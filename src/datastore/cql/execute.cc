@@ -145,8 +145,8 @@ Task<Outcome> StatementExecutor::change_schema(const Plan& plan, const QueryOpti
   const ClusterState& cluster = catalog_.schema.cluster();
   if (cluster.level() < filled_replicas_feature_level && keyspace->replication != replication_before)
     outcome.warnings.push_back(
-        fmt::format("Below feature level {} replicas count before they are filled: reads may "
-                    "miss rows until asterism verify reports no differences",
+        fmt::format("Below feature level {} replicas count before they are filled: reads may miss rows until "
+                    "asterism verify reports no differences",
                     filled_replicas_feature_level));
   if (!co_await wait_for_new_replicas(cluster, plan.keyspace, clock_, options.deadline))
     outcome.warnings.emplace_back("Replicas are still being filled: asterism status shows the progress");
