@@ -206,6 +206,24 @@ TEST(MemberRequest, AllThatStayOfFiveReplicasCatchUpAlsoWhenAChangeTakesTheMoveO
   cluster.finish();
 }
 
+TEST(MemberRequest, AnAbandonedReplicaIsDroppedAtOnceUnlessItIsTheLast) {
+  Cluster cluster(three);
+  const Shard& shard = cluster.state.shards().begin()->second;
+  const std::vector<NodeId> before = shard.replicas;
+  cluster.replicate(1);
+  const Epoch epoch = shard.epoch;
+  ASSERT_EQ(shard.target, std::vector{before[0]});
+  cluster.replicate(1, {before[2]});
+  EXPECT_EQ(shard.replicas, (std::vector{before[0], before[1]}));
+  EXPECT_EQ(shard.movers(), std::vector{before[0]}) << "the other replica is still compared";
+  EXPECT_GT(shard.epoch, epoch);
+  cluster.catch_up();
+  cluster.catch_up();
+  EXPECT_EQ(shard.former, std::vector{before[1]}) << "the abandoned one keeps its rows";
+  cluster.replicate(1, {before[0]});
+  EXPECT_EQ(shard.replicas, std::vector{before[0]});
+}
+
 TEST(MemberRequest, MoreCoresTakeHalfOfTheirMachinesGroups) {
   Cluster cluster(three);
   ASSERT_TRUE(cluster.change({.comes = {{info(4, 1)}, {info(5, 2)}, {info(6, 3)}}}));
