@@ -18,7 +18,8 @@ let begun = 0;
 async function runJobs(connect) {
   const options = { connection: connect(), prefix: "{bull}" };
   const queue = new Queue("mail", options);
-  const events = new QueueEvents("mail", { ...options, connection: connect() });
+  // From the stream's start: the default, "$", misses a job that ends before ioredis has connected for the first XREAD.
+  const events = new QueueEvents("mail", { ...options, connection: connect(), lastEventId: "0-0" });
   const runs = new Set();
   const work = async (job) => {
     runs.add(job.data.number);
@@ -27,7 +28,7 @@ async function runJobs(connect) {
   };
   const worker = new Worker("mail", work, { ...options, connection: connect(), concurrency: 4, lockDuration: 5000, stalledInterval: 1000 });
   for (const each of [queue, events, worker]) each.on("error", (error) => console.error(error.message));
-  assert.equal(await (await queue.add("first", { number: -2 })).waitUntilFinished(events), -4);
+  assert.equal(await (await queue.add("first", { number: -2 })).waitUntilFinished(events, 60_000), -4);
   if (++begun === 2) console.log("working");
   let accepted = 0;
   for (let after = 0; after < 20; after += stopping, ++accepted) {
