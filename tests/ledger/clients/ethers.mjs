@@ -9,15 +9,28 @@ const addresses = process.argv.slice(2);
 const nodes = addresses.map((address) => new JsonRpcProvider(`http://${address}`, undefined, { cacheTimeout: -1, pollingInterval: 100 }));
 const owner = await nodes[0].getSigner(0);
 
+// Resolves when the provider has called the method so often from now on, and has the answers.
+function answers(provider, method, count) {
+  const send = provider.send.bind(provider);
+  return new Promise((resolve) => {
+    provider.send = async (name, parameters) => {
+      const result = await send(name, parameters);
+      if (name === method && --count === 0) resolve();
+      return result;
+    };
+  });
+}
+
 const shop = await new ContractFactory(abi, bytecode, owner).deploy();
 await shop.waitForDeployment();
 const address = await shop.getAddress();
 const at = (node, runner) => new Contract(address, abi, runner ?? nodes[node]);
 assert.equal(await at(2).owner(), await owner.getAddress());
 
+// ethers makes a filter, then notes the latest block, and asks the filter again only after a later one.
+const watching = answers(nodes[1], "eth_blockNumber", 1);
 const heard = new Promise((resolve) => at(1).on("Sold", (to, amount) => resolve([to, amount])));
-await nodes[1].getBlockNumber();
-await new Promise((resolve) => setTimeout(resolve, 300));
+await watching;
 const receipt = await (await at(1, await nodes[1].getSigner(1)).sell(5n, { value: parseEther("1") })).wait();
 assert.equal(receipt.status, 1);
 assert.equal(await at(2).sold(), 5n);
@@ -49,10 +62,10 @@ assert.equal(verifyTypedData(...typed, await owner.signTypedData(...typed)), awa
 
 // WebSockets: blocks and events as they come.
 const socket = new WebSocketProvider(`ws://${addresses[2]}`);
+const subscribed = answers(socket, "eth_subscribe", 2);
 const block = new Promise((resolve) => socket.on("block", resolve));
 const pushed = new Promise((resolve) => new Contract(address, abi, socket).on("Sold", (to, amount) => resolve(amount)));
-await socket.getBlockNumber();
-await new Promise((resolve) => setTimeout(resolve, 300));
+await subscribed;
 await (await at(0, owner).sell(9n)).wait();
 assert.equal(await pushed, 9n);
 assert.equal(typeof await block, "number");
