@@ -124,6 +124,17 @@ def test_a_rate_is_held_and_a_stall_is_charged_for_all_it_delays(tmp_path):
     assert out["errors"] == 0 and out["max_ms"] > 500 and out["p95_ms"] > 250, out
 
 
+def test_operations_that_are_due_while_the_command_stands_still_are_all_counted(cluster):
+    with subprocess.Popen([ASTERISM, "bench", "write", "--seconds", "4", "--rate", "100", "--rows", "1000", "--json",
+                           "--data", str(cluster.data)], stdout=subprocess.PIPE, text=True) as going:
+        wait_for_writes(cluster)
+        going.send_signal(signal.SIGSTOP)
+        time.sleep(4)  # beyond its end
+        going.send_signal(signal.SIGCONT)
+        out = json.loads(going.communicate(timeout=60)[0])
+    assert abs(out["operations"] + out["errors"] + out["not_begun"] - 400) <= 1, out
+
+
 def test_errors_are_counted_when_a_node_is_killed(cluster):
     going = subprocess.Popen([ASTERISM, "bench", "mixed", "--seconds", "4", "--rows", "1000", "--consistency", "ALL",
                               "--json", "--data", str(cluster.data)], stdout=subprocess.PIPE, stderr=subprocess.PIPE,

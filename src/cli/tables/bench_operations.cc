@@ -144,7 +144,8 @@ Task<void> BenchRun::work() {
       ++due_;
       if (due > core_.executor().now()) co_await sleep_until(due);
     }
-    if (core_.executor().now() >= end_) co_return;
+    // One that was due in time is made also when this wakes late: it is not counted as not begun.
+    if (due >= end_) co_return;
     co_await operate(choose_kind(), due);
   }
 }
