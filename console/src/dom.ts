@@ -97,6 +97,17 @@ export function table(name: string, columns: string[], body: HTMLElement): HTMLE
     h("thead", {}, h("tr", {}, ...columns.map((column) => h("th", {scope: "col"}, column)))), body));
 }
 
+/** Unlike replaceChildren(), leaves alone those that are in place: one that is taken out loses the focus and a begun click. */
+function arrange(parent: HTMLElement, children: Element[]): void {
+  const kept = new Set(children);
+  for (const child of [...parent.children]) if (!kept.has(child)) child.remove();
+  let next = parent.firstElementChild;
+  for (const child of children) {
+    if (child === next) next = child.nextElementSibling;
+    else parent.insertBefore(child, next);
+  }
+}
+
 const shown = new WeakMap<Element, object>();
 
 /** Rows stay in their places, so that a button is still there when it is pressed; it sees the latest state of its item. */
@@ -104,7 +115,7 @@ export function rows<Item extends {name: string}>(body: HTMLElement, items: Item
                                                   cells: (item: Item) => (string | HTMLElement)[]): void {
   const there = new Map([...body.children].map((row) => [row.getAttribute("data-name"), row]));
   const labels = body.parentElement?.querySelectorAll("th") ?? [];
-  body.replaceChildren(...items.map((latest) => {
+  const wanted = items.map((latest) => {
     const row = there.get(latest.name) ?? h("tr", {"data-name": latest.name});
     const item = Object.assign(shown.get(row) ?? {}, latest);
     shown.set(row, item);
@@ -114,8 +125,8 @@ export function rows<Item extends {name: string}>(body: HTMLElement, items: Item
       else if (place.textContent !== cell.textContent) place.replaceChildren(cell);
     });
     return row;
-  }));
-  if (items.length === 0) body.append(h("tr", {}, h("td", {class: "hint", colspan: 7}, none)));
+  });
+  arrange(body, items.length > 0 ? wanted : [h("tr", {}, h("td", {class: "hint", colspan: 7}, none))]);
   put(body, "data-count", String(items.length));
 }
 

@@ -1,5 +1,7 @@
 """The console's page of queues."""
 
+from selenium.webdriver.common.action_chains import ActionChains
+
 from cluster import wait_until
 from queues import confirming, ready
 
@@ -20,3 +22,16 @@ def test_it_shows_backlogs_bindings_and_messages_and_purges(page, cluster):
     page.find("dialog button.primary")[0].click()
     wait_until(lambda: ready(channel, "<b>orders</b>") == 0, 20, "the purge")
     assert page.complaints() == []
+
+
+def test_a_button_keeps_the_focus_and_its_click_while_its_table_is_drawn_again(page, cluster):
+    channel = confirming(cluster)
+    channel.queue_declare("held")
+    page.open(cluster.nodes[1]["address"], cluster.nodes[1]["http"], "/#queues")
+    button, = wait_until(lambda: page.find("button[aria-label='Look held']"), 20, "the queue")
+    ActionChains(page.driver).click_and_hold(button).perform()
+    channel.basic_publish("", "held", "tea")
+    wait_until(lambda: page.text("table.queues [data-name=held] td:nth-child(2)") == "1", 20, "the new backlog")
+    assert page.driver.switch_to.active_element == button
+    ActionChains(page.driver).release().perform()
+    wait_until(lambda: page.find("dialog button.primary"), 20, "the question")
