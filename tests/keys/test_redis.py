@@ -2,6 +2,8 @@
 
 import concurrent.futures
 import os
+import socket
+import time
 
 import pytest
 import redis
@@ -111,8 +113,11 @@ def test_the_slots_spread_over_the_nodes(cluster):
     for name in names:
         client.set(name, name)
     assert set(client.scan_iter("item:*", count=7)) == set(client.keys("item:*", target_nodes="primaries")) == names
-    assert len(client.get_primaries()) == 3 and not connect(cluster).exists("item:1")
-    assert sum(redis_cli(cluster, node, "get", "item:1", port="redis_cluster").startswith("MOVED") for node in range(3)) == 2
+    wait_until(lambda: len(connect_to_slots(cluster).get_primaries()) == 3, 30, "a primary on each node")
+    assert not connect(cluster).exists("item:1")
+    # A node answers by itself if it cannot name the primary at once.
+    wait_until(lambda: sum(redis_cli(cluster, node, "get", "item:1", port="redis_cluster").startswith("MOVED")
+                           for node in range(3)) == 2, 30, "two nodes to redirect")
     assert {redis_cli(cluster, node, "-c", "get", "item:1", port="redis_cluster") for node in range(3)} == {"item:1\n"}
     assert redis_cli(cluster, 0, "-c", "mget", "item:1", "item:2", port="redis_cluster").startswith("CROSSSLOT")
     assert client.evalsha(client.script_load("return redis.call('get', KEYS[1])"), 1, "item:2") == b"item:2"
@@ -137,11 +142,19 @@ def test_cluster_nodes_names_a_dead_node(cluster):
         lines = redis_cli(cluster, 0, "cluster", "nodes", port="redis_cluster").splitlines()
         return next(each for each in lines if cluster.nodes[2]["address"] + ":" in each)
 
-    assert " master - " in line()
+    wait_until(lambda: " master - " in line(), 20, "a healthy node")
     cluster.kill(2)
     wait_until(lambda: line().endswith("master,fail - 0 0 1 disconnected"), 20, "the failure")
     cluster.start(2)
     wait_until(lambda: " master - " in line(), 20, "the return")
+
+
+def test_a_client_that_pauses_within_a_command_that_is_too_large_still_reads_the_error(cluster):
+    with socket.create_connection((cluster.nodes[0]["address"], cluster.nodes[0]["redis"]), 30) as connection:
+        connection.sendall(b"*3\r\n$3\r\nset\r\n$1\r\na\r\n$20000000\r\n")
+        time.sleep(0.4)
+        connection.sendall(bytes(20_000_000))
+        assert b"a command has at most" in connection.makefile("rb").readline()
 
 
 def test_bad_input_and_limits_end_no_more_than_their_connection(cluster):

@@ -15,7 +15,8 @@ constexpr size_t request_overhead_bytes = sizeof(Bytes);
 constexpr size_t backlog_bytes_max = 64 << 20;
 constexpr size_t subscriber_backlog_bytes_max = 32 << 20, all_subscribers_bytes_max = 128 << 20;
 constexpr Duration backlog_time_max = 60s, turn_poll = 5ms, turn_silence_max = 30s, finish_limit = 3s;
-constexpr Duration drain_silence_max = 200ms;
+/// Longer than the pause of a busy client, or of a packet that is sent again.
+constexpr Duration drain_silence_max = 2s;
 
 }  // namespace
 
