@@ -10,8 +10,9 @@ namespace asterism {
 namespace {
 
 constexpr Duration load_ask_limit = 400ms;
-/// A node that is thought to be up and has not answered for so long is suspect.
-constexpr Duration silence_max = 1200ms;
+/// A node that is thought to be up and has left so many questions in a row unanswered is suspect. Time alone would not
+/// tell: nobody asks while no console is open, or while this node stands still.
+constexpr uint32_t suspect_after_misses = 2;
 
 const char* name_of(datastore::ColumnKind kind) {
   switch (kind) {
@@ -185,12 +186,12 @@ Task<void> LiveFeed::ask(NodeId node) {
   auto answer = co_await node_.rpc().call(node, rpc_method::node_load, {}, executor_.now() + load_ask_limit);
   Peer& peer = peers_[node];
   peer.asking = false;
+  peer.misses = answer ? 0 : peer.misses + 1;
   if (!answer) co_return;
   boost::json::error_code bad;
   boost::json::value load = boost::json::parse(*answer, bad);
   if (bad || !load.is_object()) co_return;
   peer.load = std::move(load.get_object());
-  peer.heard = executor_.now();
 }
 
 Task<void> LiveFeed::ask_supervisor() {
@@ -214,7 +215,7 @@ std::string_view LiveFeed::state_of(const NodeInfo& node, Peer& peer) {
   const auto& change = node_.cluster().change();
   const bool comes = change && change->comes.contains(node.id);
   if (!node_.liveness().up(node.id)) return comes ? "joining" : "down";
-  if (peer.load && executor_.now() - peer.heard > silence_max) return "suspect";
+  if (peer.load && peer.misses >= suspect_after_misses) return "suspect";
   if (comes) return "joining";
   if (peer.load)
     if (const auto* said = peer.load->if_contains("state"); said && said->is_string() && *said != "serving")
@@ -240,10 +241,7 @@ boost::json::object LiveFeed::node_object(const NodeInfo& node) {
                           {"rack", node.place.rack}};
   if (node.place.machine) out["machine"] = node.place.machine.value;
   Peer& peer = peers_[node.id];
-  if (self) {
-    peer.load = node_.load();
-    peer.heard = executor_.now();
-  }
+  if (self) peer.load = node_.load();
   if (!node_.liveness().up(node.id)) peer.load.reset();
   const std::string_view state = state_of(node, peer);
   watch_state(node, state);

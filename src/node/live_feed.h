@@ -41,7 +41,7 @@ class LiveFeed {
   };
   struct Peer {
     std::optional<boost::json::object> load;
-    Instant heard{0};
+    uint32_t misses = 0;  // questions in a row without an answer
     bool asking = false;
     std::string state;  // that was shown last
   };

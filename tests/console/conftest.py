@@ -123,7 +123,9 @@ def page(driver):
     window.size(1280, 900)
     window.scheme("dark")
     window.complaints()
-    return window
+    yield window
+    # A page that stayed open would go on asking, also the next file's cluster, and its errors would count there.
+    driver.get("about:blank")
 
 
 def run(cluster, statement, node=0, consistency="QUORUM", **more):

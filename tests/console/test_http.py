@@ -11,6 +11,7 @@ import socket
 import stat
 import struct
 import sys
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
@@ -211,11 +212,22 @@ class WebSocket:
                 return json.loads(payload)
 
 
+def test_a_console_that_opens_after_a_pause_suspects_nobody(shop):
+    def states(feed):
+        return [node["state"] for node in feed.message("view")["nodes"] if "load" in node]
+
+    earlier = WebSocket(shop.nodes[0])
+    wait_until(lambda: states(earlier) == ["up"] * 3, 20, "what the others do")
+    earlier.socket.shutdown(socket.SHUT_RDWR)
+    time.sleep(2)  # in which the node asks nobody
+    assert "suspect" not in states(WebSocket(shop.nodes[0]))
+
+
 def test_the_live_feed_tells_what_is_new(shop):
     feed = WebSocket(shop.nodes[0])
     view = feed.message("view")
     assert [node["name"] for node in view["nodes"]] == ["n1", "n2", "n3"] and view["local"] is True
-    wait_until(lambda: all("reads_s" in node.get("load", {}) and node["process"]["state"] == "running"
+    wait_until(lambda: all("reads_s" in node.get("load", {}) and node.get("process", {}).get("state") == "running"
                            for node in feed.message("view")["nodes"]), 20, "what the others do")
     feed.send(1, b'{"keyspace": "shop"}')
     shards = feed.message("shards")["shards"]
