@@ -98,14 +98,6 @@ StatusQuestion::StatusQuestion(RealCore& core, std::vector<NodeConfig> configs) 
 
 StatusQuestion::~StatusQuestion() { tasks_.cancel(); }
 
-Result<std::vector<NodeAnswer>> ask_status(const std::string& data) {
-  TRY(std::vector<NodeConfig> configs, nodes_to_ask(data));
-  RealCore core;
-  StatusQuestion question(core, std::move(configs));
-  core.run_until([&] { return question.done(); }, StatusQuestion::limit);
-  return question.answers();
-}
-
 Result<HttpResponse> call_node(const NodeConfig& config, HttpCall call) {
   Result<HttpResponse> answer = fail(ErrorCode::timeout, "it did not answer in time");
   RealCore core;
@@ -178,6 +170,27 @@ static bool calls_down(const NodeAnswer& judge, const NodeAnswer& judged) {
 static bool is_awaited(const NodeAnswer& answer, const std::vector<NodeAnswer>& all) {
   return has_just_started(*answer.status) &&
          std::ranges::any_of(all, [&](const NodeAnswer& other) { return calls_down(other, answer); });
+}
+
+static std::vector<NodeAnswer> ask_once(const std::vector<NodeConfig>& configs) {
+  RealCore core;
+  StatusQuestion question(core, configs);
+  core.run_until([&] { return question.done(); }, StatusQuestion::limit);
+  return question.answers();
+}
+
+/// Whether a node of this machine has missed its short limit, and no other node says that it is down.
+static bool may_be_busy(const NodeAnswer& answer, const std::vector<NodeAnswer>& all) {
+  return !answer.status && answer.status.error().code == ErrorCode::timeout && !is_remote(answer.config) &&
+         std::ranges::none_of(all, [&](const NodeAnswer& other) { return calls_down(other, answer); });
+}
+
+Result<std::vector<NodeAnswer>> ask_status(const std::string& data) {
+  TRY(const std::vector<NodeConfig> configs, nodes_to_ask(data));
+  std::vector<NodeAnswer> answers = ask_once(configs);
+  const bool asks_again =
+      std::ranges::any_of(answers, [&](const NodeAnswer& answer) { return may_be_busy(answer, answers); });
+  return asks_again ? ask_once(configs) : answers;
 }
 
 std::vector<std::string> broken_links(const std::vector<NodeAnswer>& answers) {

@@ -47,7 +47,8 @@ class StatusQuestion {
   TaskGroup tasks_;
 };
 
-/// Asks all of nodes_to_ask() at once. Errors: those of nodes_to_ask().
+/// Asks all of nodes_to_ask() at once, and once more if a local node is late that no other calls down. Errors: those of
+/// nodes_to_ask().
 Result<std::vector<NodeAnswer>> ask_status(const std::string& data);
 
 /// Appends the members that the cluster knows and the folder does not: those of other machines, and lost ones. They

@@ -67,7 +67,25 @@ def test_a_node_that_answers_nonsense_is_down(cluster, answer):
     assert states == ["up", "down", "up"], "n3 is on another machine"
 
 
-def test_a_node_that_says_nothing_is_down_after_a_second(cluster):
+@pytest.mark.parametrize("seen, state, questions", [(True, "up", 2), (False, "down", 1)])
+def test_a_late_node_is_asked_again_unless_another_finds_it_down(cluster, seen, state, questions):
+    over = threading.Event()
+
+    def late_once(*_):
+        if len(nodes[1].asked) == 1:
+            over.wait(30)
+        return 200, status_of("n2")
+
+    first = status_of("n1")
+    first["nodes"][1]["up"] = seen
+    data, nodes = cluster({("GET", "/status"): (200, first)}, {("GET", "/status"): late_once})
+    done = command("status", "--data", data, "--json")
+    over.set()
+    assert json.loads(done.stdout)["nodes"][1]["state"] == state
+    assert nodes[1].asked.count(("GET", "/status")) == questions
+
+
+def test_a_node_that_says_nothing_is_down(cluster):
     data, _ = cluster(serving("n1"), None)
     toml = data / "n2" / "node.toml"
     with socket.socket() as silent:
@@ -76,7 +94,7 @@ def test_a_node_that_says_nothing_is_down_after_a_second(cluster):
         lines = toml.read_text().splitlines()
         toml.write_text("\n".join(f"http_port = {silent.getsockname()[1]}" if line.startswith("http_port") else line
                                   for line in lines))
-        done = command("status", "--data", data, "--json", timeout=5)
+        done = command("status", "--data", data, "--json", timeout=10)
     assert [node["state"] for node in json.loads(done.stdout)["nodes"]] == ["up", "down", "up"]
 
 

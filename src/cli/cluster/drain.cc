@@ -21,9 +21,10 @@ struct DrainOptions {
   bool json = false;
 };
 
-/// The node's own status.
+/// The node's own status. A node that is only busy must not count as one that hangs.
 Result<boost::json::object> status_of_node(const NodeConfig& node) {
-  return ask_node(node, {.target = "/status", .limit = StatusQuestion::local_limit});
+  constexpr Duration limit = 3s;
+  return ask_node(node, {.target = "/status", .limit = limit});
 }
 
 bool is_drained(const NodeConfig& node) {
