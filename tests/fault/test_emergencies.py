@@ -12,6 +12,7 @@ import pytest
 import requests
 
 from answered import states, status
+from chaos import wait_for_equal_replicas
 from cluster import Cluster, wait_until
 from cql import Raw, Writers, connect, keyspace
 from emergency import CONTENT, FILES, RECORDS, ROWS, begun, counts, file_url, fill, must, produce, replace, run, upload
@@ -97,7 +98,7 @@ def test_of_two_replicas_the_other_supplies_everything(cluster, action):
         must(cluster, "node", action, "n2")
         produce(cluster)
         assert counts(cluster) == (ROWS, 2 * RECORDS)
-        must(cluster, "verify")
+        wait_for_equal_replicas(cluster)
 
 
 @pytest.mark.parametrize("action", ["remove", "replace"])

@@ -2,14 +2,13 @@
 
 ASTERISM_LONG=1 makes ten minutes of the half minute."""
 
-import json
 import os
 
 import pytest
 
 import namespaces
-from chaos import load_under_faults
-from cluster import Cluster, command
+from chaos import load_under_faults, wait_for_equal_replicas
+from cluster import Cluster
 
 LONG = os.environ.get("ASTERISM_LONG") == "1"
 SECONDS = 600 if LONG else 30
@@ -19,17 +18,10 @@ def kill_and_freeze(cluster):
     return {"kill": (cluster.kill, cluster.start), "freeze": (cluster.freeze, cluster.thaw)}
 
 
-def verify(data):
-    """All replicas hold the same, says the cluster itself."""
-    verified = command("verify", "--data", data, "--json", timeout=180)
-    assert verified.returncode == 0, verified.stdout + verified.stderr
-    assert all(json.loads(line) for line in verified.stdout.splitlines())
-
-
 def test_kills_and_freezes(tmp_path):
     with Cluster(tmp_path / "data") as cluster:
         assert load_under_faults(cluster, kill_and_freeze(cluster), SECONDS) > 2000
-        verify(cluster.data)
+        wait_for_equal_replicas(cluster)
 
 
 def test_cut_off(tmp_path):
@@ -41,4 +33,4 @@ def test_cut_off(tmp_path):
         if LONG:
             faults |= kill_and_freeze(cluster)
         assert load_under_faults(cluster, faults, SECONDS) > 2000
-        verify(cluster.data)
+        wait_for_equal_replicas(cluster)

@@ -9,6 +9,7 @@ import urllib.error
 import urllib.request
 
 from answered import status
+from chaos import wait_for_equal_replicas
 from cluster import ASTERISM, Cluster, command, wait_until
 from cql import Writers, connect, keyspace
 
@@ -26,21 +27,6 @@ def join(cluster, *arguments):
     node = member_command(cluster, *arguments)
     cluster.nodes.append(node)
     return node
-
-
-def verify(cluster):
-    """All replicas hold the same. What a coordinator that was killed had sent to some of them only is brought to the
-    others by the comparison in the background, which goes round in less than half a minute here."""
-    told = []
-
-    def equal():
-        told[:] = [command("verify", "--data", cluster.data, "--json", timeout=60)]
-        return told[0].returncode == 0
-
-    try:
-        wait_until(equal, 60, "equal replicas")
-    except AssertionError:
-        raise AssertionError(told[0].stdout + told[0].stderr) from None
 
 
 def rows_by_node(driver, writers, table):
@@ -64,7 +50,7 @@ def check(cluster, writers, session):
     written = writers.stop()
     assert not writers.errors, writers.errors[:5]
     assert not writers.lost(session), writers.lost(session)[:5]
-    verify(cluster)
+    wait_for_equal_replicas(cluster)
     return written
 
 
@@ -203,7 +189,7 @@ def test_moves_keep_to_the_rate_that_is_set(tmp_path):
         assert adding.wait(60) == 0
         cluster.nodes.append(json.loads(adding.stdout.read()))
         assert time.monotonic() - began > 2
-        verify(cluster)
+        wait_for_equal_replicas(cluster)
 
 
 def reads(session):

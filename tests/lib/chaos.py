@@ -3,7 +3,7 @@
 import random
 import time
 
-from cluster import answers, nodes_agree, wait_until
+from cluster import answers, command, nodes_agree, wait_until
 from cql import CL, SimpleStatement, Writers, connect, keyspace
 
 # How long a node may take to be of use again after it was started, thawed or joined again.
@@ -68,3 +68,18 @@ def serves(cluster, session, i):
         return session.execute(statement, timeout=1).one() is None
     except Exception:
         return False
+
+
+def wait_for_equal_replicas(cluster):
+    """What a coordinator that was killed had sent to some replicas only is brought to the others by the comparison in
+    the background, which goes round in less than half a minute here."""
+    told = []
+
+    def equal():
+        told[:] = [command("verify", "--data", cluster.data, "--json", timeout=180)]
+        return told[0].returncode == 0
+
+    try:
+        wait_until(equal, 60, "equal replicas")
+    except AssertionError:
+        raise AssertionError(told[0].stdout + told[0].stderr) from None
