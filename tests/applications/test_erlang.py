@@ -154,8 +154,8 @@ def test_a_tick_is_never_answered(cluster):
         stream, name = connection.makefile("rb"), b"cnode@127.0.0.1"
         assert exchange(b"N" + struct.pack(">QIH", 0x4_0307_0f94, 1, len(name)) + name) == b"sok"
         challenge = struct.unpack_from(">I", received(), 9)[0]
-        assert exchange(b"r\0\0\0\1" + hashlib.md5(f"asterism{challenge}".encode()).digest())[:1] == b"a"
         began = time.monotonic()
+        assert exchange(b"r\0\0\0\1" + hashlib.md5(f"asterism{challenge}".encode()).digest())[:1] == b"a"
         # As a C node does.
         for _ in range(3):
             connection.sendall(bytes(4))

@@ -66,14 +66,14 @@ def test_requests_wait_for_memory(cluster, faults):
 
 
 def test_a_consumer_is_restarted_until_its_topic_exists(cluster):
+    began = time.monotonic()
     deploy(cluster, "early", """return {starts = function() return starts end, got = function() return got end,
         create = function() log.append("late", "first") end,
         init = function() process.supervise{children = {{name = "consumer", run = function()
           starts = (starts or 0) + 1
           log.consume("late", function(record) got = record.value end) end}}} end}""")
-    began = time.monotonic()
     wait_until(lambda: call(cluster, "early", "starts") >= 6, 30, "six starts")
-    assert time.monotonic() - began > 1
+    assert time.monotonic() - began > 1.4
     assert "the process consumer is restarted: early.lua:5" in listed(cluster, "early")["error"]
     assert "early: the process consumer is restarted" in warnings(cluster)
     call(cluster, "early", "create")

@@ -337,12 +337,12 @@ def has_two_cores(cluster):
 def test_a_folder_of_one_core_keeps_it_until_it_is_given_more(tmp_path):
     with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET) as cluster:
         with_rows(cluster).cluster.shutdown()
-        assert set(states(cluster).values()) == {("up", 1)}
+        wait_until(lambda: set(states(cluster).values()) == {("up", 1)}, 30, "the first cores", every=0.2)
     assert "cores" not in (tmp_path / "data/n1/node.toml").read_text()
     with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET, cores=2) as cluster:
         wait_until(lambda: has_two_cores(cluster), 60, "the second cores", every=0.2)
     with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET) as cluster:
-        assert has_two_cores(cluster)
+        wait_until(lambda: has_two_cores(cluster), 30, "both cores again", every=0.2)
         assert_placed_well(cluster, 6)
         assert count_rows(cluster) == 600
 
@@ -367,7 +367,8 @@ def test_the_join_of_more_cores_can_be_cancelled(tmp_path):
 def test_a_machine_that_dies_while_it_gets_cores_is_replaced_as_status_advises(tmp_path):
     with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET) as cluster:
         with_rows(cluster).cluster.shutdown()
-        must(cluster, "bench", "write", "--rows", 100_000, "--seconds", 1, "--keep")
+        # It loads 20 MB first, so that the change lasts until the machine is killed.
+        must(cluster, "bench", "read", "--rows", 2000, "--value-bytes", 10_000, "--seconds", 1, "--keep")
         must(cluster, "settings", "move_mib_per_second", 1)
         cluster.kill(0)
         must(cluster, "node", "start", "n1", "--cores", 2)

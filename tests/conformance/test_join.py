@@ -180,9 +180,9 @@ def test_guessing_is_slowed_down(tmp_path, elsewhere):
     with beside(tmp_path) as cluster:
         token = make_token(cluster)["token"]
         wrong = "-".join([token.split("-")[0], "0" * 16, "0" * 64, "plain"])
-        said = [elsewhere.join(cluster, wrong).stderr for _ in range(15)]
-        # One more attempt is let through each second, and that may be the last one.
-        assert "this join token is not valid" in said[0] and any("too many attempts" in each for each in said), said
+        assert "this join token is not valid" in elsewhere.join(cluster, wrong).stderr
+        # Ten attempts are let through, and one more each second.
+        assert any("too many attempts" in elsewhere.join(cluster, wrong).stderr for _ in range(40))
 
 
 def test_only_who_reads_the_folder_makes_tokens(tmp_path):

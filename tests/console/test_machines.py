@@ -123,6 +123,11 @@ def test_a_machine_is_frozen_and_cut_off_with_all_its_cores(page, cluster):
     assert page.complaints() == []
 
 
+def wait_for_command(cluster, event):
+    """The command behind a button ends later than its change, and the next one is refused until then."""
+    wait_until(lambda: event in (cluster.data / "members.log").read_text(), 30, event)
+
+
 def test_machines_are_added_killed_started_and_taken_out_with_all_their_cores(page, cluster):
     open_console(page, cluster, *MACHINES)
     agree(page, "Add a machine")
@@ -132,6 +137,7 @@ def test_machines_are_added_killed_started_and_taken_out_with_all_their_cores(pa
     assert seen["streams"] <= 3
     wait_until(lambda: page.text(".summary").startswith("4 of 4 machines up"), 20, "four machines")
     assert card(page, "n7", ".place").endswith(" · 2 cores")
+    wait_for_command(cluster, "node_added")
 
     pids = [core["pid"] for core in cores_of(cluster, "n3")]
     # The change waits while n3, which gets shards back, is down.
@@ -144,6 +150,7 @@ def test_machines_are_added_killed_started_and_taken_out_with_all_their_cores(pa
     page.press("Start n3")
     wait_until(lambda: page.text(".change h2") == "Everything is back: n7 is a member as before", 30, "the end")
     wait_until(lambda: up(page, *MACHINES, "n7"), 20, "four machines up")
+    wait_for_command(cluster, "change_cancelled")
 
     page.press("Kill n7")
     wait_until(lambda: page.state("n7") == "down", 20, "n7 to be down")

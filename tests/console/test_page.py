@@ -51,10 +51,15 @@ def test_a_lost_majority_is_a_warning(page, shop):
 def test_a_killed_node_is_seen_within_two_seconds_and_starts_again(page, shop):
     page.open(*at(shop))
     wait_until(lambda: all_up(page), 20, "three nodes up")
-    begun = time.monotonic()
+    # By the page's clock, which leaves out the time that the browser's driver takes.
+    page.driver.execute_script("""
+        addEventListener('click', (click) => { window.pressed = click.timeStamp; }, true);
+        new MutationObserver(() => {
+            if (document.querySelector('.card[data-node=n3][data-state=down]')) window.shown ??= performance.now();
+        }).observe(document.body, {subtree: true, childList: true, attributes: true});""")
     page.press("Kill n3")
-    wait_until(lambda: page.state("n3") == "down", 2, "the page to show it")
-    assert time.monotonic() - begun < 2
+    wait_until(lambda: page.state("n3") == "down", 20, "the page to show it")
+    assert 0 < page.driver.execute_script("return shown - pressed") < 2000
     wait_until(lambda: len(page.find(".health.some")) == 48, 20, "the shards to show it")
     answered = [[cell.text for cell in row.find_elements(By.TAG_NAME, "td")][:2]
                 for row in page.find(".levels tbody tr")]

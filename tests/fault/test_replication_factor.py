@@ -38,10 +38,10 @@ def replicate(session, factor):
     return session.execute(f"ALTER KEYSPACE shop WITH replication = {replication}")
 
 
-def fill(session):
-    session.execute("CREATE TABLE shop.t (k int PRIMARY KEY, v blob)")
+def fill(session, row_bytes=10_000):
+    session.execute("CREATE TABLE IF NOT EXISTS shop.t (k int PRIMARY KEY, v blob)")
     insert = session.prepare("INSERT INTO shop.t (k, v) VALUES (?, ?)")
-    cql.execute_concurrent_with_args(session, insert, [(k, bytes(10_000)) for k in range(ROWS)])
+    cql.execute_concurrent_with_args(session, insert, [(k, bytes(row_bytes)) for k in range(ROWS)])
 
 
 def delete(session, keys):
@@ -60,6 +60,7 @@ def shop(tmp_path):
 
 def test_reads_and_writes_are_whole_while_the_new_replicas_are_filled(shop):
     cluster, session = shop
+    fill(session, row_bytes=60_000)  # for a move of half a minute at this rate
     assert run(cluster, "settings", "move_mib_per_second", 1).returncode == 0
     assert "still being filled" in replicate(session, 3).response_future.warnings[-1]
     ask(session, "INSERT INTO shop.t (k) VALUES (-1)", LEVELS.THREE)

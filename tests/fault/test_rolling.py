@@ -51,6 +51,14 @@ def test_a_rolling_restart_fails_no_request(tmp_path):
         assert writers.slowest_s < 5
 
 
+def next_event_about(listener, address):
+    """Another node that stalls has events too."""
+    while True:
+        body = listener.receive()[2]
+        if socket.inet_aton(address) in body:
+            return body
+
+
 def test_a_drained_node_serves_nobody_and_comes_back(tmp_path):
     with Cluster(tmp_path / "data") as cluster, connect(cluster, only=1) as driver, contextlib.ExitStack() as stack:
         session = driver.connect()
@@ -65,7 +73,7 @@ def test_a_drained_node_serves_nobody_and_comes_back(tmp_path):
             assert node(cluster, "drain", "n1") == {"event": "node_drained", "name": "n1"}
             silent.settimeout(5)
             assert silent.recv(1) == b"", "connections are closed"
-        assert b"DOWN" in listener.receive()[2]
+        assert b"DOWN" in next_event_about(listener, "127.0.0.1")
         assert states(cluster)["n1"] == "drained" and not answers("127.0.0.1", cluster.port)
         assert node(cluster, "drain", "n1")["event"] == "node_drained", "again: it is drained already"
         # It is a replica as before, and leads nothing.
@@ -76,7 +84,7 @@ def test_a_drained_node_serves_nobody_and_comes_back(tmp_path):
         session.execute("CREATE TABLE drained.u (k int PRIMARY KEY)")
         adopt(cluster, node(cluster, "start", "n1"))
         assert states(cluster)["n1"] == "up" and answers("127.0.0.1", cluster.port)
-        assert b"UP" in listener.receive()[2]
+        assert b"UP" in next_event_about(listener, "127.0.0.1")
 
         # Not while another one is down, unless one insists.
         cluster.kill(2)

@@ -2,6 +2,7 @@
 
 import collections
 import random
+import time
 
 import pytest
 
@@ -40,6 +41,17 @@ def test_a_topic_is_counted_into_a_table_through_kills_of_every_node(tmp_path):
             status = jobs.post("status", json={"id": job}).json() if job else {}
             return status if status.get("phase") == phase or (phase == "any" and "phase" in status) else None
 
+        def catch_run_in(phase):
+            """With new input again and again: a run can pass the phase between two looks."""
+            for _ in range(5):
+                produce(20_000)
+                end = time.monotonic() + 15
+                while time.monotonic() < end:
+                    if status := status_in(phase):
+                        return status
+                    time.sleep(0.005)
+            pytest.fail(f"no run was seen in phase {phase}")
+
         def wait_for_totals():
             wanted = {word: str(count) for word, count in counts.items()}
             wait_until(lambda: jobs.rows("k.words", "word,times") == wanted, 120, "the exact totals", every=0.5)
@@ -51,8 +63,7 @@ def test_a_topic_is_counted_into_a_table_through_kills_of_every_node(tmp_path):
         # While the table is being written, a part of the run's totals is in it.
         for victims, phase in [("all", "output"), ("job", "output"), ("coordinator", "output"), ("all", "any"),
                                (0, "any"), (1, "any"), (2, "any")]:
-            produce(20_000)
-            status = wait_until(lambda: status_in(phase), 60, f"a run in phase {phase}", every=0.005)
+            status = catch_run_in(phase)
             if victims == "job":
                 staged = jobs.webhdfs("GET", "/", "LISTSTATUS").json()["FileStatuses"]["FileStatus"]
                 assert {entry["permission"] for entry in staged if entry["pathSuffix"][0] == "_"} == {"700"}

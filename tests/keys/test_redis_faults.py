@@ -159,7 +159,8 @@ def test_a_node_that_is_cut_off_refuses_writes_and_serves_stale_reads_and_tables
         tables.execute("CREATE TABLE ks.t (k int PRIMARY KEY, v text)")
         majority, replica = connect(cluster, 0, single_connection_client=True), connect(cluster, 2, single_connection_client=True)
         assert majority.set("colour", "red") and majority.wait(2, 0) == 2
-        assert replica.readonly() and 0 <= replica.info("replication")["replica_staleness_ms"] < 2000
+        assert replica.readonly()
+        wait_until(lambda: 0 <= replica.info("replication")["replica_staleness_ms"] < 2000, 20, "a fresh replica")
         cluster.cut_off(2)
         assert replica.get("colour") == b"red" and replica.ping()
         tables.execute(SimpleStatement("INSERT INTO ks.t (k, v) VALUES (1, 'available')", consistency_level=CL.ONE))
@@ -203,7 +204,9 @@ def test_the_cluster_moves_other_shards_away_from_a_hot_one_while_a_node_joins(t
         wait_until(lambda: len(increments) > 100, 30, "the first writes")
         assert command("node", "add", "--data", cluster.data, timeout=120).returncode == 0
         wait_until(is_alone, 120, "the balancer", every=0.5)
-        hot = json.loads(command("status", "--json", "--data", cluster.data).stdout)["hot"]
+        # Status waits only a moment for the figures of the busiest node.
+        hot = wait_until(lambda: json.loads(command("status", "--json", "--data", cluster.data).stdout).get("hot"), 30,
+                         "status to name a hot shard")
         assert len(hot) == 1 and "shard 6 of Redis's keys" in hot[0]["what"] and 'hottest keys: "hot"' in hot[0]["what"]
         stopping.set()
         for thread in threads:

@@ -133,8 +133,11 @@ def test_recipes(cluster):
             barrier.enter()
             for _ in range(10):
                 counter += 1
+            # kazoo's enter() waits for ever if the other one has left before it has looked.
+            entered.wait(30)
             barrier.leave()
 
+        entered = threading.Barrier(2)
         list(pool.map(work, (first, second), timeout=30))
         assert first.Counter("/recipes/counter").value == 20
         first.LockingQueue("/recipes/queue").put_all([b"a", b"b"])
@@ -342,7 +345,7 @@ def test_a_holder_on_a_frozen_node_is_warned_before_another_gets_the_lock(cluste
 
 
 def test_a_node_without_a_leader_drops_its_clients_before_their_sessions_can_expire(cluster):
-    with RawSession(cluster, 0, timeout_ms=4000) as raw:
+    with RawSession(cluster, 0, timeout_ms=8000) as raw:
         renewed = sent = time.monotonic()
         cluster.freeze(1)
         cluster.freeze(2)
@@ -352,7 +355,7 @@ def test_a_node_without_a_leader_drops_its_clients_before_their_sessions_can_exp
             while raw.frame() is not None:
                 renewed, sent = sent, time.monotonic()
                 raw.send(jute(-2, PING))
-            assert time.monotonic() - renewed < 3.8
+            assert time.monotonic() - renewed < 7.8
         finally:
             cluster.thaw(1)
             cluster.thaw(2)

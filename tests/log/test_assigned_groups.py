@@ -170,26 +170,6 @@ def client(cluster):
     return Confluent(bootstrap(cluster))
 
 
-def test_members_keep_partitions_and_epochs_when_their_coordinator_is_killed(cluster, client):
-    client.create("kept", 6)
-    members = [Assigned(cluster, "keepers", name, ["kept"]) for name in "abc"]
-    share(members, 6)
-    wait_until(lambda: all([member.beat() for member in members]) and describe(cluster, "keepers")[1] == "Stable", 20,
-               "a stable group")
-    first, partition = members[0], min(members[0].assigned)
-    assert first.commit("kept", partition, 7) == 0
-    before = [(member.epoch, member.owned, member.losses) for member in members]
-    victim = coordinator(cluster, "keepers")
-    cluster.kill(victim)
-    for member in members:
-        wait_until(member.beat, 30, "the next coordinator")
-    assert [(member.epoch, member.owned, member.losses) for member in members] == before
-    assert first.committed("kept", partition) == (0, 7)
-    members.pop().leave()
-    share(members, 6)
-    cluster.start(victim)
-
-
 def test_offsets_need_the_epoch_of_their_member(cluster, client):
     client.create("epochs", 2)
     first, second = (Assigned(cluster, "committers", name, ["epochs"]) for name in "ab")
@@ -266,3 +246,24 @@ def test_classic_consumers_go_on_while_their_group_converts_and_converts_back(cl
     successor = Assigned(cluster, name, "last", [name])
     share([successor], 6)
     assert [successor.committed(name, partition) for partition in range(6)] == [(0, 10)] * 6
+
+
+def test_members_keep_partitions_and_epochs_when_their_coordinator_is_killed(cluster, client):
+    """Last, since the node takes its groups back some time after its start."""
+    client.create("kept", 6)
+    members = [Assigned(cluster, "keepers", name, ["kept"]) for name in "abc"]
+    share(members, 6)
+    wait_until(lambda: all([member.beat() for member in members]) and describe(cluster, "keepers")[1] == "Stable", 20,
+               "a stable group")
+    first, partition = members[0], min(members[0].assigned)
+    assert first.commit("kept", partition, 7) == 0
+    before = [(member.epoch, member.owned, member.losses) for member in members]
+    victim = coordinator(cluster, "keepers")
+    cluster.kill(victim)
+    for member in members:
+        wait_until(member.beat, 30, "the next coordinator")
+    assert [(member.epoch, member.owned, member.losses) for member in members] == before
+    assert first.committed("kept", partition) == (0, 7)
+    members.pop().leave()
+    share(members, 6)
+    cluster.start(victim)

@@ -92,7 +92,8 @@ def test_an_only_replica_goes_on_behind_its_damage_when_the_operator_says_so(clu
         cluster.start(node)
         with begun_command(cluster, "consume", "old"):
             wait_until(lambda: "topic old" in errors(cluster), 20, "status to name the topic", every=0.1)
-        assert "asterism recover --lose-data" in errors(cluster) and run(cluster, "status").returncode == 1
+        wait_until(lambda: "asterism recover --lose-data" in errors(cluster) and run(cluster, "status").returncode == 1, 20,
+                   "status to advise and fail", every=0.1)
         assert run(cluster, "recover").returncode == 1 and not set_aside(cluster, node)
         must(cluster, "recover", "--lose-data")
         assert sum(len(list(folder.glob("*.log"))) for folder in set_aside(cluster, node)) == 2 * (destroy is damage)

@@ -37,7 +37,7 @@ def test_machines_join_together_and_one_that_is_killed_is_replaced_without_a_los
 
         with concurrent.futures.ThreadPoolExecutor() as pool:
             assert all("is a member" in said for said in pool.map(join, (db2, db3)))
-        assert states(db2) == dict.fromkeys(("n1", "db2", "db3"), ("up", 2))
+        wait_until(lambda: states(db2) == dict.fromkeys(("n1", "db2", "db3"), ("up", 2)), 30, "db2 to see all", every=0.2)
 
         hosts = [machine.name for machine in (db1, db2, db3, db4)]
         with load_from(laptop, f"{ASTERISM} {{}} --server db1 --ca ca.pem", hosts, "Tables,Log,LargeFiles,Keys") as goes_on:

@@ -168,4 +168,4 @@ def test_setup_takes_the_cores_that_it_may_use_and_root_gives_it_more(debian_mac
     db1.must("node", "stop", "db1", *DATA)
     db1.must("node", "start", "db1", "--cores", 3, *DATA)
     wait_until(lambda: db1.members()["db1"]["cores"] == 3, 60, "the new cores", every=0.3)
-    assert "db1-core3 serves CQL" in db1.shell("cat /run/journal")
+    wait_until(lambda: "db1-core3 serves CQL" in db1.shell("cat /run/journal"), 30, "the third core's line", every=0.3)

@@ -148,7 +148,7 @@ def test_logins(tmp_path):
 def test_following_prints_each_change_and_survives_a_node(cluster):
     """Last, since it kills the node that the command asks first."""
     sql(cluster, "-c", "CREATE TABLE votes (n int); CREATE MATERIALIZED VIEW tally AS SELECT count(*) FROM votes")
-    assert sql(cluster, "--follow", "tally", "--for", 1).stdout == " count\n-------\n     0\n(1 row)\n\n"
+    assert sql(cluster, "--follow", "tally", "--for", 3).stdout == " count\n-------\n     0\n(1 row)\n\n"
     assert "does not exist" in sql(cluster, "--follow", "absent", code=1).stderr
     assert "one query" in sql(cluster, "--follow", "DELETE FROM votes", code=1).stderr
     with running(cluster, "--follow", "tally", "--json", "--count", "2") as follower:

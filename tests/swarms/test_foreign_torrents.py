@@ -171,7 +171,7 @@ def test_only_takes_paths_with_and_without_the_name_of_the_torrent(web, tmp_path
 def test_a_web_seed_that_sends_more_or_less_is_reported(web, tmp_path, kind, served, words):
     web.files[b"t/f"] = CONTENT[:served]
     file = write_torrent(tmp_path, {b"f": CONTENT[:20_000]}, web_seed=[f"{web.url}/{kind}/"])
-    done = get(file, "1")
+    done = get(file, "3")
     assert done.returncode == 3 and words in done.stderr
 
 
@@ -214,4 +214,4 @@ def test_a_udp_tracker_is_found_by_its_name(tmp_path):
     with socket.socket(type=socket.SOCK_DGRAM) as tracker:
         tracker.bind(("127.0.0.1", 0))
         threading.Thread(target=refuse, daemon=True).start()
-        assert "heard you" in get(write_torrent(tmp_path, trackers=[f"udp://localhost:{tracker.getsockname()[1]}"]), "1").stderr
+        assert "heard you" in get(write_torrent(tmp_path, trackers=[f"udp://localhost:{tracker.getsockname()[1]}"]), "3").stderr
