@@ -45,7 +45,7 @@ export function put(element: Element, name: string, value: string): void {
 }
 
 /** Changes the content only where it differs, so that a selection stays. */
-export function replace(place: HTMLElement, content: HTMLElement): void {
+export function replace(place: Element, content: HTMLElement): void {
   if (!place.firstElementChild?.isEqualNode(content)) place.replaceChildren(content);
 }
 
@@ -122,7 +122,7 @@ export function rows<Item extends {name: string}>(body: HTMLElement, items: Item
     cells(item).forEach((cell, i) => {
       const place = row.children[i] ?? row.appendChild(h("td", {"data-label": labels[i]?.textContent ?? ""}));
       if (typeof cell === "string") say(place, cell);
-      else if (place.textContent !== cell.textContent) place.replaceChildren(cell);
+      else replace(place, cell);
     });
     return row;
   });

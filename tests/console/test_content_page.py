@@ -37,7 +37,9 @@ def test_a_path_is_published_with_its_versions_and_text_stays_text(page, cluster
     assert [requests.get(link, timeout=20).text for link in links] == [*messages, messages[0]]
     assert all(f":{cluster.nodes[1]['ipfs_gateway']}/" in link for link in links)
 
-    fill(page, "Pin", pin_cid=run(cluster, "ipfs", "add", "-Q", tmp_path / "index.html"), pin_name="page")
+    cid = run(cluster, "ipfs", "add", "-Q", tmp_path / "index.html")
+    wait_until(lambda: page.find(f"button[aria-label='Unpin {cid}']"), 20, "the pin without a name")
+    fill(page, "Pin", pin_cid=cid, pin_name="page")
     page.press("Unpin page")
     page.click("dialog button", "Unpin")
     shows(page, ".pins td[data-label=name]", ["/<i>site"])
