@@ -94,7 +94,7 @@ def test_a_node_that_says_nothing_is_down(cluster):
         lines = toml.read_text().splitlines()
         toml.write_text("\n".join(f"http_port = {silent.getsockname()[1]}" if line.startswith("http_port") else line
                                   for line in lines))
-        done = command("status", "--data", data, "--json", timeout=10)
+        done = command("status", "--data", data, "--json", timeout=5)
     assert [node["state"] for node in json.loads(done.stdout)["nodes"]] == ["up", "down", "up"]
 
 

@@ -33,4 +33,4 @@ def test_cut_off(tmp_path):
         if LONG:
             faults |= kill_and_freeze(cluster)
         assert load_under_faults(cluster, faults, SECONDS) > 2000
-        wait_for_equal_replicas(cluster)
+        wait_for_equal_replicas(cluster, 60 if "kill" in faults else 0)

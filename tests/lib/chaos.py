@@ -70,7 +70,7 @@ def serves(cluster, session, i):
         return False
 
 
-def wait_for_equal_replicas(cluster):
+def wait_for_equal_replicas(cluster, seconds=60):
     """What a coordinator that was killed had sent to some replicas only is brought to the others by the comparison in
     the background, which goes round in less than half a minute here."""
     told = []
@@ -80,6 +80,6 @@ def wait_for_equal_replicas(cluster):
         return told[0].returncode == 0
 
     try:
-        wait_until(equal, 60, "equal replicas")
+        wait_until(equal, seconds, "equal replicas")
     except AssertionError:
         raise AssertionError(told[0].stdout + told[0].stderr) from None
