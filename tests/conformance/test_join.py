@@ -180,9 +180,11 @@ def test_guessing_is_slowed_down(tmp_path, elsewhere):
     with beside(tmp_path) as cluster:
         token = make_token(cluster)["token"]
         wrong = "-".join([token.split("-")[0], "0" * 16, "0" * 64, "plain"])
+        began = time.monotonic()
         assert "this join token is not valid" in elsewhere.join(cluster, wrong).stderr
-        # Ten attempts are let through, and one more each second.
-        assert any("too many attempts" in elsewhere.join(cluster, wrong).stderr for _ in range(40))
+        let_through = next(k for k in range(1, 41) if "too many attempts" in elsewhere.join(cluster, wrong).stderr)
+        # Ten at once, and one more each second.
+        assert let_through <= 11 + time.monotonic() - began
 
 
 def test_only_who_reads_the_folder_makes_tokens(tmp_path):

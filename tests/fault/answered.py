@@ -1,4 +1,4 @@
-"""`asterism status` gives each node one second to answer, which a machine that stalls can exceed."""
+"""`asterism status` gives each node one second to answer, at most twice, which a machine that stalls can exceed."""
 
 import json
 

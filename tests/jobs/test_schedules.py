@@ -42,15 +42,17 @@ def test_a_topic_is_counted_into_a_table_through_kills_of_every_node(tmp_path):
             return status if status.get("phase") == phase or (phase == "any" and "phase" in status) else None
 
         def catch_run_in(phase):
-            """With new input again and again: a run can pass the phase between two looks."""
-            for _ in range(5):
-                produce(20_000)
-                end = time.monotonic() + 15
-                while time.monotonic() < end:
-                    if status := status_in(phase):
-                        return status
-                    time.sleep(0.005)
-            pytest.fail(f"no run was seen in phase {phase}")
+            """With new input every 15 s: a run can pass the phase between two looks."""
+            input_due = 0
+
+            def status():
+                nonlocal input_due
+                if time.monotonic() >= input_due:
+                    produce(20_000)
+                    input_due = time.monotonic() + 15
+                return status_in(phase)
+
+            return wait_until(status, 60, f"a run in phase {phase}", every=0.005)
 
         def wait_for_totals():
             wanted = {word: str(count) for word, count in counts.items()}

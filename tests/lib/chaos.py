@@ -1,5 +1,6 @@
 """A load on real nodes while one of them at a time is killed, frozen or cut off."""
 
+import json
 import random
 import time
 
@@ -83,3 +84,4 @@ def wait_for_equal_replicas(cluster, seconds=60):
         wait_until(equal, seconds, "equal replicas")
     except AssertionError:
         raise AssertionError(told[0].stdout + told[0].stderr) from None
+    assert json.loads(told[0].stdout)["ok"]
