@@ -1,3 +1,4 @@
+#include "storage/failed_reads.h"
 #include "storage/rocksdb_adapters.h"
 
 namespace asterism {
@@ -8,6 +9,7 @@ struct KeyValueStore::Iterator::State {
   Bytes lower, upper;
   rocksdb::Slice lower_slice, upper_slice;
   std::unique_ptr<rocksdb::Iterator> iterator;
+  rocksdb::Status failure;  // of a read since the iterator was made; the iterator's own status may lack it
 };
 
 KeyValueStore::Iterator::Iterator(std::unique_ptr<State> state) : state_(std::move(state)) {}
@@ -27,14 +29,25 @@ KeyValueStore::Iterator KeyValueStore::iterate(Bounds bounds) const {
   read.iterate_lower_bound = &state->lower_slice;
   read.iterate_upper_bound = &state->upper_slice;
   read.fill_cache = bounds.fill_cache;
+  const FailedReads watch(state->failure);
   state->iterator.reset(engine_->database->NewIterator(read));
   return Iterator(std::move(state));
 }
 
-void KeyValueStore::Iterator::seek_first() { state_->iterator->SeekToFirst(); }
-void KeyValueStore::Iterator::seek_last() { state_->iterator->SeekToLast(); }
-void KeyValueStore::Iterator::seek(BytesView key) { state_->iterator->Seek(slice(key)); }
+void KeyValueStore::Iterator::seek_first() {
+  const FailedReads watch(state_->failure);
+  state_->iterator->SeekToFirst();
+}
+void KeyValueStore::Iterator::seek_last() {
+  const FailedReads watch(state_->failure);
+  state_->iterator->SeekToLast();
+}
+void KeyValueStore::Iterator::seek(BytesView key) {
+  const FailedReads watch(state_->failure);
+  state_->iterator->Seek(slice(key));
+}
 void KeyValueStore::Iterator::seek_for_previous(BytesView key) {
+  const FailedReads watch(state_->failure);
   // RocksDB leaves keys at or behind the upper bound to its caller.
   if (key >= state_->upper)
     state_->iterator->SeekToLast();
@@ -47,15 +60,19 @@ void KeyValueStore::Iterator::limit(BytesView upper) {
 }
 void KeyValueStore::Iterator::next() {
   ASSERT(valid());
+  const FailedReads watch(state_->failure);
   state_->iterator->Next();
 }
 void KeyValueStore::Iterator::previous() {
   ASSERT(valid());
+  const FailedReads watch(state_->failure);
   state_->iterator->Prev();
 }
-bool KeyValueStore::Iterator::valid() const { return state_->iterator->Valid(); }
+bool KeyValueStore::Iterator::valid() const { return state_->iterator->Valid() && state_->failure.ok(); }
 BytesView KeyValueStore::Iterator::key() const { return view(state_->iterator->key()); }
 BytesView KeyValueStore::Iterator::value() const { return view(state_->iterator->value()); }
-Status KeyValueStore::Iterator::status() const { return state_->engine->read_status(state_->iterator->status()); }
+Status KeyValueStore::Iterator::status() const {
+  return state_->engine->read_status(state_->failure.ok() ? state_->iterator->status() : state_->failure);
+}
 
 }  // namespace asterism

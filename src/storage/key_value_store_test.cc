@@ -629,6 +629,47 @@ TEST(KeyValueStore, AFlippedByteIsNeverServedAndAQuarantinedStoreCanBeReplaced) 
   EXPECT_GT(refused, 20u);
 }
 
+/// Two files of one level: a compaction ends a file at 64 MiB. Returns the second.
+Task<std::string> write_two_files_of_a_level(TestRig& rig) {
+  KeyValueStore::Options options = test_options();
+  options.memtable_bytes = 16u << 20;
+  auto store = must(co_await KeyValueStore::open(rig.disk(), options));
+  sim::SeededRandom random(1);
+  for (int i = 0; i < 70; ++i) {
+    Bytes value;
+    while (value.size() < (1u << 20)) ByteWriter(value).u64_le(random.next());
+    KeyValueStore::Batch batch;
+    batch.put(fmt::format("key{:02}", i), value);
+    must(store->apply(batch));
+    if (store->should_flush()) must(co_await store->flush());
+  }
+  must(co_await store->flush());
+  must(co_await store->compact());
+  std::vector<std::string> tables;
+  for (const auto& entry : must(rig.files().list("store")))
+    if (entry.name.ends_with(".sst")) tables.push_back("store/" + entry.name);
+  EXPECT_EQ(tables.size(), 2u);
+  co_return std::ranges::max(tables);
+}
+
+TEST(KeyValueStore, AScanFailsAtADamagedFirstBlockOfALevelsSecondFile) {
+  TestRig rig{9};
+  auto body = [&]() -> Task<void> {
+    must(rig.files().corrupt(co_await write_two_files_of_a_level(rig), 100));
+    auto store = must(co_await KeyValueStore::open(rig.disk(), test_options()));
+    // With a single source of keys, RocksDB would use no merging iterator.
+    KeyValueStore::Batch batch;
+    batch.put("last", "value");
+    must(store->apply(batch));
+    auto each = store->iterate();
+    for (each.seek("key60"); each.valid(); each.next()) EXPECT_NE(each.key(), "last");
+    const Status scanned = each.status();
+    EXPECT_TRUE(!scanned && scanned.error().code == ErrorCode::corrupt);
+    EXPECT_TRUE(store->damage());
+  };
+  rig.run(body());
+}
+
 TEST(KeyValueStore, AFullDiskEndsWritingWhileReadsGoOnAndTheStoreCanBeOpenedAgain) {
   std::array<uint64_t, 2> traces{};
   for (uint64_t& trace : traces) {
