@@ -1,6 +1,7 @@
 """Compacted topics under real clients: every key keeps its last value through kills, new replicas and a backup."""
 
 import contextlib
+import itertools
 import json
 import random
 import re
@@ -98,11 +99,12 @@ def test_clients_read_the_last_record_of_each_key(cluster, codec):
     create(cluster, codec, {**SOON, "delete.retention.ms": "1"})
     writer = Writer(cluster, codec, **{"compression.type": codec})
     writer.write(5000, 300)
-    writer.write(5, 300, deleted=1)  # the last offsets will have no records
-    records = compacted(cluster, codec, len(writer.live()))
-    assert state_of(records) == writer.live()
-    assert all(int(value) == offset + 1 for offset, _, value in records)
-    assert run(cluster, "consume", codec).split() == [value.decode() for _, _, value in records]
+    writer.write(5, 300, deleted=1)  # of these tombstones only the last stays
+    records = compacted(cluster, codec, len(writer.live()) + 1)
+    *live, (last_offset, _, last_value) = records
+    assert state_of(records) == writer.live() and (last_offset, last_value) == (5004, None)
+    assert all(int(value) == offset + 1 for offset, _, value in live)
+    assert run(cluster, "consume", codec).split() == [value.decode() for _, _, value in live]
     if codec == "zstd":
         return  # Debian's kafka-python lacks this codec
 
@@ -228,3 +230,21 @@ def test_fifty_million_records_of_a_million_keys(tmp_path):
         assert state_of(read_all(cluster, "large")) == writer.state
         # Last, since the rest holds although it does not: see docs/log.md#compaction.
         assert max(sizes) <= 3 * live_bytes
+
+
+def test_a_reader_reaches_the_end_behind_an_expired_tombstone(cluster):
+    create(cluster, "idle", {"max.compaction.lag.ms": "100", "delete.retention.ms": "100"})
+    producer = confluent_kafka.Producer({"bootstrap.servers": bootstrap(cluster)})
+    for key, value in ("a", "1"), ("c", None), ("b", "1"), ("b", None):
+        producer.produce("idle", value, key)
+    assert producer.flush(30) == 0
+    consumer = confluent_kafka.Consumer({"bootstrap.servers": bootstrap(cluster), "group.id": "idle",
+                                         "enable.partition.eof": True})
+
+    def offsets():
+        consumer.assign([confluent_kafka.TopicPartition("idle", 0, 0)])
+        return [each.offset() for each in itertools.takewhile(lambda each: not each.error(), iter(consumer.poll, None))]
+
+    wait_until(lambda: 1 not in offsets(), 90, "the tombstones to expire", every=0.5)
+    assert offsets() == [0, 3]
+    consumer.close()

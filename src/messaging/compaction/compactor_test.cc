@@ -97,8 +97,11 @@ TEST_F(Compaction, KeepsBothLagsAndTheTombstonesRetention) {
   EXPECT_EQ(offsets(), Offsets{5});
   write("1", std::nullopt);
   wait(600s);
-  EXPECT_EQ(offsets(), Offsets());
+  EXPECT_EQ(offsets(), Offsets{6});  // the last record stays, so that readers reach the end
   EXPECT_EQ(partition().end(), 7u);
+  write("2", "later");
+  wait(600s);
+  EXPECT_EQ(offsets(), Offsets{7});
 }
 
 TEST_F(Compaction, TimesAndSamplesAreFoundAmongGaps) {

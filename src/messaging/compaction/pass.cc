@@ -137,8 +137,11 @@ bool CompactionPass::stays(const kafka::RecordView& record) {
   if (!record.key) return true;  // it was written before the topic became a compacted one
   if (keys_->is_replaced(*record.key, record.offset)) return false;
   if (record.has_value) return true;
-  if (record.offset < expired_tombstones_end_ || options_.defects.has(defect::drop_tombstones_at_once)) return false;
-  has_new_tombstones_ |= record.offset >= dirty_start_;
+  if (options_.defects.has(defect::drop_tombstones_at_once)) return false;
+  // A consumer's position reaches the partition's end only through a record.
+  if (record.offset < expired_tombstones_end_) return record.offset + 1 == partition_.end();
+  // One that stayed for that reason is in no list any more, and begins its retention again.
+  has_new_tombstones_ |= made_.tombstones.empty() || record.offset >= made_.tombstones.back().end;
   return true;
 }
 
