@@ -186,3 +186,16 @@ def test_new_versions_stop_backup_and_removal(tools, tmp_path):
     assert list(objects(tools, "cycle", "k0")["timers"]) == ["later"]
     assert [line["key"] for line in app(tools, "objects", "cycle", "--all")] == sorted(keys)
     assert command("verify", "--data", tools.data, timeout=120).returncode == 0
+
+
+def test_a_call_that_has_begun_is_not_sent_again(tools):
+    deploy(tools, "once", """local o = {}
+function o:add()
+  state.put("count", (state.get("count") or 0) + 1)
+  process.spawn_link(function() error("as planned") end)
+  process.sleep(10000)
+end
+function o:count() return state.get("count") end
+return o""", "--objects")
+    assert "may have taken effect" in refusal(tools, "call", "once", "add", "key")
+    assert call(tools, "once", "count", "key") == 1

@@ -32,13 +32,18 @@ Result<Call> http_call_of(const std::string& application, const Term& request) {
   return Call{application, std::move(key), Term::tuple({Term::atom("http"), request})};
 }
 
+/// Callers send a call again that was `unavailable`, so only one that has certainly not begun may say so.
+const char* kind_of_failure(ErrorCode code) {
+  if (code == ErrorCode::not_found) return "not_found";
+  return code == ErrorCode::unavailable || code == ErrorCode::overloaded ? "unavailable" : "closed";
+}
+
 Term reply_to(bool is_own_call, const Result<Term>& outcome) {
   if (outcome) return is_own_call ? Term::tuple({Term::atom("ok"), *outcome}) : *outcome;
   const Term text = Term::binary(outcome.error().message);
   if (!is_own_call || outcome.error().code == ErrorCode::invalid_argument)
     return Term::tuple({Term::atom("error"), text});
-  return Term::tuple({Term::atom("error"), text,
-                      Term::atom(outcome.error().code == ErrorCode::not_found ? "not_found" : "unavailable")});
+  return Term::tuple({Term::atom("error"), text, Term::atom(kind_of_failure(outcome.error().code))});
 }
 
 }  // namespace

@@ -52,6 +52,7 @@ class Caller final : public Process {
     if (reply.is_tagged("ok", 2)) return reply[1];
     const ErrorCode code = reply[2].is_atom("not_found")     ? ErrorCode::not_found
                            : reply[2].is_atom("unavailable") ? ErrorCode::unavailable
+                           : reply[2].is_atom("closed")      ? ErrorCode::closed
                                                              : ErrorCode::invalid_argument;
     return fail(code, "{}", reply[1].text());
   }
