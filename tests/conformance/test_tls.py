@@ -3,9 +3,11 @@
 import base64
 import contextlib
 import json
+import signal
 import socket
 import ssl
 import subprocess
+import tomllib
 import urllib.request
 import xml.etree.ElementTree
 
@@ -263,3 +265,25 @@ def test_a_node_that_joins_is_guarded_like_the_others(tmp_path):
         with pytest.raises(NoHostAvailable):
             driver.connect()
         driver.shutdown()
+
+
+def test_sighup_reads_the_certificates_again(tmp_path):
+    with beside(tmp_path, tls=True) as cluster:
+        node = cluster.nodes[0]
+        settings = tomllib.loads((cluster.data / "n1" / "node.toml").read_text())["tls"]
+        certificate, key = (cluster.data / "n1" / settings[name] for name in ("certificate", "key"))
+
+        def served():
+            return ssl.get_server_certificate((node["address"], node["cql"]))
+
+        first = served()
+        certificate.write_text("half written")
+        cluster.signal(0, signal.SIGHUP)
+        wait_until(lambda: "keeps its certificates" in cluster.log(0), 10, "the refusal")
+        assert served() == first
+
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
+                        "/CN=renewed", "-keyout", key, "-out", certificate], check=True, capture_output=True)
+        cluster.signal(0, signal.SIGHUP)
+        wait_until(lambda: "has read its certificates again" in cluster.log(0), 10, "the reload")
+        assert served() == certificate.read_text()

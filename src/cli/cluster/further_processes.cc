@@ -73,6 +73,12 @@ void FurtherProcesses::signal_all(int signal) {
     if (process.watch) (void)send_signal(process.watch->process(), signal);
 }
 
+void FurtherProcesses::reload_certificates() {
+  // The signal would end a process that has just begun.
+  for (const Process& process : processes_)
+    if (process.watch && process.serves) (void)send_signal(process.watch->process(), SIGHUP);
+}
+
 void FurtherProcesses::begin_stop() {
   stopping_ = true;
   signal_all(SIGTERM);

@@ -22,6 +22,7 @@ class FurtherProcesses {
   Status start();
   bool all_serve() const;
   const std::optional<Error>& failure() const { return failure_; }
+  void reload_certificates();
   /// Tells all to stop. Their ends are no failure afterwards.
   void begin_stop();
   /// Returns when all have ended, and kills those that run at the deadline.

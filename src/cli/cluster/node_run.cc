@@ -189,6 +189,12 @@ Task<void> start(NodeProcess& process, const NodeRunOptions& options) {
   follow_nodes(process, options);
 }
 
+void reload_certificates(NodeProcess& process) {
+  if (!process.node) return process.log().warning("ignores SIGHUP, since it does not serve yet");
+  process.node->reload_certificates();
+  if (process.further) process.further->reload_certificates();
+}
+
 }  // namespace
 
 int run_node_process(const NodeRunOptions& options) {
@@ -201,7 +207,8 @@ int run_node_process(const NodeRunOptions& options) {
     report(process, options, prepared);
     return 1;
   }
-  process.core.on_signals({SIGTERM, SIGINT}, [&](int) {
+  process.core.on_signals({SIGTERM, SIGINT, SIGHUP}, [&](int signal) {
+    if (signal == SIGHUP) return reload_certificates(process);
     if (std::exchange(process.stopping, true)) return;
     process.log().info("stops");
     process.tasks.spawn(stop(process));

@@ -20,7 +20,7 @@ struct NodeRunOptions {
   std::string supervisor_socket;     // where that process answers; empty: nowhere
 };
 
-/// Serves until SIGTERM or SIGINT, or until a further node ends, which is a failure.
+/// Serves until SIGTERM or SIGINT, or until a further node ends, which is a failure. SIGHUP reloads certificates.
 int run_node_process(const NodeRunOptions& options);
 
 }  // namespace asterism

@@ -17,6 +17,7 @@
 #include "runtime/real/process.h"
 #include "runtime/real/programs.h"
 #include "runtime/real/secret.h"
+#include "runtime/real/tls.h"
 #include "runtime/task_group.h"
 #include "runtime/timeout.h"
 
@@ -113,6 +114,14 @@ class RestartingNode final : public ServingNode {
     beside_.cancel();
     if (node_) co_await node_->stop();
     node_.reset();
+  }
+  void reload_certificates() override {
+    if (!clients_) return log_.info("has no certificates to read again");
+    Status reloaded = reload_tls(*clients_);
+    if (reloaded && nodes_) reloaded = reload_tls(*nodes_);
+    if (!reloaded) return log_.error("keeps its certificates: {}", reloaded.error().message);
+    own_host_names() = host_names_of(config_);
+    log_.info("has read its certificates again");
   }
   void run_beside(std::function<Task<void>(Node&)> task) override {
     companion_ = std::move(task);

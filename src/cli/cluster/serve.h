@@ -18,6 +18,8 @@ class ServingNode {
   virtual ~ServingNode() = default;
   /// Ends connections and makes everything durable. Bounded by the caller: it is destroyed after a second at most.
   virtual Task<void> stop() = 0;
+  /// Reads the files of TLS again, and logs the outcome. Open connections stay.
+  virtual void reload_certificates() = 0;
   /// Runs the task with the node, and anew with each node that takes its place after a failure of the disk.
   virtual void run_beside(std::function<Task<void>(Node&)> task) = 0;
 };

@@ -71,53 +71,70 @@ bool expect_host(SSL* ssl, const std::string& host) {
   return SSL_set1_host(ssl, host.c_str()) == 1 && SSL_set_tlsext_host_name(ssl, host.c_str()) == 1;
 }
 
+struct Contexts {
+  SslContext client;
+  SslContext server;  // null without a certificate
+};
+
+Result<Contexts> make_contexts(const TlsOptions& options) {
+  Contexts contexts;
+  if (!options.certificate.empty()) {
+    TRY(contexts.server, make_context(options, true));
+  }
+  TRY(contexts.client, make_context(options, false));
+  return contexts;
+}
+
 class TlsListener final : public Listener {
  public:
-  TlsListener(std::unique_ptr<Listener> inner, SslContext context, Executor& executor)
-      : inner_(std::move(inner)), context_(std::move(context)), executor_(executor) {}
+  TlsListener(std::unique_ptr<Listener> inner, std::shared_ptr<const Contexts> contexts, Executor& executor)
+      : inner_(std::move(inner)), contexts_(std::move(contexts)), executor_(executor) {}
 
   void accept(Callback<std::unique_ptr<Stream>> done) override {
     inner_->accept([this, done = std::move(done)](Result<std::unique_ptr<Stream>> stream) mutable {
       if (!stream) return done(std::move(stream));
-      done(std::make_unique<TlsStream>(std::move(*stream), SslPtr(SSL_new(context_.get())), executor_, true));
+      done(std::make_unique<TlsStream>(std::move(*stream), SslPtr(SSL_new(contexts_->server.get())), executor_, true));
     });
   }
   Address local_address() const override { return inner_->local_address(); }
 
  private:
   std::unique_ptr<Listener> inner_;
-  SslContext context_;
+  std::shared_ptr<const Contexts> contexts_;
   Executor& executor_;
 };
 
 class TlsNetwork final : public Network, public TlsUpgrade {
  public:
-  TlsNetwork(Network& inner, Executor& executor, TlsOptions options, SslContext client, SslContext server)
+  TlsNetwork(Network& inner, Executor& executor, TlsOptions options, Contexts contexts)
       : inner_(inner),
         executor_(executor),
         options_(std::move(options)),
-        client_(std::move(client)),
-        server_(std::move(server)) {}
+        contexts_(std::make_shared<Contexts>(std::move(contexts))) {}
   ~TlsNetwork() override { *alive_ = false; }
 
   Result<std::unique_ptr<Listener>> listen(const Address& address) override {
     if (options_.certificate.empty())
       return fail(ErrorCode::invalid_argument, "TLS: listening on {} needs a certificate", address.to_string());
-    TRY(SslContext context, make_context(options_, true));
     TRY(auto listener, inner_.listen(address));
-    return std::make_unique<TlsListener>(std::move(listener), std::move(context), executor_);
+    return std::make_unique<TlsListener>(std::move(listener), contexts_, executor_);
+  }
+
+  Status reload() {
+    TRY(*contexts_, make_contexts(options_));
+    return {};
   }
 
   Result<std::unique_ptr<Stream>> start_tls(std::unique_ptr<Stream> accepted) override {
-    if (server_ == nullptr) return fail(ErrorCode::unsupported, "TLS: a server needs a certificate");
-    return std::make_unique<TlsStream>(std::move(accepted), SslPtr(SSL_new(server_.get())), executor_, true);
+    if (contexts_->server == nullptr) return fail(ErrorCode::unsupported, "TLS: a server needs a certificate");
+    return std::make_unique<TlsStream>(std::move(accepted), SslPtr(SSL_new(contexts_->server.get())), executor_, true);
   }
 
   void connect(const Address& address, Callback<std::unique_ptr<Stream>> done) override {
     inner_.connect(address, [this, alive = alive_, address, done = std::move(done)](auto stream) mutable {
       if (!*alive) return;
       if (!stream) return done(std::move(stream));
-      SslPtr ssl(SSL_new(client_.get()));
+      SslPtr ssl(SSL_new(contexts_->client.get()));
       if (options_.check_address && !expect_host(ssl.get(), address.host))
         return done(fail(ErrorCode::invalid_argument, "TLS: '{}' is no name of a server", address.host));
       auto made = std::make_unique<TlsStream>(std::move(*stream), std::move(ssl), executor_, false);
@@ -137,8 +154,7 @@ class TlsNetwork final : public Network, public TlsUpgrade {
   Network& inner_;
   Executor& executor_;
   TlsOptions options_;
-  SslContext client_;
-  SslContext server_;  // null without a certificate
+  std::shared_ptr<Contexts> contexts_;  // listeners share them
   struct Handshake {
     Handshake(std::unique_ptr<TlsStream> of, Executor& executor) : stream(std::move(of)), limit(executor) {}
     std::unique_ptr<TlsStream> stream;
@@ -155,13 +171,10 @@ Result<std::unique_ptr<Network>> make_tls_network(Network& network, Executor& ex
     return fail(ErrorCode::invalid_argument, "TLS: certificates of clients need a file of authorities (ca)");
   if (options.certificate.empty() != options.key.empty())
     return fail(ErrorCode::invalid_argument, "TLS: certificate and key belong together");
-  // Both are read now, so that a wrong file is an error of the start.
-  SslContext server;
-  if (!options.certificate.empty()) {
-    TRY(server, make_context(options, true));
-  }
-  TRY(SslContext client, make_context(options, false));
-  return std::make_unique<TlsNetwork>(network, executor, options, std::move(client), std::move(server));
+  TRY(Contexts contexts, make_contexts(options));
+  return std::make_unique<TlsNetwork>(network, executor, options, std::move(contexts));
 }
+
+Status reload_tls(Network& tls) { return dynamic_cast<TlsNetwork&>(tls).reload(); }
 
 }  // namespace asterism

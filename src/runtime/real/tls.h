@@ -27,7 +27,7 @@ struct TlsOptions {
   bool check_certificate = true;
 };
 
-/// Wraps a network, which must outlive the result, as must the executor. Files are read now and not again.
+/// Wraps a network, which must outlive the result, as must the executor. Files are read now.
 /// Errors: invalid_argument naming the file.
 ///
 /// A listener accepts at once; the handshake is made by reading, so that a peer that never makes one holds only its own
@@ -35,5 +35,9 @@ struct TlsOptions {
 /// also unauthorized where the certificate is not to be trusted. There is no renegotiation, compression or resumption.
 /// Handshakes run on the core, and cost it less with keys on P-256 than with RSA.
 Result<std::unique_ptr<Network>> make_tls_network(Network& network, Executor& executor, const TlsOptions& options);
+
+/// Has a network from make_tls_network() read its files again, for the connections that follow. Errors:
+/// invalid_argument naming the file; the network then goes on with what it had.
+Status reload_tls(Network& tls);
 
 }  // namespace asterism
