@@ -65,7 +65,8 @@ python_test(ledger.mined 150 ledger tests/ledger/test_mined_chain.py)
 python_test(ledger.faults 120 ledger tests/ledger/test_chain_faults.py tests/ledger/test_proof.py
             tests/ledger/test_fork.py tests/ledger/test_chain_options.py)
 python_test(files.clients 120 files tests/filesystem/test_files.py)
-python_test(files.faults 150 files tests/filesystem/test_file_faults.py tests/filesystem/test_flushes.py)
+python_test(files.faults 150 files tests/filesystem/test_file_faults.py tests/filesystem/test_flushes.py
+            tests/filesystem/test_retried_calls.py)
 python_test(files.webhdfs 120 files tests/filesystem/test_webhdfs.py)
 python_test(files.members 120 files tests/filesystem/test_file_members.py)
 python_test(files.mount 120 files tests/filesystem/test_mount.py -k "not pjdfstest")

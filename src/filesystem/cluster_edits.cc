@@ -137,7 +137,11 @@ Task<Status> ClusterFiles::concatenate(FileUser user, std::string target, std::v
   const Status done = co_await change(user, step);
   if (done || done.error().code != ErrorCode::too_large) co_return done;
   // Small files have more bytes together than one entry holds.
-  for (const std::string& source : sources) CO_TRY_STATUS(co_await empty_entry(user, source));
+  for (const std::string& source : sources) {
+    const Status emptied = co_await empty_entry(user, source);
+    // The step tells whether a source is missing, or was concatenated by an earlier attempt of this request.
+    if (!emptied && emptied.error().code != ErrorCode::not_found) co_return emptied;
+  }
   user.request = second_try_of(user.request);
   co_return co_await change(std::move(user), std::move(step));
 }

@@ -26,6 +26,11 @@ bool may_lack_home(const Error& error) {
   return error.code == ErrorCode::not_found || error.code == ErrorCode::unauthorized;
 }
 
+bool is_in_home(const FileUser& user, const std::string& path) {
+  const std::string home = "/user/" + user.name;
+  return !user.name.empty() && !user.name.contains('/') && (path == home || path.starts_with(home + "/"));
+}
+
 }  // namespace
 
 std::vector<NodeId> leaving_nodes(const ClusterState& cluster) {
@@ -69,7 +74,7 @@ ClusterFiles::~ClusterFiles() = default;
 
 Task<bool> ClusterFiles::make_home(FileUser user, std::string path) {
   const std::string home = "/user/" + user.name;
-  if (user.name.empty() || user.name.contains('/') || (path != home && !path.starts_with(home + "/"))) co_return false;
+  if (!is_in_home(user, path)) co_return false;
   Question question;
   question.set_path(home);
   question.set_find(true);
@@ -84,9 +89,12 @@ Task<Status> ClusterFiles::make_directory_for(std::string owner, std::string pat
 
 Task<Result<ClusterFiles::Answer>> ClusterFiles::take(FileUser user, Step step) {
   auto answer = co_await names_.take(user, step);
-  if (!answer && may_lack_home(answer.error()) && co_await make_home(user, step.path()))
-    answer = co_await names_.take(user, std::move(step));
-  co_return answer;
+  if (answer || !may_lack_home(answer.error())) co_return answer;
+  // An earlier attempt of the request may have made the home, and then succeeded.
+  const bool may_have_succeeded = user.request != 0 && is_in_home(user, step.path());
+  if (!co_await make_home(user, step.path()) && !may_have_succeeded) co_return answer;
+  if (user.request != 0) ++user.request;
+  co_return co_await names_.take(user, std::move(step));
 }
 
 Task<Result<ClusterFiles::Answer>> ClusterFiles::ask(FileUser user, Question question) {
@@ -306,9 +314,9 @@ Task<Result<std::shared_ptr<FileWriter>>> ClusterFiles::create_writer(FileUser u
   create.set_replace(creation.replace);
   create.set_writer(writer);
   create.set_block_bytes(creation.block_bytes);
+  create.set_tells_writer(context_.member.cluster.level() >= told_writers_feature_level);
   CO_TRY(const Answer answer, co_await take(user, std::move(step)));
-  co_return std::make_shared<ClusterWriter>(*this, std::move(path), writer, from_proto(answer.entries(0)), Bytes(),
-                                            std::move(user.fence));
+  co_return co_await open_writer(std::move(user), std::move(path), writer, answer);
 }
 
 Task<Result<std::shared_ptr<FileWriter>>> ClusterFiles::append(FileUser user, std::string path) {
@@ -317,9 +325,31 @@ Task<Result<std::shared_ptr<FileWriter>>> ClusterFiles::append(FileUser user, st
   step.set_path(path);
   step.mutable_append()->set_writer(writer);
   step.mutable_append()->set_with_tail(context_.member.cluster.level() >= sync_feature_level);
-  CO_TRY(const Answer answer, co_await take(std::move(user), std::move(step)));
-  co_return std::make_shared<ClusterWriter>(*this, std::move(path), writer, from_proto(answer.entries(0)),
-                                            answer.small());
+  step.mutable_append()->set_tells_writer(context_.member.cluster.level() >= told_writers_feature_level);
+  CO_TRY(const Answer answer, co_await take(user, std::move(step)));
+  co_return co_await open_writer(std::move(user), std::move(path), writer, answer);
+}
+
+Task<Result<std::shared_ptr<FileWriter>>> ClusterFiles::open_writer(FileUser user, std::string path, uint64_t writer,
+                                                                    const Answer& opened) {
+  Names::Entry file = from_proto(opened.entries(0));
+  const bool is_repeated = file.writer != 0 && file.writer != writer;
+  // A first attempt that arrives late must leave the lease to the attempt that the client goes on with.
+  if (is_repeated && user.attempt != FileUser::Attempt::first) {
+    const std::string by_id = Names::path_by_id(file.id);
+    CO_TRY(const Names::Entry now, co_await find(administrator, by_id));
+    if (now.bytes != file.bytes || (now.writer != 0 && now.writer != file.writer))
+      co_return fail(ErrorCode::closed, "{} was written since this request first took effect", path);
+    Step step;
+    step.set_path(by_id);
+    step.mutable_end_lease();
+    CO_TRY_STATUS(co_await change(administrator, step));
+    step.mutable_append()->set_writer(writer);
+    CO_TRY_STATUS(co_await change(administrator, std::move(step)));
+  }
+  file.writer = 0;
+  co_return std::make_shared<ClusterWriter>(*this, std::move(path), writer, std::move(file), opened.small(),
+                                            std::move(user.fence));
 }
 
 Task<Status> ClusterFiles::truncate(FileUser user, std::string path, uint64_t bytes) {

@@ -88,6 +88,9 @@ class ClusterFiles final : public Files {
   Task<Result<Answer>> ask(FileUser user, Question question);
   Task<Status> change(FileUser user, Step step);
   Task<Result<std::shared_ptr<FileWriter>>> create_writer(FileUser user, std::string path, Creation creation);
+  /// `opened` may be the answer to an earlier attempt of the user's request. That one's lease then passes to `writer`.
+  Task<Result<std::shared_ptr<FileWriter>>> open_writer(FileUser user, std::string path, uint64_t writer,
+                                                        const Answer& opened);
   /// Its upper half is this node's id.
   uint64_t make_writer_id();
   enum class Lease : uint8_t { kept, revoked };

@@ -23,6 +23,8 @@ struct FileUser {
   bool administrator = false;  // may do everything
   /// What a client asks again elsewhere, where the first node does not answer, takes effect once. 0: it does not.
   uint64_t request = 0;
+  /// What the client says of this copy of the request. The first can arrive after the others.
+  enum class Attempt : uint8_t { unknown, first, later } attempt = Attempt::unknown;
   /// Its changes are fenced (gateway/fence.h) unless the writer is empty.
   struct Fence {
     std::string writer{};

@@ -12,6 +12,8 @@ namespace asterism {
 inline constexpr FeatureLevel blocks_feature_level = 8;
 /// Steps of Names::clones_format, and the step `clone`.
 inline constexpr FeatureLevel clones_feature_level = 15;
+/// The field `tells_writer` of the steps `Create` and `Append`.
+inline constexpr FeatureLevel told_writers_feature_level = 18;
 
 /// In whose name the nodes themselves act.
 inline const FileUser administrator = FileUser::named("root");

@@ -88,6 +88,7 @@ Result<NamesMachine::Answer> NamesMachine::create(const Names::Caller& caller, c
   TRY(const Names::Entry made, names_.find(owner, path));
   TRY_STATUS(put_lease(made.id, wanted.writer(), caller.now));
   to_proto(made, *answer.add_entries());
+  if (wanted.tells_writer()) answer.mutable_entries(0)->set_writer(wanted.writer());
   return answer;
 }
 
@@ -100,6 +101,7 @@ Result<NamesMachine::Answer> NamesMachine::append(const Names::Caller& caller, c
   TRY_STATUS(take_lease(entry.id, step.append().writer(), path, caller.now));
   Answer answer;
   to_proto(entry, *answer.add_entries());
+  if (step.append().tells_writer()) answer.mutable_entries(0)->set_writer(step.append().writer());
   if (is_small(content))
     answer.set_small(content.data());
   else if (step.append().with_tail())

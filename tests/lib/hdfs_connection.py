@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import os
 import re
 import socket
 import struct
@@ -66,6 +67,8 @@ class HdfsConnection:
     """Its user shows a delegation token, or is ada."""
 
     def __init__(self, host: str, port: int, token: str | None = None) -> None:
+        self.client_id, self.call_id = os.urandom(16), 0
+        self.retries: int | None = None
         self.socket = socket.create_connection((host, port), timeout=30)
         self.answers = self.socket.makefile("rb")
         if token is None:
@@ -93,7 +96,9 @@ class HdfsConnection:
 
     def send(self, call: int, *messages: bytes) -> None:
         numbered = call * 2 if call >= 0 else -call * 2 - 1
-        header = message((1, 2), (2, 0), (3, numbered), (4, b"c" * 16))
+        header = message((1, 2), (2, 0), (3, numbered), (4, self.client_id))
+        if self.retries is not None:
+            header += message((5, self.retries * 2))
         frame = b"".join(varint(len(each)) + each for each in (header, *messages))
         self.socket.sendall(len(frame).to_bytes(4, "big") + frame)
 
@@ -107,7 +112,8 @@ class HdfsConnection:
 
     def call(self, method: str, *fields: tuple[int, int | bytes | str]) -> dict[int, Any]:
         """The fields of the response. The call must succeed."""
-        header, left = take_sized(self.ask(1, message((1, method), (2, PROTOCOL), (3, 1)), message(*fields)))
+        self.call_id += 1
+        header, left = take_sized(self.ask(self.call_id, message((1, method), (2, PROTOCOL), (3, 1)), message(*fields)))
         assert fields_of(header)[2] == 0, header
         return fields_of(take_sized(left)[0])
 
@@ -118,15 +124,16 @@ class HdfsConnection:
 class LogWriter:
     """Writes one block without checksums. It sets no sync flag and never calls fsync: a flush is an acknowledged packet."""
 
-    def __init__(self, node: dict[str, Any], path: str) -> None:
+    def __init__(self, node: dict[str, Any], path: str, created_by: HdfsConnection | None = None) -> None:
         client = "DFSClient_NONMAPREDUCE_1_1"
-        self.names = HdfsConnection(node["address"], node["hdfs"])
-        self.names.call("create", (1, path), (2, message((1, 0o644))), (3, client), (4, 1), (5, 1), (6, 3), (7, 1 << 28))
-        block = fields_of(self.names.call("addBlock", (1, path), (2, client))[1])[1]
+        self.names = created_by or HdfsConnection(node["address"], node["hdfs"])
+        if created_by is None:
+            self.names.call("create", (1, path), (2, message((1, 0o644))), (3, client), (4, 1), (5, 1), (6, 3), (7, 1 << 28))
+        self.block = fields_of(self.names.call("addBlock", (1, path), (2, client))[1])[1]
         self.socket = socket.create_connection((node["address"], node["hdfs_data"]), timeout=30)
         self.answers = self.socket.makefile("rb")
         self.offset = self.sequence = 0
-        header = message((1, message((1, block))), (2, client))
+        header = message((1, message((1, self.block))), (2, client))
         operation = message((1, header), (4, 6), (5, 1), (6, 0), (7, 0), (8, 0), (9, message((1, 0), (2, 512))))
         self.socket.sendall(struct.pack(">hb", 28, 80) + varint(len(operation)) + operation)
         assert self.next_answer()[1] == 0

@@ -293,8 +293,20 @@ NameCalls::Answer<GetErasureCodedStats> NameCalls::serve(const Caller&, const Ge
 
 // Writing.
 
+/// Null unless an earlier attempt of the call has opened the file through this node.
+std::shared_ptr<OpenWrite> NameCalls::opened_before(const Caller& caller, const std::string& client,
+                                                    const std::string& path) {
+  std::shared_ptr<OpenWrite> open = caller.user.request != 0 ? writes_.find(client, path, 0) : nullptr;
+  return open != nullptr && open->request == caller.user.request ? open : nullptr;
+}
+
 NameCalls::Answer<Create> NameCalls::serve(const Caller& caller, const Create& call) {
   const auto& request = call.request;
+  Create::Response response;
+  if (const auto open = opened_before(caller, writer_of(caller, request), request.path())) {
+    set_for_writer(*response.mutable_status(), open->writer->entry(), request.block_bytes());
+    co_return response;
+  }
   CO_TRY_STATUS(writes_.check_room());
   if ((request.flags() & (proto::CREATE | proto::OVERWRITE)) == proto::OVERWRITE) {
     const auto old = co_await files_.find(caller.user, request.path());
@@ -315,19 +327,22 @@ NameCalls::Answer<Create> NameCalls::serve(const Caller& caller, const Create& c
     writer = co_await files_.create(caller.user, request.path(), creation);
   }
   if (!writer) co_return not_made(writer.error());
-  Create::Response response;
   set_for_writer(*response.mutable_status(), (*writer)->entry(), request.block_bytes());
-  writes_.add(writer_of(caller, request), request.path(), std::move(*writer));
+  writes_.add(writer_of(caller, request), request.path(), caller.user.request, std::move(*writer));
   co_return response;
 }
 
 NameCalls::Answer<Append> NameCalls::serve(const Caller& caller, const Append& call) {
   const auto& request = call.request;
+  Append::Response response;
+  if (const auto open = opened_before(caller, writer_of(caller, request), request.path())) {
+    set_for_writer(*response.mutable_status(), open->writer->entry(), written_block_bytes_max);
+    co_return response;
+  }
   CO_TRY_STATUS(writes_.check_room());
   CO_TRY(auto writer, co_await files_.append(caller.user, request.path()));
-  Append::Response response;
   set_for_writer(*response.mutable_status(), writer->entry(), written_block_bytes_max);
-  writes_.add(writer_of(caller, request), request.path(), std::move(writer));
+  writes_.add(writer_of(caller, request), request.path(), caller.user.request, std::move(writer));
   co_return response;
 }
 
@@ -335,7 +350,7 @@ void NameCalls::locate_written(const Caller& caller, const OpenWrite& write, pro
   proto::Block block;
   block.set_pool(std::string(piece_pool));
   block.set_id(write.block);
-  block.set_generation(1);
+  block.set_generation(1 + write.block_begin);  // for is_completed()
   block.set_bytes(write.writer->bytes() - write.block_begin);
   set_located_block(located, block, write.block_begin, std::span(&caller.here, 1));
 }
@@ -383,8 +398,17 @@ NameCalls::Answer<Fsync> NameCalls::serve(const Caller& caller, const Fsync& cal
   co_return Fsync::Response();
 }
 
+/// Whether the file is closed, and ends where the client's last block does.
+Task<bool> NameCalls::is_completed(const Caller& caller, const proto::CompleteRequest& request) const {
+  const std::string path = request.file_id() != 0 ? Names::path_by_id(request.file_id()) : request.path();
+  const Result<Names::Entry> file = co_await files_.find(caller.user, path);
+  if (!file || file->kind != Names::Kind::file || file->writer != 0) co_return false;
+  co_return !request.has_last() || file->bytes == request.last().generation() - 1 + request.last().bytes();
+}
+
 NameCalls::Answer<Complete> NameCalls::serve(const Caller& caller, const Complete& call) {
   const auto write = writes_.find(writer_of(caller, call.request), call.request.path(), call.request.file_id());
+  if (write == nullptr && co_await is_completed(caller, call.request)) co_return result_of(true);
   if (write == nullptr) co_return not_written_here(call.request.path());
   Status closed;
   if (write->refused)

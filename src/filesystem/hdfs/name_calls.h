@@ -104,6 +104,8 @@ class NameCalls {
  private:
   Task<Result<proto::FileStatusResponse>> status_of(const Caller& caller, const std::string& path,
                                                     bool located = false);
+  std::shared_ptr<OpenWrite> opened_before(const Caller& caller, const std::string& client, const std::string& path);
+  Task<bool> is_completed(const Caller& caller, const proto::CompleteRequest& request) const;
   void locate_written(const Caller& caller, const OpenWrite& write, proto::LocatedBlock& located) const;
   void locate(const Caller& caller, const Names::Entry& entry, const FileReader::Part& part,
               proto::LocatedBlock& located) const;

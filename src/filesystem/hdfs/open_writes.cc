@@ -17,9 +17,13 @@ Status OpenWrites::check_room() const {
   return fail(ErrorCode::overloaded, "{} files are being written through this node", writes_max);
 }
 
-void OpenWrites::add(std::string client, std::string path, std::shared_ptr<FileWriter> writer) {
+void OpenWrites::add(std::string client, std::string path, uint64_t request, std::shared_ptr<FileWriter> writer) {
   auto write = std::make_shared<OpenWrite>();
-  *write = {.client = client, .path = std::move(path), .writer = std::move(writer), .heard = executor_.now()};
+  *write = {.client = client,
+            .path = std::move(path),
+            .request = request,
+            .writer = std::move(writer),
+            .heard = executor_.now()};
   auto& place = writes_[{std::move(client), write->writer->entry().id}];
   if (place != nullptr) blocks_.erase(place->block);
   place = std::move(write);

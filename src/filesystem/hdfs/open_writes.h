@@ -13,6 +13,7 @@ namespace asterism::hdfs {
 
 struct OpenWrite {
   std::string client, path;
+  uint64_t request = 0;  // that has opened it: see FileUser::request
   std::shared_ptr<FileWriter> writer;
   uint64_t block = 0;        // the latest one
   uint64_t block_begin = 0;  // in the file
@@ -32,7 +33,7 @@ class OpenWrites {
 
   /// Errors: overloaded.
   Status check_room() const;
-  void add(std::string client, std::string path, std::shared_ptr<FileWriter> writer);
+  void add(std::string client, std::string path, uint64_t request, std::shared_ptr<FileWriter> writer);
   /// Null where this client does not write that file here. `file`: its id; 0: the newest file that had the path.
   std::shared_ptr<OpenWrite> find(const std::string& client, const std::string& path, uint64_t file);
   std::shared_ptr<OpenWrite> find_block(uint64_t block);

@@ -125,8 +125,13 @@ Status RpcConnection::take_frame(BytesView frame, std::vector<RpcCall>& calls, B
   ByteReader reader(frame);
   const BytesView request = reader.sized();
   if (reader.failed()) return end_malformed(answers, "a request is cut off");
-  calls.push_back({header.call_id(), user_, std::move(*call.mutable_protocol()), std::move(*call.mutable_method()),
-                   Bytes(request), header.has_retries()});
+  calls.push_back({.id = header.call_id(),
+                   .user = user_,
+                   .protocol = std::move(*call.mutable_protocol()),
+                   .method = std::move(*call.mutable_method()),
+                   .request = Bytes(request),
+                   .client_id = std::move(*header.mutable_client_id()),
+                   .retries = header.has_retries() ? std::optional(header.retries()) : std::nullopt});
   return {};
 }
 

@@ -17,7 +17,11 @@ struct RpcCall {
   std::string protocol;  // the Java interface that declares the method, such as client_protocol
   std::string method;
   Bytes request;
-  bool from_hadoop = false;  // the client counts its retries, as Hadoop's own does and those in Go do not
+  Bytes client_id{};  // with `id` it names the call, also at another node
+  std::optional<int32_t> retries{};
+
+  /// Hadoop's own client counts its retries, and those in Go do not.
+  bool is_from_hadoop() const { return retries.has_value(); }
 };
 
 /// What clients say on one connection. Pings need no answer. Holds at most one request and what was received behind it.

@@ -173,7 +173,9 @@ Task<Status> set_attribute(Files& files, FileUser user, std::string path, std::s
                            AttributeFlags allowed) {
   if (!allowed.create || !allowed.replace) {
     CO_TRY(const Names::Attributes there, co_await files.attributes(user, path));
-    if (there.contains(name) && !allowed.replace)
+    const bool is_repeated =
+        user.attempt == FileUser::Attempt::later && there.contains(name) && there.at(name) == value;
+    if (there.contains(name) && !allowed.replace && !is_repeated)
       co_return fail(ErrorCode::io, "XAttr: {} already exists. The REPLACE flag must be specified.", to_utf8(name));
     if (!there.contains(name) && !allowed.create)
       co_return fail(ErrorCode::io, "XAttr: {} does not exist. The CREATE flag must be specified.", to_utf8(name));

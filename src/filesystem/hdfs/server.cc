@@ -1,5 +1,6 @@
 #include "filesystem/hdfs/server.h"
 
+#include "base/hash.h"
 #include "filesystem/hdfs/block_transfer.h"
 #include "gateway/pipeline.h"
 #include "runtime/io.h"
@@ -28,6 +29,18 @@ void show_colons_in(Request& request) {
 }
 
 }  // namespace
+
+/// Has a call that a client sends again take effect once, for the methods of HDFS's retry cache.
+static void name_request(const RpcCall& call, FileUser& user) {
+  constexpr size_t client_id_bytes = 16;
+  constexpr std::string_view at_most_once[] = {"append", "concat",  "create",   "delete",  "removeXAttr",
+                                               "rename", "rename2", "setXAttr", "truncate"};
+  if (call.client_id.size() != client_id_bytes || std::ranges::count(at_most_once, call.method) == 0) return;
+  // With the user's name in it, nobody gets the result of another user's call.
+  const uint64_t of_caller = xxh3(fmt::format("{} {} {}", call.id, call.method, user.name), xxh3(call.client_id));
+  user.request = xxh3(call.request, of_caller);
+  if (call.retries) user.attempt = *call.retries > 0 ? FileUser::Attempt::later : FileUser::Attempt::first;
+}
 
 /// Calls of one connection run side by side, and are answered as they are done.
 class Server::CallConnection {
@@ -88,14 +101,15 @@ class Server::CallConnection {
       put_error(pipeline_.output(), call.id, decoded.error());
       co_return Answered::with_error;
     }
-    const std::optional<FileUser> user = server_.user_of(call);
+    std::optional<FileUser> user = server_.user_of(call);
     if (!user) {
       put_error(pipeline_.output(), call.id,
                 {std::string(java::access_control), call.user + " may not log in any more"});
       co_return Answered::with_error;
     }
-    const Caller caller{*user, here_, server_.context_.clock.wall_now(), call.from_hadoop};
-    if (decoded && call.from_hadoop) std::visit([](auto& known) { show_colons_in(known.request); }, *decoded);
+    name_request(call, *user);
+    const Caller caller{*user, here_, server_.context_.clock.wall_now(), call.is_from_hadoop()};
+    if (decoded && call.is_from_hadoop()) std::visit([](auto& known) { show_colons_in(known.request); }, *decoded);
     Answered answered = Answered::unknown_method;
     if (decoded)
       answered = co_await std::visit([&](const auto& known) { return serve(caller, call.id, known); }, *decoded);
