@@ -37,6 +37,11 @@ inline constexpr Defect fetch_from_dead_parent{"fetch_from_dead_parent"};
 
 inline constexpr Defect of_large_clusters[] = {keep_suspicions, fetch_from_dead_parent};
 
+/// A node uses its machine's wall clock without comparing it.
+inline constexpr Defect trust_own_clock{"trust_own_clock"};
+/// A request to a group's leader is sent again whenever an answer takes long.
+inline constexpr Defect resend_to_slow_leader{"resend_to_slow_leader"};
+
 // Only a service with a GroupSet shows these. Its descriptor lists the ones that its workload finds.
 
 /// A batch that a session sends again is applied again.

@@ -1,5 +1,6 @@
 #include "cluster/group_caller.h"
 
+#include "cluster/defects.h"
 #include "runtime/timeout.h"
 
 namespace asterism::group_set {
@@ -28,6 +29,14 @@ Task<Result<Bytes>> Caller::call_in_turn(NodeId node, BytesView request, Instant
   co_return co_await member_.rpc.call(node, method_, Bytes(request), deadline);
 }
 
+Task<Result<Bytes>> Caller::call_while_it_leads(ShardId group, NodeId node, BytesView request, Instant deadline) {
+  const auto leads = [&] {
+    if (member_.options.defects.has(defect::resend_to_slow_leader)) return false;
+    return member_.liveness.up(node) && member_.group_client().known_leader(group) == node;
+  };
+  co_return co_await with_timeout_unless(call_attempt_limit, leads, deadline, call_in_turn(node, request, deadline));
+}
+
 Task<Result<Reply>> Caller::call(Request request, Instant deadline) {
   Executor& executor = member_.ports.executor;
   const uint32_t number = request.group();
@@ -37,14 +46,14 @@ Task<Result<Reply>> Caller::call(Request request, Instant deadline) {
   for (size_t attempt = 0; executor.now() < deadline; ++attempt) {
     const Result<ShardId> id = co_await directory_.find_or_create(number, deadline);
     if (!id && id.error().code == ErrorCode::unsupported) co_return fail(id.error());
-    const Instant until = std::min(deadline, executor.now() + call_attempt_limit);
     Result<Bytes> answer;
     if (!id)
       answer = fail(id.error());
     else if (is_held)
-      answer = co_await member_.rpc.call(choose_node(*id, attempt), method_, payload, until);
+      answer = co_await member_.rpc.call(choose_node(*id, attempt), method_, payload,
+                                         std::min(deadline, executor.now() + call_attempt_limit));
     else
-      answer = co_await with_deadline(until, call_in_turn(choose_node(*id, attempt), payload, until));
+      answer = co_await call_while_it_leads(*id, choose_node(*id, attempt), payload, deadline);
     if (answer) {
       Reply reply;
       CO_TRY_STATUS(parse(*answer, reply));

@@ -5,7 +5,8 @@
 
 namespace asterism::group_set {
 
-/// A node that does not answer within this time may have lost its leadership without a word.
+/// A request without an answer is sent again after this time, unless its node is still known as the leader: then the
+/// link or the group is slow, and a second copy would slow them more.
 inline constexpr Duration call_attempt_limit = 3s;
 
 /// Used by one core.
@@ -26,6 +27,7 @@ class Caller {
  private:
   NodeId choose_node(ShardId group, size_t attempt) const;
   Task<Result<Bytes>> call_in_turn(NodeId node, BytesView request, Instant deadline);
+  Task<Result<Bytes>> call_while_it_leads(ShardId group, NodeId node, BytesView request, Instant deadline);
 
   Member& member_;
   DirectorySection& directory_;

@@ -1,13 +1,15 @@
 #include "cluster/group_client.h"
 
 #include "cluster/rpc_methods.h"
+#include "runtime/timeout.h"
 
 namespace asterism {
 
 namespace {
 
 constexpr Duration try_again_after = 10ms;
-/// A node that does not answer may have lost its leadership without a word.
+/// A request without an answer is sent again after this time, unless its node is still known as the leader: then the
+/// link or the group is slow, and a second copy would slow them more.
 constexpr Duration attempt_limit = 3s;
 
 /// A first attempt leaves the rest of StoredMachine::outcomes_kept to those that may follow.
@@ -64,8 +66,22 @@ NodeId GroupClient::find_leader(ShardId id, size_t attempt) const {
   return group->replicas[attempt % group->replicas.size()];
 }
 
-Task<Result<Result<Bytes>>> GroupClient::send_question(NodeId leader, BytesView request, Instant deadline) {
-  CO_TRY(Bytes answer, co_await rpc_.call(leader, rpc_method::group_ask, Bytes(request), deadline));
+NodeId GroupClient::known_leader(ShardId id) const {
+  if (host_.has_group(id)) return host_.leader(id);
+  const GroupInfo* group = cluster_.groups().find(id);
+  return group != nullptr ? group->leader : NodeId();
+}
+
+Task<Result<Bytes>> GroupClient::call_while_it_leads(ShardId group, NodeId node, RpcMethod method, Bytes request,
+                                                     Instant deadline) {
+  const auto still_leads = [&] { return known_leader(group) == node; };
+  co_return co_await with_timeout_unless(attempt_limit, still_leads, deadline,
+                                         rpc_.call(node, method, std::move(request), deadline));
+}
+
+Task<Result<Result<Bytes>>> GroupClient::send_question(ShardId group, NodeId leader, BytesView request,
+                                                       Instant deadline) {
+  CO_TRY(Bytes answer, co_await call_while_it_leads(group, leader, rpc_method::group_ask, Bytes(request), deadline));
   co_return Result<Result<Bytes>>(std::in_place, decode_answer(std::move(answer)));
 }
 
@@ -80,9 +96,10 @@ Task<Result<Result<Bytes>>> GroupClient::send_command(NodeId leader, Command& co
   out.varint(command.since.value);
   out.varint(repeated || command.refused ? raft::StoredMachine::outcomes_kept - 1 : first_attempt_entries_most);
   out.raw(command.payload);
-  auto answer = co_await rpc_.call(leader, rpc_method::group_propose_since, std::move(request), deadline);
+  auto answer = co_await call_while_it_leads(command.group, leader, rpc_method::group_propose_since, std::move(request),
+                                             deadline);
   if (!answer && answer.error().code == ErrorCode::unsupported) {  // an earlier version leads
-    answer = co_await rpc_.call(leader, rpc_method::group_propose, command.payload, deadline);
+    answer = co_await call_while_it_leads(command.group, leader, rpc_method::group_propose, command.payload, deadline);
     if (answer) co_return Outcome(std::in_place, decode_answer(std::move(*answer)));
   }
   if (!answer) {
@@ -106,7 +123,7 @@ Task<Result<Bytes>> GroupClient::call_leader(ShardId group, Attempt send, Instan
   for (size_t attempt = 0;; ++attempt) {
     if (cluster_.groups().find(group) == nullptr) co_return fail(ErrorCode::not_found, "there is no group {}", group);
     if (const NodeId leader = find_leader(group, attempt)) {
-      auto outcome = co_await send(leader, std::min(deadline, executor_.now() + attempt_limit));
+      auto outcome = co_await send(leader);
       if (outcome) co_return std::move(*outcome);
       if (outcome.error().code == ErrorCode::too_large) co_return fail(outcome.error());
     }
@@ -122,14 +139,13 @@ Task<Result<Bytes>> GroupClient::propose(ShardId group, Bytes command, Instant d
 
 Task<Result<Bytes>> GroupClient::propose(ShardId group, raft::CommandId id, Bytes command, Instant deadline) {
   Command sent{.group = group, .payload = encode_request(group, raft::StoredMachine::encode(id, command))};
-  co_return co_await call_leader(
-      group, [&](NodeId leader, Instant until) { return send_command(leader, sent, until); }, deadline);
+  co_return co_await call_leader(group, [&](NodeId leader) { return send_command(leader, sent, deadline); }, deadline);
 }
 
 Task<Result<Bytes>> GroupClient::ask(ShardId group, Bytes question, Instant deadline) {
   const Bytes request = encode_request(group, question);
   co_return co_await call_leader(
-      group, [&](NodeId leader, Instant until) { return send_question(leader, request, until); }, deadline);
+      group, [&](NodeId leader) { return send_question(group, leader, request, deadline); }, deadline);
 }
 
 Task<Result<Bytes>> GroupClient::serve_propose_since(RpcRequest request) {
@@ -137,7 +153,7 @@ Task<Result<Bytes>> GroupClient::serve_propose_since(RpcRequest request) {
   const raft::LogIndex since{in.varint()};
   const uint64_t entries_most = in.varint();
   const ShardId group{in.varint()};
-  while (store_.behind() && executor_.now() < request.deadline) co_await sleep_for(try_again_after);
+  while (must_wait(group) && executor_.now() < request.deadline) co_await sleep_for(try_again_after);
   if (!host_.is_leader(group)) co_return fail(ErrorCode::not_leader, "group {} is led elsewhere", group);
   Bytes answer;
   ByteWriter out(answer);
@@ -154,7 +170,7 @@ Task<Result<Bytes>> GroupClient::serve_propose_since(RpcRequest request) {
 Task<Result<Bytes>> GroupClient::serve_propose(RpcRequest request) {
   ByteReader in(request.payload);
   const ShardId group{in.varint()};
-  while (store_.behind() && executor_.now() < request.deadline) co_await sleep_for(try_again_after);
+  while (must_wait(group) && executor_.now() < request.deadline) co_await sleep_for(try_again_after);
   CO_TRY(auto committed, co_await host_.propose(group, Bytes(in.rest())));
   co_return encode_answer(committed.outcome);
 }

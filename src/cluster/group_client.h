@@ -32,10 +32,12 @@ class GroupClient {
   Task<Result<Bytes>> propose(ShardId group, raft::CommandId id, Bytes command, Instant deadline);
   /// Errors: those of the answer; timeout.
   Task<Result<Bytes>> ask(ShardId group, Bytes question, Instant deadline);
+  /// Of any group: as its replica here knows, or else as the metadata does. 0: none is known.
+  NodeId known_leader(ShardId group) const;
 
  private:
   /// One try at one node. An error has it tried again; an outcome, which may be an error, ends the call.
-  using Attempt = std::function<Task<Result<Result<Bytes>>>(NodeId leader, Instant deadline)>;
+  using Attempt = std::function<Task<Result<Result<Bytes>>>(NodeId leader)>;
   struct Command {
     ShardId group;
     Bytes payload;
@@ -45,7 +47,10 @@ class GroupClient {
   };
 
   Task<Result<Bytes>> call_leader(ShardId group, Attempt send, Instant deadline);
-  Task<Result<Result<Bytes>>> send_question(NodeId leader, BytesView request, Instant deadline);
+  Task<Result<Bytes>> call_while_it_leads(ShardId group, NodeId node, RpcMethod method, Bytes request,
+                                          Instant deadline);
+  bool must_wait(ShardId group) const { return store_.behind() || host_.is_full(group); }
+  Task<Result<Result<Bytes>>> send_question(ShardId group, NodeId leader, BytesView request, Instant deadline);
   Task<Result<Result<Bytes>>> send_command(NodeId leader, Command& command, Instant deadline);
   Task<Result<Bytes>> serve_propose_since(RpcRequest request);
   NodeId find_leader(ShardId group, size_t attempt) const;

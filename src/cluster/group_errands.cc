@@ -11,8 +11,10 @@ constexpr Duration errand_limit = 2 * call_attempt_limit;
 constexpr Duration timer_sleep_max = 10s;
 
 Task<Result<Bytes>> commit_entry(Member& member, ShardId group, Bytes entry, Instant deadline) {
-  while (member.state().behind()) {
-    if (member.ports.executor.now() >= deadline) co_return fail(ErrorCode::overloaded, "the state store lags behind");
+  // A refused entry would be sent again, over links that may be the reason for the refusal.
+  while (member.state().behind() || member.host.is_full(group)) {
+    if (member.ports.executor.now() >= deadline)
+      co_return fail(ErrorCode::overloaded, "the state store or the other replicas lag behind");
     co_await sleep_for(store_poll);
   }
   Entry time;
@@ -85,7 +87,8 @@ Task<Status> Errands::deliver(uint32_t target) {
   request.set_entry(std::exchange(entry, {}).SerializeAsString());
 
   const bool hasty = member_.options.defects.has(defect::drop_hand_over);
-  const Instant deadline = member_.ports.executor.now() + (hasty ? errand_again_after : errand_limit);
+  const Duration limit = hasty ? errand_again_after : errand_limit + slowest_transfer(request.entry().size());
+  const Instant deadline = member_.ports.executor.now() + limit;
   const Result<Reply> reply = co_await caller_.call(std::move(request), deadline);
   if (!reply && !hasty) co_return fail(reply.error());
   if (reply) through = reply->received();

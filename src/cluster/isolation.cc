@@ -17,6 +17,7 @@ class IsolatingNetwork::GuardedStream final : public Stream {
   void write(Buffers pieces, Callback<void> done) override { within_->write(std::move(pieces), std::move(done)); }
   Result<size_t> try_write(BytesView bytes) override { return within_->try_write(bytes); }
   void close() override { within_->close(); }
+  void limit_unacknowledged(Duration limit) override { within_->limit_unacknowledged(limit); }
   Address local_address() const override { return within_->local_address(); }
   Address remote_address() const override { return within_->remote_address(); }
 

@@ -46,7 +46,7 @@ Task<Status> Liveness::ping(NodeId node) {
   out.varint(own_level_);
   out.u8(static_cast<uint8_t>(groups_of(self_)));
   CO_TRY(const Bytes answer, co_await rpc_.call(node, rpc_method::ping, std::move(request),
-                                                executor_.now() + ping_timeout, RpcPriority::control));
+                                                executor_.now() + ping_timeout, RpcPriority::heartbeat));
   if (!answer.empty() && told_gone_) told_gone_();
   co_return Status();
 }

@@ -30,7 +30,7 @@ Task<Status> Liveness::exchange_rumours(NodeId node, Pinged& pinged) {
   const uint64_t sending = up(node) ? gossip_->rumours.latest() : pinged.sent;
   if (sending > pinged.sent) gossip_->rumours.write_since(pinged.sent, out);
   CO_TRY(const Bytes answer, co_await rpc_.call(node, rpc_method::gossip, std::move(request),
-                                                executor_.now() + ping_timeout, RpcPriority::control));
+                                                executor_.now() + ping_timeout, RpcPriority::heartbeat));
   ByteReader in(answer);
   if (in.u8() != 0 && told_gone_) told_gone_();
   const uint64_t life = in.varint(), latest = in.varint();

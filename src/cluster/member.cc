@@ -64,7 +64,10 @@ Member::Member(MemberPorts its_ports, MemberOptions its_options)
           options.log.child("rpc")),
       host(
           options.raft, ports.executor, ports.clock, ports.random,
-          [this](NodeId to, Buffers batch) { rpc.send_shared(to, rpc_method::raft, std::move(batch)); },
+          [this](NodeId to, Buffers batch, bool are_heartbeats) {
+            const RpcPriority priority = are_heartbeats ? RpcPriority::heartbeat : RpcPriority::control;
+            rpc.send_shared(to, rpc_method::raft, std::move(batch), priority);
+          },
           options.log.child("raft")),
       metadata(options.self, ports.executor, rpc, host, options.log.child("metadata")),
       liveness(options.self, ports.executor, rpc, options.log.child("liveness"), options.defects),

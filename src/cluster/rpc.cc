@@ -20,6 +20,10 @@ constexpr size_t batches_without_bulk_max = 2;
 constexpr size_t max_error_bytes = 4096;
 /// A node of a large cluster would otherwise keep a connection to every node that it has ever called.
 constexpr Duration close_unused_after = 60s;
+/// Pings find a dead node sooner. This is for a path that drops the packets of one connection only.
+constexpr Duration unacknowledged_limit = 20s;
+/// No node has a handler for it.
+constexpr RpcMethod no_method = 0;
 
 static size_t payload_size(const Bytes& payload) { return payload.size(); }
 static size_t payload_size(const Buffers& payload) { return size_of(payload); }
@@ -33,7 +37,7 @@ struct Rpc::Connection {
   };
   static constexpr size_t full_chunk_bytes = 64 << 10;
 
-  std::array<std::deque<Chunk>, 3> queues;  // by priority
+  std::array<std::deque<Chunk>, 4> queues;  // by priority
   size_t queued_bytes = 0;
   size_t batches_without_bulk = 0;  // in a row, although bulk frames waited
   size_t serving = 0;
@@ -81,6 +85,7 @@ struct Rpc::Connection {
       }
       return batch.size() > before;
     };
+    take_from(RpcPriority::heartbeat);
     take_from(RpcPriority::control);
     if (batches_without_bulk < batches_without_bulk_max) take_from(RpcPriority::request);
     const bool bulk_has_gone = take_from(RpcPriority::bulk);
@@ -159,6 +164,7 @@ class Rpc::PendingCalls {
 
 struct Rpc::Peer {
   NodeId node;
+  Lane lane;
   Address address;
   std::shared_ptr<Connection> connection;  // frames may queue here before the stream is up
   bool up = false;
@@ -167,9 +173,11 @@ struct Rpc::Peer {
   Stream* stream = nullptr;  // while a conversation goes on
   PendingCalls pending;
   WaitQueue demand;
+  WaitQueue reachable;  // ends the pause before the next attempt to connect
   TaskGroup tasks;
 
-  Peer(NodeId n, Address at, Executor& executor) : node(n), address(std::move(at)), tasks(executor) {
+  Peer(NodeId n, Lane its_lane, Address at, Executor& executor)
+      : node(n), lane(its_lane), address(std::move(at)), tasks(executor) {
     connection = std::make_shared<Connection>();
   }
   ~Peer() { pending.finish_all(ErrorCode::closed, "the node is no longer known"); }
@@ -228,19 +236,24 @@ void Rpc::set_peer(NodeId node, const Address& address) {
   Address& known = addresses_[node];
   if (known == address) return;
   known = address;
-  peers_.erase(node);
+  forget_connections(node);
 }
 
 void Rpc::remove_peer(NodeId node) {
   addresses_.erase(node);
-  peers_.erase(node);
+  forget_connections(node);
 }
 
-Rpc::Peer* Rpc::find_or_open(NodeId node) {
-  if (Peer* known = find(node)) return known;
+void Rpc::forget_connections(NodeId node) {
+  for (const Lane lane : {Lane::data, Lane::heartbeats}) peers_.erase({node, lane});
+}
+
+Rpc::Peer* Rpc::find_or_open(NodeId node, RpcPriority priority) {
+  const Lane lane = priority == RpcPriority::heartbeat ? Lane::heartbeats : Lane::data;
+  if (Peer* known = find(node, lane)) return known;
   const auto address = addresses_.find(node);
   if (address == addresses_.end()) return nullptr;
-  Peer& peer = *(peers_[node] = std::make_unique<Peer>(node, address->second, executor_));
+  Peer& peer = *(peers_[{node, lane}] = std::make_unique<Peer>(node, lane, address->second, executor_));
   peer.tasks.spawn(peer_loop(peer));
   return &peer;
 }
@@ -249,18 +262,31 @@ void Rpc::tell_sign(NodeId node, bool alive) const {
   if (on_sign_) on_sign_(node, alive);
 }
 
-Rpc::Peer* Rpc::find(NodeId node) const {
-  auto it = peers_.find(node);
+Rpc::Peer* Rpc::find(NodeId node, Lane lane) const {
+  auto it = peers_.find({node, lane});
   return it == peers_.end() ? nullptr : it->second.get();
 }
 
 bool Rpc::connected(NodeId node) const {
-  Peer* peer = find(node);
-  return node == options_.self || (peer != nullptr && peer->up);
+  const auto is_up = [&](Lane lane) {
+    const Peer* peer = find(node, lane);
+    return peer != nullptr && peer->up;
+  };
+  return node == options_.self || is_up(Lane::data) || is_up(Lane::heartbeats);
 }
 
 void Rpc::reset(NodeId node) {
-  if (Peer* peer = find(node); peer != nullptr && peer->stream != nullptr) peer->stream->close();
+  for (const Lane lane : {Lane::data, Lane::heartbeats})
+    if (Peer* peer = find(node, lane); peer != nullptr && peer->stream != nullptr) peer->stream->close();
+}
+
+/// The node has accepted a new connection, so it may have lost power and started again. A frame on the older
+/// connection finds that out before a request does.
+void Rpc::check_data_lane(NodeId node) {
+  Peer* peer = find(node, Lane::data);
+  if (peer == nullptr) return;
+  peer->reachable.wake_all();
+  if (peer->up) send(node, no_method, {});
 }
 
 Task<Result<Bytes>> Rpc::call(NodeId to, RpcMethod method, Bytes payload, Instant deadline, RpcPriority priority) {
@@ -297,7 +323,7 @@ Task<Result<Bytes>> Rpc::call_self(RpcMethod method, Bytes payload, Instant dead
 template <class Payload>
 Task<Result<Bytes>> Rpc::call_peer(NodeId to, RpcMethod method, Payload payload, Instant deadline,
                                    RpcPriority priority) {
-  Peer* peer = find_or_open(to);
+  Peer* peer = find_or_open(to, priority);
   if (peer == nullptr) co_return fail(ErrorCode::not_found, "node {} is not known", to);
   const size_t size = payload_size(payload);
   if (size > RpcFrameDecoder::max_payload_bytes)
@@ -345,7 +371,7 @@ void Rpc::send_shared(NodeId to, RpcMethod method, Buffers payload, RpcPriority 
 
 template <class Payload>
 void Rpc::send_to_peer(NodeId to, RpcMethod method, Payload payload, RpcPriority priority) {
-  Peer* peer = find_or_open(to);
+  Peer* peer = find_or_open(to, priority);
   if (peer == nullptr) return;
   const size_t size = payload_size(payload);
   if (size > RpcFrameDecoder::max_payload_bytes || peer->connection->queued_bytes + size > options_.max_queued_bytes)
@@ -424,12 +450,14 @@ Task<void> Rpc::peer_loop(Peer& peer) {
     peer.connection = std::make_shared<Connection>();
     peer.pending.finish_all(delivered ? ErrorCode::closed : ErrorCode::unavailable,
                             delivered ? "the connection was lost" : "the node cannot be reached");
-    co_await sleep_for(delay + Duration(random_.below(static_cast<uint64_t>(delay.count()) / 2 + 1)));
+    const Duration pause = delay + Duration(random_.below(static_cast<uint64_t>(delay.count()) / 2 + 1));
+    (void)co_await with_timeout(pause, woken(peer.reachable));
     delay = std::min(delay * 2, options_.reconnect_delay_most);
   }
 }
 
 Task<Status> Rpc::converse(Peer& peer, Stream& stream) {
+  stream.limit_unacknowledged(unacknowledged_limit);
   rpc::Header hello;
   hello.set_kind(rpc::Header::HELLO);
   hello.set_cluster(options_.cluster);
@@ -458,6 +486,7 @@ Task<Status> Rpc::read_replies(Peer& peer, Stream& stream) {
           co_return fail(ErrorCode::invalid_argument, "{} is node {} of cluster '{}'", peer.address.to_string(),
                          header.node(), header.cluster());
         peer.up = true;
+        if (peer.lane == Lane::heartbeats) check_data_lane(peer.node);
         continue;
       }
       Pending* call = peer.pending.find(header.request());

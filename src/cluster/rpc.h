@@ -1,4 +1,5 @@
-// Calls between the nodes of a cluster: one pipelined connection per direction and pair of nodes.
+// Calls between the nodes of a cluster: per direction and pair of nodes one pipelined connection, and one for
+// heartbeats.
 #pragma once
 
 #include <functional>
@@ -17,8 +18,12 @@ namespace asterism {
 /// Names a handler. Each layer owns a range: 1–99 cluster, 100–199 datastore.
 using RpcMethod = uint16_t;
 
-/// Under load, frames of a lower class wait for those of a higher one.
-enum class RpcPriority : uint8_t { control, request, bulk };
+/// Under load, frames of a lower class wait for those of a higher one. Those of `heartbeat` must be small, like their
+/// replies: they have a connection of their own, so that no large frame delays them on a slow link.
+enum class RpcPriority : uint8_t { heartbeat, control, request, bulk };
+
+/// How long these bytes may take on the slowest link that nodes work with. For the deadline of a call that is retried.
+constexpr Duration slowest_transfer(uint64_t bytes) { return Duration(1s) * bytes / (512 << 10); }
 
 struct RpcRequest {
   NodeId from;
@@ -73,7 +78,7 @@ class Rpc {
 
   /// A connection is opened by the first call, and closed after a minute or two without one.
   bool connected(NodeId node) const;
-  /// Gives the connection to a peer up; calls under way fail with `closed` and a new one is opened on demand.
+  /// Gives the connections to a peer up; calls under way fail with `closed` and a new one is opened on demand.
   void reset(NodeId node);
 
   /// `alive`: the node has opened a connection to this one. Otherwise a connection to it has failed, or a call has
@@ -81,11 +86,11 @@ class Rpc {
   void on_sign(std::function<void(NodeId, bool alive)> listener) { on_sign_ = std::move(listener); }
   struct Counters {
     uint64_t messages_sent = 0;  // requests and replies
-    size_t peers = 0;            // that were ever called
   };
-  Counters counters() const { return {.messages_sent = messages_sent_, .peers = peers_.size()}; }
+  Counters counters() const { return {.messages_sent = messages_sent_}; }
 
  private:
+  enum class Lane : uint8_t { data, heartbeats };
   struct Connection;
   struct Peer;
   struct Pending;
@@ -105,8 +110,10 @@ class Rpc {
   Task<Status> read_replies(Peer& peer, Stream& stream);
   Task<void> write_loop(std::shared_ptr<Connection> connection, Stream& stream);
   Task<Result<Bytes>> dispatch(RpcMethod method, RpcRequest request);
-  Peer* find(NodeId node) const;
-  Peer* find_or_open(NodeId node);
+  Peer* find(NodeId node, Lane lane) const;
+  Peer* find_or_open(NodeId node, RpcPriority priority);
+  void forget_connections(NodeId node);
+  void check_data_lane(NodeId node);
   void tell_sign(NodeId node, bool alive) const;
 
   RpcOptions options_;
@@ -118,7 +125,7 @@ class Rpc {
   std::unique_ptr<Listener> listener_;
   Address listens_at_;
   std::map<NodeId, Address> addresses_;
-  std::map<NodeId, std::unique_ptr<Peer>> peers_;  // from their first use on
+  std::map<std::pair<NodeId, Lane>, std::unique_ptr<Peer>> peers_;  // from their first use on
   std::function<void(NodeId, bool)> on_sign_;
   uint64_t messages_sent_ = 0;
   TaskGroup tasks_;

@@ -223,9 +223,11 @@ Task<Status> Hints::send(NodeId target, BytesView mutation) {
   }
   std::erase_if(targets, [&](NodeId node) { return is_dead(node); });
   const RequestView request{metadata_.applied_index(), {{shard->id, shard->epoch}}};
+  // The other hints of its batch may be ahead of it on a slow link.
+  const Duration limit = delivery_timeout + slowest_transfer(hint_bytes_at_once + mutation.size());
   for (NodeId node : targets) {
-    CO_TRY_STATUS(co_await ReplicaService::bring(rpc_, cluster_, node, request, mutation,
-                                                 executor_.now() + delivery_timeout, RpcPriority::bulk));
+    CO_TRY_STATUS(co_await ReplicaService::bring(rpc_, cluster_, node, request, mutation, executor_.now() + limit,
+                                                 RpcPriority::bulk));
   }
   co_return Status{};
 }

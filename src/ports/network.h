@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/buffer.h"
+#include "base/time.h"
 #include "ports/callback.h"
 
 namespace asterism {
@@ -41,6 +42,8 @@ class Stream {
   virtual Result<size_t> try_write(BytesView bytes) = 0;
   /// Ends both directions now; pending operations complete with `closed`. May be called again.
   virtual void close() = 0;
+  /// The stream fails when the peer's transport has not taken sent bytes for so long, instead of after many minutes.
+  virtual void limit_unacknowledged(Duration) {}
   virtual Address local_address() const = 0;
   virtual Address remote_address() const = 0;
 };

@@ -85,7 +85,11 @@ void Raft::Machine::on_heartbeat(const Message& m) {
     resting_ = true;
     return;
   }
-  send({.kind = MessageKind::heartbeat_reply, .to = m.from, .context = m.context, .reject = m.quiesce});
+  send({.kind = MessageKind::heartbeat_reply,
+        .to = m.from,
+        .context = m.context,
+        .reject = m.quiesce,
+        .done = reluctant_});
 }
 
 }  // namespace asterism::raft

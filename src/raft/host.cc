@@ -17,6 +17,17 @@ constexpr Duration copying_limit = 5s;  // without a request for more
 /// No snapshot of a group that keeps its log is worth a sync for fewer bytes of entries.
 constexpr uint64_t least_entry_bytes = 64 << 10;
 
+/// A group that has changed so much of its stored map in one turn waits until the store has room. Small entries can
+/// make large changes, and a replica that catches up gets thousands at once.
+constexpr uint64_t applied_bytes_at_once = 2 << 20;
+
+/// Whether a message may overtake entries. Elections and leases depend on these arriving in time.
+static bool is_like_heartbeat(MessageKind kind) {
+  using enum MessageKind;
+  return kind == heartbeat || kind == heartbeat_reply || kind == pre_vote || kind == pre_vote_reply || kind == vote ||
+         kind == vote_reply;
+}
+
 /// Carries out what the groups want once a turn, however many inputs they had.
 struct Host::Turn final : Ready {
   Host& host;
@@ -35,6 +46,7 @@ Host::Host(HostOptions options, Executor& executor, const Clock& clock, Random& 
       tidy_timer_(executor),
       retry_timer_(executor),
       held_timer_(executor),
+      paused_timer_(executor),
       turn_(std::make_unique<Turn>(*this)) {}
 
 Host::~Host() = default;
@@ -235,14 +247,15 @@ void Host::send_copy(Group& group, StoredMap& map, const ChunkRequest& request) 
 }
 
 void Host::send_message(const Message& message) {
-  BufferWriter& batch = outgoing_[message.to];
+  const bool is_heartbeat = is_like_heartbeat(message.kind);
+  BufferWriter& batch = outgoing_[{message.to, is_heartbeat}];
   encode(message, batch);
   ++counters_.messages_sent;
   // The receiver keeps a large entry in the block that it came in, which therefore holds little else.
   const bool large = !message.entries.empty() && message.entries.back().bytes().size() >= large_payload_bytes;
   if (batch.size() < batch_bytes_most && !large) return;
   ++counters_.batches_sent;
-  send_(message.to, batch.take());
+  send_(message.to, batch.take(), is_heartbeat);
 }
 
 void Host::write(Group& group, Write write) {
@@ -250,6 +263,7 @@ void Host::write(Group& group, Write write) {
   if (write.snapshot) {
     data = std::exchange(group.received[write.snapshot->index], nullptr);
     group.received.clear();
+    group.unapplied.clear();
     ASSERT(data != nullptr);
     if (Status restored = group.restore(*data, write.snapshot->index); !restored) return stop(restored.error());
   }
@@ -362,35 +376,74 @@ void Host::retry_appends() {
 }
 
 void Host::apply(Group& group, std::vector<Entry> entries) {
+  if (!group.unapplied.empty()) {
+    std::ranges::move(entries, std::back_inserter(group.unapplied));
+    return;
+  }
+  group.unapplied = std::move(entries);
+  apply_some(group);
+}
+
+void Host::apply_some(Group& group) {
   // What logging and replicating cost is not measured for each group.
   constexpr Duration entry_work = 10us, byte_work = 1ns;
   const Instant began = clock_.now();
   Duration work{0};
   StoredMap* map = group.machine.stored_map();
-  for (const Entry& entry : entries) {
-    if (entry.kind == EntryKind::normal) work += entry_work + byte_work * entry.bytes().size();
-    Result<Bytes> outcome = Bytes{};
-    const bool known = map != nullptr && entry.index <= map->applied();
-    if (entry.kind == EntryKind::normal && !known) outcome = group.machine.apply(entry);
-    while (map != nullptr && !known) {
-      const auto waiting = at_index_.extract({group.id, entry.index});
-      if (waiting.empty()) break;
-      map->commit(entry.index);
-      if (const auto listener = waiting.mapped().lock()) (*listener)(*map);
-    }
-    auto proposal = group.proposals.extract(entry.index);
-    if (proposal.empty()) continue;
-    if (proposal.mapped().term == entry.term) {
-      proposal.mapped().sender.send(Committed{entry.index, std::move(outcome)});
-    } else {
-      proposal.mapped().sender.send(fail(ErrorCode::closed, "another leader's entry took the place"));
-    }
-  }
-  if (map != nullptr) map->commit(entries.back().index);
+  const std::vector<Entry> entries = std::exchange(group.unapplied, {});
+  auto next = entries.begin();
+  do {
+    if (next->kind == EntryKind::normal) work += entry_work + byte_work * next->bytes().size();
+    apply_entry(group, *next++);
+  } while (next != entries.end() && (map == nullptr || map->changed_bytes() < applied_bytes_at_once));
+  const LogIndex last = std::prev(next)->index;
+  if (map != nullptr) map->commit(last);
   group.work_s.add(began, std::chrono::duration<double>(work + (clock_.now() - began)).count());
   if (group.migrating != nullptr)
     if (const auto failure = group.migrating->failure()) return stop(*failure);
-  group.raft->applied(entries.back().index);
+  group.raft->applied(last);
+  if (next == entries.end()) return;
+  group.unapplied.assign(next, entries.end());
+  paused_.insert(group.id);
+  if (!paused_timer_.armed()) paused_timer_.arm(executor_.now() + 1us, [this] { resume_applying(); });
+}
+
+void Host::apply_entry(Group& group, const Entry& entry) {
+  StoredMap* map = group.machine.stored_map();
+  Result<Bytes> outcome = Bytes{};
+  const bool known = map != nullptr && entry.index <= map->applied();
+  if (entry.kind == EntryKind::normal && !known) outcome = group.machine.apply(entry);
+  while (map != nullptr && !known) {
+    const auto waiting = at_index_.extract({group.id, entry.index});
+    if (waiting.empty()) break;
+    map->commit(entry.index);
+    if (const auto listener = waiting.mapped().lock()) (*listener)(*map);
+  }
+  auto proposal = group.proposals.extract(entry.index);
+  if (proposal.empty()) return;
+  if (proposal.mapped().term == entry.term) {
+    proposal.mapped().sender.send(Committed{entry.index, std::move(outcome)});
+  } else {
+    proposal.mapped().sender.send(fail(ErrorCode::closed, "another leader's entry took the place"));
+  }
+}
+
+void Host::resume_applying() {
+  for (const ShardId id : std::exchange(paused_, {})) {
+    Group* group = find(id);
+    if (group == nullptr || group->unapplied.empty() || stopped()) continue;
+    if (is_behind(*group)) {
+      paused_.insert(id);
+      continue;
+    }
+    apply_some(*group);
+    group->machine.on_progress();
+    finish_reads(*group);
+    maybe_snapshot(*group);
+    touch(*group);
+  }
+  if (!paused_.empty() && !paused_timer_.armed() && !stopped())
+    paused_timer_.arm(executor_.now() + hold_for, [this] { resume_applying(); });
 }
 
 void Host::add_work(ShardId id, Duration time) {
@@ -525,7 +578,7 @@ void Host::flush_messages() {
   for (auto& [to, batch] : std::exchange(outgoing_, {})) {
     if (batch.size() == 0) continue;
     ++counters_.batches_sent;
-    send_(to, batch.take());
+    send_(to.first, batch.take(), to.second);
   }
 }
 
@@ -606,12 +659,17 @@ void Host::allow_election_among(ShardId id, Survivors survivors) {
 }
 
 void Host::update_reluctance(Group& group) {
-  group.raft->set_reluctant(damaged_.contains(group.id) || (low_on_disk_ && group.machine.kept_log()));
+  group.raft->set_reluctant(clock_is_off_ || damaged_.contains(group.id) || (low_on_disk_ && group.machine.kept_log()));
   touch(group);
 }
 
 void Host::set_low_on_disk(bool low) {
   if (std::exchange(low_on_disk_, low) == low) return;
+  for (auto& [id, group] : groups_) update_reluctance(*group);
+}
+
+void Host::set_clock_is_off(bool is_off) {
+  if (std::exchange(clock_is_off_, is_off) == is_off) return;
   for (auto& [id, group] : groups_) update_reluctance(*group);
 }
 
@@ -626,7 +684,7 @@ size_t Host::hand_over() {
     const auto progress = group.raft->progress();
     const Raft::PeerStatus* best = nullptr;
     for (const Raft::PeerStatus& peer : progress)
-      if (peer.node != options_.self && peer.active && !peer.recovering &&
+      if (peer.node != options_.self && peer.active && !peer.recovering && !peer.reluctant &&
           group.raft->configuration().is_voter(peer.node) && (best == nullptr || peer.match > best->match))
         best = &peer;
     if (best == nullptr) continue;
@@ -660,6 +718,11 @@ Task<Result<Host::Committed>> Host::propose(ShardId id, Bytes payload) {
   OneShot<Committed> outcome;
   CO_TRY_STATUS(propose(id, std::move(payload), outcome.sender()));
   co_return co_await outcome.receive();
+}
+
+bool Host::is_full(ShardId id) const {
+  const Group* group = find(id);
+  return group != nullptr && !stopped() && group->raft->is_full();
 }
 
 Task<Status> Host::read_barrier(ShardId id) {
@@ -733,6 +796,7 @@ void Host::stop(const Error& error) {
   tidy_timer_.cancel();
   retry_timer_.cancel();
   held_timer_.cancel();
+  paused_timer_.cancel();
   for (auto& [id, group] : groups_) {
     fail_waiters(*group, ErrorCode::closed, "the node's disk failed: the other members may still commit the proposal");
     group->unwritten.clear();

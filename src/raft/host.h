@@ -77,8 +77,9 @@ struct HostOptions {
 /// write-ahead log serves every group that wrote. Quiet groups are not ticked. Used by one core.
 class Host {
  public:
-  /// Hands a batch to the transport; it may be lost.
-  using Send = std::function<void(NodeId to, Buffers batch)>;
+  /// Hands a batch to the transport; it may be lost. Heartbeats and votes come in batches of their own, which should
+  /// not wait behind the others.
+  using Send = std::function<void(NodeId to, Buffers batch, bool are_heartbeats)>;
 
   Host(HostOptions options, Executor& executor, const Clock& clock, Random& random, Send send, Log log);
   ~Host();
@@ -142,12 +143,16 @@ class Host {
   /// The same, proposed before this returns: entries are logged in the order of calls. Errors here, too_large among
   /// them, say that nothing was done; the others are sent.
   Status propose(ShardId group, Buffer payload, OneShot<Committed>::Sender outcome);
+  /// Whether a proposal would fail with `overloaded`.
+  bool is_full(ShardId group) const;
   /// Completes when this node has applied everything that was committed when it was called. Errors: not_leader,
   /// unavailable, overloaded.
   Task<Status> read_barrier(ShardId group);
 
   /// While so, groups that keep their logs leave leading to other nodes.
   void set_low_on_disk(bool low);
+  /// While so, all groups do.
+  void set_clock_is_off(bool is_off);
 
   /// Hands over to other voters what this node leads, as far as any of them answers and has everything. Returns how
   /// many groups it still leads that others could.
@@ -239,6 +244,9 @@ class Host {
   bool try_append(Append& append);
   void retry_appends();
   void apply(Group& group, std::vector<Entry> entries);
+  void apply_some(Group& group);
+  void apply_entry(Group& group, const Entry& entry);
+  void resume_applying();
   void finish_reads(Group& group);
   void send_chunk(Group& group, const ChunkRequest& request);
   void send_copy(Group& group, StoredMap& map, const ChunkRequest& request);
@@ -271,21 +279,22 @@ class Host {
   std::set<ShardId> damaged_, diverged_;
   std::map<ShardId, KnownLeader> leaders_while_stopped_;
   std::set<NodeId> unreachable_;
-  std::set<ShardId> awake_;                  // are ticked
-  std::vector<ShardId> touched_;             // have output to carry out
-  std::map<NodeId, BufferWriter> outgoing_;  // batches of this turn
+  std::set<ShardId> awake_;                                   // are ticked
+  std::vector<ShardId> touched_;                              // have output to carry out
+  std::map<std::pair<NodeId, bool>, BufferWriter> outgoing_;  // batches of this turn; true: of heartbeats
+  std::set<ShardId> paused_;                                  // have entries that wait for the state store
   std::multimap<std::pair<ShardId, LogIndex>, std::weak_ptr<AtIndex>> at_index_;
   std::function<void(ShardId)> on_change_, on_damage_;
   std::function<bool()> references_allowed_;
   std::deque<Append> backlog_;              // what the write-ahead log had no room for, in order
   std::map<ShardId, Message> held_chunks_;  // of copies, for which the store has no room yet
-  Timer tick_timer_, tidy_timer_, retry_timer_, held_timer_;
+  Timer tick_timer_, tidy_timer_, retry_timer_, held_timer_, paused_timer_;
   Instant next_tick_;
   struct Turn;
   std::unique_ptr<Turn> turn_;
   Counters counters_;
   uint64_t next_context_ = 1;
-  bool low_on_disk_ = false;
+  bool low_on_disk_ = false, clock_is_off_ = false;
   std::optional<Error> failure_;
 };
 

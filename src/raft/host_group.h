@@ -33,8 +33,9 @@ struct Host::Group {
   bool snapshot_pending = false;  // a kept log or a stored map is synced for it
   bool campaigns = false;         // as soon as it has started
   Role role = Role::follower;
-  RecentRate work_s;            // on followers too, so that a new leader knows most of its load
-  std::list<Append> unwritten;  // in order, behind one that is unsynced
+  RecentRate work_s;             // on followers too, so that a new leader knows most of its load
+  std::vector<Entry> unapplied;  // committed
+  std::list<Append> unwritten;   // in order, behind one that is unsynced
 
   struct Proposal {
     Term term;

@@ -115,8 +115,8 @@ void Raft::Machine::maybe_hand_over() {
   const Progress* best = nullptr;
   int best_priority = reluctant_ ? -1 : c.priority_of(config_.id);
   for (const Progress& peer : progress_) {
-    bool able = c.is_voter(peer.node) && peer.node != config_.id && !peer.recovering && peer.active &&
-                peer.match >= (reluctant_ ? hard_.commit : log_.last_index());
+    bool able = c.is_voter(peer.node) && peer.node != config_.id && !peer.recovering && !peer.reluctant &&
+                peer.active && peer.match >= (reluctant_ ? hard_.commit : log_.last_index());
     if (!able || c.priority_of(peer.node) <= best_priority) continue;
     best = &peer;
     best_priority = c.priority_of(peer.node);

@@ -46,7 +46,8 @@ struct Message {
   bool quiesce = false;     // heartbeat: stop ticking until something happens
   bool recovering = false;  // replies: do not count me; pre_vote, vote: my log may lack entries
   bool done = false;        // snapshot_chunk: the last; recover_reply: from a leader that committed in its term;
-                            // pre_vote, vote: a recovering node may grant it too (election.cc)
+                            // pre_vote, vote: a recovering node may grant it too (election.cc);
+                            // heartbeat_reply: do not hand leadership to me
 
   std::vector<Entry> entries{};                    // append
   std::vector<Incarnation> incarnations{};         // vote_reply

@@ -23,6 +23,7 @@ struct Progress {
   bool active = false;       // heard from since the last quorum check
   bool probe_sent = false;   // wait for an answer or the next heartbeat's
   bool recovering = false;   // must not be counted
+  bool reluctant = false;    // would refuse to take over
   bool unreachable = false;  // as the host said, until it is heard from: the group may rest without it
   LogIndex match;            // known to be durable there
   LogIndex next;             // to send next
@@ -36,6 +37,7 @@ struct Progress {
   std::shared_ptr<const SnapshotMeta> snapshot;
   uint64_t snapshot_offset = 0;
   uint32_t snapshot_stalled_ticks = 0;
+  uint32_t snapshot_patience = 1;  // election timeouts before a chunk is sent again
   bool snapshot_unreadable = false;
   bool snapshot_sent = false;  // up to its last chunk: the answer to wait for is that of the installed snapshot
 

@@ -65,11 +65,13 @@ const Configuration& Raft::committed_configuration() const { return machine_->co
 LogIndex Raft::configuration_index() const { return machine_->history_.latest().index; }
 const HardState& Raft::hard_state() const { return machine_->hard_; }
 bool Raft::lease_valid() const { return machine_->lease_valid(); }
+bool Raft::is_full() const { return machine_->uncommitted_bytes_ >= machine_->config_.max_uncommitted_bytes; }
 
 std::vector<Raft::PeerStatus> Raft::progress() const {
   std::vector<PeerStatus> peers;
   for (const Progress& peer : machine_->progress_)
-    peers.push_back({peer.node, peer.match, peer.next, to_string(peer.state), peer.active, peer.recovering});
+    peers.push_back(
+        {peer.node, peer.match, peer.next, to_string(peer.state), peer.active, peer.recovering, peer.reluctant});
   return peers;
 }
 

@@ -129,6 +129,8 @@ class Raft {
   const HardState& hard_state() const;
   /// True while reads are answered without a round.
   bool lease_valid() const;
+  /// Whether propose() would fail with `overloaded`.
+  bool is_full() const;
 
   /// How far a member is, as its leader knows.
   struct PeerStatus {
@@ -137,6 +139,7 @@ class Raft {
     const char* state = "";
     bool active = false;
     bool recovering = false;
+    bool reluctant = false;
   };
   /// Empty unless leader.
   std::vector<PeerStatus> progress() const;

@@ -3,6 +3,9 @@
 
 namespace asterism::raft {
 
+/// A probe is repeated at every heartbeat, also while it is on a slow link. Larger entries wait for its answer.
+constexpr uint64_t probe_bytes_max = 4 << 10;
+
 Progress* Raft::Machine::find_progress(NodeId node) {
   auto found = std::ranges::lower_bound(progress_, node, {}, &Progress::node);
   return found == progress_.end() || found->node != node ? nullptr : &*found;
@@ -58,12 +61,14 @@ bool Raft::Machine::send_append(Progress& to, bool even_empty) {
                       ? !to.full(config_.max_inflight_appends, config_.max_inflight_bytes)
                       : to.state == ProgressState::probe && !to.probe_sent;
   std::vector<Entry> entries;
-  if (may_send && to.next <= log_.last_index())
-    entries = log_.entries(to.next, log_.last_index(), config_.max_append_bytes);
-  bool initial_probe = to.state == ProgressState::probe && !to.probe_sent;
+  const bool probes = to.state == ProgressState::probe;
+  const uint64_t bytes_max = probes ? std::min(probe_bytes_max, config_.max_append_bytes) : config_.max_append_bytes;
+  if (may_send && to.next <= log_.last_index()) entries = log_.entries(to.next, log_.last_index(), bytes_max);
+  if (probes && !entries.empty() && entries.front().cost() > probe_bytes_max) entries.clear();
+  bool initial_probe = probes && !to.probe_sent;
   if (entries.empty() && !even_empty && !initial_probe) return false;
   bool more = false;
-  if (to.state == ProgressState::probe) to.probe_sent = true;
+  if (probes) to.probe_sent = true;
   if (!entries.empty() && to.state == ProgressState::replicate) {
     uint64_t bytes = 0;
     for (const Entry& entry : entries) bytes += entry.cost();
@@ -155,6 +160,7 @@ void Raft::Machine::on_heartbeat_reply(const Message& m) {
   if (from == nullptr || m.from == config_.id || !accept_reply(*from, m)) return;
   if (m.context <= round_ && counts(*from)) from->acked_round = std::max(from->acked_round, m.context);
   confirm_reads();
+  from->reluctant = m.done;
   // Something sent earlier may be lost: an empty append asks where the follower is.
   bool behind = from->match < log_.last_index() || from->commit_sent < hard_.commit || m.recovering;
   from->probe_sent = false;

@@ -34,16 +34,22 @@ void Raft::Machine::send_snapshot_chunk(NodeId to, const SnapshotMeta& meta, uin
         .data = data ? std::move(data) : make_payload({})});
 }
 
-// Repeats what got no answer for an election timeout, from a newer snapshot where the old one cannot be read.
+// Repeats what got no answer, from a newer snapshot where the old one cannot be read. The wait doubles with each
+// repetition, since the chunk may be on a slow link.
 void Raft::Machine::tick_snapshots() {
+  constexpr uint32_t patience_max = 32;
   for (Progress& peer : progress_) {
-    if (peer.state != ProgressState::snapshot || ++peer.snapshot_stalled_ticks < config_.election_ticks) continue;
+    if (peer.state != ProgressState::snapshot) continue;
+    const uint32_t patience = peer.snapshot_unreadable ? 1 : peer.snapshot_patience;
+    if (++peer.snapshot_stalled_ticks < patience * config_.election_ticks) continue;
     peer.snapshot_stalled_ticks = 0;
     if (peer.snapshot_unreadable || peer.snapshot->index + 1 < log_.first_index()) {
       peer.to_probe();
       send_append(peer, false);
       continue;
     }
+    // A member that answers no heartbeat either is cut off, and should get the chunk soon after its return.
+    peer.snapshot_patience = peer.unreachable ? 1 : std::min(2 * patience, patience_max);
     out_.chunk_requests.push_back({peer.node, *peer.snapshot, peer.snapshot_offset});
   }
 }
@@ -107,6 +113,9 @@ void Raft::Machine::on_snapshot_reply(const Message& m) {
   if (m.offset == from->snapshot_offset && !m.reject) return;
   bool onward = m.offset > from->snapshot_offset && !m.reject;
   from->snapshot_offset = m.offset;
+  // The next chunk may take twice as long as this one.
+  const uint32_t timeouts = 2 * from->snapshot_stalled_ticks / config_.election_ticks + 1;
+  from->snapshot_patience = std::max(timeouts, from->snapshot_patience * 3 / 4);
   from->snapshot_stalled_ticks = 0;
   if (onward && from->snapshot_sent) return;
   out_.chunk_requests.push_back({from->node, *from->snapshot, m.offset});

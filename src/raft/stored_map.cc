@@ -60,9 +60,13 @@ Status StoredMap::scan(BytesView from, BytesView to, const Visit& visit) const {
 }
 
 Status StoredMap::apply(std::span<const Change> changes) {
+  if (changes_.empty()) changed_bytes_ = 0;
   // Changes in the order of their keys need no search.
   auto behind = changes_.end();
-  for (const Change& change : changes) behind = std::next(changes_.insert_or_assign(behind, change.key, change.value));
+  for (const Change& change : changes) {
+    behind = std::next(changes_.insert_or_assign(behind, change.key, change.value));
+    changed_bytes_ += change.key.size() + (change.value ? change.value->size() : 0);
+  }
   return {};
 }
 

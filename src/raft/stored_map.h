@@ -35,6 +35,8 @@ class StoredMap final : public OrderedMap {
   /// Entries up to here have taken effect.
   LogIndex applied() const { return applied_; }
   void commit(LogIndex index);
+  /// Of the keys and values that were changed since the last commit().
+  uint64_t changed_bytes() const { return changes_.empty() ? 0 : changed_bytes_; }
   /// The sender of a copy should wait.
   bool behind() const { return store_.behind(); }
   /// Calls back when everything up to applied() is durable.
@@ -76,6 +78,7 @@ class StoredMap final : public OrderedMap {
   uint32_t generation_ = 0;  // how often the map came from elsewhere
   LogIndex applied_, written_;
   std::map<Bytes, std::optional<Bytes>, std::less<>> changes_;  // of entries that are being applied
+  uint64_t changed_bytes_ = 0;
 };
 
 }  // namespace asterism::raft

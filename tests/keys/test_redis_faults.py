@@ -284,3 +284,18 @@ def test_ten_times_the_memory(tmp_path):
             assert all(client.get("%08d" % number) == random.Random(number).randbytes(1024) for number in some)
             print(json.dumps({"filled_s": filled_s, "read_us": read_us, "peak_mb": peak}))
             assert client.dbsize() == count and peak <= 256
+
+
+def test_a_replica_catches_up_within_the_memory_of_the_others(tmp_path):
+    with Cluster(tmp_path / "data") as cluster:
+        leader = primary(cluster)
+        behind = (leader + 1) % 3
+        client = connect(cluster, leader)
+        client.set("seen:today", os.urandom(1 << 20))
+        cluster.kill(behind)
+        for day in range(300):
+            client.bitop("OR", f"seen:{day}", "seen:today")
+        cluster.start(behind)
+        wait_until(lambda: client.wait(2, 1000) == 2 and command("verify", "--data", cluster.data).returncode == 0, 120,
+                   "the replica to catch up")
+        assert peak_resident_mb(cluster.nodes[behind]["pid"]) < peak_resident_mb(cluster.nodes[leader]["pid"]) + 60

@@ -168,6 +168,10 @@ class RealStream final : public Stream {
     state_->filled = filled;
     state_->start_read();
   }
+  void limit_unacknowledged(Duration limit) override {
+    const auto limit_ms = static_cast<unsigned>(limit / 1ms);
+    (void)::setsockopt(state_->socket.native_handle(), IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof limit_ms);
+  }
   void write(Buffers pieces, Callback<void> done) override {
     ASSERT(!state_->write_done);
     state_->write_done = std::move(done);

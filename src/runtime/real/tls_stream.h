@@ -30,6 +30,7 @@ class TlsStream final : public Stream {
   void write(Buffers pieces, Callback<void> done) override;
   Result<size_t> try_write(BytesView bytes) override;
   void close() override;
+  void limit_unacknowledged(Duration limit) override { inner_->limit_unacknowledged(limit); }
   Address local_address() const override { return inner_->local_address(); }
   Address remote_address() const override { return inner_->remote_address(); }
 

@@ -25,7 +25,7 @@ class Recorder {
   Story finish(std::string failure);
 
   /// The RPC requests in flight that were noted, by caller, callee and request id. Their replies are noted too.
-  std::set<std::tuple<size_t, size_t, uint64_t>> open_requests;
+  std::set<std::tuple<Address, uint64_t>> open_requests;
 
  private:
   Duration now() const { return simulation_->now() - begun_; }

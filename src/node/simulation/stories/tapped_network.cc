@@ -126,14 +126,15 @@ class TappedStream final : public Stream {
   void see_frame(const RpcFrame& frame) {
     const rpc::Header& header = frame.header;
     if (header.kind() == rpc::Header::REPLY || header.kind() == rpc::Header::ERROR) {
-      const auto request = recorder_.open_requests.extract({peer_, self_, header.request()});
+      const auto request = recorder_.open_requests.extract({inner_->remote_address(), header.request()});
       if (request) recorder_.note_message(self_, peer_, header.kind() == rpc::Header::REPLY ? "reply" : "error");
       return;
     }
     if (header.method() == rpc_method::raft) return see_raft_batch(frame.payload);
     const std::string_view name = name_of_method(header.method());
     if (name.empty()) return;
-    if (header.kind() == rpc::Header::REQUEST) recorder_.open_requests.insert({self_, peer_, header.request()});
+    if (header.kind() == rpc::Header::REQUEST)
+      recorder_.open_requests.insert({inner_->local_address(), header.request()});
     recorder_.note_message(self_, peer_, std::string(name));
   }
 
