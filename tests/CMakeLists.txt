@@ -113,6 +113,8 @@ python_test(fault.faults 240 fault tests/fault/test_faults.py)
 add_executable(check_history fault/check_history.cc)
 target_link_libraries(check_history PRIVATE asterism_runtime)
 python_test(fault.conditional 180 fault tests/fault/test_conditional.py)
+python_test(fault.clocks 90 fault tests/fault/test_clocks.py)
+python_test(fault.slow_links 90 fault tests/fault/test_slow_links.py)
 python_test(fault.crashes 90 fault tests/fault/test_crashes.py)
 python_test(fault.restarts 120 fault tests/fault/test_restarts.py)
 python_test(fault.damage 240 fault tests/fault/test_damage.py)
@@ -130,7 +132,7 @@ python_test(fault.datacenters 120 fault tests/fault/test_datacenters.py)
 python_test(fault.emergencies 600 fault tests/fault/test_emergencies.py)
 python_test(fault.balance 360 fault tests/fault/test_balance.py)
 # They give their bridge the same addresses (lib/namespaces.py).
-set_tests_properties(fault.faults fault.conditional swarms.clients PROPERTIES RESOURCE_LOCK bridge)
+set_tests_properties(fault.faults fault.conditional fault.slow_links swarms.clients PROPERTIES RESOURCE_LOCK bridge)
 # It compares latencies of some milliseconds.
 set_tests_properties(fault.overload PROPERTIES RUN_SERIAL ON)
 # Thirty processes, whose notice of a death it times.
@@ -348,7 +350,7 @@ add_test(NAME extra.package CONFIGURATIONS extra
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.package PROPERTIES TIMEOUT 300 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
-# ASTERISM_OLD names the program of release d1cdf82; without it, the test builds that.
+# It builds the releases 957a154 and d1cdf82 once, into ~/.cache. ASTERISM_OLD may name the program of d1cdf82.
 add_test(NAME extra.upgrade CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/machines/test_upgrade.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

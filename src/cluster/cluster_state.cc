@@ -139,7 +139,7 @@ Result<Bytes> ClusterState::apply(uint64_t index, BytesView command) {
       return Bytes{};
     }
     case meta::ClusterCommand::kSet:
-      TRY_STATUS(check_active(balance_feature_level));
+      TRY_STATUS(check_active(ClusterSettings::level_of(parsed.set().name())));
       TRY_STATUS(settings_.set(parsed.set().name(), parsed.set().value()));
       return Bytes{};
     case meta::ClusterCommand::kLed:
@@ -238,6 +238,7 @@ Bytes ClusterState::snapshot() const {
   for (NodeId node : removed_) out.add_removed(node.value);
   out.set_level(level_);
   for (const auto& [name, value] : settings_.list()) {
+    if (ClusterSettings::level_of(name) > std::max(level_, balance_feature_level)) continue;
     meta::Setting& setting = *out.add_settings();
     setting.set_name(name);
     setting.set_value(value);

@@ -52,8 +52,8 @@ inline constexpr FeatureLevel machines_feature_level = 16;
 inline constexpr FeatureLevel relay_feature_level = 16;
 /// Shards move when the replication of their keyspace is altered; SchemaCommand.down.
 inline constexpr FeatureLevel filled_replicas_feature_level = 17;
-/// Entries of a GroupSet carry the level at which they were proposed.
-inline constexpr FeatureLevel stamped_entries_feature_level = 18;
+/// Entries of a GroupSet carry the level at which they were proposed. The setting `clock_tolerance_seconds`.
+inline constexpr FeatureLevel stamped_entries_feature_level = 18, clocks_feature_level = 18;
 inline constexpr FeatureLevel newest_feature_level = 18;
 
 }  // namespace asterism

@@ -17,9 +17,10 @@ Task<Result<Bytes>> commit_entry(Member& member, ShardId group, Bytes entry, Ins
       co_return fail(ErrorCode::overloaded, "the state store or the other replicas lag behind");
     co_await sleep_for(store_poll);
   }
-  Entry time;
-  time.set_time_us(member.ports.clock.wall_now().us);
-  time.AppendToString(&entry);  // joined messages parse as one
+  Entry stamp;
+  stamp.set_time_us(member.ports.executor.agreed_clock().earliest().us);
+  if (member.cluster.level() >= stamped_entries_feature_level) stamp.set_level(member.cluster.level());
+  stamp.AppendToString(&entry);  // joined messages parse as one
   CO_TRY(auto committed, co_await member.host.propose(group, std::move(entry)));
   // Other replicas have other outcomes if a read has failed here.
   if (const auto& failure = member.state().failure()) co_return fail(*failure);
@@ -47,7 +48,7 @@ Task<void> Errands::run_timers() {
 Task<Status> Errands::tend_first_timer() {
   CO_TRY(const std::optional<WallTime> first, machine_.timers_.first());
   if (!first) co_return co_await woken(machine_.earlier_timer_);
-  const WallTime now = member_.ports.clock.wall_now();
+  const WallTime now = member_.ports.executor.agreed_clock().earliest();
   if (now < *first) {
     const int64_t left_us = std::min(first->us - now.us, timer_sleep_max / 1us);
     (void)co_await with_timeout(left_us * 1us, woken(machine_.earlier_timer_));

@@ -6,8 +6,8 @@
 
 namespace asterism::group_set {
 
-/// Proposes a serialized Entry with this node's time, and returns its Reply without the index. Errors: those of
-/// raft::Host::propose and of the machine.
+/// Proposes a serialized Entry with this node's time and level, and returns its Reply without the index. Errors: those
+/// of raft::Host::propose and of the machine.
 Task<Result<Bytes>> commit_entry(Member& member, ShardId group, Bytes entry, Instant deadline);
 
 /// Every replica has one. While a timer is due or a command is in the outbox, a follower checks repeatedly whether it

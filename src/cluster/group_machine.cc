@@ -26,7 +26,10 @@ Status GroupMachine::restore(BytesView) {
 Result<Bytes> GroupMachine::apply(const raft::Entry& entry) {
   group_set::Entry parsed;
   TRY_STATUS(group_set::parse(entry.bytes(), parsed));
-  applying_ = {.index = entry.index.value, .time = {parsed.time_us()}, .is_delivery = parsed.has_delivery()};
+  applying_ = {.index = entry.index.value,
+               .time = {parsed.time_us()},
+               .level = std::max(parsed.level(), stamped_entries_feature_level - 1),
+               .is_delivery = parsed.has_delivery()};
   Result<Bytes> reply = apply_parsed(parsed);
   applying_.reset();
   return reply;
@@ -113,6 +116,11 @@ void GroupMachine::log_dropped(std::string_view command, const Error& error) {
 WallTime GroupMachine::now() const {
   ASSERT(applying_);
   return applying_->time;
+}
+
+FeatureLevel GroupMachine::level() const {
+  ASSERT(applying_);
+  return applying_->level;
 }
 
 void GroupMachine::notify(BytesView subject) {

@@ -1,6 +1,7 @@
 // The state machine of one group of a GroupSet: a service derives its own from it.
 #pragma once
 
+#include "cluster/feature_level.h"
 #include "cluster/group_set_limits.h"
 #include "cluster/recent_changes.h"
 #include "cluster/stored_outbox.h"
@@ -60,6 +61,9 @@ class GroupMachine : public raft::StateMachine {
 
   /// The leader's wall clock when it proposed the entry. It can step back, as at a change of leader.
   WallTime now() const;
+  /// The feature level at which the entry was proposed; 17 for all earlier ones. A command whose effect, outcome or
+  /// cost changes in a release keeps the old one below that release's level, so that replicas of both agree.
+  FeatureLevel level() const;
   /// Wakes the queries that wait for this subject.
   void notify(BytesView subject);
   /// take() gets the command once, when now() has reached the time. Replaces a timer of that name. Errors: too_large.
@@ -82,6 +86,7 @@ class GroupMachine : public raft::StateMachine {
   struct Applying {
     uint64_t index = 0;
     WallTime time;
+    FeatureLevel level = 0;
     bool is_delivery = false;
   };
 

@@ -25,6 +25,7 @@ constexpr uint32_t groups = 6;
 ///   needs WORD COMMAND       fails with `overloaded` until the word was said
 ///   pass GROUP COMMAND       hands the command over
 ///   after MS NAME COMMAND    sets a timer
+///   level                    keeps the entry's feature level as a word
 ///   cancel NAME              cancels it
 ///   put HEX                  stores something under that key, and answers the number of keys from there on
 struct Journal final : GroupMachine {
@@ -58,6 +59,7 @@ struct Journal final : GroupMachine {
     std::getline(in, rest);
     const auto done = [](const Status& status) { return status ? Result<Bytes>() : fail(status.error()); };
     if (verb == "say") return say(word);
+    if (verb == "level") return say(std::to_string(level()));
     if (verb == "put") return put(word);
     if (verb == "big") return say(word) ? Bytes(number, 'x') : Bytes();
     if (verb == "needs") return has(word) ? take(rest) : fail(ErrorCode::overloaded, "not yet");
@@ -193,6 +195,89 @@ struct Cluster {
   const raft::Raft& raft(size_t at, uint32_t group) { return node(at).host.raft(node(at).info(group).id); }
   Words verify() { return finish(start(0, set(0).verify(in(0)))); }
 };
+
+TEST(GroupSet, AnEntryKeepsTheLevelAtWhichItWasProposed) {
+  Cluster cluster({.level = 16});
+  ASSERT_TRUE(cluster.tell(0, 1, "level"));
+  cluster.shape.level = newest_feature_level;
+  cluster.restart_all();
+  ASSERT_TRUE(cluster.tell(0, 1, "level"));
+  const Words levels{"17", std::to_string(newest_feature_level)};
+  EXPECT_EQ(cluster.words(1), levels);
+  // The replicas apply both entries again, now at the newest level.
+  cluster.restart_all();
+  EXPECT_EQ(cluster.words(1), levels);
+}
+
+TEST(GroupSet, ALeaderWhoseClockJumpsRunsNoTimerAndHandsOver) {
+  for (const Duration jump : {Duration(8760h), Duration(-8760h)}) {
+    Cluster cluster;
+    const size_t misled = cluster.prepare(1);
+    ASSERT_TRUE(cluster.tell(misled, 1, "after 60000 before say early"));
+    cluster.machine(misled).clock().step_wall(jump);
+    ASSERT_TRUE(cluster.tell(misled, 1, "after 50000 meanwhile say stamped"));
+    cluster.simulation.run_for(20s);
+    EXPECT_NE(cluster.leader(1), misled);
+    EXPECT_EQ(cluster.words(1), Words());
+
+    cluster.machine(misled).clock().step_wall(-jump);
+    cluster.simulation.run_for(50s);
+    EXPECT_EQ(cluster.leader(1), misled);
+    EXPECT_EQ(cluster.words(1), (Words{"stamped", "early"}));
+  }
+}
+
+TEST(GroupSet, ANodeThatStartsWithAWrongClockRunsNoTimer) {
+  Cluster cluster;
+  const size_t misled = cluster.prepare(1), dead = (misled + 1) % 3, other = (misled + 2) % 3;
+  ASSERT_TRUE(cluster.tell(misled, 1, "after 600000 later say early"));
+  for (const size_t node : {dead, misled}) cluster.machine(node).crash(sim::Crash::kill);
+  cluster.machine(misled).clock().step_wall(8760h);
+  // The other node remembers the time.
+  cluster.machine(misled).start();
+  cluster.simulation.run_for(20s);
+  EXPECT_TRUE(cluster.node(misled).ports.clock.is_trusted());
+  EXPECT_EQ(cluster.words(1), Words());
+
+  // No node does. The two serve, by the earlier of their clocks.
+  for (const size_t node : {other, misled}) cluster.machine(node).crash(sim::Crash::kill);
+  for (const size_t node : {other, misled}) cluster.machine(node).start();
+  cluster.simulation.run_for(20s);
+  EXPECT_FALSE(cluster.node(misled).ports.clock.is_trusted());
+  ASSERT_TRUE(cluster.tell(misled, 1, "after 1000 soon say served"));
+  cluster.simulation.run_for(5s);
+  EXPECT_EQ(cluster.words(1), Words{"served"});
+}
+
+TEST(GroupSet, TheTimeFollowsAMajorityOfClocks) {
+  Cluster cluster;
+  cluster.prepare(1);
+  ASSERT_TRUE(cluster.tell(0, 1, "after 3600000 later say due"));
+  for (const size_t node : {0, 1}) cluster.machine(node).clock().step_wall(2h);
+  cluster.simulation.run_for(30s);
+  EXPECT_EQ(cluster.words(1), Words{"due"});
+}
+
+TEST(GroupSet, ALargeCommandPassesEachSlowLinkOnceAndNoNodeIsSuspected) {
+  constexpr uint64_t bytes = 8 << 20;
+  Cluster cluster;
+  const size_t leader = cluster.prepare(1), caller = (leader + 1) % 3;
+  const raft::Term term = cluster.raft(leader, 1).term();
+  sim::NetworkFabric& network = cluster.simulation.network();
+  size_t suspicions = 0;
+  for (uint32_t from = 0; from < 3; ++from) {
+    cluster.node(from).liveness.on_change([&](NodeId, bool) { ++suspicions; });
+    for (uint32_t to = 0; to < 3; ++to) network.slow_down(from, to, 2 << 20, 1h);
+  }
+  const Instant began = cluster.simulation.now();
+  ASSERT_TRUE(cluster.tell(caller, 1, "say large " + Bytes(bytes, 'x')));
+  EXPECT_LT(cluster.simulation.now() - began, 9s);
+  cluster.simulation.run_for(20s);
+  for (uint32_t from = 0; from < 3; ++from)
+    for (uint32_t to = 0; to < 3; ++to) EXPECT_LT(network.bytes_sent(from, to), bytes * 5 / 4) << from << " " << to;
+  EXPECT_EQ(suspicions, 0u);
+  EXPECT_EQ(cluster.raft(leader, 1).term(), term);
+}
 
 TEST(GroupSet, CreatesEachGroupOnceAtItsFirstUseAndSpreadsThem) {
   Cluster cluster({.machines = 6});

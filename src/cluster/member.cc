@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/clock_watch.h"
 #include "cluster/group_repair.h"
 #include "cluster/rpc_methods.h"
 #include "cluster/voters.h"
@@ -74,6 +75,7 @@ Member::Member(MemberPorts its_ports, MemberOptions its_options)
       log_files(ports.disk, ports.clock),
       keeper(options.self, ports.executor, metadata, cluster, host, liveness, options.log.child("groups"),
              options.defects),
+      clock_watch_(std::make_unique<ClockWatch>(*this)),
       founding_(ports.executor, ports.random, rpc, liveness, host, options.log),
       tasks_(ports.executor) {
   rpc.handle(rpc_method::raft, [this](RpcRequest request) -> Task<Result<Bytes>> {
@@ -191,6 +193,7 @@ Task<void> Member::admit_messages() {
 Status Member::take_part() {
   TRY_STATUS(metadata.start(seeds_.first_configuration()));
   metadata.state().on_change([this] { follow_metadata(); });
+  clock_watch_->start();
   tasks_.spawn(admit_messages());
   if (seeds_.founders) {
     tasks_.spawn(campaign_early());
@@ -283,8 +286,9 @@ Task<Status> Member::join(std::function<Status()> may_wait) {
   follow_metadata();
   keeper.start();
   group_repair_->start();
-  // Clients that come at once should find the replicas that are there.
-  for (const Instant until = ports.executor.now() + peers_patience; !all_up() && ports.executor.now() < until;)
+  // Clients that come at once should find the replicas that are there, and get the cluster's time for their writes.
+  const auto knows_peers = [this] { return all_up() && ports.clock.is_trusted(); };
+  for (const Instant until = ports.executor.now() + peers_patience; !knows_peers() && ports.executor.now() < until;)
     co_await sleep_for(member_poll);
   tasks_.spawn(announce_address());
   tasks_.spawn(raise_level());
@@ -373,6 +377,7 @@ std::optional<Error> Member::failure() const {
 
 Task<Status> Member::close() {
   tasks_.cancel();
+  clock_watch_->stop();
   metadata.stop();
   group_repair_->stop();
   co_return co_await wal_->close();
@@ -380,6 +385,7 @@ Task<Status> Member::close() {
 
 void Member::stop() {
   tasks_.cancel();
+  clock_watch_->stop();
   metadata.stop();
   if (group_repair_) group_repair_->stop();
   rpc.stop();

@@ -10,6 +10,7 @@
 
 namespace asterism {
 
+class ClockWatch;
 class GroupRepair;
 
 /// How long a member waits for a leader of the metadata log before it goes on with what it knows.
@@ -18,10 +19,10 @@ inline constexpr Duration metadata_patience = 3s;
 /// All must outlive the member.
 struct MemberPorts {
   Executor& executor;
-  const Clock& clock;
   Random& random;
   Network& network;  // to the other members
   Disk& disk;
+  const Clock& clock = executor.clock();
 };
 
 struct MemberOptions {
@@ -149,6 +150,7 @@ class Member {
   std::unique_ptr<GroupClient> group_client_;
   std::unique_ptr<GroupVerifier> group_verifier_;
   std::unique_ptr<GroupRepair> group_repair_;
+  std::unique_ptr<ClockWatch> clock_watch_;
   Founding founding_;
   Event takes_part_;  // its first record is durable
   Seeds seeds_;

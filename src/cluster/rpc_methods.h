@@ -21,5 +21,6 @@ inline constexpr RpcMethod gossip = 13;              // a ping with rumours: liv
 inline constexpr RpcMethod metadata_fetch = 14;      // metadata_relay.h, as the next two
 inline constexpr RpcMethod metadata_barrier = 15;
 inline constexpr RpcMethod metadata_wait_below = 16;
+inline constexpr RpcMethod clock = 17;  // clock_watch.h
 
 }  // namespace asterism::rpc_method

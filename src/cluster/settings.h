@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "cluster/feature_level.h"
 
 namespace asterism {
 
@@ -16,6 +17,11 @@ struct ClusterSettings {
   uint32_t move_mib_per_second = 64;
   /// Nodes that are uneven for a while get other tokens by themselves.
   bool balancer = true;
+  /// A machine's clock that differs from the majority's by more is not used (clock_watch.h).
+  uint32_t clock_tolerance_seconds = 30;
+
+  /// Earlier versions fail on a setting that they do not know.
+  static FeatureLevel level_of(std::string_view name);
 
   /// Errors: not_found (no such setting), invalid_argument naming what it may be. Then nothing changes.
   Status set(std::string_view name, std::string_view value);

@@ -20,7 +20,7 @@ class TestMember : public sim::Process, public Member {
   static constexpr uint16_t rpc_port = 7000;
 
   explicit TestMember(sim::Machine& on, TestMachines founders = {}, MemberOptions chosen = {})
-      : Member({on.executor(), on.clock(), on.random(), on.network(), on.disk()}, simulated(on, founders, chosen)),
+      : Member({on.executor(), on.random(), on.network(), on.disk()}, simulated(on, founders, chosen)),
         machine(on),
         founders_(founders),
         booting_(on.executor()) {}

@@ -164,7 +164,8 @@ Task<bool> Hints::deliver_some(NodeId target, Bytes& from) {
     bool gone = false;
   };
   std::vector<Hint> hints;
-  const int64_t oldest_us = executor_.clock().wall_now().us - options_.window.count() / 1000;
+  const Clock& clock = executor_.clock();
+  const int64_t oldest_us = clock.is_trusted() ? clock.wall_now().us - options_.window / 1us : INT64_MIN;
   {
     auto it = replica_.iterate({from, key(NodeId{target.value + 1}, 0), false});
     size_t bytes = 0;

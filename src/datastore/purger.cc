@@ -62,13 +62,13 @@ void Purger::found(ShardId shard, uint32_t table, int64_t first_s) {
   known->second = std::min(known->second, first_s);
 }
 
-/// Whether every member has been up since, and no shard was moving then or is now.
+/// Whether every member has been up since, no shard was moving then or is now, and the time is known.
 bool Purger::steady(const Shard& shard, Instant since) const {
   const Shard* now = cluster_.shard(shard.id);
   if (cluster_.level() < purge_feature_level || cluster_.is_changing() || now == nullptr || now->epoch != shard.epoch)
     return false;
   if (options_.defects.has(defect::purge_before_all_know)) return true;
-  return steady_since_ < since &&
+  return steady_since_ < since && executor_.clock().is_trusted() &&
          std::ranges::all_of(cluster_.nodes(), [&](const auto& entry) { return liveness_.up(entry.first); });
 }
 

@@ -29,7 +29,7 @@ bool is_checkpoint(const std::string& name) {
 }  // namespace
 
 Task<void> TrashEmptier::tend() {
-  if (trash_time(context_.settings) == 0min) co_return;
+  if (trash_time(context_.settings) == 0min || !context_.clock.is_trusted()) co_return;
   const int64_t period =
       context_.clock.wall_now().us / (std::min<Duration>(trash_time(context_.settings), checkpoint_every) / 1us);
   if (std::exchange(period_, period).value_or(period) == period) co_return;

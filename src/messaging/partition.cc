@@ -322,7 +322,8 @@ Task<void> Partition::tidy(TopicSettings settings, Instant deadline) {
   if (!leads() || !settings.deletes || (settings.retention_ms < 0 && settings.retention_bytes < 0)) co_return;
   if (log_.first_record() > dirty_start()) co_return;  // a prefix is not applied yet, or files are missing
   SegmentedLog::Retention retention;
-  if (settings.retention_ms >= 0) retention.oldest_ms = clock_.wall_now().us / 1000 - settings.retention_ms;
+  if (settings.retention_ms >= 0 && clock_.is_trusted())
+    retention.oldest_ms = clock_.wall_now().us / 1000 - settings.retention_ms;
   if (settings.retention_bytes >= 0) retention.max_bytes = static_cast<uint64_t>(settings.retention_bytes);
   if (const auto end = co_await end_of_expired(retention); end && *end > start_) (void)co_await cut(*end, deadline);
 }

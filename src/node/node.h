@@ -40,7 +40,6 @@ inline constexpr Duration listen_for_cluster = 1500ms;
 /// The outside world as one core of a node gets it. All of it must outlive the node.
 struct NodePorts {
   Executor& executor;
-  const Clock& clock;
   Random& random;
   Network& network;
   Disk& disk;
@@ -54,6 +53,7 @@ struct NodePorts {
   /// What services ask servers beyond the cluster on, whose addresses may be names: plainly, and with TLS.
   Network* outside = nullptr;
   Network* outside_tls = nullptr;
+  const Clock& clock = executor.clock();
 
   Network& clients() const { return client_network ? *client_network : network; }
   Network& plain_clients() const { return plain_network ? *plain_network : network; }

@@ -11,7 +11,7 @@ boost::json::object Node::Parts::load_object() {
   const auto ms = [](Duration time) { return std::chrono::duration<double, std::milli>(time).count(); };
   boost::json::object out{{"state", to_string(state())},
                           {"uptime_s", std::chrono::duration<double>(ports.executor.now() - started).count()}};
-  out["clock_us"] = ports.clock.wall_now().us;
+  out["clock_us"] = ports.executor.agreed_clock().machine().wall_now().us;
   if (tuning.environment != nullptr) out["version"] = tuning.environment->version();
   if (rebuilding) out["lacks_rows"] = !tables->anti_entropy.gave_up_lost_rows();
   if (!unserved.empty()) out["unserved"] = boost::json::array(unserved.begin(), unserved.end());

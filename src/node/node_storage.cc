@@ -156,8 +156,7 @@ Task<Status> Node::Parts::open_once(bool& retry) {
   MemberOptions options = member_options();
   CO_TRY(const auto log_ends, co_await find_log_end_marks(ports.disk));
   if (!log_ends.empty()) options.wal.reaches = log_ends.rbegin()->first;
-  member = std::make_unique<Member>(MemberPorts{ports.executor, ports.clock, ports.random, network, ports.disk},
-                                    std::move(options));
+  member = std::make_unique<Member>(MemberPorts{ports.executor, ports.random, network, ports.disk}, std::move(options));
   const auto replay_rows = [this](const Record& record) { return replica->replay(record); };
   const Status log_opened = co_await member->open({{datastore::replica_owner, replay_rows}});
   if (!log_opened) {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "ports/clock.h"
+#include "runtime/agreed_clock.h"
 
 namespace asterism {
 
@@ -68,6 +68,7 @@ class Executor {
   ~Executor();
 
   const Clock& clock() const { return clock_; }
+  AgreedClock& agreed_clock() { return clock_; }
   Instant now() const { return clock_.now(); }
 
   /// Queues `ready`, which must not be queued already.
@@ -130,7 +131,7 @@ class Executor {
     if (!running_ && wake_) wake_();
   }
 
-  const Clock& clock_;
+  AgreedClock clock_;
   Line line_, last_, behind_, long_;
   size_t since_behind_ = 0;
   std::vector<Armed> heap_;

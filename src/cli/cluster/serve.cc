@@ -136,7 +136,6 @@ class RestartingNode final : public ServingNode {
     Network& nodes = nodes_ ? *nodes_ : core_.network();
     Network& clients = clients_ ? *clients_ : plain;
     return {.executor = core_.executor(),
-            .clock = core_.clock(),
             .random = core_.random(),
             .network = nodes,
             .disk = disk_,

@@ -54,6 +54,7 @@ void add_settings(CLI::App& app, Chosen& chosen) {
   settings->add_flag("--json", options->json, "Print one line of JSON");
   settings->footer(
       "balancer: on, or off where nodes shall keep their tokens until asterism rebalance gives them others.\n"
+      "clock_tolerance_seconds: a node whose clock differs from the majority's by more uses their time (30).\n"
       "move_mib_per_second: of rows, in MiB, that each node fetches and sends at most to catch up with the shards "
       "that\n"
       "move to it (64). It holds at once, also for a change that is under way.");

@@ -41,7 +41,7 @@ Task<void> collect_in_background(Store& store, Duration kept) {
   while (true) {
     co_await sleep_for(look_every);
     const WallTime before{store.context().clock.wall_now().us - kept / 1us};
-    if (!store.has_garbage(before)) continue;
+    if (!store.context().clock.is_trusted() || !store.has_garbage(before)) continue;
     while (true) {
       const auto removed = co_await collect_some(store, before);
       if (!removed) store.context().log.warning("unpinned blocks were not collected: {}", removed.error().message);

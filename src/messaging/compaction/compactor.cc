@@ -49,6 +49,7 @@ std::optional<TopicSettings> Compactor::settings_of(ShardId group) const {
 Task<void> Compactor::visit(ShardId group) {
   const std::shared_ptr<Partition> partition = log_.partition(group);
   if (partition == nullptr || !partition->leads() || context_.member.host.stopped()) co_return;
+  if (!context_.clock.is_trusted()) co_return;  // a compaction drops tombstones by their age
   Visit& last = visits_[group];
   if (context_.executor.now() < (partition->end() == last.end ? last.next : last.next_if_written)) co_return;
   const std::optional<TopicSettings> settings = settings_of(group);

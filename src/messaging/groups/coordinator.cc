@@ -211,6 +211,7 @@ void Coordinator::charge(Live& live, size_t bytes) {
 // Groups.
 
 bool Coordinator::expired(const StoredGroups::Group& group) const {
+  if (!context_.clock.is_trusted()) return false;
   return !group.has_members && !live_.contains(group.id) && wall_ms() - group.changed_ms >= kept_for / 1ms;
 }
 

@@ -54,7 +54,7 @@ Task<void> NodeProcess::run() {
       const ShardId group{first_register_group + i};
       tuning.groups[group] = &registers_[group];
     }
-    const NodePorts ports{machine_.executor(), machine_.clock(),     machine_.random(), network_,
+    const NodePorts ports{machine_.executor(), machine_.random(),    network_,
                           machine_.disk(),     machine_.datagrams(), machine_.compute()};
     node_ = std::make_unique<Node>(config_, ports, std::move(tuning), log_);
     Status started = co_await node_->start();

@@ -15,6 +15,8 @@ struct NetworkFabric::Link {
   bool blocked = false;
   Instant blocked_since{0};
   Instant clogged_until{0};
+  Instant slow_until{0};
+  uint64_t slow_bytes_per_second = 0;
   Instant busy_until{0};
   uint64_t bytes = 0;  // sent so far
 };

@@ -25,6 +25,8 @@ constexpr Kind kinds[] = {
     {"full_disk", &FaultPlan::full_disk, 1},
     {"clock_step", &FaultPlan::clock_step, 1},
     {"clock_drift", &FaultPlan::clock_drift, 1},
+    {"wrong_clock", &FaultPlan::wrong_clock, 1},
+    {"slow_link", &FaultPlan::slow_link, 1},
 };
 
 }  // namespace
@@ -91,6 +93,8 @@ void Nemesis::start() {
   arm(plan_.full_disk, &Nemesis::full_disk);
   arm(plan_.clock_step, &Nemesis::clock_step);
   arm(plan_.clock_drift, &Nemesis::clock_drift);
+  arm(plan_.wrong_clock, &Nemesis::wrong_clock);
+  arm(plan_.slow_link, &Nemesis::slow_link);
 }
 
 /// Remembers the scheduled event, so that heal() can cancel it.
@@ -133,6 +137,7 @@ void Nemesis::crash(Machine& machine, Crash kind) {
   const Duration away = some(plan_.restart_after_max);
   mark_down(machine, away);
   machine.crash(kind);
+  if (&machine == misled_) set_clock_right();
   later(away, [&machine] {
     if (!machine.running()) machine.start();
   });
@@ -266,6 +271,34 @@ void Nemesis::clock_drift() {
   simulation_.count(Fault::clock_drift);
 }
 
+void Nemesis::wrong_clock() {
+  constexpr Duration day = 24h;
+  Machine& machine = any();
+  if (misled_ != nullptr || !machine.running()) return;
+  // A process that has not compared its clock yet has no other time.
+  if (!machine.executor().clock().is_trusted()) return;
+  const int64_t days = random_.between(1, 400) * (random_.chance(0.5) ? 1 : -1);
+  misled_ = &machine;
+  misled_by_ = days * day;
+  machine.clock().step_wall(misled_by_);
+  simulation_.count(Fault::wrong_clock);
+  machine.tell(fmt::format("its wall clock is wrong by {} days", days));
+  later(some(2 * plan_.lasts_max), [this] { set_clock_right(); });
+}
+
+void Nemesis::set_clock_right() {
+  if (misled_ == nullptr) return;
+  misled_->clock().step_wall(-misled_by_);
+  std::exchange(misled_, nullptr)->tell("its wall clock is right again");
+}
+
+void Nemesis::slow_link() {
+  const uint32_t from = any().index(), to = any().index();
+  if (from == to) return;
+  const uint64_t bytes_per_second = 100'000 * (1 + random_.below(random_.chance(0.5) ? 3 : 100));
+  simulation_.network().slow_down(from, to, bytes_per_second, some(2 * plan_.lasts_max));
+}
+
 void Nemesis::heal() {
   if (active_) simulation_.network().options() = normal_network_;
   active_ = false;
@@ -274,6 +307,7 @@ void Nemesis::heal() {
   for (EventId event : events) simulation_.cancel(event);
   simulation_.tell(Simulation::no_machine, "everything heals");
   simulation_.network().heal();
+  set_clock_right();
   for (Machine* machine : machines_) {
     machine->disk().set_slowness(1);
     machine->disk().store().set_capacity(machine->normal_capacity());

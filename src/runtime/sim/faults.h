@@ -19,6 +19,10 @@ struct FaultPlan {
   Duration reset{0};
   Duration slow_disk{0}, full_disk{0};
   Duration clock_step{0}, clock_drift{0};
+  /// The wall clock of one machine at a time is wrong by 1 to 400 days, until it is set right or the machine crashes.
+  Duration wrong_clock{0};
+  /// One link carries 100 KB/s to 10 MB/s.
+  Duration slow_link{0};
   /// How long faults that end by themselves last, at most.
   Duration lasts_max = 5s;
   Duration restart_after_max = 3s;
@@ -47,7 +51,7 @@ class Nemesis {
 
   void start();
   /// Ends all faults: machines run, links are whole, disks are fast and have room, clocks drift no more. Wall clocks
-  /// keep their steps. No fault follows.
+  /// keep their small steps. No fault follows.
   void heal();
   const FaultPlan& plan() const { return plan_; }
 
@@ -78,6 +82,9 @@ class Nemesis {
   void fill(Machine& machine, Duration time);
   void clock_step();
   void clock_drift();
+  void wrong_clock();
+  void set_clock_right();
+  void slow_link();
 
   Simulation& simulation_;
   std::vector<Machine*> machines_;
@@ -87,6 +94,8 @@ class Nemesis {
   std::vector<Instant> down_until_;
   std::vector<EventId> events_;
   NetworkOptions normal_network_;
+  Machine* misled_ = nullptr;  // whose clock is wrong
+  Duration misled_by_{0};
   bool active_ = false;
 };
 

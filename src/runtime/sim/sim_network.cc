@@ -26,8 +26,8 @@ uint64_t NetworkFabric::bytes_sent(uint32_t from, uint32_t to) { return link(fro
 Instant NetworkFabric::arrival(Link& link, size_t bytes) {
   link.bytes += bytes;
   const LinkOptions& options = link.options ? *link.options : options_.link;
-  const auto transfer =
-      static_cast<int64_t>(static_cast<unsigned __int128>(bytes) * 1'000'000'000 / options.bytes_per_second);
+  const uint64_t rate = simulation_.now() < link.slow_until ? link.slow_bytes_per_second : options.bytes_per_second;
+  const auto transfer = static_cast<int64_t>(static_cast<unsigned __int128>(bytes) * 1'000'000'000 / rate);
   link.busy_until = std::max({simulation_.now(), link.busy_until, link.clogged_until}) + Duration(transfer);
   Instant at = link.busy_until + options.delay_base + random_exponential(luck_, options.delay_tail);
   if (options.loss > 0) {
@@ -96,11 +96,18 @@ void NetworkFabric::clog(uint32_t from, uint32_t to, Duration time) {
   simulation_.count(Fault::clog);
 }
 
+void NetworkFabric::slow_down(uint32_t from, uint32_t to, uint64_t bytes_per_second, Duration time) {
+  Link& slow = link(from, to);
+  slow.slow_bytes_per_second = bytes_per_second;
+  slow.slow_until = simulation_.now() + time;
+  simulation_.count(Fault::slow_link);
+}
+
 void NetworkFabric::heal() {
   for (auto& [key, each] : links_) {
     if (each->blocked) simulation_.count(Fault::heal);
     each->blocked = false;
-    each->clogged_until = simulation_.now();
+    each->clogged_until = each->slow_until = simulation_.now();
     // Bytes queued behind a clog are sent at once.
     each->busy_until = std::min(each->busy_until, simulation_.now() + 1s);
   }

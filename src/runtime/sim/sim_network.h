@@ -62,6 +62,8 @@ class NetworkFabric {
   void partition(const std::vector<uint32_t>& side, const std::vector<uint32_t>& other);
   /// Stalls the link for a while.
   void clog(uint32_t from, uint32_t to, Duration time);
+  /// Limits the link's rate for a while.
+  void slow_down(uint32_t from, uint32_t to, uint64_t bytes_per_second, Duration time);
   /// Resets every connection between the two machines. Returns how many.
   size_t reset(uint32_t a, uint32_t b);
   /// Resets connections at random with the given probability each.

@@ -32,6 +32,8 @@ const char* to_string(Fault fault) {
       "slow_disk",
       "clock_step",
       "clock_drift",
+      "wrong_clock",
+      "slow_link",
       "datagram_lost",
       "datagram_duplicated",
   };

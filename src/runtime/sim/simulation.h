@@ -51,6 +51,8 @@ enum class Fault : uint8_t {
   slow_disk,
   clock_step,
   clock_drift,
+  wrong_clock,
+  slow_link,
   datagram_lost,
   datagram_duplicated,
   count_,
