@@ -1,5 +1,6 @@
 #include "keys/keys_service.h"
 
+#include "cluster/defects.h"
 #include "gateway/service_backup.h"
 #include "gateway/workload.h"
 #include "keys/defects.h"
@@ -88,8 +89,9 @@ std::unique_ptr<simulation::Workload> make_either_workload(simulation::ClientVie
 
 ServiceDescriptor describe_keys() {
   static const std::vector<Defect> defects =
-      joined<Defect>({std::begin(defect::all), std::end(defect::all)},
-                     {std::begin(zookeeper::defect::all), std::end(zookeeper::defect::all)});
+      joined<Defect>(joined<Defect>({std::begin(defect::all), std::end(defect::all)},
+                                    {std::begin(zookeeper::defect::all), std::end(zookeeper::defect::all)}),
+                     {asterism::defect::resend_to_slow_leader});
   return {.name = "keys",
           .ports = {{.name = standalone_port,
                      .standard = 6379,

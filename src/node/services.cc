@@ -50,6 +50,7 @@ std::vector<Defect> all_defects() {
   std::ranges::copy(defect::of_emergencies, std::back_inserter(all));
   std::ranges::copy(defect::of_datacenters, std::back_inserter(all));
   std::ranges::copy(defect::of_large_clusters, std::back_inserter(all));
+  all.push_back(defect::trust_own_clock);
   for (const ServiceDescriptor& service : all_services()) std::ranges::copy(service.defects, std::back_inserter(all));
   return all;
 }

@@ -1,5 +1,6 @@
 #include "keys/redis/workload.h"
 
+#include <map>
 #include <set>
 
 #include "gateway/workload.h"
@@ -7,6 +8,7 @@
 #include "keys/resp/number.h"
 #include "runtime/sim/growing_history.h"
 #include "runtime/sim/linearizability.h"
+#include "runtime/sim/sim_network.h"
 
 namespace asterism::keys::simulated {
 
@@ -61,6 +63,7 @@ class RedisWorkload final : public simulation::Workload {
     }
     for (const auto& violation : {sim::find_violation(registers_), sim::find_counter_violation(counters_)})
       if (violation) verdict_.fail(*violation);
+    if (!verdict_.failed() && !cluster_.has_datacenters() && random_.chance(0.5)) co_await write_over_slow_links();
   }
 
  private:
@@ -77,6 +80,32 @@ class RedisWorkload final : public simulation::Workload {
       co_await (this->*step)(session);
       co_await sleep_for(random_.between(1, pause_max_ / 1ms) * 1ms);
     }
+  }
+
+  /// The value takes longer than a node waits for an answer, and must still pass each link once.
+  Task<void> write_over_slow_links() {
+    constexpr uint64_t value_bytes = 4 << 20, link_bytes_per_second = 2 << 20;
+    constexpr Duration patience = 20s;
+    sim::NetworkFabric& network = cluster_.simulation().network();
+    const uint32_t nodes = cluster_.client_machine(0).index();
+    std::map<std::pair<uint32_t, uint32_t>, uint64_t> sent_before;
+    for (uint32_t from = 0; from < nodes; ++from)
+      for (uint32_t to = 0; to < nodes; ++to) {
+        if (from == to) continue;
+        network.slow_down(from, to, link_bytes_per_second, patience);
+        sent_before[{from, to}] = network.bytes_sent(from, to);
+      }
+    Session session(
+        cluster_.client_machine(0).network(), [this] { return cluster_.address(cluster_.some_node(random_), "redis"); },
+        patience);
+    const Result<resp::Value> written = co_await session.call({"SET", "large", Bytes(value_bytes, 'x')});
+    if (!written) co_return verdict_.fail("a large value does not pass slow links: " + written.error().message);
+    co_await sleep_for(5s);  // a second copy would be on its way
+    for (const auto& [link, before] : sent_before)
+      if (const uint64_t sent = network.bytes_sent(link.first, link.second) - before; sent > value_bytes * 3 / 2)
+        verdict_.fail(fmt::format("a value of {} bytes made machine {} send {} bytes to machine {}", value_bytes,
+                                  link.first, sent, link.second));
+    network.heal();
   }
 
   static Bytes register_name(size_t number) { return fmt::format("{{r{}}}register:{}", number % 2, number); }

@@ -47,6 +47,7 @@ class SimulatedCluster final : public ClientView {
   /// Machines for nodes: those that founded the cluster, then spare ones.
   size_t nodes() const { return shape_.nodes + shape_.spares; }
   size_t founders() const { return shape_.nodes; }
+  FeatureLevel founders_level() const { return shape_.founders_level; }
   /// Whether it takes part: it should serve when all is well.
   bool present(size_t node) const { return present_[node]; }
   void set_present(size_t node, bool present) { present_[node] = present; }
@@ -79,6 +80,8 @@ class SimulatedCluster final : public ClientView {
   const NodeConfig& config(size_t node) const { return configs_[node]; }
   /// Which feature level the node's version supports; in force when its machine is started the next time.
   void set_level(size_t node, FeatureLevel level) { levels_[node] = level; }
+  /// From each node's next start on, its write-ahead log takes records as large as a real one does.
+  void allow_large_records() { shape_.tuning.wal_record_bytes = NodeTuning().wal_record_bytes; }
 
  private:
   void install_node(size_t node);

@@ -8,6 +8,8 @@ namespace asterism::simulation {
 
 constexpr Duration down_most = 2s;
 constexpr double emptied_share = 0.25;
+/// Those of tables, of the state of groups, of topics and of files. The write-ahead log has its own way.
+constexpr const char* flipped_folders[] = {"store/", "state/", "log/", "files/"};
 
 static Bytes content_of(sim::FileStore& store, const std::string& path) {
   return store.read(*store.find(path).value(), 0, UINT32_MAX).value();
@@ -73,7 +75,10 @@ bool DiskDamage::others_are_whole(size_t victim) {
     if (node == nullptr || node->state() != NodeState::serving) return false;
     if (i == victim) continue;
     sim::FileStore& files = cluster_.node_machine(i).disk().store();
-    if (node->raft_host().recovering() || files.is_damaged("store/") || files.is_damaged("wal/")) return false;
+    const auto is_damaged = [&](const char* folder) { return files.is_damaged(folder); };
+    if (node->raft_host().recovering() || is_damaged("wal/") || std::ranges::any_of(flipped_folders, is_damaged))
+      return false;
+    if (files.list("files") && emptied_ && *emptied_ != victim) return false;  // pieces are copied minutes later
   }
   return true;
 }
@@ -87,10 +92,12 @@ void DiskDamage::strike() {
   if (random_.chance(emptied_share)) {
     const std::string folder = random_.chance(0.5) ? Member::wal_folder : "";
     sim::empty_folder(store, folder);
+    if (folder.empty()) emptied_ = victim;
     machine.tell(fmt::format("its disk loses everything in '{}'", folder));
   } else {
+    const char* folder = flipped_folders[random_.below(std::size(flipped_folders))];
     const std::string place =
-        random_.chance(0.5) ? store.flip_random_byte(random_, "store/") : flip_in_log(store, random_);
+        random_.chance(0.7) ? store.flip_random_byte(random_, folder) : flip_in_log(store, random_);
     if (!place.empty()) ++flips_;
     machine.tell(place.empty() ? "its disk stays whole" : "its disk flips a bit of " + place);
   }

@@ -26,6 +26,7 @@ class DiskDamage {
   sim::SeededRandom random_;
   sim::EventId next_, restart_;
   uint64_t flips_ = 0;
+  std::optional<size_t> emptied_;  // the node that has lost its whole disk last
 };
 
 }  // namespace asterism::simulation

@@ -285,7 +285,7 @@ Task<void> MemberLoad::upgrade() {
     if (cluster_.present(i)) left.push_back(i);
   while (!left.empty() && !verdict_.failed()) {
     const ClusterState* state = freshest();
-    if (state != nullptr && state->level() > first_feature_level)
+    if (state != nullptr && state->level() > cluster_.founders_level())
       co_return verdict_.fail("the feature level rose before every node supported it");
     const size_t chosen = random_.below(left.size());
     const size_t node = left[chosen];

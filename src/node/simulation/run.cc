@@ -4,6 +4,7 @@
 #include <chrono>
 #include <numeric>
 
+#include "cluster/defects.h"
 #include "node/simulation/conditional_load.h"
 #include "node/simulation/definitions.h"
 #include "node/simulation/disk_damage.h"
@@ -23,10 +24,14 @@ constexpr Duration set_up_limit = 120s;
 constexpr Duration converge_limit = 120s;
 constexpr Duration check_limit = 300s, verify_limit = 60s;
 constexpr uint64_t entry_bytes_most = 256 << 10;
-constexpr double members_share = 0.35;      // of runs in which members change
-constexpr double purges_share = 0.3;        // of runs in which deletions are forgotten
-constexpr double definitions_share = 0.35;  // of runs in which definitions and rights come and go
-constexpr double indexes_share = 0.35;      // of runs in which an index is searched
+constexpr double members_share = 0.35;       // of runs in which members change
+constexpr double purges_share = 0.3;         // of runs in which deletions are forgotten
+constexpr double definitions_share = 0.35;   // of runs in which definitions and rights come and go
+constexpr double indexes_share = 0.35;       // of runs in which an index is searched
+constexpr double lone_upgrades_share = 0.2;  // of the other runs, in which the nodes are only upgraded
+constexpr uint64_t services_least = 2, services_most = 3;
+/// Of the oldest release that has all services.
+constexpr FeatureLevel services_feature_level = 17;
 
 /// Faults of kinds that say nothing of how hard a run was.
 bool is_fault(sim::Fault fault) {
@@ -72,6 +77,17 @@ bool choose_definitions(sim::SeededRandom random, NodeTuning& tuning) {
   return true;
 }
 
+/// Nodes that are upgraded begin as the first release, which has tables only, or as one with all services.
+MemberPlan choose_members(Random& random, ClusterShape& shape) {
+  MemberPlan plan;
+  if (random.chance(members_share))
+    plan = MemberPlan::from(random);
+  else if (random.chance(lone_upgrades_share))
+    plan.steps.push_back({MemberStep::upgrade, std::nullopt});
+  if (plan.upgrades()) shape.founders_level = random.chance(0.25) ? first_feature_level : services_feature_level;
+  return plan;
+}
+
 class Run {
  public:
   explicit Run(const RunOptions& options);
@@ -88,7 +104,8 @@ class Run {
   bool cut_off_only_replica();
   bool restart_all();
   bool converge();
-  void add_service_workload(sim::SeededRandom random);
+  void add_service_workloads(sim::SeededRandom random);
+  void add_workloads(const LoadPlan& plan, const RegisterPlan& registers, bool has_definitions);
   bool set_up_loads();
   bool loads_ended() const;
   void check_services();
@@ -283,8 +300,8 @@ void Run::count_purged() {
     if (const Node* node = cluster_->serving(i)) purged_ += node->purger().counters().keys;
 }
 
-/// Of one service, chosen by the weights of all unless the options ask for one.
-void Run::add_service_workload(sim::SeededRandom random) {
+/// Of the service that the options name or plant a bug in; else of several, chosen by the weights of all.
+void Run::add_service_workloads(sim::SeededRandom random) {
   const auto is_planted = [&](Defect defect) { return options_.defects.has(defect); };
   std::vector<const ServiceDescriptor*> lots;
   for (const ServiceDescriptor& service : all_services()) {
@@ -296,7 +313,25 @@ void Run::add_service_workload(sim::SeededRandom random) {
     }
     lots.insert(lots.end(), service.workload_weight, &service);
   }
-  workloads_.push_back(lots[random.below(lots.size())]->make_workload(*cluster_, verdict_, random));
+  for (auto left = random.between(services_least, services_most); left > 0 && !lots.empty(); --left) {
+    const ServiceDescriptor* chosen = lots[random.below(lots.size())];
+    std::erase(lots, chosen);
+    workloads_.push_back(chosen->make_workload(*cluster_, verdict_, random));
+  }
+}
+
+void Run::add_workloads(const LoadPlan& plan, const RegisterPlan& registers, bool has_definitions) {
+  workloads_.push_back(std::make_unique<RegisterLoad>(*cluster_, verdict_, registers));
+  if (!has_services_) return;
+  workloads_.push_back(std::make_unique<ConditionalLoad>(*cluster_, verdict_, plan));
+  add_service_workloads(simulation_.stream(83));
+  if (has_definitions) {
+    auto definitions = std::make_unique<DefinitionLoad>(*cluster_, verdict_);
+    definitions->start_early();
+    workloads_.push_back(std::move(definitions));
+  }
+  if (simulation_.stream(121).chance(indexes_share))
+    workloads_.push_back(std::make_unique<IndexedRowLoad>(*cluster_, verdict_));
 }
 
 bool Run::set_up_loads() {
@@ -329,7 +364,7 @@ void Run::all() {
   bool damage = random_.chance(0.35);
   // Drawn beside the other choices, which so stay what they are in runs without changes of members.
   sim::SeededRandom member_random = simulation_.stream(80);
-  const MemberPlan member_plan = member_random.chance(members_share) ? MemberPlan::from(member_random) : MemberPlan();
+  const MemberPlan member_plan = choose_members(member_random, shape);
   damage &= !member_plan.loses_disks() && !member_plan.calm;
   LoadPlan plan = LoadPlan::from(random_, nodes_, damage || member_plan.loses_disks());
   // Rows with one replica have no copy to repair a move's losses from.
@@ -342,28 +377,19 @@ void Run::all() {
   if (!member_plan.steps.empty()) register_plan.groups = register_plan.workers = 0;
   shape.register_groups = register_plan.groups;
   shape.spares = static_cast<uint32_t>(member_plan.spares());
-  if (member_plan.upgrades()) shape.founders_level = first_feature_level;
   sim::FaultPlan faults = sim::FaultPlan::from(random_, 4s);
   if (member_plan.calm) faults = {};
+  if (options_.defects.has(defect::trust_own_clock)) faults.wrong_clock = 2s;
   sim::SeededRandom purge_random = simulation_.stream(81);
   const bool purges = choose_purges(purge_random, plan, shape.tuning, faults);
-  // Not every service repairs damaged files, and versions of the first feature level have tables only.
-  has_services_ = !damage && !member_plan.upgrades();
-  const bool has_definitions = has_services_ && choose_definitions(simulation_.stream(91), shape.tuning);
+  has_services_ = shape.founders_level >= services_feature_level;
+  // Some of the definitions have one replica.
+  const bool has_definitions = has_services_ && !damage && choose_definitions(simulation_.stream(91), shape.tuning);
   // Batches of the log's workload have 70 to 150 bytes.
   shape.tuning.referenced_bytes_min = simulation_.stream(92).between(1, 250);
   cluster_ = std::make_unique<SimulatedCluster>(simulation_, shape, journal_);
   load_ = std::make_unique<Load>(*cluster_, journal_, verdict_, plan);
-  workloads_.push_back(std::make_unique<RegisterLoad>(*cluster_, verdict_, register_plan));
-  if (!member_plan.upgrades()) workloads_.push_back(std::make_unique<ConditionalLoad>(*cluster_, verdict_, plan));
-  if (has_services_) add_service_workload(simulation_.stream(83));
-  if (has_definitions) {
-    auto definitions = std::make_unique<DefinitionLoad>(*cluster_, verdict_);
-    definitions->start_early();
-    workloads_.push_back(std::move(definitions));
-  }
-  if (!member_plan.upgrades() && simulation_.stream(121).chance(indexes_share))
-    workloads_.push_back(std::make_unique<IndexedRowLoad>(*cluster_, verdict_));
+  add_workloads(plan, register_plan, has_definitions);
   std::string story = fmt::format("{} nodes; {}; {}", nodes_, plan.describe(), member_plan.describe());
   for (const auto& workload : workloads_) story += "; " + workload->describe();
   simulation_.tell(sim::Simulation::no_machine, story);
@@ -385,6 +411,7 @@ void Run::all() {
 void Run::end() {
   if (verdict_.failed() || !wait("the end of all requests", [&] { return loads_ended(); }, 120s)) return;
   if (!wait("the end of the change of members", [&] { return members_->ended(); }, 300s)) return;
+  cluster_->allow_large_records();  // final checks may write large values
   if (!change_late() || !restart_all() || !converge()) return;
   simulation_.run_for(15s);  // rows with a time to live are gone by then, whatever the clocks are off by
   count_purged();

@@ -17,7 +17,8 @@ struct RunOptions {
   uint64_t seed = 1;
   std::optional<uint32_t> nodes;  // 3 to 9; the seed decides where there is none
   Duration faults_for = std::chrono::seconds(15);
-  /// The service whose workload runs beside that of tables. Empty: that of a planted bug, or else the seed decides.
+  /// The service whose workload runs beside that of tables. Empty: that of a planted bug, or else the seed chooses
+  /// several.
   std::string service;
   Defects defects;
   LogLevel log_level = LogLevel::info;
