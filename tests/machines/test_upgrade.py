@@ -1,27 +1,54 @@
-"""The upgrade from release d1cdf82, machine by machine, under the clients of every service."""
+"""Upgrades from real builds of earlier releases, one node after the other, under the clients of every service."""
 
 import os
+import pathlib
 import shlex
+import shutil
 import subprocess
+import tempfile
 
-import pytest
-
-from cluster import ASTERISM, ROOT, command, wait_until
+import cluster as cluster_module
+from acknowledged import Writers
+from cluster import ASTERISM, ROOT, Cluster, command, own_status, wait_until
 from debian_machine import DATA, documented, give_login, repack, token_in
 from laptop_load import load_from
 
-RELEASE = "d1cdf82"
+
+def program_of(release):
+    """Built once, and kept in the user's cache."""
+    kept = pathlib.Path(os.environ.get("XDG_CACHE_HOME", pathlib.Path.home() / ".cache")) / f"asterism-{release}" / "asterism"
+    if not kept.exists():
+        with tempfile.TemporaryDirectory() as source:
+            subprocess.run(["git", "clone", "-q", "--no-checkout", ROOT, source], check=True)
+            for step in f"git checkout -q {release}", "cmake --preset release", "ninja -C build/release asterism":
+                subprocess.run(step.split(), cwd=source, check=True)
+            kept.parent.mkdir(parents=True, exist_ok=True)
+            shutil.move(f"{source}/build/release/asterism", kept)
+    return kept
 
 
-@pytest.fixture
-def old_program(tmp_path):
-    if "ASTERISM_OLD" in os.environ:
-        return os.environ["ASTERISM_OLD"]
-    source = tmp_path / RELEASE
-    subprocess.run(["git", "clone", "-q", "--no-checkout", ROOT, source], check=True)
-    for step in f"git checkout -q {RELEASE}", "cmake --preset release", "ninja -C build/release asterism":
-        subprocess.run(step.split(), cwd=source, check=True)
-    return source / "build/release/asterism"
+def test_every_service_is_written_while_the_nodes_of_957a154_are_upgraded(tmp_path, monkeypatch):
+    def levels():
+        return [own_status(node)["feature_level"] for node in cluster.nodes]
+
+    monkeypatch.setattr(cluster_module, "ASTERISM", str(program_of("957a154")))
+    with Cluster(tmp_path / "data") as cluster:
+        with Writers(cluster) as writers:
+            writers.wait_for_progress("before the upgrade")
+            monkeypatch.undo()
+            for number, node in enumerate(cluster.nodes):
+                assert [level["active"] for level in levels()] == [17] * 3
+                assert command("node", "stop", node["name"], "--data", cluster.data).returncode == 0
+                cluster.start(number)
+                assert os.path.samefile(f"/proc/{node['pid']}/exe", ASTERISM)
+                writers.wait_for_progress(f"after the upgrade of {node['name']}")
+                # Replicas of both versions have applied the same entries.
+                verified = command("verify", "--data", cluster.data, timeout=180)
+                assert verified.returncode == 0, verified.stdout + verified.stderr
+            wait_until(lambda: all(level["active"] == level["supported"] > 17 for level in levels()), 60, "the newest level")
+            writers.wait_for_progress("at the newest level")
+        writers.check()
+        assert command("verify", "--data", cluster.data, timeout=180).returncode == 0
 
 
 def set_up_old_cluster(laptop, machines):
@@ -41,9 +68,9 @@ def set_up_old_cluster(laptop, machines):
         wait_until(lambda: machine.members()[machine.name]["state"] == "up", 120, f"{machine.name} to serve again")
 
 
-def test_clients_go_on_while_each_machine_is_upgraded(debian_machines, package, old_program, tmp_path):
+def test_clients_go_on_while_each_machine_of_d1cdf82_is_upgraded(debian_machines, package, tmp_path):
     laptop, *machines = debian_machines(3)
-    old_package = repack(package, tmp_path, "0.1.0", old_program)
+    old_package = repack(package, tmp_path, "0.1.0", os.environ.get("ASTERISM_OLD") or program_of("d1cdf82"))
     for machine in machines:
         machine.install(old_package)
         assert machine.must("version").startswith("asterism 0.1.0")
