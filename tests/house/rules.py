@@ -432,7 +432,7 @@ FORBIDDEN = {
 def forbidden_words(tree):
     wrong = []
     for name in tree.files:
-        if name == "CONTRIBUTING.md" or name.endswith((".png", ".ico", ".woff2", ".xz")):
+        if name == "CONTRIBUTING.md" or name.endswith((".png", ".ico", ".woff2", ".xz", ".zst")):
             continue
         for number, line in enumerate(tree.text(name).splitlines(), 1):
             wrong += [f"{name}:{number}: {what}: {line.strip()[:80]}" for what, form in FORBIDDEN.items()
