@@ -130,6 +130,22 @@ def test_subscriptions(cluster, connect):
     assert api(cluster, "GET", "exchanges", "/", "amq.topic", "bindings", "source").json() == []
 
 
+def test_durable_links_whose_names_differ_behind_a_bar_keep_their_backlogs(cluster, connect):
+    def durable(connection, topic):
+        return connection.create_receiver(f"topic://{topic}", name=f"shop|{topic}", options=DurableSubscription())
+
+    topics = "orders", "mails"
+    for topic in topics:
+        reader = connect_amqp1(cluster, 1, container="bob")
+        durable(reader, topic)
+        reader.close()
+        send(connect(), f"topic://{topic}", topic)
+    for topic in topics:
+        receiver = durable(connect(2, container="bob"), topic)
+        assert take(receiver, 1) == [topic]
+        receiver.close()
+
+
 def test_a_temporary_subscription_is_unbound_when_its_detach_is_answered(cluster, connect):
     connections = [connect(node) for node in range(3)]
     for connection in connections * 20:

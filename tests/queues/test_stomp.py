@@ -65,6 +65,62 @@ def test_topics_selectors_and_durable_subscriptions(cluster):
     wait_until(lambda: api(cluster, "GET", "exchanges", "/", "amq.topic", "bindings", "source").json() == [], 30, "the unbinding")
 
 
+def leave_subscribed(cluster, **headers):
+    client = Stomp(cluster, 1)
+    assert client.call("SUBSCRIBE", **headers) is None
+    client.call("DISCONNECT")
+
+
+def has_queue(cluster, name):
+    return api(cluster, "GET", "queues", "/", name).status_code == 200
+
+
+@pytest.mark.parametrize("durable", [{"id": "1", "durable": "true", "auto_delete": "false"},
+                                     {"id": "1", "durable_subscription_name": "anybodys"}])
+def test_programs_that_use_one_name_for_two_topics_keep_their_backlogs(cluster, durable):
+    topics = "/topic/orders", "/topic/mails"
+    for topic in topics:
+        leave_subscribed(cluster, destination=topic, **durable)
+        Stomp(cluster).call("SEND", topic, destination=topic)
+    bindings = api(cluster, "GET", "exchanges", "/", "amq.topic", "bindings", "source").json()
+    assert [api(cluster, "GET", "queues", "/", each["destination"]).json()["messages"] for each in bindings] == [1, 1]
+    assert "name the destination" in Stomp(cluster).call("UNSUBSCRIBE", **durable)
+    assert "another selector" in Stomp(cluster).call("SUBSCRIBE", destination=topics[0], selector="a = 1", **durable)
+    for topic in topics:
+        back = Stomp(cluster, 2)
+        back.call("SUBSCRIBE", destination=topic, **durable)
+        assert back.bodies(1) == [topic.encode()]
+        assert back.call("UNSUBSCRIBE", **durable) is None
+    assert api(cluster, "GET", "exchanges", "/", "amq.topic", "bindings", "source").json() == []
+
+
+def test_a_named_queue_keeps_its_backlog_with_a_wider_key(cluster):
+    named = {"id": "1", "durable": "true", "x_queue_name": "audit"}
+    leave_subscribed(cluster, destination="/topic/audit.logins", **named)
+    client = Stomp(cluster)
+    client.call("SEND", "before", destination="/topic/audit.logins")
+    assert client.call("SUBSCRIBE", destination="/topic/audit.#", x_max_length="5", **named) is None
+    client.call("SEND", "after", destination="/topic/audit.payments")
+    assert client.bodies(2) == [b"before", b"after"]
+    assert client.call("UNSUBSCRIBE", **named) is None and not has_queue(cluster, "audit")
+
+
+def test_the_headers_of_rabbitmq_shape_the_queue_of_a_subscription(cluster):
+    channel, client = confirming(cluster), Stomp(cluster)
+    channel.queue_declare("overflow")
+    leave_subscribed(cluster, destination="/exchange/amq.direct/short", id="1", x_queue_name="short", auto_delete="false",
+                     x_max_length="1", x_dead_letter_exchange="amq.fanout")
+    channel.queue_bind("overflow", "amq.fanout")
+    for body in "old", "new":
+        client.call("SEND", body, destination="/exchange/amq.direct/short")
+    assert [next_message(channel, queue)[2] for queue in ("overflow", "short")] == [b"old", b"new"]
+    for lifetime in {}, {"durable": "true", "auto_delete": "true"}:
+        client.call("SUBSCRIBE", destination="/exchange/amq.direct/brief", id="1", x_queue_name="brief", **lifetime)
+        assert has_queue(cluster, "brief")
+        client.call("UNSUBSCRIBE", id="1")
+        wait_until(lambda: not has_queue(cluster, "brief"), 30, "the queue's deletion")
+
+
 def test_other_protocols_answer_to_a_temporary_queue(cluster):
     client, channel, connection = Stomp(cluster), confirming(cluster, 1), connect_amqp1(cluster, 2)
     client.call("SEND", "question", destination="/queue/service", reply_to="/temp-queue/answers", correlation_id="c")

@@ -52,13 +52,25 @@ Bytes OutgoingLink::queue_for(BytesView link_name, bool is_global, bool is_durab
          subscription_queue(is_global ? "" : peer_.container, link_name.substr(0, link_name.find('|')));
 }
 
+/// A durable subscription that is not shared has its link's whole name, so "app|a" does not replace "app|b". One that
+/// is stored under the part before the bar is found too, if it has that source or none is given.
+Task<Result<Bytes>> OutgoingLink::unshared_queue(Bytes link_name, bool is_global, std::optional<Destination> source) {
+  const Bytes whole = subscription_queue(is_global ? "" : peer_.container, link_name);
+  const Bytes cut = queue_for(link_name, is_global, true);
+  if (whole == cut) co_return whole;
+  CO_TRY(const std::optional<Subscription> own, co_await peer_.destinations.look_up(whole));
+  if (own) co_return whole;
+  CO_TRY(const std::optional<Subscription> stored, co_await peer_.destinations.look_up(cut));
+  co_return stored && (!source || stored->source.is_same(*source)) ? cut : whole;
+}
+
 Task<Result<Bytes>> OutgoingLink::attach(const Items& attach) {
   constexpr uint32_t settled_mode = 1;
   sends_settled = attach[3].count() == settled_mode;
   const BytesView name = attach[0].bytes().value_or("");
   // JMS unsubscribes by attaching without a source, and closing.
   if (attach[5].is_null()) {
-    queue_ = queue_for(name, attach[12].has_symbol("global"), true);
+    CO_TRY(queue_, co_await unshared_queue(Bytes(name), attach[12].has_symbol("global"), std::nullopt));
     CO_TRY(const Subscription found, co_await peer_.destinations.find_subscription(queue_));
     CO_TRY_STATUS(co_await consume("", false));
     is_durable_ = true;
@@ -88,8 +100,12 @@ Task<Result<Bytes>> OutgoingLink::attach(const Items& attach) {
   }
   Subscription wanted{.source = source, .selector = selector, .is_durable = fields[durable].count() > 0};
   const bool is_shared = fields[capabilities].has_symbol("shared");
-  if (wanted.is_durable || is_shared)
-    wanted.queue = queue_for(name, fields[capabilities].has_symbol("global"), wanted.is_durable);
+  const bool is_global = fields[capabilities].has_symbol("global");
+  if (is_shared) {
+    wanted.queue = queue_for(name, is_global, wanted.is_durable);
+  } else if (wanted.is_durable) {
+    CO_TRY(wanted.queue, co_await unshared_queue(Bytes(name), is_global, source));
+  }
   CO_TRY(queue_, co_await peer_.destinations.subscribe(wanted));
   is_temporary_ = wanted.queue.empty();
   CO_TRY_STATUS(co_await consume("", wanted.is_durable && !is_shared));

@@ -40,6 +40,7 @@ class OutgoingLink {
  private:
   Result<Bytes> selector_in(const Value& filters, bool is_topic) const;
   Bytes queue_for(BytesView link_name, bool is_global, bool is_durable) const;
+  Task<Result<Bytes>> unshared_queue(Bytes link_name, bool is_global, std::optional<Destination> source);
   Task<Status> consume(Bytes selector, bool is_exclusive);
   void raise_limit();
 

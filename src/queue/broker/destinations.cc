@@ -1,5 +1,7 @@
 #include "queue/broker/destinations.h"
 
+#include "base/hash.h"
+#include "base/utf8.h"
 #include "queue/store/policy.h"
 
 namespace asterism::queue {
@@ -30,6 +32,41 @@ constexpr AddressForm address_forms[] = {{"/queue/", AddressForm::Kind::queue},
 FieldTable with_priorities(FieldTable arguments) {
   if (arguments.find("x-max-priority") == nullptr) arguments.set(priorities_argument, Field::of_flag(true));
   return arguments;
+}
+
+/// The queues of a common name's further sources begin with this.
+Bytes further_queues_prefix(BytesView name) {
+  constexpr size_t kept_bytes_max = 200;
+  return Bytes(cut_utf8(name, kept_bytes_max)) + '~';
+}
+
+/// Stored subscriptions are found by this name, so it never changes.
+Bytes further_queue(BytesView name, const Destination& source) {
+  return fmt::format("{}{:016x}", further_queues_prefix(name), xxh3(source.address(), xxh3(name)));
+}
+
+Result<Subscription> subscription_of(const proto::Definition& definition) {
+  TRY(const FieldTable arguments, FieldTable::decode(definition.arguments()));
+  const Result<Destination> source = Destination::parse(arguments.text(source_argument), Destination::Kind::topic);
+  return Subscription{.source = source.value_or(Destination()),
+                      .selector = Bytes(arguments.text(selector_argument)),
+                      .queue = definition.queue().name(),
+                      .is_durable = definition.durable()};
+}
+
+QueueDeclaration declaration_for(const Subscription& wanted) {
+  const bool is_named = !wanted.queue.empty();
+  const bool auto_delete = wanted.auto_delete.value_or(!wanted.is_durable);
+  FieldTable arguments = with_priorities(wanted.arguments);
+  arguments.set(source_argument, Field::of_text(wanted.source.address()));
+  if (!wanted.selector.empty()) arguments.set(selector_argument, Field::of_text(wanted.selector));
+  if (is_named && auto_delete && arguments.find("x-expires") == nullptr)
+    arguments.set("x-expires", Field::of_integer(unused_subscription_ms));
+  return {.name = wanted.queue,
+          .durable = wanted.is_durable,
+          .exclusive = !is_named,
+          .auto_delete = auto_delete,
+          .arguments = arguments.encode()};
 }
 
 }  // namespace
@@ -107,41 +144,85 @@ Task<Result<Bytes>> Destinations::make_temporary_queue() {
 }
 
 Task<Result<Bytes>> Destinations::subscribe(Subscription wanted) {
-  const bool is_named = !wanted.queue.empty();
+  using enum Subscription::Naming;
   CO_TRY_STATUS(session_.check(Permission::read, exchange_resources, wanted.source.exchange));
   CO_TRY_STATUS(co_await session_.find_exchange(wanted.source.exchange));
-  if (is_named) {
-    const Result<Subscription> before = co_await find_subscription(wanted.queue);
-    if (!before && before.error().code != ErrorCode::not_found) co_return fail(before.error());
-    if (before && (before->source.address() != wanted.source.address() || before->selector != wanted.selector))
-      CO_TRY_STATUS(co_await session_.delete_queue(wanted.queue, true, false));
+  const Bytes name = wanted.queue;
+  if (!name.empty() && wanted.naming == owned) CO_TRY_STATUS(co_await delete_if_changed(wanted));
+  if (wanted.naming == common) {
+    CO_TRY(wanted.queue, co_await common_queue(name, wanted.source));
   }
-  FieldTable arguments = with_priorities({});
-  arguments.set(source_argument, Field::of_text(wanted.source.address()));
-  if (!wanted.selector.empty()) arguments.set(selector_argument, Field::of_text(wanted.selector));
-  if (is_named && !wanted.is_durable) arguments.set("x-expires", Field::of_integer(unused_subscription_ms));
-  CO_TRY(const auto made, co_await session_.declare_queue({.name = wanted.queue,
-                                                           .durable = wanted.is_durable,
-                                                           .exclusive = !is_named,
-                                                           .auto_delete = !wanted.is_durable,
-                                                           .arguments = arguments.encode()}));
-  const Bytes& queue = made.definition().queue().name();
+  CO_TRY(Subscription present, co_await find_or_create(wanted));
+  if (wanted.naming == common && !present.source.is_same(wanted.source)) {
+    // Another client has taken the name meanwhile.
+    wanted.queue = further_queue(name, wanted.source);
+    CO_TRY(present, co_await find_or_create(wanted));
+  }
+  if (present.selector != wanted.selector)
+    co_return fail(ErrorCode::invalid_argument,
+                   "the subscription '{}' has another selector: unsubscribe first, or choose another name",
+                   present.queue);
   CO_TRY_STATUS(co_await session_.bind(
-      Binding{.source = wanted.source.exchange, .key = wanted.source.key, .destination = queue}.to_proto()));
-  co_return queue;
+      Binding{.source = wanted.source.exchange, .key = wanted.source.key, .destination = present.queue}.to_proto()));
+  co_return present.queue;
+}
+
+Task<Status> Destinations::delete_if_changed(Subscription wanted) {
+  const Result<Subscription> before = co_await find_subscription(wanted.queue);
+  if (!before && before.error().code != ErrorCode::not_found) co_return fail(before.error());
+  if (before && (!before->source.is_same(wanted.source) || before->selector != wanted.selector))
+    CO_TRY_STATUS(co_await session_.delete_queue(wanted.queue, true, false));
+  co_return Status();
+}
+
+/// An existing queue is not declared again: other arguments would lock its client out of the backlog.
+Task<Result<Subscription>> Destinations::find_or_create(Subscription wanted) {
+  if (!wanted.queue.empty()) {
+    CO_TRY_STATUS(session_.check(Permission::read, queue_resources, wanted.queue));
+    CO_TRY(const std::optional<Subscription> existing, co_await look_up(wanted.queue));
+    if (existing) co_return *existing;
+  }
+  const Result<proto::QueueInfo> made = co_await session_.declare_queue(declaration_for(wanted));
+  if (made) co_return subscription_of(made->definition());
+  if (wanted.queue.empty() || made.error().code != ErrorCode::invalid_argument) co_return fail(made.error());
+  // Another client may have declared it otherwise meanwhile.
+  CO_TRY(const std::optional<Subscription> other, co_await look_up(wanted.queue));
+  if (other) co_return *other;
+  co_return fail(made.error());
+}
+
+Task<Result<std::optional<Subscription>>> Destinations::look_up(Bytes queue) {
+  const Result<proto::QueueInfo> info = co_await broker_.groups.describe(queue_name(session_.vhost(), queue));
+  if (!info && info.error().code == ErrorCode::not_found) co_return std::nullopt;
+  if (!info) co_return fail(info.error());
+  CO_TRY(Subscription found, subscription_of(info->definition()));
+  co_return found;
 }
 
 Task<Result<Subscription>> Destinations::find_subscription(Bytes queue) {
   CO_TRY_STATUS(session_.check(Permission::read, queue_resources, queue));
   CO_TRY(const proto::QueueInfo info, co_await broker_.groups.describe(queue_name(session_.vhost(), queue)));
-  CO_TRY(const FieldTable arguments, FieldTable::decode(info.definition().arguments()));
-  Result<Destination> source = Destination::parse(arguments.text(source_argument), Destination::Kind::topic);
-  if (!source)
+  CO_TRY(Subscription found, subscription_of(info.definition()));
+  if (found.source.is_queue())
     co_return fail(ErrorCode::invalid_argument, "the queue '{}' is no subscription: choose another name", queue);
-  co_return Subscription{.source = std::move(*source),
-                         .selector = Bytes(arguments.text(selector_argument)),
-                         .queue = std::move(queue),
-                         .is_durable = info.definition().durable()};
+  co_return found;
+}
+
+Task<Result<Bytes>> Destinations::common_queue(Bytes name, std::optional<Destination> source) {
+  if (!source) {
+    CO_TRY_STATUS(co_await broker_.exchanges.refresh());
+    CO_TRY(const VirtualHost* host, broker_.exchanges.topology().vhost(session_.vhost()));
+    const Bytes prefix = further_queues_prefix(name);
+    if (std::ranges::any_of(host->bindings, [&](const Binding& each) { return each.destination.starts_with(prefix); }))
+      co_return fail(ErrorCode::invalid_argument, "several subscriptions are called '{}': name the destination", name);
+    co_return name;
+  }
+  // A source keeps its further queue after the first one is deleted.
+  const Bytes further = further_queue(name, *source);
+  CO_TRY(const std::optional<Subscription> own, co_await look_up(further));
+  if (own) co_return further;
+  CO_TRY(const std::optional<Subscription> first, co_await look_up(name));
+  co_return first && !first->source.is_same(*source) ? further : name;
 }
 
 }  // namespace asterism::queue

@@ -15,6 +15,9 @@ Result<BytesView> id_in(const Frame& frame) {
   return frame.required(frame.header("id") || !frame.header("destination") ? "id" : "destination");
 }
 
+/// RabbitMQ also takes Python's spelling.
+bool is_true(std::optional<BytesView> header) { return header == "true" || header == "True"; }
+
 }  // namespace
 
 Destination::Kind kind_in(const Frame& frame, BytesView header) {
@@ -22,14 +25,26 @@ Destination::Kind kind_in(const Frame& frame, BytesView header) {
   return frame.header(header) == "MULTICAST" ? topic : frame.header(header) == "ANYCAST" ? queue : either;
 }
 
-/// By the headers of Artemis, of ActiveMQ or of RabbitMQ. Empty if the subscription is not durable.
-Bytes Subscriptions::durable_queue(const Frame& frame) const {
+/// The name and the lifetime of a topic's subscription, by the headers of Artemis, of ActiveMQ or of RabbitMQ.
+Subscription Subscriptions::subscription_in(const Frame& frame) const {
+  using enum Subscription::Naming;
   auto name = frame.header("durable-subscription-name");
   if (!name) name = frame.header("activemq.subscriptionName");
-  if (name) return subscription_queue(link_.client_id, *name);
-  if (frame.header("durable") != "true" && frame.header("persistent") != "true") return "";
-  if (const auto chosen = frame.header("x-queue-name")) return Bytes(*chosen);
-  return subscription_queue("stomp-subscription", id_in(frame).value_or(""));
+  if (name) {
+    const Bytes queue = subscription_queue(link_.client_id, *name);
+    if (queue.empty()) return {};
+    return {.queue = queue, .naming = link_.client_id.empty() ? common : owned, .is_durable = true};
+  }
+  Subscription named{.is_durable = is_true(frame.header("durable")) || is_true(frame.header("persistent"))};
+  if (const auto queue = frame.header("x-queue-name"); queue && !queue->empty()) {
+    named.queue = *queue;
+    named.naming = chosen;
+  } else if (named.is_durable) {
+    named.queue = subscription_queue("stomp-subscription", id_in(frame).value_or(""));
+    named.naming = common;
+  }
+  if (const auto flag = frame.header("auto-delete"); flag && !named.queue.empty()) named.auto_delete = is_true(flag);
+  return named;
 }
 
 Task<Status> Subscriptions::subscribe(const Frame& frame) {
@@ -43,7 +58,7 @@ Task<Status> Subscriptions::subscribe(const Frame& frame) {
          frame.number(frame.header("prefetch-count") ? "prefetch-count" : "activemq.prefetchSize", UINT32_MAX));
   CO_TRY(const Destination named, Destination::parse(address, kind_in(frame, "subscription-type")));
   CO_TRY(FieldTable arguments, queue_arguments(frame));
-  CO_TRY(const Destination source, co_await link_.destinations.resolve(named, Permission::read, std::move(arguments)));
+  CO_TRY(const Destination source, co_await link_.destinations.resolve(named, Permission::read, arguments));
   Inbox::Consumer consumer{.tag = Bytes(id), .queue = source.key, .no_ack = mode == "auto"};
   consumer.prefetch = prefetch == 0
                           ? window_max
@@ -53,12 +68,13 @@ Task<Status> Subscriptions::subscribe(const Frame& frame) {
       .destination = Bytes(address), .is_queue = source.is_queue(), .is_cumulative = mode == "client"};
   Bytes selector(frame.header("selector").value_or(""));
   if (!source.is_queue()) {
-    const Bytes durable = durable_queue(frame);
-    subscribed.is_temporary = durable.empty();
-    CO_TRY(consumer.queue, co_await link_.destinations.subscribe({.source = source,
-                                                                  .selector = std::exchange(selector, {}),
-                                                                  .queue = durable,
-                                                                  .is_durable = !durable.empty()}));
+    Subscription wanted = subscription_in(frame);
+    wanted.source = source;
+    wanted.selector = std::exchange(selector, {});
+    wanted.arguments = std::move(arguments);
+    subscribed.is_temporary = wanted.queue.empty();
+    if (wanted.naming == Subscription::Naming::chosen) subscribed.own_source = source;
+    CO_TRY(consumer.queue, co_await link_.destinations.subscribe(std::move(wanted)));
   }
   co_return co_await consume(std::move(consumer), std::move(subscribed), std::move(selector));
 }
@@ -91,17 +107,34 @@ void Subscriptions::requeue(Subscribed& subscribed, Sender::Settlement kind) {
   }
 }
 
+/// The queue of a durable subscription, which need not be in use on this connection.
+Task<Result<Bytes>> Subscriptions::stored_queue(const Frame& frame, Subscription named) {
+  if (named.naming == Subscription::Naming::common) {
+    std::optional<Destination> source;
+    if (const auto address = frame.header("destination")) {
+      CO_TRY(source, Destination::parse(*address, Destination::Kind::topic));
+    }
+    CO_TRY(named.queue, co_await link_.destinations.common_queue(named.queue, std::move(source)));
+  }
+  CO_TRY_STATUS(co_await link_.destinations.find_subscription(named.queue));
+  co_return named.queue;
+}
+
 /// With the headers that have made it durable, it deletes the subscription.
 Task<Status> Subscriptions::unsubscribe(const Frame& frame) {
-  Bytes deleted = durable_queue(frame);
-  if (!deleted.empty()) CO_TRY_STATUS(co_await link_.destinations.find_subscription(deleted));
+  const Subscription named = subscription_in(frame);
   const BytesView id = id_in(frame).value_or("");
+  Bytes deleted;
+  if (named.is_durable && (named.naming == Subscription::Naming::owned || !subscribed_.contains(id))) {
+    CO_TRY(deleted, co_await stored_queue(frame, named));
+  }
   const auto found = subscribed_.find(id);
   if (found == subscribed_.end() && deleted.empty())
     co_return fail(ErrorCode::invalid_argument, "there is no subscription '{}'", id);
   if (found != subscribed_.end()) {
     Inbox::Consumer& consumer = inbox_.consumers().find(id)->second;
-    if (found->second.is_temporary) deleted = consumer.queue;
+    const bool deletes_own_queue = named.is_durable && deleted.empty() && !found->second.is_queue;
+    if (found->second.is_temporary || deletes_own_queue) deleted = consumer.queue;
     inbox_.end(consumer, [&] { requeue(found->second, Settle::GIVE_BACK); });
     subscribed_.erase(found);
   }
@@ -165,11 +198,10 @@ Status Subscriptions::send_message(const Inbox::Waiting& next) {
     owners_[last_delivery_] = &subscribed;
   }
   TRY(const Message message, Message::decode(next.delivery.message()));
-  // A subscription with wildcards is told the topic.
+  const Destination topic{.exchange = Bytes(message.exchange), .key = Bytes(message.routing_key)};
   const bool has_wildcards = !subscribed.is_queue && subscribed.destination.find_first_of("*#") != Bytes::npos;
-  const Bytes destination =
-      has_wildcards ? Destination{.exchange = Bytes(message.exchange), .key = Bytes(message.routing_key)}.address()
-                    : subscribed.destination;
+  const bool is_of_other_source = subscribed.own_source && !subscribed.own_source->is_same(topic);
+  const Bytes destination = has_wildcards || is_of_other_source ? topic.address() : subscribed.destination;
   Frame frame{.command = "MESSAGE",
               .headers = {{"subscription", consumer.tag},
                           {"destination", destination},

@@ -48,10 +48,13 @@ class Subscriptions {
   struct Subscribed {
     Bytes destination{};
     bool is_queue = true, is_temporary = false, is_cumulative = false;
+    /// Set where the queue may be bound to other sources too.
+    std::optional<Destination> own_source{};
     std::map<uint64_t, Unacknowledged> unacknowledged{};
   };
 
-  Bytes durable_queue(const Frame& frame) const;
+  Subscription subscription_in(const Frame& frame) const;
+  Task<Result<Bytes>> stored_queue(const Frame& frame, Subscription named);
   Task<Status> consume(Inbox::Consumer consumer, Subscribed subscribed, Bytes selector);
   Status send_message(const Inbox::Waiting& next);
   void requeue(Subscribed& subscribed, Sender::Settlement kind);
