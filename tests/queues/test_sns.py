@@ -55,6 +55,20 @@ def test_each_queue_gets_what_its_policy_lets_through(cluster, sns, sqs):
     assert code_of(publisher.publish, TopicArn=topic, Message="x") == "NotFound"
 
 
+def test_a_message_that_strains_a_filter_is_delivered_or_refused(sns, sqs):
+    topic = sns.create_topic(Name="strained")["TopicArn"]
+    unfiltered, by_body, by_number = (Queue(sqs, "strained-" + name) for name in ("all", "body", "number"))
+    subscribe(sns, topic, unfiltered)
+    subscribe(sns, topic, by_body, RawMessageDelivery=True, FilterPolicyScope="MessageBody", FilterPolicy={"k": ["x"]})
+    subscribe(sns, topic, by_number, RawMessageDelivery=True, FilterPolicy={"n": [5]})
+    *readable, too_deep = ('{"k":"x","d":%s}' % d for d in (r'"\ud83d"', "[" * 32 + "]" * 32, "[" * 100 + "]" * 100))
+    for body in readable:
+        sns.publish(TopicArn=topic, Message=body, MessageAttributes={"n": {"DataType": "Number", "StringValue": "+05"}})
+    assert by_body.bodies() == by_number.bodies() == readable
+    assert code_of(sns.publish, TopicArn=topic, Message=too_deep) == "InvalidParameter"
+    assert len(unfiltered.bodies()) == 2
+
+
 def test_a_fifo_topic_keeps_groups_and_drops_duplicates(sns, sqs):
     topic = sns.create_topic(Name="events.fifo", Attributes={"FifoTopic": "true"})["TopicArn"]
     queue = Queue(sqs, "events.fifo", FifoQueue=True)

@@ -115,6 +115,15 @@ TEST(AwsFilterPolicy, HasTheOperatorsOfSns) {
     EXPECT_FALSE(passes(policy)) << policy;
 }
 
+TEST(AwsFilterPolicy, ReadsHalfASurrogatePairAndTellsItsLimits) {
+  EXPECT_EQ(parse_filter_subject(R"(["\ud83d", "\uDE00\ud83d\ude00\ud83d\n", "\\ud83d"])"),
+            json::parse(R"(["\ufffd", "\ufffd\ud83d\ude00\ufffd\n", "\\ud83d"])"));
+  for (const char* text : {"no JSON", R"("\ud8)", "\"\\"}) EXPECT_TRUE(parse_filter_subject(text)->is_null()) << text;
+  EXPECT_TRUE(parse_filter_subject(Bytes(100, '[') + Bytes(100, ']'))->is_array());
+  EXPECT_EQ(parse_filter_subject(Bytes(101, '[') + Bytes(101, ']')).error().code, ErrorCode::too_large);
+  EXPECT_EQ(parse_filter_subject("[1e99999999999]").error().code, ErrorCode::too_large);
+}
+
 TEST(AwsFilterPolicy, IsRefusedWithAReason) {
   const auto reason = [](BytesView policy) { return check_filter_policy(object_of(policy), false).error().message; };
   EXPECT_EQ(reason(R"({"a": [{"numeric": [">", 3, "<", 1]}]})"), "Bottom must be less than top");

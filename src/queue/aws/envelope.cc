@@ -22,13 +22,6 @@ BytesView base_type(const Attribute& attribute) {
 }
 bool is_binary(const Attribute& attribute) { return base_type(attribute) == "Binary"; }
 
-std::optional<double> number_in(BytesView text) {
-  if (text.starts_with('+')) text.remove_prefix(1);
-  double number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  return error == std::errc() && end == text.end() && std::isfinite(number) ? std::optional(number) : std::nullopt;
-}
-
 bool is_number_of_sqs(BytesView text) {
   const std::optional<double> number = number_in(text);
   const BytesView mantissa = text.substr(0, text.find_first_of("eE"));
@@ -171,6 +164,13 @@ std::string digest_of(const Attributes& attributes) {
     add(each.value());
   }
   return to_hex(md5(all));
+}
+
+std::optional<double> number_in(BytesView text) {
+  if (text.starts_with('+')) text.remove_prefix(1);
+  double number = 0;
+  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
+  return error == std::errc() && end == text.end() && std::isfinite(number) ? std::optional(number) : std::nullopt;
 }
 
 bool is_token(BytesView text) {

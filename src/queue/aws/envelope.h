@@ -18,6 +18,8 @@ json::object attributes_json(const Attributes& attributes);
 /// What counts towards the size of a message.
 size_t bytes_of(const Attributes& attributes);
 std::string digest_of(const Attributes& attributes);
+/// The value of an attribute of the type Number, which may have forms that JSON lacks, such as +5 and .5.
+std::optional<double> number_in(BytesView text);
 /// 1 to 128 letters, digits and punctuation marks: a group, or an id for deduplication.
 bool is_token(BytesView text);
 /// 16 bytes in the form of a random UUID.

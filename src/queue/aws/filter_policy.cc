@@ -12,7 +12,7 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr size_t policy_keys_max = 5, policy_combinations_max = 150;
+constexpr size_t policy_keys_max = 5, policy_combinations_max = 150, subject_depth_max = 100;
 
 template <class... Args>
 std::unexpected<Error> bad_policy(fmt::format_string<Args...> format, Args&&... args) {
@@ -191,7 +191,42 @@ void add_nested(json::object& to, BytesView name, json::value value) {
   for (auto& [key, member] : value.get_object()) add_nested(place.get_object(), key, std::move(member));
 }
 
+/// The code unit of the escape \uXXXX at that position; 0 if there is none.
+uint16_t escaped_unit_at(BytesView text, size_t at) {
+  if (text.size() < at + 6 || text.substr(at, 2) != "\\u") return 0;
+  const BytesView digits = text.substr(at + 2, 4);
+  uint16_t unit = 0;
+  return std::from_chars(digits.begin(), digits.end(), unit, 16).ptr == digits.end() ? unit : 0;
+}
+
+/// JSON allows half a pair, which JavaScript writes for a text that is cut within an emoji. Boost.JSON refuses it.
+Bytes without_lone_surrogates(Bytes text) {
+  constexpr uint16_t half_mask = 0xfc00, first_half = 0xd800, second_half = 0xdc00;
+  for (size_t at = text.find('\\'); at != Bytes::npos; at = text.find('\\', at + 2)) {
+    const uint16_t half = escaped_unit_at(text, at) & half_mask;
+    const bool is_pair = half == first_half && (escaped_unit_at(text, at + 6) & half_mask) == second_half;
+    if (is_pair) {
+      at += 6;
+    } else if (half == first_half || half == second_half) {
+      text.replace(at + 2, 4, "fffd");
+    }
+  }
+  return text;
+}
+
 }  // namespace
+
+Result<json::value> parse_filter_subject(BytesView text) {
+  json::parse_options options;
+  options.max_depth = subject_depth_max;
+  boost::system::error_code error;
+  json::value parsed = json::parse(without_lone_surrogates(Bytes(text)), error, {}, options);
+  if (error == json::error::too_deep)
+    return fail(ErrorCode::too_large, "a filter policy reads JSON of at most {} levels", subject_depth_max);
+  if (error == json::error::exponent_overflow)
+    return fail(ErrorCode::too_large, "a filter policy reads no number whose exponent has more than 31 bits");
+  return parsed;
+}
 
 json::value with_dots_nested(const json::value& value) {
   if (value.is_array()) {

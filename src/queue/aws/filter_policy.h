@@ -12,6 +12,9 @@ namespace asterism::queue::aws {
 Status check_filter_policy(const boost::json::object& policy, bool may_nest);
 /// `subject`: the body, or the values of the attributes by their names. What is malformed in a policy matches nothing.
 bool matches_filter_policy(const boost::json::object& policy, const boost::json::object& subject);
+/// A body or an attribute's value as a policy sees it: null if it is not JSON, and with U+FFFD for half a surrogate
+/// pair. Errors: too_large, for JSON whose match is unknown because it nests too deeply or has a huge exponent.
+Result<boost::json::value> parse_filter_subject(BytesView text);
 /// In a body and in its policy, {"a.b": 1} means {"a": {"b": 1}}.
 boost::json::value with_dots_nested(const boost::json::value& value);
 

@@ -74,34 +74,79 @@ Checked<Notification> notification_in(const Call& call, const Parameters& entry,
   return made;
 }
 
-/// What filter policies look at.
-struct FilterSubjects {
-  explicit FilterSubjects(const Notification& notification) : text(notification.text) {
-    for (const auto& each : notification.envelope.attributes()) {
-      boost::system::error_code error;
-      if (each.type() == "String.Array" || each.type().starts_with("Number"))
-        attributes[each.name()] = json::parse(each.value(), error);
-      else if (each.type().starts_with("String"))
-        attributes[each.name()] = each.value();
+Result<json::object> attribute_values(const Attributes& attributes) {
+  json::object values;
+  for (const auto& each : attributes) {
+    const bool is_number = each.type().starts_with("Number");
+    if (is_number || each.type() == "String.Array") {
+      TRY(json::value value, parse_filter_subject(each.value()));
+      if (const auto number = number_in(each.value()); is_number && value.is_null() && number) value = *number;
+      values[each.name()] = std::move(value);
+    } else if (each.type().starts_with("String")) {
+      values[each.name()] = each.value();
     }
   }
+  return values;
+}
 
-  bool pass(const Binding& subscription) {
+/// What filter policies look at. Each part is parsed when the first policy needs it.
+class FilterSubjects {
+ public:
+  explicit FilterSubjects(const Notification& notification) : notification_(notification) {}
+
+  /// Errors: those of parse_filter_subject().
+  Result<bool> pass(const Binding& subscription) {
     const BytesView stored = sns_attribute(subscription.decoded_arguments, "FilterPolicy");
     if (stored.empty()) return true;
     boost::system::error_code error;
     const json::value policy = json::parse(stored, error);
     if (!policy.is_object()) return false;
-    if (sns_attribute(subscription.decoded_arguments, "FilterPolicyScope") != "MessageBody")
-      return matches_filter_policy(policy.get_object(), attributes);
-    if (!body) body = with_dots_nested(json::parse(text, error));
-    return body->is_object() && matches_filter_policy(with_dots_nested(policy).get_object(), body->get_object());
+    if (sns_attribute(subscription.decoded_arguments, "FilterPolicyScope") != "MessageBody") {
+      if (!attributes_) {
+        TRY(attributes_, attribute_values(notification_.envelope.attributes()));
+      }
+      return matches_filter_policy(policy.get_object(), *attributes_);
+    }
+    if (!body_) {
+      TRY(const json::value parsed, parse_filter_subject(notification_.text));
+      body_ = with_dots_nested(parsed);
+    }
+    return body_->is_object() && matches_filter_policy(with_dots_nested(policy).get_object(), body_->get_object());
   }
 
-  BytesView text;
-  json::object attributes;
-  std::optional<json::value> body;
+ private:
+  const Notification& notification_;
+  std::optional<json::object> attributes_;
+  std::optional<json::value> body_;
 };
+
+/// A queue, and the notifications that it gets.
+struct Recipient {
+  proto::QueueName queue{};
+  const Binding* subscription = nullptr;  // null for a queue that is reached through another exchange
+  std::vector<const Notification*> notifications{};
+};
+
+Checked<std::vector<Recipient>> recipients_of(const Call& call, const Topic& topic,
+                                              std::span<const Notification> notifications) {
+  TRY(const VirtualHost* host, call.endpoint.broker.exchanges.topology().vhost(call.session.vhost()));
+  std::map<BytesView, const Binding*> subscriptions;
+  for (const Binding& each : topic.subscriptions) subscriptions[each.destination] = &each;
+  const Bytes no_key;
+  std::vector<Recipient> recipients;
+  for (const auto& [queue, id] : route(*host, topic.name, {&no_key, 1}, nullptr))
+    recipients.push_back({.queue = queue_name(call.session.vhost(), queue, id), .subscription = subscriptions[queue]});
+  for (const Notification& notification : notifications) {
+    FilterSubjects subjects(notification);
+    for (Recipient& each : recipients) {
+      const Result<bool> passes = each.subscription == nullptr ? true : subjects.pass(*each.subscription);
+      if (!passes) return invalid_parameter("Message Reason: {}", passes.error().message);
+      if (*passes) each.notifications.push_back(&notification);
+    }
+  }
+  std::erase_if(recipients, [](const Recipient& each) { return each.notifications.empty(); });
+  return recipients;
+}
 
 Bytes wrapped_in_json(const Call& call, const Notification& notification, const Binding& subscription) {
   json::object body{{"Type", "Notification"}, {"MessageId", notification.id}};
@@ -120,15 +165,22 @@ Bytes wrapped_in_json(const Call& call, const Notification& notification, const 
   return json::serialize(body);
 }
 
-/// `subscription` is null for a queue that is reached through another exchange.
-Bytes message_for(const Call& call, const Notification& notification, const Topic& topic, BytesView queue,
-                  const Binding* subscription) {
-  const bool is_raw =
-      subscription == nullptr || sns_attribute(subscription->decoded_arguments, "RawMessageDelivery") != "false";
+bool takes_raw_messages(const Recipient& recipient) {
+  return recipient.subscription == nullptr ||
+         sns_attribute(recipient.subscription->decoded_arguments, "RawMessageDelivery") != "false";
+}
+
+Bytes body_for(const Call& call, const Notification& notification, const Recipient& recipient) {
+  if (takes_raw_messages(recipient)) return notification.text;
+  return wrapped_in_json(call, notification, *recipient.subscription);
+}
+
+Bytes message_for(const Call& call, const Notification& notification, const Topic& topic, const Recipient& recipient) {
+  const Bytes& queue = recipient.queue.name();
   proto::SqsEnvelope envelope = notification.envelope;
-  if (!is_raw) envelope.clear_attributes();
+  if (!takes_raw_messages(recipient)) envelope.clear_attributes();
   if (is_fifo(topic.name) && !is_fifo(queue)) envelope.clear_group();
-  const Bytes body = is_raw ? notification.text : wrapped_in_json(call, notification, *subscription);
+  const Bytes body = body_for(call, notification, recipient);
   const Message message{.exchange = topic.name,
                         .body = body,
                         .group = is_fifo(queue) ? BytesView(envelope.group()) : "",
@@ -139,21 +191,13 @@ Bytes message_for(const Call& call, const Notification& notification, const Topi
 Task<Checked<void>> distribute(Call& call, const Topic& topic, std::span<const Notification> notifications) {
   CO_TRY_STATUS(call.session.check(Permission::write, exchange_resources, topic.name));
   CO_TRY_STATUS(call.check_disk());
-  CO_TRY(const VirtualHost* host, call.endpoint.broker.exchanges.topology().vhost(call.session.vhost()));
-  const Bytes no_key;
-  const Targets targets = route(*host, topic.name, {&no_key, 1}, nullptr);
-  std::map<BytesView, const Binding*> subscriptions;
-  for (const Binding& each : topic.subscriptions) subscriptions[each.destination] = &each;
+  CO_TRY(std::vector<Recipient> recipients, recipients_of(call, topic, notifications));
   Sender& sender = call.session.sender();
   const auto receipt = std::make_shared<Receipt>();
-  for (const Notification& notification : notifications) {
-    FilterSubjects subjects(notification);
-    for (const auto& [queue, id] : targets) {
-      const Binding* subscription = subscriptions[queue];
-      if (subscription != nullptr && !subjects.pass(*subscription)) continue;
+  for (const Recipient& recipient : recipients) {
+    for (const Notification* notification : recipient.notifications) {
       if (sender.is_full()) CO_TRY_STATUS(co_await sender.make_room());
-      sender.enqueue(queue_name(call.session.vhost(), queue, id),
-                     message_for(call, notification, topic, queue, subscription), receipt);
+      sender.enqueue(recipient.queue, message_for(call, *notification, topic, recipient), receipt);
     }
   }
   CO_TRY_STATUS(co_await sender.drain());
