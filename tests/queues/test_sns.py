@@ -1,11 +1,13 @@
 """Topics of SNS into queues, with Debian's boto3."""
 
+import concurrent.futures
 import json
 
+import botocore.exceptions
 import pytest
 
 from aws import Queue, client, code_of
-from queues import confirming, next_message
+from queues import bodies, confirming, next_message
 
 
 @pytest.fixture(scope="module")
@@ -67,6 +69,27 @@ def test_a_message_that_strains_a_filter_is_delivered_or_refused(sns, sqs):
     assert by_body.bodies() == by_number.bodies() == readable
     assert code_of(sns.publish, TopicArn=topic, Message=too_deep) == "InvalidParameter"
     assert len(unfiltered.bodies()) == 2
+
+
+def test_a_full_queue_leaves_no_copies_of_a_failed_call_in_the_others(cluster, sns):
+    topic = sns.create_topic(Name="crowded")["TopicArn"]
+    channel = confirming(cluster, 1)
+    for queue, arguments in ("healthy", {}), ("narrow", {"x-max-length": 3, "x-overflow": "reject-publish"}):
+        channel.queue_declare(queue, arguments=arguments)
+        channel.queue_bind(queue, "crowded")
+
+    def is_taken(body):
+        try:
+            return bool(sns.publish(TopicArn=topic, Message=body.decode()))
+        except botocore.exceptions.ClientError:
+            return False
+
+    sent = [b"%d" % number for number in range(24)]
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        taken = sorted(body for body, succeeded in zip(sent, pool.map(is_taken, sent)) if succeeded)
+    assert 3 <= len(taken) < 3 + 8
+    assert sorted(bodies(channel, "healthy")) == sorted(bodies(channel, "narrow")) == taken
+    assert is_taken(b"later")
 
 
 def test_a_fifo_topic_keeps_groups_and_drops_duplicates(sns, sqs):

@@ -38,6 +38,8 @@ struct Endpoint {
 
   Broker& broker;
   std::map<Bytes, std::shared_ptr<KnownQueue>> known;
+  /// The ids, by name, of subscribed queues that refuse no message: Publish need not ask whether they have room.
+  std::map<Bytes, uint64_t> unlimited_queues;
   int64_t last_sequence_us = 0;  // of FIFO topics
   TaskGroup move_tasks;
 };

@@ -6,12 +6,14 @@
 #include "queue/aws/filter_policy.h"
 #include "queue/aws/signature.h"
 #include "queue/aws/topics.h"
+#include "queue/store/policy.h"
 
 namespace asterism::queue::aws {
 
 namespace {
 
 constexpr size_t notification_bytes_max = 256 << 10, subject_bytes_max = 100, published_entries_max = 10;
+constexpr size_t unlimited_queues_max = 16'384, room_checks_at_once = 64;
 
 struct Notification {
   std::string id{}, sequence_number{};
@@ -125,6 +127,7 @@ struct Recipient {
   proto::QueueName queue{};
   const Binding* subscription = nullptr;  // null for a queue that is reached through another exchange
   std::vector<const Notification*> notifications{};
+  bool has_shown_room = false;
 };
 
 Checked<std::vector<Recipient>> recipients_of(const Call& call, const Topic& topic,
@@ -188,21 +191,76 @@ Bytes message_for(const Call& call, const Notification& notification, const Topi
   return encode_with_envelope(message, call.endpoint.new_uuid(), envelope);
 }
 
+std::unexpected<Fault> refused_by_a_queue() {
+  return std::unexpected(
+      Fault("InternalError", "A queue of the topic has reached its maximal length, or its node is down.", 500));
+}
+
+Task<Checked<void>> check_room(Call& call, Recipient& recipient) {
+  const proto::QueueName& queue = recipient.queue;
+  const Result<proto::QueueInfo> info = co_await call.endpoint.broker.groups.describe(queue);
+  if (!info && info.error().code == ErrorCode::not_found) co_return Checked<void>();  // it is about to be unbound
+  if (!info) co_return std::unexpected(info.error());
+  const proto::Policy& policy = info->definition().policy();
+  if (!refuses_overflow(policy)) {
+    auto& unlimited = call.endpoint.unlimited_queues;
+    if (unlimited.size() >= unlimited_queues_max) unlimited.clear();
+    unlimited[queue.name()] = info->definition().queue().id();
+    co_return Checked<void>();
+  }
+  uint64_t bytes = 0;
+  for (const Notification* each : recipient.notifications) bytes += body_for(call, *each, recipient).size();
+  const proto::QueueState& state = info->state();
+  const bool may_pass_through = state.ready() == 0 && state.consumers() > 0;
+  if (!may_pass_through && exceeds_length(policy, state, recipient.notifications.size(), bytes))
+    co_return refused_by_a_queue();
+  recipient.has_shown_room = true;
+  co_return Checked<void>();
+}
+
+/// SDKs repeat a call that fails, so it must fail before any queue has a copy.
+Task<Checked<void>> check_all_take_it(Call& call, std::span<Recipient> recipients) {
+  Broker& broker = call.endpoint.broker;
+  std::vector<Recipient*> unchecked;
+  for (Recipient& each : recipients) {
+    if (!broker.groups.check_home(broker.groups.group_of(each.queue))) co_return refused_by_a_queue();
+    const auto known = call.endpoint.unlimited_queues.find(each.queue.name());
+    if (known == call.endpoint.unlimited_queues.end() || known->second != each.queue.id()) unchecked.push_back(&each);
+  }
+  Checked<void> verdict;
+  const auto check_next_ones = [&]() -> Task<void> {
+    while (verdict.has_value() && !unchecked.empty()) {
+      Recipient& next = *unchecked.back();
+      unchecked.pop_back();
+      if (Checked<void> room = co_await check_room(call, next); !room) verdict = std::move(room);
+    }
+  };
+  TaskGroup checks(broker.context.executor);
+  while (checks.size() < std::min(unchecked.size(), room_checks_at_once)) checks.spawn(check_next_ones());
+  co_await checks.join();
+  co_return verdict;
+}
+
 Task<Checked<void>> distribute(Call& call, const Topic& topic, std::span<const Notification> notifications) {
   CO_TRY_STATUS(call.session.check(Permission::write, exchange_resources, topic.name));
   CO_TRY_STATUS(call.check_disk());
   CO_TRY(std::vector<Recipient> recipients, recipients_of(call, topic, notifications));
+  CO_TRY_STATUS(co_await check_all_take_it(call, recipients));
+  const bool can_admit = call.endpoint.broker.context.member.cluster.level() >= waiting_copies_feature_level;
   Sender& sender = call.session.sender();
   const auto receipt = std::make_shared<Receipt>();
   for (const Recipient& recipient : recipients) {
     for (const Notification* notification : recipient.notifications) {
       if (sender.is_full()) CO_TRY_STATUS(co_await sender.make_room());
-      sender.enqueue(recipient.queue, message_for(call, *notification, topic, recipient), receipt);
+      sender.enqueue(recipient.queue, message_for(call, *notification, topic, recipient), receipt,
+                     can_admit && recipient.has_shown_room);
     }
   }
   CO_TRY_STATUS(co_await sender.drain());
-  if (receipt->is_refused)
-    co_return std::unexpected(Fault("InternalError", "A queue of the topic has reached its maximal length.", 500));
+  if (receipt->is_refused) {
+    call.endpoint.unlimited_queues.clear();  // one of them may have got a limit
+    co_return refused_by_a_queue();
+  }
   call.endpoint.broker.published += notifications.size();
   co_return Checked<void>();
 }

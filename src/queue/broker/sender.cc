@@ -13,7 +13,8 @@ constexpr size_t enqueue_weight = 128;
 
 }  // namespace
 
-void Sender::enqueue(const proto::QueueName& queue, BytesView message, const std::shared_ptr<Receipt>& receipt) {
+void Sender::enqueue(const proto::QueueName& queue, BytesView message, const std::shared_ptr<Receipt>& receipt,
+                     bool is_admitted) {
   const size_t bytes = message.size() + enqueue_weight;
   const auto earlier = enqueues_.find(queue.name());
   // The other queues of the message need not wait for this one.
@@ -26,6 +27,7 @@ void Sender::enqueue(const proto::QueueName& queue, BytesView message, const std
   Enqueue& batch = enqueues_[queue.name()];
   if (batch.receipts.empty()) *batch.command.mutable_queue() = queue;
   batch.command.mutable_enqueue()->add_messages(message.data(), message.size());
+  batch.command.mutable_enqueue()->set_is_admitted(is_admitted);
   batch.receipts.push_back(receipt);
   batch.bytes += bytes;
   ++receipt->open;

@@ -21,8 +21,9 @@ class Sender {
   Sender(Broker& broker, std::function<void()> on_progress)
       : broker_(broker), on_progress_(std::move(on_progress)), held_(&broker.memory), tasks_(broker.context.executor) {}
 
-  /// These collect until flush().
-  void enqueue(const proto::QueueName& queue, BytesView message, const std::shared_ptr<Receipt>& receipt);
+  /// These collect until flush(). `is_admitted`: see proto::Command::Enqueue; it is the same for all of one queue.
+  void enqueue(const proto::QueueName& queue, BytesView message, const std::shared_ptr<Receipt>& receipt,
+               bool is_admitted = false);
   /// The holder must outlive the sender.
   void settle(Holder& holder, uint64_t delivery, Settlement kind);
   void flush();

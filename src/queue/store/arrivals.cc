@@ -26,12 +26,12 @@ proto::Place lane_for(Queue& queue, const Message& message) {
 }  // namespace
 
 Status Queues::enqueue(Queue& queue, const proto::Command::Enqueue& command, proto::Outcome& outcome) {
-  for (int index = 0; index < command.messages_size(); ++index)
-    TRY_STATUS(admit(queue, command.messages(index), index, outcome));
+  for (int index = 0; index < command.messages_size(); ++index) TRY_STATUS(admit(queue, command, index, outcome));
   return {};
 }
 
-Status Queues::admit(Queue& queue, BytesView encoded, uint32_t index, proto::Outcome& outcome) {
+Status Queues::admit(Queue& queue, const proto::Command::Enqueue& command, int index, proto::Outcome& outcome) {
+  const BytesView encoded = command.messages(index);
   TRY(const Message message, Message::decode(encoded));
   const proto::Policy& policy = queue.policy();
   if (!policy.selector().empty()) {
@@ -45,7 +45,7 @@ Status Queues::admit(Queue& queue, BytesView encoded, uint32_t index, proto::Out
     return {};
   }
   const bool passes_through = queue.state.ready() == 0 && queue.next_consumer() != nullptr;
-  const bool is_refused = policy.overflow() != proto::Policy::DROP_HEAD && !passes_through &&
+  const bool is_refused = refuses_overflow(policy) && !passes_through && !command.is_admitted() &&
                           exceeds_length(policy, queue.state, 1, message.body.size());
   if (is_refused) outcome.add_refused(index);
   if (is_refused && policy.overflow() == proto::Policy::REJECT_PUBLISH) return {};

@@ -127,6 +127,10 @@ bool is_of_version_2(const proto::Policy& policy) {
          !policy.redrive_queue().empty();
 }
 
+bool refuses_overflow(const proto::Policy& policy) {
+  return policy.overflow() != proto::Policy::DROP_HEAD && (policy.has_max_length() || policy.has_max_length_bytes());
+}
+
 bool exceeds_length(const proto::Policy& policy, const proto::QueueState& state, uint64_t messages, uint64_t bytes) {
   return (policy.has_max_length() && state.ready() + messages > policy.max_length()) ||
          (policy.has_max_length_bytes() && state.ready_bytes() + bytes > policy.max_length_bytes());

@@ -18,6 +18,8 @@ Result<proto::Policy> policy_of(const proto::QueueName& queue, BytesView argumen
 
 /// Whether nodes below protocols_feature_level would understand it otherwise.
 bool is_of_version_2(const proto::Policy& policy);
+/// Whether the queue has a maximal length, and refuses messages beyond it.
+bool refuses_overflow(const proto::Policy& policy);
 /// With so many more ready messages and bytes.
 bool exceeds_length(const proto::Policy& policy, const proto::QueueState& state, uint64_t messages, uint64_t bytes);
 /// The argument x-queue-type; empty if there is none.
