@@ -5,7 +5,7 @@ import pytest
 
 from aws import client
 from cluster import Cluster, command, nodes_agree, wait_until
-from queues import api, bodies, confirming, next_message, queue_command, refusal
+from queues import api, bodies, confirming, next_message, queue_command, ready, refusal
 
 LOCAL = {"x-queue-type": "local"}
 
@@ -52,6 +52,26 @@ def test_a_local_queue_is_reached_from_any_node_and_goes_on_alone(tmp_path):
         assert command("node", "decommission", "n2", "--data", cluster.data, timeout=180).returncode == 0
         assert bodies(confirming(cluster, 2), "edge") == [b"alone"]
         assert command("verify", "--data", cluster.data, timeout=120).returncode == 0
+
+
+def test_dead_letters_for_a_node_that_is_down_hold_up_no_others(tmp_path):
+    with Cluster(tmp_path / "data") as cluster:
+        confirming(cluster, 1).queue_declare("edge", arguments=LOCAL)
+        channel = confirming(cluster, 0)
+        channel.queue_declare("nearby")
+        channel.queue_declare("source", arguments={"x-max-length": 0, "x-dead-letter-exchange": "amq.direct"})
+        for queue in "edge", "nearby":
+            channel.queue_bind(queue, "amq.direct", queue)
+        channel.queue_bind("source", "amq.fanout")
+        cluster.kill(1)
+        wait_until(lambda: nodes_agree(cluster), 30, "the news of the death")
+        for _ in range(71):
+            channel.basic_publish("amq.fanout", "edge", bytes(1 << 20))
+        channel.basic_publish("amq.fanout", "nearby", "unrelated")
+        assert next_message(channel, "nearby")[2] == b"unrelated"
+        cluster.start(1)
+        owner = confirming(cluster, 1)
+        wait_until(lambda: ready(owner, "edge") == 71, 60, "all dead letters", every=0.2)
 
 
 def test_a_name_is_free_again_for_either_kind(tmp_path):

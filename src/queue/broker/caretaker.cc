@@ -165,14 +165,16 @@ Status Caretaker::plan_dead_letter(const Records& records, uint64_t number, cons
     targets = route(**host, errand.exchange(), *keys, &*properties.headers);
 
   const Bytes encoded = properties.encode();
+  const bool may_park = member_.cluster.level() >= waiting_copies_feature_level;
   Bytes forwarded_to = errand.forwarded_to();
   for (auto target = targets.upper_bound(forwarded_to); target != targets.end(); ++target) {
     if (would_circle(properties, target->first)) continue;
     if (round.is_full()) return {};
     proto::Command& step = round.commands.emplace_back(forwarding(number, forwarded_to));
     *step.mutable_forward()->mutable_target() = queue_name(errand.queue().vhost(), target->first, target->second);
-    if (const proto::LocalQueue* local = exchanges_.topology().local_queue(step.forward().target()))
-      step.mutable_forward()->set_group(local->group());
+    step.mutable_forward()->set_may_park(may_park);
+    if (may_park || exchanges_.topology().local_queue(step.forward().target()) != nullptr)
+      step.mutable_forward()->set_group(groups_.group_of(step.forward().target()));
     step.mutable_forward()->set_properties(encoded);
     forwarded_to = target->first;
     round.bytes += value.size();

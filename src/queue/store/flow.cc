@@ -6,6 +6,8 @@
 
 namespace asterism::queue {
 
+constexpr Duration parked_retry = 1s;
+
 /// Delivers, expires and drops messages at the front.
 Status Queues::advance(Queue& queue) {
   TRY_STATUS(feed_starved(queue));
@@ -242,10 +244,47 @@ Status Queues::forward(const proto::Command::Forward& step) {
   proto::Command arrival;
   *arrival.mutable_queue() = step.target();
   arrival.mutable_enqueue()->add_messages(message.encode());
+  const std::optional<uint32_t> group = step.has_group() ? std::optional(step.group()) : std::nullopt;
   if (!defects_.has(defect::drop_dead_letters))
-    TRY_STATUS(effects_.send(arrival, step.has_group() ? std::optional(step.group()) : std::nullopt));
+    TRY_STATUS(step.may_park() ? send_or_park(arrival, step.group()) : effects_.send(arrival, group));
   errand.set_forwarded_to(step.target().name());
   return records_.put(key::errand(step.errand()), errand.SerializeAsString());
+}
+
+/// Commands that are parked already go first, so the target gets its dead letters in order.
+Status Queues::send_or_park(const proto::Command& arrival, uint32_t group) {
+  TRY(const auto stored, records_.get(key::parking(group)));
+  if (!stored) {
+    Status sent = effects_.send(arrival, group);
+    if (sent || sent.error().code != ErrorCode::overloaded) return sent;
+    TRY_STATUS(send_parked_after(parked_retry, group));
+  }
+  TRY(auto parking, parsed<proto::Parking>(stored.value_or("")));
+  TRY_STATUS(records_.put(key::parked(group, parking.end()), arrival.SerializeAsString()));
+  parking.set_end(parking.end() + 1);
+  records_.change_head().set_messages(records_.head().messages() + 1);
+  return records_.put(key::parking(group), parking.SerializeAsString());
+}
+
+Status Queues::send_parked(uint32_t group) {
+  TRY(auto parking, records_.read<proto::Parking>(key::parking(group)));
+  while (parking.first() < parking.end() && steps_left_ > 0) {
+    TRY(const auto arrival, records_.read<proto::Command>(key::parked(group, parking.first())));
+    if (!effects_.send(arrival, group)) break;  // the outbox is full again
+    TRY_STATUS(records_.erase(key::parked(group, parking.first())));
+    parking.set_first(parking.first() + 1);
+    records_.change_head().set_messages(records_.head().messages() - 1);
+    steps_left_ -= 1 + static_cast<int64_t>(arrival.ByteSizeLong() / bytes_of_a_step);
+  }
+  if (parking.first() == parking.end()) return records_.erase(key::parking(group));
+  TRY_STATUS(send_parked_after(steps_left_ > 0 ? parked_retry : Duration::zero(), group));
+  return records_.put(key::parking(group), parking.SerializeAsString());
+}
+
+Status Queues::send_parked_after(Duration pause, uint32_t group) {
+  proto::Command later;
+  later.set_send_parked(group);
+  return effects_.run_at(key::parking(group), {effects_.time().us + pause / 1us}, later);
 }
 
 }  // namespace asterism::queue

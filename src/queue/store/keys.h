@@ -79,5 +79,8 @@ inline constexpr char holder_queues = 'x';
 inline constexpr char holder_deliveries = 'h';
 /// Errand.
 inline Bytes errand(uint64_t number) { return of('e', {number}); }
+/// Parking, while it has commands; each Command.
+inline Bytes parking(uint32_t group) { return of('q', {group}); }
+inline Bytes parked(uint32_t group, uint64_t number) { return of('p', {group, number}); }
 
 }  // namespace asterism::queue::key

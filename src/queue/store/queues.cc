@@ -75,6 +75,8 @@ Status Queues::take_kind(const proto::Command& command, proto::Outcome& outcome)
       return sweep(command.sweep());
     case Command::kForward:
       return forward(command.forward());
+    case Command::kSendParked:
+      return send_parked(command.send_parked());
     default:
       break;
   }

@@ -120,6 +120,9 @@ class Queues {
   Status erase_message(uint64_t queue, const proto::Place& place);
   Status add_errand(const proto::Errand& errand);
   Status forward(const proto::Command::Forward& step);
+  Status send_or_park(const proto::Command& arrival, uint32_t group);
+  Status send_parked(uint32_t group);
+  Status send_parked_after(Duration pause, uint32_t group);
 
   // message_groups.cc
   using ChangeGroup = std::function<Status(proto::MessageGroup&)>;

@@ -40,6 +40,7 @@ class Replica : Queues::Effects {
   InMemoryMap map;
   std::optional<Queues> queues{std::in_place, map, static_cast<Effects&>(*this), Defects()};
   std::vector<proto::Command> sent;
+  std::optional<uint32_t> unreachable_group;  // its outbox is full
   size_t timers_run = 0;
 
  private:
@@ -61,7 +62,8 @@ class Replica : Queues::Effects {
     timers_.erase(Bytes(name));
     return {};
   }
-  Status send(const proto::Command& command, std::optional<uint32_t>) override {
+  Status send(const proto::Command& command, std::optional<uint32_t> group) override {
+    if (group && group == unreachable_group) return fail(ErrorCode::overloaded, "the outbox is full");
     sent.push_back(command);
     return {};
   }
@@ -671,6 +673,43 @@ TEST(QueueStoreAtRandom, ARestartChangesNothingAndNothingIsLeftInTheEnd) {
     EXPECT_EQ(steady.queues->records().head().backlog_bytes(), 0u) << "seed " << seed;
     EXPECT_EQ(steady.map.size(), 1u) << "seed " << seed;
   }
+}
+
+TEST_F(QueueStore, DeadLettersForAFullOutboxWaitInOrderAndHoldUpNoOthers) {
+  constexpr uint32_t down = 20, healthy = 3;
+  declare({{number("x-max-length", 0), to_dead_letters}});
+  publish("abcd");
+  const auto forward_to = [&](uint32_t target, bool may_park) -> Status {
+    proto::Command command;
+    proto::Command::Forward& step = *command.mutable_forward();
+    step.set_errand(head().first_errand());
+    step.mutable_target()->set_name("target");
+    step.set_group(target);
+    step.set_may_park(may_park);
+    TRY_STATUS(group.take(command));
+    step.clear_target();
+    step.set_forwarded_to("target");
+    TRY_STATUS(group.take(command));
+    return {};
+  };
+  const auto sent = [&] {
+    Bytes bodies;
+    for (const proto::Command& each : group.sent) bodies += Message::decode(each.enqueue().messages(0))->body;
+    return bodies;
+  };
+  group.unreachable_group = down;
+  EXPECT_EQ(forward_to(down, false).error().code, ErrorCode::overloaded);
+  for (const uint32_t target : {down, healthy, down}) ASSERT_TRUE(forward_to(target, true));
+  group.pass(5000);
+  group.restart();
+  group.unreachable_group.reset();
+  ASSERT_TRUE(forward_to(down, true));
+  EXPECT_EQ(sent(), "b");
+  EXPECT_EQ(head().messages(), 3u);
+  group.pass(1000);
+  EXPECT_EQ(sent(), "bacd");
+  EXPECT_EQ(head().messages(), 0u);
+  EXPECT_FALSE(group.queues->records().get(key::parking(down)).value());
 }
 
 TEST(QueuePolicy, NamesTheArgumentThatIsWrong) {
