@@ -1,14 +1,17 @@
 """Kubo's RPC on three nodes. The CIDs in this file were computed by Kubo 0.40; extra/test_kubo_command.py compares more."""
 
 import base64
+import concurrent.futures
 import gzip
 import io
+import json
 import os
 import pathlib
 import random
 import ssl
 import subprocess
 import tarfile
+import threading
 import urllib.request
 
 import pytest
@@ -243,6 +246,32 @@ def test_versions(cluster, nodes):
     third.call("asterism/checkout", f"/ipfs/{two['Tree']}", "/before", replace=True)
     assert webhdfs(cluster, "GET", "/before/edited", "OPEN&data=true") == b"after"
     assert "commit it first" in refusal(third.call, "asterism/log", "/unknown").message
+
+
+def test_gc_removes_an_unpinned_file_while_another_is_uploaded(nodes):
+    uploader, operator, _ = nodes
+    content = noise(12, 4_000_000)
+    unpinned = operator.add(content[:1024] + b"withdrawn", chunker="size-1024")
+    may_end = threading.Event()
+
+    def paused_upload():
+        head, body, *rest = multipart({"": content})
+        yield head + body
+        may_end.wait(60)
+        yield from rest
+
+    operator.raw("repo/gc")
+    blocks = operator.call("repo/stat")["NumObjects"]
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        upload = pool.submit(uploader.request, "add?chunker=size-1024", paused_upload())
+        try:
+            wait_until(lambda: operator.call("repo/stat")["NumObjects"] > blocks, 30, "the upload's first blocks")
+            operator.raw("pin/rm", unpinned)
+            assert len(operator.lines("repo/gc")) == 2, "the root, and the leaf that the upload does not share"
+            refusal(operator.cat, unpinned, offline=True)
+        finally:
+            may_end.set()
+    assert operator.cat(json.loads(upload.result().splitlines()[-1])["Hash"]) == content
 
 
 def test_kubo_rpc_client(nodes):

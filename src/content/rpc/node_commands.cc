@@ -180,13 +180,11 @@ Task<Status> routing_provide(Call& call) {
 }
 
 Task<Status> repo_gc(Call& call) {
-  while (true) {
-    CO_TRY(const std::vector<Multihash> removed, co_await collect_some(call.store));
-    if (removed.empty()) co_return Status();
-    if (call.options.flag("silent")) continue;
+  return collect_all(call.store, [&call](std::vector<Multihash> removed) -> Task<Status> {
+    if (call.options.flag("silent")) co_return Status();
     for (const Multihash& hash : removed) call.reply.add({{"Key", link_json({.hash = hash})}});
-    CO_TRY_STATUS(co_await call.reply.flush());
-  }
+    co_return co_await call.reply.flush();
+  });
 }
 
 Task<Status> repo_stat(Call& call) {

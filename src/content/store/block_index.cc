@@ -81,12 +81,28 @@ Status BlockIndex::store(BytesView hash, const proto::Block& before, proto::Bloc
                    is_needed ? std::optional(after.SerializeAsString()) : std::nullopt);
 }
 
+Status BlockIndex::note_use(proto::Block& block) const {
+  block.set_touched_tick(totals_.tick());
+  block.set_touched_us(now_us_);
+  if (claimant_ == 0 || std::ranges::count(block.claimants(), claimant_) > 0) return {};
+  TRY_STATUS(drop_ended_claims(block));
+  block.add_claimants(claimant_);
+  return {};
+}
+
+Status BlockIndex::drop_ended_claims(proto::Block& block) const {
+  for (const uint64_t claimant : std::exchange(*block.mutable_claimants(), {})) {
+    TRY(const std::optional<Bytes> session, map_.get(key_of(KeyKind::session, claimant)));
+    if (session) block.add_claimants(claimant);
+  }
+  return {};
+}
+
 Status BlockIndex::put(const proto::Put& put) {
   TRY(const proto::Block before, find(put.hash()));
   if (!before.is_stored() && !put.has_data() && !put.has_place()) return {};  // `block rm` has removed it meanwhile
   proto::Block block = before;
-  block.set_touched_tick(totals_.tick());
-  block.set_touched_us(now_us_);
+  TRY_STATUS(note_use(block));
   if (!before.is_stored()) {
     block.set_is_stored(true);
     block.set_bytes(put.bytes());
@@ -127,8 +143,7 @@ Result<bool> BlockIndex::touch(BytesView hash) {
   TRY(const proto::Block before, find(hash));
   if (!before.is_stored()) return false;
   proto::Block block = before;
-  block.set_touched_tick(totals_.tick());
-  block.set_touched_us(now_us_);
+  TRY_STATUS(note_use(block));
   TRY_STATUS(store(hash, before, block));
   return true;
 }
@@ -208,6 +223,20 @@ Result<std::optional<Bytes>> BlockIndex::first_garbage(uint64_t before_tick, int
     return false;
   }));
   return hash;
+}
+
+Result<std::optional<BlockIndex::Unheld>> BlockIndex::next_unheld(const Bytes& from, uint64_t before_tick) const {
+  const Bytes begin = std::max({from, totals_.first_unheld(), key_of(KeyKind::unheld)});
+  std::optional<Unheld> next;
+  TRY_STATUS(map_.scan(begin, key_of(KeyKind::unheld, before_tick), [&](BytesView key, BytesView value) {
+    next = {.key = Bytes(key), .hash = Bytes(value.substr(sizeof(uint64_t)))};
+    return false;
+  }));
+  if (!next) return next;
+  TRY(proto::Block block, find(next->hash));
+  TRY_STATUS(drop_ended_claims(block));
+  next->is_claimed = !block.claimants().empty();
+  return next;
 }
 
 Result<size_t> BlockIndex::remove(BytesView hash) {

@@ -19,6 +19,9 @@ class BlockIndex {
   BlockIndex(OrderedMap& map, proto::Totals& totals, int64_t now_us, const Defects& defects)
       : map_(map), totals_(totals), now_us_(now_us), defects_(defects) {}
 
+  /// The session claims the blocks that this object puts or touches from now on.
+  void claim_for(uint64_t session) { claimant_ = session; }
+
   /// An empty record if the block is unknown.
   Result<proto::Block> find(BytesView hash) const;
   /// None if the block is absent, or was not put with this codec.
@@ -36,6 +39,12 @@ class BlockIndex {
   Result<bool> settle(size_t max);
   /// The hash of the unheld block that was touched first, if that was before both limits.
   Result<std::optional<Bytes>> first_garbage(uint64_t before_tick, int64_t before_us);
+  struct Unheld {
+    Bytes key, hash;
+    bool is_claimed = false;  // by an open session
+  };
+  /// The first unheld block whose key is `from` or later, if it was touched before the tick.
+  Result<std::optional<Unheld>> next_unheld(const Bytes& from, uint64_t before_tick) const;
   /// The block is stored and has no holders. Returns the number of its links.
   Result<size_t> remove(BytesView hash);
 
@@ -47,6 +56,8 @@ class BlockIndex {
  private:
   /// Writes the record, and its entry among the unheld blocks. `before` is what find() gave.
   Status store(BytesView hash, const proto::Block& before, proto::Block after);
+  Status note_use(proto::Block& block) const;
+  Status drop_ended_claims(proto::Block& block) const;
   Status add_reading(const Cid& node, const proto::Put& put, proto::Block& block);
   Status queue_completed(const Cid& node);
   /// Returns how many of those that wait for it were told.
@@ -60,6 +71,7 @@ class BlockIndex {
   proto::Totals& totals_;
   const int64_t now_us_;
   const Defects& defects_;
+  uint64_t claimant_ = 0;  // 0: none
 };
 
 }  // namespace asterism::content

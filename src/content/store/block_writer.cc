@@ -155,6 +155,7 @@ Task<Result<proto::Outcome>> BlockWriter::send(proto::Write write) {
     session_ = store_.context().random.next() | 1;
     store_.keep_session(session_);
     write.set_opens(true);
+    write.set_claims(store_.context().member.cluster.level() >= claims_feature_level);
   }
   write.set_session(session_);
   const bool has_blocks = !write.puts().empty();

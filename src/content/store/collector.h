@@ -5,10 +5,12 @@
 
 namespace asterism::content {
 
-/// One portion. Returns the hashes of the blocks that it has removed; none when all is done, and the empty packs are
-/// removed too. Blocks stay that were added, or whose last pin went, at that time or later, or since a request began
-/// that still adds. Errors: those of Store and of FileAccess.
-Task<Result<std::vector<Multihash>>> collect_some(Store& store, WallTime touched_before = {INT64_MAX});
+/// Gets each portion of the blocks that were removed. Its error ends the collection.
+using TellCollected = std::function<Task<Status>(std::vector<Multihash>)>;
+/// Removes all blocks that neither a pin nor a request that still adds needs, and then the empty packs. Below
+/// claims_feature_level all that was added or unpinned since such a request began stays.
+/// Errors: those of Store and of FileAccess.
+Task<Status> collect_all(Store& store, TellCollected tell);
 
 /// Runs for ever: while this node leads the group, it collects what has been unused for so long.
 Task<void> collect_in_background(Store& store, Duration kept);

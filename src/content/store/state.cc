@@ -39,6 +39,8 @@ Status ContentState::take_kind(const proto::Command& command, proto::Outcome& ou
       return renew(command.renew_sessions());
     case proto::Command::kCollect:
       return collect(command.collect().touched_before_us(), outcome);
+    case proto::Command::kCollectUnclaimedFrom:
+      return collect_unclaimed(command.collect_unclaimed_from(), outcome);
     case proto::Command::kForgetPacks:
       return forget_packs(command.forget_packs());
     case proto::Command::kRemoveBlock:
@@ -68,6 +70,7 @@ Status ContentState::open(const proto::Write& write) {
   if (write.opens()) {
     proto::Session session;
     session.set_began_tick(totals_.tick());
+    session.set_claims(write.claims());
     session.set_renewed_us(now_us_);
     TRY_STATUS(write_key(map_, key_of(KeyKind::session, write.session()), session.SerializeAsString()));
   }
@@ -84,6 +87,9 @@ Status ContentState::write(const proto::Write& write, proto::Outcome& outcome) {
   TRY_STATUS(check_write(write));
   TRY_STATUS(open(write));
   BlockIndex index = blocks();
+  proto::Session session;
+  TRY_STATUS(read_record(map_, key_of(KeyKind::session, write.session()), session));
+  if (session.claims()) index.claim_for(write.session());
   for (const Bytes& hash : write.touches()) {
     TRY(const bool is_stored, index.touch(hash));
     outcome.add_touched(is_stored);
@@ -210,17 +216,25 @@ Result<ContentState::Sessions> ContentState::survey_sessions() const {
     proto::Session session;
     TRY_STATUS(parse_record(value, session));
     // A session of a clock that was far ahead must not stay until that time.
-    if (std::abs(now_us_ - session.renewed_us()) > session_lease / 1us)
+    if (std::abs(now_us_ - session.renewed_us()) > session_lease / 1us) {
       sessions.expired.push_back(key_of(KeyKind::session, id));
-    else
-      sessions.oldest_tick = std::min(sessions.oldest_tick, session.began_tick());
+      continue;
+    }
+    sessions.oldest_tick = std::min(sessions.oldest_tick, session.began_tick());
+    if (!session.claims())
+      sessions.oldest_tick_without_claims = std::min(sessions.oldest_tick_without_claims, session.began_tick());
   }
   return sessions;
 }
 
-Status ContentState::collect(int64_t touched_before_us, proto::Outcome& outcome) {
+Result<ContentState::Sessions> ContentState::end_expired_sessions() {
   TRY(Sessions sessions, survey_sessions());
-  for (Bytes& key : sessions.expired) TRY_STATUS(write_key(map_, std::move(key), std::nullopt));
+  for (const Bytes& key : sessions.expired) TRY_STATUS(write_key(map_, key, std::nullopt));
+  return sessions;
+}
+
+Status ContentState::collect(int64_t touched_before_us, proto::Outcome& outcome) {
+  TRY(Sessions sessions, end_expired_sessions());
   if (defects_.has(defect::collect_during_sessions)) sessions.oldest_tick = UINT64_MAX;
   for (size_t work = 0; work < work_at_once; work += work_of_a_block) {
     TRY(const std::optional<Bytes> hash, blocks().first_garbage(sessions.oldest_tick, touched_before_us));
@@ -229,6 +243,22 @@ Status ContentState::collect(int64_t touched_before_us, proto::Outcome& outcome)
     outcome.add_collected(*hash);
     work += links;
   }
+  return {};
+}
+
+/// The children that a removal releases queue behind their parent, so one pass finds them too.
+Status ContentState::collect_unclaimed(Bytes from, proto::Outcome& outcome) {
+  TRY(const Sessions sessions, end_expired_sessions());
+  for (size_t work = 0; work < work_at_once; work += work_of_a_block) {
+    TRY(const auto next, blocks().next_unheld(from, sessions.oldest_tick_without_claims));
+    if (!next) return {};
+    from = next->key + '\0';
+    if (next->is_claimed) continue;
+    TRY(const size_t links, blocks().remove(next->hash));
+    outcome.add_collected(next->hash);
+    work += links;
+  }
+  outcome.set_unclaimed_from(std::move(from));
   return {};
 }
 

@@ -1,7 +1,7 @@
 // All that the group of the service "content" knows: blocks, sessions, packs, pins, keys and names. Pure.
 //
-// A session is a writer's lease. No block that was put or touched since the oldest open session began is collected, and
-// no pack of an open session is removed.
+// A session is a writer's lease. No block that an open session has put or touched is collected, and no pack of an open
+// session is removed. The command `collect`, and a session without claims, spare all that was touched since it began.
 #pragma once
 
 #include "base/time.h"
@@ -37,15 +37,18 @@ class ContentState {
   Status unpin(const proto::Unpin& unpin);
   Status renew(const proto::Command::Ids& sessions);
   Status collect(int64_t touched_before_us, proto::Outcome& outcome);
+  Status collect_unclaimed(Bytes from, proto::Outcome& outcome);
   Status remove_block(BytesView hash);
   Status forget_packs(const proto::Command::Ids& packs);
   Status set_key(const proto::Command::SetKey& wanted, proto::Outcome& outcome);
 
   struct Sessions {
     uint64_t oldest_tick = UINT64_MAX;  // of those that have not expired
+    uint64_t oldest_tick_without_claims = UINT64_MAX;
     std::vector<Bytes> expired{};
   };
   Result<Sessions> survey_sessions() const;
+  Result<Sessions> end_expired_sessions();
   Status find_unused_packs(proto::Answer& answer) const;
   Status locate(const proto::Question::Hashes& question, proto::Answer& answer);
   Status inspect(const proto::Question::Nodes& question, proto::Answer& answer);

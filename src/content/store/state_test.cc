@@ -92,6 +92,18 @@ struct ContentStateTest : testing::Test {
     return all;
   }
 
+  size_t collect_unclaimed() {
+    size_t all = 0;
+    for (std::optional<Bytes> from = ""; from;) {
+      proto::Command command;
+      command.set_collect_unclaimed_from(*from);
+      const proto::Outcome outcome = take(command).value();
+      all += static_cast<size_t>(outcome.collected_size());
+      from = outcome.has_unclaimed_from() ? std::optional(outcome.unclaimed_from()) : std::nullopt;
+    }
+    return all;
+  }
+
   bool has(const Cid& cid) {
     proto::Question question;
     question.mutable_locate()->add_hashes(cid.hash.bytes());
@@ -204,6 +216,29 @@ TEST_F(ContentStateTest, AnOpenSessionKeepsWhatWasPutOrTouchedSinceItBegan) {
   EXPECT_FALSE(has(old));
   close(7);
   EXPECT_EQ(collect(), 2U);
+}
+
+TEST_F(ContentStateTest, SessionsWithClaimsKeepOnlyTheirOwnBlocks) {
+  const Cid shared = leaf("shared"), own = leaf("own"), root = node({shared, own});
+  put({shared, own, root});
+  ASSERT_TRUE(pin({.cid = root}));
+  std::vector<Cid> uploaded;
+  while (uploaded.size() < 1000) uploaded.push_back(leaf(std::to_string(uploaded.size())));
+  for (const uint64_t session : {7, 8}) {
+    proto::Write first = putting(uploaded);
+    first.add_touches(shared.hash.bytes());
+    first.set_claims(true);
+    open(session, first);
+  }
+  close(8);
+  ASSERT_TRUE(unpin(root));
+  EXPECT_EQ(collect(), 0U);
+  EXPECT_EQ(collect_unclaimed(), 2U);
+  EXPECT_TRUE(has(shared));
+  open(9, putting({own}));
+  close(7);
+  EXPECT_EQ(collect_unclaimed(), 1001U);
+  EXPECT_TRUE(has(own)) << "a session without claims keeps all since it began";
 }
 
 TEST_F(ContentStateTest, ASessionThatIsNotRenewedExpiresAndItsWriterIsTold) {

@@ -13,6 +13,8 @@ namespace asterism::content {
 
 /// The section "content", its group, and the RPCs from 1100 on.
 inline constexpr FeatureLevel content_feature_level = 15;
+/// All that index.proto marks with it: the claims of sessions, and the heads of histories.
+inline constexpr FeatureLevel claims_feature_level = 18, heads_feature_level = 18;
 inline constexpr const char *content_folder = "content", *content_scope = "content/index";
 
 /// Errors of all calls: unavailable, timeout, unsupported (the feature level), corrupt.
