@@ -41,7 +41,7 @@ Task<Result<json::array>> names_json(Store& store) {
     all.push_back(json::object{{"key", to_utf8(key.name)},
                                {"name", key.id.cid().text(Multibase::base36)},
                                {"value", to_utf8(value)},
-                               {"has_versions", version_in(value).has_value()}});
+                               {"has_versions", latest_version(stored).has_value()}});
   }
   co_return all;
 }

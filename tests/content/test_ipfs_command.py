@@ -111,6 +111,31 @@ def test_a_history_keeps_hidden_files_and_leaves_a_users_pin(cluster, tmp_path):
     assert len(must(cluster, "ipfs", "log", "/docs").splitlines()) == 1
 
 
+def test_a_history_outlives_other_records_of_its_name(cluster, tmp_path):
+    def commit(text):
+        (tmp_path / "page").write_text(text)
+        must(cluster, "fs", "put", "-f", tmp_path / "page", "/wiki/")
+        return json.loads(must(cluster, "ipfs", "commit", "--json", "/wiki").splitlines()[-1])
+
+    def history(key):
+        return [line.split()[0] for line in must(cluster, "ipfs", "log", key).splitlines()]
+
+    must(cluster, "fs", "mkdir", "/wiki")
+    commits = [commit("first"), commit("second")]
+    name = commits[0]["Name"]
+    for path in f"/ipfs/{commits[0]['Version']}/tree", commits[0]["Tree"]:
+        must(cluster, "ipfs", "name", "publish", "-k", "/wiki", path)
+        assert served(cluster, f"/ipns/{name}/page") == b"first"
+    commits.append(commit("third"))
+    assert history("/wiki") == [each["Version"] for each in reversed(commits)]
+    must(cluster, "ipfs", "name", "publish", "-k", "/wiki", commits[0]["Tree"])
+    assert not commit("third")["IsNew"] and served(cluster, f"/ipns/{name}/page") == b"third"
+    must(cluster, "ipfs", "key", "gen", "released")
+    for each in commits:
+        must(cluster, "ipfs", "name", "publish", "-k", "released", f"/ipfs/{each['Version']}/tree")
+        assert history("released")[0] == each["Version"]
+
+
 def test_a_node_without_a_port_for_peers_says_so_and_fetches(cluster, tmp_path):
     (tmp_path / "file").write_text("from a peer")
     cid = must(cluster, "ipfs", "add", "-Q", tmp_path / "file")

@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/utf8.h"
+#include "content/repository/versions.h"
 #include "content/settings.h"
 
 namespace asterism::content {
@@ -19,6 +20,18 @@ Task<Result<bool>> apply_naming(Store& store, proto::Naming naming) {
   co_return !outcome.is_conflict();
 }
 
+/// As apply_naming(), for a record that no commit has made: the key's history stays.
+Task<Result<bool>> replace_record(Store& store, proto::Name present, proto::Naming naming) {
+  // A commit below heads_feature_level has left only its record.
+  const bool may_be_of_commit = !present.has_head() && present.signed_us() != 0;
+  const std::optional<Cid> committed = may_be_of_commit ? latest_version(present) : std::nullopt;
+  const Bytes head = committed ? committed->bytes() : present.head();
+  Member& member = store.context().member;
+  if (!head.empty()) CO_TRY_STATUS(co_await member.wait_for_level(heads_feature_level));
+  if (member.cluster.level() >= heads_feature_level) naming.mutable_name()->set_head(head);
+  co_return co_await apply_naming(store, std::move(naming));
+}
+
 Task<Result<proto::Name>> sign_anew(Store& store, PeerId name, proto::Name present) {
   CO_TRY(const proto::Key key, co_await find_key(store, name.text()));
   CO_TRY(IpnsRecord record, decode_record(present.record()));
@@ -27,6 +40,7 @@ Task<Result<proto::Name>> sign_anew(Store& store, PeerId name, proto::Name prese
   proto::Naming naming;
   naming.set_id(name.bytes());
   naming.set_replaces(present.record());
+  *naming.mutable_name() = present;
   naming.mutable_name()->set_record(sign_record(PrivateKey(key.seed()), record));
   naming.mutable_name()->set_signed_us(now.us);
   CO_TRY_STATUS(co_await apply_naming(store, naming));
@@ -103,7 +117,7 @@ Task<Result<PeerId>> publish(Repository& repository, Caller caller, Publication 
   while (true) {
     CO_TRY(const proto::Name present, co_await stored_name(repository.store, name));
     CO_TRY(const proto::Naming naming, next_naming(key, present, publication, repository.context.clock.wall_now()));
-    CO_TRY(const bool is_applied, co_await apply_naming(repository.store, naming));
+    CO_TRY(const bool is_applied, co_await replace_record(repository.store, present, naming));
     if (!is_applied) continue;
     announce(repository, naming);
     co_return name;
@@ -123,7 +137,7 @@ Task<Status> put_record(Repository& repository, Caller caller, PeerId name, Byte
     if (before && std::tie(before->sequence, before->valid_until) > std::tie(offered.sequence, offered.valid_until))
       co_return fail(ErrorCode::invalid_argument, "can't replace a newer value with an older value");
     naming.set_replaces(present.record());
-    CO_TRY(const bool is_applied, co_await apply_naming(repository.store, naming));
+    CO_TRY(const bool is_applied, co_await replace_record(repository.store, present, naming));
     if (!is_applied) continue;
     announce(repository, naming);
     co_return Status();

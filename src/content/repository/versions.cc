@@ -22,9 +22,13 @@ Block block_of(const Version& version) {
   return {.cid = std::move(cid), .bytes = std::move(bytes)};
 }
 
-std::optional<Cid> latest_of(const proto::Name& name) {
+std::optional<Cid> published_version(const proto::Name& name) {
   const Result<IpnsRecord> record = decode_record(name.record());
-  return record ? version_in(record->value) : std::nullopt;
+  if (!record || !record->value.starts_with(version_prefix)) return std::nullopt;
+  const std::string_view path = std::string_view(record->value).substr(version_prefix.size());
+  if (!path.ends_with(version_suffix)) return std::nullopt;
+  const Result<Cid> cid = Cid::parse(path.substr(0, path.size() - version_suffix.size()));
+  return cid && cid->codec == codec::dag_cbor ? std::optional(*cid) : std::nullopt;
 }
 
 Task<Result<Cid>> find_latest(Repository& repository, std::string name) {
@@ -38,13 +42,13 @@ Task<Result<Cid>> find_latest(Repository& repository, std::string name) {
   if (!key) {
     CO_TRY(*stored.mutable_record(), co_await find_record(repository, *id, Reach::peers));
   }
-  if (std::optional<Cid> latest = latest_of(stored)) co_return *latest;
+  if (std::optional<Cid> latest = latest_version(stored)) co_return *latest;
   co_return fail(ErrorCode::not_found, "the name of {} leads to no version", to_utf8(name));
 }
 
-/// The pin moves from the parent to the version, and the name with it.
-Result<proto::Update> update_for(const Caller& caller, const proto::Key& key, const proto::Name& present,
-                                 const Version& version) {
+/// The pin moves from the parent to the version, and the name and the head with it.
+Result<proto::Update> update_for(Repository& repository, const Caller& caller, const proto::Key& key,
+                                 const proto::Name& present, const Version& version) {
   proto::Update update;
   const std::string pin_name(cut_utf8(key.name(), NewPin::name_bytes_max));
   TRY(*update.add_pins(), make_pin(caller, {.cid = version.cid, .name = pin_name}));
@@ -57,18 +61,17 @@ Result<proto::Update> update_for(const Caller& caller, const proto::Key& key, co
   }
   const Publication publication{.value = fmt::format("{}{}{}", version_prefix, version.cid, version_suffix),
                                 .ttl = 1min};
-  TRY(*update.mutable_naming(), next_naming(key, present, publication, version.time));
+  TRY(*update.mutable_naming(), next_naming(key, present, publication, repository.context.clock.wall_now()));
+  if (repository.context.member.cluster.level() >= heads_feature_level)
+    update.mutable_naming()->mutable_name()->set_head(version.cid.bytes());
   return update;
 }
 
 }  // namespace
 
-std::optional<Cid> version_in(std::string_view path) {
-  if (!path.starts_with(version_prefix)) return std::nullopt;
-  path.remove_prefix(version_prefix.size());
-  if (!path.ends_with(version_suffix)) return std::nullopt;
-  const Result<Cid> cid = Cid::parse(path.substr(0, path.size() - version_suffix.size()));
-  return cid && cid->codec == codec::dag_cbor ? std::optional(*cid) : std::nullopt;
+std::optional<Cid> latest_version(const proto::Name& name) {
+  const Result<Cid> head = Cid::decode(name.head());
+  return head ? *head : published_version(name);
 }
 
 Task<Result<Version>> read_version(BlockSource& source, Cid cid) {
@@ -141,28 +144,30 @@ Task<Result<Committed>> commit(RequestBlocks& blocks, Caller caller, Commit orde
   while (true) {
     CO_TRY(const proto::Name present, co_await stored_name(repository.store, name));
     Version version{.tree = order.tree,
-                    .parent = latest_of(present),
+                    .parent = latest_version(present),
                     .message = order.message,
                     .author = to_utf8(caller.file_user()),
                     .time = repository.context.clock.wall_now()};
+    bool is_new = true;
     if (version.parent) {
       const Result<Version> latest = co_await read_version(blocks, *version.parent);
       if (!latest && latest.error().code != ErrorCode::not_found) co_return fail(latest.error());
       if (!latest) version.parent.reset();  // the history was unpinned and collected
-      if (latest && latest->tree == order.tree) {
-        const NewPin pin{.cid = latest->cid, .name = std::string(cut_utf8(key->name(), NewPin::name_bytes_max))};
-        CO_TRY_STATUS(co_await blocks.finish(caller, std::vector{pin}));
-        co_return Committed{.version = *latest, .name = name, .is_new = false};
-      }
+      is_new = !latest || latest->tree != order.tree;
+      if (!is_new) version = *latest;
     }
-    Block block = block_of(version);
-    version.cid = block.cid;
-    CO_TRY_STATUS(co_await blocks.put(std::move(block)));
-    CO_TRY(const proto::Update update, update_for(caller, *key, present, version));
+    if (is_new) {
+      Block block = block_of(version);
+      version.cid = block.cid;
+      CO_TRY_STATUS(co_await blocks.put(std::move(block)));
+    }
+    CO_TRY(proto::Update update, update_for(repository, caller, *key, present, version));
+    if (!is_new) update.clear_unpins();
+    if (published_version(present) == version.cid) update.clear_naming();
     CO_TRY(const bool is_applied, co_await blocks.finish_with(update));
     if (!is_applied) continue;
-    announce(repository, update.naming());
-    co_return Committed{.version = std::move(version), .name = name};
+    if (update.has_naming()) announce(repository, update.naming());
+    co_return Committed{.version = std::move(version), .name = name, .is_new = is_new};
   }
 }
 

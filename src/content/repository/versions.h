@@ -2,7 +2,8 @@
 //
 //   {"tree": link, "parent": link or null, "message": text, "author": text, "time": RFC 3339}
 //
-// The key's name leads to /ipfs/VERSION/tree. The latest version is pinned, and through it all earlier ones.
+// A commit makes its version the head of the key, and the key's name lead to /ipfs/VERSION/tree. The head stays when
+// the name is published otherwise. The latest version is pinned, and through it all earlier ones.
 //
 // Errors of all: those of RequestBlocks and of keys.h.
 #pragma once
@@ -23,8 +24,8 @@ struct Version {
 
 /// Errors: also invalid_argument if the block is no version.
 Task<Result<Version>> read_version(BlockSource& source, Cid cid);
-/// The version that a record's path leads to, if it has that form.
-std::optional<Cid> version_in(std::string_view path);
+/// The head, or else the version that the record's path leads to, if it has that form.
+std::optional<Cid> latest_version(const proto::Name& name);
 /// A key's name or id for its latest version, or a version's CID; "~N" behind it goes back N versions.
 /// Errors: also not_found, invalid_argument.
 Task<Result<Version>> find_version(RequestBlocks& blocks, std::string revision);
