@@ -248,6 +248,35 @@ def test_versions(cluster, nodes):
     assert "commit it first" in refusal(third.call, "asterism/log", "/unknown").message
 
 
+def test_a_checkout_over_a_directory_changes_only_what_differs(cluster, nodes):
+    def status(path):
+        return json.loads(webhdfs(cluster, "GET", "/home" + path, "GETFILESTATUS"))["FileStatus"]
+
+    def names(path):
+        listed = json.loads(webhdfs(cluster, "GET", path, "LISTSTATUS"))["FileStatuses"]["FileStatus"]
+        return [each["pathSuffix"] for each in listed]
+
+    large = noise(7, 1_300_000)
+    version = {"edited": b"old", "folder": None, "folder/inner": b"i", "large": large, "plain": b"p", "private": None,
+               "private/key": large}
+    later = {"edited": b"longer", "extra": b"e", "folder": b"f", "large": large[:-1] + b"!", "plain": None, "plain/x": b"x",
+             "private": None, "private/extra": b"e", "private/key": large}
+    nodes[0].call("asterism/checkout", nodes[0].add_tree(later), "/home")
+    for path, mode in ("", 750), ("/private", 700), ("/private/key", 600):
+        webhdfs(cluster, "PUT", "/home" + path, f"SETPERMISSION&permission={mode}")
+        webhdfs(cluster, "PUT", "/home" + path, "SETOWNER&owner=ada&group=staff")
+    key = status("/private/key")
+    assert "symbolic link" in refusal(nodes[1].call, "asterism/checkout", nodes[0].add_tree({**version, "z": Symlink("a")}),
+                                      "/home", replace=True).message
+    assert webhdfs(cluster, "GET", "/home/edited", "OPEN&data=true") == b"longer"
+    tree = nodes[0].add_tree(version)
+    nodes[1].call("asterism/checkout", tree, "/home", replace=True)
+    assert status("/private/key") == key
+    assert [(status(path)["permission"], status(path)["owner"]) for path in ("", "/private")] == [("750", "ada"), ("700", "ada")]
+    assert nodes[2].call("asterism/add", "/home")["Hash"] == tree
+    assert not [name for name in names("/") if name.startswith(".checkout")]
+
+
 def test_gc_removes_an_unpinned_file_while_another_is_uploaded(nodes):
     uploader, operator, _ = nodes
     content = noise(12, 4_000_000)

@@ -117,7 +117,7 @@ void add_ipfs_versions(CLI::App& ipfs, Chosen& chosen) {
   add_ipfs_command(ipfs, chosen, "checkout", "Write a version, or any CID, into the cluster's files",
                    &IpfsRun::checkout)
       .operands("revision-and-path", "A revision as for log, or /ipfs/CID; then a path of the cluster", 2, 2)
-      .passed_flag("-f,--force", "Remove all that is at the path", "replace")
+      .passed_flag("-f,--force", "Replace or remove all that differs at the path", "replace")
       .uses_cluster_files();
 }
 

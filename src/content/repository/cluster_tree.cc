@@ -112,35 +112,174 @@ class ClusterTreeImport {
   TreeProgress& progress_;
 };
 
-Task<Status> write_file(RequestBlocks& blocks, std::string user, TreeItem item, TreeProgress& progress) {
-  CO_TRY(const auto writer, co_await blocks.repository().store.files().create(std::move(user), item.path, {}));
-  FileStream stream(blocks, std::move(item.node));
-  while (true) {
-    CO_TRY(Bytes bytes, co_await stream.next());
-    if (bytes.empty()) break;
-    progress.bytes += bytes.size();
-    CO_TRY_STATUS(co_await writer->write(std::move(bytes)));
-  }
-  ++progress.files;
-  co_return co_await writer->close();
-}
+class ClusterTreeExport {
+ public:
+  struct Order {
+    std::string user, path;
+    std::optional<FileAccess::Info> present;  // what is at the path
+    std::string staging;                      // a directory that does not exist yet
+  };
 
-Task<Status> write_tree(RequestBlocks& blocks, std::string user, Cid root, std::string path, TreeProgress& progress) {
-  TreeWalk walk(blocks, std::move(root));
-  while (true) {
-    CO_TRY(std::optional<TreeItem> item, co_await walk.next());
-    if (!item) co_return Status();
-    if (item->node.kind == UnixfsNode::Kind::symlink)
-      co_return fail(ErrorCode::unsupported, "'{}' is a symbolic link: use `asterism ipfs get` for this tree",
-                     item->path);
-    item->path = item->path.empty() ? path : join_path(path, item->path);
-    if (item->node.kind == UnixfsNode::Kind::directory) {
-      CO_TRY_STATUS(co_await blocks.repository().store.files().make_directory(user, item->path));
-    } else {
-      CO_TRY_STATUS(co_await write_file(blocks, user, std::move(*item), progress));
+  ClusterTreeExport(RequestBlocks& blocks, Order order, TreeProgress& progress)
+      : blocks_(blocks), files_(blocks.repository().store.files()), order_(std::move(order)), progress_(progress) {}
+
+  /// Writes only below the staging directory.
+  Task<Status> stage(Cid root) {
+    for (TreeWalk walk(blocks_, std::move(root));;) {
+      CO_TRY(std::optional<TreeItem> item, co_await walk.next());
+      if (!item) break;
+      if (item->node.kind == UnixfsNode::Kind::symlink)
+        co_return fail(ErrorCode::unsupported, "'{}' is a symbolic link: use `asterism ipfs get` for this tree",
+                       item->path);
+      CO_TRY_STATUS(co_await stage_item(std::move(*item)));
+      CO_TRY_STATUS(check_size());
     }
+    while (!open_.empty()) close_directory();
+    co_return Status();
   }
-}
+
+  Task<Status> apply() {
+    for (const Change& change : changes_) CO_TRY_STATUS(co_await apply_change(change));
+    co_return Status();
+  }
+
+ private:
+  struct OpenDirectory {
+    std::string path;      // within the tree
+    std::string staged{};  // empty: the target has the directory already
+    /// The target's entries that the tree has not named so far.
+    std::map<std::string, FileAccess::Info> unmatched{};
+  };
+  struct Change {
+    std::string target;
+    std::string staged{};  // empty: the target is removed
+    bool is_file_for_file = false;
+  };
+
+  std::string target_of(const std::string& path) const {
+    return path.empty() ? order_.path : join_path(order_.path, path);
+  }
+
+  Status check_size() const {
+    if (changes_.size() + unmatched_entries_ <= TreeImporter::entries_max) return {};
+    return fail(ErrorCode::too_large, "{} differs in more than {} entries: check out to a new path", order_.path,
+                TreeImporter::entries_max);
+  }
+
+  Task<Status> stage_item(TreeItem item) {
+    std::optional<FileAccess::Info> present = order_.present;
+    if (!item.path.empty()) {
+      const size_t slash = item.path.rfind('/');
+      const std::string parent = slash == std::string::npos ? "" : item.path.substr(0, slash);
+      const std::string name = item.path.substr(slash + 1);
+      while (open_.back().path != parent) close_directory();
+      if (!open_.back().staged.empty()) co_return co_await write(std::move(item), join_path(open_.back().staged, name));
+      const auto entry = open_.back().unmatched.extract(name);
+      present = entry ? std::optional(entry.mapped()) : std::nullopt;
+      if (entry) --unmatched_entries_;
+    }
+    const bool is_directory = item.node.kind == UnixfsNode::Kind::directory;
+    const bool is_of_same_kind = present && present->directory == is_directory;
+    if (is_of_same_kind && is_directory) co_return co_await open_directory(item.path);
+    if (is_of_same_kind && present->bytes == item.node.size) {
+      CO_TRY(const bool is_unchanged, co_await has_content(target_of(item.path), item.node));
+      if (is_unchanged) {
+        count_unchanged(item.node.size);
+        co_return Status();
+      }
+    }
+    const std::string staged = join_path(order_.staging, std::to_string(changes_.size()));
+    changes_.push_back({.target = target_of(item.path), .staged = staged, .is_file_for_file = is_of_same_kind});
+    co_return co_await write(std::move(item), staged);
+  }
+
+  void count_unchanged(uint64_t bytes) {
+    ++progress_.files;
+    ++progress_.unchanged_files;
+    progress_.bytes += bytes;
+    progress_.unchanged_bytes += bytes;
+  }
+
+  Task<Status> open_directory(std::string path) {
+    open_.push_back({.path = path});
+    for (std::optional<std::string> after = ""; after;) {
+      CO_TRY(const FileAccess::Page page, co_await files_.list(order_.user, target_of(path), *after));
+      after = page.next;
+      open_.back().unmatched.insert(page.entries.begin(), page.entries.end());
+      unmatched_entries_ += page.entries.size();
+      CO_TRY_STATUS(check_size());
+    }
+    co_return Status();
+  }
+
+  void close_directory() {
+    const OpenDirectory& closed = open_.back();
+    for (const auto& [name, info] : closed.unmatched)
+      changes_.push_back({.target = join_path(target_of(closed.path), name)});
+    unmatched_entries_ -= closed.unmatched.size();
+    open_.pop_back();
+  }
+
+  Task<Result<bool>> has_content(std::string path, UnixfsNode file) {
+    CO_TRY(const std::unique_ptr<FileAccess::Reader> reader, co_await files_.open(order_.user, std::move(path)));
+    if (reader->info().bytes != file.size) co_return false;
+    FileStream stream(blocks_, std::move(file));
+    Bytes piece;
+    BytesView uncompared;  // the end of `piece`
+    for (uint64_t offset = 0; offset < reader->info().bytes;) {
+      CO_TRY(const Bytes present, co_await reader->read(offset, FileAccess::read_bytes_max));
+      if (present.empty()) co_return false;
+      offset += present.size();
+      for (BytesView rest = present; !rest.empty();) {
+        if (uncompared.empty()) {
+          CO_TRY(piece, co_await stream.next());
+          uncompared = piece;
+        }
+        const size_t size = std::min(rest.size(), uncompared.size());
+        if (size == 0 || rest.substr(0, size) != uncompared.substr(0, size)) co_return false;
+        rest.remove_prefix(size);
+        uncompared.remove_prefix(size);
+      }
+    }
+    co_return true;
+  }
+
+  Task<Status> write(TreeItem item, std::string staged) {
+    if (item.node.kind == UnixfsNode::Kind::directory) {
+      open_.push_back({.path = item.path, .staged = staged});
+      co_return co_await files_.make_directory(order_.user, std::move(staged));
+    }
+    CO_TRY(const auto writer, co_await files_.create(order_.user, std::move(staged), {}));
+    FileStream stream(blocks_, std::move(item.node));
+    while (true) {
+      CO_TRY(Bytes bytes, co_await stream.next());
+      if (bytes.empty()) break;
+      progress_.bytes += bytes.size();
+      CO_TRY_STATUS(co_await writer->write(std::move(bytes)));
+    }
+    ++progress_.files;
+    co_return co_await writer->close();
+  }
+
+  Task<Status> apply_change(Change change) {
+    const std::string& user = order_.user;
+    if (change.staged.empty()) co_return co_await files_.remove(user, change.target);
+    if (change.is_file_for_file) co_return co_await files_.rename(user, change.staged, change.target, true);
+    const Status moved = co_await files_.rename(user, change.staged, change.target, false);
+    // A path that was free at the start belongs to whoever has created it since.
+    if (moved || moved.error().code != ErrorCode::already_exists || !order_.present) co_return moved;
+    CO_TRY_STATUS(co_await files_.remove(user, change.target));
+    co_return co_await files_.rename(user, change.staged, change.target, false);
+  }
+
+  RequestBlocks& blocks_;
+  FileAccess& files_;
+  const Order order_;
+  TreeProgress& progress_;
+  std::vector<OpenDirectory> open_;  // from the root down to the latest item
+  size_t unmatched_entries_ = 0;     // of all in open_
+  std::vector<Change> changes_;
+};
 
 }  // namespace
 
@@ -158,18 +297,16 @@ Task<Status> export_cluster_tree(RequestBlocks& blocks, Caller caller, Cid root,
   if (!present && present.error().code != ErrorCode::not_found) co_return fail(present.error());
   if (present && !replaces) co_return fail(ErrorCode::already_exists, "{} exists already: --force replaces it", path);
   if (path == "/") co_return fail(ErrorCode::invalid_argument, "/ cannot be replaced");
-  const std::string beside =
+  const std::string staging =
       fmt::format("{}/.checkout-{:016x}", path.substr(0, path.rfind('/')), blocks.repository().context.random.next());
-  const std::string written = beside + "-new", replaced = beside + "-old";
-  Status done = co_await write_tree(blocks, user, std::move(root), written, progress);
-  if (done && present) done = co_await files.rename(user, path, replaced, false);
-  if (!done) {
-    (void)co_await files.remove(user, written);
-    co_return done;
-  }
-  CO_TRY_STATUS(co_await files.rename(user, written, path, false));
-  if (present) CO_TRY_STATUS(co_await files.remove(user, replaced));
-  co_return Status();
+  ClusterTreeExport::Order order{.user = user, .path = std::move(path), .present = {}, .staging = staging};
+  if (present) order.present = *present;
+  ClusterTreeExport checkout(blocks, std::move(order), progress);
+  Status done = co_await checkout.stage(std::move(root));
+  if (done) done = co_await checkout.apply();
+  const Status removed = co_await files.remove(user, staging);
+  // The staging directory does not exist if nothing was written.
+  co_return !done || removed || removed.error().code == ErrorCode::not_found ? done : removed;
 }
 
 }  // namespace asterism::content

@@ -9,7 +9,7 @@ namespace asterism::content {
 /// It may be read while the task runs.
 struct TreeProgress {
   uint64_t files = 0, bytes = 0;
-  uint64_t unchanged_files = 0, unchanged_bytes = 0;  // among those: known from an earlier import, and not read
+  uint64_t unchanged_files = 0, unchanged_bytes = 0;  // among those: not read by an import, or not written by an export
 };
 
 struct TreeImport {
@@ -25,8 +25,10 @@ struct TreeImport {
 Task<Result<Imported>> import_cluster_tree(RequestBlocks& blocks, Caller caller, TreeImport order,
                                            TreeProgress& progress);
 
-/// Writes a file or a tree to `path`, in the caller's name. It appears there when it is whole. Symbolic links are an
-/// error. Errors: already_exists unless `replaces`; those of FileAccess and TreeWalk.
+/// Makes `path` equal to a file or a tree, in the caller's name. Directories and equal files that are there already are
+/// left alone. All that differs is written beside `path` first, and then renamed into place, one entry at a time.
+/// Symbolic links in the tree are an error. Errors: already_exists unless `replaces`; too_large; those of FileAccess
+/// and TreeWalk.
 Task<Status> export_cluster_tree(RequestBlocks& blocks, Caller caller, Cid root, std::string path, bool replaces,
                                  TreeProgress& progress);
 
