@@ -12,6 +12,11 @@ Task<std::expected<Caller, HttpResponse>> identify_caller(const ServiceContext& 
   co_return Caller{.context = &context, .chain = chain, .user = std::move(*user), .from = request.from};
 }
 
+Status Caller::check_login() const {
+  if (!user || user->rights().login) return {};
+  return fail(ErrorCode::unauthorized, "user '{}' may not log in any more", user->role());
+}
+
 CountedCall::CountedCall(const Caller& caller)
     : context_(caller.context), begun_(context_ != nullptr ? context_->executor.now() : Instant()) {}
 

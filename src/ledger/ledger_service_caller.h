@@ -21,6 +21,9 @@ struct Caller {
   /// None in a cluster without logins, and for clients that can read the node's folder: they may do everything.
   std::optional<Principal> user{};
   asterism::Address from{};
+
+  /// Errors: unauthorized if the user's role has been dropped since the login, or may not log in.
+  Status check_login() const;
 };
 
 /// The sender of a request, or the response that refuses its login.

@@ -1,13 +1,10 @@
 """With logins, methods that rewrite a chain need ALTER on it, and are audited."""
 
-import base64
-import json
-import socket
-
 import pytest
 import requests
 
 from cluster import Cluster, command
+from ethereum import WebSocket
 
 PASSWORD = "lovelace-1815"
 ACCOUNT = "0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266"
@@ -109,24 +106,29 @@ def test_superusers_and_the_cookie_need_no_grant(guarded):
 
 def test_an_open_websocket_follows_grants(guarded):
     user(guarded, "add", "mary")
-    node, login = guarded.nodes[0], base64.b64encode(f"mary:{PASSWORD}".encode()).decode()
-    with socket.create_connection((node["address"], node["ethereum"]), 30) as client, client.makefile("rb") as stream:
-        client.sendall(f"GET / HTTP/1.1\r\nHost: {node['address']}\r\nAuthorization: Basic {login}\r\n"
-                       "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
-                       "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n".encode())
-        assert b" 101 " in list(iter(stream.readline, b"\r\n"))[0]
-
-        def reset():
-            text, mask = json.dumps(call_of("anvil_reset")).encode(), bytes(4)
-            client.sendall(bytes([0x81, 0x80 | len(text)]) + mask + text)
-            size = stream.read(2)[1]
-            return json.loads(stream.read(size if size < 126 else int.from_bytes(stream.read(2), "big")))
-
-        assert is_refused(reset())
+    with WebSocket(guarded, login=f"mary:{PASSWORD}") as client:
+        assert is_refused(client.call("anvil_reset"))
         user(guarded, "grant", "mary", "alter", "--on", "all chains")
-        assert reset()["result"] is True
+        assert client.call("anvil_reset")["result"] is True
         user(guarded, "revoke", "mary", "alter", "--on", "all chains")
-        assert is_refused(reset())
+        assert is_refused(client.call("anvil_reset"))
+
+
+def test_the_websockets_of_a_dropped_role_are_closed(guarded):
+    user(guarded, "add", "hedy")
+    login = f"hedy:{PASSWORD}"
+    with WebSocket(guarded, login=login) as sender, WebSocket(guarded, login=login) as subscriber, \
+            WebSocket(guarded, login=login) as idle:
+        assert "result" in subscriber.call("eth_subscribe", "newHeads")
+        nonce = call(guarded, "ethereum", "admin", "eth_getTransactionCount", ACCOUNT, "latest")["result"]
+        user(guarded, "remove", "hedy")
+        refused = {"code": -32000, "message": "user 'hedy' may not log in any more"}
+        assert sender.call("eth_sendTransaction", {"from": ACCOUNT, "to": ACCOUNT}).get("error") == refused
+        call(guarded, "ethereum", "admin", "evm_mine")
+        for client in subscriber, idle:
+            assert client.receive().get("error") == refused
+            assert client.receive() is None
+    assert call(guarded, "ethereum", "admin", "eth_getTransactionCount", ACCOUNT, "latest")["result"] == nonce
 
 
 def test_all_users_of_an_upgraded_cluster_rewrite_until_that_is_revoked(guarded):

@@ -1,7 +1,9 @@
 """JSON-RPC with the nodes of a cluster."""
 
+import base64
 import itertools
 import json
+import socket
 import urllib.request
 
 
@@ -29,6 +31,41 @@ def ask(cluster, node, method, *parameters, timeout=10):
     if "error" in answer:
         raise Refused(answer["error"])
     return answer["result"]
+
+
+class WebSocket:
+    """JSON-RPC over a WebSocket. `login` is "name:password"."""
+
+    def __init__(self, cluster, node=0, login=None):
+        self.socket = socket.create_connection((cluster.nodes[node]["address"], cluster.nodes[node]["ethereum"]), 30)
+        self.stream = self.socket.makefile("rb")
+        authorization = f"Authorization: Basic {base64.b64encode(login.encode()).decode()}\r\n" if login else ""
+        self.socket.sendall(f"GET / HTTP/1.1\r\nHost: {address(cluster, node)}\r\n{authorization}"
+                            "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
+                            "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n".encode())
+        assert b" 101 " in list(iter(self.stream.readline, b"\r\n"))[0]
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.stream.close()
+        self.socket.close()
+
+    def call(self, method, *parameters):
+        """Returns the next message."""
+        text, mask = json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": parameters}).encode(), bytes(4)
+        size = bytes([0x80 | len(text)]) if len(text) < 126 else b"\xfe" + len(text).to_bytes(2, "big")
+        self.socket.sendall(b"\x81" + size + mask + text)
+        return self.receive()
+
+    def receive(self):
+        """None if the node has closed the connection."""
+        head = self.stream.read(2)
+        if not head:
+            return None
+        size = head[1] if head[1] < 126 else int.from_bytes(self.stream.read(2 if head[1] == 126 else 8), "big")
+        return json.loads(self.stream.read(size))
 
 
 class Sender:

@@ -70,6 +70,9 @@ Task<Bytes> ServedChain::answer_one(const json::value& request, const Caller& ca
 }
 
 Task<Bytes> ServedChain::call_as(const Caller& caller, std::string method, json::value parameters) {
+  // A batch or a WebSocket may outlast its login.
+  if (const Status logged_in = caller.check_login(); !logged_in)
+    co_return encode_error({.code = RpcError::refused, .message = logged_in.error().message});
   if (!rewrites_chain(method, parameters)) co_return co_await call(std::move(method), std::move(parameters));
   AuditedRewrite rewrite(caller, method);
   if (const Status allowed = rewrite.authorize(); !allowed)

@@ -2,18 +2,44 @@
 
 #include <algorithm>
 
+#include "runtime/timeout.h"
+
 namespace asterism::ledger {
 namespace {
 
-constexpr Duration try_again_after = 200ms;
+constexpr Duration try_again_after = 200ms, check_login_every = 1s;
 constexpr uint64_t told_at_once_max = 1000;  // blocks or transactions; of more, the latest
 
 }  // namespace
 
 Task<void> ClientSocket::run() {
+  tasks_.spawn(answer_calls());
+  while (!has_ended()) {
+    if (caller_.user)
+      (void)co_await with_timeout(check_login_every, woken(ending_));
+    else
+      co_await ending_.wait();
+  }
+  if (end_->has_value()) co_return;
+  const RpcError reason{.code = RpcError::refused, .message = end_->error().message};
+  (void)co_await socket_.send(encode_response(nullptr, encode_error(reason)));
+}
+
+void ClientSocket::end(Status reason) {
+  if (!end_) end_ = std::move(reason);
+  ending_.wake_all();
+}
+
+/// Also ends the WebSocket if its login is gone.
+bool ClientSocket::has_ended() {
+  if (Status logged_in = caller_.check_login(); !logged_in) end(std::move(logged_in));
+  return end_.has_value();
+}
+
+Task<void> ClientSocket::answer_calls() {
   while (true) {
     const auto message = co_await socket_.receive();
-    if (!message) co_return;
+    if (!message || has_ended()) co_return end({});
     json::error_code error;
     const json::value request = json::parse(message->payload, error);
     const json::object* object = request.if_object();
@@ -28,7 +54,7 @@ Task<void> ClientSocket::run() {
     } else {
       answer = co_await chain_.answer(message->payload, caller_);
     }
-    if (!answer.empty() && !co_await socket_.send(std::move(answer))) co_return;
+    if (!answer.empty() && !co_await socket_.send(std::move(answer))) co_return end({});
   }
 }
 
@@ -104,8 +130,10 @@ Task<json::value> ClientSocket::ask(std::string method, json::value parameters) 
 }
 
 Task<void> ClientSocket::tell(std::string id, Bytes result) {
-  (void)co_await socket_.send(fmt::format(
+  if (has_ended()) co_return;
+  const Status sent = co_await socket_.send(fmt::format(
       R"({{"jsonrpc":"2.0","method":"eth_subscription","params":{{"subscription":"{}","result":{}}}}})", id, result));
+  if (!sent) end({});
 }
 
 Task<void> ClientSocket::tell_blocks(uint64_t from, uint64_t to) {

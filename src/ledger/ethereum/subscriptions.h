@@ -19,7 +19,7 @@ class ClientSocket {
   ClientSocket(WebSocketConnection& socket, ServedChain& chain, Caller caller, Executor& executor)
       : socket_(socket), chain_(chain), caller_(std::move(caller)), tasks_(executor) {}
 
-  /// Until the client goes away.
+  /// Until the client goes away, or its user may not log in any more. In that case the last message is an error.
   Task<void> run();
 
  private:
@@ -28,6 +28,9 @@ class ClientSocket {
     json::object criteria{};  // of logs
   };
 
+  void end(Status reason);
+  bool has_ended();
+  Task<void> answer_calls();
   Task<Bytes> subscribe(json::value parameters);
   Bytes unsubscribe(const json::value& parameters);
   Task<void> follow();
@@ -49,6 +52,8 @@ class ClientSocket {
   };
   std::deque<Told> told_;                   // the latest, to be taken back where the chain goes back
   std::optional<ServedChain::News> known_;  // what subscribers have heard of
+  std::optional<Status> end_;               // set once; the client is told an error
+  WaitQueue ending_;
   TaskGroup tasks_;
 };
 
