@@ -8,8 +8,8 @@ import subprocess
 
 import pytest
 
-from cluster import wait_until
-from ethereum import address, ask, post
+from cluster import command, wait_until
+from ethereum import WebSocket, address, ask, post
 from npm import install
 
 HERE = pathlib.Path(__file__).resolve().parent / "clients"
@@ -100,3 +100,49 @@ def test_pages_from_elsewhere_may_ask(cluster):
                              json.dumps({"id": 1, "method": "net_version"})], capture_output=True, text=True,
                             timeout=10).stdout
     assert "Access-Control-Allow-Origin: *" in answer and '"31337"' in answer
+
+
+def emit(cluster, number):
+    """Creates a contract whose constructor logs the number, which is below 256."""
+    sender = ask(cluster, 0, "eth_accounts")[9]
+    return ask(cluster, 0, "eth_sendTransaction", {"from": sender, "data": f"0x60{number:02x}5f5fa1"})
+
+
+def next_log(client):
+    """Its number, and whether it is removed."""
+    log = client.receive()["params"]["result"]
+    return int(log["topics"][0], 16), log["removed"]
+
+
+def test_subscribers_hear_of_all_logs_among_many_blocks(cluster):
+    with WebSocket(cluster, 1) as client:
+        snapshot = ask(cluster, 0, "evm_snapshot")
+        ask(cluster, 0, "evm_mine")
+        client.call("eth_subscribe", "logs", {})
+        for number in range(3):
+            emit(cluster, number)
+            ask(cluster, 0, "hardhat_mine", 2000, timeout=60)
+        emit(cluster, 3)
+        assert [next_log(client) for _ in range(4)] == [(number, False) for number in range(4)]
+        # The chain goes back further than the subscription, and than the blocks whose hashes the node keeps.
+        assert ask(cluster, 0, "evm_revert", snapshot)
+        emit(cluster, 4)
+        assert [next_log(client) for _ in range(5)] == [(3, True), (2, True), (1, True), (0, True), (4, False)]
+        ask(cluster, 0, "hardhat_reset")
+        emit(cluster, 5)
+        assert [next_log(client) for _ in range(2)] == [(4, True), (5, False)]
+
+
+def test_a_restore_ends_subscriptions_with_an_error(cluster, tmp_path):
+    emit(cluster, 0)
+    assert command("backup", tmp_path / "backups", "--data", cluster.data).returncode == 0
+    with WebSocket(cluster, 1) as client:
+        client.call("eth_subscribe", "logs", {})
+        for number in 1, 2:
+            emit(cluster, number)
+            assert next_log(client) == (number, False)
+        done = command("restore", tmp_path / "backups", "--service", "ledgers", "--replace", "--data", cluster.data)
+        assert done.returncode == 0, done.stderr
+        emit(cluster, 3)
+        assert "has been restored" in client.receive().get("error", {}).get("message", "")
+        assert client.receive() is None

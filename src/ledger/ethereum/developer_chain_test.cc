@@ -337,6 +337,15 @@ TEST_F(DeveloperChainTest, SaysWhetherTransactionsGetTheirBlocksAtOnce) {
   EXPECT_EQ(call("hardhat_getAutomine"), false);
 }
 
+TEST_F(DeveloperChainTest, AFilterOfBlocksSkipsNone) {
+  const json::value filter = call("eth_newBlockFilter");
+  call("hardhat_mine", {10'001});
+  const json::value found = call("asterism_filterChanges", {filter});
+  EXPECT_EQ(found.at("changes").at(0), call("eth_getBlockByNumber", {"0x1", false}).at("hash"));
+  EXPECT_EQ(found.at("changes").get_array().size(), 10'000u);
+  EXPECT_EQ(found.at("to"), 10'001);
+}
+
 TEST_F(DeveloperChainTest, AnswersAreBoundedBeforeTheyAreMade) {
   call("hardhat_mine", {"0x400"});
   json::array percentiles(100, 50);

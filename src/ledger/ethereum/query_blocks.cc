@@ -5,6 +5,7 @@
 #include "ledger/ethereum/block_builder.h"
 #include "ledger/ethereum/chain_json.h"
 #include "ledger/ethereum/fill.h"
+#include "ledger/ethereum/filters.h"
 #include "ledger/ethereum/local_methods.h"
 #include "ledger/ethereum/query.h"
 
@@ -219,7 +220,7 @@ json::value filter_changes(Query& query) {
     return {};
   }
   const bool transactions = filter->kind == FilterKind::transactions;
-  const uint64_t end = transactions ? query.chain.settings().transactions_taken : query.chain.head() + 1;
+  uint64_t end = transactions ? query.chain.settings().transactions_taken : query.chain.head() + 1;
   json::array changes;
   if (filter->kind == FilterKind::logs) {
     // The chain may have begun anew since, from another one.
@@ -227,12 +228,19 @@ json::value filter_changes(Query& query) {
     const uint64_t wanted = filter->first == UINT64_MAX ? 0 : filter->first;
     changes = find_logs(query, filter->criteria, std::max({filter->next, first, wanted}), end_of(*filter, query.chain));
   } else if (transactions) {
+    if (end > filter->next + taken_kept) {
+      // Clients create a filter again when they read the first words.
+      query.call.fail({.code = RpcError::refused,
+                       .message = fmt::format("filter not found: it is more than {} transactions behind", taken_kept)});
+      return {};
+    }
     query.chain.scan(key::taken, filter->next, end, [&](uint64_t, BytesView hash) {
       changes.push_back(hex(hash));
       return true;
     });
   } else {
-    const uint64_t first = std::max(filter->next, end - std::min(end, uint64_t{logs_max}));
+    const uint64_t first = std::max(filter->next, query.chain.first());
+    end = std::min(end, first + logs_max);
     for (uint64_t number = first; number < end; ++number)
       changes.push_back(hex(query.chain.block(number).value_or(MinedBlock{}).hash));
   }

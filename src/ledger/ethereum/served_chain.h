@@ -34,9 +34,10 @@ class ServedChain {
   /// How much has happened since the chain began, and where it is.
   struct News {
     uint64_t blocks = 0, transactions = 0, head = 0;
+    bool operator==(const News&) const = default;
     void fields(auto& io) { io(blocks, transactions, head); }
   };
-  /// Completes when there is more than that, or after some seconds.
+  /// Completes when the news differs from that, or after some seconds.
   virtual Task<Result<News>> news_since(News known) = 0;
 
   /// The number of the latest block. Errors: unavailable, timeout.

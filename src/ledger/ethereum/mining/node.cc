@@ -114,8 +114,7 @@ ServedChain::News Node::news() const {
 Task<Result<ServedChain::News>> Node::news_since(News known) {
   CO_TRY_STATUS(co_await open());
   const Instant patience = parts_.clock.now() + news_patience;
-  while (news().blocks <= known.blocks && news().transactions <= known.transactions && parts_.clock.now() < patience)
-    (void)co_await with_deadline(patience, woken(changed_));
+  while (news() == known && parts_.clock.now() < patience) (void)co_await with_deadline(patience, woken(changed_));
   co_return news();
 }
 
