@@ -146,3 +146,25 @@ def test_a_restore_ends_subscriptions_with_an_error(cluster, tmp_path):
         emit(cluster, 3)
         assert "has been restored" in client.receive().get("error", {}).get("message", "")
         assert client.receive() is None
+
+
+def test_a_snapshot_whose_blocks_were_replaced_is_refused(cluster):
+    for number in 0, 1:
+        emit(cluster, number)
+    snapshot = ask(cluster, 0, "evm_snapshot")
+    ask(cluster, 0, "anvil_rollback", 2)
+    block = ask(cluster, 0, "eth_getTransactionReceipt", emit(cluster, 2))["blockHash"]
+    assert ask(cluster, 0, "evm_revert", snapshot) is False
+    assert ask(cluster, 0, "eth_getBlockByNumber", "latest", False)["hash"] == block
+
+
+def test_a_revert_brings_the_pool_back(cluster):
+    ask(cluster, 0, "evm_setAutomine", False)
+    waiting = emit(cluster, 0)
+    snapshot = ask(cluster, 0, "evm_snapshot")
+    ask(cluster, 0, "evm_mine")
+    ask(cluster, 0, "evm_setAutomine", True)
+    assert ask(cluster, 0, "evm_revert", snapshot) is True
+    assert ask(cluster, 0, "eth_getBlockByNumber", "pending", False)["transactions"] == [waiting]
+    ask(cluster, 0, "evm_mine")
+    assert ask(cluster, 0, "eth_getTransactionReceipt", waiting)["status"] == "0x1"

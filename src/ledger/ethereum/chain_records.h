@@ -72,6 +72,8 @@ struct ChainSettings {
   std::optional<DevelopmentRules> rules{};         // of the latest command that had any
   std::optional<Hash> genesis_file{};              // the hash of the GenesisFile that it began with
   std::optional<uint64_t> timestamp_interval_s{};  // between blocks, whatever the clock says
+  /// transactions_taken at the latest TakeWholeSnapshot: a snapshot may need the waiting transactions below it.
+  std::optional<uint64_t> taken_at_snapshot{};
 
   uint64_t chain_id() const {
     if (genesis && genesis->chain_id) return *genesis->chain_id;
@@ -80,7 +82,7 @@ struct ChainSettings {
   void fields(auto& io) {
     io(version, position, mines_at_once, mining_interval_ms, impersonated, impersonates_all, prints, blocks_mined,
        transactions_taken, next_snapshot, next_filter, waiting, fork);
-    io.appended(genesis, rules, genesis_file, timestamp_interval_s);
+    io.appended(genesis, rules, genesis_file, timestamp_interval_s, taken_at_snapshot);
   }
 };
 
@@ -168,6 +170,14 @@ struct WaitingTransaction {
   void fields(auto& io) { io(sender, transaction); }
 };
 
+/// A transaction that has left the pool, in which it was when a snapshot was taken.
+struct DepartedTransaction {
+  uint64_t place = 0;  // its number in the pool
+  WaitingTransaction waiting{};
+
+  void fields(auto& io) { io(place, waiting); }
+};
+
 /// What contracts printed in a block.
 struct PrintedLines {
   std::vector<Bytes> lines{};
@@ -180,8 +190,12 @@ struct Snapshot {
   Hash state_root{};
   uint64_t taken_ms = 0;
   uint64_t transactions_taken = 0;
+  std::optional<Hash> head_hash{};  // of those of TakeWholeSnapshot
 
-  void fields(auto& io) { io(position, state_root, taken_ms, transactions_taken); }
+  void fields(auto& io) {
+    io(position, state_root, taken_ms, transactions_taken);
+    io.appended(head_hash);
+  }
 };
 
 /// Which logs a client wants. Topics: for each place those that are welcome; none: any.
@@ -222,7 +236,8 @@ inline constexpr BytesView settings = "s", instance = "i", schedule = "g";
 // Each kind of record has a letter. That of state roots, which few blocks have, is just before that of nodes, which are
 // always there: a lookup of a missing one scans the deleted records behind it.
 inline constexpr char block = 'b', block_of_hash = 'h', place_of_transaction = 't', bloom = 'l', state_root = 'm',
-                      printed = 'c', node = 'n', waiting = 'p', taken = 'a', snapshot = 'u', filter = 'f', forked = 'o';
+                      printed = 'c', node = 'n', waiting = 'p', taken = 'a', snapshot = 'u', filter = 'f', forked = 'o',
+                      departed = 'd';
 
 inline Bytes of(char kind, uint64_t number) {
   Bytes bytes(1, kind);
@@ -230,6 +245,12 @@ inline Bytes of(char kind, uint64_t number) {
   return bytes;
 }
 inline Bytes of(char kind, const Hash& hash) { return Bytes(1, kind).append(hash.view()); }
+/// `latest_snapshot`: when the transaction left the pool.
+inline Bytes of_departed(uint64_t latest_snapshot, uint64_t place) {
+  Bytes bytes = of(departed, latest_snapshot);
+  ByteWriter(bytes).u64_be(place);
+  return bytes;
+}
 // Of another chain at a fork, which its block names: an account, the value of one of its slots, and the hash of an
 // earlier block.
 inline Bytes of_forked(const Hash& fork, const Address& account) { return of(forked, fork).append(account.view()); }

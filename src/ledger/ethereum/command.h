@@ -11,6 +11,8 @@ namespace asterism::ledger {
 inline constexpr FeatureLevel submit_feature_level = 8;
 /// A command's DevelopmentRules and GenesisFile, and the commands from SubmitUnsigned on.
 inline constexpr FeatureLevel rules_feature_level = 13;
+/// The commands TakeWholeSnapshot and RevertWhole.
+inline constexpr FeatureLevel whole_snapshots_feature_level = 18;
 
 /// As clients write a transaction that they do not sign: missing fields are filled in.
 struct TransactionRequest {
@@ -107,11 +109,11 @@ struct Configure {
        gas_limit, impersonate, stop_impersonating, impersonate_all);
   }
 };
-/// Outcome: its number.
+/// TakeWholeSnapshot below whole_snapshots_feature_level: it keeps neither the head's hash nor the pool.
 struct TakeSnapshot {
   void fields(auto&) {}
 };
-/// Goes back to a snapshot, which ends with all later ones. Outcome: whether it was there.
+/// RevertWhole below whole_snapshots_feature_level: it checks no block, and brings no transaction back.
 struct Revert {
   uint64_t snapshot = 0;
   void fields(auto& io) { io(snapshot); }
@@ -191,6 +193,17 @@ struct Import {
   void fields(auto& io) { io(block); }
 };
 
+/// Outcome: its number.
+struct TakeWholeSnapshot {
+  void fields(auto&) {}
+};
+/// Goes back to a snapshot's blocks and waiting transactions. The snapshot ends with all later ones. Outcome: false if
+/// it is not there, or if a RollBack has cost it a block.
+struct RevertWhole {
+  uint64_t snapshot = 0;
+  void fields(auto& io) { io(snapshot); }
+};
+
 }  // namespace command
 
 /// What a genesis.json says beside the chain's id.
@@ -213,7 +226,8 @@ struct Command {
                command::Configure, command::TakeSnapshot, command::Revert, command::Reset, command::Drop,
                command::AddFilter, command::AdvanceFilter, command::RemoveFilter, command::Learn, command::Load,
                command::Submit, command::AddBalance, command::AddFilterUntil, command::SubmitUnsigned, command::DropAll,
-               command::RollBack, command::SetTimestampInterval, command::Import>
+               command::RollBack, command::SetTimestampInterval, command::Import, command::TakeWholeSnapshot,
+               command::RevertWhole>
       what{};
   /// Also stores new addresses and keys (TrieState::write). From forks_feature_level on, as Load.
   bool keeps_names = false;

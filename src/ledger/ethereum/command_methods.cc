@@ -116,8 +116,8 @@ const Methods ethereum_methods = {
 /// Without their prefixes.
 const Methods development_methods = {
     {"mine", {mine_many, done, 2}},
-    {"snapshot", {[](RpcCall&) -> Commands { return {TakeSnapshot{}}; }, as_quantity, 0}},
-    {"revert", {[](RpcCall& call) -> Commands { return {Revert{call.small_number(call.at(0))}}; }, was_there}},
+    {"snapshot", {[](RpcCall&) -> Commands { return {TakeWholeSnapshot{}}; }, as_quantity, 0}},
+    {"revert", {[](RpcCall& call) -> Commands { return {RevertWhole{call.small_number(call.at(0))}}; }, was_there}},
     {"reset", {[](RpcCall&) -> Commands { return {Reset{}}; }, done}},
     {"increaseTime",
      {[](RpcCall& call) -> Commands {

@@ -248,13 +248,23 @@ Status DeveloperChain::wait(const Transaction& transaction, const Address& sende
     // As nodes of the main network have it: a tenth more.
     if (transaction.max_fee_per_gas < other.transaction.max_fee_per_gas + other.transaction.max_fee_per_gas / 10)
       return refuse("replacement transaction underpriced");
-    change(key::of(key::waiting, place), std::nullopt);
-    --settings_.waiting;
+    remove_waiting(place);
   }
   if (settings_.waiting >= waiting_max) return refuse("txpool is full: {} transactions wait for blocks", waiting_max);
   change(key::of(key::waiting, settings_.transactions_taken), encode_record(WaitingTransaction{sender, transaction}));
   ++settings_.waiting;
   return {};
+}
+
+/// Keeps the transaction for the snapshots that have it in their pool.
+void DeveloperChain::remove_waiting(uint64_t place) {
+  const Bytes stored = key::of(key::waiting, place);
+  if (place < settings_.taken_at_snapshot.value_or(0)) {
+    DepartedTransaction departed{place, reader_.read<WaitingTransaction>(stored).value_or(WaitingTransaction{})};
+    change(key::of_departed(settings_.next_snapshot - 1, place), encode_record(departed));
+  }
+  change(stored, std::nullopt);
+  --settings_.waiting;
 }
 
 // Blocks.
@@ -266,10 +276,7 @@ uint64_t DeveloperChain::latest_timestamp() const {
 /// A block of those that wait and whose turn has come.
 void DeveloperChain::mine_waiting(bool also_empty, BlockHeader header) {
   BlockBuilder builder(std::move(header), reader_, state_, workspaces_);
-  builder.add_waiting([this](uint64_t number) {
-    change(key::of(key::waiting, number), std::nullopt);
-    --settings_.waiting;
-  });
+  builder.add_waiting([this](uint64_t place) { remove_waiting(place); });
   if (builder.size() > 0 || also_empty) return store(builder);
   commit();
 }
@@ -390,12 +397,53 @@ Result<Bytes> DeveloperChain::run(const command::Configure& to) {
   return outcome_of(static_cast<uint64_t>(position.clock_offset_s));
 }
 
-Result<Bytes> DeveloperChain::run(const command::TakeSnapshot&) {
+Bytes DeveloperChain::take_snapshot(std::optional<Hash> head_hash) {
   const uint64_t id = settings_.next_snapshot++;
   change(key::of(key::snapshot, id),
-         encode_record(Snapshot{settings_.position, state_.root(), now_ms_, settings_.transactions_taken}));
-  if (id > snapshots_max) change(key::of(key::snapshot, id - snapshots_max), std::nullopt);
+         encode_record(Snapshot{settings_.position, state_.root(), now_ms_, settings_.transactions_taken, head_hash}));
+  if (id > snapshots_max) {
+    change(key::of(key::snapshot, id - snapshots_max), std::nullopt);
+    forget_departed(id - snapshots_max, id - snapshots_max + 1);
+  }
   return outcome_of(id);
+}
+
+Result<Bytes> DeveloperChain::run(const command::TakeWholeSnapshot&) {
+  settings_.taken_at_snapshot = settings_.transactions_taken;
+  return take_snapshot(reader_.block_hash(reader_.head()));
+}
+
+Result<Bytes> DeveloperChain::run(const command::RevertWhole& revert) {
+  const auto snapshot = reader_.read<Snapshot>(key::of(key::snapshot, revert.snapshot));
+  if (!snapshot || !has_blocks_of(*snapshot)) return outcome_of(false);
+  forget_departed(revert.snapshot, UINT64_MAX, snapshot->transactions_taken);
+  return run(command::Revert{revert.snapshot});
+}
+
+/// The blocks that a rollback has taken stay stored above the head, until new ones overwrite them.
+bool DeveloperChain::has_blocks_of(const Snapshot& snapshot) const {
+  const uint64_t wanted = snapshot.position.head;
+  if (wanted > reader_.head() + blocks_regained_max) return false;
+  Hash hash = reader_.block_hash(std::min(wanted, reader_.head()));
+  for (uint64_t number = reader_.head() + 1; number <= wanted; ++number) {
+    const auto stored = reader_.read<MinedBlock>(key::of(key::block, number));
+    if (!stored || stored->block.header.parent_hash != hash) return false;
+    hash = stored->hash;
+  }
+  return hash == snapshot.head_hash.value_or(hash);
+}
+
+/// Of the snapshots in [from, to). Transactions whose place is below `returning_below` return to the pool.
+void DeveloperChain::forget_departed(uint64_t from, uint64_t to, uint64_t returning_below) {
+  reader_.scan(key::departed, from, to, [&](uint64_t snapshot, BytesView bytes) {
+    Result<DepartedTransaction> departed = decode_record<DepartedTransaction>(bytes);
+    if (!departed) return true;
+    change(key::of_departed(snapshot, departed->place), std::nullopt);
+    if (departed->place >= returning_below) return true;
+    change(key::of(key::waiting, departed->place), encode_record(departed->waiting));
+    ++settings_.waiting;
+    return true;
+  });
 }
 
 Result<Bytes> DeveloperChain::run(const command::Revert& revert) {
@@ -431,6 +479,7 @@ void DeveloperChain::begin_anew(const std::optional<command::Fork>& fork) {
   ByteWriter(before).u64_be(now_ms_);
   change(Bytes(key::instance), encode_record(ChainInstance{keccak256(before)}));
   forget(key::snapshot, 0, UINT64_MAX);
+  forget_departed(0, UINT64_MAX);
   go_back({.head = fork ? fork->block.header.number : 0}, empty_trie_root, 0);
   settings_ = {.blocks_mined = settings_.blocks_mined,
                .transactions_taken = settings_.transactions_taken,
@@ -443,16 +492,14 @@ void DeveloperChain::begin_anew(const std::optional<command::Fork>& fork) {
 Result<Bytes> DeveloperChain::run(const command::Drop& drop) {
   for (const auto& [place, waits] : reader_.waiting()) {
     if (transaction_hash(waits.transaction) != drop.transaction) continue;
-    change(key::of(key::waiting, place), std::nullopt);
-    --settings_.waiting;
+    remove_waiting(place);
     return outcome_of(true);
   }
   return outcome_of(false);
 }
 
 Result<Bytes> DeveloperChain::run(const command::DropAll&) {
-  forget(key::waiting, 0, UINT64_MAX);
-  settings_.waiting = 0;
+  for (const auto& [place, waits] : reader_.waiting()) remove_waiting(place);
   return Bytes{};
 }
 

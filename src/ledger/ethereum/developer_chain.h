@@ -15,6 +15,7 @@ class DeveloperChain {
   static constexpr uint64_t block_gas_max = 60'000'000;  // each replica's core runs a block in one go
   static constexpr uint64_t waiting_max = 1000;          // transactions
   static constexpr uint64_t snapshots_max = 10'000;      // then the oldest go
+  static constexpr uint64_t blocks_regained_max = 1024;  // by a revert, after a rollback has taken them
   static constexpr size_t impersonated_max = 1000;
 
   /// Everything that it knows lies in the map, which must outlive it.
@@ -41,7 +42,7 @@ class DeveloperChain {
   Result<Bytes> run(const command::Mine& mine);
   Result<Bytes> run(const command::SetAccount& change);
   Result<Bytes> run(const command::Configure& change);
-  Result<Bytes> run(const command::TakeSnapshot& take);
+  Result<Bytes> run(const command::TakeSnapshot&) { return take_snapshot(std::nullopt); }
   Result<Bytes> run(const command::Revert& revert);
   Result<Bytes> run(const command::Reset& reset);
   Result<Bytes> run(const command::Drop& drop);
@@ -55,6 +56,8 @@ class DeveloperChain {
   Result<Bytes> run(const command::DropAll& drop);
   Result<Bytes> run(const command::RollBack& roll_back);
   Result<Bytes> run(const command::SetTimestampInterval& interval);
+  Result<Bytes> run(const command::TakeWholeSnapshot& take);
+  Result<Bytes> run(const command::RevertWhole& revert);
 
   void begin(const std::optional<command::Fork>& fork);
   MinedBlock begin_with_file(GenesisFile file);
@@ -66,10 +69,14 @@ class DeveloperChain {
   Result<Bytes> take(const Transaction& transaction, const Address& sender);
   Status check(const Transaction& transaction, const Address& sender, uint64_t nonce);
   Status wait(const Transaction& transaction, const Address& sender);
+  void remove_waiting(uint64_t place);
   void mine_waiting(bool also_empty, BlockHeader header);
   void store(BlockBuilder& builder) { store(builder.finish(), std::move(builder.printed())); }
   void store(MinedBlock mined, std::vector<std::string> printed);
   AccountChange change_for(const command::SetAccount& wanted);
+  Bytes take_snapshot(std::optional<Hash> head_hash);
+  bool has_blocks_of(const Snapshot& snapshot) const;
+  void forget_departed(uint64_t from, uint64_t to, uint64_t returning_below = 0);
   void go_back(const ChainPosition& position, const Hash& root, uint64_t transactions_taken);
   void forget(char kind, uint64_t from, uint64_t to);
   void change(Bytes key, std::optional<Bytes> value) { changes_.push_back({std::move(key), std::move(value)}); }

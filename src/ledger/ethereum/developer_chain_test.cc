@@ -139,6 +139,58 @@ TEST_F(DeveloperChainTest, GoesBackToSnapshots) {
   EXPECT_EQ(to_decimal(balance(account(1))), "10000000000000000000000");
 }
 
+TEST_F(DeveloperChainTest, ARevertNeedsTheBlocksOfItsSnapshot) {
+  const auto pay = [&](int value) { send({{"from", hex(account(0))}, {"to", hex(account(1))}, {"value", value}}); };
+  for (const int mined_again : {0, 1, 2, 3}) {
+    pay(1);
+    pay(2);
+    const json::value at_snapshot = call("eth_getBlockByNumber", {"latest", false});
+    const json::value snapshot = call("evm_snapshot");
+    call("anvil_rollback", {2});
+    for (int i = 0; i < mined_again; ++i) pay(3);
+    const json::value before = call("eth_getBlockByNumber", {"latest", false});
+    EXPECT_EQ(call("evm_revert", {snapshot}), mined_again == 0);
+    EXPECT_EQ(call("eth_getBlockByNumber", {"latest", false}), mined_again == 0 ? at_snapshot : before);
+  }
+}
+
+TEST_F(DeveloperChainTest, EachSnapshotHasItsPool) {
+  const auto pay = [&](size_t from) { return send({{"from", hex(account(from))}, {"to", hex(account(9))}}); };
+  const auto pool = [&] { return call("eth_getBlockByNumber", {"pending", false}).at("transactions"); };
+  call("evm_setAutomine", {false});
+  const json::value first = pay(0), dropped = pay(1);
+  const json::value outer = call("evm_snapshot");
+  call("hardhat_dropTransaction", {dropped});
+  const json::value second = pay(2);
+  const json::value inner = call("evm_snapshot");
+  pay(3);
+  call("evm_mine");
+  pay(4);
+  EXPECT_EQ(call("evm_revert", {inner}), true);
+  EXPECT_EQ(pool(), (json::array{first, second}));
+  call("anvil_dropAllTransactions");
+  EXPECT_EQ(call("evm_revert", {outer}), true);
+  EXPECT_EQ(pool(), (json::array{first, dropped}));
+  EXPECT_EQ(chain_.reader().settings().waiting, 2u);
+  call("evm_mine");
+  EXPECT_EQ(receipt(dropped).at("status"), "0x1");
+  call("hardhat_reset");
+  chain_.reader().scan(key::departed, 0, UINT64_MAX, [](uint64_t, BytesView) {
+    ADD_FAILURE() << "a transaction is kept without a snapshot";
+    return false;
+  });
+}
+
+TEST_F(DeveloperChainTest, TheEarlierCommandsOfSnapshotsKeepNoPool) {
+  call("evm_setAutomine", {false});
+  send({{"from", hex(account(0))}, {"to", hex(account(1))}});
+  ASSERT_EQ(apply(command::TakeSnapshot{}).value(), outcome_of(uint64_t{1}));
+  call("evm_mine");
+  EXPECT_EQ(apply(command::Revert{1}).value(), outcome_of(true));
+  EXPECT_EQ(chain_.reader().settings().waiting, 0u);
+  EXPECT_FALSE(chain_.reader().settings().taken_at_snapshot);
+}
+
 TEST_F(DeveloperChainTest, QuickBlocksShareATimestampUnlessAnIntervalIsSet) {
   const auto time_after = [&](int payments) {
     while (payments-- > 0) send({{"from", hex(account(0))}, {"to", hex(account(1))}});

@@ -188,6 +188,11 @@ Result<Command> ReplicatedChain::command_at_level(CommandKind what) const {
   if (std::holds_alternative<command::Begin>(made.what) || std::holds_alternative<command::Reset>(made.what))
     made.genesis = genesis_;
   if (std::holds_alternative<command::Load>(made.what)) TRY_STATUS(cluster.check_active(forks_feature_level));
+  if (cluster.level() < whole_snapshots_feature_level) {
+    if (std::holds_alternative<command::TakeWholeSnapshot>(made.what)) made.what = command::TakeSnapshot{};
+    if (const auto* revert = std::get_if<command::RevertWhole>(&made.what))
+      made.what = command::Revert{revert->snapshot};
+  }
   if (made.genesis && genesis_json_) made.genesis_file = genesis_json_->file;
   if (made.genesis_file || made.what.index() >= CommandKind(command::SubmitUnsigned{}).index())
     TRY_STATUS(cluster.check_active(rules_feature_level));
