@@ -253,8 +253,8 @@ def test_the_last_backup_of_a_lost_wallet_stays_until_the_wallet_is_back(tmp_pat
     with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET) as cluster:
         ethereum.ask(cluster, 0, "evm_mine", timeout=90)
         shop.bitcoin(cluster, 2, "createwallet", "savings")
-        address = shop.bitcoin(cluster, 2, "getnewaddress")
         shop.run(cluster, "backup", folder)
+        address = shop.bitcoin(cluster, 2, "getnewaddress")
         shop.bitcoin(cluster, 0, "generatetoaddress", 101, address)
         cluster.kill(2)
         wait_until(lambda: nodes_agree(cluster), 90, "the others to find n3 down")

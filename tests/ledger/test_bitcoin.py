@@ -13,7 +13,7 @@ from bitcoin.core import COIN, CMutableTransaction, CMutableTxIn, CMutableTxOut,
 from bitcoin.core.script import OP_CHECKSIG, OP_DUP, OP_EQUALVERIFY, OP_HASH160, SIGHASH_ALL, CScript, SignatureHash
 from bitcoin.wallet import CBitcoinSecret, P2PKHBitcoinAddress
 
-from cluster import wait_until
+from cluster import command, wait_until
 
 bitcoin.SelectParams("regtest")
 
@@ -119,3 +119,31 @@ def test_the_cookie_is_where_clients_look(cluster):
     cookies = list(pathlib.Path(cluster.data).rglob(".cookie"))
     assert len(cookies) == len(cluster.nodes)
     assert cookies[0].read_text().startswith("__cookie__:")
+
+
+def test_a_restored_wallet_finds_the_change_of_later_payments(cluster, nodes, tmp_path):
+    shop, savings = Node(cluster, 0, "shop"), Node(cluster, 0, "savings")
+    nodes[0].createwallet("savings")
+    shop.sendtoaddress(savings.getnewaddress(), 10)
+    shop.generatetoaddress(1, shop.getnewaddress())
+    assert command("backup", tmp_path / "backups", "--data", cluster.data).returncode == 0
+    given_out = savings.getnewaddress()
+    savings.sendtoaddress(shop.getnewaddress(), 1)
+    shop.generatetoaddress(1, shop.getnewaddress())
+    balance = savings.getbalance()
+    done = command("restore", tmp_path / "backups", "--wallet", "savings", "--replace", "--data", cluster.data)
+    assert done.returncode == 0, done.stderr
+    assert savings.getbalance() == balance > 8.9
+    assert savings.getnewaddress() != given_out
+
+
+def test_a_wallet_finds_a_payment_below_its_first_height(cluster, nodes):
+    shop, late = Node(cluster, 0, "shop"), Node(cluster, 0, "late")
+    undone = shop.generatetoaddress(2, shop.getnewaddress())[0]
+    nodes[0].createwallet("late")
+    shop.invalidateblock(undone)
+    shop.sendtoaddress(late.getnewaddress(), 3)
+    shop.generatetoaddress(3, shop.getnewaddress())
+    nodes[0].unloadwallet("late")
+    nodes[0].loadwallet("late")
+    assert late.getbalance() == 3

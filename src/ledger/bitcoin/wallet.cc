@@ -1,6 +1,9 @@
 #include "ledger/bitcoin/wallet.h"
 
+#include "base/hash.h"
 #include "ledger/bitcoin/address.h"
+#include "ledger/bitcoin/output_form.h"
+#include "ledger/bitcoin/signature.h"
 
 namespace asterism::bitcoin {
 namespace {
@@ -8,6 +11,7 @@ namespace {
 // In the map, beside those of the chain: this, the wallet's name, a zero, and one of the kinds below with a number.
 constexpr char wallet_kind = 'w';
 constexpr char seed_kind = 's', key_kind = 'k', import_kind = 'i', range_kind = 'r', label_kind = 'l', note_kind = 'n';
+constexpr char birth_kind = 'b', ahead_kind = 'a';
 
 constexpr std::string_view address_type_names[] = {"legacy", "p2sh-segwit", "bech32", "bech32m"};
 
@@ -16,6 +20,23 @@ std::optional<AddressType> address_type_of(const Descriptor& descriptor) {
   if (descriptor.function == "wpkh" || descriptor.in_wsh)
     return descriptor.in_sh ? AddressType::p2sh_segwit : AddressType::bech32;
   return descriptor.function == "pkh" || descriptor.in_sh ? std::optional(AddressType::legacy) : std::nullopt;
+}
+
+Bytes key_record(AddressType type, bool is_change, const std::string& label) {
+  return Bytes{static_cast<char>(type), is_change ? '\1' : '\0'} + label;
+}
+
+/// By AddressType.
+std::array<Bytes, 4> scripts_of_key(const Hash& private_key) {
+  const std::optional<Bytes> public_key = compressed_public_key(private_key);
+  ASSERT(public_key);  // one in 2^128 is no key
+  const std::optional<TaprootKey> taproot =
+      taproot_output_key(from_bytes<Hash>(BytesView(*public_key).substr(1)), std::nullopt);
+  ASSERT(taproot);
+  const Hash160 key_hash = hash160(*public_key);
+  const Bytes witness = pay_to_witness(0, key_hash.view());
+  return {pay_to_key_hash(key_hash), pay_to_script_hash(hash160(witness)), witness,
+          pay_to_witness(1, taproot->x.view())};
 }
 
 size_t key_count(const Wallet::Source& source) {
@@ -61,6 +82,8 @@ void Wallet::create(Random& random, Keys keys) {
   birth_ = chain_.tip().height;
   kind_ = keys;
   (void)store_seed();
+  birth_id_ = chain_.tip().id;
+  (void)put(key(birth_kind), Bytes(birth_id_->view()));
 }
 
 Status Wallet::store_seed() {
@@ -91,10 +114,17 @@ void Wallet::load() {
       return true;
     });
   };
-  each(key_kind, [&](BytesView, ByteReader record) {
+  each(birth_kind, [&](BytesView, ByteReader record) {
+    if (const BytesView id = record.rest(); id.size() == sizeof(Hash)) birth_id_ = from_bytes<Hash>(id);
+  });
+  each(ahead_kind, [&](BytesView, ByteReader record) {
+    looks_ahead_ = true;
+    next_key_ = record.u32_be();
+  });
+  each(key_kind, [&](BytesView name, ByteReader record) {
     const auto type = static_cast<AddressType>(record.u8());
     const bool is_change = record.u8() != 0;
-    add_key(type, is_change, std::string(record.rest()));
+    add_key(ByteReader(name).u32_be(), type, is_change, std::string(record.rest()));
   });
   each(import_kind, [&](BytesView, ByteReader record) {
     const std::string label(record.sized());
@@ -123,15 +153,52 @@ Hash Wallet::private_key(uint32_t number) const {
   return tagged_hash("Asterism/wallet/key", source);
 }
 
-Bytes Wallet::add_key(AddressType type, bool is_change, std::string label) {
+Bytes Wallet::add_key(uint32_t number, AddressType type, bool is_change, std::string label) {
   constexpr std::string_view forms[] = {"pkh({})", "sh(wpkh({}))", "wpkh({})", "tr({})"};
-  const std::string secret = format_private_key(private_key(static_cast<uint32_t>(own_keys_.size())));
+  const std::string secret = format_private_key(private_key(number));
   const auto descriptor =
       parse_descriptor(fmt::format(fmt::runtime(forms[static_cast<size_t>(type) % std::size(forms)]), secret));
   ASSERT(descriptor);  // one in 2^128 is no key
   own_keys_.push_back({*descriptor, std::move(label), is_change});
   ASSERT(add_scripts(own_keys_.back()));
+  next_key_ = std::max(next_key_, number + 1);
   return descriptor->expand()->scripts[0];
+}
+
+Status Wallet::look_ahead(uint32_t skipped) {
+  if (kind_ != Keys::own) return {};
+  Bytes record;
+  ByteWriter(record).u32_be(next_key_ + skipped);
+  TRY_STATUS(put(key(ahead_kind), std::move(record)));
+  next_key_ += skipped;
+  looks_ahead_ = true;
+  return {};
+}
+
+void Wallet::watch_next_key() {
+  for (const Bytes& script : scripts_of_key(private_key(watched_keys_))) watched_[xxh3(script)] = watched_keys_;
+  ++watched_keys_;
+}
+
+/// Records the watched keys that the transaction pays. They count as change if the wallet has made the payment.
+Status Wallet::adopt_keys(const Transaction& transaction) {
+  const auto spends_ours = [&](const Input& input) { return outputs_.contains(input.previous); };
+  for (const Output& output : transaction.outputs) {
+    const auto found = watched_.find(xxh3(output.script));
+    if (found == watched_.end() || scripts_.contains(output.script)) continue;
+    const uint32_t number = found->second;
+    const std::array<Bytes, 4> scripts = scripts_of_key(private_key(number));
+    const auto script = std::ranges::find(scripts, output.script);
+    // Another script has the same hash.
+    if (script == scripts.end()) continue;
+    const auto type = static_cast<AddressType>(script - scripts.begin());
+    const bool is_change = std::ranges::any_of(transaction.inputs, spends_ours);
+    // Two copies of a wallet may have given one key out with different types.
+    TRY_STATUS(put(key(key_kind, number) + static_cast<char>(type), key_record(type, is_change, "")));
+    add_key(number, type, is_change, "");
+    while (!watches_all_keys()) watch_next_key();
+  }
+  return {};
 }
 
 std::optional<uint32_t> Wallet::active_import(std::optional<AddressType> type, bool is_change) const {
@@ -145,9 +212,8 @@ std::optional<uint32_t> Wallet::active_import(std::optional<AddressType> type, b
 Result<Bytes> Wallet::new_script(AddressType type, bool is_change, const std::string& label) {
   if (const auto number = active_import(type, is_change)) return next_script(*number, label);
   if (kind_ != Keys::own) return fail(ErrorCode::unavailable, "Error: This wallet has no available keys");
-  const Bytes record{static_cast<char>(type), is_change ? '\1' : '\0'};
-  TRY_STATUS(put(key(key_kind, static_cast<uint32_t>(own_keys_.size())), record + label));
-  return add_key(type, is_change, label);
+  TRY_STATUS(put(key(key_kind, next_key_), key_record(type, is_change, label)));
+  return add_key(next_key_, type, is_change, label);
 }
 
 /// After the last one that was given out or paid.
@@ -270,9 +336,20 @@ const Wallet::Owned* Wallet::owned(BytesView script) const {
   return found == scripts_.end() ? nullptr : &found->second;
 }
 
+/// Neither this block nor its ancestors concern the wallet. Other blocks of their heights may.
+const BlockNode* Wallet::birth_block() const {
+  const BlockNode* known = birth_ > 0 && birth_id_ ? chain_.tree().find(*birth_id_) : nullptr;
+  return known != nullptr ? known : chain_.tree().at(0);
+}
+
 Result<bool> Wallet::follow(size_t blocks_max) {
+  while (!watches_all_keys()) {
+    // A key takes about as long as a small block.
+    if (blocks_max-- == 0) return false;
+    watch_next_key();
+  }
   const BlockNode& tip = chain_.tip();
-  if (at_ == nullptr) at_ = chain_.tree().at(std::min(birth_, tip.height));
+  if (at_ == nullptr) at_ = birth_block();
   const auto steps = Blockchain::Tree::steps_between(at_, &tip);
   for (const BlockNode* node : steps.disconnect) {
     take_back(node->height);
@@ -281,19 +358,21 @@ Result<bool> Wallet::follow(size_t blocks_max) {
   for (const BlockNode* node : steps.connect) {
     if (blocks_max-- == 0) return false;
     TRY(const auto block, chain_.store().block(node->id));
-    for (const Transaction& transaction : block->transactions) take(transaction, node->height, block->header.time_s);
+    for (const Transaction& transaction : block->transactions)
+      TRY_STATUS(take(transaction, node->height, block->header.time_s));
     at_ = node;
   }
-  read_pool();
+  TRY_STATUS(read_pool());
   return true;
 }
 
-void Wallet::read_pool() {
+Status Wallet::read_pool() {
   const auto& waiting = chain_.pool().in_order();
   for (auto at = waiting.lower_bound(next_in_pool_); at != waiting.end(); ++at) {
-    take(at->second->transaction, 0, at->second->time_s);
+    TRY_STATUS(take(at->second->transaction, 0, at->second->time_s));
     next_in_pool_ = at->first + 1;
   }
+  return {};
 }
 
 void Wallet::take_back(uint64_t height) {
@@ -315,13 +394,14 @@ std::optional<Wallet::Event> Wallet::event_of(const Transaction& transaction) co
   return Event{.transaction = transaction, .spent = spent};
 }
 
-void Wallet::take(const Transaction& transaction, uint64_t height, uint64_t time_s) {
+Status Wallet::take(const Transaction& transaction, uint64_t height, uint64_t time_s) {
+  if (looks_ahead_) TRY_STATUS(adopt_keys(transaction));
   for (const Input& input : transaction.inputs) {
     const auto found = outputs_.find(input.previous);
     if (found != outputs_.end() && height > 0) found->second.spent_at = height;
   }
   const auto event = event_of(transaction);
-  if (!event) return;
+  if (!event) return {};
   const int64_t spent = event->spent;
   const Hash id = txid(transaction);
   for (uint32_t i = 0; i < transaction.outputs.size(); ++i) {
@@ -334,6 +414,7 @@ void Wallet::take(const Transaction& transaction, uint64_t height, uint64_t time
   events_.insert_or_assign(
       id,
       Event{.transaction = transaction, .height = height, .time_s = time_s, .spent = spent, .order = next_order_++});
+  return {};
 }
 
 std::vector<Wallet::Coin> Wallet::coins() const {
@@ -429,7 +510,7 @@ Status Wallets::put(const std::string& name, const std::vector<std::pair<Bytes, 
   const Bytes begin = prefix(name);
   std::vector<OrderedMap::Change> changes;
   TRY_STATUS(map_.scan(begin, begin + '\xff', [&](BytesView key, BytesView) {
-    changes.push_back({Bytes(key), std::nullopt});
+    if (key[begin.size()] != key_kind) changes.push_back({Bytes(key), std::nullopt});
     return true;
   }));
   const bool is_new = changes.empty();
@@ -438,7 +519,7 @@ Status Wallets::put(const std::string& name, const std::vector<std::pair<Bytes, 
   for (const auto& [key, value] : records) changes.push_back({begin + key, value});
   TRY_STATUS(map_.apply(changes));
   loaded_[name] = std::make_unique<Wallet>(name, map_, chain_);
-  return {};
+  return loaded_[name]->look_ahead(Wallet::keys_skipped);
 }
 
 Result<Wallet*> Wallets::create(const std::string& name, Random& random, Wallet::Keys keys) {

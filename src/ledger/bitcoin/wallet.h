@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <memory>
+#include <unordered_map>
 
 #include "ledger/bitcoin/blockchain.h"
 #include "ledger/bitcoin/descriptor.h"
@@ -26,6 +27,10 @@ class Wallet {
  public:
   /// Keys that its imported descriptors may have in all, at all their indexes.
   static constexpr size_t imported_keys_max = 20'000;
+  /// Own keys after the last known one, in which a wallet that looks ahead finds payments.
+  static constexpr uint32_t keys_ahead = 1'000;
+  /// Own keys that a restored wallet does not give out, since it may have done so after the backup.
+  static constexpr uint32_t keys_skipped = 100;
 
   /// A descriptor of the wallet. Each key that the wallet makes itself has one.
   struct Source {
@@ -92,6 +97,9 @@ class Wallet {
 
   /// The next follow() reads the chain again, from the wallet's birth on.
   void forget_history();
+  /// From now on, also after a restart, follow() finds payments to own keys of which the wallet has no record.
+  /// `skipped` keys are never given out. Errors: what the disk says.
+  Status look_ahead(uint32_t skipped);
   /// Reads up to `blocks_max` blocks that it does not know; true when it knows all, and the pool.
   Result<bool> follow(size_t blocks_max);
 
@@ -155,13 +163,17 @@ class Wallet {
   void load();
   Status store_seed();
   Status store_range(uint32_t number);
-  Bytes add_key(AddressType type, bool is_change, std::string label);
+  Bytes add_key(uint32_t number, AddressType type, bool is_change, std::string label);
+  bool watches_all_keys() const { return !looks_ahead_ || watched_keys_ >= next_key_ + keys_ahead; }
+  void watch_next_key();
+  Status adopt_keys(const Transaction& transaction);
+  const BlockNode* birth_block() const;
   Status add_scripts(const Source& source);
   Result<Bytes> next_script(uint32_t number, const std::string& label);
   std::optional<uint32_t> active_import(std::optional<AddressType> type, bool is_change) const;
   void take_back(uint64_t height);
-  void take(const Transaction& transaction, uint64_t height, uint64_t time_s);
-  void read_pool();
+  Status take(const Transaction& transaction, uint64_t height, uint64_t time_s);
+  Status read_pool();
   Hash private_key(uint32_t number) const;
   std::vector<Coin> candidates(const Transaction& transaction, const Funding& funding) const;
   size_t input_size(const Output& spent) const;
@@ -171,10 +183,15 @@ class Wallet {
   OrderedMap& map_;
   const Blockchain& chain_;
   Hash seed_;
-  uint64_t birth_ = 0;  // the chain's height when it was made
+  uint64_t birth_ = 0;            // the chain's height when it was made; 0 if any block may concern it
+  std::optional<Hash> birth_id_;  // of the block at that height; earlier versions stored none
   Keys kind_ = Keys::own;
   std::deque<Source> own_keys_;
-  std::map<uint32_t, Source> imports_;  // by their numbers on disk
+  uint32_t next_key_ = 0;  // above the numbers of all own keys
+  bool looks_ahead_ = false;
+  uint32_t watched_keys_ = 0;                       // those with lower numbers are in `watched_`
+  std::unordered_map<uint64_t, uint32_t> watched_;  // a key's number, by the hash of its script of each type
+  std::map<uint32_t, Source> imports_;              // by their numbers on disk
   uint32_t next_import_ = 0;
   KeyRing keys_;
   std::map<Bytes, Owned, std::less<>> scripts_;
@@ -210,7 +227,8 @@ class Wallets {
   static Bytes prefix(const std::string& name);
   /// None if the map has no such wallet.
   static Result<std::optional<Bytes>> stored_seed(const OrderedMap& map, const std::string& name);
-  /// Stores and loads a wallet in the place of any of that name. The keys lack prefix(). Errors: those of create().
+  /// Stores and loads a wallet, which then looks ahead. One of that name must have the same seed: it is replaced, but
+  /// for the own keys that `records` lack. The records' keys lack prefix(). Errors: those of create().
   Status put(const std::string& name, const std::vector<std::pair<Bytes, Bytes>>& records);
 
  private:

@@ -22,6 +22,16 @@ class WalletTest : public testing::Test {
     return sum;
   }
 
+  std::vector<std::pair<Bytes, Bytes>> records_of(const std::string& name) {
+    const Bytes prefix = Wallets::prefix(name);
+    std::vector<std::pair<Bytes, Bytes>> records;
+    EXPECT_TRUE(map.scan(prefix, prefix + '\xff', [&](BytesView key, BytesView value) {
+      records.emplace_back(key.substr(prefix.size()), value);
+      return true;
+    }));
+    return records;
+  }
+
   TestClock clock;
   InMemoryMap map;
   sim::SeededRandom random{7};
@@ -98,6 +108,50 @@ TEST_F(WalletTest, KeysAndLabelsAreStored) {
   EXPECT_EQ(loaded.owned(Owner(9).script)->label, "kept");
   EXPECT_TRUE(loaded.owned(Owner(9).script)->has_key);
   EXPECT_NE(script(loaded), script(wallet, AddressType::legacy));
+}
+
+TEST_F(WalletTest, ARestoredWalletFindsLaterKeysOfEachType) {
+  const auto backup = records_of("one");
+  std::set<Bytes> given_out;
+  for (const std::string_view name : {"legacy", "p2sh-segwit", "bech32", "bech32m"})
+    mine_to(*given_out.insert(script(wallet, *parse_address_type(name))).first);
+  const Bytes paid_later = script(wallet, AddressType::legacy);
+  // Two gaps, which together are longer than the wallet looks ahead.
+  for (int gap = 0; gap < 2; ++gap) {
+    for (uint32_t key = 0; key < Wallet::keys_ahead * 3 / 4; ++key) given_out.insert(script(wallet));
+    mine_to(*given_out.insert(script(wallet)).first);
+  }
+  mine_to(Owner(1).script, 100);
+  ASSERT_EQ(spendable(wallet), 300 * coin);
+  ASSERT_TRUE(chain->accept(wallet.pay({{299 * coin, Owner(1).script}}, 1000, false).value().transaction));
+
+  ASSERT_TRUE(wallets.put("copy", backup));
+  Wallet& copy = *wallets.loaded().at("copy");
+  EXPECT_EQ(spendable(copy), spendable(wallet));
+  EXPECT_FALSE(given_out.contains(script(copy)));
+  ASSERT_TRUE(chain->accept(copy.pay({{coin / 2, paid_later}}, 1000, false).value().transaction));
+  Wallet restarted("copy", map, *chain);
+  EXPECT_GT(spendable(restarted), coin * 9 / 10);
+  EXPECT_EQ(restarted.history().size(), 8);
+}
+
+TEST_F(WalletTest, ARestoredWalletRepeatsNoUnpaidAddress) {
+  const auto backup = records_of("one");
+  const Bytes unpaid = script(wallet);
+  ASSERT_TRUE(wallets.put("copy", backup));
+  EXPECT_NE(script(*wallets.loaded().at("copy")), unpaid);
+  ASSERT_TRUE(wallets.put("one", backup));
+  EXPECT_EQ(wallets.loaded().at("one")->label_of(unpaid), "x");
+}
+
+TEST_F(WalletTest, FindsPaymentsBelowItsFirstHeight) {
+  mine_to(Owner(1).script, 3);
+  Wallet& late = *wallets.create("late", random).value();
+  ASSERT_TRUE(chain->invalidate(chain->tree().at(2)->id));
+  mine_to(script(late));
+  mine_to(Owner(2).script, 100);
+  Wallet restarted("late", map, *chain);
+  EXPECT_EQ(spendable(restarted), 50 * coin);
 }
 
 TEST_F(WalletTest, NamesAreListed) {

@@ -197,6 +197,8 @@ Task<Outcome<Json>> rescan(const Call& call) {
   if (start < 0 || start > tip) co_return refuse(Code::parameter, "Invalid start_height");
   if (stop < 0 || stop > tip) co_return refuse(Code::parameter, "Invalid stop_height");
   if (stop < start) co_return refuse(Code::parameter, "stop_height must be greater than start_height");
+  // Another copy of the wallet may have given out keys.
+  CO_TRY_STATUS(wallet->look_ahead(0));
   wallet->forget_history();
   CO_TRY_STATUS(co_await follow_chain(call));
   co_return Json(object{{"start_height", start}, {"stop_height", stop}});
@@ -220,7 +222,7 @@ constexpr Method wallet_method_table[] = {
     {.name = "listwalletdir", .parameters = "", .run = list_stored},
     {.name = "listwallets", .parameters = "", .run = list_wallets},
     {.name = "loadwallet", .parameters = "filename load_on_startup?", .run = load_wallet},
-    {.name = "rescanblockchain", .parameters = "start_height? stop_height?", .run_long = rescan},
+    {.name = "rescanblockchain", .parameters = "start_height? stop_height?", .run_long = rescan, .changes = true},
     {.name = "unloadwallet", .parameters = "wallet_name? load_on_startup?", .run = unload_wallet},
 };
 
