@@ -7,6 +7,7 @@
 
 #include "base/ascii.h"
 #include "base/hash.h"
+#include "computing/new_lines.h"
 #include "computing/publisher.h"
 #include "computing/records/collector.h"
 #include "computing/tasks/input.h"
@@ -119,6 +120,7 @@ Task<Status> InputPlan::find_files(const Place& place) {
     piece.set_path(path);
     piece.set_file_id(info.id);
     piece.set_file_bytes(info.bytes);
+    file_versions_.try_emplace(info.id, info.version);
     fingerprint_ = hash_combine(hash_combine(xxh3(path, fingerprint_), info.id), info.version);
   }
   co_return Status();
@@ -218,25 +220,22 @@ Task<Result<proto::Position>> InputPlan::keep_new(const proto::Position& before)
   // A topic that was deleted and created again is read from its start.
   for (const auto& each : before.partitions())
     if (each.topic_id() == topic_ids_[each.input()]) offsets[{each.input(), each.partition()}] = each.offset();
-  std::map<uint64_t, proto::Position::File> files;
-  for (const auto& each : before.files()) files[each.id()] = each;
   proto::Position after;
   *after.mutable_headers() = before.headers();
   after.set_missed_records(before.missed_records());
-  after.set_cut_lines(before.cut_lines());
   after.set_table_id(before.table_id());
-  std::set<uint64_t> listed;
+  std::set<uint64_t> unseen;
+  for (const auto& [id, version] : file_versions_) unseen.insert(id);
+  NewLines lines(context_, user_, spec_, before, unseen, after);
   std::ranges::move(empty_partitions_, std::back_inserter(wholes_));
   for (proto::Piece& whole : wholes_) {
     if (!whole.path().empty()) {
       // Two inputs may name one file.
-      if (!listed.insert(whole.file_id()).second) {
+      if (unseen.erase(whole.file_id()) == 0) {
         whole.set_size(0);
         continue;
       }
-      CO_TRY_STATUS(co_await keep_new_lines(whole, *after.add_files() = files[whole.file_id()]));
-      CO_TRY(const bool is_cut, co_await start_within_line(whole));
-      if (is_cut) after.set_cut_lines(after.cut_lines() + 1);
+      CO_TRY(whole, co_await lines.find_in(whole, file_versions_.at(whole.file_id())));
       continue;
     }
     const uint64_t start = whole.offset(), end = start + whole.size();
@@ -252,53 +251,9 @@ Task<Result<proto::Position>> InputPlan::keep_new(const proto::Position& before)
     partition.set_offset(end);
     partition.set_topic_id(topic_ids_[whole.input()]);
   }
-  // A listing may miss a file that is being renamed, so only a second one that lacks it has it forgotten.
-  for (const auto& [id, file] : files)
-    if (!listed.contains(id) && !file.absent()) (*after.add_files() = file).set_absent(true);
+  lines.finish();
   std::erase_if(wholes_, [](const proto::Piece& whole) { return whole.size() == 0; });
   co_return after;
-}
-
-/// A file may still be written. A last line without its end is left until the file has not grown between two looks.
-Task<Status> InputPlan::keep_new_lines(proto::Piece& whole, proto::Position::File& position) {
-  const uint64_t size = whole.file_bytes();
-  // A file that was cut counts as another.
-  const uint64_t from = position.read_bytes() <= size ? position.read_bytes() : 0;
-  uint64_t to = size;
-  if (from < size && size != position.seen_bytes() && !TextDecoder::is_compressed(whole.path())) {
-    constexpr uint64_t tail_bytes = 64 << 10;
-    const uint64_t tail_start = std::max(from, size - std::min(size, tail_bytes));
-    CO_TRY(const auto reader, co_await files_.open(user_, whole.path()));
-    CO_TRY(const Bytes tail, co_await reader->read(tail_start, size - tail_start));
-    to = tail.contains('\n') ? tail_start + tail.rfind('\n') + 1 : from;
-  }
-  whole.set_offset(from);
-  whole.set_size(to - from);
-  whole.set_file_bytes(to);
-  position.set_id(whole.file_id());
-  position.set_absent(false);
-  position.set_read_bytes(to);
-  position.set_seen_bytes(to < size ? size : 0);
-  co_return Status();
-}
-
-/// An earlier run may have read a last line without a line feed. What follows is that line's end, or counts as a line
-/// of its own. Returns whether that cuts a line in two.
-Task<Result<bool>> InputPlan::start_within_line(proto::Piece& whole) {
-  if (whole.offset() == 0 || whole.size() == 0 || TextDecoder::is_compressed(whole.path())) co_return false;
-  CO_TRY(const auto reader, co_await files_.open(user_, whole.path()));
-  CO_TRY(const Bytes seam, co_await reader->read(whole.offset() - 1, 1 + std::min<uint64_t>(whole.size(), 2)));
-  if (seam.size() < 2) co_return fail(ErrorCode::unavailable, "{} has just been cut", whole.path());
-  const BytesView added = BytesView(seam).substr(1);
-  // A reader leaves out all up to the first line feed, from the byte before its piece on.
-  if (seam[0] == '\n' || added.starts_with('\n') || added == "\r\n") co_return false;
-  const bool ends_line = seam[0] != '\r' && added.starts_with('\r');
-  if (ends_line) {
-    whole.set_offset(whole.offset() + 1);
-    whole.set_size(whole.size() - 1);
-  }
-  whole.set_line_start(whole.offset());
-  co_return seam[0] != '\r' && !ends_line;
 }
 
 Task<Status> InputPlan::read_headers(proto::Files& into) {

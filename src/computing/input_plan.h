@@ -49,8 +49,6 @@ class InputPlan {
   Task<Status> find_table(const Place& place);
   Task<Result<std::string>> partition_key(const Place& table);
   Task<Result<uint64_t>> table_tasks(const Place& table, std::string key);
-  Task<Status> keep_new_lines(proto::Piece& whole, proto::Position::File& position);
-  Task<Result<bool>> start_within_line(proto::Piece& whole);
   proto::Piece& add_whole(uint64_t offset, uint64_t size);
 
   bool has_new_nodes() const;
@@ -68,7 +66,8 @@ class InputPlan {
   std::vector<ColumnNames> columns_;  // by input, of tables and topics
   std::vector<Bytes> topic_ids_;      // by input
   std::vector<proto::Piece> empty_partitions_;
-  std::string replaced_directory_;  // among the inputs: one that a job with -update has written
+  std::map<uint64_t, uint64_t> file_versions_;  // by id
+  std::string replaced_directory_;              // among the inputs: one that a job with -update has written
   MayLack may_lack_ = MayLack::nothing;
   uint32_t input_ = 0;
   size_t names_seen_ = 0;

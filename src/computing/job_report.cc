@@ -149,6 +149,8 @@ json::object summary_of(const proto::Schedule& schedule, WallTime now) {
                                  {"runs", step.runs()},
                                  {"missed_records", step.missed_records()},
                                  {"cut_lines", step.cut_lines()},
+                                 {"changed_files", step.changed_files()},
+                                 {"notices", json::array(step.notices().begin(), step.notices().end())},
                                  {"skipped_lines", step.skipped_lines()}});
   const char* state = schedule.failures() > 0 ? "failing" : schedule.job() != 0 ? "running" : "waiting";
   return {

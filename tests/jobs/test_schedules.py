@@ -237,6 +237,127 @@ def test_nothing_is_lost_behind_a_last_line_without_a_line_feed(jobs, name, firs
     assert jobs.json("stop", schedule)["steps"][0]["cut_lines"] == cut
 
 
+class Stepped:
+    """A schedule over the directory /NAME that looks at its input when it is told to."""
+
+    def __init__(self, jobs, name, *job):
+        self.jobs, self.output = jobs, f"/{name}-totals"
+        self.options = *job, "-every", "1h", "-input", f"/{name}", "-output", self.output
+        self.id = jobs.run(*self.options)["schedule"]
+        self.wait()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.jobs.json("stop", self.id)
+
+    def wait(self):
+        def ended():
+            shown = self.jobs.json("schedules", self.id)
+            assert shown["last_error"] == ""
+            return shown["state"] == "waiting" and shown["next_in_ms"] > 0
+
+        wait_until(ended, 60, "a look at the input", every=0.05)
+
+    def look(self):
+        """Returns the totals."""
+        self.jobs.run(*self.options, "-amend", self.id)
+        self.wait()
+        return {key: int(total) for key, total in (line.split("\t") for line in self.jobs.text(self.output).splitlines())}
+
+    def shown(self):
+        return self.jobs.command("schedules", self.id).stdout
+
+
+def append(jobs, path, data):
+    assert jobs.webhdfs("POST", path, "APPEND", data=data).ok
+
+
+def truncate(jobs, path, size):
+    assert jobs.webhdfs("POST", path, "TRUNCATE", params={"newlength": size}).ok
+
+
+def test_a_file_that_is_written_anew_is_read_from_its_start(jobs):
+    jobs.put("/anew/f", b"a\n" * 5)
+    with Stepped(jobs, "anew", "wordcount") as schedule:
+        truncate(jobs, "/anew/f", 0)
+        append(jobs, "/anew/f", b"b\n" * 5)
+        assert schedule.look() == {"a": 5, "b": 5}
+        truncate(jobs, "/anew/f", 0)
+        append(jobs, "/anew/f", b"c\n" * 8)
+        assert schedule.look() == {"a": 5, "b": 5, "c": 8}
+        assert schedule.shown().count("/anew/f: it was cut or overwritten") == 2
+
+
+def test_a_file_that_loses_its_last_line_is_not_counted_again(jobs):
+    jobs.put("/shorter/f", b"a\n" * 50_000 + b"b\n")
+    with Stepped(jobs, "shorter", "wordcount") as schedule:
+        truncate(jobs, "/shorter/f", 100_000)
+        assert schedule.look() == {"a": 50_000, "b": 1}
+        append(jobs, "/shorter/f", b"c\n")
+        assert schedule.look() == {"a": 50_000, "b": 1, "c": 1}
+        assert "/shorter/f: its last line was cut off" in schedule.shown()
+
+
+@pytest.mark.parametrize("lines", [2, 200_000])
+def test_concatenated_files_are_not_counted_again(jobs, lines):
+    folder = f"/concat{lines}"
+    for name in "abc":
+        jobs.put(f"{folder}/{name}", f"{name}\n".encode() * lines)
+    with Stepped(jobs, folder[1:], "wordcount") as schedule:
+        append(jobs, f"{folder}/b", b"late\n")
+        assert jobs.webhdfs("POST", f"{folder}/a", "CONCAT", params={"sources": f"{folder}/b,{folder}/c"}).ok
+        assert schedule.look() == {"a": lines, "b": lines, "c": lines, "late": 1}
+        assert "appended to it and removed (2)" in schedule.shown()
+
+
+def test_a_file_that_is_concatenated_between_new_lines_has_a_notice(jobs):
+    for name in "ab":
+        jobs.put(f"/between/{name}", f"{name}\n".encode())
+    with Stepped(jobs, "between", "wordcount") as schedule:
+        for name in "ab":
+            append(jobs, f"/between/{name}", b"late\n")
+        assert jobs.webhdfs("POST", "/between/a", "CONCAT", params={"sources": "/between/b"}).ok
+        assert schedule.look() == {"a": 1, "b": 2, "late": 2}
+        assert "/between/a: it grew while other files were removed" in schedule.shown()
+
+
+def test_a_restored_file_is_not_counted_again_but_an_equal_one_is(jobs, tmp_path):
+    jobs.put("/restored/f", b"a\nb\n")
+    with Stepped(jobs, "restored", "wordcount") as schedule:
+        for words in ["backup"], ["restore", "--directory", "/restored", "--replace"]:
+            done = command(words[0], tmp_path / "backups", *words[1:], "--data", jobs.cluster.data)
+            assert done.returncode == 0, done.stderr
+        assert schedule.look() == {"a": 1, "b": 1}
+        assert "/restored/f: it was replaced by a file with the same first 4 bytes" in schedule.shown()
+        assert jobs.webhdfs("DELETE", "/restored/f", "DELETE").ok
+        jobs.put("/restored/g", b"a\nb\n")
+        assert schedule.look() == {"a": 2, "b": 2}
+
+
+@pytest.mark.parametrize("rows", [1, 20_000])
+def test_a_record_waits_for_its_closing_quote(jobs, rows):
+    path = f"/quoted{rows}/f"
+    jobs.put(path, b"city,note\n" + (b'Bern,"one\n' + b"x" * 900 + b'"\n') * rows + b'Rome,"first\n')
+    with Stepped(jobs, f"quoted{rows}", "count", "-separator", ",", "-key", "city", "-skip-bad-lines") as schedule:
+        assert schedule.look() == {"Bern": rows}
+        shown = schedule.shown()
+        append(jobs, path, b'Oslo,second"\n')
+        assert schedule.look() == {"Bern": rows, "Rome": 1}
+        assert "waits for its closing quote" in shown and "closing quote" not in schedule.shown()
+
+
+@pytest.mark.parametrize("name,separator", [("comma", ","), ("tab", "\t")])
+def test_a_header_waits_for_its_end(jobs, name, separator):
+    jobs.put(f"/{name}/f", f"city{separator}pri".encode())
+    with Stepped(jobs, name, "sum", "-separator", separator, "-header") as schedule:
+        jobs.run(*schedule.options, "-amend", schedule.id)
+        schedule.wait()
+        append(jobs, f"/{name}/f", f"ce\nBern{separator}2\n".encode())
+        assert schedule.look() == {"Bern": 2}
+
+
 def test_a_topic_that_is_created_again_is_read_from_its_start(jobs):
     jobs.produce("again", "a\na\n")
     options = "wordcount", "-input", "topic:again", "-output"

@@ -139,6 +139,10 @@ std::vector<std::string> schedule_lines(const boost::json::object& schedule) {
     if (const int64_t cut = integer_member(step, "cut_lines"); cut > 0)
       lines.push_back(
           fmt::format("    It has read {} in two parts, since a file paused within a line.", plural(cut, "line")));
+    if (const int64_t changed = integer_member(step, "changed_files"); changed > 0)
+      lines.push_back(fmt::format("    It has found {} to files that it had read.", plural(changed, "change")));
+    for (const boost::json::value& notice : array_member(step, "notices"))
+      lines.push_back(fmt::format("    {}.", std::string_view(notice.as_string())));
   }
   if (const int64_t job = integer_member(schedule, "job"); state != "stopped")
     lines.push_back(job != 0 ? fmt::format("Job {} runs.", job)

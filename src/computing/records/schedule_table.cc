@@ -44,6 +44,9 @@ void store_position(proto::Schedule& schedule, const proto::Position& position, 
   proto::Schedule::Step& step = *schedule.mutable_steps(static_cast<int>(schedule.step()));
   step.set_missed_records(position.missed_records());
   step.set_cut_lines(position.cut_lines());
+  step.set_changed_files(position.changed_files());
+  *step.mutable_notices() = position.notices();
+  step.mutable_notices()->MergeFrom(position.open_records());
   changes.push_back({step_key(schedule, StepDetail::position), position.SerializeAsString()});
 }
 
