@@ -113,6 +113,24 @@ Task<Status> NeighbourFiles::rename(std::string user, std::string from, std::str
   co_return co_await files_.rename(std::move(acting), std::move(from), std::move(to), replace);
 }
 
+Task<Status> NeighbourFiles::replace_file(std::string user, std::string from, std::string to) {
+  constexpr uint16_t writing = 2, setting_ids = 06000;
+  CO_TRY(const FileUser acting, file_user(user));
+  CO_TRY(const Names::Entry old, co_await files_.find(acting, to));
+  if (old.owner != acting.name) CO_TRY_STATUS(co_await files_.check_access(acting, to, writing));
+  CO_TRY(const Names::Entry fresh, co_await files_.find(acting, from));
+  if (fresh.kind != Names::Kind::file || fresh.owner != acting.name)
+    co_return fail(ErrorCode::unauthorized, "{} is no file of {}", from, acting.name);
+  // As after a write, only an administrator's content keeps the bits that set ids.
+  const auto mode = static_cast<uint16_t>(acting.administrator ? old.mode : old.mode & ~setting_ids);
+  const FileUser root = FileUser::named("root");
+  const std::string by_id = Names::path_by_id(fresh.id);
+  if (old.kind == Names::Kind::file && mode != fresh.mode) CO_TRY_STATUS(co_await files_.set_mode(root, by_id, mode));
+  if (old.kind == Names::Kind::file && (old.owner != fresh.owner || old.group != fresh.group))
+    CO_TRY_STATUS(co_await files_.set_owner(root, by_id, old.owner, old.group));
+  co_return co_await files_.rename(acting, std::move(from), std::move(to), true);
+}
+
 Task<Status> NeighbourFiles::remove(std::string user, std::string path, Fence fence) {
   CO_TRY(FileUser acting, file_user(user));
   acting.fence = {fence.writer, fence.epoch};

@@ -21,6 +21,7 @@ class NeighbourFiles final : public FileAccess {
   Task<Status> make_directory(std::string user, std::string path) override;
   Task<Status> make_private_directory(std::string user, std::string path) override;
   Task<Status> rename(std::string user, std::string from, std::string to, bool replace) override;
+  Task<Status> replace_file(std::string user, std::string from, std::string to) override;
   Task<Status> remove(std::string user, std::string path, Fence fence) override;
   using FileAccess::remove;
 

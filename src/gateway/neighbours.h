@@ -87,6 +87,9 @@ class FileAccess {
   virtual Task<Status> make_private_directory(std::string user, std::string path) = 0;
   /// Atomic, also for a directory. An existing `to` is the error already_exists, unless `replace`.
   virtual Task<Status> rename(std::string user, std::string from, std::string to, bool replace) = 0;
+  /// Renames the user's file `from` over the file `to`, whose mode, owner and group it gets. The user must own `to` or
+  /// be able to write it.
+  virtual Task<Status> replace_file(std::string user, std::string from, std::string to) = 0;
   /// With everything below it.
   virtual Task<Status> remove(std::string user, std::string path, Fence fence) = 0;
   Task<Status> remove(std::string user, std::string path) { return remove(std::move(user), std::move(path), {}); }

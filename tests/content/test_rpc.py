@@ -262,7 +262,7 @@ def test_a_checkout_over_a_directory_changes_only_what_differs(cluster, nodes):
     later = {"edited": b"longer", "extra": b"e", "folder": b"f", "large": large[:-1] + b"!", "plain": None, "plain/x": b"x",
              "private": None, "private/extra": b"e", "private/key": large}
     nodes[0].call("asterism/checkout", nodes[0].add_tree(later), "/home")
-    for path, mode in ("", 750), ("/private", 700), ("/private/key", 600):
+    for path, mode in ("", 750), ("/private", 700), ("/private/key", 600), ("/edited", 600):
         webhdfs(cluster, "PUT", "/home" + path, f"SETPERMISSION&permission={mode}")
         webhdfs(cluster, "PUT", "/home" + path, "SETOWNER&owner=ada&group=staff")
     key = status("/private/key")
@@ -272,6 +272,7 @@ def test_a_checkout_over_a_directory_changes_only_what_differs(cluster, nodes):
     tree = nodes[0].add_tree(version)
     nodes[1].call("asterism/checkout", tree, "/home", replace=True)
     assert status("/private/key") == key
+    assert [status("/edited")[field] for field in ("permission", "owner", "group")] == ["600", "ada", "staff"]
     assert [(status(path)["permission"], status(path)["owner"]) for path in ("", "/private")] == [("750", "ada"), ("700", "ada")]
     assert nodes[2].call("asterism/add", "/home")["Hash"] == tree
     assert not [name for name in names("/") if name.startswith(".checkout")]

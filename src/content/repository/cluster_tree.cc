@@ -264,7 +264,7 @@ class ClusterTreeExport {
   Task<Status> apply_change(Change change) {
     const std::string& user = order_.user;
     if (change.staged.empty()) co_return co_await files_.remove(user, change.target);
-    if (change.is_file_for_file) co_return co_await files_.rename(user, change.staged, change.target, true);
+    if (change.is_file_for_file) co_return co_await files_.replace_file(user, change.staged, change.target);
     const Status moved = co_await files_.rename(user, change.staged, change.target, false);
     // A path that was free at the start belongs to whoever has created it since.
     if (moved || moved.error().code != ErrorCode::already_exists || !order_.present) co_return moved;
