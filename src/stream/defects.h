@@ -15,8 +15,10 @@ inline constexpr Defect fill_without_cursor{"fill_without_cursor"};
 inline constexpr Defect new_sink_producer{"new_sink_producer"};
 /// Readers do not wait for the rest of a step that has several parts.
 inline constexpr Defect read_half_step{"read_half_step"};
+/// A write commits although another has changed a row that it has updated to the same values.
+inline constexpr Defect ignore_rewritten_rows{"ignore_rewritten_rows"};
 
-inline constexpr Defect all[] = {apply_stale_step, repeat_write, fill_without_cursor, new_sink_producer,
-                                 read_half_step};
+inline constexpr Defect all[] = {apply_stale_step,  repeat_write,   fill_without_cursor,
+                                 new_sink_producer, read_half_step, ignore_rewritten_rows};
 
 }  // namespace asterism::stream::defect

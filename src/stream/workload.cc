@@ -29,6 +29,8 @@ constexpr const char* definitions[] = {
     "CREATE TABLE IF NOT EXISTS wide (id int PRIMARY KEY, n int, pad text)",
     "CREATE MATERIALIZED VIEW IF NOT EXISTS wide_sum AS SELECT sum(n) FROM wide",
     "CREATE MATERIALIZED VIEW IF NOT EXISTS narrow_sum AS SELECT sum(n) FROM narrow",
+    "CREATE TABLE IF NOT EXISTS plans (id int PRIMARY KEY, active boolean)",
+    "INSERT INTO plans VALUES (1, false), (2, false) ON CONFLICT DO NOTHING",
 };
 
 class Transfers final : public simulation::Workload {
@@ -54,6 +56,7 @@ class Transfers final : public simulation::Workload {
     add_client(1, repeat(1, &Transfers::change_wide, 30ms));
     add_client(2, repeat(2, &Transfers::read_narrow, 50ms));
     add_client(2, repeat(2, &Transfers::create_and_drop, 1500ms));
+    for (size_t client = 0; client < 2; ++client) add_client(client, repeat(client, &Transfers::choose_plan, 100ms));
   }
 
   Task<void> change_late() override {
@@ -166,6 +169,12 @@ class Transfers final : public simulation::Workload {
   Task<void> read_narrow(Link& link) {
     expect(co_await run(link, "SELECT count(*) - coalesce((TABLE narrow_sum), 0) FROM narrow"), "0",
            "a table less its view");
+  }
+
+  /// There is no plan 0. A statement that chooses a plan while none is active leaves the other row as it is.
+  Task<void> choose_plan(Link& link) {
+    co_await run(link, fmt::format("UPDATE plans SET active = (id = {})", random_.below(3)));
+    expect(co_await run(link, "SELECT count(*) / 2 FROM plans WHERE active"), "0", "the number of surplus plans");
   }
 
   Task<void> create_and_drop(Link& link) {

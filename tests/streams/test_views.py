@@ -156,6 +156,19 @@ def test_a_feed_has_the_rows_and_then_each_step(cluster, sql):
             next(feed)
 
 
+@pytest.mark.parametrize("key", ["PRIMARY KEY", ""])
+def test_an_update_that_leaves_a_row_the_same_conflicts_with_its_change(cluster, sql, key):
+    sql(f"CREATE TABLE plans (id int {key}, active boolean); INSERT INTO plans VALUES (1, false), (2, false)")
+    with Sql(cluster, 1) as other:
+        sql("BEGIN; UPDATE plans SET active = (id = 1)")
+        other("BEGIN; UPDATE plans SET active = (id = 2)")
+        sql("COMMIT")
+        with pytest.raises(psycopg.errors.SerializationFailure):
+            other("COMMIT")
+    assert sql("SELECT * FROM plans ORDER BY id") == [(1, True), (2, False)]
+    sql("DROP TABLE plans")
+
+
 def test_independent_views_spread_and_can_be_joined(cluster, sql):
     for number in range(6):
         sql(f"CREATE TABLE in{number} (n int) WITH (topic = 'in{number}')")

@@ -33,10 +33,10 @@ void warn_about(const Requester& requester, const Relation& view, const proto::P
   requester.notify(warning);
 }
 
-SqlResult<Bytes> removals_first(const TableChanges& table) {
+SqlResult<Bytes> removals_first(const Changes& changes) {
   Bytes list, row;
   for (const bool removes : {true, false}) {
-    for (const Change& change : table.changes) {
+    for (const Change& change : changes) {
       if (change.weight == 0 || (change.weight < 0) != removes) continue;
       row.clear();
       append_row(change.row, row);
@@ -140,13 +140,14 @@ Task<SqlStatus> ClusterDatabase::write(const Requester& requester, std::vector<T
   for (TableChanges& table : tables) {
     CO_TRY(const Entry* entry, entry_of(*flows_.catalog.schema(), *table.table));
     CO_TRY_STATUS(check(requester, Permission::write, *table.table));
-    CO_TRY(Bytes list, removals_first(table));
-    table.changes = Changes();
-    bytes += list.size();
-    if (list.empty()) continue;
+    CO_TRY(Bytes list, removals_first(std::exchange(table.changes, {})));
+    CO_TRY(Bytes expected, removals_first(std::exchange(table.expected, {})));
+    bytes += list.size() + expected.size();
+    if (list.empty() && expected.empty()) continue;
     proto::Write::Table& part = *write.add_tables();
     part.set_store(entry->definition.store());
     part.set_changes(std::move(list));
+    part.set_expected(std::move(expected));
   }
   if (bytes > write_bytes_max)
     co_return sql_error(sqlstate::program_limit_exceeded, "a transaction changes at most {} MiB of rows",

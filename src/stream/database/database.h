@@ -46,7 +46,9 @@ class ChangeFeed {
 
 struct TableChanges {
   std::shared_ptr<const Relation> table;
-  Changes changes;  // consolidated; values have their columns' types
+  Changes changes{};  // consolidated; values have their columns' types
+  /// Rows of which the table must still have so many copies: those that were removed and added again.
+  Changes expected{};
 };
 
 struct RelationStatus {
@@ -82,7 +84,8 @@ class Database {
   virtual Task<SqlResult<std::unique_ptr<ChangeFeed>>> follow(const Requester& requester,
                                                               std::shared_ptr<const Relation> relation) = 0;
   /// Changes the tables and their views at once, durably. The caller checks NOT NULL. Errors: serialization_failure (a
-  /// removed row is gone), unique_violation, program_limit_exceeded: nothing was done; statement_completion_unknown.
+  /// removed or expected row is gone), unique_violation, program_limit_exceeded: nothing was done;
+  /// statement_completion_unknown.
   virtual Task<SqlStatus> write(const Requester& requester, std::vector<TableChanges> tables) = 0;
 
   /// For a materialized view it completes when that is filled.

@@ -54,18 +54,39 @@ WriteOutcome store_change(const Entry& table, const Change& change, Overlay& row
   return SqlStatus();
 }
 
+/// Whether the table has at least the copies of the row list.
+SqlResult<bool> has_copies(const Entry& table, BytesView list, const OrderedMap& rows) {
+  while (!list.empty()) {
+    TRY(const Changes wanted, take_changes(list, wave_rows_max));
+    for (const Change& copies : wanted) {
+      if (copies.row.size() != table.relation->columns.size()) return false;
+      const Bytes key = key_of_row(*table.relation, copies.row);
+      TRY(const std::optional<Bytes> value, rows.get(layout::rows(table.definition.store()) + key));
+      if (!value) return false;
+      Bytes row;
+      if (!table.relation->primary_key.empty()) append_row(copies.row, row);
+      ByteReader stored(*value);
+      const uint64_t stored_copies = stored.varint();
+      if (std::cmp_less(stored_copies, copies.weight) || stored.rest() != row) return false;
+    }
+  }
+  return true;
+}
+
 /// Stores the rows of all tables, or of none.
-WriteOutcome store_rows(const proto::Write& write, bool lacks_disk, StepState& state) {
+WriteOutcome store_rows(const proto::Write& write, const StepOrder& order, StepState& state) {
   const OrderedMap& below = state.overlay;
   Overlay rows(below);
   for (const proto::Write::Table& part : write.tables()) {
     const auto table = state.schema.by_store.find(part.store());
     if (table == state.schema.by_store.end())
       return SqlStatus(sql_error(sqlstate::undefined_table, "the table was dropped meanwhile"));
+    TRY(const bool is_as_expected, has_copies(*table->second, part.expected(), rows));
+    if (!is_as_expected && !order.defects.has(defect::ignore_rewritten_rows)) return lost_race();
     for (BytesView list = part.changes(); !list.empty();) {
       TRY(const Changes changes, take_changes(list, wave_rows_max));
       for (const Change& change : changes) {
-        if (lacks_disk && change.weight > 0)
+        if (order.lacks_disk && change.weight > 0)
           return SqlStatus(sql_error(sqlstate::disk_full, "the disk is nearly full; rows can only be deleted"));
         TRY(SqlStatus stored, store_change(*table->second, change, rows));
         if (!stored) return stored;
@@ -111,7 +132,7 @@ WriteOutcome take_once(const proto::Write& write, const std::optional<SqlError>&
   if (write.sequence() < writer.first_pending() || contains(writer.refused(), write.sequence())) return lost_race();
 
   TRY(SqlStatus outcome,
-      refusal ? WriteOutcome(SqlStatus(std::unexpected(*refusal))) : store_rows(write, order.lacks_disk, state));
+      refusal ? WriteOutcome(SqlStatus(std::unexpected(*refusal))) : store_rows(write, order, state));
   if (outcome) TRY_STATUS(pass_rows(write, state));
   forget_answered(writer, write.first_pending());
   (outcome ? writer.mutable_applied() : writer.mutable_refused())->Add(write.sequence());

@@ -127,6 +127,22 @@ TEST_F(Sessions, WritesCheckConstraints) {
   EXPECT_EQ(table(), "3,20");
 }
 
+TEST_F(Sessions, ACommitNeedsTheStoredRowsThatItHasRemovedAndAddedAgain) {
+  run("CREATE TABLE bag (n int)");
+  const auto commit_after_loss_of_2 = [&](std::string_view rows, std::string_view statements) {
+    run(fmt::format("TRUNCATE bag; INSERT INTO bag VALUES {}", rows));
+    run(fmt::format("BEGIN; {}", statements));
+    run("UPDATE bag SET n = 7 WHERE n = 2", 1);
+    return run("COMMIT");
+  };
+  EXPECT_EQ(commit_after_loss_of_2("(2)", "UPDATE bag SET n = n"), "error 40001");
+  EXPECT_EQ(commit_after_loss_of_2("(1), (2)", "UPDATE bag SET n = n + 1"), "error 40001");
+  EXPECT_EQ(commit_after_loss_of_2("(2)", "DELETE FROM bag; INSERT INTO bag VALUES (2)"), "error 40001");
+  EXPECT_EQ(commit_after_loss_of_2("(2)", "SAVEPOINT s; UPDATE bag SET n = n; ROLLBACK TO s"), "COMMIT");
+  EXPECT_EQ(commit_after_loss_of_2("(1)", "INSERT INTO bag VALUES (2); UPDATE bag SET n = n"), "COMMIT");
+  EXPECT_EQ(run("SELECT n FROM bag ORDER BY n"), "1; 2");
+}
+
 TEST_F(Sessions, ATransactionSeesItsChangesAndOthersDoNot) {
   run("CREATE MATERIALIZED VIEW total AS SELECT sum(n) FROM t");
   const size_t writes = database().writes;

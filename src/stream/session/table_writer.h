@@ -9,7 +9,9 @@ namespace asterism::stream::session {
 class TableWriter {
  public:
   TableWriter(Context& context, WriteBuffer& buffer, std::shared_ptr<const Relation> table)
-      : context_(context), buffer_(buffer), table_(std::move(table)), held_(&context.memory) {}
+      : context_(context), buffer_(buffer), table_(std::move(table)), held_(&context.memory) {
+    buffer_.begin_statement();
+  }
 
   SqlStatus remove(const Row& row) { return buffer_.change(table_, row, -1); }
   /// Errors: not_null_violation, and those of WriteBuffer::change().

@@ -43,6 +43,7 @@ class MemoryDatabase final : public Database {
     ++writes;
     if (write_time > 0s) co_await sleep_for(write_time);
     for (const TableChanges& each : tables) CO_TRY_STATUS(find(each.table->id));
+    for (const TableChanges& each : tables) CO_TRY_STATUS(check_expected(each));
     SqlStatus status;
     for (const TableChanges& each : tables) apply(each, 1);
     for (const TableChanges& each : tables)
@@ -152,6 +153,16 @@ class MemoryDatabase final : public Database {
       at->second.weight += sign * change.weight;
       if (at->second.weight == 0) stored.erase(at);
     }
+  }
+
+  SqlStatus check_expected(const TableChanges& table) {
+    const auto& stored = tables_[table.table->id];
+    for (const Change& copies : table.expected) {
+      const auto found = stored.find(place_of(*table.table, copies.row));
+      if (found == stored.end() || found->second.weight < copies.weight)
+        return sql_error(sqlstate::serialization_failure, "could not serialize access due to concurrent update");
+    }
+    return {};
   }
 
   /// Of changes that are applied.

@@ -10,7 +10,7 @@ namespace asterism::stream::session {
 namespace {
 
 /// What an entry of a map takes beside its key's bytes.
-constexpr size_t entry_bytes = 96;
+constexpr size_t entry_bytes = 120;
 
 Row decoded_row(BytesView bytes) {
   ByteReader in(bytes);
@@ -29,7 +29,7 @@ class OverlayReader final : public RowReader {
   SqlStatus add(BytesView row, int64_t weight) {
     if (weight < 0)
       removed_.emplace(row, -weight);
-    else
+    else if (weight > 0)
       added_.push_back({.row = Bytes(row), .weight = weight});
     return hold(held_, held_.bytes() + entry_bytes + row.size());
   }
@@ -94,16 +94,21 @@ SqlStatus WriteBuffer::change(const std::shared_ptr<const Relation>& table, cons
   if (bytes.size() - key_bytes > row_bytes_max)
     return sql_error(sqlstate::program_limit_exceeded, "a row of \"{}\" has more than {} bytes", table->name,
                      row_bytes_max);
+  if (!tables_.contains(table->id)) tables_.emplace(table->id, Table{.relation = table, .name = table->name});
+  Table& changed = tables_.at(table->id);
   // The memory includes the decoded row, which the commit needs.
-  const Entry entry{.weight = weight,
-                    .key_bytes = static_cast<uint32_t>(key_bytes),
-                    .memory_bytes = static_cast<uint32_t>(entry_bytes + bytes.size() + memory_of(row))};
+  Entry entry{.key_bytes = static_cast<uint32_t>(key_bytes),
+              .memory_bytes = static_cast<uint32_t>(entry_bytes + bytes.size() + memory_of(row))};
+  if (const auto found = changed.rows.find(bytes); found != changed.rows.end()) entry = found->second;
   if (recorded_) {
-    recorded_->push_back({.table = table->id, .bytes = bytes, .entry = entry});
+    recorded_->push_back({.table = table->id, .bytes = bytes, .before = entry});
     held_.set(held_.bytes() + entry.memory_bytes);
   }
-  if (!tables_.contains(table->id)) tables_.emplace(table->id, Table{.relation = table, .name = table->name});
-  apply(tables_.at(table->id), std::move(bytes), entry);
+  if (std::exchange(entry.statement, statement_) != statement_) entry.added_by_statement = 0;
+  if (weight > 0) entry.added_by_statement += weight;
+  entry.weight += weight;
+  entry.stored_copies = std::max(entry.stored_copies, entry.added_by_statement - entry.weight);
+  assign(changed, std::move(bytes), entry);
 
   if (held_.bytes() > unchecked_bytes_max && held_.share_is_used_up()) return node_lacks_memory();
   if (row_bytes_ <= write_bytes_max) return {};
@@ -113,7 +118,7 @@ SqlStatus WriteBuffer::change(const std::shared_ptr<const Relation>& table, cons
   return std::unexpected(std::move(error));
 }
 
-void WriteBuffer::apply(Table& table, Bytes bytes, Entry entry) {
+void WriteBuffer::assign(Table& table, Bytes bytes, Entry entry) {
   const size_t row_bytes = bytes.size() - entry.key_bytes;
   const auto [found, is_new] = table.rows.try_emplace(std::move(bytes), entry);
   if (is_new) {
@@ -121,8 +126,8 @@ void WriteBuffer::apply(Table& table, Bytes bytes, Entry entry) {
     held_.set(held_.bytes() + entry.memory_bytes);
     return;
   }
-  found->second.weight += entry.weight;
-  if (found->second.weight != 0) return;
+  found->second = entry;
+  if (!entry.is_void()) return;
   row_bytes_ -= row_bytes;
   held_.set(held_.bytes() - found->second.memory_bytes);
   table.rows.erase(found);
@@ -171,18 +176,17 @@ void WriteBuffer::undo_to(size_t mark) {
   ASSERT(recorded_ && mark <= recorded_->size());
   for (; recorded_->size() > mark; recorded_->pop_back()) {
     Recorded& last = recorded_->back();
-    held_.set(held_.bytes() - last.entry.memory_bytes);
+    held_.set(held_.bytes() - last.before.memory_bytes);
     const auto table = tables_.find(last.table);
     // The table was dropped since.
     if (table == tables_.end()) continue;
-    last.entry.weight = -last.entry.weight;
-    apply(table->second, std::move(last.bytes), last.entry);
+    assign(table->second, std::move(last.bytes), last.before);
   }
 }
 
 void WriteBuffer::forget_marks() {
   if (!recorded_) return;
-  for (const Recorded& each : *recorded_) held_.set(held_.bytes() - each.entry.memory_bytes);
+  for (const Recorded& each : *recorded_) held_.set(held_.bytes() - each.before.memory_bytes);
   recorded_.reset();
 }
 
@@ -205,13 +209,17 @@ Task<SqlResult<std::unique_ptr<RowReader>>> WriteBuffer::overlay(const Input& in
 Task<std::vector<TableChanges>> WriteBuffer::collect() const {
   std::vector<TableChanges> all;
   for (const auto& [id, table] : tables_) {
-    Changes changes;
-    changes.reserve(table.rows.size());
+    if (table.rows.empty()) continue;
+    TableChanges& collected = all.emplace_back(TableChanges{.table = table.relation});
+    size_t count = 0;
     for (const auto& [bytes, entry] : table.rows) {
-      changes.push_back({.row = decoded_row(BytesView(bytes).substr(entry.key_bytes)), .weight = entry.weight});
-      if (changes.size() % rows_per_turn == 0) co_await yield_now();
+      const BytesView row = BytesView(bytes).substr(entry.key_bytes);
+      if (entry.weight != 0) collected.changes.push_back({.row = decoded_row(row), .weight = entry.weight});
+      // Otherwise the removal itself fails if a copy is gone.
+      if (entry.stored_copies > std::max<int64_t>(0, -entry.weight))
+        collected.expected.push_back({.row = decoded_row(row), .weight = entry.stored_copies});
+      if (++count % rows_per_turn == 0) co_await yield_now();
     }
-    if (!changes.empty()) all.push_back({.table = table.relation, .changes = std::move(changes)});
   }
   co_return all;
 }

@@ -13,6 +13,8 @@ class WriteBuffer {
  public:
   explicit WriteBuffer(Context& context) : context_(context), held_(&context.memory) {}
 
+  /// The rows that a statement removes are those that were there when it began, and not those that it adds.
+  void begin_statement() { ++statement_; }
   /// Adds (+1) or removes (-1) one row. After an error the change is buffered all the same, and must be undone.
   /// Errors: program_limit_exceeded, out_of_memory.
   SqlStatus change(const std::shared_ptr<const Relation>& table, const Row& row, int64_t weight);
@@ -39,8 +41,16 @@ class WriteBuffer {
 
  private:
   struct Entry {
-    int64_t weight = 0;  // never 0
+    int64_t weight = 0;
+    /// The copies of the row in the table that were removed, even if they were added again. The commit needs them all.
+    int64_t stored_copies = 0;
+    /// The latest statement that changed the row, and the copies that it added.
+    uint64_t statement = 0;
+    int64_t added_by_statement = 0;
     uint32_t key_bytes = 0, memory_bytes = 0;
+
+    /// Such an entry is not kept.
+    bool is_void() const { return weight == 0 && stored_copies == 0; }
   };
   struct Table {
     std::shared_ptr<const Relation> relation;
@@ -51,14 +61,15 @@ class WriteBuffer {
   struct Recorded {
     RelationId table = 0;
     Bytes bytes;
-    Entry entry;
+    Entry before;
   };
 
-  void apply(Table& table, Bytes bytes, Entry entry);
+  void assign(Table& table, Bytes bytes, Entry entry);
 
   Context& context_;
   std::map<RelationId, Table> tables_;
   uint64_t row_bytes_ = 0;  // by append_row()
+  uint64_t statement_ = 0;
   std::optional<std::vector<Recorded>> recorded_;
   MemoryShare::Hold held_;
 };
