@@ -265,3 +265,18 @@ def test_relations_and_topics_are_guarded_by_roles(tmp_path):
             assert all(map(is_denied, ["CREATE VIEW spy AS TABLE wages", "CREATE TABLE spy (n int) WITH (topic = 'wages')",
                                        "CREATE MATERIALIZED VIEW spy WITH (topic = 'leak') AS TABLE total"]))
             ada("CREATE MATERIALIZED VIEW own AS TABLE total; DROP MATERIALIZED VIEW own")
+
+            def is_cut_off(statement):
+                grant("GRANT SELECT ON RELATION notes TO ada")
+                with pytest.raises(psycopg.errors.InsufficientPrivilege):
+                    with ada.connection.cursor().copy("COPY (SELECT n FROM changes(notes)) TO STDOUT") as feed:
+                        assert bytes(feed.read()) == b"1\n"
+                        grant(statement)
+                        feed.read()
+                return True
+
+            admin("INSERT INTO notes VALUES (1)")
+            ada("SET statement_timeout = '10s'; DECLARE open CURSOR FOR TABLE total")
+            grant("REVOKE SELECT ON RELATION total FROM ada")
+            assert is_denied("FETCH ALL open")
+            assert is_cut_off("REVOKE SELECT ON RELATION notes FROM ada") and is_cut_off("DROP ROLE ada")

@@ -26,6 +26,9 @@ inline constexpr size_t batch_bytes = 128 << 10;
 /// A loop on the core lets other work run after so many rows.
 inline constexpr size_t rows_per_turn = 512;
 
+/// A running statement's permissions are checked so often, and before each batch of rows.
+inline constexpr Duration permission_recheck = 1s;
+
 /// A write outside a transaction is retried for so long.
 inline constexpr Duration retry_time_max = 10s, retry_pause_max = 200ms;
 /// In a transaction, so many new keys of a statement, and of all its statements, are looked up in their tables.

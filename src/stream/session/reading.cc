@@ -46,6 +46,32 @@ SqlStatus Session::check_readable(const std::vector<std::shared_ptr<const Relati
   return {};
 }
 
+/// For a statement that has begun: its role may have been dropped since, or have lost a permission.
+SqlStatus Session::check_still_permitted(const Statement& bound) const {
+  if (identity_.role && !identity_.role->rights().login)
+    return sql_error(sqlstate::insufficient_privilege, "role \"{}\" is not permitted to log in",
+                     identity_.role->role());
+  const auto* select = std::get_if<statement::Select>(&bound);
+  const auto* follow = std::get_if<statement::Follow>(&bound);
+  const auto* declare = std::get_if<statement::Declare>(&bound);
+  if (const auto* fetch = std::get_if<statement::Fetch>(&bound); fetch != nullptr && portals_.contains(fetch->cursor))
+    declare = std::get_if<statement::Declare>(&portals_.at(fetch->cursor)->binding->statement);
+  if (declare != nullptr) {
+    select = std::get_if<statement::Select>(&declare->rows);
+    follow = std::get_if<statement::Follow>(&declare->rows);
+  }
+  if (select != nullptr) return check_readable(select->query.uses);
+  if (follow != nullptr) return check_readable({follow->relation});
+  if (const auto* create = std::get_if<statement::Create>(&bound)) return check_readable(create->uses);
+  if (const auto* refresh = std::get_if<statement::Refresh>(&bound)) return check_readable({refresh->view});
+  if (const auto* copy = std::get_if<statement::CopyIn>(&bound))
+    return context_.database.check(requester_, Permission::write, *copy->table);
+  const auto* write = std::get_if<statement::Write>(&bound);
+  if (write == nullptr) return {};
+  TRY_STATUS(context_.database.check(requester_, Permission::write, *write->table));
+  return check_readable(write->query.uses);
+}
+
 /// For relations that the database is not asked about at once, so that it cannot tell that they are out of date.
 Task<SqlStatus> Session::check_current(std::vector<std::shared_ptr<const Relation>> relations) {
   if (!transaction().has_synced) CO_TRY_STATUS(co_await context_.database.sync());
@@ -99,7 +125,7 @@ Task<SqlStatus> Session::copy_out(Portal& portal, const CopyFormat& format, cons
   if (!is_binary && !data.empty()) CO_TRY_STATUS(co_await client_.take_copy_data(std::exchange(data, {})));
   uint64_t count = 0;
   while (true) {
-    CO_TRY(const Rows rows, co_await portal.rows->next(UINT64_MAX));
+    CO_TRY(const Rows rows, co_await next_rows(portal, UINT64_MAX));
     if (rows.empty()) break;
     for (const Row& row : rows) {
       append_copy_row(format, columns, row, data);

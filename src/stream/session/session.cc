@@ -73,18 +73,25 @@ std::optional<Transaction::State> Session::transaction_state() const {
   return transaction_ ? std::optional(transaction_->state) : std::nullopt;
 }
 
-/// Runs the work until it ends, or destroys it at a cancellation or at statement_timeout.
+/// Runs the work until it ends, or destroys it at a cancellation, at statement_timeout or when a permission is gone.
 Task<SqlStatus> Session::supervise(Task<SqlStatus> work) {
   interruption_ = {};
   is_committing_ = false;
-  Timer timeout(context_.executor);
+  running_.reset();
+  Timer timeout(context_.executor), recheck(context_.executor);
   if (const Duration limit = settings_.statement_timeout(); limit > 0s)
     timeout.arm(context_.executor.now() + limit, [this] { interrupt("statement timeout"); });
   Wake ended(supervisor_);
   Task<SqlStatus> running = std::move(work);
   running.start(context_.executor, ended);
-  while (!running.done() && (interruption_.empty() || is_committing_)) co_await supervisor_.wait();
+  SqlStatus permitted;
+  while (!running.done() && (is_committing_ || (interruption_.empty() && permitted.has_value()))) {
+    if (identity_.role) recheck.arm(context_.executor.now() + permission_recheck, [this] { supervisor_.wake_all(); });
+    co_await supervisor_.wait();
+    if (!running.done() && !running_.expired()) permitted = check_still_permitted(running_.lock()->statement);
+  }
   if (running.done()) co_return running.take();
+  CO_TRY_STATUS(permitted);
   co_return sql_error(sqlstate::query_canceled, "canceling statement due to {}", interruption_);
 }
 
@@ -142,6 +149,7 @@ Task<SqlStatus> Session::bind_portal(Portal& portal, std::shared_ptr<const Synta
   std::optional<Columns> columns = columns_of(portal.binding->statement);
   if (portal.is_described) CO_TRY_STATUS(check_same_types(portal.columns, columns));
   portal.columns = std::move(columns);
+  running_ = portal.binding;
   co_return hold(portal.held, sizeof(Portal) + portal.binding->bytes + memory_of_columns(portal.columns));
 }
 
@@ -250,11 +258,20 @@ Task<SqlStatus> Session::start(Portal& portal, bool is_last) {
 }
 
 Task<SqlStatus> Session::advance(Portal& portal, Execution execution, std::optional<std::string>& tag) {
+  running_ = portal.binding;
   if (portal.state == Portal::State::ready) CO_TRY_STATUS(co_await start(portal, execution.is_last));
   CO_TRY(const uint64_t count, co_await send_rows(portal, execution.rows_max));
   if (portal.state == Portal::State::done)
     tag = portal.tag_counts_rows ? fmt::format("{} {}", portal.tag, count) : portal.tag;
   co_return SqlStatus();
+}
+
+/// No row leaves after a permission was taken away.
+Task<SqlResult<Rows>> Session::next_rows(Portal& portal, uint64_t rows_max) {
+  CO_TRY(Rows rows, co_await portal.rows->next(rows_max));
+  // A write that has committed must not report a failure.
+  if (!rows.empty() && !is_committing_) CO_TRY_STATUS(check_still_permitted(portal.binding->statement));
+  co_return rows;
 }
 
 Task<SqlResult<uint64_t>> Session::send_rows(Portal& portal, std::optional<uint64_t> rows_max) {
@@ -265,7 +282,7 @@ Task<SqlResult<uint64_t>> Session::send_rows(Portal& portal, std::optional<uint6
       portal.state = Portal::State::suspended;
       co_return count;
     }
-    CO_TRY(Rows rows, co_await portal.rows->next(rows_max.value_or(UINT64_MAX) - count));
+    CO_TRY(Rows rows, co_await next_rows(portal, rows_max.value_or(UINT64_MAX) - count));
     if (rows.empty()) break;
     if (batches > 0) co_await yield_now();
     count += rows.size();

@@ -66,10 +66,12 @@ class Session {
   SqlStatus add_portal(const std::string& name, std::shared_ptr<Portal> portal);
   Task<SqlStatus> start(Portal& portal, bool is_last);
   Task<SqlStatus> advance(Portal& portal, Execution execution, std::optional<std::string>& tag);
+  Task<SqlResult<Rows>> next_rows(Portal& portal, uint64_t rows_max);
   Task<SqlResult<uint64_t>> send_rows(Portal& portal, std::optional<uint64_t> rows_max);
 
   // In reading.cc.
   SqlStatus check_readable(const std::vector<std::shared_ptr<const Relation>>& relations) const;
+  SqlStatus check_still_permitted(const Statement& bound) const;
   Task<SqlStatus> check_current(std::vector<std::shared_ptr<const Relation>> relations);
   Task<SqlResult<std::unique_ptr<RowSource>>> open_rows(const Portal& portal, const Query& query);
   Task<SqlStatus> select(Portal& portal, const statement::Select& select);
@@ -111,8 +113,9 @@ class Session {
   std::map<std::string, std::shared_ptr<Portal>> portals_;
 
   // Of the task that supervise() runs.
-  std::string_view interruption_;  // its cause; empty if there is none
-  bool is_committing_ = false;     // its changes may have taken effect, so it runs to its end
+  std::string_view interruption_;         // its cause; empty if there is none
+  bool is_committing_ = false;            // its changes may have taken effect, so it runs to its end
+  std::weak_ptr<const Binding> running_;  // its statement, once that is bound
   WaitQueue supervisor_;
 };
 
