@@ -1,6 +1,7 @@
 #include "stream/postgres/connection.h"
 
 #include "base/ascii.h"
+#include "base/utf8.h"
 #include "gateway/pipeline.h"
 #include "runtime/timeout.h"
 #include "stream/postgres/inbox.h"
@@ -46,6 +47,13 @@ struct BindWork {
     return {};
   }
 };
+
+SqlError zone_warning(std::string_view zone) {
+  SqlError warning(sqlstate::warning, fmt::format(R"(time zone "{}" is not supported: this session uses UTC)",
+                                                  cut_utf8(to_utf8(zone), session::setting_bytes_max)));
+  warning.hint = "Dates, date_trunc() and times without an offset are those of UTC.";
+  return warning;
+}
 
 /// Random, so that a request to cancel that reaches another node finds no session there.
 CancelKey new_cancel_key(const Shared& shared) {
@@ -96,8 +104,16 @@ class Connection final : session::Client {
 
   SqlStatus welcome(const Greeted& greeted) {
     append_authentication(out(), Authentication::ok);
-    for (const auto& [name, value] : greeted.settings) TRY_STATUS(session_.settings().start_with(name, value));
+    std::optional<std::string> ignored_zone;
+    for (const auto& [name, value] : greeted.settings) {
+      const SqlStatus accepted = session_.settings().start_with(name, value);
+      if (accepted) continue;
+      // Drivers send their machine's zone unasked, so a refusal would lock them out.
+      if (folded(name) != "timezone") return accepted;
+      ignored_zone = value;
+    }
     report_settings();
+    if (ignored_zone) session_.requester().notify(zone_warning(*ignored_zone));
     {
       MessageWriter message(out(), backend::key_data);
       message.u32_be(key_.process_id);

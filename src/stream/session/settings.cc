@@ -155,8 +155,6 @@ Settings::Settings(const std::string& user, bool is_superuser) {
 }
 
 SqlStatus Settings::start_with(std::string_view name, std::string_view value) {
-  // Drivers send their machine's zone unasked, and read the offset of each timestamp.
-  if (folded(name) == "timezone") return {};
   TRY_STATUS(set(name, std::string(value), false));
   initial_ = lasting_;
   return {};

@@ -22,7 +22,7 @@ class Settings {
  public:
   Settings(const std::string& user, bool is_superuser);
 
-  /// Sets a value of the client's start, to which RESET returns. A time zone other than UTC is ignored.
+  /// Sets a value of the client's start, to which RESET returns.
   SqlStatus start_with(std::string_view name, std::string_view value);
   /// Without a value it resets. Errors: undefined_object, invalid_parameter_value, feature_not_supported,
   /// program_limit_exceeded, and 55P02 for a setting that cannot be changed.

@@ -142,6 +142,36 @@ SqlStatus add_column(Context& context, Relation& table, const Node& definition, 
   return {};
 }
 
+/// The place of the argument that a function works on, if its other arguments only say how: a zone, a unit, a pattern.
+std::optional<size_t> subject_of(std::string_view function) {
+  static constexpr std::string_view takes_it_second[] = {"timezone", "date_trunc", "date_part", "extract"};
+  static constexpr std::string_view takes_it_first[] = {"to_char",       "~", "~*", "!~", "!~*", "regexp_like",
+                                                        "regexp_replace"};
+  if (std::ranges::count(takes_it_second, function) > 0) return 1;
+  if (std::ranges::count(takes_it_first, function) > 0) return 0;
+  return std::nullopt;
+}
+
+/// A call whose constant zone, unit or pattern is invalid fails for every row, so its view would stay empty.
+SqlStatus check_constant_options(const Expression& expression) {
+  for (const Expression& argument : expression.arguments) TRY_STATUS(check_constant_options(argument));
+  if (expression.kind != Kind::call) return {};
+  const std::optional<size_t> subject = subject_of(expression.function->name);
+  if (!subject) return {};
+  Expressions arguments;
+  for (const Expression& argument : expression.arguments) {
+    const bool is_subject = arguments.size() == *subject;
+    if (!is_subject && argument.kind != Kind::constant) return {};
+    Value value = argument.value;
+    if (is_subject) value = int64_t{0};
+    if (is_subject && argument.type == Type::text) value = std::string();
+    if (is_subject && argument.type == Type::interval) value = Interval();
+    arguments.push_back(constant(argument.type, std::move(value)));
+  }
+  TRY_STATUS(evaluate(call_of(*expression.function, std::move(arguments)), {}));
+  return {};
+}
+
 SqlResult<Relation::Kind> kind_named(const Node& statement, std::string_view object) {
   if (object == "OBJECT_TABLE") return Relation::Kind::table;
   if (object == "OBJECT_VIEW") return Relation::Kind::view;
@@ -194,6 +224,8 @@ SqlResult<Statement> bind_create_view(Context& context, const Node& create, std:
     return sql_error(sqlstate::syntax_error, "too many column names were specified");
   TRY_STATUS(check_unique_names(view.columns));
   TRY(Plan plan, context.take_plan(context.graph.select(rows.at, places_from(0, view.columns.size()))));
+  for (Operator& each : plan.operators)
+    for (const Expression* expression : expressions_of(each)) TRY_STATUS(check_constant_options(*expression));
   view.only_appends = only_appends(plan);
   view.plan = std::make_shared<const Plan>(std::move(plan));
   view.definition = query_text(text, name);
