@@ -172,3 +172,25 @@ def test_views_and_queries_answer_as_postgresql_does(cluster, judge, seed):
         with_rows = sum(bool(answers[-1]) for answers in views)
         with_retractions = sum(any(before - after for before, after in zip(answers, answers[1:])) for answers in views)
         assert with_rows >= 0.45 * len(views) and with_retractions >= 0.25 * len(views), "the comparisons prove too little"
+
+
+def assert_same_rows_in_order(cluster, judge, definitions, queries):
+    with Sql(cluster) as sql:
+        sql(definitions)
+        judge.execute(definitions)
+        for query in queries:
+            assert sql(query) == judge.execute(query).fetchall(), query
+
+
+def test_the_order_of_a_subquery_lasts_as_in_postgresql(cluster, judge):
+    assert_same_rows_in_order(cluster, judge, """
+        CREATE TABLE scores (id int, team int, points int);
+        INSERT INTO scores SELECT n, n / 4, n * 7 - n * 7 / 11 * 11 FROM generate_series(1, 10) n;
+        CREATE VIEW ranking AS SELECT id FROM scores ORDER BY points DESC""", [
+        "WITH s AS (SELECT * FROM scores ORDER BY points DESC) SELECT * FROM s LIMIT 3",
+        "SELECT id + 1 FROM (SELECT * FROM (SELECT id FROM scores ORDER BY -points) a WHERE id > 2) b OFFSET 2",
+        "SELECT id, row_number() OVER () FROM (SELECT id FROM scores ORDER BY points LIMIT 8) s",
+        "SELECT DISTINCT ON (team) id FROM (SELECT * FROM scores ORDER BY team, points DESC) s",
+        "SELECT (SELECT id FROM ranking WHERE id < o.id LIMIT 1) FROM scores o ORDER BY o.id",
+        "SELECT * FROM ranking LIMIT 3", "SELECT * FROM ranking ORDER BY id LIMIT 3",
+        "SELECT * FROM ranking JOIN scores USING (id) ORDER BY 1", "TABLE ranking UNION SELECT 0 ORDER BY 1"])

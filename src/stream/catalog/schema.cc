@@ -50,6 +50,12 @@ Result<std::shared_ptr<const Entry>> Entry::read(proto::Definition definition) {
     TRY(Plan plan, decode_plan(definition.plan()));
     relation.plan = std::make_shared<const Plan>(std::move(plan));
   }
+  for (const proto::OrderKey& key : definition.order()) {
+    if (relation.plan == nullptr || key.column() >= relation.plan->operators.back().types.size())
+      return fail(ErrorCode::corrupt, "the order of {} is malformed", definition.name());
+    relation.order.push_back(
+        {.column = key.column(), .direction = {.descending = key.descending(), .nulls_first = key.nulls_first()}});
+  }
   return std::make_shared<const Entry>(std::move(definition), std::make_shared<const Relation>(std::move(relation)));
 }
 
@@ -64,6 +70,12 @@ proto::Definition definition_of(const Relation& relation) {
   definition.mutable_primary_key()->Add(relation.primary_key.begin(), relation.primary_key.end());
   definition.mutable_defaults()->Add(relation.defaults.begin(), relation.defaults.end());
   if (relation.plan) definition.set_plan(encode_plan(*relation.plan));
+  for (const SortKey& key : relation.order) {
+    proto::OrderKey& stored = *definition.add_order();
+    stored.set_column(key.column);
+    stored.set_descending(key.direction.descending);
+    stored.set_nulls_first(key.direction.nulls_first);
+  }
   definition.set_only_appends(relation.only_appends);
   definition.mutable_uses()->Add(relation.uses.begin(), relation.uses.end());
   for (const auto& [name, value] : relation.options) {

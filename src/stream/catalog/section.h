@@ -8,6 +8,8 @@ namespace asterism::stream {
 
 /// The section, the groups and the RPC of streams.
 inline constexpr FeatureLevel streams_feature_level = 14;
+/// Definition.order.
+inline constexpr FeatureLevel exact_views_feature_level = 18;
 
 /// Used by one core. The member must outlive it.
 class CatalogSection final : public MetadataSection {

@@ -31,6 +31,9 @@ Task<Status> check_files(FileAccess& files, const Entry& source) {
   co_return Status();
 }
 
+/// Whether nodes below exact_views_feature_level would not understand the definition.
+bool needs_exact_views(const proto::Definition& definition) { return !definition.order().empty(); }
+
 }  // namespace
 
 /// Plans the change for the latest catalog, again if another node was faster. Returns it as it was made.
@@ -76,6 +79,8 @@ Task<PlannedChange> ClusterDatabase::prepare_create(const Requester& requester, 
   }
   CO_TRY(proto::CatalogChange change, plan_create(schema, create, requester.role ? requester.role->role() : ""));
   const proto::Definition& definition = change.put(0);
+  if (needs_exact_views(definition))
+    CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(exact_views_feature_level));
   CO_TRY_STATUS(co_await check_outside(definition));
   if (definition.store() != 0) CO_TRY_STATUS(co_await flows_.create(definition.flow()));
   co_return change;

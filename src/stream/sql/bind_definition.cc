@@ -223,7 +223,9 @@ SqlResult<Statement> bind_create_view(Context& context, const Node& create, std:
   if (!rename_columns(view.columns, is_plain ? create["aliases"] : into["colNames"], "view"))
     return sql_error(sqlstate::syntax_error, "too many column names were specified");
   TRY_STATUS(check_unique_names(view.columns));
-  TRY(Plan plan, context.take_plan(context.graph.select(rows.at, places_from(0, view.columns.size()))));
+  if (is_plain) view.order = rows.order;
+  if (view.order.empty()) rows.at = context.graph.select(rows.at, places_from(0, view.columns.size()));
+  TRY(Plan plan, context.take_plan(rows.at));
   for (Operator& each : plan.operators)
     for (const Expression* expression : expressions_of(each)) TRY_STATUS(check_constant_options(*expression));
   view.only_appends = only_appends(plan);

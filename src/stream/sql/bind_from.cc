@@ -187,7 +187,7 @@ SqlResult<Table> bind_table_item(Context& context, const Node& item, Enclosing e
   if (item.kind() != "RangeSubselect") return unsupported(item, "TABLESAMPLE or XMLTABLE");
   TRY_STATUS(item.expect_only({"subquery", "alias"}));
   TRY(Rows rows, bind_query(context, item["subquery"], enclosing));
-  return Table{.rows = rows.at, .name = {}, .columns = std::move(rows.columns)};
+  return Table{.rows = rows.at, .name = {}, .columns = std::move(rows.columns), .order = rows.order};
 }
 
 SqlResult<Source> bind_from_item(Context& context, const Node& item, Enclosing enclosing) {
@@ -201,13 +201,15 @@ SqlResult<Source> bind_from_item(Context& context, const Node& item, Enclosing e
 
 SqlResult<Table> bind_table(Context& context, std::string_view schema, std::string_view name) {
   for (auto table = context.common_tables.rbegin(); schema.empty() && table != context.common_tables.rend(); ++table)
-    if (table->name == name) return Table{.rows = table->rows, .name = table->name, .columns = table->columns};
+    if (table->name == name)
+      return Table{.rows = table->rows, .name = table->name, .columns = table->columns, .order = table->order};
   TRY(const std::shared_ptr<const Relation> relation, context.find(schema, name));
   context.note_use(relation);
   return Table{.rows = context.rows_of(relation),
                .name = std::string(name),
                .columns = relation->columns,
-               .primary_key = relation->primary_key};
+               .primary_key = relation->primary_key,
+               .order = relation->order};
 }
 
 SqlResult<Source> with_alias(Table table, const Node& alias) {
@@ -215,6 +217,7 @@ SqlResult<Source> with_alias(Table table, const Node& alias) {
   TRY_STATUS(rename_columns(table.columns, alias["colnames"], fmt::format("table \"{}\"", table.name)));
   Source source = source_of(table.rows, table.name, table.columns);
   source.scope.ranges[0].primary_key = std::move(table.primary_key);
+  source.order = std::move(table.order);
   return source;
 }
 
@@ -225,6 +228,7 @@ SqlResult<Source> bind_from(Context& context, const Node& items, Enclosing enclo
     if (product) {
       TRY(next.scope, joined_scope(context.graph, *product, next));
       next.rows = context.graph.join({.left = product->rows, .right = next.rows});
+      next.order.clear();
     }
     product = std::move(next);
   }

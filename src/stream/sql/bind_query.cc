@@ -144,7 +144,8 @@ SqlStatus bind_with(Context& context, const Node& clause, Enclosing enclosing) {
     TRY(Rows rows, bind_query(context, item["ctequery"], enclosing.uncorrelated()));
     TRY_STATUS(
         located(item, rename_columns(rows.columns, item["aliascolnames"], fmt::format("WITH query \"{}\"", name))));
-    context.common_tables.push_back({.name = name, .rows = rows.at, .columns = std::move(rows.columns)});
+    context.common_tables.push_back(
+        {.name = name, .rows = rows.at, .columns = std::move(rows.columns), .order = rows.order});
   }
   return {};
 }

@@ -25,6 +25,7 @@ class SelectBinder {
   SelectBinder(Context& context, const Node& select, Source from, Enclosing enclosing)
       : select_(select),
         from_(from.rows),
+        from_order_(std::move(from.order)),
         block_{.context = context, .enclosing = enclosing, .scope = std::move(from.scope), .clause = select_list} {}
 
   SqlResult<Rows> bind_all() {
@@ -39,6 +40,7 @@ class SelectBinder {
     block_.clause = {.name = "GROUP BY"};
     for (const Node& item : select_["groupClause"].items()) TRY_STATUS(bind_key(item));
     TRY_STATUS(bind_limits());
+    TRY_STATUS(keep_order_of_from());
     return can_join_directly() ? plan_direct_join() : plan();
   }
 
@@ -97,6 +99,10 @@ class SelectBinder {
     block_.clause = select_list;
     TRY(Expression value, bind_expression(block_, item));
     TRY(value, decided(block_.context, std::move(value)));
+    return place_among_outputs(std::move(value));
+  }
+
+  SqlResult<uint32_t> place_among_outputs(Expression value) {
     const size_t place = std::ranges::find(outputs_.values, value) - outputs_.values.begin();
     if (place == columns_max) return too_many_outputs();
     if (place == outputs_.values.size()) outputs_.values.push_back(std::move(value));
@@ -109,6 +115,30 @@ class SelectBinder {
       TRY(key.column, output_for(sort["node"], "ORDER BY"));
       TRY(key.direction, direction_of(sort));
       if (std::ranges::count(result_.order, key.column, &SortKey::column) == 0) result_.order.push_back(key);
+    }
+    return {};
+  }
+
+  /// As in PostgreSQL, the rows of an ordered subquery stay in order through a query that only filters, maps, numbers
+  /// and limits them.
+  SqlStatus keep_order_of_from() {
+    if (is_grouped()) return {};
+    const auto value_of = [&](const SortKey& key) {
+      return column_at(key.column, block_.context.graph.types(from_)[key.column]);
+    };
+    bool is_sorted_again = is_distinct_ || !result_.order.empty();
+    for (Window& window : block_.windows) {
+      if (!window.partition.empty() || !window.order.empty()) is_sorted_again = true;
+      if (!window.order.empty()) continue;
+      for (const SortKey& key : from_order_) {
+        window.order.push_back(value_of(key));
+        window.directions.push_back(key.direction);
+      }
+    }
+    if (is_sorted_again) return {};
+    for (const SortKey& key : from_order_) {
+      TRY(const uint32_t place, place_among_outputs(value_of(key)));
+      result_.order.push_back({.column = place, .direction = key.direction});
     }
     return {};
   }
@@ -223,6 +253,7 @@ class SelectBinder {
 
   Node select_;
   uint32_t from_;
+  std::vector<SortKey> from_order_;
   Block block_;
   Outputs outputs_;
   Expressions where_, keys_, having_;

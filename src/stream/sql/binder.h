@@ -54,6 +54,7 @@ struct Table {
   std::string name;
   Columns columns;
   std::vector<uint32_t> primary_key{};
+  std::vector<SortKey> order{};  // see Source::order
 };
 SqlResult<Table> bind_table(Context& context, std::string_view schema, std::string_view name);
 /// `alias` may be absent.

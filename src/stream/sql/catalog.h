@@ -32,6 +32,8 @@ struct Relation {
   /// Of both kinds of view, and of a source that upserts. For all but a materialized view the planner puts it in the
   /// relation's place, and does not resolve its inputs again: a source's plan reads that source's records.
   std::shared_ptr<const Plan> plan{};
+  /// The ORDER BY of a plain view, whose plan yields what only this needs behind the columns.
+  std::vector<SortKey> order{};
   /// Rows are never retracted.
   bool only_appends = false;
   /// The relations that a view's text names.

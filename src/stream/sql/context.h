@@ -29,6 +29,8 @@ struct Scope {
 struct Source {
   uint32_t rows = 0;  // an operator
   Scope scope{};
+  /// Of one subquery, WITH query or plain view with ORDER BY, by places in `rows`.
+  std::vector<SortKey> order{};
 };
 
 /// The operator's columns from place `first` on, under one name.
@@ -40,6 +42,7 @@ struct CommonTable {
   std::string name;
   uint32_t rows = 0;
   Columns columns;
+  std::vector<SortKey> order;
 };
 
 /// Bounds what a statement builds before it is optimized.

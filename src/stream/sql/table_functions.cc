@@ -188,6 +188,7 @@ SqlResult<Table> bind_windows(Context& context, const TableCall& call) {
   table.columns.push_back({.name = "window_start", .type = time.type});
   table.columns.push_back({.name = "window_end", .type = time.type});
   table.primary_key.clear();
+  table.order.clear();
   return table;
 }
 
