@@ -194,3 +194,20 @@ def test_the_order_of_a_subquery_lasts_as_in_postgresql(cluster, judge):
         "SELECT (SELECT id FROM ranking WHERE id < o.id LIMIT 1) FROM scores o ORDER BY o.id",
         "SELECT * FROM ranking LIMIT 3", "SELECT * FROM ranking ORDER BY id LIMIT 3",
         "SELECT * FROM ranking JOIN scores USING (id) ORDER BY 1", "TABLE ranking UNION SELECT 0 ORDER BY 1"])
+
+
+def test_jsonb_compares_as_in_postgresql(cluster, judge):
+    prices = ['9', '50', '50.0', '100', '-3.5', '"60"', '"6"', '"é"', 'null', 'true', 'false', '[]', '[[]]', '[2]', '[10]',
+              '[1, 1]', '[null]', '{}', '{"b": 1}', '{"aa": 1}', '{"aa": 1, "c": 1}', '{"b": 1, "d": 1}', '{"b": 0.5}']
+    rows = ", ".join(f"""({number}, '{{"price": {price}}}')""" for number, price in enumerate(prices))
+    assert_same_rows_in_order(cluster, judge, f"""
+        CREATE TABLE offers (id int, payload jsonb); INSERT INTO offers VALUES {rows}, (99, '{{}}');
+        CREATE MATERIALIZED VIEW dear AS SELECT id FROM offers WHERE payload->'price' > '50'""", [
+        "SELECT id FROM offers WHERE payload->'price' > '50' ORDER BY id", "TABLE dear ORDER BY id",
+        "SELECT id FROM offers ORDER BY payload->'price' DESC, id",
+        "SELECT payload->'price' FROM offers WHERE id <> 2 UNION SELECT '7' ORDER BY 1",
+        "SELECT DISTINCT payload FROM offers WHERE id <> 2 ORDER BY 1 LIMIT 9",
+        "SELECT id, row_number() OVER (ORDER BY payload, id) FROM offers ORDER BY id",
+        "SELECT a.id, b.id FROM offers a JOIN offers b USING (payload) ORDER BY 1, 2",
+        """SELECT p BETWEEN '9' AND '50', p IN ('50', '9.0'), p IS DISTINCT FROM '50', nullif(p, '50'), greatest(p, '20', NULL),
+                  least(p, '20') FROM (SELECT id, payload->'price' AS p FROM offers) s ORDER BY id"""])

@@ -32,7 +32,10 @@ Task<Status> check_files(FileAccess& files, const Entry& source) {
 }
 
 /// Whether nodes below exact_views_feature_level would not understand the definition.
-bool needs_exact_views(const proto::Definition& definition) { return !definition.order().empty(); }
+bool needs_exact_views(const proto::Definition& definition) {
+  // A stored plan names its functions by their signatures.
+  return !definition.order().empty() || definition.plan().contains("jsonb_order_");
+}
 
 }  // namespace
 

@@ -3,6 +3,7 @@
 #include "stream/types/formats.h"
 #include "stream/types/jsonb.h"
 #include "stream/types/number_text.h"
+#include "stream/types/row_encoding.h"
 
 namespace asterism::stream {
 
@@ -245,6 +246,70 @@ SqlResult<Value> from_json(const Function& self, Arguments in) {
   return *whole;
 }
 
+/// PostgreSQL's order: by kind; containers then by their number of items, and then item by item.
+SqlStatus append_order_key(std::string_view json, Bytes& out) {
+  using enum JsonKind;
+  static constexpr JsonKind ascending[] = {null, string, number, boolean, array, object};
+  const JsonKind kind = json_kind_of(json);
+  out.push_back(static_cast<char>(std::ranges::find(ascending, kind) - ascending));
+  if (kind == string) append_key(json_string_value(json), out);
+  if (kind == boolean) append_key(json == "true", out);
+  if (kind == number) {
+    TRY(Numeric value, Numeric::parse(json));
+    append_key(std::move(value), out);
+  }
+  if (!is_container(json)) return {};
+  append_key(count_items(json), out);
+  JsonItems items(json);
+  while (const auto item = items.next()) {
+    if (kind == object) append_key(json_string_value(item->key), out);
+    TRY_STATUS(append_order_key(item->value, out));
+  }
+  return {};
+}
+
+/// Bytes that compare as the values do in PostgreSQL, where an empty array outside a container is the least of all.
+SqlResult<Bytes> order_key_of(std::string_view json) {
+  Bytes key;
+  if (json != "[]") TRY_STATUS(append_order_key(json, key));
+  return key;
+}
+
+SqlResult<Value> json_order_key(const Function&, Arguments in) {
+  TRY(Bytes key, order_key_of(in.text(0)));
+  return Value(std::move(key));
+}
+
+/// Ignores nulls.
+SqlResult<Value> json_extreme(const Function& self, Arguments in) {
+  const bool wants_least = self.name.ends_with("least");
+  Value best;
+  Bytes best_key;
+  for (size_t i = 0; i < in.size(); ++i) {
+    if (is_null(in[i])) continue;
+    TRY(Bytes key, order_key_of(in.text(i)));
+    const bool is_better = is_null(best) || (wants_least ? key < best_key : key > best_key);
+    if (!is_better) continue;
+    best = in[i];
+    best_key = std::move(key);
+  }
+  return best;
+}
+
+/// The binder calls these in the place of the comparisons of jsonb. Those compare the text, and stay as they are
+/// because the state of views with earlier plans depends on them.
+void add_json_order(Registry& registry) {
+  using enum Type;
+  registry.add_total("jsonb_order_key", {jsonb}, bytea, json_order_key);
+  for (const std::string_view name : {"jsonb_order_greatest", "jsonb_order_least"})
+    registry.add_variadic({.name = name,
+                           .parameters = {jsonb},
+                           .result = jsonb,
+                           .is_strict = false,
+                           .may_fail = false,
+                           .body = json_extreme});
+}
+
 /// The type json is treated as jsonb, so each function has the names of both.
 void add_json_functions(Registry& registry) {
   using enum Type;
@@ -272,6 +337,7 @@ void add_json_functions(Registry& registry) {
 void add_json(Registry& registry) {
   using enum Type;
   add_json_functions(registry);
+  add_json_order(registry);
   registry.add_total("->", {jsonb, text}, jsonb, json_member);
   registry.add_total("->>", {jsonb, text}, text, json_member);
   registry.add_total("->", {jsonb, int4}, jsonb, json_element);

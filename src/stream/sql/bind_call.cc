@@ -111,6 +111,7 @@ SqlResult<Expression> bind_window(Block& block, const Node& call, std::string_vi
       TRY(key, decided(block.context, std::move(key)));
     }
   }
+  for (Expression& key : window.order) key = comparable(std::move(key));
   TRY(const size_t index, index_among(block.windows, std::move(window)));
   return placeholder(Slot::window, index, Type::int8);
 }

@@ -55,7 +55,7 @@ SqlResult<Expression> bind_not_distinct(Block& block, const Node& node) {
 SqlResult<Expression> bind_nullif(Block& block, const Node& node) {
   TRY(Expression equality, bind_plain_operator(block, node, "="));
   if (!is_call(equality, "=")) return unsupported(node, "NULLIF of rows");
-  TRY(Expression value, block.context.budget.copy(equality.arguments[0]));
+  TRY(Expression value, block.context.budget.copy(compared_value(equality.arguments[0])));
   const Type type = value.type;
   return compound(Kind::choice, type, list_of(std::move(equality), constant(type), std::move(value)));
 }
@@ -113,6 +113,7 @@ SqlResult<Expression> is_among_constants(Context& context, Expression value, Exp
   Row values;
   for (Expression& item : items) {
     TRY(item, convert(context, std::move(item), type));
+    item = comparable(std::move(item));
     values.push_back(std::move(item.value));
     if (item.kind == Kind::constant) continue;
     TRY(values.back(), constant_value(context, std::move(item), "IN"));
@@ -122,8 +123,9 @@ SqlResult<Expression> is_among_constants(Context& context, Expression value, Exp
   values.erase(repeated.begin(), repeated.end());
 
   Expressions arguments;
-  TRY(arguments.emplace_back(), convert(context, std::move(value), type));
-  for (Value& each : values) arguments.push_back(constant(type, std::move(each)));
+  TRY(value, convert(context, std::move(value), type));
+  arguments.push_back(comparable(std::move(value)));
+  for (Value& each : values) arguments.push_back(constant(arguments[0].type, std::move(each)));
   return compound(Kind::is_in, Type::boolean, std::move(arguments));
 }
 

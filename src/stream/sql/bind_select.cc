@@ -37,6 +37,7 @@ class SelectBinder {
     TRY(having_, bind_conjuncts(block_, select_["havingClause"]));
     TRY_STATUS(bind_order());
     TRY_STATUS(bind_distinct());
+    TRY_STATUS(make_order_comparable());
     block_.clause = {.name = "GROUP BY"};
     for (const Node& item : select_["groupClause"].items()) TRY_STATUS(bind_key(item));
     TRY_STATUS(bind_limits());
@@ -52,6 +53,7 @@ class SelectBinder {
       return unsupported(select_["sortClause"].items()[0]["node"],
                          "ORDER BY an expression after VALUES or a set operation",
                          "Only the names and positions of the result's columns can be used.");
+    TRY_STATUS(make_order_comparable());
     TRY_STATUS(bind_limits());
     return plan();
   }
@@ -115,6 +117,16 @@ class SelectBinder {
       TRY(key.column, output_for(sort["node"], "ORDER BY"));
       TRY(key.direction, direction_of(sort));
       if (std::ranges::count(result_.order, key.column, &SortKey::column) == 0) result_.order.push_back(key);
+    }
+    return {};
+  }
+
+  /// It adds outputs, so it comes after the checks of what ORDER BY may name.
+  SqlStatus make_order_comparable() {
+    for (SortKey& key : result_.order) {
+      if (outputs_.values[key.column].type != Type::jsonb) continue;
+      TRY(Expression value, block_.context.budget.copy(outputs_.values[key.column]));
+      TRY(key.column, place_among_outputs(comparable(std::move(value))));
     }
     return {};
   }

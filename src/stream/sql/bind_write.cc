@@ -178,9 +178,10 @@ class WriteBinder {
     for (const uint32_t place : table_->primary_key) {
       const Type type = table_->columns[place].type;
       const Expression existing = column_at(graph_.width(rows) + place, type);
-      TRY(conditions.emplace_back(), apply_comparison(context_, "=", existing, column_at(place, type)));
-      if (!only_row) continue;
-      TRY(conditions.emplace_back(), apply_comparison(context_, "=", existing, constant(type, (*only_row)[place])));
+      // Not by comparable(): keys are equal if their stored bytes are.
+      TRY(const Function* equals, resolve_operator("=", std::array{type, type}));
+      conditions.push_back(call_of(*equals, list_of(existing, column_at(place, type))));
+      if (only_row) conditions.push_back(call_of(*equals, list_of(existing, constant(type, (*only_row)[place]))));
     }
     const uint32_t table = context_.rows_of(table_);
     return graph_.join({.kind = JoinKind::left, .left = rows, .right = table, .conditions = std::move(conditions)});

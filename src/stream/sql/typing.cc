@@ -141,15 +141,31 @@ SqlResult<Type> unify(Context& context, Expressions& values, std::string_view co
   return type;
 }
 
+Expression comparable(Expression value) {
+  if (value.type != Type::jsonb) return value;
+  return call_of(*function_with("jsonb_order_key(jsonb)bytea"), list_of(std::move(value)));
+}
+
+const Expression& compared_value(const Expression& key) {
+  return is_call(key, "jsonb_order_key") ? key.arguments[0] : key;
+}
+
 SqlResult<Expression> apply_function(Context& context, std::string_view name, Expressions arguments) {
   if (arguments.size() == 1 && type_named(name) == arguments[0].type) return std::move(arguments[0]);
   TRY(const Function* function, resolve_function(name, types_of(arguments)));
+  if (function->result == Type::jsonb && (name == "greatest" || name == "least")) {
+    TRY(function, resolve_function(fmt::format("jsonb_order_{}", name), function->parameters));
+  }
   return call_with_casts(context, *function, std::move(arguments));
 }
 
 SqlResult<Expression> apply_operator(Context& context, std::string_view name, Expressions operands) {
   TRY(const Function* function, resolve_operator(name, types_of(operands)));
-  return call_with_casts(context, *function, std::move(operands));
+  TRY(Expression call, call_with_casts(context, *function, std::move(operands)));
+  static constexpr std::string_view comparisons[] = {"=", "<>", "<", "<=", ">", ">="};
+  if (function->parameters[0] != Type::jsonb || std::ranges::count(comparisons, name) == 0) return call;
+  for (Expression& operand : call.arguments) operand = comparable(std::move(operand));
+  return apply_operator(context, name, std::move(call.arguments));
 }
 
 SqlResult<Expression> apply_comparison(Context& context, std::string_view name, Expression left, Expression right) {

@@ -36,6 +36,11 @@ SqlResult<Expression> argument_of(Context& context, Expression value, Type type,
 /// Converts all to their common type, and returns it.
 SqlResult<Type> unify(Context& context, Expressions& values, std::string_view construct);
 
+/// What is compared and sorted in the place of a value: for jsonb a key in PostgreSQL's order, and else the value.
+Expression comparable(Expression value);
+/// The value that comparable() was given.
+const Expression& compared_value(const Expression& key);
+
 SqlResult<Expression> apply_function(Context& context, std::string_view name, Expressions arguments);
 SqlResult<Expression> apply_operator(Context& context, std::string_view name, Expressions operands);
 /// Likewise, for an operator that must yield a boolean.
