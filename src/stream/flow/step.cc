@@ -9,6 +9,7 @@ namespace {
 
 SqlResult<StepResult> try_step(const StepOrder& order, const std::optional<SqlError>& refusal, StepState& state) {
   StepResult result{.wave_rows = std::min(2 * order.wave_rows, wave_rows_max)};
+  for (const auto& [view, reason] : order.news.failures) state.fail_view(state.views.at(view), reason);
   if (order.writes.empty()) {
     TRY_STATUS(read_sources(order, state));
   } else {
@@ -30,15 +31,16 @@ SqlResult<StepResult> compute_step(StepOrder order, const OrderedMap& snapshot) 
     if (result) return result;
     SqlError& error = result.error();
     const Entry* culprit = order.schema->find(state.culprit());
-    const bool is_of_view = culprit != nullptr && error.state == sqlstate::data_corrupted;
-    if (refusal || (error.state != sqlstate::program_limit_exceeded && !is_of_view)) return result;
+    const bool is_limit = error.state == sqlstate::program_limit_exceeded;
+    const bool is_broken = culprit != nullptr && !is_limit;
 
-    if (order.writes.size() > 1) {
+    if (order.writes.size() > 1 && !is_broken) {
       order.writes.resize(1);
-    } else if (order.writes.size() == 1) {
+    } else if (order.writes.size() == 1 && !is_broken) {
+      if (refusal) return result;  // not even the refusal can be stored
       if (culprit != nullptr) error.message = fmt::format("in view {}: {}", culprit->relation->name, error.message);
       refusal = error;
-    } else if (order.wave_rows > 1 && !is_of_view) {
+    } else if (is_limit && order.wave_rows > 1) {
       order.wave_rows = std::max<size_t>(1, order.wave_rows / wave_shrinks_by);
     } else if (culprit == nullptr || !order.news.failures.try_emplace(state.culprit(), error.message).second) {
       return result;  // nothing is left to give up

@@ -65,7 +65,8 @@ struct StepResult {
   size_t wave_rows = wave_rows_max;  // for the next step
 };
 
-/// A write that passes a limit is refused, and a view in which one record does so fails. Errors: those of the map.
+/// A write that passes a limit or is malformed is refused. A view fails if one record passes a limit in it, and at any
+/// other error of its own; the other views and the writes go on. Errors: those that belong to no view and no write.
 SqlResult<StepResult> compute_step(StepOrder order, const OrderedMap& snapshot);
 
 }  // namespace asterism::stream

@@ -69,7 +69,6 @@ class SourceStep {
 
   void fail_views() {
     for (auto& [id, view] : state_.views) {
-      if (news_.failures.contains(id)) state_.fail_view(view, news_.failures.at(id));
       for (const Input& input : view.plan().inputs) {
         const auto read = state_.views.find(input.relation);
         if (read != state_.views.end() && read->second.has_failed())
@@ -115,6 +114,7 @@ class SourceStep {
         decoded = fail(row.error());
       return row.has_value();
     };
+    state_.blame(*reader.view);
     TRY_STATUS(state_.overlay.scan(prefix + reader.progress().scanned_to(), layout::end_of(prefix), take));
     TRY_STATUS(decoded);
     reader.progress().set_is_read(!next);

@@ -46,7 +46,7 @@ class StepState {
   StepState(const Schema& schema, uint32_t flow, const OrderedMap& snapshot, const AllProgress& stored,
             const Defects& defects);
 
-  /// It also starts the views that are new. Errors: program_limit_exceeded, after which culprit() is set; the map's.
+  /// It also starts the views that are new. After an error culprit() is set.
   SqlStatus pass(Wave wave);
   /// For records that yield no row.
   void add_errors(Stored& view, const Changes& errors);
@@ -59,7 +59,10 @@ class StepState {
 
   /// An estimate of the memory of the changes so far.
   size_t bytes() const { return overlay.bytes() + pending_bytes_; }
+  /// The view that was worked on when an error came; else 0.
   RelationId culprit() const { return culprit_; }
+  /// Makes it the culprit until the next pass().
+  void blame(const Stored& view) { culprit_ = view.entry->relation->id; }
 
   const Schema& schema;
   Overlay overlay;

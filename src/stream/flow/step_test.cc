@@ -132,6 +132,36 @@ TEST_F(Step, RefusesTheWriteThatPassesALimitInAView) {
   EXPECT_EQ(rows("t") + " | " + rows("wide"), "2,2 | xx");
 }
 
+TEST_F(Step, FailsOnlyTheViewWhoseStateIsBrokenAndTakesTheWrite) {
+  define(
+      "CREATE TABLE t (k int8, v int8); CREATE MATERIALIZED VIEW broken AS SELECT k, count(*) FROM t GROUP BY k;"
+      "CREATE MATERIALIZED VIEW above AS TABLE broken; CREATE MATERIALIZED VIEW sound AS SELECT sum(v) FROM t");
+  settle();
+  write("t", {added(1, 1), added(2, 2)});
+  const Bytes state = layout::state(entry("broken").definition.store());
+  std::vector<OrderedMap::Change> removals;
+  ASSERT_TRUE(map.scan(state, layout::end_of(state), [&](BytesView key, BytesView) {
+    removals.push_back({.key = Bytes(key), .value = std::nullopt});
+    return true;
+  }));
+  ASSERT_TRUE(map.apply(removals));
+  EXPECT_THAT(send({write_of("t", {removed(1, 1)}), write_of("t", {added(3, 3)})}), ElementsAre("ok", "ok"));
+  EXPECT_THAT(progress("broken").failure(), HasSubstr("retracted more often"));
+  EXPECT_THAT(progress("above").failure(), HasSubstr("it reads view broken"));
+  EXPECT_EQ(rows("broken") + " | " + rows("sound"), "1,1; 2,1 | 5");
+}
+
+TEST_F(Step, RefusesAMalformedWriteAndFailsAViewThatScansAMalformedRow) {
+  define("CREATE TABLE t (k int8, v int8)");
+  EXPECT_EQ(write("t", {{.row = {int64_t{1}}}}), "XX001");
+  const std::vector<OrderedMap::Change> damage{{layout::rows(entry("t").definition.store()) + "\xff", stored_value(1)}};
+  ASSERT_TRUE(map.apply(damage));
+  define("CREATE MATERIALIZED VIEW v AS TABLE t");
+  settle();
+  EXPECT_THAT(progress("v").failure(), HasSubstr("malformed"));
+  EXPECT_EQ(write("t", {added(1, 1)}), "ok");
+}
+
 TEST_F(Step, CountsBadRecordsLateRowsAndErrorsThatPass) {
   define(
       "CREATE TABLE s (at timestamp) WITH (topic = 's', event_time = 'at', lateness = '1 day');"

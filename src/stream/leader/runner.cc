@@ -45,10 +45,22 @@ Task<void> FlowRunner::run() {
     if (!tenure_) tenure_.emplace(*this);
     const SqlStatus advanced = co_await advance();
     problem_ = advanced ? "" : advanced.error().message;
-    if (advanced) continue;
-    co_await sleep_for(step_retry);
+    if (advanced) {
+      retry_pause_ = 0s;
+      continue;
+    }
+    co_await pause_after_error();
     is_woken_ = true;
   }
+}
+
+/// The pause grows while steps keep failing. Writes wait only for the shortest one.
+Task<void> FlowRunner::pause_after_error() {
+  retry_pause_ = std::clamp(2 * retry_pause_, step_retry, recheck);
+  const Instant until = tasks_.executor().now() + retry_pause_;
+  co_await sleep_for(step_retry);
+  while (writes_.empty() && leads() && tasks_.executor().now() < until)
+    (void)co_await with_deadline(until, woken(woken_));
 }
 
 void FlowRunner::resign() {
@@ -60,10 +72,11 @@ void FlowRunner::resign() {
 }
 
 Task<SqlStatus> FlowRunner::advance() {
-  CO_TRY_STATUS(co_await take_step(false));
-  if (writes_.empty()) co_return SqlStatus();
+  const SqlStatus read = co_await take_step(false);
+  if (writes_.empty()) co_return read;
   is_woken_ = true;  // the step may leave some of them, or not come about
-  co_return co_await take_step(true);
+  CO_TRY_STATUS(co_await take_step(true));
+  co_return read;
 }
 
 bool FlowRunner::has_source_work(const StepOrder& order) const {
@@ -128,6 +141,8 @@ Task<SqlStatus> FlowRunner::take_step(bool takes_writes) {
   };
   SqlResult<StepResult> result = co_await run_computation(context.compute, cost, std::move(compute));
   CO_TRY_STATUS(snapshot->frozen.status());
+  // The writes behind it must not wait for a write that cannot be computed.
+  if (!result && takes_writes) answer_writes({SqlStatus()}, fail(ErrorCode::closed, "{}", result.error().message));
   CO_TRY_STATUS(result);
   if (!takes_writes) wave_rows_ = result->wave_rows;
   if (!takes_writes && result->parts.empty()) co_return SqlStatus();

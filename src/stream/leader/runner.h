@@ -38,6 +38,7 @@ class FlowRunner {
   };
 
   Task<void> run();
+  Task<void> pause_after_error();
   bool leads() const;
   void resign();
   Task<SqlStatus> advance();
@@ -55,6 +56,7 @@ class FlowRunner {
   size_t write_bytes_ = 0;
   size_t wave_rows_ = wave_rows_max;
   bool lacks_disk_ = false;
+  Duration retry_pause_ = 0s;  // the latest one; 0 after a step without an error
   uint64_t steps_ = 0;
   std::string problem_;
   std::optional<Tenure> tenure_;
