@@ -26,6 +26,11 @@ struct SourceNews {
     RecordPage page{};
     bool ends_file = false, is_last_file = false;
   };
+  /// An entry of an outbox whose one record the sink's topic does not take.
+  struct Refusal {
+    uint64_t entry = 0;
+    Row error;
+  };
 
   std::map<RelationId, Topic> topics{};
   std::optional<TopicPage> behind{};  // for views that catch up
@@ -33,6 +38,7 @@ struct SourceNews {
   std::optional<FilePage> file{};
   /// Views that cannot go on, each with the reason.
   std::map<RelationId, std::string> failures{};
+  std::map<StoreId, Refusal> refusals{};
 };
 
 /// A step either takes writes, or else reads sources, fills new views and deletes dropped ones.

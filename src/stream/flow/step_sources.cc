@@ -44,6 +44,7 @@ class SourceStep {
   SqlStatus run() {
     if (order_.lacks_disk) return delete_dropped();
     fail_views();
+    note_refusals();
     // It comes first, while the snapshot has all rows of what is scanned.
     TRY_STATUS(scan_stored_input());
     TRY_STATUS(state_.pass({}));
@@ -74,6 +75,17 @@ class SourceStep {
         if (read != state_.views.end() && read->second.has_failed())
           state_.fail_view(view, fmt::format("it reads view {}, which has failed", read->second.entry->relation->name));
       }
+    }
+  }
+
+  void note_refusals() {
+    for (auto& [id, view] : state_.views) {
+      const auto refusal = news_.refusals.find(view.store());
+      if (refusal == news_.refusals.end()) continue;
+      const bool is_noted = view.progress.has_refused_entry() && view.progress.refused_entry() >= refusal->second.entry;
+      if (is_noted) continue;
+      view.progress.set_refused_entry(refusal->second.entry);
+      state_.add_errors(view, {{.row = refusal->second.error}});
     }
   }
 

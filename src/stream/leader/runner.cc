@@ -81,7 +81,7 @@ Task<SqlStatus> FlowRunner::advance() {
 
 bool FlowRunner::has_source_work(const StepOrder& order) const {
   const SourceNews& news = order.news;
-  if (!news.live.empty() || news.behind || news.file || !news.failures.empty()) return true;
+  if (!news.live.empty() || news.behind || news.file || !news.failures.empty() || !news.refusals.empty()) return true;
   for (const auto& [store, progress] : order.progress)
     if (order.schema->is_dropped(store)) return true;
   for (const Entry* view : views_of(*order.schema, flow_)) {
@@ -126,6 +126,7 @@ Task<SqlStatus> FlowRunner::take_step(bool takes_writes) {
   } else {
     tenure_->sinks.start(*order.schema, order.progress);
     if (!lacks_disk_) order.news = co_await tenure_->sources.read(*order.schema, order.progress);
+    order.news.refusals = tenure_->sinks.refusals();
     if (!is_unchanged() || !has_source_work(order)) co_return SqlStatus();
   }
   order.now = context.clock.wall_now();

@@ -32,7 +32,8 @@ class FlowRunner {
   /// What exists only while this node leads.
   struct Tenure {
     explicit Tenure(FlowRunner& runner)
-        : sources(runner.flows_, runner.flow_, [&runner] { runner.wake(); }), sinks(runner.flows_, runner.flow_) {}
+        : sources(runner.flows_, runner.flow_, [&runner] { runner.wake(); }),
+          sinks(runner.flows_, runner.flow_, [&runner] { runner.wake(); }) {}
     SourceWatch sources;
     SinkSenders sinks;
   };

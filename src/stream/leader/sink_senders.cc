@@ -1,6 +1,8 @@
 #include "stream/leader/sink_senders.h"
 
+#include "base/utf8.h"
 #include "gateway/neighbours.h"
+#include "runtime/timeout.h"
 #include "stream/defects.h"
 #include "stream/flow/layout.h"
 #include "stream/leader/cql_sink.h"
@@ -10,7 +12,7 @@ namespace asterism::stream {
 namespace {
 
 constexpr Duration sink_pause = 300ms;
-constexpr size_t sink_calls_at_once = 32;
+constexpr size_t sink_calls_at_once = 32, refused_record_bytes_shown = 4096;
 
 Task<void> run_calls_in_turn(std::deque<Task<Status>>& calls, Status& outcome) {
   while (!calls.empty() && outcome) {
@@ -52,6 +54,9 @@ Result<std::optional<SinkSenders::Next>> SinkSenders::next_of(StoreId store) con
   TRY(const bool has_entry,
       group_set::read_record(replica->state(), layout::outgoing(store, next.state.next_entry()), next.entry));
   if (!has_sink || !has_entry) return std::nullopt;
+  proto::Progress progress;
+  TRY_STATUS(group_set::read_record(replica->state(), layout::progress(store), progress));
+  next.is_refused = progress.has_refused_entry() && progress.refused_entry() == next.state.next_entry();
   return next;
 }
 
@@ -69,6 +74,7 @@ Task<void> SinkSenders::send_all(std::shared_ptr<const Entry> view) {
     if (!sent) co_await sleep_for(sink_pause);
   }
   sending_.erase(store);
+  refusals_.erase(store);
 }
 
 Task<Status> SinkSenders::commit(StoreId store, proto::SinkState state) {
@@ -80,13 +86,38 @@ Task<Status> SinkSenders::commit(StoreId store, proto::SinkState state) {
 }
 
 Task<Status> SinkSenders::send(const Entry& view, Next next) {
-  if (view.definition.sink().topic().empty())
+  const StoreId store = view.definition.store();
+  const bool awaits_step = refusals_.contains(store) && refusals_.at(store).entry == next.state.next_entry();
+  if (awaits_step && !next.is_refused) {
+    (void)co_await with_timeout(sink_pause, woken(flows_.changes[flow_]));
+    co_return Status();
+  }
+  refusals_.erase(store);
+  if (next.is_refused) {
+    // The topic may have taken the record from an earlier leader, so the sequence is unknown: a new producer goes on.
+    next.state.clear_topic_id();
+  } else if (view.definition.sink().topic().empty()) {
     CO_TRY_STATUS(co_await send_to_table(view, next));
-  else
-    CO_TRY_STATUS(co_await send_to_topic(view, next));
+  } else if (const Status sent = co_await send_to_topic(view, next); !sent) {
+    // Several records are at most a page, and wait until the topic takes such batches.
+    if (sent.error().code != ErrorCode::too_large || next.entry.records_size() > 1) co_return sent;
+    note_refusal(view, next);
+    co_return Status();
+  }
   next.state.set_next_entry(next.state.next_entry() + 1);
   next.state.set_sent_records(next.state.sent_records() + static_cast<uint64_t>(next.entry.records_size()));
-  co_return co_await commit(view.definition.store(), std::move(next.state));
+  co_return co_await commit(store, std::move(next.state));
+}
+
+void SinkSenders::note_refusal(const Entry& view, const Next& next) {
+  const proto::Outgoing::Record& record = next.entry.records(0);
+  const std::string reason =
+      fmt::format("a row of {} bytes is not written to topic {}: it is larger than max.message.bytes",
+                  record.key().size() + record.value().size(), view.definition.sink().topic());
+  const std::string shown(cut_utf8(record.has_value() ? record.value() : record.key(), refused_record_bytes_shown));
+  refusals_[view.definition.store()] = {.entry = next.state.next_entry(),
+                                        .error = {std::string(sqlstate::program_limit_exceeded), reason, shown}};
+  wake_();
 }
 
 /// Leaves the state for the entry after this one in `next`.

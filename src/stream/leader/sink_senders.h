@@ -2,7 +2,7 @@
 #pragma once
 
 #include "stream/flow/flows.h"
-#include "stream/flow/progress.h"
+#include "stream/flow/step.h"
 
 namespace asterism::stream {
 
@@ -11,29 +11,36 @@ namespace asterism::stream {
 /// core.
 class SinkSenders {
  public:
-  /// The flows must outlive it.
-  SinkSenders(Flows& flows, uint32_t flow) : flows_(flows), flow_(flow), tasks_(flows.context.executor) {}
+  /// `wake` is called when there is a new refusal. The flows must outlive it.
+  SinkSenders(Flows& flows, uint32_t flow, std::function<void()> wake)
+      : flows_(flows), flow_(flow), wake_(std::move(wake)), tasks_(flows.context.executor) {}
 
   /// Starts a sender for each view whose outbox has an entry.
   void start(const Schema& schema, const AllProgress& progress);
   /// Empty if the view's latest entry was sent.
   std::string problem(StoreId store) const;
+  /// Records that are too large for their topics. Their senders wait until a step has put them among the errors.
+  const std::map<StoreId, SourceNews::Refusal>& refusals() const { return refusals_; }
 
  private:
   struct Next {
     proto::SinkState state;
     proto::Outgoing entry;
+    bool is_refused = false;  // a step has put its record among the errors
   };
 
   Result<std::optional<Next>> next_of(StoreId store) const;
   Task<void> send_all(std::shared_ptr<const Entry> view);
   Task<Status> send(const Entry& view, Next next);
+  void note_refusal(const Entry& view, const Next& next);
   Task<Status> send_to_topic(const Entry& view, Next& next);
   Task<Status> send_to_table(const Entry& view, Next& next);
   Task<Status> commit(StoreId store, proto::SinkState state);
 
   Flows& flows_;
   const uint32_t flow_;
+  const std::function<void()> wake_;
+  std::map<StoreId, SourceNews::Refusal> refusals_;
   std::map<StoreId, std::string> sending_;  // each with its problem
   std::optional<int64_t> own_producer_;     // for a planted bug
   TaskGroup tasks_;
