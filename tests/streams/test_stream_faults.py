@@ -14,7 +14,7 @@ import psycopg
 import pytest
 
 from cluster import OTHER_PORT_OFFSET, Cluster, peak_resident_mb, wait_until
-from emergency import must, wait_until_all_are_up
+from emergency import Topic, must, wait_until_all_are_up
 from views import Sql, consume, produce, producer
 
 BANK = """
@@ -135,6 +135,21 @@ def test_each_record_counts_once_and_the_total_is_always_zero(tmp_path):
         visits = [n for (n,) in sql("TABLE visits")]
         assert len(visits) == len(set(visits)) and set(bank.inserted) <= set(visits) <= set(bank.unknown)
         must(cluster, "verify")
+
+
+@pytest.mark.parametrize("later_records", [5, pytest.param(1, marks=pytest.mark.long)])
+def test_a_view_fails_when_its_partition_has_lost_what_it_had_read(tmp_path, later_records):
+    """The partition begins again, and grows beyond the view's offset or stays below it."""
+    with Cluster(tmp_path / "data", 3, OTHER_PORT_OFFSET) as cluster, Sql(cluster) as sql:
+        lost = Topic(cluster, "single", partitions=3, replicas=1).leaders().index(2)
+        produce(cluster, "single", [{"n": 1}] * 3, partition=lost)
+        sql("CREATE TABLE single (n int) WITH (topic = 'single'); CREATE MATERIALIZED VIEW total AS SELECT sum(n) FROM single")
+        cluster.kill(2)
+        must(cluster, "node", "replace", "n3", "--lose-data")
+        produce(cluster, "single", [{"n": 10}] * later_records, partition=lost)
+        wait_until(lambda: sql.status("total", "state") == ("failed",), 45, "the view to fail", every=0.2)
+        assert sql("TABLE total") == [(3,)] and "has lost records that the view had read" in sql.notices[0]
+        assert sql.current("total") == [(10 * later_records,)]
 
 
 def blob_of(choose):

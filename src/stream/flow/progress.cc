@@ -1,5 +1,6 @@
 #include "stream/flow/progress.h"
 
+#include "base/hash.h"
 #include "cluster/group_set_format.h"
 #include "stream/flow/layout.h"
 
@@ -22,6 +23,15 @@ std::vector<const Entry*> views_of(const Schema& schema, uint32_t flow) {
     if (entry->relation->kind == Relation::Kind::materialized_view && entry->definition.flow() == flow)
       views.push_back(entry.get());
   return views;
+}
+
+uint64_t digest_of(const TopicAccess::Record& record) {
+  Bytes parts;
+  ByteWriter out(parts);
+  out.u64_be(record.key ? xxh3(*record.key) : 0);
+  out.u64_be(record.value ? xxh3(*record.value) : 0);
+  out.u64_be(static_cast<uint64_t>(record.timestamp_ms));
+  return xxh3(parts);
 }
 
 void add_positions(const Entry& view, const proto::Progress& progress, Positions& positions) {

@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "gateway/neighbours.h"
 #include "storage/ordered_map.h"
 #include "stream/catalog/schema.h"
 #include "stream/flow/flow.pb.h"
@@ -16,6 +17,9 @@ Result<AllProgress> read_progress(const OrderedMap& map);
 
 /// The flow's materialized views, each after those that it reads.
 std::vector<const Entry*> views_of(const Schema& schema, uint32_t flow);
+
+/// Of the record's key, value and time. It is stored.
+uint64_t digest_of(const TopicAccess::Record& record);
 
 struct PartitionId {
   RelationId source = 0;

@@ -213,14 +213,23 @@ class SourceStep {
     if (readers.empty()) return {};
 
     RecordDecoder decoder(source, needed_by(readers));
-    Records rest = records_between(page, read.from, read.until);
+    const Records all = records_between(page, read.from, read.until);
+    Records rest = all;
     do {
       const Records wave = rest.first(std::min(rest.size(), order_.wave_rows));
       rest = rest.subspan(wave.size());
       TRY_STATUS(pass_records(source, decoder, page, wave, readers));
     } while (!rest.empty() && has_room(bytes_wanted));
     const uint64_t next = rest.empty() ? std::min(page.next, read.until) : rest.front().offset;
-    for (const SourceReader& reader : readers) reader.progress().mutable_partitions(page.partition)->set_offset(next);
+    const Records taken = all.first(all.size() - rest.size());
+    const uint64_t last_digest = taken.empty() ? 0 : digest_of(taken.back());
+    for (const SourceReader& reader : readers) {
+      proto::PartitionProgress& partition = *reader.progress().mutable_partitions(page.partition);
+      partition.set_offset(next);
+      if (taken.empty()) continue;
+      partition.mutable_last_record()->set_offset(taken.back().offset);
+      partition.mutable_last_record()->set_digest(last_digest);
+    }
     return {};
   }
 

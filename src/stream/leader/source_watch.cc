@@ -12,6 +12,11 @@ constexpr Duration poll_patience = 20s, source_pause = 300ms;
 /// The flow's other sources and its writes wait meanwhile.
 constexpr Duration partition_read_limit = 2s, file_read_limit = 10s;
 constexpr size_t live_bytes_wanted = 1 << 20, live_pages_max = 64;
+/// A partition's former leader can name an earlier end until it learns of its successor. These answers, each after a
+/// source_pause, take longer than that.
+constexpr int short_answers_for_loss = 20;
+/// A partition cannot be lost, recovered and written to within so short a time.
+constexpr Duration verified_for = 1s;
 
 bool may_pass(const Error& error) {
   return error.code != ErrorCode::not_found && error.code != ErrorCode::invalid_argument &&
@@ -34,6 +39,12 @@ const proto::InputProgress* progress_in(const Entry& view, RelationId source, co
   return &found->second.inputs(static_cast<int>(input - inputs.begin()));
 }
 
+/// Null also if the view does not know the partition yet.
+const proto::PartitionProgress* partition_in(const Entry& view, PartitionId id, const AllProgress& progress) {
+  const proto::InputProgress* input = progress_in(view, id.source, progress);
+  return input != nullptr && id.partition < input->partitions_size() ? &input->partitions(id.partition) : nullptr;
+}
+
 }  // namespace
 
 Task<SourceNews> SourceWatch::read(const Schema& schema, const AllProgress& progress) {
@@ -50,6 +61,7 @@ Task<SourceNews> SourceWatch::read(const Schema& schema, const AllProgress& prog
   ++turn_;
   for (const RelationId id : used)
     if (schema.find(id)->reads_topic() && !is_paused(id, whole)) co_await describe(*schema.find(id), reading);
+  fail_readers_behind_ends(reading);
   co_await read_topics(reading);
   co_await read_files(reading);
   co_return std::move(reading.news);
@@ -91,6 +103,50 @@ Task<void> SourceWatch::describe(const Entry& source, Reading& reading) {
   for (const Partition& partition : known.partitions) news.ends.push_back(partition.end);
 }
 
+void SourceWatch::fail_readers_behind_ends(Reading& reading) {
+  for (auto& [source, known] : sources_) {
+    for (int32_t number = 0; std::cmp_less(number, known.partitions.size()); ++number) {
+      Partition& partition = known.partitions[static_cast<size_t>(number)];
+      if (partition.short_answers < short_answers_for_loss) continue;
+      fail_readers(reading, {.source = source, .partition = number}, partition.short_end);
+      partition.short_answers = 0;
+    }
+  }
+}
+
+/// Fails the views that have read the offset `lost_from` of the partition, or a later one.
+void SourceWatch::fail_readers(Reading& reading, PartitionId id, uint64_t lost_from) {
+  for (const Entry* view : reading.views) {
+    const proto::PartitionProgress* progress = partition_in(*view, id, reading.progress);
+    if (progress == nullptr || progress->offset() <= lost_from) continue;
+    reading.news.failures.try_emplace(
+        view->relation->id,
+        fmt::format("partition {} of topic {} has lost records that the view had read, before offset {}", id.partition,
+                    reading.schema.find(id.source)->definition.source().topic(), progress->offset()));
+  }
+}
+
+/// As read_page(), but it first looks at the last record that was read, unless retention or compaction has removed it.
+/// If another record has its offset, the partition's readers fail. The page may begin before `offset`.
+Task<std::optional<RecordPage>> SourceWatch::read_verified(Reading& reading, PartitionId id, uint64_t offset) {
+  const proto::RecordMark* last = nullptr;
+  for (const Entry* view : reading.views) {
+    const proto::PartitionProgress* progress = partition_in(*view, id, reading.progress);
+    if (progress == nullptr || !progress->has_last_record()) continue;
+    if (last == nullptr || last->offset() < progress->last_record().offset()) last = &progress->last_record();
+  }
+  if (last == nullptr) co_return co_await read_page(reading.schema, id, offset);
+  std::optional<RecordPage> page = co_await read_page(reading.schema, id, last->offset());
+  if (!page) co_return std::nullopt;
+  const bool has_offset = !page->records.empty() && page->records[0].offset == last->offset();
+  if (has_offset && digest_of(page->records[0]) != last->digest()) {
+    fail_readers(reading, id, 0);  // it is unknown where the loss begins
+    co_return std::nullopt;
+  }
+  if (page->first <= offset && offset < page->next) co_return page;
+  co_return co_await read_page(reading.schema, id, offset);
+}
+
 Task<void> SourceWatch::read_topics(Reading& reading) {
   Positions positions;
   for (const Entry* view : reading.views) {
@@ -116,12 +172,12 @@ Task<void> SourceWatch::read_topics(Reading& reading) {
   }
 
   SourceNews& news = reading.news;
-  if (!behind.empty()) news.behind = co_await page_at(reading.schema, behind[0].first, behind[0].second);
+  if (!behind.empty()) news.behind = co_await page_at(reading, behind[0].first, behind[0].second);
   if (news.behind) news.behind->until = *positions.at(behind[0].first).rbegin();
   size_t bytes = 0;
   for (const auto& [id, offset] : live) {
     if (bytes >= live_bytes_wanted || news.live.size() == live_pages_max) break;
-    std::optional<SourceNews::TopicPage> page = co_await page_at(reading.schema, id, offset);
+    std::optional<SourceNews::TopicPage> page = co_await page_at(reading, id, offset);
     if (!page) break;  // it may have taken seconds, and the next partition may have the same leader
     bytes += bytes_of(*page->page);
     news.live.push_back(std::move(*page));
@@ -138,16 +194,28 @@ std::shared_ptr<const RecordPage> SourceWatch::cached(PartitionId id, uint64_t o
   return nullptr;
 }
 
-Task<std::optional<SourceNews::TopicPage>> SourceWatch::page_at(const Schema& schema, PartitionId id, uint64_t offset) {
+/// None after an error, for which it pauses the partition.
+Task<std::optional<RecordPage>> SourceWatch::read_page(const Schema& schema, PartitionId id, uint64_t offset) {
+  Result<RecordPage> read = co_await with_timeout(
+      partition_read_limit, read_partition(*flows_.context.neighbours.topics, *schema.find(id.source),
+                                           sources_.at(id.source).topic_id, id.partition, offset));
+  if (read) co_return std::move(*read);
+  pause(id.source, id.partition, read.error().message);
+  co_return std::nullopt;
+}
+
+Task<std::optional<SourceNews::TopicPage>> SourceWatch::page_at(Reading& reading, PartitionId id, uint64_t offset) {
   std::shared_ptr<const RecordPage> page = cached(id, offset);
   if (page == nullptr) {
-    Result<RecordPage> read = co_await with_timeout(
-        partition_read_limit, read_partition(*flows_.context.neighbours.topics, *schema.find(id.source),
-                                             sources_.at(id.source).topic_id, id.partition, offset));
-    if (!read) {
-      pause(id.source, id.partition, read.error().message);
-      co_return std::nullopt;
-    }
+    // Only read() adds and removes partitions, so this one stays.
+    Partition* partition = find(id.source, sources_.at(id.source).topic_id, id.partition);
+    if (partition == nullptr) co_return std::nullopt;  // this node does not know it yet
+    const Instant now = tasks_.executor().now();
+    const bool is_verified = partition->read_at && now - *partition->read_at < verified_for;
+    std::optional<RecordPage> read =
+        co_await (is_verified ? read_page(reading.schema, id, offset) : read_verified(reading, id, offset));
+    if (!read) co_return std::nullopt;
+    partition->read_at = now;
     sources_.at(id.source).problems.erase(id.partition);
     page = std::make_shared<const RecordPage>(std::move(*read));
   }
@@ -184,12 +252,16 @@ Task<void> SourceWatch::poll(std::shared_ptr<const Entry> source, Bytes topic_id
     if (is_known && offsets && offsets->end == offset) continue;
 
     partition->is_polled = false;
+    if (!offsets || offsets->end >= offset) partition->short_answers = 0;
     if (!offsets)
       co_return pause(id, number, fmt::format("partition {} of topic {}: {}", number, name, offsets.error().message));
-    if (offsets->end < offset)
+    if (offsets->end < offset) {
+      ++partition->short_answers;
+      partition->short_end = offsets->end;
       co_return pause(id, number,
                       fmt::format("partition {} of topic {} ends at offset {}, before the {} that were read", number,
                                   name, offsets->end, offset));
+    }
     partition->end = offsets->end;
     sources_.at(id).problems.erase(number);
     co_return wake_();
@@ -239,7 +311,14 @@ Task<Result<SourceNews::FilePage>> SourceWatch::read_file_page(const Entry& view
 bool SourceWatch::is_paused(RelationId source, int32_t part) const { return paused_.contains({source, part}); }
 
 void SourceWatch::pause(RelationId source, int32_t part, std::string problem) {
-  sources_[source].problems[part] = std::move(problem);
+  Source& known = sources_[source];
+  known.problems[part] = std::move(problem);
+  if (part != whole && std::cmp_less(part, known.partitions.size())) {
+    // The partition may come back with fewer records.
+    Partition& partition = known.partitions[static_cast<size_t>(part)];
+    if (!partition.is_polled) partition.end.reset();
+    partition.read_at.reset();
+  }
   if (paused_.insert({source, part}).second) tasks_.spawn(resume_later(source, part));
 }
 

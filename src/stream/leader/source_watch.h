@@ -24,6 +24,11 @@ class SourceWatch {
   struct Partition {
     std::optional<uint64_t> end;
     bool is_polled = false;
+    /// When it was last read without a sign of lost records. None since its latest problem.
+    std::optional<Instant> read_at;
+    /// How many answers in a row said that it ends before what was read, and the end in the latest.
+    int short_answers = 0;
+    uint64_t short_end = 0;
   };
   struct Source {
     Bytes topic_id;
@@ -41,7 +46,11 @@ class SourceWatch {
 
   Task<void> describe(const Entry& source, Reading& reading);
   Task<void> read_topics(Reading& reading);
-  Task<std::optional<SourceNews::TopicPage>> page_at(const Schema& schema, PartitionId id, uint64_t offset);
+  void fail_readers_behind_ends(Reading& reading);
+  static void fail_readers(Reading& reading, PartitionId id, uint64_t lost_from);
+  Task<std::optional<RecordPage>> read_verified(Reading& reading, PartitionId id, uint64_t offset);
+  Task<std::optional<RecordPage>> read_page(const Schema& schema, PartitionId id, uint64_t offset);
+  Task<std::optional<SourceNews::TopicPage>> page_at(Reading& reading, PartitionId id, uint64_t offset);
   std::shared_ptr<const RecordPage> cached(PartitionId id, uint64_t offset) const;
   bool has_news(const Schema& schema, PartitionId id, uint64_t offset);
   Task<void> poll(std::shared_ptr<const Entry> source, Bytes topic_id, int32_t partition, uint64_t offset);
