@@ -11,7 +11,7 @@ import psycopg
 import pytest
 
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
-from emergency import must
+from emergency import Topic, must
 from kafka_clients import bootstrap
 from views import Sql, consume, produce, producer
 
@@ -222,7 +222,39 @@ def test_a_view_that_has_missed_records_says_so_and_can_be_filled_again(cluster,
         sql("REFRESH MATERIALIZED VIEW counted")
     assert sql("TABLE counted") == [(3,)] and "topic doomed was deleted" in sql.notices[0]
     produce(cluster, "doomed", [{"n": 1}])
+    sql("REFRESH MATERIALIZED VIEW counted")
+    assert "is filled again without" in sql.notices[0] and "topic doomed was deleted" in sql.notices[0]
     assert sql.current("doubled") == [(2,)] and not sql.notices
+
+
+def sum_of_hundred(cluster, sql, name):
+    """A topic whose table has the same name, and a view that has read 100 ones of it."""
+    topic = Topic(cluster, name)
+    produce(cluster, name, [{"n": 1}] * 100)
+    sql(f"CREATE TABLE {name} (n int) WITH (topic = '{name}')")
+    sql(f"CREATE MATERIALIZED VIEW {name}_sum AS SELECT sum(n) FROM {name}")
+    return topic
+
+
+def test_a_refill_that_would_lose_history_is_refused_unless_the_view_has_failed(cluster, sql, tmp_path):
+    topic = sum_of_hundred(cluster, sql, "coins")
+    put(cluster, tmp_path, "/rate.csv", b"rate\n1\n")
+    sql("CREATE TABLE rate (rate int) WITH (file = '/rate.csv')")
+    sql("CREATE MATERIALIZED VIEW direct AS SELECT sum(n * rate) FROM coins, rate")
+    sql("CREATE MATERIALIZED VIEW layered AS SELECT sum * rate FROM coins_sum, rate")
+    sql("CREATE MATERIALIZED VIEW fragile AS SELECT DISTINCT repeat('x', n * rate) FROM coins, rate")
+    topic.delete_before(90)
+    sql("CREATE MATERIALIZED VIEW young AS SELECT sum(n * rate) FROM coins, rate")
+    put(cluster, tmp_path, "/rate.csv", b"rate\n2\n")
+    with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match="lose offsets 0 to 89 of partition 0 of topic coins"):
+        sql("REFRESH MATERIALIZED VIEW direct")
+    assert sql("TABLE direct") == [(100,)] and sql.current("layered") == [(200,)] and sql.current("young") == [(20,)]
+
+    produce(cluster, "coins", [{"n": 3_000_000}])
+    wait_until(lambda: sql.status("fragile", "state") == ("failed",), 10, "the view to fail")
+    topic.delete_before(101)
+    sql("REFRESH MATERIALIZED VIEW fragile")
+    assert "without offsets 0 to 100 of partition 0 of topic coins" in sql.notices[0] and sql("TABLE fragile") == []
 
 
 def test_one_row_that_joins_many_is_read_whole_or_not_at_all(cluster, sql):

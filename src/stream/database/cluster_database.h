@@ -35,7 +35,8 @@ class ClusterDatabase final : public Database {
   Task<SqlResult<proto::CatalogChange>> change_catalog(PlanChange plan);
   Task<SqlResult<proto::CatalogChange>> prepare_create(const Requester& requester, const Schema& schema,
                                                        const statement::Create& create);
-  Task<SqlResult<proto::CatalogChange>> prepare_refill(const Schema& schema, const std::vector<RelationId>& views);
+  Task<SqlResult<proto::CatalogChange>> prepare_refill(const Schema& schema, const std::vector<RelationId>& views,
+                                                       std::vector<SqlError>& warnings);
   Task<SqlStatus> check_outside(const proto::Definition& definition);
   Task<SqlStatus> wait_for_view(const Requester& requester, RelationId view);
 

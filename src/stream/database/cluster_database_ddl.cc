@@ -89,11 +89,14 @@ Task<PlannedChange> ClusterDatabase::prepare_create(const Requester& requester, 
   co_return change;
 }
 
-/// The views lose their rows, so all their sources must be there.
-Task<PlannedChange> ClusterDatabase::prepare_refill(const Schema& schema, const std::vector<RelationId>& views) {
+/// The views lose their rows, so all their sources must be there, with what the views have read of them.
+Task<PlannedChange> ClusterDatabase::prepare_refill(const Schema& schema, const std::vector<RelationId>& views,
+                                                    std::vector<SqlError>& warnings) {
   CO_TRY(proto::CatalogChange change, plan_refill(schema, views));
   const Neighbours& neighbours = flows_.context.neighbours;
+  std::vector<const Entry*> refilled;
   for (const proto::Definition& view : change.put()) {
+    refilled.push_back(schema.find(view.id()));
     for (const Input& input : schema.find(view.id())->relation->plan->inputs) {
       const Entry& source = *schema.find(input.relation);
       if (source.reads_files()) CO_TRY_STATUS(co_await check_files(*neighbours.files, source));
@@ -106,6 +109,8 @@ Task<PlannedChange> ClusterDatabase::prepare_refill(const Schema& schema, const 
       co_return std::unexpected(std::move(refusal));
     }
   }
+  if (refilled.empty()) co_return change;  // they were dropped meanwhile
+  CO_TRY(warnings, co_await watch_.check_refill(schema, refilled));
   co_return change;
 }
 
@@ -166,8 +171,11 @@ Task<SqlStatus> ClusterDatabase::refresh(const Requester& requester, statement::
   CO_TRY_STATUS(check(requester, Permission::read, *refresh.view));
   CO_TRY(const std::vector<RelationId> outdated, co_await watch_.outdated(*before, *view));
   for (const RelationId id : outdated) CO_TRY_STATUS(check(requester, Permission::alter, *before->find(id)->relation));
+  std::vector<SqlError> warnings;
   if (!outdated.empty())
-    CO_TRY_STATUS(co_await change_catalog([&](const Schema& schema) { return prepare_refill(schema, outdated); }));
+    CO_TRY_STATUS(
+        co_await change_catalog([&](const Schema& schema) { return prepare_refill(schema, outdated, warnings); }));
+  for (const SqlError& warning : warnings) requester.notify(warning);
   co_return co_await wait_for_view(requester, refresh.view->id);
 }
 

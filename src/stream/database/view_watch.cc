@@ -54,6 +54,28 @@ uint64_t lag_of(const Entry& view, const proto::Progress& progress,
   return lag;
 }
 
+/// Names the offsets that the view has read or was to read, and that its topics have deleted. Empty if there are none.
+std::string deleted_history(const Schema& schema, const Entry& view, const proto::Progress& progress,
+                            const std::map<RelationId, std::vector<TopicAccess::Offsets>>& ends) {
+  constexpr size_t ranges_shown_max = 5;
+  std::string text;
+  size_t ranges = 0;
+  for (int input = 0; input < progress.inputs_size(); ++input) {
+    const RelationId source = view.relation->plan->inputs[static_cast<size_t>(input)].relation;
+    if (!ends.contains(source)) continue;
+    const auto& partitions = progress.inputs(input).partitions();
+    for (int number = 0; number < partitions.size() && std::cmp_less(number, ends.at(source).size()); ++number) {
+      const uint64_t first = partitions[number].first_offset();
+      const uint64_t start = ends.at(source)[static_cast<size_t>(number)].start;
+      if (start <= first || ++ranges > ranges_shown_max) continue;
+      text += fmt::format("{}offsets {} to {} of partition {} of topic {}", text.empty() ? "" : ", ", first, start - 1,
+                          number, schema.find(source)->definition.source().topic());
+    }
+  }
+  if (ranges > ranges_shown_max) text += fmt::format(", and offsets of {} more partitions", ranges - ranges_shown_max);
+  return text;
+}
+
 void fill_status(const Entry& entry, const proto::StoreReport& report, RelationStatus& status) {
   const proto::Progress& progress = report.progress();
   status.state = entry.is_table() || progress.is_filled() ? "running" : "filling";
@@ -141,6 +163,34 @@ Task<SqlResult<std::vector<RelationId>>> ViewWatch::outdated(const Schema& schem
     if (is_outdated) ids.push_back(each.id);
   }
   co_return ids;
+}
+
+Task<SqlResult<std::vector<SqlError>>> ViewWatch::check_refill(const Schema& schema,
+                                                               const std::vector<const Entry*>& views) {
+  CO_TRY(const proto::Reply reply, co_await client_.report(views[0]->definition.flow(), report_about(views)));
+  TopicEnds ends;
+  std::vector<SqlError> warnings;
+  for (int i = 0; i < reply.stores_size(); ++i) {
+    const Entry& view = *views[static_cast<size_t>(i)];
+    const proto::Progress& progress = reply.stores(i).progress();
+    CO_TRY_STATUS(co_await add_ends(schema, view, ends));
+    const std::string deleted = deleted_history(schema, view, progress, ends);
+    if (progress.failure().empty() && !deleted.empty()) {
+      SqlError refusal(sqlstate::object_not_in_prerequisite_state,
+                       fmt::format("view {} is not filled again, because it would lose {}, which are deleted",
+                                   view.relation->name, deleted));
+      refusal.hint =
+          "It keeps its rows, and goes on with its files as they were. Drop it and create it again to accept the loss. "
+          "A view that reads only the topic keeps its history when a view that joins it with files is filled again.";
+      co_return std::unexpected(std::move(refusal));
+    }
+    const auto is_topic = [&](const Input& input) { return ends.contains(input.relation); };
+    if (progress.failure().empty() || std::ranges::none_of(view.relation->plan->inputs, is_topic)) continue;
+    const std::string missing = deleted.empty() ? "any record that its topics no longer hold" : deleted;
+    warnings.emplace_back(sqlstate::warning, fmt::format("view {} is filled again without {}; it had failed: {}",
+                                                         view.relation->name, missing, progress.failure()));
+  }
+  co_return warnings;
 }
 
 Task<void> ViewWatch::report_flow(const Schema& schema, uint32_t flow,

@@ -22,6 +22,9 @@ class ViewWatch {
   Task<SqlStatus> wait(const Requester& requester, const Schema& schema, const Entry& view, bool to_present);
   /// The view and those that it reads, as far as they have failed or have read files that have changed since.
   Task<SqlResult<std::vector<RelationId>>> outdated(const Schema& schema, const Entry& view);
+  /// Whether the views, all of one flow, may be filled again from what their topics hold now. Yields a warning for each
+  /// that has failed and reads a topic. Errors: object_not_in_prerequisite_state, if another view would lose records.
+  Task<SqlResult<std::vector<SqlError>>> check_refill(const Schema& schema, const std::vector<const Entry*>& views);
   /// Of tables and materialized views, in their order.
   Task<std::vector<RelationStatus>> statuses(const Schema& schema, std::vector<const Entry*> entries);
 

@@ -225,6 +225,7 @@ class SourceStep {
     const uint64_t last_digest = taken.empty() ? 0 : digest_of(taken.back());
     for (const SourceReader& reader : readers) {
       proto::PartitionProgress& partition = *reader.progress().mutable_partitions(page.partition);
+      if (page.is_gap && partition.first_offset() == partition.offset()) partition.set_first_offset(next);
       partition.set_offset(next);
       if (taken.empty()) continue;
       partition.mutable_last_record()->set_offset(taken.back().offset);
