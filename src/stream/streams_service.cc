@@ -32,10 +32,9 @@ class StreamsService final : public Service {
 
   Task<Result<Holdings>> holdings(Instant) override {
     const Schema& schema = *flows_.catalog.schema();
-    const auto views = static_cast<uint64_t>(std::ranges::count_if(schema.entries, [](const auto& each) {
-      return each.second->relation->kind == Relation::Kind::materialized_view;
-    }));
-    co_return Holdings{.counts = {{"views", views}, {"other_relations", schema.entries.size() - views}}};
+    const auto views = static_cast<uint64_t>(std::ranges::count_if(
+        schema.by_name, [](const auto& each) { return each.second->kind == Relation::Kind::materialized_view; }));
+    co_return Holdings{.counts = {{"views", views}, {"other_relations", schema.by_name.size() - views}}};
   }
 
   Task<Status> report_cluster(MetricsPage& page, Instant) override {

@@ -1,6 +1,7 @@
 """Views over topics, files and tables on three nodes: their sources, their outputs, and their ways out of failures."""
 
 import collections
+import concurrent.futures
 import datetime
 import json
 import os
@@ -234,6 +235,35 @@ def sum_of_hundred(cluster, sql, name):
     sql(f"CREATE TABLE {name} (n int) WITH (topic = '{name}')")
     sql(f"CREATE MATERIALIZED VIEW {name}_sum AS SELECT sum(n) FROM {name}")
     return topic
+
+
+def test_a_view_starts_from_the_stored_rows_of_views_in_other_flows(cluster, sql):
+    topic = sum_of_hundred(cluster, sql, "pence")
+    sql("CREATE MATERIALIZED VIEW spread WITH (topic = 'spread') AS "
+        "SELECT _offset, repeat('x', 9000), (TABLE pence_sum) FROM pence")
+    topic.delete_before(90)
+    sql("CREATE TABLE factor (n int); INSERT INTO factor VALUES (1)")
+    sql("CREATE MATERIALIZED VIEW recent_pence AS SELECT count(*) FROM pence, factor")
+    queries = {"scaled": "SELECT sum * n FROM pence_sum, factor",
+               "spread_count": "SELECT count(*), max(sum) FROM spread, factor"}
+    with Sql(cluster, 1) as reader, concurrent.futures.ThreadPoolExecutor() as pool:
+        feed = reader.connection.cursor().stream("SELECT n FROM changes(factor) WHERE diff > 0 LIMIT 2")
+        assert next(feed) == (1,)
+
+        def create(node, name):
+            with Sql(cluster, node) as creator:
+                creator(f"CREATE MATERIALIZED VIEW {name} AS {queries[name]}")
+
+        list(pool.map(create, (0, 2), queries))
+        assert sql("TABLE scaled") == [(100,)] and sql("TABLE spread_count") == [(100, 100)]
+        sql("UPDATE factor SET n = 2")
+        assert list(feed) == [(2,)]
+    produce(cluster, "pence", [{"n": 5}])
+    assert [sql.current(name) for name in (*queries, "recent_pence")] == [[(210,)], [(101, 105)], [(11,)]]
+    sql("REFRESH MATERIALIZED VIEW spread")
+    assert sum(row["_diff"] for _, row in consume(cluster, "spread")) == 101
+    assert sql("SELECT name FROM asterism_views WHERE name LIKE '%%copy%%'") == []
+    sql("DROP TABLE pence, factor CASCADE")
 
 
 def test_a_refill_that_would_lose_history_is_refused_unless_the_view_has_failed(cluster, sql, tmp_path):

@@ -1,5 +1,6 @@
 #include "stream/catalog/changes.h"
 
+#include <ranges>
 #include <set>
 
 #include "base/contains.h"
@@ -69,23 +70,56 @@ uint32_t choose_flow(const Schema& schema, const Plan& plan) {
     for (const Input& input : entry->relation->plan->inputs)
       if (contains(plan.inputs, input.relation, &Input::relation)) of_sources.insert(entry->definition.flow());
   }
-  static_assert(flow_of_tables == 0, "it comes first, since a table cannot be computed again");
+  static_assert(flow_of_tables == 0, "it comes first, since a copy of a table would miss its writes");
   if (!of_stored.empty()) return *of_stored.begin();
   if (!of_sources.empty()) return *of_sources.begin();
   return static_cast<uint32_t>(std::min_element(views.begin() + 1, views.end()) - views.begin());
 }
 
-SqlResult<Plan> within_flow(const Schema& schema, Plan plan, uint32_t flow) {
-  const auto lies_elsewhere = [&](const Input& input) {
-    const Entry* read = schema.find(input.relation);
-    return read->is_stored() && read->definition.flow() != flow;
+/// The views of other flows that the plan reads, directly or not.
+std::set<RelationId> read_in_other_flows(const Schema& schema, const Plan& plan, uint32_t flow) {
+  std::set<RelationId> views;
+  const auto add_inputs = [&](const Plan& reader) {
+    for (const Input& input : reader.inputs)
+      if (const Entry* read = schema.find(input.relation); read->is_stored() && read->definition.flow() != flow)
+        views.insert(input.relation);
   };
-  while (true) {
-    const auto other = std::ranges::find_if(plan.inputs, lies_elsewhere);
-    if (other == plan.inputs.end()) return plan;
-    plan = inline_input(plan, other->relation, *schema.find(other->relation)->relation->plan);
-    if (plan.operators.size() > operators_max)
-      return sql_error(sqlstate::statement_too_complex, "a view has at most {} operators", operators_max);
+  add_inputs(plan);
+  for (const auto& [id, entry] : schema.entries | std::views::reverse)
+    if (views.contains(id)) add_inputs(*entry->relation->plan);
+  return views;
+}
+
+/// `copies` has their ids by those of their originals.
+Bytes plan_reading_copies(Plan plan, const std::map<RelationId, RelationId>& copies) {
+  for (Input& input : plan.inputs)
+    if (copies.contains(input.relation)) input.relation = copies.at(input.relation);
+  return encode_plan(plan);
+}
+
+/// Puts the copies that the new view needs. These take its id and the next ones, and the view gets the one behind.
+void add_copies(const Schema& schema, const Plan& plan, proto::Definition& view, proto::CatalogChange& change) {
+  std::map<RelationId, RelationId> copies;
+  for (const RelationId original : read_in_other_flows(schema, plan, view.flow())) {
+    copies[original] = view.id();
+    view.set_id(view.id() + 1);
+  }
+  view.set_store(view.id());
+  view.set_plan(plan_reading_copies(plan, copies));
+  for (const auto& [original_id, id] : copies) {
+    const Entry& original = *schema.find(original_id);
+    proto::Definition& copy = *change.add_put() = original.definition;
+    copy.set_id(id);
+    if (!original.is_copy()) copy.set_name(fmt::format("{} (copy)", original.relation->name));
+    copy.set_plan(plan_reading_copies(*original.relation->plan, copies));
+    copy.set_flow(view.flow());
+    copy.set_store(id);
+    copy.set_copy_of(original_id);
+    copy.set_copied_for(view.id());
+    copy.clear_uses();
+    copy.clear_text();
+    copy.clear_options();
+    copy.clear_sink();
   }
 }
 
@@ -110,12 +144,9 @@ bool depends_on_topic(const Schema& schema, const Plan& plan, const std::string&
   return false;
 }
 
-SqlResult<proto::Definition> define_materialized(const Schema& schema, Relation view) {
-  const uint32_t flow = choose_flow(schema, *view.plan);
-  TRY(Plan plan, within_flow(schema, *view.plan, flow));
-  view.plan = std::make_shared<const Plan>(std::move(plan));
+SqlResult<proto::Definition> define_materialized(const Schema& schema, const Relation& view) {
   proto::Definition definition = definition_of(view);
-  definition.set_flow(flow);
+  definition.set_flow(choose_flow(schema, *view.plan));
   definition.set_store(view.id);
   if (view.options.empty()) return definition;
   TRY(*definition.mutable_sink(), sink_of(view));
@@ -133,7 +164,7 @@ SqlResult<proto::Definition> define(const Schema& schema, Relation relation) {
     if (input.part != Input::Part::rows)
       return sql_error(sqlstate::feature_not_supported, "a view cannot read errors()");
   }
-  if (relation.kind == Relation::Kind::materialized_view) return define_materialized(schema, std::move(relation));
+  if (relation.kind == Relation::Kind::materialized_view) return define_materialized(schema, relation);
   if (!relation.options.empty())
     return sql_error(sqlstate::invalid_parameter_value, "only a materialized view takes parameters");
   return definition_of(relation);
@@ -163,9 +194,38 @@ SqlResult<proto::CatalogChange> plan_create(const Schema& schema, const statemen
   relation.id = schema.next_number;
   relation.owner = std::move(owner);
   proto::CatalogChange change = schema.begin_change();
-  change.set_next_number(relation.id + 1);
-  TRY(*change.add_put(), define(schema, std::move(relation)));
+  TRY(proto::Definition definition, define(schema, std::move(relation)));
+  if (create.relation.kind == Relation::Kind::materialized_view)
+    add_copies(schema, *create.relation.plan, definition, change);
+  change.set_next_number(definition.id() + 1);
+  *change.add_put() = std::move(definition);
   return change;
+}
+
+proto::CatalogChange with_copies(const Schema& schema, proto::CatalogChange creation, ViewCopies& copies) {
+  ViewCopies needed{.first_store = schema.next_number, .replaceable = copies.replaceable};
+  for (const proto::Definition& definition : creation.put()) {
+    needed.flow = definition.flow();
+    if (definition.copy_of() != 0) needed.originals.push_back(schema.entries.at(definition.copy_of()));
+  }
+  const auto store_of = [](const std::shared_ptr<const Entry>& entry) { return entry->definition.store(); };
+  const bool are_usable = copies.are_written && schema.is_reserved(copies.first_store) && copies.flow == needed.flow &&
+                          std::ranges::equal(copies.originals, needed.originals, {}, store_of, store_of);
+  if (are_usable) {
+    for (size_t i = 0; i < copies.originals.size(); ++i)
+      creation.mutable_put(static_cast<int>(i))->set_store(copies.first_store + i);
+    creation.clear_reserved_first();
+    creation.clear_reserved_end();
+    return creation;
+  }
+  copies = std::move(needed);
+  if (copies.originals.empty()) return creation;
+  proto::CatalogChange reservation = schema.begin_change();
+  if (schema.reserved_first != schema.reserved_end && schema.reserved_first != copies.replaceable) return reservation;
+  reservation.set_reserved_first(copies.first_store);
+  reservation.set_reserved_end(copies.first_store + copies.originals.size());
+  reservation.set_next_number(reservation.reserved_end());
+  return reservation;
 }
 
 SqlResult<proto::CatalogChange> plan_drop(const Schema& schema, const statement::Drop& drop) {
@@ -193,6 +253,8 @@ SqlResult<proto::CatalogChange> plan_drop(const Schema& schema, const statement:
     }
     dropped.insert(id);
   }
+  for (const auto& [id, entry] : schema.entries)
+    if (dropped.contains(entry->definition.copied_for())) dropped.insert(id);
   proto::CatalogChange change = schema.begin_change();
   change.mutable_removed()->Add(dropped.begin(), dropped.end());
   return change;

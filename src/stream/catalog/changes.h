@@ -11,10 +11,25 @@ SqlResult<const Entry*> entry_of(const Schema& schema, const Relation& relation)
 /// "materialized view"
 std::string_view kind_name(Relation::Kind kind);
 
-/// Puts one definition. A materialized view gets the flow of what it reads; a view that lies in another flow is
-/// computed again within its plan. Errors: duplicate_table, undefined_table, statement_too_complex, and those of the
-/// options.
+/// A materialized view gets the flow of what it reads. It reads a copy of each view that lies in another flow: the
+/// change puts these first, and the new relation last. Their stores are empty: see with_copies(). Errors:
+/// duplicate_table, undefined_table, and those of the options.
 SqlResult<proto::CatalogChange> plan_create(const Schema& schema, const statement::Create& create, std::string owner);
+
+/// The copies for a new view, before it is in the catalog.
+struct ViewCopies {
+  uint32_t flow = 0;  // of the new view
+  std::vector<std::shared_ptr<const Entry>> originals{};
+  StoreId first_store = 0;  // the copies have this and the next ones, in the order of `originals`
+  bool are_written = false;
+  /// The first store of a reservation that may be ended to reserve theirs. There is one reservation at a time.
+  StoreId replaceable = 0;
+};
+/// Makes a change of plan_create() use the copies, if they are written, still reserved and the ones that it needs.
+/// Otherwise it sets `copies` to new ones, and the result only reserves their stores; it changes nothing while
+/// there is another reservation that is not replaceable.
+proto::CatalogChange with_copies(const Schema& schema, proto::CatalogChange creation, ViewCopies& copies);
+
 /// It ignores missing names if the statement allows them. Errors: undefined_table, wrong_object_type,
 /// dependent_objects_still_exist.
 SqlResult<proto::CatalogChange> plan_drop(const Schema& schema, const statement::Drop& drop);

@@ -34,9 +34,36 @@ TEST_F(CatalogChanges, PutsAViewWhereItsInputsAre) {
   EXPECT_EQ(flow("beside"), flow("of_b"));
   EXPECT_EQ(flow("above"), flow("of_b"));
   EXPECT_EQ(flow("across"), flow("of_a"));
-  EXPECT_THAT(inputs("across"), testing::ElementsAre("b", "of_a"));
+  EXPECT_THAT(inputs("across"), testing::ElementsAre("of_a", "of_b (copy)"));
   EXPECT_EQ(flow("mixed"), flow_of_tables);
-  EXPECT_THAT(inputs("mixed"), testing::ElementsAre("a", "b", "t"));
+  EXPECT_THAT(inputs("mixed"), testing::ElementsAre("across (copy)", "t"));
+  EXPECT_EQ(schema->entries.size() - schema->by_name.size(), 4u);
+  define("DROP MATERIALIZED VIEW across CASCADE");
+  EXPECT_EQ(schema->entries.size(), schema->by_name.size());
+}
+
+TEST_F(CatalogChanges, UsesCopiesOnlyWhileTheyAreReservedAndTheirOriginalsAreTheSame) {
+  Parameters none{.values = Row()};
+  const auto syntax = parse_sql("CREATE MATERIALIZED VIEW v AS SELECT * FROM of_a, t")->at(0);
+  const auto create = std::get<statement::Create>(*stream::bind(*syntax, *this, none, {}));
+  const auto try_with = [&](ViewCopies& copies) {
+    copies.replaceable = schema->reserved_first;
+    schema = *schema->changed(with_copies(*schema, *plan_create(*schema, create, "ada"), copies));
+    copies.are_written = true;
+    return schema->find("v") != nullptr;
+  };
+  ViewCopies own, other;
+  EXPECT_FALSE(try_with(own));
+  EXPECT_EQ(with_copies(*schema, *plan_create(*schema, create, "bob"), other).reserved_first(), own.first_store);
+  EXPECT_FALSE(try_with(other));
+  EXPECT_TRUE(schema->is_dropped(own.first_store));
+  EXPECT_FALSE(try_with(own));
+  define("REFRESH MATERIALIZED VIEW of_a");
+  EXPECT_FALSE(try_with(own));
+  define("CREATE TABLE unrelated (n int)");
+  EXPECT_TRUE(try_with(own));
+  EXPECT_TRUE(schema->by_store.at(own.first_store)->is_copy());
+  EXPECT_FALSE(schema->is_reserved(own.first_store));
 }
 
 TEST_F(CatalogChanges, DropsDependentsOnlyWithCascade) {

@@ -98,8 +98,7 @@ const Entry* Schema::find(std::string_view name) const {
 }
 
 bool Schema::is_dropped(StoreId store) const {
-  const bool is_reserved = store >= reserved_first && store < reserved_end;
-  return store < next_number && !is_reserved && !by_store.contains(store);
+  return store < next_number && !is_reserved(store) && !by_store.contains(store);
 }
 
 proto::CatalogChange Schema::begin_change() const {
@@ -125,7 +124,7 @@ Result<std::shared_ptr<const Schema>> Schema::changed(const proto::CatalogChange
   }
   size_t bytes = 0;
   for (const auto& [id, entry] : next->entries) {
-    next->by_name[entry->relation->name] = entry->relation;
+    if (!entry->is_copy()) next->by_name[entry->relation->name] = entry->relation;
     if (entry->is_stored()) next->by_store[entry->definition.store()] = entry.get();
     bytes += entry->definition.ByteSizeLong();
   }

@@ -24,6 +24,8 @@ struct Entry {
   static Result<std::shared_ptr<const Entry>> read(proto::Definition definition);
   bool is_stored() const { return definition.store() != 0; }
   bool is_table() const { return relation->kind == Relation::Kind::table; }
+  /// See Definition.copy_of. It is not in Schema::by_name.
+  bool is_copy() const { return definition.copy_of() != 0; }
   bool reads_topic() const { return !definition.source().topic().empty(); }
   bool reads_files() const { return !definition.source().path().empty(); }
 };
@@ -42,6 +44,7 @@ struct Schema {
   /// Null if there is none.
   const Entry* find(RelationId id) const;
   const Entry* find(std::string_view name) const;
+  bool is_reserved(StoreId store) const { return store >= reserved_first && store < reserved_end; }
   /// Whether no later version can name the store, so that its data may be deleted.
   bool is_dropped(StoreId store) const;
 

@@ -8,7 +8,7 @@ namespace asterism::stream {
 
 /// The section, the groups and the RPC of streams.
 inline constexpr FeatureLevel streams_feature_level = 14;
-/// Definition.order; the functions jsonb_order_… in stored plans.
+/// Definition.order, copy_of and copied_for; Write.copy; the functions jsonb_order_… in stored plans.
 inline constexpr FeatureLevel exact_views_feature_level = 18;
 
 /// Used by one core. The member must outlive it.

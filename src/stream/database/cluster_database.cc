@@ -153,7 +153,7 @@ Task<SqlStatus> ClusterDatabase::write(const Requester& requester, std::vector<T
     co_return sql_error(sqlstate::program_limit_exceeded, "a transaction changes at most {} MiB of rows",
                         write_bytes_max >> 20);
   if (write.tables().empty()) co_return SqlStatus();
-  co_return co_await client_.write(std::move(write));
+  co_return co_await client_.write(flow_of_tables, std::move(write));
 }
 
 Task<SqlResult<std::vector<RelationStatus>>> ClusterDatabase::statuses(const Requester& requester) {

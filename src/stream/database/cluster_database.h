@@ -1,6 +1,7 @@
 // The Database of a cluster, as one node reaches it.
 #pragma once
 
+#include "stream/catalog/changes.h"
 #include "stream/database/view_watch.h"
 
 namespace asterism::stream {
@@ -34,7 +35,10 @@ class ClusterDatabase final : public Database {
                                                   std::vector<const Entry*> entries, proto::Request::Open open);
   Task<SqlResult<proto::CatalogChange>> change_catalog(PlanChange plan);
   Task<SqlResult<proto::CatalogChange>> prepare_create(const Requester& requester, const Schema& schema,
-                                                       const statement::Create& create);
+                                                       const statement::Create& create, ViewCopies& copies);
+  Task<SqlResult<proto::CatalogChange>> add_relation(const Requester& requester, const statement::Create& create);
+  Task<void> wait_for_reservation(StoreId first);
+  Task<SqlStatus> write_copies(const Requester& requester, const ViewCopies& copies);
   Task<SqlResult<proto::CatalogChange>> prepare_refill(const Schema& schema, const std::vector<RelationId>& views,
                                                        std::vector<SqlError>& warnings);
   Task<SqlStatus> check_outside(const proto::Definition& definition);

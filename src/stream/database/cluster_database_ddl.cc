@@ -1,8 +1,9 @@
 // The statements of ClusterDatabase that change the catalog.
 #include "base/contains.h"
 #include "gateway/resource_pattern.h"
-#include "stream/catalog/changes.h"
 #include "stream/database/cluster_database.h"
+#include "stream/flow/layout.h"
+#include "stream/flow/pair_list.h"
 #include "stream/leader/cql_sink.h"
 #include "stream/source/files.h"
 
@@ -34,7 +35,33 @@ Task<Status> check_files(FileAccess& files, const Entry& source) {
 /// Whether nodes below exact_views_feature_level would not understand the definition.
 bool needs_exact_views(const proto::Definition& definition) {
   // A stored plan names its functions by their signatures.
-  return !definition.order().empty() || definition.plan().contains("jsonb_order_");
+  return definition.copy_of() != 0 || !definition.order().empty() || definition.plan().contains("jsonb_order_");
+}
+
+/// Writes the progress and the data of a view to a reserved store, without its outbox.
+Task<SqlStatus> write_copy(FlowClient& client, uint32_t flow, StoreId store, proto::Progress progress,
+                           RangeReader data) {
+  // It is filled once it stands where the views of its new flow do.
+  progress.clear_is_filled();
+  progress.clear_outbox_end();
+  progress.clear_outbox_records();
+  progress.clear_refused_entry();
+  PairListWriter moved;
+  moved.add(layout::progress(store), progress.SerializeAsString());
+  const Bytes prefix = layout::data(store);
+  while (!data.has_ended()) {
+    CO_TRY(const Bytes page, co_await data.next());
+    CO_TRY(auto pairs, read_pair_list(page));
+    for (auto& [key, value] : pairs) {
+      key.replace(0, prefix.size(), prefix);
+      if (!key.starts_with(layout::outbox(store))) moved.add(key, value);
+    }
+    proto::Write write;
+    write.mutable_copy()->set_store(store);
+    write.mutable_copy()->set_pairs(moved.take());
+    CO_TRY_STATUS(co_await client.write(flow, std::move(write)));
+  }
+  co_return SqlStatus();
 }
 
 }  // namespace
@@ -47,7 +74,8 @@ Task<PlannedChange> ClusterDatabase::change_catalog(PlanChange plan) {
     CO_TRY_STATUS(co_await flows_.catalog.sync());
     const SchemaPtr schema = flows_.catalog.schema();
     CO_TRY(proto::CatalogChange change, co_await plan(*schema));
-    if (change.put().empty() && change.removed().empty()) co_return change;
+    const bool reserves = change.reserved_end() != schema->reserved_end;
+    if (change.put().empty() && change.removed().empty() && !reserves) co_return change;
     const Status changed = co_await flows_.catalog.change(change);
     if (changed) co_return change;
     const ErrorCode code = changed.error().code;
@@ -74,19 +102,80 @@ Task<SqlStatus> ClusterDatabase::check_outside(const proto::Definition& definiti
 }
 
 Task<PlannedChange> ClusterDatabase::prepare_create(const Requester& requester, const Schema& schema,
-                                                    const statement::Create& create) {
+                                                    const statement::Create& create, ViewCopies& copies) {
   if (create.if_not_exists && schema.find(create.relation.name) != nullptr) {
+    copies = {};
     requester.notify(
         SqlError(sqlstate::notice, fmt::format("relation \"{}\" already exists, skipping", create.relation.name)));
     co_return schema.begin_change();
   }
   CO_TRY(proto::CatalogChange change, plan_create(schema, create, requester.role ? requester.role->role() : ""));
-  const proto::Definition& definition = change.put(0);
-  if (needs_exact_views(definition))
+  const proto::Definition& definition = *change.put().rbegin();
+  if (std::ranges::any_of(change.put(), needs_exact_views))
     CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(exact_views_feature_level));
   CO_TRY_STATUS(co_await check_outside(definition));
   if (definition.store() != 0) CO_TRY_STATUS(co_await flows_.create(definition.flow()));
-  co_return change;
+  co_return with_copies(schema, std::move(change), copies);
+}
+
+/// The result's last definition is the relation's. It has none if that exists already.
+Task<PlannedChange> ClusterDatabase::add_relation(const Requester& requester, const statement::Create& create) {
+  constexpr int copy_attempts_max = 3;
+  ViewCopies copies;
+  const auto plan = [&](const Schema& schema) { return prepare_create(requester, schema, create, copies); };
+  for (int attempts = 0;;) {
+    CO_TRY(proto::CatalogChange change, co_await change_catalog(plan));
+    if (copies.originals.empty() || copies.are_written) co_return change;
+    copies.replaceable = change.reserved_first();
+    if (change.reserved_first() != copies.first_store) {
+      co_await wait_for_reservation(change.reserved_first());
+      continue;
+    }
+    if (++attempts > copy_attempts_max)
+      co_return sql_error(sqlstate::serialization_failure,
+                          "the copying of the views that it reads was interrupted {} times; try again",
+                          copy_attempts_max);
+    const SqlStatus written = co_await write_copies(requester, copies);
+    // That error means that the reservation or a snapshot is gone.
+    if (!written && written.error().state != sqlstate::serialization_failure) CO_TRY_STATUS(written);
+    copies.are_written = written.has_value();
+  }
+}
+
+/// Waits some time for the end of another statement's reservation, which may be abandoned.
+Task<void> ClusterDatabase::wait_for_reservation(StoreId first) {
+  constexpr Duration reservation_patience = 10s, reservation_poll = 20ms;
+  const Instant until = flows_.context.executor.now() + reservation_patience;
+  while (flows_.catalog.schema()->is_reserved(first) && flows_.context.executor.now() < until)
+    co_await sleep_for(reservation_poll);
+}
+
+/// The views of one flow are copied at one step.
+Task<SqlStatus> ClusterDatabase::write_copies(const Requester& requester, const ViewCopies& copies) {
+  const SchemaPtr schema = flows_.catalog.schema();
+  std::map<uint32_t, std::vector<size_t>> by_flow;
+  for (size_t i = 0; i < copies.originals.size(); ++i) by_flow[copies.originals[i]->definition.flow()].push_back(i);
+  for (const auto& [flow, numbers] : by_flow) {
+    std::vector<const Entry*> entries;
+    proto::Request::Open open;
+    for (const size_t i : numbers) {
+      const StoreId store = copies.originals[i]->definition.store();
+      if (!schema->by_store.contains(store))
+        co_return sql_error(sqlstate::undefined_table, "a view was dropped meanwhile");
+      entries.push_back(schema->by_store.at(store));
+      open.add_stores(store);
+      proto::KeyRange& range = *open.add_ranges();
+      range.set_from(layout::data(store));
+      range.set_to(layout::end_of(range.from()));
+    }
+    CO_TRY(FlowClient::Opened opened, co_await open_filled(requester, *schema, std::move(entries), open));
+    for (int k = 0; k < open.ranges_size(); ++k) {
+      RangeReader keys(opened.cursor, std::move(*opened.reply.mutable_pages(k)), open.ranges(k).to());
+      CO_TRY_STATUS(co_await write_copy(client_, copies.flow, copies.first_store + numbers[static_cast<size_t>(k)],
+                                        opened.reply.stores(k).progress(), std::move(keys)));
+    }
+  }
+  co_return SqlStatus();
 }
 
 /// The views lose their rows, so all their sources must be there, with what the views have read of them.
@@ -130,10 +219,9 @@ Task<SqlStatus> ClusterDatabase::wait_for_view(const Requester& requester, Relat
 Task<SqlStatus> ClusterDatabase::create(const Requester& requester, statement::Create create) {
   CO_TRY_STATUS(check_may_create(requester, create.relation.name));
   for (const auto& used : create.uses) CO_TRY_STATUS(check(requester, Permission::read, *used));
-  CO_TRY(const proto::CatalogChange change,
-         co_await change_catalog([&](const Schema& schema) { return prepare_create(requester, schema, create); }));
+  CO_TRY(const proto::CatalogChange change, co_await add_relation(requester, create));
   if (change.put().empty() || create.relation.kind != Relation::Kind::materialized_view) co_return SqlStatus();
-  co_return co_await wait_for_view(requester, change.put(0).id());
+  co_return co_await wait_for_view(requester, change.put().rbegin()->id());
 }
 
 Task<SqlStatus> ClusterDatabase::drop(const Requester& requester, statement::Drop drop) {
@@ -145,6 +233,7 @@ Task<SqlStatus> ClusterDatabase::drop(const Requester& requester, statement::Dro
       if (schema.find(name) == nullptr)
         notices.push_back(fmt::format("{} \"{}\" does not exist, skipping", kind_name(drop.kind), name));
     for (const RelationId id : change.removed()) {
+      if (schema.find(id)->is_copy()) continue;
       const Relation& relation = *schema.find(id)->relation;
       if (contains(drop.names, relation.name))
         TRY_STATUS(check(requester, Permission::drop, relation));
@@ -170,7 +259,11 @@ Task<SqlStatus> ClusterDatabase::refresh(const Requester& requester, statement::
   CO_TRY(const Entry* view, entry_of(*before, *refresh.view));
   CO_TRY_STATUS(check(requester, Permission::read, *refresh.view));
   CO_TRY(const std::vector<RelationId> outdated, co_await watch_.outdated(*before, *view));
-  for (const RelationId id : outdated) CO_TRY_STATUS(check(requester, Permission::alter, *before->find(id)->relation));
+  for (const RelationId id : outdated) {
+    const Entry& entry = *before->find(id);
+    const Entry& named = entry.is_copy() ? *before->find(entry.definition.copied_for()) : entry;
+    CO_TRY_STATUS(check(requester, Permission::alter, *named.relation));
+  }
   std::vector<SqlError> warnings;
   if (!outdated.empty())
     CO_TRY_STATUS(

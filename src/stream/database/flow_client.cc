@@ -95,7 +95,7 @@ Task<SqlResult<proto::Reply>> FlowClient::report(uint32_t flow, proto::Request::
   co_return std::move(answer.reply);
 }
 
-Task<SqlStatus> FlowClient::write(proto::Write write) {
+Task<SqlStatus> FlowClient::write(uint32_t flow, proto::Write write) {
   struct Pending {
     ~Pending() { all.erase(sequence); }
     std::set<uint64_t>& all;
@@ -107,7 +107,7 @@ Task<SqlStatus> FlowClient::write(proto::Write write) {
   write.set_first_pending(*pending_writes_.begin());
   proto::Request request;
   *request.mutable_write() = std::move(write);
-  CO_TRY_STATUS(co_await call_leader(flow_of_tables, std::move(request), patience));
+  CO_TRY_STATUS(co_await call_leader(flow, std::move(request), patience));
   co_return SqlStatus();
 }
 

@@ -44,7 +44,7 @@ class FlowClient {
   Task<SqlResult<Opened>> open(uint32_t flow, proto::Request::Open open);
   Task<SqlResult<proto::Reply>> report(uint32_t flow, proto::Request::Report report, Duration limit = patience);
   /// It takes effect once, however often it is sent. Errors also: statement_completion_unknown.
-  Task<SqlStatus> write(proto::Write write);
+  Task<SqlStatus> write(uint32_t flow, proto::Write write);
 
  private:
   struct Answer {

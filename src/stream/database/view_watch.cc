@@ -93,6 +93,16 @@ void fill_status(const Entry& entry, const proto::StoreReport& report, RelationS
   status.disk_bytes = report.disk_bytes();
 }
 
+/// No user sees a copy, so its view shows what it costs and what it waits for.
+void add_copy_status(const RelationStatus& copy, RelationStatus& view) {
+  view.records += copy.records;
+  view.lag += copy.lag;
+  view.disk_bytes += copy.disk_bytes;
+  if (copy.state != "waiting" || !view.problem.empty()) return;
+  view.state = copy.state;
+  view.problem = copy.problem;
+}
+
 }  // namespace
 
 SqlError failure_of(const Relation& view, const proto::Progress& progress) {
@@ -217,6 +227,10 @@ Task<void> ViewWatch::report_flow(const Schema& schema, uint32_t flow,
 }
 
 Task<std::vector<RelationStatus>> ViewWatch::statuses(const Schema& schema, std::vector<const Entry*> entries) {
+  std::map<RelationId, size_t> places;
+  for (size_t i = 0; i < entries.size(); ++i) places[entries[i]->relation->id] = i;
+  for (const auto& [id, entry] : schema.entries)
+    if (places.contains(entry->definition.copied_for())) entries.push_back(entry.get());
   std::vector<RelationStatus> all(entries.size());
   std::map<uint32_t, std::vector<std::pair<const Entry*, RelationStatus*>>> by_flow;
   for (size_t i = 0; i < entries.size(); ++i) {
@@ -226,6 +240,8 @@ Task<std::vector<RelationStatus>> ViewWatch::statuses(const Schema& schema, std:
   TaskGroup reports(flows_.context.executor);
   for (auto& [flow, of_flow] : by_flow) reports.spawn(report_flow(schema, flow, std::move(of_flow)));
   co_await reports.join();
+  for (; all.size() > places.size(); all.pop_back())
+    add_copy_status(all.back(), all[places.at(entries[all.size() - 1]->definition.copied_for())]);
   co_return all;
 }
 

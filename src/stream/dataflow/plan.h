@@ -145,9 +145,6 @@ Result<Plan> decode_plan(BytesView bytes);
 /// The checks of decode_plan(), for a plan that was built. Errors: corrupt.
 Status check_plan(const Plan& plan);
 
-/// The plan with `definition` in the place of the input of that relation's rows. Inputs get new places, and the result
-/// may have more than operators_max operators.
-Plan inline_input(const Plan& plan, RelationId relation, const Plan& definition);
 /// Whether the plan never retracts a row, as long as no input with `only_appends` does.
 bool only_appends(const Plan& plan);
 

@@ -48,28 +48,4 @@ TEST(PlanEncoding, InvalidOperatorsAreRejected) {
   }
 }
 
-TEST(InlineInput, MergesEqualInputs) {
-  PlanBuilder definition;
-  definition.map({.from = definition.scan({Type::int8, Type::int8}), .outputs = {column_at(1)}});
-  definition.plan.inputs[0] = {.relation = 2, .needed = {false, true}};
-  PlanBuilder query;
-  query.join({.left = query.scan({Type::int8}), .right = query.scan({Type::int8, Type::int8})});
-  query.plan.inputs[1] = {.relation = 2, .needed = {true, false}, .prefix = integers({1})};
-
-  View view(inline_input(query.plan, 1, definition.plan));
-  EXPECT_TRUE(check_plan(view.plan));
-  EXPECT_EQ(view.plan.inputs, (std::vector<Input>{{.relation = 2, .needed = {true, true}}}));
-  view.change(integers({1, 2}));
-  EXPECT_EQ(view.rows, (Bag{{"2|1|2", 1}}));
-}
-
-TEST(InlineInput, AScanAloneBecomesTheDefinition) {
-  PlanBuilder query;
-  query.scan({Type::int8});
-  Plan definition = plan_yielding(constant_of(1));
-  definition.inputs[0].relation = 7;
-  EXPECT_EQ(inline_input(query.plan, 1, definition), definition);
-  EXPECT_EQ(inline_input(query.plan, 9, definition), query.plan);
-}
-
 }  // namespace asterism::stream::plan_test

@@ -36,8 +36,9 @@ inline Bytes rows(StoreId store) { return data(store) + 'r'; }
 inline Bytes errors(StoreId store) { return data(store) + 'e'; }
 /// Followed by the keys of the operators' state.
 inline Bytes state(StoreId store) { return data(store) + 's'; }
-/// proto::Outgoing.
-inline Bytes outgoing(StoreId store, uint64_t number) { return numbered(data(store) + 'o', number); }
+/// Followed by the number of a proto::Outgoing.
+inline Bytes outbox(StoreId store) { return data(store) + 'o'; }
+inline Bytes outgoing(StoreId store, uint64_t number) { return numbered(outbox(store), number); }
 
 /// Of the prefixes rows() and errors().
 inline constexpr size_t row_prefix_bytes = 10;

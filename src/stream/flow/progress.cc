@@ -34,13 +34,22 @@ uint64_t digest_of(const TopicAccess::Record& record) {
   return xxh3(parts);
 }
 
-void add_positions(const Entry& view, const proto::Progress& progress, Positions& positions) {
-  if (!progress.failure().empty()) return;
-  for (int input = 0; input < progress.inputs_size(); ++input) {
-    const RelationId source = view.relation->plan->inputs[static_cast<size_t>(input)].relation;
-    for (int32_t partition = 0; partition < progress.inputs(input).partitions_size(); ++partition)
-      positions[{source, partition}].insert(progress.inputs(input).partitions(partition).offset());
+Positions positions_of(const std::vector<ViewProgress>& views) {
+  Positions positions;
+  std::map<PartitionId, uint64_t> of_filled;
+  for (const auto& [view, progress] : views) {
+    for (int input = 0; input < progress->inputs_size() && progress->failure().empty(); ++input) {
+      const RelationId source = view->relation->plan->inputs[static_cast<size_t>(input)].relation;
+      for (int32_t partition = 0; partition < progress->inputs(input).partitions_size(); ++partition) {
+        const PartitionId id{.source = source, .partition = partition};
+        const uint64_t offset = progress->inputs(input).partitions(partition).offset();
+        positions[id].insert(offset);
+        if (progress->is_filled()) of_filled[id] = std::max(of_filled[id], offset);
+      }
+    }
   }
+  for (const auto& [id, live] : of_filled) positions[id].erase(positions[id].upper_bound(live), positions[id].end());
+  return positions;
 }
 
 }  // namespace asterism::stream

@@ -30,8 +30,13 @@ struct PartitionId {
 /// For each partition, the offsets at which views stand that have not failed.
 ///
 /// The greatest is the live one. All views that stand there advance together, and only those can be filled; so the
-/// filled views of a flow have read the same prefix of each source. The others catch up, and never pass it.
+/// filled views of a flow have read the same prefix of each source. The others catch up, and never pass it. The copy
+/// of a view can begin further than the filled views: its offset is left out, so it waits until they reach it.
 using Positions = std::map<PartitionId, std::set<uint64_t>>;
-void add_positions(const Entry& view, const proto::Progress& progress, Positions& positions);
+struct ViewProgress {
+  const Entry* view = nullptr;
+  const proto::Progress* progress = nullptr;
+};
+Positions positions_of(const std::vector<ViewProgress>& views);
 
 }  // namespace asterism::stream

@@ -203,9 +203,10 @@ class SourceStep {
     const RecordPage& page = *read.page;
     const Entry& source = *state_.schema.find(read.source);
     std::vector<SourceReader> readers = readers_at(read.source, page.partition, read.from);
-    // A view that is being filled begins with what the topic still has.
+    // A view that is being filled begins with what the topic still has, unless it was at the partition's end before.
     for (const SourceReader& reader : readers)
-      if (page.is_gap && reader.view->progress.is_filled())
+      if (page.is_gap &&
+          (reader.view->progress.is_filled() || reader.progress().partitions(page.partition).has_caught_up()))
         state_.fail_view(*reader.view,
                          fmt::format("topic {} has deleted offsets {} to {} of partition {} before the view read them",
                                      source.definition.source().topic(), read.from, page.next - 1, page.partition));
@@ -250,8 +251,9 @@ class SourceStep {
   }
 
   void mark_filled() {
-    Positions positions;
-    for (const auto& [id, view] : state_.views) add_positions(*view.entry, view.progress, positions);
+    std::vector<ViewProgress> all;
+    for (const auto& [id, view] : state_.views) all.push_back({.view = view.entry, .progress = &view.progress});
+    const Positions positions = positions_of(all);
     for (auto& [id, view] : state_.views) {
       if (view.progress.is_filled() || view.has_failed()) continue;
       bool is_filled = true;

@@ -95,6 +95,28 @@ TEST_F(Step, KeepsAllFilledViewsAtOnePrefixOfATopic) {
   EXPECT_EQ(rows("v5"), std::to_string(sum));
 }
 
+TEST_F(Step, KeepsACopyThatIsAheadWaitingForTheFilledViews) {
+  define("CREATE TABLE s (n int) WITH (topic = 's'); CREATE MATERIALIZED VIEW old AS SELECT count(*) FROM s");
+  append("s", 0, "{}");
+  settle();
+  define("CREATE MATERIALIZED VIEW copy AS SELECT count(*) FROM s");
+  settle();
+  // As if it had read offsets 1 to 3 in another flow.
+  proto::Progress ahead = progress("copy");
+  ahead.set_is_filled(false);
+  ahead.mutable_inputs(0)->mutable_partitions(0)->set_offset(4);
+  const std::vector<OrderedMap::Change> moved{
+      {layout::progress(entry("copy").definition.store()), ahead.SerializeAsString()}};
+  ASSERT_TRUE(map.apply(moved));
+  for (int i = 0; i < 9; ++i) append("s", 0, "{}");
+  step(2);
+  EXPECT_EQ(rows("old") + " | " + rows("copy"), "3 | 1");
+  EXPECT_FALSE(progress("copy").is_filled());
+  settle();
+  EXPECT_EQ(rows("old") + " | " + rows("copy"), "10 | 7");
+  EXPECT_TRUE(progress("copy").is_filled());
+}
+
 TEST_F(Step, FailsOnlyFilledViewsWhoseRecordsRetentionHasDeleted) {
   define(
       "CREATE TABLE s (n int) WITH (topic = 's'); CREATE MATERIALIZED VIEW old AS SELECT count(*) FROM s;"

@@ -4,6 +4,7 @@
 #include "cluster/group_set_format.h"
 #include "stream/defects.h"
 #include "stream/flow/layout.h"
+#include "stream/flow/pair_list.h"
 #include "stream/flow/row_list.h"
 #include "stream/types/formats.h"
 
@@ -73,8 +74,17 @@ SqlResult<bool> has_copies(const Entry& table, BytesView list, const OrderedMap&
   return true;
 }
 
+WriteOutcome store_copy(const proto::Write::Copy& copy, const StepOrder& order, StepState& state) {
+  if (!state.schema.is_reserved(copy.store())) return lost_race();
+  if (order.lacks_disk) return SqlStatus(sql_error(sqlstate::disk_full, "the disk is nearly full"));
+  TRY(const auto pairs, read_pair_list(copy.pairs()));
+  TRY_STATUS(state.overlay.apply(pairs));
+  return SqlStatus();
+}
+
 /// Stores the rows of all tables, or of none.
 WriteOutcome store_rows(const proto::Write& write, const StepOrder& order, StepState& state) {
+  if (write.has_copy()) return store_copy(write.copy(), order, state);
   const OrderedMap& below = state.overlay;
   Overlay rows(below);
   for (const proto::Write::Table& part : write.tables()) {

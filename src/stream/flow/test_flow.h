@@ -66,9 +66,10 @@ class TestFlow : public TestSchema {
   /// Reads as a leader does, with pages of at most so many records. False if nothing has changed.
   bool step(size_t page_records = 1000) {
     StepOrder order = begin_order();
-    Positions positions;
+    std::vector<ViewProgress> views;
     for (const Entry* view : views_of(*schema, order.flow))
-      add_positions(*view, order.progress[view->definition.store()], positions);
+      views.push_back({.view = view, .progress = &order.progress[view->definition.store()]});
+    const Positions positions = positions_of(views);
     order.progress = *read_progress(map);
     for (const auto& [source, partitions] : topics) {
       order.news.topics[source].id = "id";

@@ -148,12 +148,13 @@ Task<std::optional<RecordPage>> SourceWatch::read_verified(Reading& reading, Par
 }
 
 Task<void> SourceWatch::read_topics(Reading& reading) {
-  Positions positions;
+  std::vector<ViewProgress> started;
   for (const Entry* view : reading.views) {
     const auto progress = reading.progress.find(view->definition.store());
     if (progress != reading.progress.end() && !reading.news.failures.contains(view->relation->id))
-      add_positions(*view, progress->second, positions);
+      started.push_back({.view = view, .progress = &progress->second});
   }
+  const Positions positions = positions_of(started);
   using Place = std::pair<PartitionId, uint64_t>;
   std::vector<Place> live, behind;
   for (const auto& [id, offsets] : positions) {
