@@ -145,19 +145,6 @@ def test_changes_go_to_topics_and_tables(cluster, sql):
     assert [json.loads(line) for line in shown.splitlines()] == [{"item": "tea", "total": 5}]
 
 
-def test_a_row_that_is_too_large_for_its_topic_is_an_error_and_the_rest_is_written(cluster, sql):
-    sql("CREATE TABLE sizes (n int); SET statement_timeout = '20s'")
-    sql("CREATE MATERIALIZED VIEW padded WITH (topic = 'padded') AS SELECT n, repeat('x', n) FROM sizes")
-    for rows in "(1)", "(1500000), (2), (1600000)", "(3)":
-        sql(f"INSERT INTO sizes VALUES {rows}")
-    assert len(sql.current("padded")) == 5 and "because of errors: 2" in sql.notices[0]
-    assert sorted(row["n"] for _, row in consume(cluster, "padded")) == [1, 2, 3]
-    (state, message, record), _ = sql("SELECT * FROM errors(padded) ORDER BY 2")
-    assert state == "54000" and "max.message.bytes" in message and record.startswith('{"n":1500000,')
-    assert sql.status("padded", "state, unsent_records") == ("running", 0)
-    sql("DROP TABLE sizes CASCADE")
-
-
 def test_a_feed_has_the_rows_and_then_each_step(cluster, sql):
     sql("CREATE TABLE votes (n int)")
     sql("CREATE MATERIALIZED VIEW tally AS SELECT count(*) FROM votes")
@@ -310,6 +297,19 @@ def test_records_of_open_and_aborted_transactions_do_not_count(cluster, sql):
         assert client.flush(20) == 0 and sql.current("settled") == []
         end(30)
     wait_until(lambda: sql("TABLE settled") == [(2,)], 10, "the committed record")
+
+
+def test_a_row_that_is_too_large_for_its_topic_is_an_error_and_the_rest_is_written(cluster, sql):
+    sql("CREATE TABLE sizes (n int); SET statement_timeout = '20s'")
+    sql("CREATE MATERIALIZED VIEW padded WITH (topic = 'padded') AS SELECT n, repeat('x', n) FROM sizes")
+    for rows in "(1)", "(1500000), (2), (1600000)", "(3)":
+        sql(f"INSERT INTO sizes VALUES {rows}")
+    assert len(sql.current("padded")) == 5 and "because of errors: 2" in sql.notices[0]
+    assert sorted(row["n"] for _, row in consume(cluster, "padded")) == [1, 2, 3]
+    (state, message, record), _ = sql("SELECT * FROM errors(padded) ORDER BY 2")
+    assert state == "54000" and "max.message.bytes" in message and record.startswith('{"n":1500000,')
+    assert sql.status("padded", "state, unsent_records") == ("running", 0)
+    sql("DROP TABLE sizes CASCADE")
 
 
 def test_a_backup_has_the_views_with_what_their_topics_have_deleted(tmp_path):
