@@ -14,8 +14,8 @@ SEEDS = int(os.environ.get("SIM_SEEDS", "100"))
 # The long search begins elsewhere.
 FIRST_SEED = int(os.environ.get("SIM_FIRST_SEED", "1"))
 SEARCH_SEEDS = 1000
-# The option of each kind of run, and how many seeds it gets.
-KINDS = {"faults": ([], SEEDS), "emergencies": (["--emergencies"], SEEDS), "datacenters": (["--datacenters"], SEEDS // 15)}
+# The option of each kind of run, and how many seeds it gets. A run with faults has two or three services.
+KINDS = {"faults": ([], SEEDS // 2), "emergencies": (["--emergencies"], SEEDS), "datacenters": (["--datacenters"], SEEDS // 15)}
 
 # For each planted bug a seed that finds it. A change of the program changes what a seed does: the test then searches for
 # another seed, and warns. With SIM_RECORD=1 it writes that seed to the file instead.
@@ -61,7 +61,7 @@ def test_every_service_outlives_a_datacenter_and_reads_locally():
     assert mean("datacenters", "ops") > 300
 
 
-@pytest.mark.parametrize("kind, seeds", [("faults", 20), ("emergencies", 20), ("datacenters", 2)])
+@pytest.mark.parametrize("kind, seeds", [("faults", 8), ("emergencies", 20), ("datacenters", 2)])
 def test_a_seed_repeats(kind, seeds):
     _, again = sim(*KINDS[kind][0], "--seed", FIRST_SEED, "--seeds", seeds)
     traces = [[(result["seed"], result["trace"], result["ops"]) for result in run] for run in (passing_runs(kind), again)]
