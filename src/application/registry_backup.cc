@@ -8,11 +8,19 @@ namespace {
 
 constexpr Duration restore_step_limit = 30s, stopped_poll = 50ms;
 constexpr BytesView object_key = "o";
+/// The error of an application that is restored whole, and runs when the restore ends.
+constexpr const char* resting_error = "it starts when its restore has ended: see asterism status";
+
+bool is_resting(const Record& record) { return record.wish == Record::Wish::failed && record.error == resting_error; }
 
 bool is_in(const registry_key::Range& range, BytesView key) { return range.from <= key && key < range.to; }
 
 /// As of an application that no node has run yet.
 Record without_nodes(Record record) {
+  if (is_resting(record)) {
+    record.wish = Record::Wish::run;
+    record.error.clear();
+  }
   record.holder = record.target = record.home = {};
   record.epoch = record.ready = 0;
   record.objects_id = std::min<uint64_t>(record.objects_id, 1);
@@ -66,7 +74,7 @@ Task<Status> RegistryBackup::restore(RestoreOrder order, BackupReader& in) {
     if (!head) co_return Status();
     CO_TRY(const Record saved, Record::decode(head->value));
     CO_TRY_STATUS(co_await make_room(saved, order.replace));
-    CO_TRY_STATUS(co_await put(without_nodes(saved), in));
+    CO_TRY_STATUS(co_await put(without_nodes(saved), order, in));
   }
 }
 
@@ -98,7 +106,7 @@ Task<Status> RegistryBackup::stop_and_remove(std::string name) {
   co_return Status();
 }
 
-Task<Status> RegistryBackup::put(Record saved, BackupReader& in) {
+Task<Status> RegistryBackup::put(Record saved, const RestoreOrder& order, BackupReader& in) {
   if (saved.objects_id != 0) saved.objects_id = member_.ports.random.between(1, INT64_MAX);
   // An interrupted restore leaves an application that says so, and that can be removed with its keys.
   Record unfinished = saved;
@@ -111,7 +119,24 @@ Task<Status> RegistryBackup::put(Record saved, BackupReader& in) {
     if (pairs.empty()) break;
     CO_TRY_STATUS(co_await put_content(saved, std::move(pairs)));
   }
+  if (order.put_to_rest && saved.wish == Record::Wish::run) {
+    CO_TRY_STATUS(co_await order.put_to_rest(saved.name));
+    saved.wish = Record::Wish::failed;
+    saved.error = resting_error;
+  }
   co_return co_await registry_.group().put({std::pair(record_key, saved.encode())});
+}
+
+/// After an abandoned restore the application may lack its data in other services, so it stays stopped.
+Task<Status> RegistryBackup::wake(std::string name, RestoreEnd end) {
+  const auto record = co_await registry_.ask(query::Find{name}, deadline());
+  if (!record) co_return record.error().code == ErrorCode::not_found ? Status() : fail(record.error());
+  if (!is_resting(*record)) co_return Status();  // an operator has started, stopped or replaced it
+  if (end == RestoreEnd::completed)
+    CO_TRY_STATUS(co_await registry_.propose(command::Start{.name = name}, deadline()));
+  else
+    CO_TRY_STATUS(co_await registry_.propose(command::Stop{.name = name}, deadline()));
+  co_return Status();
 }
 
 Task<Status> RegistryBackup::put_content(const Record& record, ServiceGroup::Pairs pairs) {

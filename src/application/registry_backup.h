@@ -21,11 +21,12 @@ class RegistryBackup final : public ServiceBackup {
   Task<Status> save(std::string part, BackupWriter& out) override;
   Task<Status> check(RestoreOrder order, BackupReader& heads) override;
   Task<Status> restore(RestoreOrder order, BackupReader& in) override;
+  Task<Status> wake(std::string name, RestoreEnd end) override;
 
  private:
   Task<Status> make_room(Record saved, bool replace);
   Task<Status> stop_and_remove(std::string name);
-  Task<Status> put(Record saved, BackupReader& in);
+  Task<Status> put(Record saved, const RestoreOrder& order, BackupReader& in);
   Task<Status> put_content(const Record& record, ServiceGroup::Pairs pairs);
   Instant deadline() const;
 

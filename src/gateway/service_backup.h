@@ -1,6 +1,7 @@
 // How a service is saved by `asterism backup`, and restored (docs/design/backups.md).
 #pragma once
 
+#include <functional>
 #include <map>
 #include <vector>
 
@@ -62,7 +63,13 @@ struct RestoreOrder {
   std::string home;      // of the part
   std::string part;      // its name
   bool replace = false;  // otherwise existing data is the error already_exists
+  /// Records in the metadata that the service's `name` rests until the restore ends; see ServiceBackup::wake. Empty if
+  /// the restore has no record, as below feature level 18: then nothing may rest. May be repeated. Errors: closed (the
+  /// restore was abandoned), too_large, timeout.
+  std::function<Task<Status>(std::string name)> put_to_rest{};
 };
+
+enum class RestoreEnd : uint8_t { completed, abandoned };
 
 /// Every call can be destroyed where it waits.
 class ServiceBackup {
@@ -77,6 +84,14 @@ class ServiceBackup {
   virtual Task<Status> check(RestoreOrder order, BackupReader& heads) = 0;
   /// Called on any node. Gets all items of the part, or those that the operator has chosen.
   virtual Task<Status> restore(RestoreOrder order, BackupReader& in) = 0;
+
+  /// Called on any node when the restore ends, at least once for each name that was put to rest. The named thing may
+  /// be missing, or awake.
+  virtual Task<Status> wake(std::string /*name*/, RestoreEnd) { co_return Status(); }
+  /// Called once before the node starts. `is_resting` answers from this node's metadata.
+  virtual void follow_resting(std::function<bool(const std::string& name)> /*is_resting*/) {}
+  /// Whether its data starts to work as soon as restore() has written it. Such a service is restored after the others.
+  virtual bool starts_at_once() const { return false; }
 };
 
 /// The error of check() and restore(); `what` is "topic orders".

@@ -76,6 +76,8 @@ class KeysService final : public Service, ServiceBackup {
   Task<Status> restore(RestoreOrder order, BackupReader& in) override {
     return owner_of(order.part).backup()->restore(order, in);
   }
+  /// Only znodes rest: Redis's keys expire at the times that they had, and no client sees them before they are whole.
+  Task<Status> wake(std::string name, RestoreEnd end) override { return zookeeper_->backup()->wake(name, end); }
 
   const std::unique_ptr<Service> redis_, zookeeper_;
 };

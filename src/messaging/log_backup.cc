@@ -335,19 +335,24 @@ Task<Status> LogBackup::restore(RestoreOrder order, BackupReader& in) {
       CO_TRY_STATUS(co_await restore_offsets(std::move(*head)));
       continue;
     }
-    CO_TRY(const Topic topic, co_await create_topic(std::move(*head), order.replace, in));
+    CO_TRY(const Topic topic, co_await create_topic(std::move(*head), order, in));
     if (const Status restored = co_await restore_records(topic, in); !restored)
       co_return fail(restored.error().code, "topic {}: {}", topic.name, restored.error().message);
   }
 }
 
-Task<Result<Topic>> LogBackup::create_topic(BackupRecord head, bool replace, BackupReader& in) {
+void LogBackup::follow_resting(std::function<bool(const std::string& name)> is_resting) {
+  log_.follow_resting(std::move(is_resting));
+}
+
+Task<Result<Topic>> LogBackup::create_topic(BackupRecord head, const RestoreOrder& order, BackupReader& in) {
   CO_TRY(PartitionedLog::NewTopic wanted, decode_saved_topic(head));
   if (log_.topics().find(wanted.name) != nullptr) {
-    if (!replace) co_return exists_already("topic " + wanted.name);
+    if (!order.replace) co_return exists_already("topic " + wanted.name);
     // Unlike PartitionedLog::drop(), this keeps the permissions on the topic.
     CO_TRY_STATUS(co_await log_.propose(Topics::drop(wanted.name), deadline()));
   }
+  if (order.put_to_rest) CO_TRY_STATUS(co_await order.put_to_rest(wanted.name));
   const auto members = static_cast<int32_t>(context_.member.cluster.ring().machines());
   if (wanted.copies > members) {
     in.note(fmt::format("topic {} gets a replication factor of {} instead of {}, and keeps it when nodes join",

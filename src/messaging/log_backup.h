@@ -19,6 +19,7 @@ class LogBackup final : public ServiceBackup {
   Task<Status> save(std::string part, BackupWriter& out) override;
   Task<Status> check(RestoreOrder order, BackupReader& heads) override;
   Task<Status> restore(RestoreOrder order, BackupReader& in) override;
+  void follow_resting(std::function<bool(const std::string& name)> is_resting) override;
 
  private:
   class Refill;
@@ -32,7 +33,7 @@ class LogBackup final : public ServiceBackup {
   Task<Result<Offsets>> latest_offsets(ShardId group);
 
   Task<Status> restore_offsets(BackupRecord head);
-  Task<Result<Topic>> create_topic(BackupRecord head, bool replace, BackupReader& in);
+  Task<Result<Topic>> create_topic(BackupRecord head, const RestoreOrder& order, BackupReader& in);
   Task<Status> restore_records(Topic topic, BackupReader& in);
 
   Task<Result<Bytes>> serve_latest_offsets(RpcRequest request);

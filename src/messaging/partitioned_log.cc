@@ -297,8 +297,10 @@ Task<void> PartitionedLog::tidy() {
     for (ShardId group : groups) {
       const auto partition = this->partition(group);
       const Topic* topic = topics_.topic_of(group);
-      if (partition && topic)
-        co_await partition->tidy(TopicSettings::of(topic->settings), context_.executor.now() + tidy_limit);
+      if (!partition || topic == nullptr) continue;
+      TopicSettings settings = TopicSettings::of(topic->settings);
+      if (is_resting(topic->name)) settings.deletes = false;
+      co_await partition->tidy(settings, context_.executor.now() + tidy_limit);
     }
   }
 }

@@ -56,6 +56,9 @@ class PartitionedLog {
   /// Sends the group as a varint, and the argument. Tries again while no leader answers. Errors: not_found (this node
   /// knows no such group), unavailable, timeout, and those of the handler.
   Task<Result<Bytes>> call_leader(ShardId group, RpcMethod method, Bytes argument, Repeat repeat, Instant deadline);
+  /// Whether the topic is being restored: neither retention nor compaction may remove its records.
+  bool is_resting(const std::string& topic) const { return is_resting_ && is_resting_(topic); }
+  void follow_resting(std::function<bool(const std::string&)> is_resting) { is_resting_ = std::move(is_resting); }
   Transactions& transactions() { return transactions_; }
   const Transactions& transactions() const { return transactions_; }
 
@@ -110,6 +113,7 @@ class PartitionedLog {
 
   ServiceContext& context_;
   Topics topics_;
+  std::function<bool(const std::string&)> is_resting_;
   RecentBatches recent_;
   std::unordered_map<ShardId, std::shared_ptr<Partition>> partitions_;
   std::map<ShardId, std::shared_ptr<Event>> removed_;  // whose files are still there

@@ -120,6 +120,7 @@ BackupRequests::Answer BackupRequests::call_backups(HttpRequest request) {
     const std::string part = text_or_empty(message.head, "service") + "/" + text_or_empty(message.head, "part");
     audit(request, (action == "save" ? "BACKUP " : "RESTORE ") + part, Status());
   }
+  if (action == "end" && message.head["abandons"] == true) audit(request, "ABANDON RESTORE", Status());
   CO_TRY(Bytes answer, co_await node_.backups().call(std::move(message)));
   co_return HttpResponse{200, {{"Content-Type", "application/octet-stream"}}, std::move(answer)};
 }

@@ -1,5 +1,7 @@
 #include "node/backups.h"
 
+#include <ranges>
+
 #include "node/node_rpc.h"
 #include "node/request_parts.h"
 
@@ -12,6 +14,12 @@ constexpr Duration backup_request_limit = 30s, backup_barrier_limit = 5s, backup
 bool flag_in(const boost::json::object& object, const char* name) {
   const boost::json::value* value = object.if_contains(name);
   return value != nullptr && value->is_bool() && value->get_bool();
+}
+
+boost::json::object progress_of(const OpenRestores::Restore& restore) {
+  boost::json::error_code bad;
+  boost::json::value progress = boost::json::parse(restore.progress, bad);
+  return !bad && progress.is_object() ? std::move(progress.get_object()) : boost::json::object();
 }
 
 }  // namespace
@@ -36,10 +44,31 @@ Backups::Backups(Member& member, const AccessState& access, std::string cluster_
   // Users come first: applications and torrents run with their permissions.
   add("users", users_);
   add("settings", settings_);
+  member.metadata.state().add_section(OpenRestores::section_name, restores_);
   member.rpc.handle(rpc_method::node_backup, [this](RpcRequest request) { return serve(std::move(request)); });
 }
 
-void Backups::add(std::string service, ServiceBackup& backup) { services_.emplace_back(std::move(service), &backup); }
+void Backups::add(std::string service, ServiceBackup& backup) {
+  backup.follow_resting(
+      [this, service](const std::string& name) { return restores_.is_resting({.service = service, .name = name}); });
+  services_.emplace_back(std::move(service), &backup);
+}
+
+std::vector<Problem> Backups::problems() const {
+  std::vector<Problem> problems;
+  for (const auto& [id, restore] : restores_.all()) {
+    const boost::json::object progress = progress_of(restore);
+    const std::string service = text_or_empty(progress, "service");
+    problems.push_back(
+        {.service = "backups",
+         .what = fmt::format("the restore of backup {} has not ended{}, and what it has restored rests. "
+                             "If it was interrupted: asterism restore {} --resume, or asterism restore "
+                             "--abandon",
+                             number_or_zero(progress, "backup"), service.empty() ? "" : " (it is at " + service + ")",
+                             text_or_empty(progress, "folder"))});
+  }
+  return problems;
+}
 
 void Backups::stop() {
   stopped_ = true;
@@ -82,9 +111,49 @@ Task<Result<BackupMessage>> Backups::carry_out(BackupMessage request) {
     co_return fail(ErrorCode::unavailable, "the metadata has no quorum");
   if (stopped_) co_return fail(ErrorCode::unavailable, "the node is stopping");
   if (action == "services") co_return list_services();
+  if (action == "begin" || action == "advance") co_return co_await record_progress(std::move(request.head));
+  if (action != "plan") co_return open(request.head);
   CO_TRY(ServiceBackup* const service, find_service(request.head));
-  if (action == "plan") co_return co_await plan(*service);
-  co_return open(*service, request.head);
+  co_return co_await plan(*service);
+}
+
+Task<Status> Backups::propose(Bytes command) {
+  CO_TRY_STATUS(member_.cluster.check_active(resting_feature_level));
+  const Instant deadline = member_.ports.executor.now() + decide_limit;
+  CO_TRY_STATUS(co_await member_.metadata.propose(OpenRestores::section_name, std::move(command), deadline));
+  co_return Status();
+}
+
+Task<Result<BackupMessage>> Backups::record_progress(boost::json::object request) {
+  const Bytes restore = text_or_empty(request, "restore");
+  const Bytes progress = boost::json::serialize(request["progress"]);
+  if (request["do"] == "advance") {
+    CO_TRY_STATUS(co_await propose(OpenRestores::advance(restore, progress)));
+    co_return BackupMessage();
+  }
+  const bool is_recorded = (co_await member_.wait_for_level(resting_feature_level)).has_value();
+  cancel_sessions_of(restore);
+  if (is_recorded) CO_TRY_STATUS(co_await propose(OpenRestores::begin(restore, progress)));
+  co_return BackupMessage{.head = {{"recorded", is_recorded}}};
+}
+
+/// The session of an interrupted command would go on with the bytes that it has got.
+void Backups::cancel_sessions_of(BytesView restore) {
+  if (restore.empty()) return;
+  for (auto& [id, open] : sessions_)
+    if (open.restore == restore) open.session->cancel();
+  std::erase_if(sessions_, [&](const auto& each) { return each.second.restore == restore; });
+}
+
+/// Services wake in the reverse order, so that applications find their queues and keys awake.
+Task<Status> Backups::end_restore(Bytes restore, RestoreEnd end) {
+  CO_TRY_STATUS(co_await propose(OpenRestores::begin_ending(restore)));
+  CO_TRY_STATUS(co_await member_.metadata.barrier(member_.ports.executor.now() + backup_barrier_limit));
+  for (const auto& [service, backup] : std::views::reverse(services_)) {
+    const std::vector<std::string> names = restores_.resting_names(restore, service);
+    for (const std::string& name : names) CO_TRY_STATUS(co_await backup->wake(name, end));
+  }
+  co_return co_await propose(OpenRestores::end(restore));
 }
 
 Result<ServiceBackup*> Backups::find_service(const boost::json::object& request) const {
@@ -96,10 +165,20 @@ Result<ServiceBackup*> Backups::find_service(const boost::json::object& request)
 
 BackupMessage Backups::list_services() const {
   boost::json::array names;
-  for (const auto& [name, backup] : services_) names.emplace_back(name);
+  boost::json::array last;
+  for (const auto& [name, backup] : services_) {
+    names.emplace_back(name);
+    if (backup->starts_at_once()) last.emplace_back(name);
+  }
+  boost::json::object restores;
+  for (const auto& [id, restore] : restores_.all()) restores[id] = progress_of(restore);
   boost::json::array members;
   for (const auto& [id, node] : member_.cluster.nodes()) members.emplace_back(to_hex(node.host_id));
-  return {.head = {{"services", std::move(names)}, {"cluster", cluster_name_}, {"members", std::move(members)}}};
+  return {.head = {{"services", std::move(names)},
+                   {"last", std::move(last)},
+                   {"cluster", cluster_name_},
+                   {"members", std::move(members)},
+                   {"restores", std::move(restores)}}};
 }
 
 Task<Result<BackupMessage>> Backups::plan(ServiceBackup& service) {
@@ -114,26 +193,37 @@ Task<Result<BackupMessage>> Backups::plan(ServiceBackup& service) {
                                    {"epochs", std::move(epochs)}}};
 }
 
-Result<BackupMessage> Backups::open(ServiceBackup& service, const boost::json::object& request) {
+Result<Task<Status>> Backups::work_of(const boost::json::object& request, BackupSession& session) {
+  const std::string action = text_or_empty(request, "do");
+  const Bytes restore = text_or_empty(request, "restore");
+  if (action == "end")
+    return end_restore(restore, flag_in(request, "abandons") ? RestoreEnd::abandoned : RestoreEnd::completed);
+  TRY(ServiceBackup* const service, find_service(request));
+  RestoreOrder order{.home = text_or_empty(request, "home"),
+                     .part = text_or_empty(request, "part"),
+                     .replace = flag_in(request, "replace")};
+  if (action == "save") return service->save(order.part, session);
+  if (action == "check") return service->check(order, session);
+  if (action != "restore") return fail(ErrorCode::corrupt, "a request about a backup has an unknown action");
+  if (!restore.empty())
+    order.put_to_rest = [this, restore, its_service = text_or_empty(request, "service")](std::string name) {
+      return propose(OpenRestores::put_to_rest(restore, {.service = its_service, .name = std::move(name)}));
+    };
+  return service->restore(order, session);
+}
+
+Result<BackupMessage> Backups::open(const boost::json::object& request) {
+  const Bytes restore = text_or_empty(request, "restore");
+  if (flag_in(request, "abandons")) cancel_sessions_of(restore);
   if (sessions_.size() >= sessions_max)
     return fail(ErrorCode::overloaded,
                 "the node takes part in {} backups and restores; an interrupted one ends in {} s", sessions_max,
                 session_patience / 1s);
-  const std::string action = text_or_empty(request, "do");
-  const RestoreOrder order{.home = text_or_empty(request, "home"),
-                           .part = text_or_empty(request, "part"),
-                           .replace = flag_in(request, "replace")};
   auto session = std::make_shared<BackupSession>(member_.ports.executor);
-  if (action == "save")
-    session->start(service.save(order.part, *session));
-  else if (action == "check")
-    session->start(service.check(order, *session));
-  else if (action == "restore")
-    session->start(service.restore(order, *session));
-  else
-    return fail(ErrorCode::corrupt, "a request about a backup has an unknown action");
+  TRY(Task<Status> work, work_of(request, *session));
+  session->start(std::move(work));
   const auto id = static_cast<int64_t>(member_.ports.random.next() >> 1);
-  sessions_[id] = {.session = std::move(session), .asked_at = member_.ports.executor.now()};
+  sessions_[id] = {.session = std::move(session), .asked_at = member_.ports.executor.now(), .restore = restore};
   if (tasks_.size() == 0) tasks_.spawn(expire_sessions());
   return BackupMessage{.head = {{"node", member_.options.self.value}, {"session", id}}};
 }

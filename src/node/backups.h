@@ -4,20 +4,28 @@
 // command uses them with nodes of its own release only.
 //
 //   "do"      further members                            answer
-//   services                                             services (in the order of restoring), cluster, members
+//   services                                             services (in the order of restoring), last (those that
+//                                                        start at once), cluster, members, restores {id: progress}
 //   plan      service                                    parts [{name, node, home}], lacking, epochs
 //   save      node, service, part                        node, session
 //   read      node, session, wanted (indexes into the    chunks [{sha256, bytes}], ended, lacking, unreplicated; the
 //             chunks of the answer before)               payload is the wanted chunks
 //   check     service, part, home                        node, session
-//   restore   service, part, home, replace               node, session
+//   restore   service, part, home, replace, restore      node, session
+//   begin     restore (its id), progress                 recorded (false below resting_feature_level)
+//   advance   restore, progress
+//   end       restore, abandons                          node, session
 //   write     node, session, last; a payload             taken (otherwise it must come again), ended, notes
+//
+// A restore's progress is an object of the command. Nodes read its members backup, folder and service for `status`.
 #pragma once
 
 #include <boost/json/object.hpp>
 
+#include "cluster/health.h"
 #include "node/backup_session.h"
 #include "node/cluster_backup.h"
+#include "node/open_restores.h"
 
 namespace asterism {
 
@@ -43,13 +51,15 @@ class Backups {
   /// Of the payload of `write`: with its head it fits an ordinary HTTP request.
   static constexpr size_t write_bytes_max = 1000 << 10;
 
-  /// Registers its RPC handler. The arguments must outlive it.
+  /// Registers its RPC handler and its metadata section. The arguments must outlive it.
   Backups(Member& member, const AccessState& access, std::string cluster_name);
 
   /// In the order in which services are restored. The backup must live until stop().
   void add(std::string service, ServiceBackup& backup);
   /// Errors: those of the services and of Rpc::call; corrupt; overloaded beyond sessions_max.
   Task<Result<Bytes>> call(BackupMessage request);
+  /// A warning for each restore that has not ended.
+  std::vector<Problem> problems() const;
   /// Ends all sessions for good.
   void stop();
 
@@ -57,6 +67,7 @@ class Backups {
   struct Open {
     std::shared_ptr<BackupSession> session;
     Instant asked_at;
+    Bytes restore;  // the id of its restore, if that has a record
   };
 
   NodeId node_for(const boost::json::object& request) const;
@@ -66,13 +77,19 @@ class Backups {
   Result<std::shared_ptr<BackupSession>> find_session(const boost::json::object& request);
   BackupMessage list_services() const;
   Task<Result<BackupMessage>> plan(ServiceBackup& service);
-  Result<BackupMessage> open(ServiceBackup& service, const boost::json::object& request);
+  Result<BackupMessage> open(const boost::json::object& request);
+  Result<Task<Status>> work_of(const boost::json::object& request, BackupSession& session);
+  Task<Status> propose(Bytes command);
+  Task<Result<BackupMessage>> record_progress(boost::json::object request);
+  void cancel_sessions_of(BytesView restore);
+  Task<Status> end_restore(Bytes restore, RestoreEnd end);
   Task<Result<BackupMessage>> read(boost::json::object request);
   Task<Result<BackupMessage>> write(BackupMessage request);
   Task<void> expire_sessions();
 
   Member& member_;
   const std::string cluster_name_;
+  OpenRestores restores_;
   UsersBackup users_;
   SettingsBackup settings_{member_};
   std::vector<std::pair<std::string, ServiceBackup*>> services_;

@@ -201,6 +201,7 @@ Task<std::vector<Problem>> Node::find_problems(Instant deadline) {
   const std::vector<StuckGroup> stuck = co_await parts.member->group_repair().find_stuck(answered_by);
   std::ranges::move(describe_stuck(health(), stuck), std::back_inserter(problems));
   std::ranges::move((co_await parts.find_stuck_rows()).problems, std::back_inserter(problems));
+  std::ranges::move(parts.backups->problems(), std::back_inserter(problems));
   for (auto& [name, service] : parts.services) {
     const auto found = co_await with_deadline(deadline, service->problems());
     if (!found) problems.push_back({name, "the check for missing data failed: " + found.error().message, false, 1});

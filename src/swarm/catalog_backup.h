@@ -20,6 +20,7 @@ class CatalogBackup final : public ServiceBackup {
   Task<Status> save(std::string part, BackupWriter& out) override;
   Task<Status> check(RestoreOrder order, BackupReader& heads) override;
   Task<Status> restore(RestoreOrder order, BackupReader& in) override;
+  bool starts_at_once() const override { return true; }
 
  private:
   Task<Status> restore_torrent(Bytes head, BackupReader& in);

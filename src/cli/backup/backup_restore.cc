@@ -2,6 +2,8 @@
 
 #include <ranges>
 
+#include "base/hash.h"
+#include "cli/ask_nodes.h"
 #include "cli/output.h"
 #include "node/services.h"
 
@@ -18,7 +20,60 @@ bool is_restored_by_command(const std::string& service) {
                              [&](const ServiceDescriptor& each) { return each.required && each.name == service; });
 }
 
+/// Each service's parts keep their order.
+void move_to_end(const std::vector<std::string>& services, std::vector<const BackupManifest::Part*>& parts) {
+  for (const std::string& service : services) {
+    const auto is_its = [&](const BackupManifest::Part* part) { return part->service == service; };
+    const auto first = std::ranges::find_if(parts, is_its);
+    std::rotate(first, std::find_if_not(first, parts.end(), is_its), parts.end());
+  }
+}
+
+RestoreProgress progress_in(boost::json::object recorded) {
+  return {.choice = {.number = static_cast<uint32_t>(integer_member(recorded, "backup")),
+                     .service = exact_text_member(recorded, "chosen_service"),
+                     .item = exact_text_member(recorded, "chosen_item"),
+                     .replace = recorded["replace"] == true},
+          .taken_us = integer_member(recorded, "taken_us"),
+          .folder = exact_text_member(recorded, "folder"),
+          .replicas = static_cast<uint32_t>(integer_member(recorded, "replicas")),
+          .finished = texts_in(recorded, "finished"),
+          .service = exact_text_member(recorded, "service")};
+}
+
 }  // namespace
+
+std::string RestoreProgress::id() const {
+  return fmt::format("{:016x}", xxh3(fmt::format("{}/{}/{}", taken_us, choice.service, choice.item)));
+}
+
+boost::json::object RestoreProgress::to_json() const {
+  return {{"backup", choice.number},    {"chosen_service", choice.service},
+          {"chosen_item", choice.item}, {"replace", choice.replace},
+          {"taken_us", taken_us},       {"folder", folder},
+          {"replicas", replicas},       {"finished", boost::json::value_from(finished)},
+          {"service", service}};
+}
+
+Task<Result<std::vector<RestoreProgress>>> find_open_restores(BackupClient& client) {
+  CO_TRY(boost::json::object cluster, co_await client.connect());
+  std::vector<RestoreProgress> found;
+  if (const boost::json::object* restores = cluster["restores"].if_object())
+    for (const auto& [id, recorded] : *restores)
+      if (recorded.is_object()) found.push_back(progress_in(recorded.get_object()));
+  co_return found;
+}
+
+Task<Status> end_restore(BackupClient& client, std::string id, RestoreEnd end) {
+  CO_TRY(BackupMessage opened,
+         co_await client.call({{"do", "end"}, {"restore", id}, {"abandons", end == RestoreEnd::abandoned}}));
+  opened.head["do"] = "write";
+  opened.head["last"] = true;
+  while (true) {
+    CO_TRY(BackupMessage answer, co_await client.call(opened.head));
+    if (answer.head["ended"] == true) co_return Status();
+  }
+}
 
 Status BackupRestore::read_manifest() {
   TRY(const std::vector<uint32_t> numbers, folder_.numbers());
@@ -57,29 +112,70 @@ bool BackupRestore::is_chosen(std::string_view item) const {
   return wanted.empty() || item.size() == wanted.size() || item[wanted.size()] == '/';
 }
 
+/// What an interrupted command has written of a service is in the way. Roles are not: they are kept with a note.
+bool BackupRestore::replaces(const std::string& service) const {
+  return choice_.replace || (service == interrupted_service_ && service != "users");
+}
+
 Task<Status> BackupRestore::run(RestoreRows restore_rows) {
   CO_TRY_STATUS(read_manifest());
   CO_TRY(const boost::json::object cluster, co_await client_.connect());
-  CO_TRY(const std::vector<const Part*> parts, choose_parts(texts_in(cluster, "services")));
+  CO_TRY(std::vector<const Part*> parts, choose_parts(texts_in(cluster, "services")));
+  for (const Part* part : parts)
+    if (restored_.empty() || restored_.back() != part->service) restored_.push_back(part->service);
+  std::erase_if(parts, [&](const Part* part) { return std::ranges::count(progress_.finished, part->service) > 0; });
+  CO_TRY_STATUS(co_await check(parts, restore_rows));
+
+  // Nodes of earlier releases keep no record. Of a schema nothing can rest, and it must never be resumed by replacing.
+  if (cluster.contains("restores") && !choice_.only_missing) CO_TRY_STATUS(co_await begin());
+  has_begun_ = true;
+  if (is_recorded_) move_to_end(texts_in(cluster, "last"), parts);
+  CO_TRY_STATUS(co_await restore_services(std::move(parts), restore_rows));
+  bar_.clear();
+  if (!is_recorded_) co_return Status();
+  CO_TRY_STATUS(co_await note_service(""));
+  co_return co_await end_restore(client_, progress_.id(), RestoreEnd::completed);
+}
+
+Task<Status> BackupRestore::check(std::vector<const Part*> parts, const RestoreRows& restore_rows) {
   for (const Part* part : parts) chosen_bytes_ += part->bytes;
   for (const Part* part : parts) CO_TRY_STATUS(co_await send_part({.part = *part, .checks = true}));
-  if (!has_chosen_item_ && !choice_.service.empty())
+  if (!has_chosen_item_ && !choice_.service.empty() && !resumes_)
     co_return fail(ErrorCode::not_found, "backup {} holds nothing of {}", manifest_.number,
                    choice_.item.empty() ? "the service " + choice_.service : choice_.item);
-  std::vector<const Part*> of_rows = parts;
-  std::erase_if(of_rows, [](const Part* part) { return !is_restored_by_command(part->service); });
-  if (!of_rows.empty()) CO_TRY_STATUS(co_await restore_rows(std::move(of_rows), true));
+  std::erase_if(parts, [](const Part* part) { return !is_restored_by_command(part->service); });
+  if (parts.empty()) co_return Status();
+  co_return co_await restore_rows(std::move(parts), true);
+}
 
-  has_begun_ = true;
+Task<Status> BackupRestore::begin() {
+  progress_.choice.number = manifest_.number;
+  progress_.taken_us = manifest_.taken_us;
+  progress_.folder = absolute_path(folder_.path()).value_or(folder_.path());
+  CO_TRY(BackupMessage answer,
+         co_await client_.call({{"do", "begin"}, {"restore", progress_.id()}, {"progress", progress_.to_json()}}));
+  is_recorded_ = answer.head["recorded"] == true;
+  co_return Status();
+}
+
+/// Records the services that are finished, and the one that begins.
+Task<Status> BackupRestore::note_service(std::string service) {
+  progress_.service = std::move(service);
+  CO_TRY_STATUS(
+      co_await client_.call({{"do", "advance"}, {"restore", progress_.id()}, {"progress", progress_.to_json()}}));
+  co_return Status();
+}
+
+Task<Status> BackupRestore::restore_services(std::vector<const Part*> parts, const RestoreRows& restore_rows) {
   passed_bytes_ = 0;
   for (auto first = parts.begin(); first != parts.end();) {
     const std::string& service = (*first)->service;
     const auto end = std::find_if(first, parts.end(), [&](const Part* part) { return part->service != service; });
+    if (is_recorded_) CO_TRY_STATUS(co_await note_service(service));
     CO_TRY_STATUS(co_await restore_service({first, end}, restore_rows));
-    restored_.push_back(service);
+    progress_.finished.push_back(service);
     first = end;
   }
-  bar_.clear();
   co_return Status();
 }
 
@@ -89,7 +185,7 @@ Task<Status> BackupRestore::restore_service(std::vector<const Part*> parts, cons
     co_return Status();
   }
   for (const Part* part : parts) {
-    if (choice_.replace)
+    if (replaces(part->service))
       CO_TRY_STATUS(co_await send_part({.part = *part}));
     else
       passed_bytes_ += part->bytes;
@@ -101,13 +197,14 @@ Task<Status> BackupRestore::restore_service(std::vector<const Part*> parts, cons
 /// Reads the whole part, which verifies it, also where the service needs none of it.
 Task<Status> BackupRestore::send_part(Transfer transfer) {
   const Part& part = transfer.part;
-  transfer.has_ended = transfer.checks && (choice_.replace || choice_.only_missing);
+  transfer.has_ended = transfer.checks && (replaces(part.service) || choice_.only_missing);
   if (!transfer.has_ended) {
     CO_TRY(BackupMessage opened, co_await client_.call({{"do", transfer.checks ? "check" : "restore"},
                                                         {"service", part.service},
                                                         {"part", part.name},
                                                         {"home", part.home},
-                                                        {"replace", choice_.replace}}));
+                                                        {"replace", replaces(part.service)},
+                                                        {"restore", is_recorded_ ? progress_.id() : ""}}));
     transfer.request = std::move(opened.head);
     transfer.request["do"] = "write";
   }

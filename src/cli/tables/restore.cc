@@ -21,6 +21,7 @@ struct RestoreArguments {
   std::string consistency = "QUORUM";
   BackupChoice choice;
   std::map<std::string, std::string> items;  // of options such as --topic, by their service
+  bool resumes = false, abandons = false;
 
   bool names_backup() const { return options.folders.size() == 1 && BackupFolder::is_at(options.folders.front()); }
 };
@@ -35,7 +36,7 @@ Status choose_item(RestoreArguments& given) {
     if (const auto item = items.find(std::string(service.name)); item != items.end())
       item->second.insert(0, service.backup.item_prefix);
   if (!given.names_backup()) {
-    if (items.empty() && choice.service.empty() && choice.number == 0 && !choice.replace) return {};
+    if (items.empty() && choice.service.empty() && choice.number == 0 && !choice.replace && !given.resumes) return {};
     return fail(ErrorCode::invalid_argument, "{} is no folder of asterism backup, which the options given are for",
                 options.folders.front());
   }
@@ -64,7 +65,7 @@ Status check_restore(RestoreArguments& given) {
   // Any other level can be out of reach although all nodes are up, and the tables would stay empty.
   constexpr std::array reachable{datastore::Consistency::one, datastore::Consistency::quorum,
                                  datastore::Consistency::all};
-  if (given.choice.replace && std::ranges::count(reachable, options.consistency) == 0)
+  if ((given.choice.replace || given.resumes) && std::ranges::count(reachable, options.consistency) == 0)
     return fail(ErrorCode::invalid_argument, "--replace writes at ONE, QUORUM or ALL, and not at {}",
                 given.consistency);
   if (const size_t dot = options.table.find('.'); dot != std::string::npos && options.keyspace.empty()) {
@@ -105,12 +106,65 @@ Status check_all_up(const std::string& data) {
   return {};
 }
 
-Status restore_backup(const RestoreArguments& given) {
-  if (given.choice.replace) TRY_STATUS(check_all_up(given.options.data));
+/// The open restore of one of the folder's backups; of the given number, unless that is 0.
+Result<RestoreProgress> find_resumed(RealCore& core, BackupClient& client, const BackupFolder& folder,
+                                     uint32_t number) {
+  TRY(const std::vector<RestoreProgress> open, *run_task(core, find_open_restores(client)));
+  for (const RestoreProgress& each : open) {
+    if (number != 0 && number != each.choice.number) continue;
+    const Result<BackupManifest> manifest = folder.read_manifest(each.choice.number);
+    if (manifest && manifest->taken_us == each.taken_us) return each;
+  }
+  return fail(ErrorCode::not_found, "no restore from {} was interrupted: asterism status shows those that were",
+              folder.path());
+}
+
+Status abandon_restores(const RestoreOptions& options) {
+  RealCore core;
+  TRY(BackupClient client, BackupClient::open(core, options.data));
+  TRY(const std::vector<RestoreProgress> open, *run_task(core, find_open_restores(client)));
+  if (open.empty()) return fail(ErrorCode::not_found, "all restores have ended: there is none to abandon");
+  for (const RestoreProgress& each : open) {
+    TRY_STATUS(*run_task(core, end_restore(client, each.id(), RestoreEnd::abandoned)));
+    if (options.json) {
+      print_line(boost::json::serialize(boost::json::object{{"event", "abandoned"},
+                                                            {"backup", each.choice.number},
+                                                            {"services", boost::json::value_from(each.finished)},
+                                                            {"partial", each.service}}));
+      continue;
+    }
+    print_line(fmt::format("The restore of backup {} is abandoned. Its data stays, and its applications are stopped",
+                           each.choice.number));
+    if (!each.finished.empty()) print_line(printable(fmt::format("  whole: {}", fmt::join(each.finished, ", "))));
+    if (!each.service.empty()) print_line(printable("  in part: " + each.service));
+  }
+  return {};
+}
+
+const char* advice_after_failure(const BackupRestore& restore, bool resumes) {
+  if (restore.is_recorded() || resumes)
+    return "a part is restored, and rests: mend the cause, and repeat the command with --replace; or go on with "
+           "asterism restore FOLDER --resume; or give up with asterism restore --abandon";
+  return restore.has_begun() ? "a part is restored: mend the cause, and repeat the command with --replace"
+                             : "nothing was restored";
+}
+
+Status restore_backup(RestoreArguments given) {
+  if (given.choice.replace || given.resumes) TRY_STATUS(check_all_up(given.options.data));
   RealCore core;
   TRY(const BackupFolder folder, BackupFolder::open_to_read(given.options.folders.front()));
   TRY(BackupClient client, BackupClient::open(core, given.options.data));
-  BackupRestore restore(core, client, folder, given.choice, !given.options.json);
+  RestoreProgress progress{.choice = given.choice, .replicas = given.options.replicas};
+  if (given.resumes) {
+    TRY(progress, find_resumed(core, client, folder, given.choice.number));
+    given.options.replicas = progress.replicas;
+    // The item of tables is KEYSPACE or KEYSPACE/TABLE.
+    const std::string& item = progress.choice.item;
+    const size_t slash = item.find('/');
+    given.options.keyspace = item.substr(0, slash);
+    given.options.table = slash == std::string::npos ? "" : item.substr(slash + 1);
+  }
+  BackupRestore restore(core, client, folder, std::move(progress), !given.options.json);
   RestoreRun tables(core, given.options);
   const auto restore_rows = [&](std::vector<const BackupManifest::Part*> parts, bool checks) -> Task<Status> {
     std::vector<std::unique_ptr<SavedNode>> nodes;
@@ -126,8 +180,7 @@ Status restore_backup(const RestoreArguments& given) {
   const std::optional<Status> done = run_task(core, restore.run(restore_rows), &interrupted);
   if (!done || !*done)
     return fail(ErrorCode::unavailable, "{}; {}", done ? done->error().message : "interrupted",
-                restore.has_begun() ? "a part is restored: mend the cause, and repeat the command with --replace"
-                                    : "nothing was restored");
+                advice_after_failure(restore, given.resumes));
   print_restored(restore, tables, given.options.json, core.executor().now() - begun);
   return {};
 }
@@ -149,6 +202,11 @@ void add_snapshots_of_further_nodes(std::vector<std::string>& folders) {
 }
 
 int run_restore(RestoreArguments& given) {
+  if (given.abandons) {
+    const Status abandoned = abandon_restores(given.options);
+    if (!abandoned) print_error(abandoned.error().message);
+    return abandoned ? 0 : 1;
+  }
   for (const std::string& folder : given.options.folders) {
     if (const auto names = list_folder(folder); !names) {
       print_error(printable(fmt::format("{} is no folder of a backup or snapshot: {}", folder, names.error().message)));
@@ -180,6 +238,19 @@ int run_restore(RestoreArguments& given) {
   return 1;
 }
 
+/// After the other options. A restore that is resumed keeps the choices with which it began.
+void add_resume_and_abandon(CLI::App& restore, RestoreArguments& given) {
+  CLI::Option* resume =
+      restore.add_flag("--resume", given.resumes, "Go on with an interrupted restore from the folder");
+  CLI::Option* abandon =
+      restore.add_flag("--abandon", given.abandons, "Give up all restores that have not ended; takes no folder");
+  abandon->excludes(resume)->excludes("folder", "--backup");
+  std::vector<std::string> choices{"--replace", "--service", "--keyspace", "--table", "--replicas", "--schema-only"};
+  for (const ServiceDescriptor& service : all_services())
+    if (!service.backup.item.empty()) choices.push_back(fmt::format("--{}", service.backup.item));
+  for (const std::string& name : choices) restore.get_option(name)->excludes(resume)->excludes(abandon);
+}
+
 }  // namespace
 
 void add_restore(CLI::App& app, Chosen& chosen) {
@@ -187,8 +258,7 @@ void add_restore(CLI::App& app, Chosen& chosen) {
   RestoreOptions& options = given->options;
   CLI::App* restore =
       app.add_subcommand("restore", "Restore a backup, or a snapshot's tables, into a running cluster of any size");
-  restore->add_option("folder", options.folders, "The folder of asterism backup; or data/snapshots/NAME of each node")
-      ->required();
+  restore->add_option("folder", options.folders, "The folder of asterism backup; or data/snapshots/NAME of each node");
   add_data_option(*restore, options.data, "The folder of the cluster to restore into");
   restore->add_option("--backup", given->choice.number, "The number of the backup, if not the newest")
       ->check(CLI::PositiveNumber);
@@ -210,12 +280,16 @@ void add_restore(CLI::App& app, Chosen& chosen) {
       ->check(CLI::Range(1, 256))
       ->capture_default_str();
   restore->add_flag("--json", options.json, "Print the outcome as one line of JSON, and no progress");
+  add_resume_and_abandon(*restore, *given);
   restore->footer(
       "Folders are only read, and checked before anything is written. A backup overwrites nothing without --replace.\n"
       "A snapshot is merged into the tables: every cell keeps its timestamp, so that newer data stays and restoring\n"
       "again changes nothing. Rows that are not in the snapshot stay as well.\n" +
       left_out_help() + " Exit status: 0, 1 after an error, 2 for wrong usage.");
-  restore->callback([given, &chosen] { chosen = [given] { return run_restore(*given); }; });
+  restore->callback([given, &chosen] {
+    if (given->options.folders.empty() && !given->abandons) throw CLI::RequiredError("folder");
+    chosen = [given] { return run_restore(*given); };
+  });
 }
 
 }  // namespace asterism

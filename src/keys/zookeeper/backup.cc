@@ -69,9 +69,13 @@ Task<Status> ZnodeBackup::restore(RestoreOrder order, BackupReader& in) {
   CO_TRY(const bool empty, co_await is_empty());
   if (!empty && !order.replace) co_return exists_already(znodes_in_words);
   if (!empty) CO_TRY_STATUS(co_await delete_all());
+  if (order.put_to_rest) CO_TRY_STATUS(co_await order.put_to_rest(std::string(znodes_item)));
   CO_TRY_STATUS(co_await put_all(in));
-  co_return co_await sweep(false);
+  co_return order.put_to_rest ? Status() : co_await sweep(false);
 }
+
+/// Sets the timers of containers and TTL znodes.
+Task<Status> ZnodeBackup::wake(std::string, RestoreEnd) { return sweep(false); }
 
 Task<Status> ZnodeBackup::sweep(bool deletes_leaves) {
   proto::Command command;

@@ -16,6 +16,7 @@ class ZnodeBackup final : public ServiceBackup {
   Task<Status> save(std::string part, BackupWriter& out) override;
   Task<Status> check(RestoreOrder order, BackupReader& heads) override;
   Task<Status> restore(RestoreOrder order, BackupReader& in) override;
+  Task<Status> wake(std::string name, RestoreEnd end) override;
 
  private:
   Instant step_deadline() const;

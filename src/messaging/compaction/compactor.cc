@@ -38,10 +38,10 @@ std::vector<ShardId> Compactor::compacted_groups() const {
   return groups;
 }
 
-/// None if its topic is not compacted any more.
+/// None if its topic is not compacted any more, or rests.
 std::optional<TopicSettings> Compactor::settings_of(ShardId group) const {
   const Topic* topic = log_.topics().topic_of(group);
-  if (topic == nullptr) return std::nullopt;
+  if (topic == nullptr || log_.is_resting(topic->name)) return std::nullopt;
   const TopicSettings settings = TopicSettings::of(topic->settings);
   return settings.compacts ? std::optional(settings) : std::nullopt;
 }

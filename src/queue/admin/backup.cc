@@ -22,6 +22,9 @@ std::string item_of(const proto::QueueName& queue) {
 
 std::string words_for(const proto::QueueName& queue) { return "queue " + item_of(queue); }
 
+/// For RestoreOrder::put_to_rest. No virtual host has a zero byte in its name.
+std::string resting_name(const proto::QueueName& queue) { return queue.vhost() + '\0' + queue.name(); }
+
 }  // namespace
 
 Task<BackupPlan> QueueBackup::plan(Instant deadline) {
@@ -99,7 +102,7 @@ Task<Status> QueueBackup::restore(RestoreOrder order, BackupReader& in) {
     if (!head) co_return Status();
     if (head->item != topology_item) {
       CO_TRY(auto definition, parsed<proto::Definition>(head->value));
-      CO_TRY_STATUS(co_await restore_queue(std::move(definition), order.replace, in));
+      CO_TRY_STATUS(co_await restore_queue(std::move(definition), order, in));
       continue;
     }
     while (true) {
@@ -112,25 +115,44 @@ Task<Status> QueueBackup::restore(RestoreOrder order, BackupReader& in) {
 }
 
 /// A queue that is replaced keeps its bindings.
-Task<Status> QueueBackup::restore_queue(proto::Definition definition, bool replace, BackupReader& in) {
+Task<Result<proto::QueueName>> QueueBackup::create_queue(proto::Definition definition, const RestoreOrder& order) {
+  const bool rests = order.put_to_rest != nullptr;
   const proto::QueueName& name = definition.queue();
   CO_TRY_STATUS(co_await admin_.add_vhost(name.vhost()));
   CO_TRY(const VirtualHost* host, admin_.topology().vhost(name.vhost()));
   std::vector<proto::Binding> bindings;
   for (const Binding* each : host->bindings_to(name.name(), false)) bindings.push_back(each->to_proto());
   Session session = admin_.session_in(name.vhost());
-  if (!replace && co_await broker_.groups.describe(name)) co_return exists_already(words_for(name));
-  if (replace) CO_TRY_STATUS(co_await session.delete_queue(name.name(), false, false));
+  if (!order.replace && co_await broker_.groups.describe(name)) co_return exists_already(words_for(name));
+  if (rests) CO_TRY_STATUS(co_await order.put_to_rest(resting_name(name)));
+  if (order.replace) CO_TRY_STATUS(co_await session.delete_queue(name.name(), false, false));
   CO_TRY(const proto::QueueInfo made, co_await session.declare_queue({.name = name.name(),
                                                                       .durable = definition.durable(),
                                                                       .auto_delete = definition.auto_delete(),
-                                                                      .arguments = definition.arguments()}));
+                                                                      .arguments = definition.arguments(),
+                                                                      .is_resting = rests}));
+  if (rests && !made.definition().is_resting())
+    co_return fail(ErrorCode::already_exists, "a client has declared {} during the restore", words_for(name));
+  // A restore that was abandoned a moment ago may have looked for the queue before it existed.
+  const Status goes_on = rests ? co_await order.put_to_rest(resting_name(name)) : Status();
+  if (!goes_on) {
+    CO_TRY_STATUS(co_await wake(resting_name(name), RestoreEnd::abandoned));
+    co_return fail(goes_on.error());
+  }
   // An auto-delete exchange has gone with the old queue, and comes back with the last item.
   for (proto::Binding& each : bindings)
     if (const Status bound = co_await session.bind(std::move(each));
         !bound && bound.error().code != ErrorCode::not_found)
-      co_return bound;
+      co_return fail(bound.error());
+  co_return made.definition().queue();
+}
+
+Task<Status> QueueBackup::restore_queue(proto::Definition definition, const RestoreOrder& order, BackupReader& in) {
+  const bool rests = order.put_to_rest != nullptr;
+  CO_TRY(const proto::QueueName name, co_await create_queue(std::move(definition), order));
+  Session session = admin_.session_in(name.vhost());
   const auto receipt = std::make_shared<Receipt>();
+  uint64_t saved = 0;
   while (true) {
     CO_TRY(const std::optional<Bytes> content, co_await in.next_content());
     if (!content) break;
@@ -140,10 +162,35 @@ Task<Status> QueueBackup::restore_queue(proto::Definition definition, bool repla
     message.prepare_move();
     if (message.is_of_version_2()) CO_TRY_STATUS(co_await broker_.check_protocols_level());
     if (session.sender().is_full()) CO_TRY_STATUS(co_await session.sender().make_room());
-    session.sender().enqueue(made.definition().queue(), message.encode(), receipt);
+    session.sender().enqueue(name, message.encode(), receipt, /*is_admitted=*/rests);
+    ++saved;
   }
   CO_TRY_STATUS(co_await session.sender().drain());
+  if (rests) co_return co_await compare_count(name, saved, in);
   if (receipt->is_refused) in.note(words_for(name) + " has refused the messages beyond its maximal length");
+  co_return Status();
+}
+
+/// Publishers may have added messages to the resting queue, but no consumer has taken any.
+Task<Status> QueueBackup::compare_count(proto::QueueName queue, uint64_t saved, BackupReader& in) {
+  CO_TRY(const proto::QueueInfo info, co_await broker_.groups.describe(queue));
+  const uint64_t present = info.state().ready() + count_in(info.state(), proto::Schedule::DELAYED);
+  if (present < saved)
+    co_return fail(ErrorCode::unavailable, "{} has {} of the backup's {} messages", words_for(queue), present, saved);
+  const proto::Policy& policy = info.definition().policy();
+  if (saved > 0 && policy.has_message_ttl_ms() && policy.message_ttl_ms() == 0)
+    in.note(fmt::format("{} has a time to live of 0: those of its {} messages for which no consumer waits {}",
+                        words_for(queue), saved, policy.has_dead_letter_exchange() ? "become dead letters" : "expire"));
+  co_return Status();
+}
+
+Task<Status> QueueBackup::wake(std::string name, RestoreEnd) {
+  const size_t split = name.find('\0');
+  proto::Command command;
+  *command.mutable_queue() = queue_name(name.substr(0, split), name.substr(split + 1));
+  command.set_wake(true);
+  const auto woken = co_await broker_.groups.propose(std::move(command));
+  if (!woken && woken.error().code != ErrorCode::not_found) co_return fail(woken.error());
   co_return Status();
 }
 
@@ -159,7 +206,7 @@ Task<Status> QueueBackup::restore_vhost(proto::VhostSnapshot saved, bool replace
     CO_TRY_STATUS(co_await session.delete_exchange(exchange.name(), false));
     CO_TRY_STATUS(co_await session.declare_exchange(exchange));
   }
-  // A queue may have expired since it was restored.
+  // A queue may have been deleted since it was restored.
   for (const proto::Binding& binding : saved.bindings())
     if (const Status bound = co_await session.bind(binding); !bound && bound.error().code != ErrorCode::not_found)
       co_return bound;

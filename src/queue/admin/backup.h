@@ -14,10 +14,13 @@ class QueueBackup final : public ServiceBackup {
   Task<Status> save(std::string part, BackupWriter& out) override;
   Task<Status> check(RestoreOrder order, BackupReader& heads) override;
   Task<Status> restore(RestoreOrder order, BackupReader& in) override;
+  Task<Status> wake(std::string name, RestoreEnd end) override;
 
  private:
   Task<Status> save_queue(proto::Definition definition, BackupWriter& out);
-  Task<Status> restore_queue(proto::Definition definition, bool replace, BackupReader& in);
+  Task<Status> restore_queue(proto::Definition definition, const RestoreOrder& order, BackupReader& in);
+  Task<Result<proto::QueueName>> create_queue(proto::Definition definition, const RestoreOrder& order);
+  Task<Status> compare_count(proto::QueueName queue, uint64_t saved, BackupReader& in);
   Task<Status> restore_vhost(proto::VhostSnapshot saved, bool replace);
 
   Broker& broker_;

@@ -178,6 +178,7 @@ Task<Result<proto::QueueInfo>> Session::declare_queue(QueueDeclaration declarati
   *wanted.mutable_queue() = command.queue();
   wanted.set_durable(declaration.durable);
   wanted.set_auto_delete(declaration.auto_delete);
+  wanted.set_is_resting(declaration.is_resting);
   if (declaration.exclusive) {
     wanted.set_owner(connection_);
     wanted.set_node(broker_.context.self.value);

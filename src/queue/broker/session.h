@@ -35,6 +35,7 @@ struct QueueDeclaration {
   Bytes name{};  // empty: the session chooses one
   bool durable = false, exclusive = false, auto_delete = false;
   Bytes arguments{};
+  bool is_resting = false;  // for a restore: see proto::Definition
 };
 
 /// Errors of all calls are in RabbitMQ's words: not_found; unauthorized; already_exists (another connection has the

@@ -116,7 +116,7 @@ Result<proto::Answer> Queues::list(BytesView vhost, BytesView from) const {
 Result<std::optional<proto::Answer>> Queues::count_receivable(uint64_t queue, uint64_t revision) const {
   TRY(const proto::QueueInfo info, records_.describe(queue));
   if (info.definition().revision() != revision) return fail(ErrorCode::wrong_epoch, "the queue was changed meanwhile");
-  if (!has_front(info.state())) return std::nullopt;
+  if (!has_front(info.state()) || info.definition().is_resting()) return std::nullopt;
   proto::Answer answer;
   for (const proto::Lane& lane : info.state().lanes())
     answer.set_ready(answer.ready() + lane.returned() + lane.tail() - lane.head());

@@ -34,7 +34,8 @@ Status Queues::admit(Queue& queue, const proto::Command::Enqueue& command, int i
   const BytesView encoded = command.messages(index);
   TRY(const Message message, Message::decode(encoded));
   const proto::Policy& policy = queue.policy();
-  if (!policy.selector().empty()) {
+  const bool is_restored = queue.definition.is_resting() && message.was_delivered;
+  if (!policy.selector().empty() && !is_restored) {
     TRY(const Selector* selector, queue.selector(policy.selector()));
     if (!selector->matches(message)) return {};
   }

@@ -32,8 +32,11 @@ Status Queues::advance(Queue& queue) {
 
 /// Ends each command that has used the queue: advances it, and sets its timer. It may delete the queue.
 Status Queues::tend(Queue& queue) {
+  if (queue.definition.is_resting()) return {};
   TRY_STATUS(run_due(queue));
   TRY_STATUS(advance(queue));
+  queue.state.set_restored_ready(std::min(queue.state.restored_ready(), queue.state.ready()));
+  queue.state.set_restored_bytes(std::min(queue.state.restored_bytes(), queue.state.ready_bytes()));
   const bool can_receive = has_front(queue.state);
   if (!std::exchange(queue.receivers_know, can_receive) && can_receive) effects_.wake(key::state(queue.id()));
   const int64_t now_us = effects_.time().us;

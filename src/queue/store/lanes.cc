@@ -28,7 +28,7 @@ Front Queues::front_from(const Queue& queue, const proto::Place& place, const Me
               .past = {.failures = message.earlier_deliveries, .was_delivered = message.was_delivered},
               .body_bytes = message.body.size(),
               .group = Bytes(message.group)};
-  if (ttl_ms) front.expiry_us = arrival_us + static_cast<int64_t>(*ttl_ms) * 1000;
+  if (ttl_ms) front.expiry_us = std::max(arrival_us, queue.state.woken_us()) + static_cast<int64_t>(*ttl_ms) * 1000;
   return front;
 }
 
@@ -145,8 +145,10 @@ Result<Front> Queues::pop(Queue& queue) {
   return front;
 }
 
-/// Null also if the command has no steps left. A message that expires just now may still be delivered.
+/// Null also if the queue rests, or the command has no steps left. A message that expires just now may still be
+/// delivered.
 Result<const Front*> Queues::unexpired_front(Queue& queue) {
+  if (queue.definition.is_resting()) return nullptr;
   while (true) {
     TRY_STATUS(sort_heads(queue));
     if (steps_left_ <= 0) return nullptr;

@@ -132,8 +132,10 @@ bool refuses_overflow(const proto::Policy& policy) {
 }
 
 bool exceeds_length(const proto::Policy& policy, const proto::QueueState& state, uint64_t messages, uint64_t bytes) {
-  return (policy.has_max_length() && state.ready() + messages > policy.max_length()) ||
-         (policy.has_max_length_bytes() && state.ready_bytes() + bytes > policy.max_length_bytes());
+  const uint64_t messages_max = std::max(policy.max_length(), state.restored_ready());
+  const uint64_t bytes_max = std::max(policy.max_length_bytes(), state.restored_bytes());
+  return (policy.has_max_length() && state.ready() + messages > messages_max) ||
+         (policy.has_max_length_bytes() && state.ready_bytes() + bytes > bytes_max);
 }
 
 Bytes type_named_in(BytesView arguments) {

@@ -119,6 +119,8 @@ Status Queues::take_for_queue(const proto::Command& command, Queue& queue, proto
       return get(queue, command.holder(), command.get(), outcome);
     case Command::kAlter:
       return alter(queue, command.alter());
+    case Command::kWake:
+      return wake(queue);
     case Command::kReceive:
       return receive(queue, command.receive(), outcome);
     case Command::kChangeLeases:
@@ -157,6 +159,20 @@ Status Queues::alter(Queue& queue, const proto::Definition& wanted) {
   *queue.definition.mutable_policy() = wanted.policy();
   queue.definition.set_revision(queue.definition.revision() + 1);
   // They have the time to live of before.
+  queue.front.reset();
+  queue.upcoming.clear();
+  return records_.put(key::definition(queue.id()), queue.definition.SerializeAsString());
+}
+
+/// Messages that were unacknowledged in the backup are ready here, and must not push others out of the queue.
+Status Queues::wake(Queue& queue) {
+  if (!queue.definition.is_resting()) return {};
+  queue.definition.set_is_resting(false);
+  queue.state.set_used_us(effects_.time().us);
+  queue.state.set_woken_us(effects_.time().us);
+  queue.state.set_restored_ready(queue.state.ready());
+  queue.state.set_restored_bytes(queue.state.ready_bytes());
+  // Their time to live counts from their arrival.
   queue.front.reset();
   queue.upcoming.clear();
   return records_.put(key::definition(queue.id()), queue.definition.SerializeAsString());

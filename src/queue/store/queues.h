@@ -55,6 +55,7 @@ class Queues {
   Status check_holder(uint64_t id) const;
   Status declare(const proto::Command& command, proto::Outcome& outcome);
   Status alter(Queue& queue, const proto::Definition& wanted);
+  Status wake(Queue& queue);
   Status delete_if(Queue& queue, const proto::Command::Delete& conditions);
   Status delete_queue(Queue& queue);
   Status purge(Queue& queue);

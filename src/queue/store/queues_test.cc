@@ -522,6 +522,28 @@ TEST_F(QueueStore, ADrainEndsTheCredit) {
   EXPECT_EQ(delivered(), "1a 1b");
 }
 
+TEST_F(QueueStore, ARestingQueueKeepsAllAndItsTimesBeginWhenItWakes) {
+  proto::Command resting =
+      declaration("q", {{number("x-max-length", 2), number("x-message-ttl", 100), number("x-expires", 500)}});
+  resting.mutable_declare()->mutable_definition()->set_is_resting(true);
+  must(resting);
+  publish("abcd");
+  group.pass(1000);
+  group.restart();
+  proto::Command wake = about("q");
+  wake.set_wake(true);
+  must(wake);
+  group.pass(99);
+  EXPECT_EQ(state()->ready(), 4);
+  publish("e");
+  EXPECT_EQ(state()->ready(), 4);
+  must(wake);
+  group.pass(2);
+  EXPECT_EQ(state()->ready(), 1);
+  publish("fg");
+  EXPECT_EQ(state()->ready(), 2);
+}
+
 TEST_F(QueueStore, ABackupMissesNoMessageThatBecomesDueMeanwhile) {
   declare();
   publish("a");

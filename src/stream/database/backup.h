@@ -17,6 +17,7 @@ class StreamsBackup final : public ServiceBackup {
   Task<Status> save(std::string part, BackupWriter& out) override;
   Task<Status> check(RestoreOrder order, BackupReader& heads) override;
   Task<Status> restore(RestoreOrder order, BackupReader& in) override;
+  bool starts_at_once() const override { return true; }
 
  private:
   Task<SqlStatus> save_flow(uint32_t flow, std::vector<StoreId> stores, BackupWriter& out);
