@@ -7,7 +7,7 @@ import keys
 import shop
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from queues import bodies, confirming, next_message, ready
-from zookeeper import kazoo
+from zookeeper import RawSession, jute, kazoo
 
 STARTER = """
 local keys = require "keys"
@@ -15,6 +15,7 @@ local starter = {}
 function starter.init() keys.call("INCR", "starts") end
 return starter
 """
+CREATE_TTL, PERSISTENT_WITH_TTL = 21, 5
 FIFTEEN = [b"%d" % number for number in range(15)]
 
 
@@ -40,9 +41,11 @@ def folder(tmp_path_factory):
             shop.produce(cluster, "prices", [price], 1)
         applications.deploy(cluster, "starter", STARTER)
         wait_until(lambda: keys.connect(cluster).get("starts") == b"1", 30, "the application to start")
-        with kazoo(cluster) as client:
+        with kazoo(cluster) as client, RawSession(cluster, 0) as raw:
             client.create("/kept", b"data")
-        shop.run(cluster, "backup", made / "backups")
+            assert raw.call(CREATE_TTL, "/brief", "", [jute(31, "world", "anyone")], PERSISTENT_WITH_TTL, (3000,))[0] == 0
+            client.create("/brief/keeps-it-until-the-backup", ephemeral=True)
+            shop.run(cluster, "backup", made / "backups")
     return made / "backups"
 
 
@@ -111,6 +114,7 @@ def test_an_interrupted_restore_rests_until_it_is_resumed(folder, empty):
     wait_until(lambda: keys.connect(empty).get("starts") == b"2", 30, "the application to start")
     with kazoo(empty) as client:
         assert client.get("/kept")[0] == b"data"
+        wait_until(lambda: not client.exists("/brief"), 30, "the TTL znode to be deleted")
 
 
 def test_an_abandoned_restore_leaves_its_data_awake_and_its_applications_stopped(folder, empty):
