@@ -21,8 +21,8 @@ def cluster(tmp_path_factory):
     with NamespaceCluster(tmp_path_factory.mktemp("slow") / "data") as running:
         for node in running.nodes:
             node.update(amqp=5672, redis=6379)
-            subprocess.run(["tc", "-n", running.tag + node["name"], "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", "40mbit",
-                            "burst", "64kb", "latency", "50ms"], check=True)
+            subprocess.run(["tc", "-n", running.tag + node["name"], "qdisc", "add", "dev", "eth0", "root", "tbf",
+                            "rate", "40mbit", "burst", "64kb", "latency", "50ms"], check=True)
         yield running
 
 
