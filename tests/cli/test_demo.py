@@ -65,7 +65,7 @@ def test_every_service_has_a_part_and_counts(real):
         wait_until(lambda: all_are_busy("top"), 60, "requests of all services in top")
         for event in of_kind(events, "made").values():
             look = shlex.split(event["look"])[1:]
-            of_the_shop = r"tea|ada|\.csv|block [1-9]|[1-9]\d* published"
+            of_the_shop = r"tea|ada|alan|barbara|edsger|grace|leslie|radia|tony|\.csv|block [1-9]|[1-9]\d* published"
             wait_until(lambda: re.search(of_the_shop, command(*look).stdout), 60, event["look"], every=0.3)
         for line in ("tables .* 1 keyspace, 1 table", "log .* 1 topic, 3 partitions", r"files .* \d+ files, [\d.]+ \w*B",
                      r"jobs .* \d running jobs?, \d+ ended jobs?", r"ledgers .* 1 chain, \d+ ethereum blocks?",
