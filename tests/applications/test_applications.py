@@ -178,11 +178,11 @@ def test_a_deployment_ends_when_every_node_serves_its_port(cluster):
 
 def test_a_deployment_names_the_node_whose_port_is_taken(cluster):
     path = written(cluster, "crowded", 'return {http = function() return "here" end}')
-    with socket.create_server(("127.0.0.3", PORT + 4)):
-        error = refusal(cluster, "deploy", path, "--port", PORT + 4, "--node", "n1")
-    assert f"n3 cannot serve the port {PORT + 4}" in error and "in use" in error
+    with socket.create_server(("127.0.0.3", PORT + 7)):
+        error = refusal(cluster, "deploy", path, "--port", PORT + 7, "--node", "n1")
+    assert f"n3 cannot serve the port {PORT + 7}" in error and "in use" in error
     app(cluster, "start", "crowded")
-    assert requests.get(f"http://127.0.0.3:{PORT + 4}/", timeout=30).text == "here"
+    assert requests.get(f"http://127.0.0.3:{PORT + 7}/", timeout=30).text == "here"
 
 
 def test_names_links_and_monitors_reach_other_nodes(cluster):
