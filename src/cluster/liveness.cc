@@ -1,12 +1,16 @@
 #include "cluster/liveness.h"
 
 #include <algorithm>
+#include <cmath>
 #include <ranges>
 
 #include "cluster/liveness_parts.h"
 #include "cluster/rpc_methods.h"
 
 namespace asterism {
+
+/// After this node has begun to send or receive large data.
+constexpr Duration congestion_lasts = 10s;
 
 Liveness::Liveness(NodeId self, Executor& executor, Rpc& rpc, Log log, Defects defects)
     : self_(self),
@@ -21,6 +25,7 @@ Liveness::Liveness(NodeId self, Executor& executor, Rpc& rpc, Log log, Defects d
   rpc.handle(rpc_method::gossip,
              [this](RpcRequest request) -> Task<Result<Bytes>> { co_return answer_gossip(request); });
   rpc.on_sign([this](NodeId node, bool alive) {
+    if (node == self_) gossip_->congested_until = executor_.now() + congestion_lasts;
     if (gossip_->is_used && alive != up(node)) gossip_->doubts.insert(node);
   });
 }
@@ -120,7 +125,10 @@ void Liveness::judge(NodeId node) {
   Peer& peer = peers_.at(node);
   const auto pinged = pinged_.find(node);
   const bool by_rumour = pinged == pinged_.end() || (pinged->second->is_new && gossip_->is_used);
-  const bool up = peer.watched && (by_rumour ? peer.said_up : detector_.alive(node, executor_.now()));
+  const Instant now = executor_.now();
+  // A suspicion would end the connection that carries the data, so only the longest silence counts meanwhile.
+  const bool is_excused = peer.up && now < gossip_->congested_until && std::isfinite(detector_.phi(node, now));
+  const bool up = peer.watched && (by_rumour ? peer.said_up : is_excused || detector_.alive(node, now));
   if (up == peer.up) return;
   peer.up = up;
   gossip_->must_choose = true;

@@ -49,6 +49,8 @@ struct Liveness::Gossip {
   bool most_are_down = false;
   uint64_t silent_rounds = 0;  // since rumours, or none, came from any node
   std::optional<Instant> called_at;
+  /// Also without gossip: until then large data may fill the queue of a link, which delays or drops pings.
+  Instant congested_until{0};
 };
 
 }  // namespace asterism

@@ -22,6 +22,8 @@ constexpr size_t max_error_bytes = 4096;
 constexpr Duration close_unused_after = 60s;
 /// Pings find a dead node sooner. This is for a path that drops the packets of one connection only.
 constexpr Duration unacknowledged_limit = 20s;
+/// So much data in one write, or of one frame that is still arriving, can fill the queue of a slow link.
+constexpr size_t large_write_bytes = 1 << 20, large_read_bytes = 256 << 10;
 /// No node has a handler for it.
 constexpr RpcMethod no_method = 0;
 
@@ -415,6 +417,7 @@ Task<void> Rpc::write_loop(std::shared_ptr<Connection> connection, Stream& strea
       pieces.emplace_back(std::move(chunk.bytes));
       std::ranges::move(chunk.payload, std::back_inserter(pieces));
     }
+    if (size_of(pieces) >= large_write_bytes) tell_sign(options_.self, true);
     if (!co_await write(stream, std::move(pieces))) break;
   }
   connection->end();
@@ -477,6 +480,7 @@ Task<Status> Rpc::read_replies(Peer& peer, Stream& stream) {
   RpcFrame frame;
   const rpc::Header& header = frame.header;
   while (true) {
+    if (decoder.input().view().size() >= large_read_bytes) tell_sign(options_.self, true);
     CO_TRY_STATUS(co_await receive(stream, decoder.input(), read_bytes));
     while (true) {
       CO_TRY(const bool whole, decoder.next(frame));
@@ -531,6 +535,7 @@ Task<void> Rpc::serve(std::unique_ptr<Stream> stream) {
   const rpc::Header& header = frame.header;
   NodeId from;
   while (!connection->closed) {
+    if (decoder.input().view().size() >= large_read_bytes) tell_sign(options_.self, true);
     if (!co_await receive(*stream, decoder.input(), read_bytes)) break;
     bool broken = false;
     while (!broken) {

@@ -82,7 +82,7 @@ class Rpc {
   void reset(NodeId node);
 
   /// `alive`: the node has opened a connection to this one. Otherwise a connection to it has failed, or a call has
-  /// timed out. The listener must not call this object.
+  /// timed out. This node's own id: it moves large data. The listener must not call this object.
   void on_sign(std::function<void(NodeId, bool alive)> listener) { on_sign_ = std::move(listener); }
   struct Counters {
     uint64_t messages_sent = 0;  // requests and replies

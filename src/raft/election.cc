@@ -226,7 +226,9 @@ void Raft::Machine::quorum_check() {
   bool alive = has_quorum(configuration(), [&](NodeId node) {
     if (node == config_.id) return true;
     const Progress* peer = find_progress(node);
-    return peer != nullptr && peer->active && counts(*peer);
+    // Large entries on a slow link delay or displace heartbeats. The host reports a peer that is really gone.
+    constexpr uint64_t delaying_bytes = 1 << 20;
+    return peer != nullptr && (peer->active || peer->in_flight_bytes >= delaying_bytes) && counts(*peer);
   });
   for (Progress& peer : progress_) peer.active = false;
   if (!alive) become_follower(hard_.term, {});
