@@ -37,6 +37,7 @@ PURE_C_FORM = re.compile(r"__cxa_(?!thread_atexit)\w+|XXH3_\w+|XXH64\w*|XXH128\w
                          r"BN_\w+|EC_\w+|__gmpz_\w+|secp256k1_\w+|"  # arithmetic of OpenSSL, GMP and libsecp256k1
                          r"EVP_(CIPHER_CTX_|Cipher|DigestSign|DigestVerify|MD_)\w*|"
                          r"EVP_PKEY_(CTX_free|CTX_new|derive\w*|free|get_\w+|new_raw_\w+)|"
+                         r"__real__ZN7rocksdb\w+|"  # the two functions of RocksDB that storage/failed_reads.h wraps
                          r"pg_query_\w+|"  # PostgreSQL's parser, over memory
                          r"utf8proc_\w+|"  # Unicode's tables, which are compiled in and use no locale
                          # Lua without its libraries io, os, package and debug, and without loading files.
