@@ -19,7 +19,7 @@ PARTITIONS = 4
 SECONDS = 20
 SESSION_S = 6
 EVERY_S, DOWN_S = 4, 1.5
-NOT_LEADER, OUT_OF_ORDER = 6, 45
+UNKNOWN_TOPIC, NOT_LEADER, OUT_OF_ORDER = 3, 6, 45
 DELETE_RECORDS, OFFSET_FOR_LEADER_EPOCH, DESCRIBE_CLUSTER = 21, 23, 60  # APIs
 
 
@@ -105,9 +105,9 @@ def test_a_producer_without_acks_follows_its_leader_through_a_restart(cluster, c
     reader.stop()
 
 
-def produce(connection, sequence, topic=b"gap"):
+def produce(connection, sequence, topic=b"gap", producer=7):
     """Sends one record to a topic of three letters, and returns the error code."""
-    builder = DefaultRecordBatchBuilder(2, 0, False, 7, 0, sequence, 1000)
+    builder = DefaultRecordBatchBuilder(2, 0, False, producer, 0, sequence, 1000)
     builder.append(0, None, None, b"value", [])
     batch = builder.build()
     request = struct.pack(">hhih hhi ih3s iii", 0, 3, 1, -1, -1, -1, 10_000, 1, 3, topic, 1, 0, len(batch)) + batch
@@ -159,6 +159,23 @@ def test_a_batch_behind_one_that_came_before_the_replica_is_not_out_of_order(clu
         assert admin.reassign("new", {0: [2]}) == [0]
         wait_until(lambda: is_taken_at(second), 20, "the partition on n2")
         assert [produce(connection, sequence, b"new") for sequence in (2, 1, 2)] == [NOT_LEADER, 0, 0]
+
+
+def test_no_batch_overtakes_a_producers_first_one(cluster):
+    """The partition does not know the producer yet, and takes any sequence number from an unknown one."""
+    nodes = [socket.create_connection((node["address"], node["kafka"]), 20) for node in cluster.nodes]
+    assert [produce(node, 0, b"one") for node in nodes] == [UNKNOWN_TOPIC] * 3
+    assert command("topic", "create", "one", "--partitions", 1, "--replicas", 1, "--data", cluster.data).returncode == 0
+
+    def leads(node):
+        with socket.create_connection(node.getpeername(), 20) as connection:
+            return produce(connection, 0, b"one", producer=8) == 0
+
+    (leader,) = wait_until(lambda: [node for node in nodes if leads(node)], 20, "a leader")
+    assert [produce(leader, sequence, b"one") for sequence in (1, 2, 0, 1, 2)] == [NOT_LEADER] * 2 + [0] * 3
+    assert produce(leader, 50, b"one", producer=9) == 0
+    for node in nodes:
+        node.close()
 
 
 def test_a_dead_node_is_not_named_and_all_groups_are_listed(cluster):

@@ -17,9 +17,10 @@ struct Client {
   std::unique_ptr<Login> login{};        // where clients must log in, until they have
   bool bare_login = false;               // its messages come without headers, as first clients of SASL sent them
   std::optional<Principal> principal{};  // none where logins are off
-  /// By partition: the last sequence number of the latest batch that the client was told to send again.
-  std::map<ShardId, int32_t> retried_up_to{};
-  messaging::Line transactional_writes{false};
+  /// The last sequence number of the latest batch that the client was told to send again, by a hash of the topic's
+  /// name and the partition's index: this node may not know the topic yet.
+  std::map<uint64_t, int32_t> retried_up_to{};
+  messaging::Line produce_requests{false};
 
   /// Rights are those of the cluster's roles: `read` to consume, `write` to produce, and so on.
   bool may(Permission permission, std::string_view topic) const {

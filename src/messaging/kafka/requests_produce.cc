@@ -1,4 +1,5 @@
 // The request that appends records.
+#include "base/hash.h"
 #include "messaging/defects.h"
 #include "messaging/kafka/error_codes.h"
 #include "messaging/kafka/led_partition.h"
@@ -13,6 +14,7 @@ constexpr int16_t abortable_produce_version = 11;
 /// One partition of a request, whose leader this node is.
 struct Write {
   ProduceResponse::Partition& result;
+  uint64_t place;  // see Client::retried_up_to
   std::shared_ptr<messaging::Partition> partition;
   messaging::TopicSettings settings;
   BytesView records;
@@ -20,25 +22,35 @@ struct Write {
   std::unique_ptr<messaging::Partition::Appending> appending{};
 };
 
-bool follows_retried(const Client& client, ShardId partition, const RecordBatch& batch) {
-  const auto before = client.retried_up_to.find(partition);
+bool follows_retried(const Client& client, uint64_t place, const RecordBatch& batch) {
+  const auto before = client.retried_up_to.find(place);
   return before != client.retried_up_to.end() && int64_t{before->second} + 1 == batch.base_sequence;
+}
+
+/// A partition takes any sequence number from a producer that it does not know. If it took this batch, it would refuse
+/// the earlier one for good.
+bool overtakes_first_batch(const Client& client, const Write& write) {
+  if (client.retried_up_to.empty()) return false;
+  const auto batch = read_batch_header(write.records);
+  if (!batch || batch->producer_id == no_producer) return false;
+  return follows_retried(client, write.place, *batch) && !write.partition->knows_producer(batch->producer_id);
 }
 
 /// The error for a batch that was not appended. A batch right behind one that must be sent again must be sent again
 /// too. Told that it is out of order, librdkafka takes a new epoch, in which its retries to all partitions are stored
 /// twice.
-Error rejection(Client& client, ShardId partition, BytesView records, Error error) {
+Error rejection(Client& client, uint64_t place, BytesView records, Error error) {
   constexpr size_t partitions_remembered = 1000;
   const auto batch = read_batch_header(records);
   if (!batch || batch->producer_id == no_producer) return error;
-  if (error == Error::out_of_order_sequence_number && follows_retried(client, partition, *batch))
+  if (error == Error::out_of_order_sequence_number && follows_retried(client, place, *batch))
     error = Error::not_leader_or_follower;
   const bool is_retried = error == Error::not_leader_or_follower || error == Error::request_timed_out ||
-                          error == Error::storage_error || error == Error::not_enough_replicas;
+                          error == Error::storage_error || error == Error::not_enough_replicas ||
+                          error == Error::unknown_topic_or_partition;
   if (!is_retried) return error;
   if (client.retried_up_to.size() == partitions_remembered) client.retried_up_to.clear();
-  client.retried_up_to[partition] = batch->last_sequence();
+  client.retried_up_to[place] = batch->last_sequence();
   return error;
 }
 
@@ -64,10 +76,11 @@ std::vector<Write> plan_writes(messaging::PartitionedLog& log, Client& client, c
       result.error = find_led(log, client, Permission::write, topic, each.index, no_epoch, partition);
       if (refusal != Error::none) result.error = refusal;
       const BytesView records = each.records.pieces.empty() ? BytesView() : each.records.pieces.front();
+      const uint64_t place = xxh3(asked.name, static_cast<uint32_t>(each.index));
       if (result.error == Error::none)
-        writes.push_back({result, std::move(partition), messaging::TopicSettings::of(topic->settings), records});
-      else if (result.error == Error::not_leader_or_follower)
-        result.error = rejection(client, topic->partitions[static_cast<size_t>(each.index)], records, result.error);
+        writes.push_back({result, place, std::move(partition), messaging::TopicSettings::of(topic->settings), records});
+      else
+        result.error = rejection(client, place, records, result.error);
     }
   }
   return writes;
@@ -124,8 +137,8 @@ Task<void> admit_writes(messaging::PartitionedLog& log, Client& client, std::str
     const messaging::ProducerEpoch own{.id = batch->producer_id, .epoch = batch->producer_epoch};
     if (!opening.empty() && own != producer) {
       write.result.error = Error::invalid_record;
-    } else if (follows_retried(client, write.partition->group(), *batch) && !write.partition->knows_producer(own.id)) {
-      write.result.error = Error::not_enough_replicas;  // the partition would take it for the producer's first
+    } else if (overtakes_first_batch(client, write)) {
+      write.result.error = Error::not_enough_replicas;
     } else {
       producer = own;
       opening.push_back(&write);
@@ -151,15 +164,15 @@ Task<void> admit_writes(messaging::PartitionedLog& log, Client& client, std::str
 
 Task<ProduceResponse> Broker::produce(Client& client, ProduceRequest request, int16_t version, const Buffer& message) {
   const Instant deadline = deadline_in(context().executor, request.timeout_ms);
-  // A later request must not overtake one that waits for the transaction's coordinator.
-  std::optional<messaging::Line::Turn> turn;
-  if (request.transactional_id) turn.emplace(client.transactional_writes);
-  while (turn && !turn->has_come()) co_await turn->wait();
+  // A request begins when the batches of the one before are appended or refused, and does not wait for their commit.
+  std::optional<messaging::Line::Turn> turn(std::in_place, client.produce_requests);
+  while (!turn->has_come()) co_await turn->wait();
   ProduceResponse response;
   std::vector<Write> writes = plan_writes(log_, client, request, response);
   if (request.transactional_id) co_await admit_writes(log_, client, *request.transactional_id, version, writes);
   for (Write& write : writes) {
     Error& error = write.result.error;
+    if (error == Error::none && overtakes_first_batch(client, write)) error = Error::not_leader_or_follower;
     if (error == Error::none) {
       auto appending =
           co_await write.partition->append(message.keep(write.records), write.settings, deadline, write.admission);
@@ -172,7 +185,7 @@ Task<ProduceResponse> Broker::produce(Client& client, ProduceRequest request, in
         error = Error::transactional_id_authorization_failed;
       if (appending.error() == messaging::LogError::key_missing) name_records_without_key(write.records, write.result);
     }
-    error = rejection(client, write.partition->group(), write.records, error);
+    error = rejection(client, write.place, write.records, error);
   }
   turn.reset();
   for (Write& write : writes) {
