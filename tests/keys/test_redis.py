@@ -17,6 +17,14 @@ def next_message(subscriber):
     return wait_until(lambda: subscriber.get_message(timeout=1), 30, "a message")
 
 
+def test_a_pipeline_runs_although_its_client_leaves_without_reading(cluster):
+    with socket.create_connection((cluster.nodes[1]["address"], cluster.nodes[1]["redis"]), 30) as connection:
+        connection.sendall(b"SELECT 9\r\n" + b"MULTI\r\nINCR unread\r\nEXEC\r\n" * 20)
+    client = connect(cluster, db=9)
+    wait_until(lambda: client.get("unread") == b"20", 10, "all transactions")
+    client.delete("unread")
+
+
 def test_every_node_is_the_same_server(cluster):
     first, third = connect(cluster, 0), connect(cluster, 2, db=3)
     assert first.hset("user", mapping={"name": "ada", "born": 1815}) == 2 and first.move("user", 3)

@@ -15,6 +15,8 @@ constexpr size_t request_overhead_bytes = sizeof(Bytes);
 constexpr size_t backlog_bytes_max = 64 << 20;
 constexpr size_t subscriber_backlog_bytes_max = 32 << 20, all_subscribers_bytes_max = 128 << 20;
 constexpr Duration backlog_time_max = 60s, turn_poll = 5ms, turn_silence_max = 30s, finish_limit = 3s;
+/// For the requests of a client that takes no more replies. Later ones could undo what it writes after a reconnect.
+constexpr Duration unanswered_run_limit = 3s;
 /// Longer than the pause of a busy client, or of a packet that is sent again.
 constexpr Duration drain_silence_max = 2s;
 
@@ -102,7 +104,9 @@ Task<bool> Link::next() {
     resp::Reply(output(), resp::Protocol::resp2).error("ERR " + malformed_->message);
     flush();
   }
-  co_return !requests_.empty() && !pipeline_.closed();
+  const Instant now = server_.context.executor.now();
+  if (pipeline_.closed()) runs_until_ = std::min(runs_until_, now + unanswered_run_limit);
+  co_return !requests_.empty() && now < runs_until_;
 }
 
 void Link::pop(size_t count) {
@@ -130,6 +134,7 @@ void Link::flush_or_drop() {
 }
 
 void Link::close() {
+  runs_until_ = server_.context.executor.now();
   pipeline_.close();
   news.wake_all();
 }

@@ -15,7 +15,8 @@ class Link {
  public:
   Link(Server& server, std::unique_ptr<Stream> stream);
 
-  /// Waits until there is a request, and room for its reply. False: the connection has ended.
+  /// Waits until there is a request, and room for its reply. False: the connection has ended. As in Redis, requests
+  /// that have been received are run although the client has gone: for some seconds, and not after close().
   Task<bool> next();
   /// Packed. The first stays here until it is answered.
   std::deque<Bytes>& requests() { return requests_; }
@@ -59,6 +60,7 @@ class Link {
   std::deque<Bytes> requests_;
   size_t request_bytes_ = 0, other_bytes_ = 0;
   bool is_trusted_ = false, has_ended_ = false, is_draining_ = false, follows_backlog_ = false;
+  Instant runs_until_ = Instant::never();  // no request begins after this
   std::optional<Error> malformed_;
   MemoryShare::Hold held_{&server_.memory};
   Semaphore::Permit large_request_turn_, backlog_turn_;
