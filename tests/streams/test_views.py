@@ -312,6 +312,27 @@ def test_a_row_that_is_too_large_for_its_topic_is_an_error_and_the_rest_is_writt
     sql("DROP TABLE sizes CASCADE")
 
 
+def test_a_cancelled_statement_has_changed_no_relation(cluster, sql):
+    def exists(name):
+        return sql("SELECT count(*) FROM pg_class WHERE relname = %s", name) == [(1,)]
+
+    def succeeds(statement):
+        try:
+            hasty(statement)
+        except psycopg.errors.QueryCanceled:
+            sql("CREATE TABLE behind_it (n int); DROP TABLE behind_it")
+            return False
+        return True
+
+    with Sql(cluster) as hasty:
+        for limit_ms in range(1, 9):
+            hasty(f"SET statement_timeout = {limit_ms}")
+            assert succeeds("CREATE TABLE hasty (n int)") == exists("hasty")
+            sql("CREATE TABLE IF NOT EXISTS hasty (n int)")
+            assert succeeds("DROP TABLE hasty") != exists("hasty")
+            sql("DROP TABLE IF EXISTS hasty")
+
+
 def test_a_backup_has_the_views_with_what_their_topics_have_deleted(tmp_path):
     with Cluster(tmp_path / "first", 1, OTHER_PORT_OFFSET) as first, Sql(first) as sql:
         sql("CREATE TABLE log (n int) WITH (topic = 'log'); CREATE TABLE rates (n int PRIMARY KEY, rate numeric DEFAULT 1.50)")

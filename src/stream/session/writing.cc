@@ -165,7 +165,10 @@ Task<SqlStatus> Session::define(Portal& portal) {
     portal.tag = "REFRESH MATERIALIZED VIEW";
     co_return SqlStatus();
   }
-  if (const auto* create = std::get_if<statement::Create>(&bound)) {
+  const auto* create = std::get_if<statement::Create>(&bound);
+  // A cancellation cannot take back a proposed change of the catalog. It may end the long wait for a view's rows.
+  is_committing_ = create == nullptr || create->relation.kind != Relation::Kind::materialized_view;
+  if (create != nullptr) {
     CO_TRY_STATUS(check_readable(create->uses));
     CO_TRY_STATUS(co_await database.create(requester_, *create));
     portal.tag = fmt::format("CREATE {}", noun_of(create->relation.kind));
