@@ -85,6 +85,18 @@ def test_batches_and_errors(cluster):
     assert post(cluster, 1, [])["error"]["code"] == -32600
 
 
+def test_a_batch_with_too_large_answers_tells_which_calls_have_run(cluster):
+    contract, payee = "0x" + "c0" * 20, "0x" + "c1" * 20
+    ask(cluster, 0, "hardhat_setCode", contract, "0x" + "00" * 200_000)
+    pay = "eth_sendTransaction", [{"from": ask(cluster, 0, "eth_accounts")[9], "to": payee, "value": "0x1"}]
+    calls = [pay, *[("eth_getCode", [contract, "latest"])] * 90, pay]
+    answers = post(cluster, 0, [{"jsonrpc": "2.0", "id": i, "method": method, "params": parameters}
+                                for i, (method, parameters) in enumerate(calls)], timeout=60)
+    assert ask(cluster, 0, "eth_getBalance", payee, "latest") == "0x1"
+    assert isinstance(answers, list) and [answer["id"] for answer in answers] == list(range(len(calls)))
+    assert "result" in answers[0] and "was not run" in answers[-1]["error"]["message"]
+
+
 def test_an_account_delegates(cluster, folder):
     assert "all is well" in run(folder, "delegation.mjs", address(cluster, 0))
 

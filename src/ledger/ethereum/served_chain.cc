@@ -18,6 +18,16 @@ Error too_many_calls() { return {ErrorCode::overloaded, "too many calls are unde
 
 Task<Result<Semaphore::Permit>> turn_of(Semaphore& semaphore) { co_return co_await semaphore.acquire(); }
 
+/// For a call behind those whose answers have filled a batch. Nothing for a notification.
+Bytes answer_unrun(const json::value& request) {
+  const json::value* id = request.is_object() ? request.get_object().if_contains("id") : nullptr;
+  if (id == nullptr) return {};
+  const RpcError full{
+      .code = RpcError::refused,
+      .message = "the call was not run, since the batch's answers are too large: ask for less at a time"};
+  return encode_response(*id, encode_error(full));
+}
+
 Status status_of_response(BytesView members) {
   json::error_code malformed;
   const json::value response = json::parse(fmt::format("{{{}}}", members), malformed);
@@ -40,15 +50,10 @@ Task<Bytes> ServedChain::answer(Bytes request, Caller caller) {
   }
   Bytes answers;
   for (const json::value& one : *batch) {
-    const Bytes answer = co_await answer_one(one, caller);
+    const Bytes answer = answers.size() > answer_bytes_max ? answer_unrun(one) : co_await answer_one(one, caller);
     if (answer.empty()) continue;
     answers += answers.empty() ? "[" : ",";
     answers += answer;
-    if (answers.size() > answer_bytes_max) {
-      co_return encode_response(
-          nullptr,
-          encode_error({.code = RpcError::refused, .message = "the answers are too large: ask for less at a time"}));
-    }
   }
   co_return answers.empty() ? answers : answers + "]";
 }
