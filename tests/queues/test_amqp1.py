@@ -177,6 +177,24 @@ def test_a_transaction_with_a_refused_message_is_rolled_back(cluster, connect):
     assert not transactions.end(transaction, commits=True) and counts(cluster, "spoilt") == (0, 0)
 
 
+@pytest.mark.parametrize("obstacle", ["full", "deleted"])
+def test_a_transaction_that_one_queue_refuses_leaves_no_message_in_another(cluster, connect, obstacle):
+    connection, healthy, other = connect(), f"beside-{obstacle}", f"soon-{obstacle}"
+    queue_command(cluster, "declare", other, "--argument", "x-max-length=2", "--argument", "x-overflow=reject-publish")
+    senders, transactions = [connection.create_sender(name) for name in (healthy, other)], Transactions(connection)
+
+    def begin():
+        transaction = transactions.begin()
+        for sender in senders:
+            transactions.send(transaction, sender, Message("m"))
+        return transaction
+
+    assert transactions.end(begin(), commits=True)
+    refused = begin()
+    queue_command(cluster, *(("publish", other, "last") if obstacle == "full" else ("delete", other)))
+    assert not transactions.end(refused, commits=True) and counts(cluster, healthy) == (1, 0)
+
+
 def test_an_answer_comes_from_another_protocol_to_a_temporary_queue(cluster, connect):
     channel = confirming(cluster, 1)
     channel.queue_declare("service", durable=True)

@@ -210,10 +210,7 @@ Task<Checked<void>> check_room(Call& call, Recipient& recipient) {
   }
   uint64_t bytes = 0;
   for (const Notification* each : recipient.notifications) bytes += body_for(call, *each, recipient).size();
-  const proto::QueueState& state = info->state();
-  const bool may_pass_through = state.ready() == 0 && state.consumers() > 0;
-  if (!may_pass_through && exceeds_length(policy, state, recipient.notifications.size(), bytes))
-    co_return refused_by_a_queue();
+  if (!has_room_for(*info, recipient.notifications.size(), bytes)) co_return refused_by_a_queue();
   recipient.has_shown_room = true;
   co_return Checked<void>();
 }

@@ -351,7 +351,7 @@ Task<Status> Session::check_publish(const Publication& publication) {
   co_return Status();
 }
 
-Task<Status> Session::publish(const Publication& publication, std::shared_ptr<Receipt> receipt) {
+Task<Status> Session::publish(const Publication& publication, std::shared_ptr<Receipt> receipt, bool is_admitted) {
   ++receipt->open;
   CO_TRY_STATUS(co_await check_publish(publication));
   CO_TRY(const VirtualHost* host, broker_.exchanges.topology().vhost(vhost()));
@@ -365,7 +365,7 @@ Task<Status> Session::publish(const Publication& publication, std::shared_ptr<Re
       continue;
     }
     if (sender_.is_full()) CO_TRY_STATUS(co_await sender_.make_room());
-    sender_.enqueue(queue_name(vhost(), name, id), publication.message, receipt);
+    sender_.enqueue(queue_name(vhost(), name, id), publication.message, receipt, is_admitted);
   }
   --receipt->open;
   co_return Status();

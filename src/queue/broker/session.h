@@ -81,8 +81,8 @@ class Session {
 
   /// Call it whenever more of the client's messages have arrived. They share one refresh of the topology.
   void note_arrival() { has_fresh_topology_ = false; }
-  /// The receipt is complete when its `open` is 0. The sender must be flushed for that.
-  Task<Status> publish(const Publication& publication, std::shared_ptr<Receipt> receipt);
+  /// The receipt is complete when its `open` is 0. The sender must be flushed for that. `is_admitted`: see Sender.
+  Task<Status> publish(const Publication& publication, std::shared_ptr<Receipt> receipt, bool is_admitted = false);
   /// Whether publish() would find the exchange, and be allowed to use it.
   Task<Status> check_publish(const Publication& publication);
 

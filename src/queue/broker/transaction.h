@@ -24,13 +24,16 @@ class Transaction {
   void add(Settlement settlement) { settlements_.push_back(settlement); }
   /// One of its messages was refused, which a client that sends without waiting may not notice: commit() fails.
   void spoil(const Error& why) { intact_ = fail(why); }
-  /// Stores the messages, and then the settlements. After an error some messages may be stored, and roll_back() must
-  /// follow. Errors: those of Session; too_large (a queue is full), not_found (one is deleted).
+  /// Stores the messages, and then the settlements. After an error roll_back() must follow, and some messages may be
+  /// stored if a queue has failed meanwhile. Errors: those of Session; too_large (a queue is full), not_found (one is
+  /// deleted).
   Task<Status> commit();
   /// Requeues the deliveries.
   void roll_back();
 
  private:
+  Task<Result<bool>> admit();
+
   ClientLink& link_;
   std::vector<Publication> publications_;
   std::vector<Settlement> settlements_;

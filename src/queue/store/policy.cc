@@ -138,6 +138,12 @@ bool exceeds_length(const proto::Policy& policy, const proto::QueueState& state,
          (policy.has_max_length_bytes() && state.ready_bytes() + bytes > bytes_max);
 }
 
+bool has_room_for(const proto::QueueInfo& queue, uint64_t messages, uint64_t bytes) {
+  const proto::Policy& policy = queue.definition().policy();
+  const bool may_pass_through = queue.state().ready() == 0 && queue.state().consumers() > 0;
+  return !refuses_overflow(policy) || may_pass_through || !exceeds_length(policy, queue.state(), messages, bytes);
+}
+
 Bytes type_named_in(BytesView arguments) {
   return Bytes(FieldTable::decode(arguments).value_or(FieldTable()).text("x-queue-type"));
 }

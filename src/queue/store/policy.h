@@ -22,6 +22,8 @@ bool is_of_version_2(const proto::Policy& policy);
 bool refuses_overflow(const proto::Policy& policy);
 /// With so many more ready messages and bytes.
 bool exceeds_length(const proto::Policy& policy, const proto::QueueState& state, uint64_t messages, uint64_t bytes);
+/// Whether the queue would take so many more, as far as that can be told before they are sent.
+bool has_room_for(const proto::QueueInfo& queue, uint64_t messages, uint64_t bytes);
 /// The argument x-queue-type; empty if there is none.
 Bytes type_named_in(BytesView arguments);
 
