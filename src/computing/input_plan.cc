@@ -50,6 +50,8 @@ InputPlan::InputPlan(ServiceContext& context, std::string user, const Spec& spec
 
 bool InputPlan::has_new_nodes() const { return context_.member.cluster.level() >= schedules_feature_level; }
 
+bool InputPlan::takes_fingerprints() const { return context_.member.cluster.level() >= fingerprints_feature_level; }
+
 Task<Status> InputPlan::find(MayLack may_lack) {
   may_lack_ = may_lack;
   for (input_ = 0; input_ < spec_.inputs.size(); ++input_) {
@@ -137,12 +139,17 @@ Task<Status> InputPlan::find_partitions(const Place& place) {
   topic_ids_[input_] = topic->id;
   fingerprint_ = xxh3(topic->id, fingerprint_);
   columns_[input_] = place.columns;
+  uint64_t deleted = 0;
   for (int32_t partition = 0; const auto [start, end] : partitions) {
+    deleted += start;
     proto::Piece& piece = end > start ? add_whole(start, end - start) : empty_partitions_.emplace_back();
     piece.set_input(input_);
     piece.set_offset(start);
     piece.set_partition(partition++);
   }
+  if (deleted > 0)
+    cut_topics_.push_back(fmt::format("{} has deleted its first {} record{}, which the result lacks", place.text(),
+                                      deleted, deleted == 1 ? "" : "s"));
   co_return Status();
 }
 
@@ -210,16 +217,61 @@ uint64_t InputPlan::bytes() const {
   return total;
 }
 
+/// Of the record before that offset of a whole partition. 0 if retention or compaction has removed the record, or if
+/// the offset before is a transaction's marker. It is stored, so this hash must stay.
+Task<Result<uint64_t>> InputPlan::digest_before(const proto::Piece& whole, uint64_t offset) {
+  if (offset <= whole.offset() || !takes_fingerprints()) co_return 0;
+  const std::string& topic = spec_.inputs[whole.input()].name;
+  CO_TRY(const auto read, co_await context_.neighbours.topics->read(user_, topic, whole.partition(), offset - 1));
+  if (read.records.empty() || read.records.front().offset != offset - 1) co_return 0;
+  const TopicAccess::Record& record = read.records.front();
+  const uint64_t of_key = xxh3(record.key.value_or(""), static_cast<uint64_t>(record.timestamp_ms));
+  co_return xxh3(record.value.value_or(""), of_key) | 1;
+}
+
+/// Cuts a whole partition to the records behind `read`, which is null for a new one, and adds its position.
+Task<Status> InputPlan::keep_new_records(proto::Piece& whole, const proto::Position::Partition* read,
+                                         proto::Position& after) {
+  const uint64_t start = whole.offset(), end = start + whole.size();
+  proto::Position::Partition& partition = *after.add_partitions();
+  partition.set_input(whole.input());
+  partition.set_partition(whole.partition());
+  partition.set_offset(end);
+  partition.set_topic_id(topic_ids_[whole.input()]);
+  // An idle partition is not read. If its records were replaced, its next record shows that.
+  if (read != nullptr && read->offset() == end) {
+    partition.set_last_digest(read->last_digest());
+    whole.set_size(0);
+    co_return Status();
+  }
+  bool has_lost_records = read != nullptr && read->offset() > end;
+  if (read != nullptr && !has_lost_records && read->last_digest() != 0) {
+    CO_TRY(const uint64_t found, co_await digest_before(whole, read->offset()));
+    has_lost_records = found != 0 && found != read->last_digest();
+  }
+  if (has_lost_records && takes_fingerprints())
+    add_notice(after, fmt::format("partition {} of {} has lost records that were read, before offset {}. They stay "
+                                  "counted, and it was read from its start",
+                                  whole.partition(), spec_.inputs[whole.input()].text(), read->offset()));
+  CO_TRY(const uint64_t last_digest, co_await digest_before(whole, end));
+  partition.set_last_digest(last_digest);
+  const uint64_t from = read != nullptr && !has_lost_records ? read->offset() : start;
+  if (from < start) after.set_missed_records(after.missed_records() + start - from);
+  whole.set_offset(std::max(from, start));
+  whole.set_size(end - whole.offset());
+  co_return Status();
+}
+
 Task<Result<proto::Position>> InputPlan::keep_new(const proto::Position& before) {
   if (!replaced_directory_.empty())
     co_return fail(
         ErrorCode::invalid_argument,
         "the input {} is replaced by each run of the job that writes it, so all of it would count again: add -update",
         replaced_directory_);
-  std::map<std::pair<uint32_t, int32_t>, uint64_t> offsets;
+  std::map<std::pair<uint32_t, int32_t>, const proto::Position::Partition*> known;
   // A topic that was deleted and created again is read from its start.
   for (const auto& each : before.partitions())
-    if (each.topic_id() == topic_ids_[each.input()]) offsets[{each.input(), each.partition()}] = each.offset();
+    if (each.topic_id() == topic_ids_[each.input()]) known[{each.input(), each.partition()}] = &each;
   proto::Position after;
   *after.mutable_headers() = before.headers();
   after.set_missed_records(before.missed_records());
@@ -238,18 +290,7 @@ Task<Result<proto::Position>> InputPlan::keep_new(const proto::Position& before)
       CO_TRY(whole, co_await lines.find_in(whole, file_versions_.at(whole.file_id())));
       continue;
     }
-    const uint64_t start = whole.offset(), end = start + whole.size();
-    const auto read = offsets.find({whole.input(), whole.partition()});
-    // An offset beyond the end is one of a partition that has lost records.
-    const uint64_t from = read != offsets.end() && read->second <= end ? read->second : start;
-    if (from < start) after.set_missed_records(after.missed_records() + start - from);
-    whole.set_offset(std::max(from, start));
-    whole.set_size(end - whole.offset());
-    proto::Position::Partition& partition = *after.add_partitions();
-    partition.set_input(whole.input());
-    partition.set_partition(whole.partition());
-    partition.set_offset(end);
-    partition.set_topic_id(topic_ids_[whole.input()]);
+    CO_TRY_STATUS(co_await keep_new_records(whole, known[{whole.input(), whole.partition()}], after));
   }
   lines.finish();
   std::erase_if(wholes_, [](const proto::Piece& whole) { return whole.size() == 0; });

@@ -31,6 +31,8 @@ class InputPlan {
   uint64_t bytes() const;
   /// Another for each change of the input's files or topics.
   uint64_t fingerprint() const { return fingerprint_; }
+  /// For people: one for each topic that has deleted its first records.
+  const std::vector<std::string>& cut_topics() const { return cut_topics_; }
 
   /// Adds the names of each input's columns, where the job needs them.
   Task<Status> read_headers(proto::Files& into);
@@ -49,9 +51,12 @@ class InputPlan {
   Task<Status> find_table(const Place& place);
   Task<Result<std::string>> partition_key(const Place& table);
   Task<Result<uint64_t>> table_tasks(const Place& table, std::string key);
+  Task<Result<uint64_t>> digest_before(const proto::Piece& whole, uint64_t offset);
+  Task<Status> keep_new_records(proto::Piece& whole, const proto::Position::Partition* read, proto::Position& after);
   proto::Piece& add_whole(uint64_t offset, uint64_t size);
 
   bool has_new_nodes() const;
+  bool takes_fingerprints() const;
   uint64_t unit_bytes(const proto::Piece& piece) const;
   uint64_t split_bytes() const;
   Task<Result<bool>> is_divisible(const proto::Piece& whole);
@@ -66,6 +71,7 @@ class InputPlan {
   std::vector<ColumnNames> columns_;  // by input, of tables and topics
   std::vector<Bytes> topic_ids_;      // by input
   std::vector<proto::Piece> empty_partitions_;
+  std::vector<std::string> cut_topics_;
   std::map<uint64_t, uint64_t> file_versions_;  // by id
   std::string replaced_directory_;              // among the inputs: one that a job with -update has written
   MayLack may_lack_ = MayLack::nothing;

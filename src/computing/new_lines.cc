@@ -30,6 +30,11 @@ std::string about_file(BytesView path, std::string_view words) {
 
 }  // namespace
 
+void add_notice(proto::Position& position, std::string notice) {
+  position.add_notices(std::move(notice));
+  if (position.notices_size() > file_notices_max) position.mutable_notices()->erase(position.notices().begin());
+}
+
 NewLines::NewLines(ServiceContext& context, std::string user, const Spec& spec, const proto::Position& before,
                    const std::set<uint64_t>& listed, proto::Position& after)
     : context_(context),
@@ -319,8 +324,7 @@ void NewLines::notice(std::string_view path, std::string_view words) {
   // Older replicas would not show it.
   if (!takes_fingerprints_) return;
   after_.set_changed_files(after_.changed_files() + 1);
-  after_.add_notices(about_file(path, words));
-  if (after_.notices_size() > file_notices_max) after_.mutable_notices()->erase(after_.notices().begin());
+  add_notice(after_, about_file(path, words));
 }
 
 }  // namespace asterism::computing

@@ -14,6 +14,9 @@ inline constexpr int file_notices_max = 10;
 /// Files that have left the input since the last look, and are searched for in others.
 inline constexpr size_t gone_files_max = 1024;
 
+/// Drops the oldest notice beyond file_notices_max.
+void add_notice(proto::Position& position, std::string notice);
+
 /// One look at the files of a step. Errors: those of FileAccess; unavailable if a file changes meanwhile.
 class NewLines {
  public:

@@ -5,6 +5,7 @@
 #include <ranges>
 
 #include "base/hash.h"
+#include "computing/new_lines.h"
 #include "computing/publisher.h"
 #include "computing/records/collector.h"
 #include "computing/tasks/input.h"
@@ -31,7 +32,18 @@ class Planner {
     if (spec_.update) CO_TRY_STATUS(co_await set_fingerprint(submission_));
     CO_TRY(const bool current, co_await check_output(job_, earlier));
     if (current && !spec_.force) co_return proto::Submission();
+    if (spec_.update) std::ranges::copy(input_.cut_topics(), std::back_inserter(warnings));
     co_return co_await complete();
+  }
+
+  /// For a step with -update. Its position has only notices.
+  Task<Result<proto::Submission>> plan_all(const proto::Schedule& schedule, const std::vector<proto::Job>& earlier) {
+    CO_TRY(proto::Submission planned,
+           co_await plan(earlier, schedule.step() > 0 ? MayLack::anything : MayLack::nothing));
+    // Older replicas would not show notices.
+    if (!planned.has_job() || context_.member.cluster.level() < fingerprints_feature_level) co_return planned;
+    for (const std::string& notice : input_.cut_topics()) add_notice(*planned.mutable_position(), notice);
+    co_return planned;
   }
 
   /// For a step that reads what is new since `before`.
@@ -321,7 +333,7 @@ Task<Result<proto::Submission>> plan_run(ServiceContext& context, JobGroup& grou
   proto::Submission planned;
   if (spec.update) {
     CO_TRY(const auto earlier, co_await group.jobs());
-    CO_TRY(planned, co_await planner.plan(earlier, schedule.step() > 0 ? MayLack::anything : MayLack::nothing));
+    CO_TRY(planned, co_await planner.plan_all(schedule, earlier));
   } else {
     CO_TRY(planned, co_await planner.plan_new(schedule, step.position()));
   }

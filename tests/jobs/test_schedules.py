@@ -2,13 +2,18 @@
 
 import collections
 import random
+import struct
 import time
 
 import pytest
 
-from cluster import Cluster, command, wait_until
+from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
+from emergency import Topic, must
 from jobs import Jobs
+from kafka_clients import ask, text
+from views import produce
 
+DELETE_RECORDS = 21  # an API of Kafka
 KEYSPACE = "CREATE KEYSPACE k WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};"
 
 
@@ -373,6 +378,48 @@ def test_a_topic_that_is_created_again_is_read_from_its_start(jobs):
     jobs.run(*options, "/again-all", "-update")
     assert jobs.text("/again-all") == "b\t2\n"
     jobs.json("stop", schedule)
+
+
+def test_an_update_tells_of_the_records_that_its_topic_has_deleted(jobs):
+    assert command("topic", "create", "cut", "--partitions", 1, "--data", jobs.cluster.data).returncode == 0
+    jobs.produce("cut", "a\n" * 10)
+    options = "wordcount", "-update", "-input", "topic:cut", "-output"
+    assert "has deleted" not in jobs.command("run", *options, "/cut-once").stderr
+    scheduled = *options, "/cut", "-every", "1h"
+    schedule = jobs.run(*scheduled)["schedule"]
+    wait_for_runs(jobs, schedule, 1)
+    assert "has deleted" not in jobs.command("schedules", schedule).stdout
+
+    request = struct.pack(">i", 1) + text(b"cut") + struct.pack(">iiqi", 1, 0, 9, 10_000)
+    wait_until(lambda: any(ask(jobs.cluster, DELETE_RECORDS, 0, request, node=node).endswith(struct.pack(">qh", 9, 0))
+                           for node in range(3)), 20, "the records to be deleted")
+    notice = "topic:cut has deleted its first 9 records, which the result lacks"
+    assert notice in jobs.command("run", *options, "/cut-once").stderr and jobs.text("/cut-once") == "a\t1\n"
+    jobs.run(*scheduled, "-amend", schedule)
+    wait_for_runs(jobs, schedule, 2)
+    assert notice in jobs.command("schedules", schedule).stdout and jobs.text("/cut") == "a\t1\n"
+    jobs.json("stop", schedule)
+
+
+def test_a_partition_that_has_lost_what_was_read_is_read_from_its_start(tmp_path):
+    """Two partitions begin again. One grows beyond the schedule's offset, and one stays below it."""
+    with Cluster(tmp_path / "data", 3, OTHER_PORT_OFFSET) as cluster:
+        jobs = Jobs(cluster, tmp_path)
+        grown, short = (index for index, node in enumerate(Topic(cluster, "single", partitions=6, replicas=1).leaders())
+                        if node == 2)
+        for partition in grown, short:
+            produce(cluster, "single", [b"old"] * 3, partition=partition)
+        options = "wordcount", "-input", "topic:single", "-output", "/single", "-every", "1h"
+        schedule = jobs.run(*options)["schedule"]
+        wait_for_runs(jobs, schedule, 1)
+        cluster.kill(2)
+        must(cluster, "node", "replace", "n3", "--lose-data")
+        produce(cluster, "single", [b"grown"] * 5, partition=grown)
+        produce(cluster, "single", [b"short"] * 2, partition=short)
+        jobs.run(*options, "-amend", schedule)
+        wait_for_runs(jobs, schedule, 2)
+        assert jobs.text("/single") == "grown\t5\nold\t6\nshort\t2\n"
+        assert jobs.command("schedules", schedule).stdout.count("has lost records that were read") == 2
 
 
 def test_a_pattern_may_lose_all_its_files(jobs):

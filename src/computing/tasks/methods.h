@@ -10,7 +10,7 @@ inline constexpr FeatureLevel jobs_feature_level = 8;
 /// Schedules, files from the cluster, columns by name and the other options that set Spec::new_option; the fields
 /// of job.proto that serve them.
 inline constexpr FeatureLevel schedules_feature_level = 13;
-/// The fingerprints of files in a schedule's position, and its notices.
+/// The fingerprints of files and partitions in a schedule's position, and its notices.
 inline constexpr FeatureLevel fingerprints_feature_level = 18;
 
 namespace method {
