@@ -1,4 +1,6 @@
 // Binds calls of functions, of aggregates and of row_number().
+#include <algorithm>
+
 #include "stream/sql/binder.h"
 
 namespace asterism::stream::sql {

@@ -1,4 +1,5 @@
 // Binds CREATE, DROP, ALTER and REFRESH.
+#include <algorithm>
 #include <set>
 
 #include "stream/sql/binder.h"

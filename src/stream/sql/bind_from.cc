@@ -1,4 +1,6 @@
 // Binds the FROM clause: relations, subqueries and joins.
+#include <algorithm>
+
 #include "stream/sql/binder.h"
 #include "stream/sql/pipeline.h"
 
