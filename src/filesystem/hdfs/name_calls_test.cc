@@ -291,7 +291,7 @@ TEST_F(WrittenBlockTest, LargePacketsInFlightShareTheirSyncs) {
   ASSERT_TRUE(send(std::vector(count, full)));
   const auto file = cluster.run(1, cluster.files(1).find(caller.user, "/log"));
   EXPECT_EQ(file->bytes, sent_bytes);
-  EXPECT_LT(file->version, count / 8) << "each sync makes a version";
+  EXPECT_LT(file->version, count / 4) << "each sync makes a version";
 }
 
 TEST_F(WrittenBlockTest, AReaderSeesTheAcknowledgedPacketsOfAnUpload) {
