@@ -9,10 +9,11 @@ import time
 
 import pytest
 from cassandra import DriverException
+from cassandra.query import BatchStatement, BatchType
 
 from answered import status
 from cluster import ASTERISM, ROOT, Cluster, command, nodes_agree, wait_until
-from cql import Writers, connect, execute_concurrent_with_args, keyspace
+from cql import Writers, connect, keyspace
 from emergency import begun
 
 LONG = os.environ.get("ASTERISM_LONG") == "1"
@@ -103,7 +104,9 @@ def test_a_node_that_stores_too_much_gets_other_tokens(tmp_path):
         wait_until(lambda: command("verify", "--data", cluster.data).returncode == 0, 30, "equal replicas")
 
 
-HOT_PARTITIONS, HOT_ROWS = 20, 1000
+HOT_PARTITIONS, HOT_ROWS, BATCH_ROWS = 20, 4000, 200
+# Well above the 5,000 at which load matters: the measured load wavers, and would fall below that again.
+CLEAR_LOAD = 7000
 
 
 class Counting:
@@ -146,7 +149,10 @@ def make_hot_partitions(cluster, driver, session):
         key += 1
     insert = session.prepare("INSERT INTO hot.t (k, c) VALUES (?, ?)")
     for key in keys:
-        execute_concurrent_with_args(session, insert, [(key, c) for c in range(HOT_ROWS)], concurrency=50)
+        for first in range(0, HOT_ROWS, BATCH_ROWS):
+            batch = BatchStatement(BatchType.UNLOGGED)
+            batch.add_all([insert] * BATCH_ROWS, [(key, first + c) for c in range(BATCH_ROWS)])
+            session.execute(batch)
     return select, keys
 
 
@@ -162,8 +168,8 @@ def test_a_node_that_has_too_much_to_do_gets_other_tokens(tmp_path):
         assert "too little to move anything for" in command("rebalance", "--dry-run", "--data", cluster.data).stdout
         clients = Counting(driver, select, keys)
         try:
-            before = wait_until(lambda: (seen := outlook(cluster))["load_matters"] and seen["load_excess"] > 1.5 and seen,
-                                60, "load")
+            before = wait_until(lambda: (seen := outlook(cluster))["load_mean"] > CLEAR_LOAD and seen, 90, "load")
+            assert before["load_matters"] and before["load_excess"] > 1.5, before
             shares = {node["name"]: node for node in before["nodes"]}
             assert shares["n1"]["load_share"] > 2.5 and shares["n2"]["load_share"] < 0.3, shares
             assert before["steps"] and before["load_excess_after"] < 0.3 and before["unevenness_after"] < 0.1, before
