@@ -303,3 +303,21 @@ def test_a_members_address_is_refused_however_it_is_written(tmp_path):
         for address in ("127.0.0.1", "::ffff:127.0.0.1", "::ffff:7f00:1", "0:0:0:0:0:ffff:7f00:0001"):
             refused = post_join(cluster, "settings", token, address)
             assert refused.status_code == 409 and f"{address} is the address of n1" in refused.text, refused.text
+
+
+def test_a_join_goes_on_when_the_metadata_leader_loses_its_majority_for_a_moment(tmp_path, elsewhere):
+    with beside(tmp_path, 3) as cluster:
+        token = make_token(cluster)["token"]
+        name = wait_until(lambda: own_status(cluster.nodes[0])["metadata"]["leader"], 10, "a leader")
+        leader = [node["name"] for node in cluster.nodes].index(name)
+        followers = {0, 1, 2} - {leader}
+        audit = cluster.data / name / "audit.log"
+        for follower in followers:
+            cluster.freeze(follower)
+        arguments = elsewhere.arguments(cluster, token, "--name", "far", member=leader)
+        with subprocess.Popen([ASTERISM, *arguments], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as join:
+            wait_until(lambda: audit.exists() and "JOIN far" in audit.read_text(), 40, "the first request to fail")
+            for follower in followers:
+                cluster.thaw(follower)
+            _, errors = join.communicate(timeout=90)
+        assert join.returncode == 0, errors

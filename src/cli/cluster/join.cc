@@ -34,6 +34,9 @@ constexpr Duration ask_limit = 10s, join_begin_limit = 30s, connect_limit = 5s, 
 constexpr Duration serve_limit = 60s;
 constexpr size_t token_bytes_max = 1024, members_max = 1000;
 constexpr int begin_tries = 3;
+/// For the answer 503. A member takes ten requests from one address at once, and then one a second.
+constexpr int unavailable_tries = 5;
+constexpr Duration unavailable_pause = 1s;
 
 /// The state of one attempt to join.
 struct Joining {
@@ -124,15 +127,25 @@ Task<void> call_once(Network& network, HttpCall call, Result<HttpResponse>& out)
   out = co_await http_call(network, std::move(call));
 }
 
+/// Asks again where the member does not know its outcome, as after a change of the metadata leader. Otherwise the
+/// cluster could wait for a node whose command has given up. The claim makes a repeated request the same request.
+Result<HttpResponse> call_member(RealCore& core, Network& network, const HttpCall& call) {
+  for (int tries = 1;; ++tries) {
+    Result<HttpResponse> answer = fail(ErrorCode::timeout, "it did not answer in time");
+    TaskGroup tasks(core.executor());
+    tasks.spawn(call_once(network, call, answer));
+    core.run_until([&] { return tasks.size() == 0; }, call.limit + loop_margin);
+    if (!answer || answer->status != 503 || tries == unavailable_tries) return answer;
+    core.run_until([] { return false; }, unavailable_pause);
+  }
+}
+
 /// Words that fit behind those of the member.
 Result<boost::json::object> ask_member(Joining& joining, Network& network, HttpMethod method, const char* target,
                                        const std::string& body, Duration limit) {
-  Result<HttpResponse> answer = fail(ErrorCode::timeout, "it did not answer in time");
-  TaskGroup tasks(joining.core.executor());
   HttpCall call{.to = joining.member, .method = method, .target = target, .body = body, .limit = limit};
   call.response_bytes_max = 1 << 20;
-  tasks.spawn(call_once(network, std::move(call), answer));
-  joining.core.run_until([&] { return tasks.size() == 0; }, limit + loop_margin);
+  const Result<HttpResponse> answer = call_member(joining.core, network, call);
   const std::string who = joining.member.to_string();
   if (!answer) return fail(answer.error().code, "{}: {}", who, answer.error().message);
   std::string said = printable(without_line_end(answer->body).substr(0, 500));
