@@ -1,10 +1,13 @@
 #include "cluster/clock_watch.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include "cluster/defects.h"
 #include "cluster/rpc_methods.h"
+#include "runtime/io.h"
 #include "runtime/timeout.h"
+#include "storage/marks.h"
 
 namespace asterism {
 
@@ -13,6 +16,11 @@ constexpr Duration clock_answer_limit = 1s;
 /// Jumps do no harm meanwhile, since the agreed time does not follow them.
 constexpr Duration compare_clocks_every = 10s;
 constexpr Duration compare_doubted_clocks_every = 1s, look_for_jump_every = 200ms;
+/// With the agreed time in seconds.
+constexpr std::string_view time_mark = "time-reached-";
+constexpr Duration remember_time_every = 60s;
+
+static std::string time_mark_of(WallTime time) { return fmt::format("{}{}", time_mark, time.us / 1'000'000); }
 
 std::optional<WallTime> majority_time(std::vector<WallTime> clocks, size_t majority, Duration tolerance) {
   ASSERT(majority > 0);
@@ -69,10 +77,12 @@ std::vector<NodeId> ClockWatch::witnesses() const {
 
 Task<void> ClockWatch::run() {
   Executor& executor = member_.ports.executor;
+  co_await recall_time();
   while (member_.cluster.nodes().empty()) co_await member_.news.wait();
   while (true) {
     has_new_witness_ = false;
     co_await compare();
+    co_await remember_time();
     const bool was_off = clock_.is_off();
     const bool is_settled = clock_.is_trusted() && !was_off;
     const Instant due = executor.now() + (is_settled ? compare_clocks_every : compare_doubted_clocks_every);
@@ -118,9 +128,42 @@ void ClockWatch::judge(const Round& round) {
     // Another machine remembers the time of a majority that was there before this node started.
     clock_.agree({std::ranges::min(round.agreed).us + monotonic_us}, tolerance);
   } else if (!clock_.agreed()) {
-    clock_.doubt(std::ranges::min(clocks));
+    estimate(clocks, tolerance);
   }
   report(clock_.is_off());
+}
+
+/// The earliest time that any clock has shown, so that nothing expires early. A clock that is before the remembered
+/// time is left out: what it stamps would expire as soon as a majority agrees.
+void ClockWatch::estimate(const std::vector<WallTime>& clocks, Duration tolerance) {
+  for (const WallTime time : clocks) {
+    if (remembered_ && time.us < remembered_->us - tolerance / 1us) continue;
+    const bool is_earlier = time.us < clock_.earliest().us - clock_answer_limit / 1us;
+    if (!std::exchange(has_estimate_, true) || is_earlier) clock_.doubt(time);
+  }
+}
+
+Task<void> ClockWatch::recall_time() {
+  const auto entries = co_await list(member_.ports.disk, "");
+  for (const DirectoryEntry& entry : entries.value_or(std::vector<DirectoryEntry>())) {
+    if (!entry.name.starts_with(time_mark)) continue;
+    int64_t seconds = 0;
+    std::from_chars(entry.name.data() + time_mark.size(), entry.name.data() + entry.name.size(), seconds);
+    remembered_ = WallTime{seconds * 1'000'000};
+  }
+  if (remembered_ && clock_.earliest() < *remembered_) clock_.doubt(*remembered_);
+}
+
+/// After an error of the disk the next comparison tries again.
+Task<void> ClockWatch::remember_time() {
+  const std::optional<WallTime> time = clock_.agreed();
+  if (!time || (remembered_ && std::abs(time->us - remembered_->us) < remember_time_every / 1us)) co_return;
+  Disk& disk = member_.ports.disk;
+  const std::string mark = time_mark_of(*time);
+  const bool is_renamed = remembered_ && co_await rename(disk, time_mark_of(*remembered_), mark);
+  if (!is_renamed && !co_await set_mark(disk, mark)) co_return;
+  remembered_ = time;
+  if (is_renamed) (void)co_await sync_directory(disk, "");
 }
 
 void ClockWatch::report(bool is_off) {

@@ -36,10 +36,15 @@ class ClockWatch {
   Task<void> ask(NodeId node, Round& round);
   Task<void> compare();
   void judge(const Round& round);
+  void estimate(const std::vector<WallTime>& clocks, Duration tolerance);
+  Task<void> recall_time();
+  Task<void> remember_time();
   void report(bool is_off);
 
   Member& member_;
   AgreedClock& clock_;
+  std::optional<WallTime> remembered_;  // the agreed time that the disk has
+  bool has_estimate_ = false;           // from a clock that is not before that
   bool is_reported_off_ = false;
   bool has_new_witness_ = false;  // since the last comparison began
   WaitQueue news_;

@@ -18,7 +18,7 @@ Task<Result<Bytes>> commit_entry(Member& member, ShardId group, Bytes entry, Ins
     co_await sleep_for(store_poll);
   }
   Entry stamp;
-  stamp.set_time_us(member.ports.executor.agreed_clock().earliest().us);
+  stamp.set_time_us(member.ports.clock.wall_now().us);
   if (member.cluster.level() >= stamped_entries_feature_level) stamp.set_level(member.cluster.level());
   stamp.AppendToString(&entry);  // joined messages parse as one
   CO_TRY(auto committed, co_await member.host.propose(group, std::move(entry)));
@@ -48,7 +48,7 @@ Task<void> Errands::run_timers() {
 Task<Status> Errands::tend_first_timer() {
   CO_TRY(const std::optional<WallTime> first, machine_.timers_.first());
   if (!first) co_return co_await woken(machine_.earlier_timer_);
-  const WallTime now = member_.ports.executor.agreed_clock().earliest();
+  const WallTime now = member_.ports.clock.wall_now();
   if (now < *first) {
     const int64_t left_us = std::min(first->us - now.us, timer_sleep_max / 1us);
     (void)co_await with_timeout(left_us * 1us, woken(machine_.earlier_timer_));

@@ -244,9 +244,31 @@ TEST(GroupSet, ANodeThatStartsWithAWrongClockRunsNoTimer) {
   for (const size_t node : {other, misled}) cluster.machine(node).start();
   cluster.simulation.run_for(20s);
   EXPECT_FALSE(cluster.node(misled).ports.clock.is_trusted());
+  EXPECT_LT(cluster.node(misled).ports.clock.wall_now().us, cluster.machine(other).clock().wall_now().us + 2'000'000);
   ASSERT_TRUE(cluster.tell(misled, 1, "after 1000 soon say served"));
   cluster.simulation.run_for(5s);
   EXPECT_EQ(cluster.words(1), Words{"served"});
+}
+
+TEST(GroupSet, AClockThatWentBackInAPowerCutStampsNothing) {
+  for (const bool leads : {true, false}) {
+    Cluster cluster;
+    const size_t leader = cluster.prepare(1), follower = (leader + 1) % 3, late = (leader + 2) % 3;
+    cluster.simulation.run_for(5s);
+    for (const size_t node : {leader, follower, late}) cluster.machine(node).crash(sim::Crash::power);
+    cluster.machine(leads ? leader : follower).clock().step_wall(-8760h);
+    for (const size_t node : {leader, follower}) cluster.machine(node).start();
+    cluster.simulation.run_for(20s);
+    ASSERT_FALSE(cluster.node(leader).ports.clock.is_trusted());
+    ASSERT_TRUE(cluster.tell(leader, 1, "after 60000 later say due"));
+
+    cluster.machine(late).start();
+    cluster.simulation.run_for(30s);
+    EXPECT_TRUE(cluster.node(leader).ports.clock.is_trusted());
+    EXPECT_EQ(cluster.words(1), Words());
+    cluster.simulation.run_for(40s);
+    EXPECT_EQ(cluster.words(1), Words{"due"});
+  }
 }
 
 TEST(GroupSet, TheTimeFollowsAMajorityOfClocks) {

@@ -1,7 +1,5 @@
 #include "runtime/agreed_clock.h"
 
-#include <algorithm>
-
 namespace asterism {
 
 std::optional<WallTime> AgreedClock::agreed() const {
@@ -11,6 +9,7 @@ std::optional<WallTime> AgreedClock::agreed() const {
 }
 
 WallTime AgreedClock::wall_now() const {
+  if (is_doubted_) return earliest();
   const WallTime own = machine_.wall_now();
   const std::optional<WallTime> others = agreed();
   return others && differ(own, *others) ? *others : own;
@@ -21,10 +20,7 @@ bool AgreedClock::is_off() const {
   return others && differ(machine_.wall_now(), *others);
 }
 
-WallTime AgreedClock::earliest() const {
-  if (is_trusted()) return wall_now();
-  return std::min(machine_.wall_now(), WallTime{monotonic_us() + earliest_offset_us_});
-}
+WallTime AgreedClock::earliest() const { return {monotonic_us() + earliest_offset_us_}; }
 
 void AgreedClock::agree(WallTime time, Duration tolerance) {
   tolerance_us_ = tolerance / 1us;

@@ -24,11 +24,11 @@ class AgreedClock final : public Clock {
   std::optional<WallTime> agreed() const;
   /// Whether the machine's wall clock differs from the agreed time by more than the tolerance.
   bool is_off() const;
-  /// wall_now(), or while that is not trusted the earliest time that any clock has shown.
+  /// The time that doubt() was given, continued by the monotonic clock.
   WallTime earliest() const;
 
   void agree(WallTime time, Duration tolerance);
-  /// No majority has agreed on a time. `earliest`: of the clocks that were compared.
+  /// No majority has agreed on a time. Until one does, wall_now() goes on from `earliest`.
   void doubt(WallTime earliest);
   /// The machine's clock is trusted again.
   void reset();

@@ -253,10 +253,13 @@ std::optional<std::string> clock_warning(const std::vector<NodeAnswer>& answers,
   const auto& [latest_us, ahead] = *by_clock_us.rbegin();
   const std::chrono::duration<double> skew = std::chrono::microseconds(latest_us - earliest_us);
   if (skew <= asking + skew_max) return std::nullopt;
+  // The clock that is further from the middle one is the odd one.
+  const int64_t middle_us = std::next(by_clock_us.begin(), (std::ssize(by_clock_us) - 1) / 2)->first;
+  const bool is_behind = middle_us - earliest_us > latest_us - middle_us;
   return fmt::format(
-      "the clock of {} is {} ahead of that of {}, so its writes to tables can hide later ones: "
-      "synchronise the machines' clocks",
-      ahead, age(skew.count()), behind);
+      "the clock of {} is {} {} that of {}, so synchronise the machines' clocks: a difference of up to "
+      "clock_tolerance_seconds lets a write to a table hide a later one",
+      is_behind ? behind : ahead, age(skew.count()), is_behind ? "behind" : "ahead of", is_behind ? ahead : behind);
 }
 
 /// Such a node still leads its share of the service's data, which clients that ask the leader then cannot reach.

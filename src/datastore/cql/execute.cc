@@ -53,7 +53,12 @@ StatementExecutor::StatementExecutor(Catalog catalog, datastore::TableService& t
     : catalog_(catalog), tables_(tables), changes_(changes), clock_(clock), random_(random) {}
 
 int64_t StatementExecutor::next_timestamp_us() {
-  last_timestamp_us_ = std::max(clock_.wall_now().us, last_timestamp_us_ + 1);
+  // A greater lead over the agreed time comes from a wrong clock, and would be passed on to every later write.
+  constexpr int64_t kept_lead_us = 60'000'000;
+  const int64_t now_us = clock_.wall_now().us;
+  if (was_clock_doubted_ && last_timestamp_us_ > now_us + kept_lead_us) last_timestamp_us_ = 0;
+  was_clock_doubted_ = !clock_.is_trusted();
+  last_timestamp_us_ = std::max(now_us, last_timestamp_us_ + 1);
   return last_timestamp_us_;
 }
 

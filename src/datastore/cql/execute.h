@@ -124,7 +124,7 @@ class StatementExecutor {
  private:
   friend class SelectRun;
   friend class WriteRun;
-  /// Microseconds of the wall clock, larger than any given before.
+  /// Microseconds of the wall clock, larger than any given before, unless those came from a clock that was outvoted.
   int64_t next_timestamp_us();
   Task<Outcome> select(const Plan& plan, const QueryOptions& options);
   Task<Outcome> write(const Plan& plan, const QueryOptions& options);
@@ -143,6 +143,7 @@ class StatementExecutor {
   const Clock& clock_;
   Random& random_;
   int64_t last_timestamp_us_ = 0;
+  bool was_clock_doubted_ = false;  // at the last timestamp
   bool principals_required_ = false;
 };
 
