@@ -276,14 +276,25 @@ def test_sighup_reads_the_certificates_again(tmp_path):
         def served():
             return ssl.get_server_certificate((node["address"], node["cql"]))
 
+        def renew(days, signed):
+            authority = ["-CA", cluster.data / "ca.pem", "-CAkey", cluster.data / "ca.key"] if signed else ["-key", key]
+            request = subprocess.check_output(["openssl", "req", "-new", "-subj", "/CN=renewed", "-key", key])
+            subprocess.run(["openssl", "x509", "-req", "-days", str(days), *authority, "-out", certificate], input=request,
+                           check=True, capture_output=True)
+
+        def reload(outcome):
+            cluster.signal(0, signal.SIGHUP)
+            wait_until(lambda: outcome in cluster.log(0), 10, outcome)
+
         first = served()
         certificate.write_text("half written")
-        cluster.signal(0, signal.SIGHUP)
-        wait_until(lambda: "keeps its certificates" in cluster.log(0), 10, "the refusal")
+        reload("keeps its certificates")
+        renew(days=-1, signed=True)
+        reload("it has expired")
+        renew(days=30, signed=False)
+        reload("authority has not signed it")
         assert served() == first
 
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
-                        "/CN=renewed", "-keyout", key, "-out", certificate], check=True, capture_output=True)
-        cluster.signal(0, signal.SIGHUP)
-        wait_until(lambda: "has read its certificates again" in cluster.log(0), 10, "the reload")
+        renew(days=30, signed=True)
+        reload("has read its certificates again")
         assert served() == certificate.read_text()

@@ -85,6 +85,21 @@ Result<Contexts> make_contexts(const TlsOptions& options) {
   return contexts;
 }
 
+/// Refuses a certificate that its peers would refuse.
+Status check_renewed(SSL_CTX* server, const std::string& path, Signer signer) {
+  const auto refusal = [&](const char* why) {
+    return fail(ErrorCode::invalid_argument, "TLS: the certificate {} cannot be used: {}", path, why);
+  };
+  const X509* certificate = SSL_CTX_get0_certificate(server);
+  if (X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0) return refusal("it has expired");
+  if (signer == Signer::any) return {};
+  const bool is_signed =
+      SSL_CTX_build_cert_chain(server, SSL_BUILD_CHAIN_FLAG_UNTRUSTED | SSL_BUILD_CHAIN_FLAG_NO_ROOT) == 1;
+  ERR_clear_error();
+  if (!is_signed) return refusal("the nodes' authority has not signed it, or it is not valid yet");
+  return {};
+}
+
 class TlsListener final : public Listener {
  public:
   TlsListener(std::unique_ptr<Listener> inner, std::shared_ptr<const Contexts> contexts, Executor& executor)
@@ -120,8 +135,10 @@ class TlsNetwork final : public Network, public TlsUpgrade {
     return std::make_unique<TlsListener>(std::move(listener), contexts_, executor_);
   }
 
-  Status reload() {
-    TRY(*contexts_, make_contexts(options_));
+  Status reload(Signer signer) {
+    TRY(Contexts renewed, make_contexts(options_));
+    if (renewed.server != nullptr) TRY_STATUS(check_renewed(renewed.server.get(), options_.certificate, signer));
+    *contexts_ = std::move(renewed);
     return {};
   }
 
@@ -175,6 +192,6 @@ Result<std::unique_ptr<Network>> make_tls_network(Network& network, Executor& ex
   return std::make_unique<TlsNetwork>(network, executor, options, std::move(contexts));
 }
 
-Status reload_tls(Network& tls) { return dynamic_cast<TlsNetwork&>(tls).reload(); }
+Status reload_tls(Network& tls, Signer signer) { return dynamic_cast<TlsNetwork&>(tls).reload(signer); }
 
 }  // namespace asterism

@@ -36,8 +36,11 @@ struct TlsOptions {
 /// Handshakes run on the core, and cost it less with keys on P-256 than with RSA.
 Result<std::unique_ptr<Network>> make_tls_network(Network& network, Executor& executor, const TlsOptions& options);
 
+/// Who must have signed a network's own certificate.
+enum class Signer : uint8_t { any, its_authorities };
+
 /// Has a network from make_tls_network() read its files again, for the connections that follow. Errors:
-/// invalid_argument naming the file; the network then goes on with what it had.
-Status reload_tls(Network& tls);
+/// invalid_argument naming the file, also for an expired certificate; the network then goes on with what it had.
+Status reload_tls(Network& tls, Signer signer);
 
 }  // namespace asterism

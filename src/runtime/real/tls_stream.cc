@@ -29,6 +29,8 @@ TlsStream::TlsStream(std::unique_ptr<Stream> inner, SslPtr ssl, Executor& execut
   BIO_set_mem_eof_return(in_, -1);
   BIO_set_mem_eof_return(out_, -1);
   SSL_set_bio(ssl_.get(), in_, out_);
+  // Otherwise a node with a wrong clock would refuse the peers from which it learns the time.
+  X509_VERIFY_PARAM_set_time(SSL_get0_param(ssl_.get()), executor.clock().wall_now().us / 1'000'000);
   if (server) {
     SSL_set_accept_state(ssl_.get());
   } else {
