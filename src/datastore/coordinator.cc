@@ -381,7 +381,8 @@ Task<bool> Coordinator::write_from_batch(Bytes mutation) {
   if (!view) co_return true;
   TablePtr table = schema_.table(view->table);
   if (!table) co_return schema_.was_dropped(view->table);
-  const Instant deadline = executor_.now() + 2s;
+  // After the deadline a hint would send it again. Its first copy and that one's hint may be ahead on a slow link.
+  const Instant deadline = executor_.now() + 2s + slowest_transfer(3 * mutation.size());
   co_return (co_await write_encoded(std::move(table), std::move(mutation), Consistency::any, deadline)).has_value();
 }
 

@@ -8,7 +8,14 @@
 namespace asterism::datastore {
 
 constexpr size_t condition_rows_bytes_max = 64 << 20;
+/// On a slow link such a proposal may not pass within a round. No proposer could then finish it, so no acceptor may
+/// keep it.
+constexpr size_t large_proposal_bytes = 1 << 20;
 constexpr Duration ballot_lead_max = 500ms, refusal_pause_max = 20ms;
+
+static bool has_large_proposal(const PaxosRequest& request) {
+  return request.state.pending && request.state.pending->mutation.size() >= large_proposal_bytes;
+}
 
 struct PaxosProposer::Operation {
   const ConditionalWrite& write;
@@ -50,6 +57,7 @@ struct PaxosProposer::Round : Tally {
   std::vector<PaxosReply> granted;
   Ballot refused_for = 0;
   bool over = false;
+  bool own_acceptor_waits = false;  // for the first vote of another
 };
 
 PaxosProposer::PaxosProposer(Member& member, Coordinator& coordinator, PaxosAcceptor& acceptor)
@@ -255,6 +263,14 @@ Task<Served<PaxosProposer::Next>> PaxosProposer::after_failure(Operation& operat
     }
     co_return Next::new_ballot;
   }
+  if (has_large_proposal(round.request)) {
+    // The next ballot overtakes the proposal on the other connection, so an acceptor that gets it late refuses it.
+    PaxosRequest fence = operation.request(PaxosRequest::Kind::prepare, {.promised = operation.least_ballot++});
+    fence.read.slices.clear();
+    for (NodeId node : operation.acceptors)
+      if (node != member_.options.self)
+        member_.rpc.send(node, rpc_method::paxos, fence.encode(), RpcPriority::heartbeat);
+  }
   if (round.wrong_epoch && co_await member_.metadata.applied(operation.metadata_index + 1, operation.write.deadline))
     co_return Next::new_ballot;
   co_return std::unexpected(round.describe(operation.write.serial, member_.cluster));
@@ -269,7 +285,10 @@ Task<PaxosProposer::RoundPtr> PaxosProposer::ask(const Operation& operation, Pax
   round->expect(operation.route.requirement);
   for (NodeId node : operation.acceptors) {
     round->asked(node);
-    tasks_.spawn(ask_one(round, node));
+    if (node == member_.options.self && operation.acceptors.size() > 1 && has_large_proposal(round->request))
+      round->own_acceptor_waits = true;
+    else
+      tasks_.spawn(ask_one(round, node));
   }
   Timer limit(executor_);
   limit.arm(round->deadline, [&round] { round->changed.wake_all(); });
@@ -299,6 +318,7 @@ Task<void> PaxosProposer::ask_one(RoundPtr round, NodeId node) {
   const bool makes_way = round->refused_for != 0 && round->request.kind == PaxosRequest::Kind::prepare;
   round->over = round->reached() || round->hopeless() || makes_way;
   if (round->over) round->changed.wake_all();
+  if (granted && std::exchange(round->own_acceptor_waits, false)) tasks_.spawn(ask_one(round, member_.options.self));
 }
 
 /// Ends the ballot's turn. No answer is awaited.

@@ -143,6 +143,19 @@ TEST(Paxos, NothingIsProposedWithoutTheReplicasOfBothLevels) {
   EXPECT_EQ(*cluster.read(0, "k", serial), "");
 }
 
+TEST(Paxos, AProposalThatIsTooLargeForItsLinksBlocksNothing) {
+  PaxosReplicas cluster;
+  const std::string large(8 << 20, 'x');
+  ASSERT_TRUE(cluster.run(0, append(cluster.node(0), "fast", large)));
+  for (uint32_t from = 0; from < 3; ++from)
+    for (uint32_t to = 0; to < 3; ++to) cluster.simulation.network().slow_down(from, to, 1 << 20, 1h);
+  cluster.simulation.run_for(20s);
+  EXPECT_EQ(cluster.run(0, append(cluster.node(0), "k", large)).error().kind, RequestFailure::Kind::timeout);
+  cluster.simulation.run_for(10s);
+  for (size_t at = 0; at < 3; ++at) ASSERT_TRUE(cluster.run(at, append(cluster.node(at), "k", "+"))) << at;
+  EXPECT_EQ(*cluster.read(0, "k", serial), "+++");
+}
+
 TEST(Paxos, StateMovesWithItsShard) {
   PaxosReplicas cluster(2);
   cluster.add_third();
