@@ -238,6 +238,16 @@ Task<Status> InputPlan::keep_new_records(proto::Piece& whole, const proto::Posit
   partition.set_partition(whole.partition());
   partition.set_offset(end);
   partition.set_topic_id(topic_ids_[whole.input()]);
+  // A topic of another id is read from its start, unless it is the same one, restored.
+  if (read != nullptr && read->topic_id() != partition.topic_id()) {
+    CO_TRY(const uint64_t found, co_await digest_before(whole, read->offset() <= end ? read->offset() : 0));
+    const bool is_restored = found != 0 && found == read->last_digest();
+    if (!is_restored && read->offset() > 0 && takes_fingerprints())
+      add_notice(after, fmt::format("partition {} of {} was created again. What was read stays counted, and it was "
+                                    "read from its start",
+                                    whole.partition(), spec_.inputs[whole.input()].text()));
+    if (!is_restored) read = nullptr;
+  }
   // An idle partition is not read. If its records were replaced, its next record shows that.
   if (read != nullptr && read->offset() == end) {
     partition.set_last_digest(read->last_digest());
@@ -269,9 +279,7 @@ Task<Result<proto::Position>> InputPlan::keep_new(const proto::Position& before)
         "the input {} is replaced by each run of the job that writes it, so all of it would count again: add -update",
         replaced_directory_);
   std::map<std::pair<uint32_t, int32_t>, const proto::Position::Partition*> known;
-  // A topic that was deleted and created again is read from its start.
-  for (const auto& each : before.partitions())
-    if (each.topic_id() == topic_ids_[each.input()]) known[{each.input(), each.partition()}] = &each;
+  for (const auto& each : before.partitions()) known[{each.input(), each.partition()}] = &each;
   proto::Position after;
   *after.mutable_headers() = before.headers();
   after.set_missed_records(before.missed_records());

@@ -216,10 +216,13 @@ Task<Result<NewLines::Range>> NewLines::without_gone_files(uint64_t from) {
       unread = unread.part(side == Side::start ? Side::end : Side::start, unread.size() - part->read_bytes());
     }
   }
-  // A spool directory may get a new file that equals a deleted one, or begins or ends like it.
-  if (from == 0 && parts.size() == 1) {
+  // A spool directory may get a new file that equals a deleted one, or begins or ends like it; or just its line.
+  const auto is_one_line = [](const File& file) {
+    return file.last_start() == 0 && file.read_bytes() <= fingerprint_sample_bytes;
+  };
+  if (parts.size() == 1 && (from == 0 || is_one_line(*parts[0]))) {
     gone_[parts[0]->id()] = parts[0];
-    if (unread.size() > 0) note_growth(added.size());
+    if (from > 0 || unread.size() > 0) note_growth(added.size());
     co_return added;
   }
   if (from > 0 || !parts.empty()) note_growth(unread.size());

@@ -317,6 +317,15 @@ def test_concatenated_files_are_not_counted_again(jobs, lines):
         assert "appended to it and removed (2)" in schedule.shown()
 
 
+def test_a_line_counts_although_a_removed_file_had_the_same(jobs):
+    jobs.put("/clicks/monday", b"click\n")
+    jobs.put("/clicks/tuesday", b"view\n")
+    with Stepped(jobs, "clicks", "wordcount") as schedule:
+        assert jobs.webhdfs("DELETE", "/clicks/monday", "DELETE").ok
+        append(jobs, "/clicks/tuesday", b"click\n")
+        assert schedule.look() == {"click": 2, "view": 1}
+
+
 def test_a_file_that_is_concatenated_between_new_lines_has_a_notice(jobs):
     for name in "ab":
         jobs.put(f"/between/{name}", f"{name}\n".encode())
@@ -377,6 +386,21 @@ def test_a_topic_that_is_created_again_is_read_from_its_start(jobs):
     assert jobs.text("/again") == "a\t2\nb\t2\n"
     jobs.run(*options, "/again-all", "-update")
     assert jobs.text("/again-all") == "b\t2\n"
+    jobs.json("stop", schedule)
+
+
+def test_a_restored_topic_is_not_counted_again(jobs, tmp_path):
+    assert command("topic", "create", "restored", "--partitions", 1, "--data", jobs.cluster.data).returncode == 0
+    jobs.produce("restored", "a\n" * 10)
+    options = "wordcount", "-input", "topic:restored", "-output", "/restored-topic", "-every", "1h"
+    schedule = jobs.run(*options)["schedule"]
+    wait_for_runs(jobs, schedule, 1)
+    must(jobs.cluster, "backup", tmp_path / "backups")
+    must(jobs.cluster, "restore", tmp_path / "backups", "--topic", "restored", "--replace")
+    jobs.produce("restored", "b\n")
+    jobs.run(*options, "-amend", schedule)
+    wait_for_runs(jobs, schedule, 2)
+    assert jobs.text("/restored-topic") == "a\t10\nb\t1\n"
     jobs.json("stop", schedule)
 
 
