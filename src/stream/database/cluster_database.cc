@@ -61,13 +61,34 @@ Task<SqlStatus> ClusterDatabase::sync() {
   co_return sql_error(sqlstate::cannot_connect_now, "no majority of the nodes answers: {}", synced.error().message);
 }
 
-SqlStatus ClusterDatabase::check(const Requester& requester, Permission permission, const Relation& relation) const {
-  if (!requester.role || relation.kind == Relation::Kind::system) return {};
-  const Principal& role = *requester.role;
+static SqlStatus check_role(const Principal& role, Permission permission, const Relation& relation) {
   const bool is_owner = role.role() == relation.owner && role.rights().login;
   if (is_owner || role.may(permission, named_resource(relation_resources, relation.name))) return {};
   return sql_error(sqlstate::insufficient_privilege, "permission denied for {} {}", kind_name(relation.kind),
                    relation.name);
+}
+
+/// A view reads other relations with its creator's permissions, for as long as that role can log in.
+static SqlStatus check_creators(const AccessState& access, const Schema& schema, const Relation& view) {
+  // A relation uses only those of lower ids.
+  std::map<RelationId, const Relation*, std::greater<>> readers{{view.id, &view}};
+  for (const auto& [id, reader] : readers) {
+    const Principal creator(access, reader->owner);
+    for (const RelationId used : reader->uses) {
+      const Entry* entry = schema.find(used);
+      if (entry == nullptr) continue;  // it was dropped meanwhile
+      if (creator.rights().login) TRY_STATUS(check_role(creator, Permission::read, *entry->relation));
+      readers.emplace(used, entry->relation.get());
+    }
+  }
+  return {};
+}
+
+SqlStatus ClusterDatabase::check(const Requester& requester, Permission permission, const Relation& relation) const {
+  if (!requester.role || relation.kind == Relation::Kind::system) return {};
+  TRY_STATUS(check_role(*requester.role, permission, relation));
+  if (permission != Permission::read || relation.uses.empty() || requester.role->rights().superuser) return {};
+  return check_creators(flows_.context.access, *flows_.catalog.schema(), relation);
 }
 
 /// The entries are those of the request's stores, all of one flow.
