@@ -347,7 +347,9 @@ void LogBackup::follow_resting(std::function<bool(const std::string& name)> is_r
 
 Task<Result<Topic>> LogBackup::create_topic(BackupRecord head, const RestoreOrder& order, BackupReader& in) {
   CO_TRY(PartitionedLog::NewTopic wanted, decode_saved_topic(head));
-  if (log_.topics().find(wanted.name) != nullptr) {
+  if (const Topic* existing = log_.topics().find(wanted.name)) {
+    // An interrupted restore has left it. Refilling skips the batches that it has.
+    if (!order.replace && log_.is_resting(wanted.name)) co_return *existing;
     if (!order.replace) co_return exists_already("topic " + wanted.name);
     // Unlike PartitionedLog::drop(), this keeps the permissions on the topic.
     CO_TRY_STATUS(co_await log_.propose(Topics::drop(wanted.name), deadline()));

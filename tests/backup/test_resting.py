@@ -1,8 +1,10 @@
 """What is being restored rests until all of it is back; a restore that was interrupted is resumed or abandoned."""
 
+import pika
 import pytest
 
 import applications
+import aws
 import keys
 import shop
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
@@ -106,9 +108,13 @@ def test_an_interrupted_restore_rests_until_it_is_resumed(folder, empty):
 
     shop.produce(empty, "prices", [b"3"], 1)
     assert command("restore", folder, "--resume", "--replace", "--data", empty.data).returncode == 2
+    channel.basic_publish("", "letters", b"meanwhile")
+    assert "already has exchange dead" in shop.refused(empty, "restore", folder, "--resume")
+    channel.exchange_delete("dead")
     shop.run(empty, "restore", folder, "--resume")
     assert warnings(empty) == []
     assert bodies(channel, "short") == FIFTEEN
+    assert next_message(channel, "letters")[2] == b"meanwhile"
     assert [next_message(channel, "letters")[2] for _ in range(5)] == FIFTEEN[:5]
     wait_until(lambda: prices(empty, "prices") == [b"3"], 30, "the topic, which was whole, to be compacted")
     wait_until(lambda: keys.connect(empty).get("starts") == b"2", 30, "the application to start")
@@ -117,8 +123,10 @@ def test_an_interrupted_restore_rests_until_it_is_resumed(folder, empty):
         wait_until(lambda: not client.exists("/brief"), 30, "the TTL znode to be deleted")
 
 
-def test_an_abandoned_restore_leaves_its_data_awake_and_its_applications_stopped(folder, empty):
+def test_an_abandoned_restore_leaves_its_data_awake_and_its_applications_stopped(folder, empty, tmp_path):
     interrupt(empty, folder)
+    saved = command("backup", tmp_path / "meanwhile", "--data", empty.data)
+    assert saved.returncode == 1 and "a restore has not ended" in saved.stdout + saved.stderr
     assert shop.run_json(empty, "restore", "--abandon") == [
         {"event": "abandoned", "backup": 1, "services": ["log", "applications"], "partial": "queues"}]
     assert warnings(empty) == []
@@ -126,3 +134,45 @@ def test_an_abandoned_restore_leaves_its_data_awake_and_its_applications_stopped
     assert applications.listed(empty, "starter")["state"] == "stopped"
     assert "none to abandon" in shop.refused(empty, "restore", "--abandon")
     assert command("restore", "--data", empty.data).returncode == 2
+
+
+def test_a_backup_has_the_messages_that_pass_a_delay_queue_meanwhile(empty, tmp_path):
+    channel = confirming(empty)
+    sent = {b"%d" % number + b" " * 2000 for number in range(300)}
+    # By name the work queue comes first, and the ballast keeps the delay queue waiting.
+    for queue in "a-work", "ballast":
+        channel.queue_declare(queue)
+    for _ in range(40):
+        channel.basic_publish("", "ballast", b"x" * 500_000)
+    channel.queue_declare("delay", arguments={"x-message-ttl": 60_000, "x-dead-letter-exchange": "",
+                                              "x-dead-letter-routing-key": "a-work"})
+    for number, body in enumerate(sent):
+        channel.basic_publish("", "delay", body, pika.BasicProperties(expiration=str(1000 + 10 * number)))
+    wait_until(lambda: ready(channel, "a-work") > 0, 30, "the first message to expire")
+    shop.run(empty, "backup", tmp_path / "saved")
+    wait_until(lambda: ready(channel, "a-work") == len(sent), 30, "all messages to expire")
+    shop.run(empty, "restore", tmp_path / "saved", "--replace")
+    wait_until(lambda: ready(channel, "delay") == 0 and ready(channel, "a-work") >= len(sent), 30, "all messages")
+    assert set(bodies(channel, "a-work")) == sent
+
+
+def test_a_replaced_subscription_and_a_collected_history_come_back_as_they_were(empty, tmp_path):
+    sns, queue = aws.client("sns", empty, 0), aws.Queue(aws.client("sqs", empty, 0), "subscriber")
+    topic = sns.create_topic(Name="news")["TopicArn"]
+    subscription = sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint=queue.arn)["SubscriptionArn"]
+
+    def commit(text):
+        (tmp_path / "page").write_text(text)
+        shop.run(empty, "fs", "put", "-f", tmp_path / "page", "/site/page")
+        shop.run(empty, "ipfs", "commit", "/site", "-m", text)
+
+    commit("saved")
+    shop.run(empty, "backup", tmp_path / "saved")
+    sns.set_subscription_attributes(SubscriptionArn=subscription, AttributeName="RawMessageDelivery", AttributeValue="true")
+    commit("later")
+    shop.run(empty, "ipfs", "pin", "rm", "/site")
+    shop.run(empty, "ipfs", "gc")
+    shop.run(empty, "restore", tmp_path / "saved", "--replace")
+    assert len(sns.list_subscriptions()["Subscriptions"]) == 1
+    assert sns.get_subscription_attributes(SubscriptionArn=subscription)["Attributes"]["RawMessageDelivery"] == "false"
+    assert "saved" in shop.run(empty, "ipfs", "log", "/site")

@@ -347,9 +347,11 @@ def test_a_backup_has_the_views_with_what_their_topics_have_deleted(tmp_path):
         assert sql.current("paid") == [("4.50",)] and sql.status("paid", "records") == (3,)
         assert {"sum": "4.50", "_diff": 1} in [row for _, row in consume(second, "paid")]
         assert "already has" in command("restore", tmp_path / "saved", "--data", second.data).stderr
-        sql("CREATE TABLE later (n int)")
-        must(second, "restore", tmp_path / "saved", "--replace")
-        assert sql.current("paid") == [("3.00",)] and sql("SELECT name FROM asterism_views") == [("paid",), ("rates",)]
+        sql("CREATE TABLE later (n int); INSERT INTO later VALUES (7); CREATE VIEW later_rates AS TABLE rates")
+        replaced = command("restore", tmp_path / "saved", "--replace", "--data", second.data)
+        assert replaced.returncode == 0 and "the view later_rates is dropped" in replaced.stderr
+        assert sql.current("paid") == [("3.00",)] and sql("TABLE later") == [(7,)]
+        assert sql("SELECT name FROM asterism_views ORDER BY 1") == [("later",), ("paid",), ("rates",)]
         must(second, "verify")
 
 
@@ -376,7 +378,8 @@ def test_relations_and_topics_are_guarded_by_roles(tmp_path):
             assert ada("TABLE total") == [(0,)] and ada("SELECT name FROM asterism_views") == [("total",)]
             assert all(map(is_denied, ["CREATE VIEW spy AS TABLE wages", "CREATE TABLE spy (n int) WITH (topic = 'wages')",
                                        "CREATE MATERIALIZED VIEW spy WITH (topic = 'leak') AS TABLE total"]))
-            ada("CREATE MATERIALIZED VIEW own AS TABLE total; DROP MATERIALIZED VIEW own")
+            ada("CREATE MATERIALIZED VIEW own AS TABLE total; CREATE VIEW over_own AS TABLE own")
+            assert ada("TABLE over_own") == [(0,)]
 
             def is_cut_off(statement):
                 grant("GRANT SELECT ON RELATION notes TO ada")
@@ -390,5 +393,6 @@ def test_relations_and_topics_are_guarded_by_roles(tmp_path):
             admin("INSERT INTO notes VALUES (1)")
             ada("SET statement_timeout = '10s'; DECLARE open CURSOR FOR TABLE total")
             grant("REVOKE SELECT ON RELATION total FROM ada")
-            assert is_denied("FETCH ALL open")
+            assert all(map(is_denied, ["FETCH ALL open", "TABLE own", "TABLE over_own", "CREATE VIEW later AS TABLE own"]))
+            ada("DROP MATERIALIZED VIEW own CASCADE")
             assert is_cut_off("REVOKE SELECT ON RELATION notes FROM ada") and is_cut_off("DROP ROLE ada")

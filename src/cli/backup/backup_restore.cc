@@ -1,5 +1,6 @@
 #include "cli/backup/backup_restore.h"
 
+#include <boost/json.hpp>
 #include <ranges>
 
 #include "base/hash.h"
@@ -13,6 +14,8 @@ namespace {
 
 /// A session that gets no bytes for so long gets an empty request: it must not expire, and the bar must move.
 constexpr Duration restore_keep_alive = 500ms;
+/// These go on with what an interrupted restore has left, and keep what clients have written since.
+constexpr std::string_view completing_services[] = {"users", "tables", "log", "queues", "streams"};
 
 /// The rows of the node's own service are merged by the command.
 bool is_restored_by_command(const std::string& service) {
@@ -38,7 +41,8 @@ RestoreProgress progress_in(boost::json::object recorded) {
           .folder = exact_text_member(recorded, "folder"),
           .replicas = static_cast<uint32_t>(integer_member(recorded, "replicas")),
           .finished = texts_in(recorded, "finished"),
-          .service = exact_text_member(recorded, "service")};
+          .service = exact_text_member(recorded, "service"),
+          .finished_parts = static_cast<uint32_t>(integer_member(recorded, "finished_parts"))};
 }
 
 }  // namespace
@@ -52,7 +56,7 @@ boost::json::object RestoreProgress::to_json() const {
           {"chosen_item", choice.item}, {"replace", choice.replace},
           {"taken_us", taken_us},       {"folder", folder},
           {"replicas", replicas},       {"finished", boost::json::value_from(finished)},
-          {"service", service}};
+          {"service", service},         {"finished_parts", finished_parts}};
 }
 
 Task<Result<std::vector<RestoreProgress>>> find_open_restores(BackupClient& client) {
@@ -112,9 +116,9 @@ bool BackupRestore::is_chosen(std::string_view item) const {
   return wanted.empty() || item.size() == wanted.size() || item[wanted.size()] == '/';
 }
 
-/// What an interrupted command has written of a service is in the way. Roles are not: they are kept with a note.
+/// What an interrupted command has written of a service is in the way, unless the service can complete it.
 bool BackupRestore::replaces(const std::string& service) const {
-  return choice_.replace || (service == interrupted_service_ && service != "users");
+  return choice_.replace || (service == interrupted_service_ && !std::ranges::count(completing_services, service));
 }
 
 Task<Status> BackupRestore::run(RestoreRows restore_rows) {
@@ -160,7 +164,7 @@ Task<Status> BackupRestore::begin() {
 
 /// Records the services that are finished, and the one that begins.
 Task<Status> BackupRestore::note_service(std::string service) {
-  progress_.service = std::move(service);
+  if (std::exchange(progress_.service, service) != service) progress_.finished_parts = 0;
   CO_TRY_STATUS(
       co_await client_.call({{"do", "advance"}, {"restore", progress_.id()}, {"progress", progress_.to_json()}}));
   co_return Status();
@@ -181,7 +185,12 @@ Task<Status> BackupRestore::restore_services(std::vector<const Part*> parts, con
 
 Task<Status> BackupRestore::restore_service(std::vector<const Part*> parts, const RestoreRows& restore_rows) {
   if (!is_restored_by_command(parts.front()->service)) {
-    for (const Part* part : parts) CO_TRY_STATUS(co_await send_part({.part = *part, .has_content = true}));
+    const size_t skipped = parts.front()->service == interrupted_service_ ? progress_.finished_parts : 0;
+    for (const Part* part : parts | std::views::drop(skipped)) {
+      CO_TRY_STATUS(co_await send_part({.part = *part, .has_content = true}));
+      ++progress_.finished_parts;
+      if (is_recorded_) CO_TRY_STATUS(co_await note_service(part->service));
+    }
     co_return Status();
   }
   for (const Part* part : parts) {
@@ -197,7 +206,8 @@ Task<Status> BackupRestore::restore_service(std::vector<const Part*> parts, cons
 /// Reads the whole part, which verifies it, also where the service needs none of it.
 Task<Status> BackupRestore::send_part(Transfer transfer) {
   const Part& part = transfer.part;
-  transfer.has_ended = transfer.checks && (replaces(part.service) || choice_.only_missing);
+  const bool may_exist = choice_.replace || choice_.only_missing || part.service == interrupted_service_;
+  transfer.has_ended = transfer.checks && may_exist;
   if (!transfer.has_ended) {
     CO_TRY(BackupMessage opened, co_await client_.call({{"do", transfer.checks ? "check" : "restore"},
                                                         {"service", part.service},

@@ -23,6 +23,7 @@ struct RestoreProgress {
   uint32_t replicas = 0;                // see RestoreOptions
   std::vector<std::string> finished{};  // services
   std::string service{};                // that has begun and not finished; may be empty
+  uint32_t finished_parts = 0;          // of that service
 
   /// The same for each command that restores the same choice of the same backup.
   std::string id() const;

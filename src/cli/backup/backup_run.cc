@@ -22,6 +22,11 @@ bool has_moved(boost::json::object before, boost::json::object after) {
   });
 }
 
+bool has_open_restore(const boost::json::object& cluster) {
+  const boost::json::value* restores = cluster.if_contains("restores");
+  return restores != nullptr && restores->is_object() && !restores->get_object().empty();
+}
+
 }  // namespace
 
 /// A cluster that was set up anew and is still empty must not push out the backups that it is to be restored from.
@@ -54,6 +59,9 @@ Task<Status> BackupRun::run(bool is_new_cluster) {
   // A service is saved before those that it refers to: a torrent before its files.
   const std::vector<std::string> services = texts_in(cluster, "services");
   for (const std::string& service : std::views::reverse(services)) CO_TRY_STATUS(co_await save_patiently(service));
+  if (has_open_restore(cluster) || has_open_restore((co_await client_.connect()).value_or(cluster)))
+    manifest_.lacking.emplace_back(
+        "a restore has not ended, so a part of its data may be missing: see asterism status");
   note_lost_data();
   bar_.show(1, "syncing " + folder_.path());
   const Status written = folder_.write_manifest(manifest_);

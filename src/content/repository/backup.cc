@@ -4,6 +4,7 @@
 #include "content/ipld/links.h"
 #include "content/ipld/walk_state.h"
 #include "content/repository/request_blocks.h"
+#include "content/repository/versions.h"
 
 namespace asterism::content {
 
@@ -61,7 +62,15 @@ Task<Status> restore_key(Store& store, Bytes head, bool replaces) {
   co_return Status();
 }
 
-/// A newer record stays, since peers would not take the older one.
+/// Whether the name's history was unpinned and collected.
+Task<bool> has_lost_history(Store& store, proto::Name name) {
+  const std::optional<Cid> latest = latest_version(name);
+  if (!latest) co_return false;
+  const Result<Bytes> block = co_await BlockReader(store).get(*latest);
+  co_return !block && block.error().code == ErrorCode::not_found;
+}
+
+/// A newer record stays, since peers would not take the older one. So does a newer history, unless it is gone.
 Task<Status> restore_name(Store& store, BackupRecord head, BackupReader& in) {
   proto::Command command;
   proto::Naming& naming = *command.mutable_write()->mutable_update()->mutable_naming();
@@ -74,7 +83,11 @@ Task<Status> restore_name(Store& store, BackupRecord head, BackupReader& in) {
   const Result<IpnsRecord> now = decode_record(present.record());
   if (now && now->sequence > saved.sequence) {
     in.note(fmt::format("an IPNS name keeps its newer path {}; in the backup it has {}", now->value, saved.value));
-    co_return Status();
+    const std::optional<Cid> saved_head = latest_version(naming.name());
+    const bool has_heads = store.context().member.cluster.level() >= heads_feature_level;
+    if (!saved_head || !has_heads || !co_await has_lost_history(store, present)) co_return Status();
+    *naming.mutable_name() = present;
+    naming.mutable_name()->set_head(saved_head->bytes());
   }
   naming.set_replaces(present.record());
   CO_TRY_STATUS(co_await store.propose(std::move(command)));

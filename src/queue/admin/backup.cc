@@ -1,5 +1,7 @@
 #include "queue/admin/backup.h"
 
+#include "base/hash.h"
+
 namespace asterism::queue {
 
 namespace {
@@ -25,6 +27,39 @@ std::string words_for(const proto::QueueName& queue) { return "queue " + item_of
 /// For RestoreOrder::put_to_rest. No virtual host has a zero byte in its name.
 std::string resting_name(const proto::QueueName& queue) { return queue.vhost() + '\0' + queue.name(); }
 
+/// A queue is saved before those that get its dead letters, so that none moves into a queue that is already saved.
+auto place_in_backup(const proto::QueueInfo& queue) {
+  const proto::Policy& policy = queue.definition().policy();
+  const bool has_dead_letters = policy.has_dead_letter_exchange();
+  const bool delays = has_dead_letters && policy.has_message_ttl_ms();
+  const proto::QueueName& name = queue.definition().queue();
+  return std::tuple(!delays, !has_dead_letters, BytesView(name.vhost()), BytesView(name.name()));
+}
+
+/// The messages that an interrupted restore has left in a queue, in 8 bytes and a bit each.
+class LeftMessages {
+ public:
+  /// All calls come before the first take().
+  void add(const Message& message) { hashes_.push_back(hash_of(message)); }
+
+  /// Whether an equal message is there that no earlier call has taken.
+  bool take(const Message& message) {
+    if (taken_.size() < hashes_.size()) std::ranges::sort(hashes_);
+    taken_.resize(hashes_.size());
+    const auto equal = std::ranges::equal_range(hashes_, hash_of(message));
+    const auto last = taken_.begin() + (equal.end() - hashes_.begin());
+    const auto free = std::partition_point(last - std::ssize(equal), last, std::identity());
+    if (free != last) *free = true;
+    return free != last;
+  }
+
+ private:
+  static uint64_t hash_of(const Message& message) { return xxh3(message.body, xxh3(message.properties)); }
+
+  std::vector<uint64_t> hashes_;
+  std::vector<bool> taken_;
+};
+
 }  // namespace
 
 Task<BackupPlan> QueueBackup::plan(Instant deadline) {
@@ -39,7 +74,8 @@ Task<BackupPlan> QueueBackup::plan(Instant deadline) {
 }
 
 Task<Status> QueueBackup::save(std::string, BackupWriter& out) {
-  CO_TRY(const auto queues, co_await admin_.queues(""));
+  CO_TRY(auto queues, co_await admin_.queues(""));
+  std::ranges::sort(queues, {}, place_in_backup);
   std::set<Bytes> saved;
   for (const proto::QueueInfo& each : queues) {
     if (each.definition().owner() != 0) continue;  // it ends with its connection
@@ -65,11 +101,15 @@ Task<Status> QueueBackup::save(std::string, BackupWriter& out) {
   co_return Status();
 }
 
-/// The messages that have arrived before it began, so that it ends while publishers go on.
 Task<Status> QueueBackup::save_queue(proto::Definition definition, BackupWriter& out) {
   const proto::QueueName name = definition.queue();
   definition.mutable_queue()->clear_id();
   CO_TRY_STATUS(co_await out.add(item_of(name), definition.SerializeAsString()));
+  co_return co_await browse(name, [&](BytesView message) { return out.add({}, message); });
+}
+
+/// The messages that have arrived before it began, so that it ends while publishers go on.
+Task<Status> QueueBackup::browse(proto::QueueName name, std::function<Task<Status>(BytesView)> visit) {
   proto::Question question;
   *question.mutable_queue() = name;
   question.mutable_browse()->set_with_delayed(true);
@@ -78,7 +118,7 @@ Task<Status> QueueBackup::save_queue(proto::Definition definition, BackupWriter&
     if (!answer && answer.error().code == ErrorCode::not_found) co_return Status();  // it was deleted meanwhile
     CO_TRY(const std::optional<proto::Answer> page, std::move(answer));
     if (!page) continue;
-    for (const Bytes& message : page->messages()) CO_TRY_STATUS(co_await out.add({}, message));
+    for (const Bytes& message : page->messages()) CO_TRY_STATUS(co_await visit(message));
     if (!page->has_rest()) co_return Status();
     *question.mutable_browse() = page->rest();
   }
@@ -114,7 +154,7 @@ Task<Status> QueueBackup::restore(RestoreOrder order, BackupReader& in) {
   }
 }
 
-/// A queue that is replaced keeps its bindings.
+/// A queue that is replaced keeps its bindings. One that rests is kept, with what publishers have added to it.
 Task<Result<proto::QueueName>> QueueBackup::create_queue(proto::Definition definition, const RestoreOrder& order) {
   const bool rests = order.put_to_rest != nullptr;
   const proto::QueueName& name = definition.queue();
@@ -123,8 +163,12 @@ Task<Result<proto::QueueName>> QueueBackup::create_queue(proto::Definition defin
   std::vector<proto::Binding> bindings;
   for (const Binding* each : host->bindings_to(name.name(), false)) bindings.push_back(each->to_proto());
   Session session = admin_.session_in(name.vhost());
-  if (!order.replace && co_await broker_.groups.describe(name)) co_return exists_already(words_for(name));
+  const auto existing = co_await broker_.groups.describe(name);
+  if (!existing && existing.error().code != ErrorCode::not_found) co_return fail(existing.error());
+  const bool is_kept = rests && existing && existing->definition().is_resting();
+  if (existing && !is_kept && !order.replace) co_return exists_already(words_for(name));
   if (rests) CO_TRY_STATUS(co_await order.put_to_rest(resting_name(name)));
+  if (is_kept) co_return existing->definition().queue();
   if (order.replace) CO_TRY_STATUS(co_await session.delete_queue(name.name(), false, false));
   CO_TRY(const proto::QueueInfo made, co_await session.declare_queue({.name = name.name(),
                                                                       .durable = definition.durable(),
@@ -152,18 +196,26 @@ Task<Status> QueueBackup::restore_queue(proto::Definition definition, const Rest
   CO_TRY(const proto::QueueName name, co_await create_queue(std::move(definition), order));
   Session session = admin_.session_in(name.vhost());
   const auto receipt = std::make_shared<Receipt>();
+  LeftMessages left;
+  const auto note_left = [&left](BytesView encoded) -> Task<Status> {
+    CO_TRY(const Message message, Message::decode(encoded));
+    if (message.was_delivered) left.add(message);
+    co_return Status();
+  };
+  if (rests) CO_TRY_STATUS(co_await browse(name, note_left));
   uint64_t saved = 0;
   while (true) {
     CO_TRY(const std::optional<Bytes> content, co_await in.next_content());
     if (!content) break;
     CO_TRY(Message message, Message::decode(*content));
     CO_TRY_STATUS(Properties::decode(message.properties));
+    ++saved;
+    if (left.take(message)) continue;
     message.was_delivered = true;
     message.prepare_move();
     if (message.is_of_version_2()) CO_TRY_STATUS(co_await broker_.check_protocols_level());
     if (session.sender().is_full()) CO_TRY_STATUS(co_await session.sender().make_room());
     session.sender().enqueue(name, message.encode(), receipt, /*is_admitted=*/rests);
-    ++saved;
   }
   CO_TRY_STATUS(co_await session.sender().drain());
   if (rests) co_return co_await compare_count(name, saved, in);
@@ -194,6 +246,24 @@ Task<Status> QueueBackup::wake(std::string name, RestoreEnd) {
   co_return Status();
 }
 
+/// Removes the bindings that differ from a saved one only by arguments that route nothing, such as the attributes of
+/// a subscription of SNS.
+Task<Status> QueueBackup::unbind_changed(const proto::VhostSnapshot& saved) {
+  CO_TRY(const VirtualHost* host, admin_.topology().vhost(saved.name()));
+  std::vector<proto::Binding> changed;
+  for (const proto::Binding& each : saved.bindings()) {
+    const Binding wanted = Binding::from(each);
+    const auto source = host->exchanges.find(wanted.source);
+    if (source == host->exchanges.end() || source->second.type == Exchange::Type::headers) continue;
+    for (const Binding* present : host->bindings_to(wanted.destination, wanted.to_exchange))
+      if (present->source == wanted.source && present->key == wanted.key && present->arguments != wanted.arguments)
+        changed.push_back(present->to_proto());
+  }
+  Session session = admin_.session_in(saved.name());
+  for (proto::Binding& each : changed) CO_TRY_STATUS(co_await session.unbind(std::move(each)));
+  co_return Status();
+}
+
 Task<Status> QueueBackup::restore_vhost(proto::VhostSnapshot saved, bool replace) {
   CO_TRY_STATUS(co_await admin_.add_vhost(saved.name()));
   Session session = admin_.session_in(saved.name());
@@ -206,6 +276,7 @@ Task<Status> QueueBackup::restore_vhost(proto::VhostSnapshot saved, bool replace
     CO_TRY_STATUS(co_await session.delete_exchange(exchange.name(), false));
     CO_TRY_STATUS(co_await session.declare_exchange(exchange));
   }
+  if (replace) CO_TRY_STATUS(co_await unbind_changed(saved));
   // A queue may have been deleted since it was restored.
   for (const proto::Binding& binding : saved.bindings())
     if (const Status bound = co_await session.bind(binding); !bound && bound.error().code != ErrorCode::not_found)

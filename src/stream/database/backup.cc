@@ -1,5 +1,7 @@
 #include "stream/database/backup.h"
 
+#include <set>
+
 #include "stream/flow/layout.h"
 #include "stream/flow/pair_list.h"
 
@@ -22,6 +24,47 @@ Result<Bytes> without_topic_ids(BytesView key, Bytes value) {
   TRY_STATUS(group_set::parse(value, sink));
   sink.clear_topic_id();
   return sink.SerializeAsString();
+}
+
+/// Gives the definitions the ids from `first` on, in their order.
+Status renumber(proto::CatalogChange& saved, RelationId first) {
+  std::map<RelationId, RelationId> ids;
+  for (const proto::Definition& definition : saved.put()) ids[definition.id()] = first++;
+  for (proto::Definition& definition : *saved.mutable_put()) {
+    definition.set_id(ids[definition.id()]);
+    for (uint64_t& used : *definition.mutable_uses()) used = ids[used];
+    // A copy outlives its original, and any number but 0 marks it.
+    if (definition.copy_of() != 0) definition.set_copy_of(definition.id());
+    if (definition.copied_for() != 0) definition.set_copied_for(ids[definition.copied_for()]);
+    if (definition.plan().empty()) continue;
+    TRY(Plan plan, decode_plan(definition.plan()));
+    for (Input& input : plan.inputs) input.relation = ids[input.relation];
+    definition.set_plan(encode_plan(plan));
+  }
+  return {};
+}
+
+Status check_names_free(const Schema& schema, const proto::CatalogChange& saved) {
+  for (const proto::Definition& definition : saved.put())
+    if (definition.copy_of() == 0 && schema.find(definition.name()) != nullptr)
+      return exists_already("the SQL relation " + definition.name());
+  return {};
+}
+
+/// Removes the relations of the saved names, and the views that read them. Notes those that the backup lacks.
+void remove_replaced(const Schema& schema, proto::CatalogChange& saved, BackupReader& in) {
+  std::set<RelationId> removed;
+  for (const proto::Definition& definition : saved.put())
+    if (const Entry* entry = schema.find(definition.name()); entry != nullptr && definition.copy_of() == 0)
+      removed.insert(entry->relation->id);
+  for (const auto& [id, entry] : schema.entries) {
+    const auto used = std::ranges::find_first_of(entry->relation->uses, removed);
+    if (used != entry->relation->uses.end() && removed.insert(id).second)
+      in.note(fmt::format("the view {} is dropped: the backup lacks it, and it reads {}, which is replaced",
+                          entry->relation->name, schema.find(*used)->relation->name));
+  }
+  for (const auto& [id, entry] : schema.entries)
+    if (removed.contains(id) || removed.contains(entry->definition.copied_for())) saved.add_removed(id);
 }
 
 }  // namespace
@@ -73,17 +116,13 @@ Task<SqlStatus> StreamsBackup::save_flow(uint32_t flow, std::vector<StoreId> sto
   co_return SqlStatus();
 }
 
-Task<Status> StreamsBackup::check_empty() {
-  CO_TRY_STATUS(co_await flows_.catalog.sync());
-  const auto& relations = flows_.catalog.schema()->by_name;
-  if (relations.empty()) co_return Status();
-  co_return exists_already("the SQL relation " + relations.begin()->first);
-}
-
 Task<Status> StreamsBackup::check(RestoreOrder order, BackupReader& heads) {
   CO_TRY(const std::optional<BackupRecord> head, co_await heads.next_head());
   if (!head || order.replace) co_return Status();
-  co_return co_await check_empty();
+  proto::CatalogChange saved;
+  CO_TRY_STATUS(group_set::parse(head->value, saved));
+  CO_TRY_STATUS(co_await flows_.catalog.sync());
+  co_return check_names_free(*flows_.catalog.schema(), saved);
 }
 
 Task<Status> StreamsBackup::restore(RestoreOrder order, BackupReader& in) {
@@ -91,11 +130,12 @@ Task<Status> StreamsBackup::restore(RestoreOrder order, BackupReader& in) {
   if (!head) co_return Status();
   proto::CatalogChange saved;
   CO_TRY_STATUS(group_set::parse(head->value, saved));
-  CO_TRY_STATUS(co_await (order.replace ? flows_.catalog.sync() : check_empty()));
+  CO_TRY_STATUS(co_await flows_.catalog.sync());
+  if (!order.replace) CO_TRY_STATUS(check_names_free(*flows_.catalog.schema(), saved));
 
   proto::CatalogChange reservation = flows_.catalog.schema()->begin_change();
-  uint64_t next = reservation.next_number();
-  for (const proto::Definition& definition : saved.put()) next = std::max(next, definition.id() + 1);
+  CO_TRY_STATUS(renumber(saved, reservation.next_number()));
+  uint64_t next = reservation.next_number() + static_cast<uint64_t>(saved.put_size());
   reservation.set_reserved_first(next);
   std::map<StoreId, StoreId> stores;
   for (proto::Definition& definition : *saved.mutable_put()) {
@@ -116,7 +156,7 @@ Task<Status> StreamsBackup::restore(RestoreOrder order, BackupReader& in) {
   // It is refused if a statement or another restore has changed the relations since the reservation.
   saved.set_base_version(reservation.base_version() + 1);
   saved.set_next_number(next);
-  for (const auto& [id, entry] : flows_.catalog.schema()->entries) saved.add_removed(id);
+  remove_replaced(*flows_.catalog.schema(), saved, in);
   co_return co_await flows_.catalog.change(saved);
 }
 

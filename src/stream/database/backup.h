@@ -7,7 +7,7 @@
 
 namespace asterism::stream {
 
-/// A restore writes under reserved stores, and then replaces all relations at once. Used by one core.
+/// A restore writes under reserved stores, and then puts all its relations at once, with new ids. Used by one core.
 class StreamsBackup final : public ServiceBackup {
  public:
   /// The arguments must outlive it.
@@ -21,7 +21,6 @@ class StreamsBackup final : public ServiceBackup {
 
  private:
   Task<SqlStatus> save_flow(uint32_t flow, std::vector<StoreId> stores, BackupWriter& out);
-  Task<Status> check_empty();
   Task<Status> restore_pairs(BytesView record, const std::map<StoreId, StoreId>& stores);
 
   Flows& flows_;
