@@ -205,7 +205,7 @@ Result<Task<Status>> Backups::work_of(const boost::json::object& request, Backup
   if (action == "save") return service->save(order.part, session);
   if (action == "check") return service->check(order, session);
   if (action != "restore") return fail(ErrorCode::corrupt, "a request about a backup has an unknown action");
-  if (!restore.empty())
+  if (!restore.empty() && !member_.options.defects.has(defect::restore_without_rest))
     order.put_to_rest = [this, restore, its_service = text_or_empty(request, "service")](std::string name) {
       return propose(OpenRestores::put_to_rest(restore, {.service = its_service, .name = std::move(name)}));
     };

@@ -29,6 +29,11 @@
 
 namespace asterism {
 
+namespace defect {
+/// A planted bug: restored data is live at once.
+inline constexpr Defect restore_without_rest{"restore_without_rest"};
+}  // namespace defect
+
 /// Any bytes, and a line of JSON behind them, so that they stay where they are.
 struct BackupMessage {
   /// A payload with so much spare room is not copied for a usual head.

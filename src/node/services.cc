@@ -9,6 +9,7 @@
 #include "keys/keys_service.h"
 #include "ledger/ledger_service.h"
 #include "messaging/log_service.h"
+#include "node/backups.h"
 #include "queue/queue_service.h"
 #include "stream/streams_service.h"
 #include "swarm/swarm_service.h"
@@ -51,6 +52,7 @@ std::vector<Defect> all_defects() {
   std::ranges::copy(defect::of_datacenters, std::back_inserter(all));
   std::ranges::copy(defect::of_large_clusters, std::back_inserter(all));
   all.push_back(defect::trust_own_clock);
+  all.push_back(defect::restore_without_rest);
   for (const ServiceDescriptor& service : all_services()) std::ranges::copy(service.defects, std::back_inserter(all));
   return all;
 }

@@ -15,10 +15,12 @@ using amqp::Client;
 using amqp::Method;
 
 constexpr size_t simulated_publishers = 2, fruitless_attempts_max = 20;
+constexpr int64_t bounded_length = 2;
 constexpr Duration client_patience = 4s;
 
 /// A topic exchange routes each message to "orders" and to "audit". The consumer of "audit" rejects every third, which
-/// moves to "rejected". Consumers acknowledge in transactions. Another client declares and deletes queues.
+/// moves to "rejected". Consumers acknowledge in transactions. Another client declares and deletes queues. The
+/// queue "bounded" keeps more messages than it admits.
 class QueueWorkload final : public simulation::Workload {
  public:
   QueueWorkload(simulation::ClientView& cluster, simulation::Verdict& verdict, Random& plan)
@@ -28,7 +30,7 @@ class QueueWorkload final : public simulation::Workload {
 
   Task<void> set_up() override {
     for (size_t attempt = 0; attempt < fruitless_attempts_max; ++attempt, co_await sleep_for(500ms))
-      if (co_await declare_all()) co_return;
+      if (co_await declare_all() && co_await overfill_bounded()) co_return;
     verdict_.fail("the queues cannot be declared");
   }
 
@@ -61,6 +63,8 @@ class QueueWorkload final : public simulation::Workload {
     }
     for (size_t attempt = 0; !verdict_.failed() && !co_await use_scratch_queue(); ++attempt, co_await sleep_for(500ms))
       if (attempt == fruitless_attempts_max) verdict_.fail("a new queue cannot be used after the last fault");
+    if (const Status counted = co_await count_bounded(); !counted)
+      verdict_.fail("the queue bounded cannot be counted: " + counted.error().message);
   }
 
  private:
@@ -103,6 +107,34 @@ class QueueWorkload final : public simulation::Workload {
                                    {.id = queue_bind, .queue = "orders", .exchange = "shop", .routing_key = "order.*"},
                                    {.id = queue_bind, .queue = "audit", .exchange = "shop", .routing_key = "#.paid"}};
     for (const Method& each : declarations) CO_TRY_STATUS(co_await client->call(each));
+    co_return Status();
+  }
+
+  /// Messages that a client holds do not count for the limit, and return to the queue when it goes.
+  Task<Status> overfill_bounded() {
+    using enum amqp::MethodId;
+    CO_TRY(const auto client, co_await open(0));
+    FieldTable limit;
+    limit.set("x-max-length", Field::of_integer(bounded_length));
+    limit.set("x-overflow", Field::of_text("reject-publish"));
+    const Bytes arguments = limit.encode();
+    CO_TRY_STATUS(co_await client->call({.id = queue_delete, .queue = "bounded"}));
+    CO_TRY_STATUS(
+        co_await client->call({.id = queue_declare, .queue = "bounded", .table = arguments, .durable = true}));
+    for (int64_t count = 0; count < 2 * bounded_length; ++count) {
+      client->publish({.id = basic_publish, .routing_key = "bounded"}, "kept");
+      CO_TRY(const Client::Received got, co_await client->call({.id = basic_get, .queue = "bounded"}));
+      if (got.method().id != basic_get_ok) co_return fail(ErrorCode::unavailable, "the message has not arrived");
+    }
+    co_return Status();
+  }
+
+  Task<Status> count_bounded() {
+    CO_TRY(const auto client, co_await open(0));
+    CO_TRY(const Client::Received found,
+           co_await client->call({.id = amqp::MethodId::queue_declare, .queue = "bounded", .passive = true}));
+    if (const uint64_t count = found.method().message_count; count != 2 * bounded_length)
+      verdict_.fail(fmt::format("the queue bounded has {} of its {} messages", count, 2 * bounded_length));
     co_return Status();
   }
 

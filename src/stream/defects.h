@@ -17,8 +17,10 @@ inline constexpr Defect new_sink_producer{"new_sink_producer"};
 inline constexpr Defect read_half_step{"read_half_step"};
 /// A write commits although another has changed a row that it has updated to the same values.
 inline constexpr Defect ignore_rewritten_rows{"ignore_rewritten_rows"};
+/// A new view computes the views that it reads in other flows again, from what their topics still have.
+inline constexpr Defect replay_other_views{"replay_other_views"};
 
-inline constexpr Defect all[] = {apply_stale_step,  repeat_write,   fill_without_cursor,
-                                 new_sink_producer, read_half_step, ignore_rewritten_rows};
+inline constexpr Defect all[] = {replay_other_views, apply_stale_step, repeat_write,         fill_without_cursor,
+                                 new_sink_producer,  read_half_step,   ignore_rewritten_rows};
 
 }  // namespace asterism::stream::defect

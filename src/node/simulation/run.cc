@@ -3,14 +3,18 @@
 #include <algorithm>
 #include <chrono>
 #include <numeric>
+#include <ranges>
 
 #include "cluster/defects.h"
+#include "node/backups.h"
+#include "node/simulation/backup_load.h"
 #include "node/simulation/conditional_load.h"
 #include "node/simulation/definitions.h"
 #include "node/simulation/disk_damage.h"
 #include "node/simulation/indexed_rows.h"
 #include "node/simulation/liveness_check.h"
 #include "node/simulation/load.h"
+#include "node/simulation/lost_history.h"
 #include "node/simulation/members.h"
 #include "node/simulation/node_call.h"
 #include "node/simulation/registers.h"
@@ -28,6 +32,7 @@ constexpr double members_share = 0.35;       // of runs in which members change
 constexpr double purges_share = 0.3;         // of runs in which deletions are forgotten
 constexpr double definitions_share = 0.35;   // of runs in which definitions and rights come and go
 constexpr double indexes_share = 0.35;       // of runs in which an index is searched
+constexpr double restores_share = 0.6;       // of the runs without upgrades and definitions
 constexpr double lone_upgrades_share = 0.2;  // of the other runs, in which the nodes are only upgraded
 constexpr uint64_t services_least = 2, services_most = 3;
 /// Of the oldest release that has all services.
@@ -104,7 +109,9 @@ class Run {
   bool cut_off_only_replica();
   bool restart_all();
   bool converge();
+  bool has_planted_bug() const;
   void add_service_workloads(sim::SeededRandom random);
+  bool add_restore(sim::SeededRandom random);
   void add_workloads(const LoadPlan& plan, const RegisterPlan& registers, bool has_definitions);
   bool set_up_loads();
   bool loads_ended() const;
@@ -123,6 +130,7 @@ class Run {
   std::unique_ptr<SimulatedCluster> cluster_;
   std::unique_ptr<Load> load_;
   std::vector<std::unique_ptr<Workload>> workloads_;
+  std::multimap<const ServiceDescriptor*, Workload*> service_workloads_;  // in the order of all_services()
   std::unique_ptr<sim::Nemesis> nemesis_;
   std::unique_ptr<DiskDamage> damage_;
   std::unique_ptr<MemberLoad> members_;
@@ -138,7 +146,10 @@ Run::Run(const RunOptions& options)
                     simulation.log_level = options.log_level;
                     return simulation;
                   }()),
-      random_(simulation_.stream(1)) {}
+      random_(simulation_.stream(1)) {
+  // Only a queue's workload leaves data that a restore without rest loses.
+  if (options_.defects.has(defect::restore_without_rest)) options_.service = "queues";
+}
 
 bool Run::wait(std::string_view what, const std::function<bool()>& condition, Duration limit) {
   const bool came = simulation_.run_until([&] { return verdict_.failed() || condition(); }, limit);
@@ -300,6 +311,10 @@ void Run::count_purged() {
     if (const Node* node = cluster_->serving(i)) purged_ += node->purger().counters().keys;
 }
 
+bool Run::has_planted_bug() const {
+  return std::ranges::any_of(all_defects(), [&](Defect defect) { return options_.defects.has(defect); });
+}
+
 /// Of the service that the options name or plant a bug in; else of several, chosen by the weights of all.
 void Run::add_service_workloads(sim::SeededRandom random) {
   const auto is_planted = [&](Defect defect) { return options_.defects.has(defect); };
@@ -314,12 +329,34 @@ void Run::add_service_workloads(sim::SeededRandom random) {
     lots.insert(lots.end(), service.workload_weight, &service);
   }
   // The search for a planted bug of the engine is quicker with one.
-  const bool searches = std::ranges::any_of(all_defects(), is_planted);
-  for (auto left = searches ? 1 : random.between(services_least, services_most); left > 0 && !lots.empty(); --left) {
+  auto left = has_planted_bug() ? 1 : random.between(services_least, services_most);
+  for (; left > 0 && !lots.empty(); --left) {
     const ServiceDescriptor* chosen = lots[random.below(lots.size())];
     std::erase(lots, chosen);
-    workloads_.push_back(chosen->make_workload(*cluster_, verdict_, random));
+    const auto add = [&](std::unique_ptr<Workload> workload) {
+      service_workloads_.emplace(chosen, workload.get());
+      workloads_.push_back(std::move(workload));
+    };
+    add(chosen->make_workload(*cluster_, verdict_, random));
+    if (chosen->name == "streams") add(make_lost_history_load(*cluster_, verdict_));
   }
+}
+
+/// Restores the run's last service, and perhaps those before it. A service uses only earlier ones, so no client that
+/// goes on writes to what is restored.
+bool Run::add_restore(sim::SeededRandom random) {
+  if (has_planted_bug() ? !options_.defects.has(defect::restore_without_rest) : !random.chance(restores_share))
+    return false;
+  RestorePlan plan{.stop_after = options_.faults_for / 2};
+  for (const auto& [service, workload] : service_workloads_ | std::views::reverse) {
+    const bool is_further = !plan.services.empty() && !plan.services.contains(std::string(service->name));
+    if (!service->backup.left_out_because.empty() || (is_further && random.chance(0.4))) break;
+    plan.services.emplace(service->name);
+    plan.workloads.push_back(workload);
+  }
+  if (plan.services.empty()) return false;
+  workloads_.push_back(make_backup_load(*cluster_, verdict_, std::move(plan)));
+  return true;
 }
 
 void Run::add_workloads(const LoadPlan& plan, const RegisterPlan& registers, bool has_definitions) {
@@ -392,6 +429,8 @@ void Run::all() {
   cluster_ = std::make_unique<SimulatedCluster>(simulation_, shape, journal_);
   load_ = std::make_unique<Load>(*cluster_, journal_, verdict_, plan);
   add_workloads(plan, register_plan, has_definitions);
+  // A restore needs nodes of one release, and would replace the topics of the definitions.
+  const bool restores = !member_plan.upgrades() && !has_definitions && add_restore(simulation_.stream(130));
   std::string story = fmt::format("{} nodes; {}; {}", nodes_, plan.describe(), member_plan.describe());
   for (const auto& workload : workloads_) story += "; " + workload->describe();
   simulation_.tell(sim::Simulation::no_machine, story);
@@ -405,7 +444,7 @@ void Run::all() {
   }
   members_ = std::make_unique<MemberLoad>(*cluster_, verdict_, member_plan,
                                           [this](size_t node, Duration time) { load_->write_by(node, time); });
-  load_for(purges ? 2 * options_.faults_for : options_.faults_for);
+  load_for(options_.faults_for * (purges ? 4 : restores ? 3 : 2) / 2);
   end();
 }
 

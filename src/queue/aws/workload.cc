@@ -140,7 +140,11 @@ class SqsWorkload final : public simulation::Workload {
     note_id(body, message);
     if (const auto deleted = deleted_.find({queue, body}); deleted != deleted_.end() && deleted->second < asked)
       verdict_.fail(fmt::format("the message {} returns to the queue {} after its deletion", body, queue));
-    if (!counts_[{queue, body}].emplace(*Parameters(members.map("Attributes")).text("ApproximateReceiveCount")).second)
+    // After a restore the count begins anew, with another first receive.
+    const Parameters attributes(members.map("Attributes"));
+    const std::string count = fmt::format("{} since {}", *attributes.text("ApproximateReceiveCount"),
+                                          *attributes.text("ApproximateFirstReceiveTimestamp"));
+    if (!counts_[{queue, body}].insert(count).second)
       verdict_.fail(fmt::format("the message {} comes again with the same count", body));
     const uint64_t number = std::stoull(body.substr(2));
     if (queue != ordered || number == 0) return;

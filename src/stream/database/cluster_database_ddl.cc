@@ -2,6 +2,7 @@
 #include "base/contains.h"
 #include "gateway/resource_pattern.h"
 #include "stream/database/cluster_database.h"
+#include "stream/defects.h"
 #include "stream/flow/layout.h"
 #include "stream/flow/pair_list.h"
 #include "stream/leader/cql_sink.h"
@@ -152,6 +153,7 @@ Task<void> ClusterDatabase::wait_for_reservation(StoreId first) {
 
 /// The views of one flow are copied at one step.
 Task<SqlStatus> ClusterDatabase::write_copies(const Requester& requester, const ViewCopies& copies) {
+  if (flows_.context.defects.has(defect::replay_other_views)) co_return SqlStatus();
   const SchemaPtr schema = flows_.catalog.schema();
   std::map<uint32_t, std::vector<size_t>> by_flow;
   for (size_t i = 0; i < copies.originals.size(); ++i) by_flow[copies.originals[i]->definition.flow()].push_back(i);
