@@ -46,7 +46,7 @@ class SqsWorkload final : public simulation::Workload {
     is_draining_ = true;
     for (size_t idle = 0; !verdict_.failed(); ++idle) {
       const uint64_t before = operations_;
-      for (const BytesView queue : {ordered, plain, dead}) (void)co_await work(0, queue);
+      for (const BytesView queue : {ordered, plain, dead}) co_await drain(queue);
       if (operations_ > before) idle = 0;
       const auto missing =
           std::ranges::find_if(answered_, [this](const Bytes& body) { return !perhaps_deleted_.contains(body); });
@@ -178,6 +178,15 @@ class SqsWorkload final : public simulation::Workload {
       ++operations_;
     }
     co_return Status();
+  }
+
+  /// Until a receive deletes nothing. Each receive from an empty queue waits a second.
+  Task<void> drain(BytesView queue) {
+    uint64_t before = 0;
+    do {
+      before = operations_;
+      (void)co_await work(0, queue);
+    } while (operations_ > before && !verdict_.failed());
   }
 
   const uint64_t batch_;

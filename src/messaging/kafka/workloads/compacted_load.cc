@@ -163,7 +163,10 @@ Task<void> CompactedLoad::final_check() {
   if (all.position != acknowledged_)
     co_return verdict_.fail(
         fmt::format("the compacted topic took {} records instead of {}", all.position, acknowledged_));
-  while (by_lag_ && !verdict_.failed() && all.records > (tombstones_expire_ ? all.state.size() : keys_)) {
+  // Compaction keeps a tombstone at the last offset.
+  const size_t last_tombstones = !records_.empty() && !records_.rbegin()->second.value ? 1 : 0;
+  const size_t records_most = tombstones_expire_ ? all.state.size() + last_tombstones : keys_;
+  while (by_lag_ && !verdict_.failed() && all.records > records_most) {
     if (cluster_.simulation().now() >= until)
       co_return verdict_.fail(fmt::format("{} records of {} keys are not compacted", all.records, keys_));
     co_await sleep_for(1s);
