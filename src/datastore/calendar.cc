@@ -39,7 +39,7 @@ int64_t month_days(int64_t year, int64_t month) {
   return days[static_cast<size_t>(month - 1)] + (month == 2 && is_leap(year) ? 1 : 0);
 }
 
-/// Days since 1970-01-01 by counting years from March, in eras of 400 years.
+/// Days since 1970-01-01, by Howard Hinnant's days_from_civil: it counts years from March, in eras of 400 years.
 int64_t days_of(int64_t year, int64_t month, int64_t day) {
   if (month <= 2) --year;
   int64_t era = (year >= 0 ? year : year - 399) / 400;
@@ -178,6 +178,7 @@ struct CivilDate {
   int64_t year, month, day;
 };
 
+/// Howard Hinnant's civil_from_days, from "chrono-Compatible Low-Level Date Algorithms" (public domain).
 CivilDate civil_date(int64_t days) {
   days += 719468;
   int64_t era = floor_divide(days, 146097);

@@ -49,7 +49,7 @@ SqlResult<int64_t> checked_timestamp(Int128 time) {
 
 bool CivilDate::exists() const { return month >= 1 && month <= 12 && day >= 1 && day <= days_in_month(year, month); }
 
-// The two conversions count years from March, so that a leap day is the last day of its year.
+// Howard Hinnant's date algorithms (public domain). They count years from March, so that a leap day ends its year.
 int64_t date_of(CivilDate civil) {
   const int64_t years = civil.year - 2000 - (civil.month <= 2 ? 1 : 0);
   const int64_t leap_days = floor_divide(years, 4) - floor_divide(years, 100) + floor_divide(years, 400);
