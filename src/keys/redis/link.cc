@@ -104,6 +104,8 @@ Task<bool> Link::next() {
     resp::Reply(output(), resp::Protocol::resp2).error("ERR " + malformed_->message);
     flush();
   }
+  // This node has ended the connection because the client took no replies.
+  if (pipeline_.dropped()) co_return false;
   const Instant now = server_.context.executor.now();
   if (pipeline_.closed()) runs_until_ = std::min(runs_until_, now + unanswered_run_limit);
   co_return !requests_.empty() && now < runs_until_;
