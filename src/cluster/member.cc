@@ -336,6 +336,9 @@ Task<Status> Member::wait_for_level(FeatureLevel level, std::optional<Instant> d
   Instant until = ports.executor.now() + level_patience;
   if (deadline) until = std::min(until, *deadline);
   while (cluster.level() < level && ports.executor.now() < until) co_await sleep_for(member_poll);
+  // A node with a new disk knows no level yet. Its client must retry, and not take the feature for absent.
+  if (cluster.level() < level && !metadata.knows_past())
+    co_return fail(ErrorCode::unavailable, "this node does not have the cluster's current metadata yet");
   co_return cluster.check_active(level);
 }
 

@@ -91,7 +91,7 @@ class Member {
   void stop();
 
   /// Waits some seconds at most, since a new cluster reaches its level in a moment. Errors: those of
-  /// ClusterState::check_active.
+  /// ClusterState::check_active; unavailable until this node has heard from a metadata leader.
   Task<Status> wait_for_level(FeatureLevel level, std::optional<Instant> deadline = {});
   /// Why the member cannot go on: its disk has failed, or the cluster's feature level is too high.
   std::optional<Error> failure() const;
