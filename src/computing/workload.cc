@@ -122,9 +122,11 @@ class JobWorkload final : public simulation::Workload {
                    .status;
     }
     const Bytes renaming = json::serialize(json::object{{"path", draft}, {"to", "/feed/" + own_word}});
-    // A retry is refused if the first try has moved the file.
-    for (int status = 0; status == 0 || status == 503; co_await sleep_for(50ms))
-      status = (co_await post("/files/rename", renaming)).status;
+    for (bool is_moved = false; !is_moved; co_await sleep_for(50ms)) {
+      const HttpResponse answer = co_await post("/files/rename", renaming);
+      // A retry does not find the draft if the first try has moved it.
+      is_moved = answer.status == 200 || answer.body.contains("not_found");
+    }
     ++fed_[word];
     ++fed_[own_word];
   }

@@ -51,7 +51,7 @@ class Transfers final : public simulation::Workload {
   }
 
   void start() override {
-    for (size_t client = 0; client < 3; ++client) add_client(client, repeat(client, &Transfers::transfer, 40ms));
+    for (size_t client = 0; client < 3; ++client) add_client(client, transfer_until_stopped(client));
     add_client(0, repeat(0, &Transfers::read_totals, 60ms));
     add_client(1, repeat(1, &Transfers::change_wide, 30ms));
     add_client(2, repeat(2, &Transfers::read_narrow, 50ms));
@@ -134,6 +134,13 @@ class Transfers final : public simulation::Workload {
       co_await (this->*action)(link);
       co_await sleep_for(Duration(random_.between(0, 2 * pause.count())));
     }
+  }
+
+  /// Ends when the transfers are in the topic. A backup may follow, and a restored view repeats pending output.
+  Task<void> transfer_until_stopped(size_t machine) {
+    co_await repeat(machine, &Transfers::transfer, 40ms);
+    Link link;
+    while (!verdict_.failed() && !co_await run(link, "REFRESH MATERIALIZED VIEW sent")) co_await sleep_for(500ms);
   }
 
   Task<void> transfer(Link& link) {
