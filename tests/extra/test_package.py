@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import shutil
 import stat
 import subprocess
@@ -53,6 +54,15 @@ def test_it_has_everything_in_its_place(package):
                        ("usr/share/doc/asterism/copyright", "-rw-r--r--"),
                        ("usr/share/doc/asterism/changelog.gz", "-rw-r--r--")):
         assert owners["./" + name] == (mode, "root/root")
+
+
+def test_it_has_the_licences_of_the_libraries_inside_the_program(root):
+    inputs = run("ninja", "-C", BUILD, "-t", "query", "asterism").split()
+    archives = [os.path.realpath(name) for name in inputs if name.startswith("/usr/") and name.endswith(".a")]
+    linked = {re.split("[:,]", line)[0] for line in run("dpkg-query", "-S", *archives).splitlines()}
+    assert {"librocksdb-dev", "libpg-query-dev"} <= linked
+    for library in linked | {"liblua5.1-0-dev", "libcli11-dev", "libtomlplusplus-dev"}:
+        assert "copyright" in (root / "usr/share/doc/asterism/libraries" / library).read_text().lower()
 
 
 def test_its_control_file_names_version_and_libraries(package):
