@@ -9,11 +9,13 @@ function(python_test name timeout_s label)
     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 
-python_test(house 120 house tests/house)
+python_test(house 120 house tests/house --ignore tests/house/test_tidy.py)
+python_test(house.tidy 30 house tests/house/test_tidy.py)
 add_test(NAME lint COMMAND ${CMAKE_SOURCE_DIR}/cmake/lint --build ${CMAKE_BINARY_DIR})
-set_tests_properties(lint PROPERTIES TIMEOUT 1200 LABELS house SKIP_RETURN_CODE 77)
+set_tests_properties(lint PROPERTIES TIMEOUT 2400 LABELS house SKIP_RETURN_CODE 77)
 add_custom_target(lint COMMAND ${CMAKE_SOURCE_DIR}/cmake/lint --all --build ${CMAKE_BINARY_DIR} USES_TERMINAL)
-python_test(sim 1500 sim tests/sim --ignore tests/sim/test_scale.py)
+python_test(sim 1500 sim tests/sim --ignore tests/sim/test_scale.py --ignore tests/sim/test_services.py)
+python_test(sim.services 300 sim tests/sim/test_services.py)
 python_test(sim.scale 300 sim tests/sim/test_scale.py -m "not long")
 add_executable(example example/main.cc)
 target_link_libraries(example PRIVATE asterism_cli)
@@ -26,7 +28,10 @@ python_test(machines.package 400 cli tests/machines/test_package_cluster.py)
 python_test(machines.program 120 cli tests/machines/test_forwarded_ports.py tests/machines/test_without_package.py)
 python_test(machines.cores 150 cli tests/machines/test_machine_cores.py)
 python_test(backup 300 backup tests/backup)
-python_test(conformance 240 conformance tests/conformance)
+python_test(conformance 240 conformance tests/conformance --ignore tests/conformance/test_statements.py
+            --ignore tests/conformance/test_types.py --ignore tests/conformance/test_cluster.py)
+python_test(conformance.statements 60 conformance tests/conformance/test_statements.py tests/conformance/test_types.py
+            tests/conformance/test_cluster.py)
 python_test(console 360 console tests/console)
 python_test(log.clients 120 log tests/log/test_clients.py)
 python_test(log.assigned_groups 240 log tests/log/test_assigned_groups.py tests/log/test_assigned_rights.py
@@ -38,13 +43,18 @@ python_test(log.compaction 180 log tests/log/test_compaction.py -m "not long")
 python_test(log.transactions 240 log tests/log/test_transactions.py)
 python_test(log.old_segments 240 log tests/log/test_old_segments.py)
 python_test(log.resources 90 log tests/log/test_resources.py -m "not long")
-python_test(queues.clients 200 queues tests/queues --ignore tests/queues/test_queue_faults.py)
+python_test(queues.clients 200 queues tests/queues --ignore tests/queues/test_queue_faults.py
+            --ignore tests/queues/test_amqp.py --ignore tests/queues/test_local_queues.py)
+python_test(queues.amqp 90 queues tests/queues/test_amqp.py tests/queues/test_local_queues.py)
 python_test(queues.faults 200 queues tests/queues/test_queue_faults.py -m "not long")
-python_test(keys.clients 200 keys tests/keys --ignore tests/keys/test_redis_faults.py --ignore tests/keys/test_zookeeper.py)
+python_test(keys.clients 200 keys tests/keys --ignore tests/keys/test_redis.py --ignore tests/keys/test_redis_faults.py
+            --ignore tests/keys/test_zookeeper.py)
+python_test(keys.redis 90 keys tests/keys/test_redis.py)
 python_test(keys.faults 200 keys tests/keys/test_redis_faults.py -m "not long")
 python_test(keys.zookeeper 120 keys tests/keys/test_zookeeper.py)
 python_test(streams.clients 120 streams tests/streams --ignore tests/streams/test_stream_faults.py
-            --ignore tests/streams/test_random_sql.py)
+            --ignore tests/streams/test_random_sql.py --ignore tests/streams/test_views.py)
+python_test(streams.views 120 streams tests/streams/test_views.py)
 python_test(streams.random 90 streams tests/streams/test_random_sql.py)
 python_test(streams.faults 120 streams tests/streams/test_stream_faults.py -m "not long")
 add_test(NAME long.streams CONFIGURATIONS long
@@ -91,7 +101,8 @@ python_test(swarms.members 400 swarms tests/swarms/test_torrent_members.py)
 python_test(swarms.clients 400 swarms tests/swarms/test_torrent_clients.py)
 python_test(ledger.bitcoin 90 ledger tests/ledger/test_bitcoin.py
             tests/ledger/test_bitcoin_zmq.py tests/ledger/test_mining.py)
-python_test(applications 300 applications tests/applications -m "not long")
+python_test(applications 300 applications tests/applications --ignore tests/applications/test_erlang.py -m "not long")
+python_test(applications.erlang 120 applications tests/applications/test_erlang.py -m "not long")
 add_test(NAME long.applications CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider -m long tests/applications
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
@@ -138,6 +149,15 @@ set_tests_properties(fault.overload PROPERTIES RUN_SERIAL ON)
 # Thirty processes, whose notice of a death it times.
 python_test(machines.thirty 120 cli tests/machines/test_thirty_machines.py)
 set_tests_properties(machines.thirty PROPERTIES RUN_SERIAL ON)
+
+# `./asterism test` runs these and the unit tests: for each service simulated runs, a real client and a kill. They need
+# only cmake/debian-packages-test.txt and the target quick_tests. `./asterism test --long` runs the other suites above.
+set_property(TEST house sim.services conformance.statements fault.crashes log.clients log.faults queues.amqp keys.redis
+                  keys.zookeeper streams.views streams.faults content.clients ledger.bitcoin ledger.faults files.clients
+                  files.faults jobs.clients jobs.faults swarms.torrents applications.erlang
+             APPEND PROPERTY LABELS quick)
+get_property(unit_tests GLOBAL PROPERTY unit_tests)
+add_custom_target(quick_tests DEPENDS asterism ${unit_tests})
 
 # The tests that follow measure, or need the whole machine: they hold the lock "cluster" and run one at a time.
 # ./asterism test -C long -L long: ten minutes of faults, 50 crashes, a minute of overload, what idle nodes cost, what

@@ -124,14 +124,14 @@ def test_up_builds_and_serves(root):
 
 
 def test_tests_pass(root):
-    # Installs what the tests need and builds them, but runs none.
-    root.run("./asterism", "test", "-N", timeout=3600)
-    # npm fetches the clients of the ledgers at their first run.
-    root.run("./asterism", "test", "-R", "ledger.clients", timeout=900)
+    # npm fetches clients at their first run, so these have the network. Only the quick tests' packages are there.
+    said = root.run("./asterism", "test", timeout=3600)
+    assert "100% tests passed" in said and not (root.path / "usr/bin/chromium").exists(), said[-6000:]
+    root.run("./asterism", "test", "-R", "ledger.clients", timeout=1800)
     # In a network of their own nothing on this machine disturbs them.
-    said = root.run("./asterism", "test", timeout=3600, network=False)
+    said += root.run("./asterism", "test", "--long", timeout=5400, network=False)
     print(said)
-    assert "100% tests passed" in said, said[-6000:]
+    assert said.count("100% tests passed") == 2, said[-6000:]
     # ctest shows nothing of tests that pass, and what pytest skipped counts as such.
     log = (root.path / "asterism/build/release/Testing/Temporary/LastTest.log").read_text(errors="replace")
     skipped = [line for line in log.splitlines() if re.search(r"\b[1-9]\d* skipped\b", line, re.I)]
