@@ -3,6 +3,7 @@ partitions of a topic."""
 
 import os
 import pathlib
+import re
 import time
 
 from cluster import Cluster, command, resident_mb
@@ -41,7 +42,7 @@ def test_idle(tmp_path):
         count = 0
         while True:
             status = command("status", "--data", cluster.data).stdout
-            if int(status[status.index("shards ") + 7:].split(";")[0]) >= SHARDS:
+            if int(re.search(r"shards (\d+)", status)[1]) >= SHARDS:
                 break
             for _ in range(20):
                 keyspace(session, f"shards{count}")
