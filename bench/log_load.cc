@@ -113,7 +113,7 @@ Task<Result<bool>> run_batches(Run& run, size_t bytes) {
     record.value.emplace();
     while (record.value->size() < value_bytes) *record.value += fmt::format("{:016x}", run.core.random().next());
   }
-  const Bytes batch = kafka::write_batch(std::move(records));
+  const Bytes batch = kafka::write_batch(records);
   TaskGroup tasks(run.core.executor());
   for (size_t i = 0; i < under_way; ++i) tasks.spawn(produce_batches(run, batch, run.now() + run.time));
   co_await tasks.join();

@@ -157,7 +157,7 @@ class Runner {
         const std::string difference = check_encoding(transaction, sender, expected);
         if (!difference.empty()) return difference;
       }
-    } catch (const Unrepresentable&) {
+    } catch (const Unrepresentable&) {  // NOLINT(bugprone-empty-catch): such a transaction counts as refused
     }
     if (result) state.apply(result->changes);
     // Tests that state their configuration are newer, and have no block where the transaction is refused.
