@@ -1,4 +1,4 @@
-"""The tour of README.md, as typed, in a folder that has only the program and examples/. The tests run in order.
+"""docs/tour.md, as typed, in a folder that has only the program and examples/. The tests run in order.
 
 The tour uses the standard ports. Other suites do not, and root gets a network namespace besides, in case a developer's
 own cluster runs."""
@@ -17,15 +17,17 @@ import pytest
 from cluster import ASTERISM, ROOT, answers, wait_until
 
 CLONE_NEWNET = 0x40000000
-TOUR = (ROOT / "README.md").read_text().split("\n## A tour\n")[1].split("\n## ")[0]
+TOUR = (ROOT / "docs/tour.md").read_text()
 # They only read, and what they print settles some time after a node has stopped or started.
 REPEATED = "./asterism status", "./asterism verify"
 
 
-def steps_of_blocks():
+def steps_of_blocks(page=TOUR):
     """Each command with the lines that the tour shows as its output."""
     steps = []
-    for language, block in re.findall(r"^```(\w*)\n(.*?)^```", TOUR, re.M | re.S):
+    for language, block in re.findall(r"^```(\w*)\n(.*?)^```", page, re.M | re.S):
+        if language == "sh":
+            continue
         if language == "python":
             steps.append((f"/usr/bin/python3 <<'END'\n{block}END", re.findall(r"^# (.*)", block, re.M)))
             continue
@@ -108,6 +110,11 @@ def test_the_commands_print_what_the_tour_shows(folder):
     assert len(steps) >= 15
     for typed, shown in steps:
         check(folder, typed, shown)
+
+
+def test_the_readme_shows_steps_of_the_tour():
+    steps = steps_of_blocks((ROOT / "README.md").read_text())
+    assert steps and all(step in steps_of_blocks() for step in steps)
 
 
 def test_top_shows_the_nodes(folder):

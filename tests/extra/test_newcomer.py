@@ -1,6 +1,6 @@
 """What a newcomer does in the first hour, on a new clone: build, cqlsh, a node killed in the console and another added, a
 million rows imported by a command that is killed half-way, exported again and compared. Opt-in, because it builds
-everything (quickly where ccache knows it) and installs cqlsh. The tour of the README is in tests/cli/test_tour.py."""
+everything (quickly where ccache knows it) and installs cqlsh. The tour is in tests/cli/test_tour.py."""
 
 import json
 import os
