@@ -30,8 +30,7 @@ class SqsWorkload final : public simulation::Workload {
   }
 
   void start() override {
-    for (size_t group = 0; group < simulated_groups; ++group)
-      add_client(group, repeat([this, group] { return send_next(group, group); }));
+    for (size_t group = 0; group < simulated_groups; ++group) add_client(group, send_until_stopped(group));
     add_client(0, repeat([this] { return publish_next(); }));
     size_t client = 0;
     for (const BytesView queue : {ordered, ordered, plain, dead}) {
@@ -106,6 +105,12 @@ class SqsWorkload final : public simulation::Workload {
     co_return Status();
   }
 
+  /// Leaves no message to be sent again. A restore may follow, which forgets the ids for deduplication.
+  Task<void> send_until_stopped(size_t group) {
+    co_await repeat([this, group] { return send_next(group, group); });
+    while (!verdict_.failed() && !co_await send_next(group, group)) co_await sleep_for(pause_max_);
+  }
+
   /// A message is sent until it is answered, and sometimes once more.
   Task<Status> send_next(size_t client, size_t group) {
     const Bytes body = body_of(group, next_number_[group]);
@@ -114,7 +119,7 @@ class SqsWorkload final : public simulation::Workload {
                         {{"QueueUrl", ordered}, {"MessageBody", body}, {"MessageGroupId", std::to_string(group)}}));
     note_id(body, answer);
     answered_.insert(body);
-    if (random_.chance(0.9)) ++next_number_[group];
+    if (!goes_on() || random_.chance(0.9)) ++next_number_[group];
     ++operations_;
     co_return Status();
   }
