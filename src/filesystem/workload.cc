@@ -268,7 +268,7 @@ Task<bool> FileLoad::look_at(Session& session, const File& file) {
 
 // In the end.
 
-Task<bool> FileLoad::list(Session& session, size_t directory, std::set<std::string>& found) {
+Task<bool> FileLoad::list(Session& session, size_t directory, std::map<std::string, uint64_t>& found) {
   std::string after;
   for (bool more = true; more;) {
     if (!co_await session.connect()) co_return false;
@@ -281,7 +281,7 @@ Task<bool> FileLoad::list(Session& session, size_t directory, std::set<std::stri
     if (!response) co_return false;
     for (const auto& entry : response->listing().entries()) {
       after = entry.name();
-      found.insert(directory_path(directory) + "/" + after);
+      found[directory_path(directory) + "/" + after] = entry.id();
     }
     more = response->listing().remaining() > 0;
   }
@@ -295,7 +295,7 @@ Task<void> FileLoad::final_check() {
     if (cluster_.simulation().now() >= until) verdict_.fail(what + " cannot be read");
     return verdict_.failed();
   };
-  std::set<std::string> found;
+  std::map<std::string, uint64_t> found;
   for (size_t directory = 0; directory < directories;) {
     if (late(directory_path(directory))) co_return;
     directory += co_await list(session, directory, found) ? 1 : 0;
@@ -303,11 +303,15 @@ Task<void> FileLoad::final_check() {
   for (const auto& file : files_) {
     while (!co_await look_at(session, *file))
       if (late(file->paths.front())) co_return;
-    const auto names =
-        std::ranges::count_if(file->paths, [&](const std::string& path) { return found.erase(path) > 0; });
-    if (names > 1) verdict_.fail(fmt::format("{} has both names", fmt::join(file->paths, " or ")));
+    // If a rename takes effect after the backup, a restore adds another file with the old name.
+    std::set<uint64_t> ids;
+    for (const std::string& path : file->paths) {
+      const auto entry = found.extract(path);
+      if (entry && !ids.insert(entry.mapped()).second)
+        verdict_.fail(fmt::format("{} has both names", fmt::join(file->paths, " or ")));
+    }
   }
-  if (!found.empty()) verdict_.fail(fmt::format("{} exists, but no client created it", *found.begin()));
+  if (!found.empty()) verdict_.fail(fmt::format("{} exists, but no client created it", found.begin()->first));
 }
 
 Task<Status> FileLoad::read_locally(Site site) {

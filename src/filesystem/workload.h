@@ -2,7 +2,7 @@
 // bytes that were synced or closed are in every later read, and a renamed file has one of its names at every moment.
 #pragma once
 
-#include <set>
+#include <map>
 
 #include "gateway/workload.h"
 
@@ -57,7 +57,8 @@ class FileLoad : public Workload {
   Outcome judge(const File& file, const char* what, const Status& done);
   Task<void> read(uint32_t reader);
   Task<bool> look_at(Session& session, const File& file);
-  Task<bool> list(Session& session, size_t directory, std::set<std::string>& found);
+  /// Adds the paths with their files' ids.
+  Task<bool> list(Session& session, size_t directory, std::map<std::string, uint64_t>& found);
 
   FilePlan plan_;
   std::vector<std::unique_ptr<File>> files_;  // all that there ever were
