@@ -76,8 +76,9 @@ bool choose_purges(Random& random, LoadPlan& load, NodeTuning& tuning, sim::Faul
   return true;
 }
 
-bool choose_definitions(sim::SeededRandom random, NodeTuning& tuning) {
-  if (!random.chance(definitions_share)) return false;
+/// The planted bug needs a group with one replica, which only these have.
+bool choose_definitions(sim::SeededRandom random, const Defects& defects, NodeTuning& tuning) {
+  if (!defects.has(defect::end_unknown_groups) && !random.chance(definitions_share)) return false;
   tuning.wal_record_bytes = DefinitionLoad::wal_record_bytes;
   return true;
 }
@@ -176,8 +177,8 @@ bool Run::change_late() {
   if (!await("a late table", load_->add_late_table(), set_up_limit)) return false;
   return std::ranges::all_of(workloads_, [&](const auto& workload) {
     const auto done = spawn(workload->change_late());
-    if (random_.chance(0.3) && !wait("a late change", [&] { return *done || cut_off_only_replica(); }, set_up_limit))
-      return false;
+    const bool cuts = options_.defects.has(defect::end_unknown_groups) || random_.chance(0.3);
+    if (cuts && !wait("a late change", [&] { return *done || cut_off_only_replica(); }, set_up_limit)) return false;
     return wait("a late change", [&] { return *done; }, set_up_limit);
   });
 }
@@ -423,7 +424,8 @@ void Run::all() {
   const bool purges = choose_purges(purge_random, plan, shape.tuning, faults);
   has_services_ = shape.founders_level >= services_feature_level;
   // Some of the definitions have one replica.
-  const bool has_definitions = has_services_ && !damage && choose_definitions(simulation_.stream(91), shape.tuning);
+  const bool has_definitions =
+      has_services_ && !damage && choose_definitions(simulation_.stream(91), options_.defects, shape.tuning);
   // Batches of the log's workload have 70 to 150 bytes.
   shape.tuning.referenced_bytes_min = simulation_.stream(92).between(1, 250);
   cluster_ = std::make_unique<SimulatedCluster>(simulation_, shape, journal_);
