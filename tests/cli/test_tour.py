@@ -26,8 +26,6 @@ def steps_of_blocks(page=TOUR):
     """Each command with the lines that the tour shows as its output."""
     steps = []
     for language, block in re.findall(r"^```(\w*)\n(.*?)^```", page, re.M | re.S):
-        if language == "sh":
-            continue
         if language == "python":
             steps.append((f"/usr/bin/python3 <<'END'\n{block}END", re.findall(r"^# (.*)", block, re.M)))
             continue
@@ -113,7 +111,7 @@ def test_the_commands_print_what_the_tour_shows(folder):
 
 
 def test_the_readme_shows_steps_of_the_tour():
-    steps = steps_of_blocks((ROOT / "README.md").read_text())
+    steps = steps_of_blocks((ROOT / "README.md").read_text().split("The first build takes")[1])
     assert steps and all(step in steps_of_blocks() for step in steps)
 
 
