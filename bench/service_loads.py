@@ -1,0 +1,395 @@
+"""A load for every service, by Debian's clients alone: for cmake/profile, bench/instructions and bench/loads.
+
+A load does some seconds of work on an ordinary machine at the size 1, and returns its number of operations."""
+import concurrent.futures
+import dataclasses
+import http.client
+import itertools
+import json
+import os
+import pathlib
+import socket
+from typing import Any, Callable
+
+import confluent_kafka  # type: ignore
+import kazoo.client  # type: ignore
+import pika  # type: ignore
+import proton  # type: ignore
+import proton.utils  # type: ignore
+import psycopg
+
+from harness import System, output
+from nexmark import COLUMNS, QUERIES, Generator, count_of
+
+PATIENCE_S = 600
+NAMES = (f"load{number}" for number in itertools.count())
+
+
+@dataclasses.dataclass
+class Target:
+    """A running cluster. `build` has the programs asterism, log_load and files_load."""
+    system: System
+    build: pathlib.Path
+    size: float = 1
+    is_prepared: set[str] = dataclasses.field(default_factory=set)
+
+    def address(self, port: str) -> str:
+        return self.system.endpoints[port][0]
+
+    def host_and_port(self, port: str) -> tuple[str, int]:
+        host, _, number = self.address(port).rpartition(":")
+        return host, int(number)
+
+    def command(self, *words: object) -> str:
+        return output(self.build / "asterism", *words, "--data", self.system.data)
+
+    def scaled(self, count: int) -> int:
+        return max(1, round(count * self.size))
+
+    def scratch(self) -> pathlib.Path:
+        return pathlib.Path(self.system.data).with_name(next(NAMES))
+
+    def prepares(self, what: str) -> bool:
+        """True for the first call, which is a warm-up wherever something is measured."""
+        is_new = what not in self.is_prepared
+        self.is_prepared.add(what)
+        return is_new
+
+
+Load = Callable[[Target], int]
+
+
+def statements(workload: str, *more: object) -> Load:
+    def load(target: Target) -> int:
+        level = ["--consistency", "ONE"] if len(target.system.pids) == 1 else []
+        told = output(target.build / "asterism", "bench", workload, target.address("cql"), "--seconds", 3, "--rows", 3000,
+                      "--keep", "--json", *level, *more)
+        return int(next(part for part in map(json.loads, told.splitlines()) if part.get("event") == "bench")["operations"])
+    return load
+
+
+def create_table(target: Target) -> str:
+    table = f"loads.{next(NAMES)}"
+    target.command("cql", "-e", f"""CREATE KEYSPACE IF NOT EXISTS loads WITH replication =
+        {{'class': 'SimpleStrategy', 'replication_factor': {len(target.system.pids)}}};
+        CREATE TABLE {table} (id int PRIMARY KEY, name text, age int)""")
+    return table
+
+
+def unprepared_statements(target: Target) -> int:
+    table, script, count = create_table(target), target.scratch(), target.scaled(2000)
+    script.write_text("".join(f"INSERT INTO {table} (id, name, age) VALUES ({i}, 'name{i}', 7);\n"
+                              f"SELECT name, age FROM {table} WHERE id = {i};\n" for i in range(count)))
+    target.command("cql", "-f", script)
+    return 2 * count
+
+
+def import_and_export(target: Target) -> int:
+    table, rows, count = create_table(target), target.scratch().with_suffix(".csv"), target.scaled(200_000)
+    rows.write_text("id,name,age\n" + "".join(f"{i},name{i * 7919},{i % 90}\n" for i in range(count)))
+    target.command("import", table, rows, "--header", "--json")
+    target.command("export", table, target.scratch().with_suffix(".csv"), "--json")
+    return count
+
+
+def redis_commands(count: int, *arguments: object) -> Load:
+    def load(target: Target) -> int:
+        host, port = target.host_and_port("redis")
+        told = output("redis-benchmark", "-h", host, "-p", port, "--csv", "-c", 50, "-d", 100, "-r", 1000,
+                      "-n", target.scaled(count), *arguments)
+        return target.scaled(count) * (len(told.splitlines()) - 1)
+    return load
+
+
+def znodes(target: Target) -> int:
+    client = kazoo.client.KazooClient(target.address("zookeeper"), timeout=40)
+    client.start(PATIENCE_S)
+    parent = client.create(f"/{next(NAMES)}")
+    paths = [f"{parent}/{number}" for number in range(target.scaled(2000))]
+    for call, more in ((client.create_async, [b"x" * 100]), (client.set_async, [b"y" * 100]), (client.get_async, []),
+                       (client.exists_async, []), (client.get_children_async, []), (client.delete_async, [])):
+        for first in range(0, len(paths), 50):
+            for reply in [call(path, *more) for path in paths[first:first + 50]]:
+                reply.get(timeout=PATIENCE_S)
+    client.stop()
+    return 6 * len(paths)
+
+
+def records(kind: str, number: int) -> Load:
+    def load(target: Target) -> int:
+        if target.prepares(kind):
+            target.command("topic", "create", kind, "--partitions", 4)
+        told = json.loads(output(target.build / "log_load", kind, target.address("kafka"), kind, 3, number))
+        return int(told["records_s"] * 3)
+    return load
+
+
+def producer(target: Target, **more: object) -> Any:
+    return confluent_kafka.Producer({"bootstrap.servers": target.address("kafka"), "enable.idempotence": True,
+                                     "log_level": 2, **more})
+
+
+def transactions_and_groups(target: Target) -> int:
+    topic, count = next(NAMES), target.scaled(500)
+    target.command("topic", "create", topic, "--partitions", 2)
+    writer = producer(target, **{"transactional.id": topic, "linger.ms": 0})
+    writer.init_transactions(PATIENCE_S)
+    for _ in range(count):
+        writer.begin_transaction()
+        writer.produce(topic, b"x" * 100)
+        writer.commit_transaction(PATIENCE_S)
+    reader = confluent_kafka.Consumer({"bootstrap.servers": target.address("kafka"), "group.id": topic, "log_level": 2,
+                                       "auto.offset.reset": "earliest", "max.partition.fetch.bytes": 1000})
+    reader.subscribe([topic])
+    for _ in range(count):
+        reader.commit(reader.poll(PATIENCE_S), asynchronous=False)
+    reader.close()
+    return count
+
+
+def produce_and_consume(target: Target) -> int:
+    topic, lines, count = next(NAMES), target.scratch(), target.scaled(500_000)
+    lines.write_text("".join(f"record {i * 7919} of a topic\n" for i in range(count)))
+    target.command("produce", topic, lines)
+    assert target.command("consume", topic).count("\n") == count
+    return count
+
+
+def amqp_messages(target: Target) -> int:
+    """Windows of 100 messages of 1,000 bytes, each published and then consumed."""
+    host, port = target.host_and_port("amqp")
+    queue, windows = next(NAMES), target.scaled(200)
+    with pika.BlockingConnection(pika.ConnectionParameters(host, port, heartbeat=0)) as connection:
+        channel = connection.channel()
+        channel.queue_declare(queue, durable=True)
+        channel.basic_qos(prefetch_count=100)
+        deliveries = channel.consume(queue)
+        for _ in range(windows):
+            for _ in range(100):
+                channel.basic_publish("", queue, b"x" * 1000, pika.BasicProperties(delivery_mode=2))
+            *_, (last, _, _) = itertools.islice(deliveries, 100)
+            channel.basic_ack(last.delivery_tag, multiple=True)
+    return 100 * windows
+
+
+def confirmed_fanout(target: Target) -> int:
+    host, port = target.host_and_port("amqp")
+    exchange, count = next(NAMES), target.scaled(1000)
+    with pika.BlockingConnection(pika.ConnectionParameters(host, port, heartbeat=0)) as connection:
+        channel = connection.channel()
+        channel.confirm_delivery()
+        channel.exchange_declare(exchange, "topic", durable=True)
+        for number in range(5):
+            channel.queue_bind(channel.queue_declare(f"{exchange}.{number}", durable=True).method.queue, exchange, "a.*")
+        for _ in range(count):
+            channel.basic_publish(exchange, "a.b", b"x" * 100, pika.BasicProperties(delivery_mode=2))
+            channel.basic_ack(channel.basic_get(f"{exchange}.0")[0].delivery_tag)
+    return count
+
+
+def amqp1_messages(target: Target) -> int:
+    queue, count = next(NAMES), target.scaled(1000)
+    connection = proton.utils.BlockingConnection(target.address("amqp"), timeout=PATIENCE_S)
+    sender, receiver = connection.create_sender(queue), connection.create_receiver(queue, credit=100)
+    for _ in range(count):
+        sender.send(proton.Message(body="x" * 1000, durable=True))
+        receiver.receive()
+        receiver.accept()
+    connection.close()
+    return count
+
+
+def stomp_messages(target: Target) -> int:
+    queue, windows = next(NAMES), target.scaled(100)
+    with socket.create_connection(target.host_and_port("stomp"), PATIENCE_S) as connection:
+        connection.sendall(f"CONNECT\naccept-version:1.2\nhost:/\n\n\0SUBSCRIBE\nid:0\ndestination:/queue/{queue}\n\n\0".encode())
+        frames = -1  # the first says CONNECTED
+        for window in range(1, windows + 1):
+            connection.sendall(f"SEND\ndestination:/queue/{queue}\npersistent:true\n\n{'x' * 1000}\0".encode() * 100)
+            while frames < 100 * window:
+                received = connection.recv(1 << 20)
+                assert received, "the connection has ended"
+                frames += received.count(0)
+    return 100 * windows
+
+
+def request(connection: http.client.HTTPConnection, method: str, path: str, body: str = "", **headers: str) -> bytes:
+    connection.request(method, path, body, {name.replace("_", "-"): value for name, value in headers.items()})
+    response = connection.getresponse()
+    content = response.read()
+    assert response.status == 200, content
+    return content
+
+
+def sqs_messages(target: Target) -> int:
+    count = target.scaled(200)
+
+    def work(queue: str) -> None:
+        connection = http.client.HTTPConnection(target.address("sqs"))
+
+        def call(action: str, **parameters: object) -> Any:
+            return json.loads(request(connection, "POST", "/", json.dumps(parameters), X_Amz_Target=f"AmazonSQS.{action}",
+                                      Content_Type="application/x-amz-json-1.0") or "{}")
+
+        url = call("CreateQueue", QueueName=queue)["QueueUrl"]
+        for _ in range(count):
+            call("SendMessage", QueueUrl=url, MessageBody="x" * 100)
+            [message] = call("ReceiveMessage", QueueUrl=url, WaitTimeSeconds=20)["Messages"]
+            call("DeleteMessage", QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
+
+    with concurrent.futures.ThreadPoolExecutor(10) as pool:
+        list(pool.map(work, list(itertools.islice(NAMES, 10))))
+    return 10 * count
+
+
+def file_operations(kind: str) -> Load:
+    def load(target: Target) -> int:
+        told = output(target.build / "files_load", kind, target.address("webhdfs" if kind == "put" else "hdfs"),
+                      f"/{next(NAMES)}", 3, 1 if "large" in kind else 32)
+        return int(json.loads(told)["operations"])
+    return load
+
+
+def random_file(target: Target, mib: int) -> pathlib.Path:
+    path = target.scratch()
+    path.write_bytes(os.urandom(mib << 20))
+    return path
+
+
+def put_and_get(target: Target) -> int:
+    mib = target.scaled(100)
+    path = random_file(target, mib)
+    target.command("fs", "put", path, f"/{path.name}")
+    target.command("fs", "get", f"/{path.name}", target.scratch())
+    return mib
+
+
+def connect_sql(target: Target) -> psycopg.Connection[Any]:
+    host, port = target.host_and_port("sql")
+    return psycopg.connect(host=host, port=port, user="bench", dbname="bench", autocommit=True)
+
+
+def views(*names: str) -> Load:
+    """Of NEXMark. An operation is an event that a view reads."""
+    def load(target: Target) -> int:
+        events = target.scaled(100_000)
+        with connect_sql(target) as sql:
+            for kind in filter(target.prepares, COLUMNS):
+                target.command("topic", "create", kind, "--partitions", 2)
+                sql.execute(f"CREATE TABLE {kind} ({COLUMNS[kind]}) WITH (topic = '{kind}')")
+                client = producer(target, **{"linger.ms": 200, "queue.buffering.max.messages": 10 * events})
+                for number, record in enumerate(Generator(kind).records(events)):
+                    client.produce(kind, record, partition=number % 2)
+                assert client.flush(PATIENCE_S) == 0
+            for name in names:
+                sql.execute(f"CREATE MATERIALIZED VIEW result AS {QUERIES[name].text}")
+                sql.execute("REFRESH MATERIALIZED VIEW result")
+                sql.execute("DROP MATERIALIZED VIEW result")
+        return sum(count_of(kind, events) for name in names for kind in QUERIES[name].kinds)
+    return load
+
+
+def sql_statements(target: Target) -> int:
+    table, count = next(NAMES), target.scaled(1000)
+    with connect_sql(target) as sql:
+        sql.execute(f"CREATE TABLE {table} (id int PRIMARY KEY, name text)")
+        for number in range(count):
+            sql.execute(f"INSERT INTO {table} VALUES ({number}, 'name{number}')")
+            sql.execute(f"SELECT name FROM {table} WHERE id = %s", [number]).fetchall()
+    return 2 * count
+
+
+def small_content(target: Target) -> int:
+    folder, count = target.scratch(), target.scaled(2000)
+    folder.mkdir()
+    for number in range(count):
+        (folder / str(number)).write_bytes(os.urandom(1000))
+    cid = target.command("ipfs", "add", "-rQ", folder).strip()
+    gateway = http.client.HTTPConnection(target.address("ipfs_gateway"))
+    for number in range(count):
+        request(gateway, "GET", f"/ipfs/{cid}/{number}")
+    return count
+
+
+def large_content(target: Target) -> int:
+    mib = target.scaled(100)
+    cid = target.command("ipfs", "add", "-Q", random_file(target, mib)).strip()
+    assert len(request(http.client.HTTPConnection(target.address("ipfs_gateway")), "GET", f"/ipfs/{cid}")) == mib << 20
+    return mib
+
+
+OBJECTS = """
+local counter = {}
+function counter:http()
+  state.put("count", (state.get("count") or 0) + 1)
+  return "counted"
+end
+return counter
+"""
+OBJECTS_PORT = 8980
+
+
+def object_calls(target: Target) -> int:
+    port = OBJECTS_PORT + target.host_and_port("cql")[1] % 1000  # each cluster has its own
+    if target.prepares("objects"):
+        source = target.scratch().with_suffix(".lua")
+        source.write_text(OBJECTS)
+        target.command("app", "deploy", source, "--objects", "--port", port)
+    connection, count = http.client.HTTPConnection(target.host_and_port("cql")[0], port), target.scaled(2000)
+    for number in range(count):
+        request(connection, "GET", f"/{number % 50}")
+    return count
+
+
+def bitcoin_blocks(target: Target) -> int:
+    connection, count = http.client.HTTPConnection(target.address("bitcoin")), target.scaled(200)
+
+    def call(method: str, *parameters: object) -> Any:
+        body = json.dumps({"id": 1, "method": method, "params": parameters})
+        return json.loads(request(connection, "POST", "/", body, Authorization="Basic YTpi"))["result"]
+
+    if target.prepares("wallet"):
+        call("createwallet", "load")
+        call("generatetoaddress", 200, call("getnewaddress"))
+    for _ in range(count):
+        call("sendtoaddress", call("getnewaddress"), 0.01)
+        [block] = call("generatetoaddress", 1, call("getnewaddress"))
+        call("getblock", block, 2)
+    return count
+
+
+SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('PEXPIRE', KEYS[1], 60000)"
+LOADS: dict[str, Load] = {
+    **{name: statements(name) for name in ("read", "write", "mixed", "slice", "scan", "lwt", "counter", "indexed")},
+    "relaxed": statements("write", "--relaxed"),
+    "unprepared": unprepared_statements,
+    "import": import_and_export,
+    "set": redis_commands(50_000, "-t", "set"),
+    "get": redis_commands(50_000, "-t", "get"),
+    "pipelined": redis_commands(200_000, "-P", 16, "-t", "set"),
+    "zadd": redis_commands(50_000, "ZADD", "ranks", "__rand_int__", "member:__rand_int__"),
+    "script": redis_commands(30_000, "EVAL", SCRIPT, 1, "n:__rand_int__"),
+    "collections": redis_commands(5_000, "-t", "incr,lpush,rpush,lpop,rpop,sadd,hset,spop,zadd,zpopmin,lrange_100,mset"),
+    "xadd": redis_commands(20_000, "XADD", "events", "MAXLEN", "~", 1000, "*", "number", "__rand_int__"),
+    "znodes": znodes,
+    "batches": records("batches", 16 << 10),
+    "keyed": records("keyed", 50),
+    "transactions": transactions_and_groups,
+    "produce": produce_and_consume,
+    "amqp": amqp_messages,
+    "fanout": confirmed_fanout,
+    "amqp1": amqp1_messages,
+    "stomp": stomp_messages,
+    "sqs": sqs_messages,
+    **{f"file-{kind}": file_operations(kind)
+       for kind in ("stat", "mkdir", "rename", "create", "read", "put", "write-large", "read-large")},
+    "fs": put_and_get,
+    "view-filter": views("q1"),
+    "view-join": views("q4"),
+    "views": views(*QUERIES),
+    "sql": sql_statements,
+    "content-small": small_content,
+    "content-large": large_content,
+    "objects": object_calls,
+    "bitcoin": bitcoin_blocks,
+}
