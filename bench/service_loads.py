@@ -1,4 +1,4 @@
-"""A load for every service, by Debian's clients alone: for cmake/profile, bench/instructions and bench/loads.
+"""Loads that need no peer, for all services but jobs and swarms, which have bench/jobs and bench/swarms.
 
 A load does some seconds of work on an ordinary machine at the size 1, and returns its number of operations."""
 import concurrent.futures
