@@ -7,6 +7,7 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 option(ASTERISM_FUZZERS "Build the codec fuzzers instead of the product" OFF)
 
 include(cmake/toolchain.cmake)
+include(cmake/services.cmake)
 include(cmake/precompiled.cmake)
 include(cmake/folders.cmake)
 

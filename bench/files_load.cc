@@ -9,10 +9,10 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "base/metrics.h"
-#include "cli/run_task.h"
-#include "filesystem/hdfs/client.h"
-#include "gateway/http_client.h"
+#include "engine/base/metrics.h"
+#include "front/command/run_task.h"
+#include "front/http/http_client.h"
+#include "services/files/hdfs/client.h"
 
 using namespace asterism;
 

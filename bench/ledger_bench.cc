@@ -5,13 +5,13 @@
 #include <ctime>
 
 #include "evm_loops.h"
-#include "ledger/bitcoin/output_form.h"
-#include "ledger/bitcoin/signature.h"
-#include "ledger/bitcoin/signer.h"
-#include "ledger/evm/execute.h"
-#include "ledger/evm/trie_state.h"
+#include "services/ledgers/bitcoin/output_form.h"
+#include "services/ledgers/bitcoin/signature.h"
+#include "services/ledgers/bitcoin/signer.h"
+#include "services/ledgers/evm/execute.h"
+#include "services/ledgers/evm/trie_state.h"
 
-using namespace asterism::ledger;
+using namespace asterism::ledgers;
 
 namespace {
 

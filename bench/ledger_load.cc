@@ -6,13 +6,13 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "base/metrics.h"
-#include "cli/run_task.h"
+#include "engine/base/metrics.h"
+#include "engine/runtime/io.h"
 #include "evm_loops.h"
-#include "gateway/http_message.h"
-#include "ledger/ethereum/rpc_call.h"
-#include "ledger/evm/transaction.h"
-#include "runtime/io.h"
+#include "front/command/run_task.h"
+#include "front/http/http_message.h"
+#include "services/ledgers/ethereum/rpc_call.h"
+#include "services/ledgers/evm/transaction.h"
 
 using namespace asterism;
 namespace json = boost::json;
@@ -98,11 +98,11 @@ struct Run {
 };
 
 uint64_t number_of(const json::value& value) {
-  return ledger::parse_uint256(std::string_view(value.as_string())).value_or(0).saturated();
+  return ledgers::parse_uint256(std::string_view(value.as_string())).value_or(0).saturated();
 }
 
-ledger::Hash key_of(size_t client) {
-  ledger::Hash key;
+ledgers::Hash key_of(size_t client) {
+  ledgers::Hash key;
   key.bytes.fill(static_cast<uint8_t>(client + 1));
   return key;
 }
@@ -114,22 +114,22 @@ Task<void> await_receipt(Client& client, json::value hash) {
 /// From an account of its own.
 Task<void> pay(Run& run, size_t number, uint64_t chain_id) {
   Client client(run.core, run.to);
-  const ledger::Hash key = key_of(number);
-  const json::value sender = ledger::hex(*ledger::address_of_key(key));
+  const ledgers::Hash key = key_of(number);
+  const json::value sender = ledgers::hex(*ledgers::address_of_key(key));
   for (uint64_t nonce = number_of(co_await client.result("eth_getTransactionCount", {sender, "latest"}));
        run.now() < run.begun + run.time; ++nonce) {
-    ledger::Transaction transaction{.type = ledger::TransactionType::dynamic_fee,
-                                    .chain_id = chain_id,
-                                    .nonce = nonce,
-                                    .gas_limit = gas_of_payment,
-                                    .max_fee_per_gas = gas_price,
-                                    .max_priority_fee_per_gas = 1'000'000'000,
-                                    .to = ledger::to_address(0xabc),
-                                    .value = 1};
-    transaction.signature = *ledger::sign(ledger::signing_hash(transaction), key);
+    ledgers::Transaction transaction{.type = ledgers::TransactionType::dynamic_fee,
+                                     .chain_id = chain_id,
+                                     .nonce = nonce,
+                                     .gas_limit = gas_of_payment,
+                                     .max_fee_per_gas = gas_price,
+                                     .max_priority_fee_per_gas = 1'000'000'000,
+                                     .to = ledgers::to_address(0xabc),
+                                     .value = 1};
+    transaction.signature = *ledgers::sign(ledgers::signing_hash(transaction), key);
     const Instant begun = run.now();
     co_await await_receipt(client, co_await client.result("eth_sendRawTransaction",
-                                                          {ledger::hex(ledger::encode_transaction(transaction))}));
+                                                          {ledgers::hex(ledgers::encode_transaction(transaction))}));
     run.latency.record(run.now() - begun);
   }
 }
@@ -149,7 +149,7 @@ Task<uint64_t> fund(Run& run, size_t clients) {
   const json::value accounts = co_await client.result("eth_accounts", {});
   for (size_t i = 0; i < clients; ++i) {
     const json::object payment{{"from", accounts.as_array().at(0)},
-                               {"to", ledger::hex(*ledger::address_of_key(key_of(i)))},
+                               {"to", ledgers::hex(*ledgers::address_of_key(key_of(i)))},
                                {"value", "0x56bc75e2d63100000"}};
     co_await await_receipt(client, co_await client.result("eth_sendTransaction", {payment}));
   }
@@ -185,11 +185,11 @@ Task<Result<bool>> run_clients(Run& run, std::string kind, size_t clients) {
 /// The call ends as its gas does, which every node reports as an error.
 Task<Result<bool>> run_gas(Run& run) {
   Client client(run.core, run.to);
-  const json::value contract = ledger::hex(ledger::to_address(0xabc));
+  const json::value contract = ledgers::hex(ledgers::to_address(0xabc));
   std::string found;
   for (const EvmLoop& loop : evm_loops) {
     const json::object code{{contract.as_string(), json::object{{"code", "0x" + code_of(loop)}}}};
-    const json::object call{{"to", contract}, {"gas", ledger::quantity(gas_of_call)}};
+    const json::object call{{"to", contract}, {"gas", ledgers::quantity(gas_of_call)}};
     Duration best = Duration::max();
     for (const Instant end = run.now() + run.time / std::size(evm_loops); run.now() < end;) {
       const Instant begun = run.now();

@@ -8,12 +8,12 @@
 #include <cstring>
 #include <map>
 
-#include "base/metrics.h"
-#include "cli/run_task.h"
-#include "messaging/kafka/client.h"
-#include "messaging/records/partitioner.h"
-#include "messaging/records/record_batch.h"
-#include "runtime/channel.h"
+#include "engine/base/metrics.h"
+#include "engine/runtime/channel.h"
+#include "front/command/run_task.h"
+#include "services/log/kafka/client.h"
+#include "services/log/records/partitioner.h"
+#include "services/log/records/record_batch.h"
 
 using namespace asterism;
 

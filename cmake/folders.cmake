@@ -1,38 +1,58 @@
-# join_sources(TARGET SOURCE…): compiles the sources of each directory as one translation unit, so that headers are read
-# and templates are instantiated once for all of them (docs/design/building.md). The debug preset compiles each alone.
+# The libraries, unit tests and fuzzers of the folders of src/ (docs/design/building.md).
+
+# The compiler's options for code whose speed does not matter.
+set(unoptimised $<$<CONFIG:Release>:-O0 -fno-profile-use -fno-profile-generate>)
+set(no_unwinding $<$<CONFIG:Release>:-fignore-exceptions>)
+
+# match_length(OUT SOURCE PATH…): the length of the longest PATH that is the source or a directory above it, or 0.
+# Paths are relative to the folder and lack the ending. "." is the whole folder.
+function(match_length out source)
+  file(RELATIVE_PATH relative ${CMAKE_CURRENT_SOURCE_DIR} ${source})
+  set(longest 0)
+  foreach(path IN LISTS ARGN)
+    string(LENGTH ${path} length)
+    if(length GREATER longest AND (path STREQUAL "." OR relative MATCHES "^${path}(/|\\.cc$|\\.proto$)"))
+      set(longest ${length})
+    endif()
+  endforeach()
+  set(${out} ${longest} PARENT_SCOPE)
+endfunction()
+
+# join_sources(TARGET SOURCES source… [APART path…]): compiles the sources as one translation unit, so that headers are
+# read, and templates are instantiated and optimised, once for all of them. Those below the paths APART are a second
+# unit. The debug preset compiles each source alone.
 function(join_sources target)
+  cmake_parse_arguments(arg "" "" "SOURCES;APART" ${ARGN})
   if(CMAKE_BUILD_TYPE STREQUAL "Debug")
     return()
   endif()
   set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
-  foreach(source IN LISTS ARGN)
-    cmake_path(GET source PARENT_PATH directory)
-    file(RELATIVE_PATH directory ${CMAKE_SOURCE_DIR}/src ${directory})
-    string(REPLACE / _ group ${directory})
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+  # The profile knows private functions by their unit's name.
+  string(REGEX REPLACE "^asterism_" "" unit ${target})
+  foreach(source IN LISTS arg_SOURCES)
+    match_length(is_apart ${source} ${arg_APART})
+    if(is_apart)
+      set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${unit}_apart)
+    else()
+      set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${unit})
+    endif()
   endforeach()
 endfunction()
 
-# The compiler's options for code whose speed does not matter.
-set(unoptimised $<$<CONFIG:Release>:-O0 -fno-profile-use>)
-set(no_unwinding $<$<CONFIG:Release>:-fignore-exceptions>)
-
-# take_cold_sources(SOURCES COLD HOT…): moves the sources that are not among the directories and files HOT, which are
-# relative to the folder and lack the ending, from the list SOURCES to the list COLD.
-function(take_cold_sources sources_name cold_name)
-  list(JOIN ARGN "|" hot)
-  set(hot_sources)
-  set(cold_sources)
-  foreach(source IN LISTS ${sources_name})
-    file(RELATIVE_PATH relative ${CMAKE_CURRENT_SOURCE_DIR} ${source})
-    if(relative MATCHES "^(${hot})(/|\\.cc$)")
-      list(APPEND hot_sources ${source})
-    else()
-      list(APPEND cold_sources ${source})
-    endif()
-  endforeach()
-  set(${sources_name} ${hot_sources} PARENT_SCOPE)
-  set(${cold_name} ${cold_sources} PARENT_SCOPE)
+# compile_protocol(PROTO OUT): x.proto gives the source OUT, and the header that is included as "…/x.pb.h".
+function(compile_protocol proto out)
+  file(RELATIVE_PATH relative ${CMAKE_SOURCE_DIR}/src ${proto})
+  string(REGEX REPLACE "\\.proto$" "" stem ${CMAKE_BINARY_DIR}/generated/${relative})
+  add_custom_command(
+    OUTPUT ${stem}.pb.cc ${stem}.pb.h
+    COMMAND protobuf::protoc --proto_path=${CMAKE_SOURCE_DIR}/src --cpp_out=${CMAKE_BINARY_DIR}/generated ${relative}
+    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}/src
+    DEPENDS ${proto} VERBATIM)
+  set_source_files_properties(${stem}.pb.cc PROPERTIES HEADER_FILE_ONLY ON)
+  # As a system header it is free of warnings, and can be part of any unit.
+  string(REGEX REPLACE "\\.proto$" ".pb.cc" included ${relative})
+  file(CONFIGURE OUTPUT ${stem}.proto.cc CONTENT "#include <${included}>\n")
+  set(${out} ${stem}.proto.cc PARENT_SCOPE)
 endfunction()
 
 # link_optimised_first(PROGRAM): the linker keeps the first copy of an inline function, which must be an optimised one.
@@ -42,89 +62,97 @@ function(link_optimised_first program)
   target_link_options(${program} PRIVATE -Wl,--whole-archive ${archives} -Wl,--no-whole-archive)
 endfunction()
 
-# asterism_folder(NAME [DEPENDS folder…] [LIBRARIES target…] [OPTIMISE_ONLY path… [EXCEPT directory]] [UNWINDS])
+function(add_unit_tests name)
+  add_executable(${name}_test ${ARGN})
+  target_link_libraries(${name}_test PRIVATE asterism_${name} GTest::gmock GTest::gtest GTest::gtest_main)
+  join_sources(${name}_test SOURCES ${ARGN})
+  # Optimising the tests would take longer than they run.
+  target_compile_options(${name}_test PRIVATE ${unoptimised})
+  use_precompiled_headers(${name}_test tests)
+  add_test(NAME unit.${name} COMMAND ${name}_test --gtest_brief=1 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  set_tests_properties(unit.${name} PROPERTIES TIMEOUT 600 LABELS "unit;quick" FAIL_REGULAR_EXPRESSION " SKIPPED ")
+  set_property(GLOBAL APPEND PROPERTY unit_tests ${name}_test)
+endfunction()
+
+function(add_fuzzer name source)
+  get_filename_component(stem ${source} NAME_WE)
+  add_executable(${name}_${stem} ${source})
+  target_link_libraries(${name}_${stem} PRIVATE asterism_${name})
+  target_compile_options(${name}_${stem} PRIVATE -fsanitize=fuzzer ${unoptimised})
+  target_link_options(${name}_${stem} PRIVATE -fsanitize=fuzzer)
+  add_test(NAME fuzz.${name}.${stem} COMMAND ${name}_${stem} -seed=1 -runs=20000 -len_control=0 -max_len=512)
+  set_tests_properties(fuzz.${name}.${stem} PROPERTIES TIMEOUT 120 LABELS fuzz)
+endfunction()
+
+# asterism_folder(NAME [DEPENDS folder…] [LIBRARIES target…] [COLD path…] [HOT path…] [APART path…]
+#                 [WITHOUT path…] [UNWINDS])
 #
-# One static library per folder of src/, made of every .cc below it except tests and fuzzers.
-# x_test.cc joins the test binary NAME_test; x_fuzz.cc becomes the fuzzer NAME_x_fuzz.
-# .proto files are compiled; their headers are included as "NAME/x.pb.h".
-# With OPTIMISE_ONLY, the other sources are a second library, asterism_NAME_cold, which is not optimised.
-# EXCEPT adds a directory below one of these paths to that library.
+# The static library asterism_NAME, made of every .cc and .proto below the folder except tests, fuzzers and WITHOUT.
+# x_test.cc joins the test program NAME_test; x_fuzz.cc becomes the fuzzer NAME_x_fuzz.
+# The COLD sources are a second library, asterism_NAME_cold, which is not optimised. HOT names exceptions below them.
 # Without UNWINDS, what the release build optimises has no code that catches exceptions or cleans up after them.
 function(asterism_folder name)
-  cmake_parse_arguments(arg "UNWINDS" "EXCEPT" "DEPENDS;LIBRARIES;OPTIMISE_ONLY" ${ARGN})
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
-  file(GLOB_RECURSE tests CONFIGURE_DEPENDS *_test.cc)
-  file(GLOB_RECURSE fuzzers CONFIGURE_DEPENDS *_fuzz.cc)
-  file(GLOB_RECURSE protos CONFIGURE_DEPENDS *.proto)
-  list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc ${tests} ${fuzzers})
-  if(arg_OPTIMISE_ONLY)
-    take_cold_sources(sources cold_sources ${arg_OPTIMISE_ONLY})
-  endif()
-  if(arg_EXCEPT)
-    set(excepted ${sources})
-    list(FILTER excepted INCLUDE REGEX "/${name}/${arg_EXCEPT}/")
-    list(REMOVE_ITEM sources ${excepted})
-    list(APPEND cold_sources ${excepted})
-  endif()
-
-  set(generated)
-  foreach(proto IN LISTS protos)
-    file(RELATIVE_PATH relative ${CMAKE_SOURCE_DIR}/src ${proto})
-    string(REGEX REPLACE "\\.proto$" "" stem ${relative})
-    set(out ${CMAKE_BINARY_DIR}/generated/${stem})
-    add_custom_command(
-      OUTPUT ${out}.pb.cc ${out}.pb.h
-      COMMAND protobuf::protoc --proto_path=${CMAKE_SOURCE_DIR}/src --cpp_out=${CMAKE_BINARY_DIR}/generated ${relative}
-      WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}/src
-      DEPENDS ${proto} VERBATIM)
-    list(APPEND generated ${out}.pb.cc ${out}.pb.h)
-    set_source_files_properties(${out}.pb.cc PROPERTIES COMPILE_OPTIONS "-Wno-error;-w")
+  cmake_parse_arguments(arg "UNWINDS" "" "DEPENDS;LIBRARIES;COLD;HOT;APART;WITHOUT" ${ARGN})
+  file(GLOB_RECURSE files CONFIGURE_DEPENDS *.cc *.proto)
+  foreach(kind hot cold tests fuzzers headers)
+    set(${kind})
+  endforeach()
+  foreach(file IN LISTS files)
+    match_length(left_out ${file} main ${arg_WITHOUT})
+    match_length(cold_length ${file} ${arg_COLD})
+    match_length(hot_length ${file} ${arg_HOT})
+    set(kind hot)
+    if(cold_length GREATER hot_length)
+      set(kind cold)
+    endif()
+    if(left_out)
+      continue()
+    elseif(file MATCHES "_test\\.cc$")
+      list(APPEND tests ${file})
+    elseif(file MATCHES "_fuzz\\.cc$")
+      list(APPEND fuzzers ${file})
+    elseif(file MATCHES "\\.proto$")
+      compile_protocol(${file} generated)
+      list(APPEND ${kind} ${generated})
+      string(REGEX REPLACE "proto\\.cc$" "pb.h" header ${generated})
+      list(APPEND headers ${header})
+    else()
+      list(APPEND ${kind} ${file})
+    endif()
   endforeach()
 
-  if(sources OR generated)
-    add_library(asterism_${name} STATIC ${sources} ${generated})
+  set(library asterism_${name})
+  if(hot)
+    add_library(${library} STATIC ${hot} ${headers})
     set(scope PUBLIC)
-    join_sources(asterism_${name} ${sources})
-    set_property(GLOBAL APPEND PROPERTY optimised_archives $<TARGET_FILE:asterism_${name}>)
+    join_sources(${library} SOURCES ${hot} APART ${arg_APART})
+    set_property(GLOBAL APPEND PROPERTY optimised_archives $<TARGET_FILE:${library}>)
     if(NOT arg_UNWINDS)
-      target_compile_options(asterism_${name} PRIVATE ${no_unwinding})
+      target_compile_options(${library} PRIVATE ${no_unwinding})
+      use_precompiled_headers(${library} services engine)
     endif()
-    use_precompiled_headers(asterism_${name} services)
   else()
-    add_library(asterism_${name} INTERFACE)
+    add_library(${library} INTERFACE)
     set(scope INTERFACE)
   endif()
   list(TRANSFORM arg_DEPENDS PREPEND asterism_)
-  target_include_directories(asterism_${name} ${scope} ${CMAKE_SOURCE_DIR}/src)
-  target_include_directories(asterism_${name} SYSTEM ${scope} ${CMAKE_BINARY_DIR}/generated)
-  target_link_libraries(asterism_${name} ${scope} ${arg_DEPENDS} ${arg_LIBRARIES})
+  target_include_directories(${library} ${scope} ${CMAKE_SOURCE_DIR}/src)
+  target_include_directories(${library} SYSTEM ${scope} ${CMAKE_BINARY_DIR}/generated)
+  target_link_libraries(${library} ${scope} ${arg_DEPENDS} ${arg_LIBRARIES})
 
-  if(arg_OPTIMISE_ONLY)
-    add_library(asterism_${name}_cold STATIC ${cold_sources})
-    join_sources(asterism_${name}_cold ${cold_sources})
-    target_compile_options(asterism_${name}_cold PRIVATE ${unoptimised})
-    target_link_libraries(asterism_${name}_cold PUBLIC asterism_${name})
-    target_link_libraries(asterism_${name} PUBLIC asterism_${name}_cold)
+  if(cold)
+    add_library(${library}_cold STATIC ${cold} ${headers})
+    join_sources(${library}_cold SOURCES ${cold})
+    target_compile_options(${library}_cold PRIVATE ${unoptimised})
+    use_precompiled_headers(${library}_cold cold)
+    target_link_libraries(${library}_cold PUBLIC ${library})
+    target_link_libraries(${library} ${scope} ${library}_cold)
   endif()
 
   if(tests AND NOT ASTERISM_FUZZERS)
-    add_executable(${name}_test ${tests})
-    target_link_libraries(${name}_test PRIVATE asterism_${name} GTest::gmock GTest::gtest GTest::gtest_main)
-    join_sources(${name}_test ${tests})
-    # Optimising the tests would take longer than they run.
-    target_compile_options(${name}_test PRIVATE ${unoptimised})
-    use_precompiled_headers(${name}_test tests)
-    add_test(NAME unit.${name} COMMAND ${name}_test --gtest_brief=1 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-    set_tests_properties(unit.${name} PROPERTIES TIMEOUT 600 LABELS "unit;quick" FAIL_REGULAR_EXPRESSION " SKIPPED ")
-    set_property(GLOBAL APPEND PROPERTY unit_tests ${name}_test)
+    add_unit_tests(${name} ${tests})
   endif()
   foreach(fuzzer IN LISTS fuzzers)
-    get_filename_component(stem ${fuzzer} NAME_WE)
-    add_executable(${name}_${stem} ${fuzzer})
-    target_link_libraries(${name}_${stem} PRIVATE asterism_${name})
-    target_compile_options(${name}_${stem} PRIVATE -fsanitize=fuzzer ${unoptimised})
-    target_link_options(${name}_${stem} PRIVATE -fsanitize=fuzzer)
-    add_test(NAME fuzz.${name}.${stem} COMMAND ${name}_${stem} -seed=1 -runs=20000 -len_control=0 -max_len=512)
-    set_tests_properties(fuzz.${name}.${stem} PROPERTIES TIMEOUT 120 LABELS fuzz)
+    add_fuzzer(${name} ${fuzzer})
   endforeach()
 endfunction()

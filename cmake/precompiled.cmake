@@ -29,9 +29,12 @@ function(precompile_headers name)
   target_precompile_headers(${target} PRIVATE ${stamp} ${arg_HEADERS})
 endfunction()
 
-# use_precompiled_headers(TARGET NAME): nothing happens unless precompile_headers(NAME) has made them before.
-function(use_precompiled_headers target name)
-  if(TARGET precompiled_${name})
-    target_precompile_headers(${target} REUSE_FROM precompiled_${name})
-  endif()
+# use_precompiled_headers(TARGET NAME…): takes the first of them that precompile_headers() has made before, if any.
+function(use_precompiled_headers target)
+  foreach(name IN LISTS ARGN)
+    if(TARGET precompiled_${name})
+      target_precompile_headers(${target} REUSE_FROM precompiled_${name})
+      return()
+    endif()
+  endforeach()
 endfunction()

@@ -42,6 +42,8 @@ elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
   endif()
   add_compile_options(-fprofile-use=${profile} -Wno-profile-instr-out-of-date -Wno-profile-instr-unprofiled
                       -Wno-backend-plugin ${profile_names})
+  # Functions that the profile finds cold get no more than the inlining of small callees.
+  add_compile_options("SHELL:-mllvm -enable-pgo-force-function-attrs" "SHELL:-mllvm -pgo-cold-func-opt=optnone")
 endif()
 
 # Fuzzers need coverage feedback from the code they exercise.

@@ -1,7 +1,15 @@
 precompile_headers(tests HEADERS ${standard_headers} <gmock/gmock.h> <gtest/gtest.h>
                    LIBRARIES fmt::fmt GTest::gmock GTest::gtest OPTIONS ${unoptimised})
 
-# The folders in the order in which they may include one another: each only those above it.
-foreach(folder base ports runtime storage raft cluster overlay gateway datastore messaging queue keys stream filesystem computing swarm content application ledger node cli)
-  add_subdirectory(${folder})
+# The folders in the order in which they may include one another: each only those before it.
+foreach(folder base ports runtime storage group raft cluster overlay)
+  add_subdirectory(engine/${folder})
 endforeach()
+add_subdirectory(front)
+add_subdirectory(front/command)
+foreach(service IN LISTS built_services)
+  add_subdirectory(services/${service})
+endforeach()
+add_subdirectory(node)
+add_subdirectory(simulator)
+add_subdirectory(cli)

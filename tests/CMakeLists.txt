@@ -9,13 +9,55 @@ function(python_test name timeout_s label)
     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 
-python_test(house 120 house tests/house --ignore tests/house/test_tidy.py)
+# quick_test(SERVICES NAME TIMEOUT_S LABEL PYTEST-ARGUMENT…): a suite of `./asterism test`, in a build with those services.
+function(quick_test services name)
+  foreach(service IN LISTS services)
+    if(service IN_LIST lacking_services)
+      return()
+    endif()
+  endforeach()
+  python_test(${name} ${ARGN})
+  set_property(TEST ${name} APPEND PROPERTY LABELS quick)
+endfunction()
+
+# With the unit tests: for each service simulated runs, a real client and a kill. They need only
+# cmake/debian-packages-test.txt and the target quick_tests.
+quick_test("${all_services}" house 120 house tests/house --ignore tests/house/test_tidy.py)
+quick_test(tables sim.services 300 sim tests/sim/test_services.py)
+quick_test(tables conformance.statements 60 conformance tests/conformance/test_statements.py
+           tests/conformance/test_types.py tests/conformance/test_cluster.py)
+quick_test(tables fault.crashes 90 fault tests/fault/test_crashes.py)
+quick_test(log log.clients 120 log tests/log/test_clients.py)
+quick_test(log log.faults 120 log tests/log/test_faults.py)
+quick_test(queues queues.amqp 90 queues tests/queues/test_amqp.py tests/queues/test_local_queues.py)
+quick_test(keys keys.redis 90 keys tests/keys/test_redis.py)
+quick_test(keys keys.zookeeper 120 keys tests/keys/test_zookeeper.py)
+quick_test(streams streams.views 120 streams tests/streams/test_views.py)
+quick_test(streams streams.faults 120 streams tests/streams/test_stream_faults.py -m "not long")
+quick_test(content content.clients 120 content tests/content --ignore tests/content/test_peers.py)
+quick_test(ledgers ledger.bitcoin 90 ledger tests/ledger/test_bitcoin.py tests/ledger/test_bitcoin_zmq.py
+           tests/ledger/test_mining.py)
+quick_test(ledgers ledger.faults 120 ledger tests/ledger/test_chain_faults.py tests/ledger/test_proof.py
+           tests/ledger/test_fork.py tests/ledger/test_chain_options.py)
+quick_test(files files.clients 120 files tests/filesystem/test_files.py)
+quick_test(files files.faults 150 files tests/filesystem/test_file_faults.py tests/filesystem/test_flushes.py
+           tests/filesystem/test_retried_calls.py)
+quick_test(jobs jobs.clients 300 jobs tests/jobs/test_jobs.py)
+quick_test(jobs jobs.faults 300 jobs tests/jobs/test_job_faults.py)
+quick_test(swarms swarms.torrents 180 swarms tests/swarms/test_torrents.py)
+quick_test(applications applications.erlang 120 applications tests/applications/test_erlang.py -m "not long")
+get_property(unit_tests GLOBAL PROPERTY unit_tests)
+add_custom_target(quick_tests DEPENDS asterism ${unit_tests})
+
+# `./asterism test --long` runs the suites that follow, most of which use several services.
+if(lacking_services)
+  return()
+endif()
 python_test(house.tidy 30 house tests/house/test_tidy.py)
 add_test(NAME lint COMMAND ${CMAKE_SOURCE_DIR}/cmake/lint --build ${CMAKE_BINARY_DIR})
 set_tests_properties(lint PROPERTIES TIMEOUT 1200 LABELS house SKIP_RETURN_CODE 77)
 add_custom_target(lint COMMAND ${CMAKE_SOURCE_DIR}/cmake/lint --all --build ${CMAKE_BINARY_DIR} USES_TERMINAL)
 python_test(sim 1500 sim tests/sim --ignore tests/sim/test_scale.py --ignore tests/sim/test_services.py)
-python_test(sim.services 300 sim tests/sim/test_services.py)
 python_test(sim.scale 300 sim tests/sim/test_scale.py -m "not long")
 add_executable(example example/main.cc)
 target_link_libraries(example PRIVATE asterism_cli)
@@ -30,13 +72,9 @@ python_test(machines.cores 150 cli tests/machines/test_machine_cores.py)
 python_test(backup 300 backup tests/backup)
 python_test(conformance 240 conformance tests/conformance --ignore tests/conformance/test_statements.py
             --ignore tests/conformance/test_types.py --ignore tests/conformance/test_cluster.py)
-python_test(conformance.statements 60 conformance tests/conformance/test_statements.py tests/conformance/test_types.py
-            tests/conformance/test_cluster.py)
 python_test(console 360 console tests/console)
-python_test(log.clients 120 log tests/log/test_clients.py)
 python_test(log.assigned_groups 240 log tests/log/test_assigned_groups.py tests/log/test_assigned_rights.py
             tests/log/test_offsets_topic.py)
-python_test(log.faults 120 log tests/log/test_faults.py)
 python_test(log.members 180 log tests/log/test_members.py tests/log/test_login.py tests/log/test_damage.py)
 python_test(log.admin 120 log tests/log/test_admin.py)
 python_test(log.compaction 180 log tests/log/test_compaction.py -m "not long")
@@ -45,24 +83,18 @@ python_test(log.old_segments 240 log tests/log/test_old_segments.py)
 python_test(log.resources 90 log tests/log/test_resources.py -m "not long")
 python_test(queues.clients 200 queues tests/queues --ignore tests/queues/test_queue_faults.py
             --ignore tests/queues/test_amqp.py --ignore tests/queues/test_local_queues.py)
-python_test(queues.amqp 90 queues tests/queues/test_amqp.py tests/queues/test_local_queues.py)
 python_test(queues.faults 200 queues tests/queues/test_queue_faults.py -m "not long")
 python_test(keys.clients 200 keys tests/keys --ignore tests/keys/test_redis.py --ignore tests/keys/test_redis_faults.py
             --ignore tests/keys/test_zookeeper.py)
-python_test(keys.redis 90 keys tests/keys/test_redis.py)
 python_test(keys.faults 200 keys tests/keys/test_redis_faults.py -m "not long")
-python_test(keys.zookeeper 120 keys tests/keys/test_zookeeper.py)
 python_test(streams.clients 120 streams tests/streams --ignore tests/streams/test_stream_faults.py
             --ignore tests/streams/test_random_sql.py --ignore tests/streams/test_views.py)
-python_test(streams.views 120 streams tests/streams/test_views.py)
 python_test(streams.random 90 streams tests/streams/test_random_sql.py)
-python_test(streams.faults 120 streams tests/streams/test_stream_faults.py -m "not long")
 add_test(NAME long.streams CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider -m long tests/streams
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.streams PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
-python_test(content.clients 120 content tests/content --ignore tests/content/test_peers.py)
 python_test(content.peers 240 content tests/content/test_peers.py -m "not long")
 add_test(NAME long.content CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider -m long tests/content
@@ -72,11 +104,6 @@ set_tests_properties(long.content PROPERTIES TIMEOUT 900 LABELS long RESOURCE_LO
 python_test(ledger.clients 420 ledger tests/ledger/test_ethereum.py)
 python_test(ledger.examples 300 ledger tests/ledger/test_examples.py)
 python_test(ledger.mined 150 ledger tests/ledger/test_mined_chain.py)
-python_test(ledger.faults 120 ledger tests/ledger/test_chain_faults.py tests/ledger/test_proof.py
-            tests/ledger/test_fork.py tests/ledger/test_chain_options.py)
-python_test(files.clients 120 files tests/filesystem/test_files.py)
-python_test(files.faults 150 files tests/filesystem/test_file_faults.py tests/filesystem/test_flushes.py
-            tests/filesystem/test_retried_calls.py)
 python_test(files.webhdfs 120 files tests/filesystem/test_webhdfs.py)
 python_test(files.members 120 files tests/filesystem/test_file_members.py)
 python_test(files.mount 120 files tests/filesystem/test_mount.py -k "not pjdfstest")
@@ -86,23 +113,17 @@ add_test(NAME extra.pjdfstest CONFIGURATIONS extra
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.pjdfstest PROPERTIES TIMEOUT 3600 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism" SKIP_REGULAR_EXPRESSION "[0-9] skipped")
-python_test(jobs.clients 300 jobs tests/jobs/test_jobs.py)
 python_test(jobs.inputs 300 jobs tests/jobs/test_job_inputs.py)
 python_test(jobs.schedules 300 jobs tests/jobs/test_schedules.py)
-python_test(jobs.faults 300 jobs tests/jobs/test_job_faults.py)
 # Runs where ASTERISM_HADOOP_STREAMING is a command that runs Hadoop Streaming on local files.
 add_test(NAME extra.beside_hadoop CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/jobs/test_beside_hadoop.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.beside_hadoop PROPERTIES TIMEOUT 900 LABELS extra SKIP_REGULAR_EXPRESSION "[0-9] skipped")
-python_test(swarms.torrents 180 swarms tests/swarms/test_torrents.py)
 python_test(swarms.foreign 120 swarms tests/swarms/test_foreign_torrents.py)
 python_test(swarms.members 400 swarms tests/swarms/test_torrent_members.py)
 python_test(swarms.clients 400 swarms tests/swarms/test_torrent_clients.py)
-python_test(ledger.bitcoin 90 ledger tests/ledger/test_bitcoin.py
-            tests/ledger/test_bitcoin_zmq.py tests/ledger/test_mining.py)
 python_test(applications 300 applications tests/applications --ignore tests/applications/test_erlang.py -m "not long")
-python_test(applications.erlang 120 applications tests/applications/test_erlang.py -m "not long")
 add_test(NAME long.applications CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider -m long tests/applications
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
@@ -126,7 +147,6 @@ target_link_libraries(check_history PRIVATE asterism_runtime)
 python_test(fault.conditional 180 fault tests/fault/test_conditional.py)
 python_test(fault.clocks 150 fault tests/fault/test_clocks.py)
 python_test(fault.slow_links 90 fault tests/fault/test_slow_links.py)
-python_test(fault.crashes 90 fault tests/fault/test_crashes.py)
 python_test(fault.restarts 120 fault tests/fault/test_restarts.py)
 python_test(fault.damage 240 fault tests/fault/test_damage.py)
 python_test(fault.losses 240 fault tests/fault/test_losses.py)
@@ -149,15 +169,6 @@ set_tests_properties(fault.overload PROPERTIES RUN_SERIAL ON)
 # Thirty processes, whose notice of a death it times.
 python_test(machines.thirty 120 cli tests/machines/test_thirty_machines.py)
 set_tests_properties(machines.thirty PROPERTIES RUN_SERIAL ON)
-
-# `./asterism test` runs these and the unit tests: for each service simulated runs, a real client and a kill. They need
-# only cmake/debian-packages-test.txt and the target quick_tests. `./asterism test --long` runs the other suites above.
-set_property(TEST house sim.services conformance.statements fault.crashes log.clients log.faults queues.amqp keys.redis
-                  keys.zookeeper streams.views streams.faults content.clients ledger.bitcoin ledger.faults files.clients
-                  files.faults jobs.clients jobs.faults swarms.torrents applications.erlang
-             APPEND PROPERTY LABELS quick)
-get_property(unit_tests GLOBAL PROPERTY unit_tests)
-add_custom_target(quick_tests DEPENDS asterism ${unit_tests})
 
 # The tests that follow measure, or need the whole machine: they hold the lock "cluster" and run one at a time.
 # ./asterism test -C long -L long: ten minutes of faults, 50 crashes, a minute of overload, what idle nodes cost, what
@@ -377,7 +388,11 @@ add_test(NAME extra.upgrade CONFIGURATIONS extra
 add_test(NAME extra.containerfile CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/machines/test_containerfile.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-set_tests_properties(extra.upgrade extra.containerfile PROPERTIES TIMEOUT 7200 LABELS extra RESOURCE_LOCK cluster
+add_test(NAME extra.built_services CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_built_services.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(extra.upgrade extra.containerfile extra.built_services
+                     PROPERTIES TIMEOUT 7200 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
 add_test(NAME extra.bare_debian CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/extra/test_bare_debian.py

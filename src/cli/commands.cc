@@ -2,32 +2,22 @@
 
 #include <CLI/CLI.hpp>
 
-#include "cli/app/commands.h"
+#include "built.h"
 #include "cli/backup/commands.h"
 #include "cli/cluster/commands.h"
-#include "cli/fs/commands.h"
-#include "cli/ipfs/commands.h"
-#include "cli/job/commands.h"
-#include "cli/keys/commands.h"
-#include "cli/ledger/commands.h"
-#include "cli/log/commands.h"
-#include "cli/output.h"
-#include "cli/queue/commands.h"
-#include "cli/sql/commands.h"
-#include "cli/tables/commands.h"
-#include "cli/torrent/commands.h"
+#include "services/applications/cli/commands.h"
+#include "services/content/cli/commands.h"
+#include "services/files/cli/commands.h"
+#include "services/jobs/cli/commands.h"
+#include "services/keys/cli/commands.h"
+#include "services/ledgers/cli/commands.h"
+#include "services/log/cli/commands.h"
+#include "services/queues/cli/commands.h"
+#include "services/streams/cli/commands.h"
+#include "services/swarms/cli/commands.h"
+#include "services/tables/cli/commands.h"
 
 namespace asterism {
-
-void when_chosen(CLI::App& command, Chosen& chosen, std::function<Status()> run) {
-  command.callback([run = std::move(run), &chosen] {
-    chosen = [run] {
-      Status done = run();
-      if (!done) print_error(done.error().message);
-      return done ? 0 : 1;
-    };
-  });
-}
 
 void add_commands(CLI::App& app, Chosen& chosen) {
   app.set_version_flag("--version", std::string("asterism ") + version());
@@ -35,18 +25,19 @@ void add_commands(CLI::App& app, Chosen& chosen) {
   set_help_format(app);
   add_cluster_commands(app, chosen);
   add_backup(app, chosen);
+  add_restore(app, chosen);
   DemoParts demo;
   add_tables_commands(app, chosen, demo);
-  add_files_commands(app, chosen, demo);
-  add_job_commands(app, chosen, demo);
-  add_ledger_commands(app, chosen, demo);
-  add_log_commands(app, chosen, demo);
-  add_queue_commands(app, chosen, demo);
-  add_keys_commands(app, chosen, demo);
-  add_sql_commands(app, chosen, demo);
-  add_app_commands(app, chosen, demo);
-  add_torrent_commands(app, chosen, demo);
-  add_ipfs_commands(app, chosen, demo);
+  if constexpr (built::files) add_files_commands(app, chosen, demo);
+  if constexpr (built::jobs) add_jobs_commands(app, chosen, demo);
+  if constexpr (built::ledgers) add_ledgers_commands(app, chosen, demo);
+  if constexpr (built::log) add_log_commands(app, chosen, demo);
+  if constexpr (built::queues) add_queues_commands(app, chosen, demo);
+  if constexpr (built::keys) add_keys_commands(app, chosen, demo);
+  if constexpr (built::streams) add_streams_commands(app, chosen, demo);
+  if constexpr (built::applications) add_applications_commands(app, chosen, demo);
+  if constexpr (built::swarms) add_swarms_commands(app, chosen, demo);
+  if constexpr (built::content) add_content_commands(app, chosen, demo);
   add_demo(app, chosen, std::move(demo));
   add_context(app, chosen);
   add_test(app, chosen);

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "cli/commands.h"
-#include "cli/output.h"
+#include "front/command/output.h"
 
 namespace asterism {
 namespace {

@@ -2,8 +2,8 @@
 #include <CLI/CLI.hpp>
 
 #include "cli/commands.h"
-#include "cli/output.h"
-#include "runtime/real/process.h"
+#include "engine/runtime/real/process.h"
+#include "front/command/output.h"
 
 namespace asterism {
 namespace {

@@ -1,4 +1,5 @@
 #include "cli/run_command.h"
+#include "node/built_services.h"
 
 #ifdef ASTERISM_MIMALLOC
 #include <mimalloc.h>
@@ -10,5 +11,6 @@ int main(int count, char** arguments) {
   // free between two batches of requests would come back page by page, thousands of times a second.
   mi_option_set(mi_option_decommit_delay, 5);  // ms
 #endif
+  asterism::add_built_services();
   return asterism::run_command(count, arguments);
 }

@@ -4,12 +4,12 @@
 #include <CLI/CLI.hpp>
 
 #include "cli/commands.h"
-#include "cli/output.h"
+#include "front/command/output.h"
 
 namespace asterism {
 
-/// Parses the command line and runs the chosen command. Returns the exit code. `add_more` is for programs with further
-/// services.
+/// Parses the command line and runs the chosen command, after add_built_services(). Returns the exit code. `add_more`
+/// is for programs with further services.
 inline int run_command(int count, char** arguments, void (*add_more)(CLI::App&, Chosen&) = nullptr) {
   CLI::App app("Asterism: many computers that act as one.", "asterism");
   Chosen chosen;

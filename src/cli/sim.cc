@@ -4,18 +4,20 @@
 #include <boost/json.hpp>
 #include <map>
 
+#include "built.h"
 #include "cli/commands.h"
-#include "cli/output.h"
-#include "cluster/cluster_state.h"
-#include "cluster/defects.h"
-#include "node/services.h"
-#include "node/simulation/datacenters.h"
-#include "node/simulation/emergencies.h"
-#include "node/simulation/mining.h"
-#include "node/simulation/scale.h"
-#include "node/simulation/stories/story.h"
-#include "runtime/real/core.h"
-#include "runtime/real/process.h"
+#include "engine/cluster/cluster_state.h"
+#include "engine/cluster/defects.h"
+#include "engine/runtime/real/core.h"
+#include "engine/runtime/real/process.h"
+#include "front/command/output.h"
+#include "front/service/services.h"
+#include "simulator/datacenters.h"
+#include "simulator/defects.h"
+#include "simulator/emergencies.h"
+#include "simulator/ledgers/mining.h"
+#include "simulator/log/scale.h"
+#include "simulator/stories/story.h"
 
 namespace asterism {
 namespace {
@@ -67,6 +69,17 @@ std::string json_of(const RunResult& result, Duration real) {
   return line.str();
 }
 
+RunResult run_seed(const SimOptions& options, const RunOptions& one) {
+  if constexpr (built::ledgers)
+    if (options.miners) return simulation::run_miners(one);
+  const auto is_planted = [&](Defect each) { return one.defects.has(each); };
+  if (options.datacenters || std::ranges::any_of(defect::of_datacenters, is_planted))
+    return simulation::run_datacenters(one);
+  if (options.emergencies || std::ranges::any_of(defect::of_emergencies, is_planted))
+    return simulation::run_emergencies(one);
+  return simulation::run_cluster(one);
+}
+
 /// Runs seeds one after the other and tells the parent: "S " and a line of the story, "R " and a result.
 int work(const SimOptions& options) {
   const RealClock clock;
@@ -78,13 +91,7 @@ int work(const SimOptions& options) {
     one.service = options.service;
     one.defects = options.defects();
     const Instant began = clock.now();
-    const auto is_planted = [&](Defect each) { return one.defects.has(each); };
-    const bool emergencies = options.emergencies || std::ranges::any_of(defect::of_emergencies, is_planted);
-    const bool datacenters = options.datacenters || std::ranges::any_of(defect::of_datacenters, is_planted);
-    const RunResult result = options.miners ? simulation::run_miners(one)
-                             : datacenters  ? simulation::run_datacenters(one)
-                             : emergencies  ? simulation::run_emergencies(one)
-                                            : simulation::run_cluster(one);
+    const RunResult result = run_seed(options, one);
     std::string report;
     if (options.tells_all() || !result.ok()) {
       size_t begin = 0;
@@ -98,7 +105,7 @@ int work(const SimOptions& options) {
 }
 
 /// Tells the same attack, as each seed has it happen.
-int tell_attacks(const SimOptions& options) {
+[[maybe_unused]] int tell_attacks(const SimOptions& options) {
   bool ok = true;
   for (uint64_t seed = options.seed; seed - options.seed < options.seeds; ++seed) {
     const simulation::MiningStory story = simulation::tell_majority_attack(seed, options.defects());
@@ -144,7 +151,7 @@ std::string json_of(uint64_t seed, uint32_t nodes, const simulation::ScaleResult
 }
 
 /// One seed, in this process: its memory is a part of the result.
-int run_at_scale(const SimOptions& options) {
+[[maybe_unused]] int run_at_scale(const SimOptions& options) {
   const RealClock clock;
   const Instant began = clock.now();
   const auto resident = [] { return resident_bytes(current_process()).value_or(0); };
@@ -406,6 +413,25 @@ std::vector<std::string> simulated_services() {
   return names;
 }
 
+int run_sim(const SimOptions& options) {
+  if ((options.miners && !built::ledgers) || (options.scale && !built::log)) {
+    print_error((options.miners ? "--miners needs ledgers" : "--scale needs the log") + lacking_services_hint());
+    return 2;
+  }
+  if (const auto unused = unused_defect(options)) {
+    print_error(fmt::format("{} shows only in a cluster of more than {} nodes: say --scale 30", unused->name,
+                            small_cluster_nodes));
+    return 2;
+  }
+  if (options.story == list_of_stories) return list_stories(options);
+  if constexpr (built::ledgers)
+    if (options.story == majority_attack && !options.recording) return tell_attacks(options);
+  if (const auto* entry = simulation::find_story(options.story)) return tell_stories(*entry, options);
+  if constexpr (built::log)
+    if (options.scale) return run_at_scale(options);
+  return options.worker ? work(options) : SimRunner(options).run();
+}
+
 }  // namespace
 
 void add_sim(CLI::App& app, Chosen& chosen) {
@@ -446,20 +472,7 @@ void add_sim(CLI::App& app, Chosen& chosen) {
   sim->add_option("--step", options->step)->group("");
   sim->add_flag("--recording", options->recording, "Print a story as JSON with its messages, also majority-attack");
   sim->add_flag("--worker", options->worker)->group("");
-  sim->callback([options, &chosen] {
-    chosen = [options] {
-      if (const auto unused = unused_defect(*options)) {
-        print_error(fmt::format("{} shows only in a cluster of more than {} nodes: say --scale 30", unused->name,
-                                small_cluster_nodes));
-        return 2;
-      }
-      if (options->story == list_of_stories) return list_stories(*options);
-      if (options->story == majority_attack && !options->recording) return tell_attacks(*options);
-      if (const auto* entry = simulation::find_story(options->story)) return tell_stories(*entry, *options);
-      if (options->scale) return run_at_scale(*options);
-      return options->worker ? work(*options) : SimRunner(*options).run();
-    };
-  });
+  sim->callback([options, &chosen] { chosen = [options] { return run_sim(*options); }; });
 }
 
 }  // namespace asterism

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <numeric>
 
-#include "base/ascii.h"
 #include "cli/commands.h"
-#include "cli/output.h"
+#include "engine/base/ascii.h"
+#include "front/command/output.h"
 
 namespace asterism {
 namespace {

@@ -1,11 +1,9 @@
 #include <CLI/CLI.hpp>
 
 #include "cli/commands.h"
-#include "cli/output.h"
+#include "front/command/output.h"
 
 namespace asterism {
-
-const char* version() { return ASTERISM_VERSION; }
 
 void add_version(CLI::App& app, Chosen& chosen) {
   auto json = std::make_shared<bool>(false);

@@ -1,7 +1,7 @@
 #include <CLI/CLI.hpp>
 
 #include "cli/commands.h"
-#include "runtime/real/programs.h"
+#include "engine/runtime/real/programs.h"
 
 namespace asterism {
 

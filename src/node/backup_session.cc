@@ -1,7 +1,7 @@
 #include "node/backup_session.h"
 
-#include "gateway/scram.h"
-#include "runtime/timeout.h"
+#include "engine/runtime/timeout.h"
+#include "front/access/scram.h"
 
 namespace asterism {
 

@@ -4,10 +4,10 @@
 #include <deque>
 #include <functional>
 
-#include "base/buffer.h"
-#include "gateway/service_backup.h"
-#include "runtime/channel.h"
-#include "runtime/task_group.h"
+#include "engine/base/buffer.h"
+#include "engine/runtime/channel.h"
+#include "engine/runtime/task_group.h"
+#include "front/service/service_backup.h"
 
 namespace asterism {
 

@@ -2,8 +2,8 @@
 
 #include <ranges>
 
+#include "front/service/request_parts.h"
 #include "node/node_rpc.h"
-#include "node/request_parts.h"
 
 namespace asterism {
 

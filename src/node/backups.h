@@ -22,7 +22,7 @@
 
 #include <boost/json/object.hpp>
 
-#include "cluster/health.h"
+#include "engine/cluster/health.h"
 #include "node/backup_session.h"
 #include "node/cluster_backup.h"
 #include "node/open_restores.h"

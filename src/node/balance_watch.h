@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "base/time.h"
-#include "cluster/balance.h"
+#include "engine/base/time.h"
+#include "engine/cluster/balance.h"
 
 namespace asterism {
 

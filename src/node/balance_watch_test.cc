@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "cluster/tokens.h"
+#include "engine/cluster/tokens.h"
 
 namespace asterism {
 namespace balance_watch_test {

@@ -6,7 +6,7 @@
 
 #include <optional>
 
-#include "cluster/health.h"
+#include "engine/cluster/health.h"
 
 namespace asterism {
 

@@ -1,6 +1,6 @@
 #include "node/cluster_backup.h"
 
-#include "node/request_parts.h"
+#include "front/service/request_parts.h"
 
 namespace asterism {
 

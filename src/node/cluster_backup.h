@@ -1,9 +1,9 @@
 // What a backup holds beside the services: the cluster's users and its settings.
 #pragma once
 
-#include "cluster/member.h"
-#include "gateway/access.h"
-#include "gateway/service_backup.h"
+#include "engine/cluster/member.h"
+#include "front/access/access.h"
+#include "front/service/service_backup.h"
 
 namespace asterism {
 

@@ -2,24 +2,14 @@
 
 #include <boost/json.hpp>
 
-#include "base/hash.h"
-#include "gateway/http_login.h"
-#include "gateway/json_router.h"
+#include "engine/base/hash.h"
+#include "front/service/json_router.h"
 #include "node/console_files.h"
 
 namespace asterism {
 namespace {
 
 constexpr std::string_view actions_prefix = "/local/nodes/";
-
-/// What to refuse a POST with, if anything.
-std::optional<HttpResponse> refusal(const HttpRequest& request) {
-  if (!is_same_origin(request)) return json_error(403, "only pages of this node may do this");
-  const std::string* type = request.header("Content-Type");
-  if (!type || (*type != "application/json" && !type->starts_with("application/json;")))
-    return json_error(415, "the body must be application/json");
-  return std::nullopt;
-}
 
 HttpResponse answer_with(const ConsoleFile& file, const HttpRequest& request) {
   const std::string tag = fmt::format("\"{:016x}\"", xxh3(file.gzip));
@@ -38,18 +28,8 @@ HttpResponse answer_with(const ConsoleFile& file, const HttpRequest& request) {
 
 }  // namespace
 
-ConsoleFace::ConsoleFace(Node& node, Executor& executor, NodeEnvironment* environment,
-                         cql::StatementExecutor& statements, cql::RoleStatements& roles, Authenticator& authenticator,
-                         RequestLimits& limits, HttpGuard& guard)
-    : node_(node),
-      executor_(executor),
-      environment_(environment),
-      statements_(statements),
-      roles_(roles),
-      authenticator_(authenticator),
-      limits_(limits),
-      guard_(guard),
-      feed_(node, executor, environment) {}
+ConsoleFace::ConsoleFace(Node& node, Executor& executor, NodeEnvironment* environment)
+    : node_(node), environment_(environment), guard_(node.http_guard()), feed_(node, executor, environment) {}
 
 void ConsoleFace::add_routes(HttpRouter& router) {
   for (const ConsoleFile& file : console_files())
@@ -59,7 +39,6 @@ void ConsoleFace::add_routes(HttpRouter& router) {
         if (auto refused = co_await guard_.refusal(request, false)) co_return std::move(*refused);
       co_return answer_with(file, request);
     });
-  router.add(HttpMethod::post, "/cql", [this](HttpRequest request) { return run_statement(std::move(request)); });
   router.add_websocket(
       "/live", [this](WebSocketConnection& socket, const HttpRequest&) { return feed_.serve(socket); },
       [this](const HttpRequest& request) { return guard_.refusal(request, false); });
@@ -70,26 +49,8 @@ void ConsoleFace::add_routes(HttpRouter& router) {
              [this](HttpRequest request) -> Task<HttpResponse> { co_return set_isolated(request); });
 }
 
-Task<HttpResponse> ConsoleFace::run_statement(HttpRequest request) {
-  if (auto refused = refusal(request)) co_return std::move(*refused);
-  auto query = cql::JsonQuery::parse(request.body);
-  if (!query) co_return json_error(400, query.error().message);
-  cql::JsonQueryContext context{statements_, roles_, node_.cluster(), node_.config().cluster_name, executor_};
-  context.audit = node_.audit();
-  context.from = request.from;
-  std::optional<Principal> user;
-  if (node_.config().authentication) {
-    auto known = co_await log_in(authenticator_, node_.access(), request);
-    if (!known) co_return std::move(known).error();
-    context.principal = &user.emplace(std::move(*known));
-    if (!limits_.take(user->role(), executor_.now()))
-      co_return json_error(429, fmt::format("{} has made too many requests: try again later", user->role()));
-  }
-  co_return HttpResponse::json(200, co_await cql::run_json_query(context, std::move(*query)));
-}
-
 Task<HttpResponse> ConsoleFace::act_on_node(HttpRequest request) {
-  if (auto refused = refusal(request)) co_return std::move(*refused);
+  if (auto refused = refusal_of_post(request)) co_return std::move(*refused);
   const std::string_view rest = std::string_view(request.path).substr(actions_prefix.size());
   const size_t slash = std::min(rest.find('/'), rest.size());
   const boost::json::object question{{"node", rest.substr(0, slash)},
@@ -103,7 +64,7 @@ Task<HttpResponse> ConsoleFace::act_on_node(HttpRequest request) {
 }
 
 HttpResponse ConsoleFace::set_isolated(const HttpRequest& request) {
-  if (auto refused = refusal(request)) return std::move(*refused);
+  if (auto refused = refusal_of_post(request)) return std::move(*refused);
   boost::json::error_code bad;
   const boost::json::value value = boost::json::parse(request.body, bad);
   const boost::json::value* isolated = !bad && value.is_object() ? value.get_object().if_contains("isolated") : nullptr;

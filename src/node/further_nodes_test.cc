@@ -1,4 +1,4 @@
-#include "node/further_nodes.h"
+#include "front/config/further_nodes.h"
 
 #include <gtest/gtest.h>
 

@@ -2,13 +2,13 @@
 
 #include <boost/json.hpp>
 
-#include "gateway/scram.h"
-#include "gateway/url.h"
+#include "front/access/scram.h"
+#include "front/http/url.h"
+#include "front/service/node_environment.h"
+#include "front/service/request_parts.h"
 #include "node/machine_changes.h"
 #include "node/member_requests.h"
-#include "node/node_environment.h"
 #include "node/node_rpc.h"
-#include "node/request_parts.h"
 
 namespace asterism {
 

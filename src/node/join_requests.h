@@ -13,8 +13,8 @@
 
 #include <map>
 
-#include "base/token_bucket.h"
-#include "gateway/http.h"
+#include "engine/base/token_bucket.h"
+#include "front/http/http.h"
 #include "node/node.h"
 
 namespace asterism {

@@ -14,20 +14,6 @@ constexpr Duration load_ask_limit = 400ms;
 /// tell: nobody asks while no console is open, or while this node stands still.
 constexpr uint32_t suspect_after_misses = 2;
 
-const char* name_of(datastore::ColumnKind kind) {
-  switch (kind) {
-    case datastore::ColumnKind::partition_key:
-      return "partition key";
-    case datastore::ColumnKind::clustering:
-      return "clustering";
-    case datastore::ColumnKind::static_:
-      return "static";
-    case datastore::ColumnKind::regular:
-      break;
-  }
-  return "regular";
-}
-
 /// Whether every node is a machine of its own. Takes constant time, unlike a search for a machine's nodes.
 bool has_only_single_cores(const ClusterState& cluster) {
   return !cluster.change() && cluster.ring().machines() == cluster.ring().places().size();
@@ -62,8 +48,6 @@ LiveFeed::LiveFeed(Node& node, Executor& executor, NodeEnvironment* environment)
       executor_(executor),
       environment_(environment),
       self_(std::make_shared<LiveFeed*>(this)),
-      keyspaces_(node.schema().keyspaces()),
-      schema_index_(node.schema().version_index()),
       change_(node.cluster().change()),
       tasks_(executor) {
   node.liveness().on_change([weak = std::weak_ptr(self_)](NodeId id, bool up) {
@@ -127,17 +111,7 @@ void LiveFeed::members_changed() {
 }
 
 void LiveFeed::schema_changed() {
-  if (schema_index_ == node_.schema().version_index()) return;
-  schema_index_ = node_.schema().version_index();
-  using Change = cql::wire::SchemaChange::Change;
-  for (const auto& change : cql::schema_changes(keyspaces_, node_.schema().keyspaces())) {
-    const char* what = change.change == Change::created   ? "was created"
-                       : change.change == Change::updated ? "was changed"
-                                                          : "was dropped";
-    note("schema", change.name.empty() ? fmt::format("keyspace {} {}", change.keyspace, what)
-                                       : fmt::format("table {}.{} {}", change.keyspace, change.name, what));
-  }
-  keyspaces_ = node_.schema().keyspaces();
+  for (std::string& change : node_.shard_service().take_schema_changes()) note("schema", std::move(change));
 }
 
 /// Detects events that show only in counters, while a console is watching.
@@ -146,10 +120,9 @@ void LiveFeed::watch_counters() {
     if (leader_) note("leader", fmt::format("{} leads the metadata log", node_.cluster().machine_name(leader)));
     leader_ = leader;
   }
-  const uint64_t hints = node_.hints().waiting();
+  const auto [hints, repaired] = node_.shard_service().repairs();
   if (hints == 0 && hints_ > 0) note("repair", fmt::format("{} handed over all hints", node_.config().name));
   hints_ = hints;
-  const uint64_t repaired = node_.anti_entropy().counters().repaired;
   if (repaired > repaired_)
     note("repair", fmt::format("{} found replicas that differ and repairs them", node_.config().name));
   repaired_ = repaired;
@@ -274,20 +247,8 @@ std::string LiveFeed::view_message() {
 }
 
 std::string LiveFeed::schema_message() const {
-  boost::json::array keyspaces;
-  for (const auto& [name, keyspace] : node_.schema().keyspaces()) {
-    boost::json::array tables;
-    for (const auto& [table_name, table] : keyspace.tables) {
-      boost::json::array columns;
-      for (const datastore::Column& column : table->columns)
-        columns.push_back({{"name", column.name}, {"type", column.type.to_string()}, {"kind", name_of(column.kind)}});
-      tables.push_back({{"name", table_name}, {"columns", std::move(columns)}});
-    }
-    boost::json::object replication;
-    for (const auto& [key, value] : keyspace.replication) replication[key] = value;
-    keyspaces.push_back({{"name", name}, {"replication", std::move(replication)}, {"tables", std::move(tables)}});
-  }
-  return boost::json::serialize(boost::json::object{{"type", "schema"}, {"keyspaces", std::move(keyspaces)}});
+  return boost::json::serialize(
+      boost::json::object{{"type", "schema"}, {"keyspaces", node_.shard_service().describe_schema()}});
 }
 
 std::string LiveFeed::shards_message(const std::string& keyspace) const {
@@ -327,7 +288,7 @@ void LiveFeed::publish() {
 }
 
 Task<Status> LiveFeed::send_news(WebSocketConnection& socket, Console& console) {
-  const uint64_t schema = node_.schema().version_index();
+  const uint64_t schema = node_.shard_service().schema_version();
   if (console.schema != schema) {
     console.schema = schema;
     CO_TRY_STATUS(co_await socket.send(schema_message()));

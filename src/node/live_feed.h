@@ -8,11 +8,10 @@
 #include <memory>
 #include <string>
 
-#include "cluster/cluster_state.h"
-#include "datastore/cql/event_source.h"
-#include "gateway/websocket_connection.h"
+#include "engine/cluster/cluster_state.h"
+#include "engine/runtime/task_group.h"
+#include "front/http/websocket_connection.h"
 #include "node/node.h"
-#include "runtime/task_group.h"
 
 namespace asterism {
 
@@ -74,8 +73,6 @@ class LiveFeed {
   std::shared_ptr<LiveFeed*> self_;  // for listeners that cannot be taken back
   std::deque<Happened> events_;
   uint64_t next_event_ = 1;
-  cql::Keyspaces keyspaces_;
-  uint64_t schema_index_ = 0;
   NodeId leader_;
   uint64_t hints_ = 0, repaired_ = 0;
   std::map<NodeId, Peer> peers_;

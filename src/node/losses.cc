@@ -30,10 +30,9 @@ Result<std::set<Losses::Loss>> Losses::decode(BytesView bytes) {
 Bytes Losses::record_command(NodeId node, bool with_groups) const {
   const std::vector<NodeId> alone{node};
   std::set<Loss> losses;
-  for (const auto& [name, keyspace] : schema_.keyspaces())
+  for (const auto& [name, words] : shards_.scope_names())
     if (std::ranges::any_of(cluster_.shards_of(name), [&](const Shard* shard) { return shard->replicas == alone; }))
-      for (const auto& [table_name, table] : keyspace.tables)
-        losses.insert({Kind::table, table->number, cluster_.name_of(node)});
+      for (const uint32_t table : shards_.tables_of(name)) losses.insert({Kind::table, table, cluster_.name_of(node)});
   for (const auto& [id, group] : cluster_.groups().all())
     if (with_groups && group.replicas == alone) losses.insert({Kind::group, id.value, cluster_.name_of(node)});
   return losses.empty() ? Bytes() : record_letter + encode(losses);
@@ -76,8 +75,8 @@ std::vector<Problem> Losses::report(const Health& health) const {
                           true});
     };
     if (loss.kind == Kind::table) {
-      if (const auto table = schema_.table(static_cast<uint32_t>(loss.number)))
-        add("tables", fmt::format("rows of {}.{} are", table->keyspace, table->name));
+      if (const auto table = shards_.table_name(static_cast<uint32_t>(loss.number)))
+        add("tables", fmt::format("rows of {} are", *table));
     } else if (const GroupInfo* group = cluster_.groups().find(ShardId{loss.number})) {
       const ScopeName scope = health.name_of(group->scope);
       const std::string part = fmt::format("part {} of {}", group->number, scope.name);

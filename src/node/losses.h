@@ -4,8 +4,8 @@
 
 #include <set>
 
-#include "cluster/health.h"
-#include "datastore/schema.h"
+#include "engine/cluster/health.h"
+#include "front/shards/shard_service.h"
 
 namespace asterism {
 
@@ -15,7 +15,7 @@ class Losses final : public MetadataSection {
   static constexpr const char* section_name = "losses";
 
   /// Both must outlive it.
-  Losses(const ClusterState& cluster, const datastore::Schema& schema) : cluster_(cluster), schema_(schema) {}
+  Losses(const ClusterState& cluster, const ShardService& shards) : cluster_(cluster), shards_(shards) {}
 
   /// For a node that lost its rows and, `with_groups`, its write-ahead log. Empty if all of that has other replicas.
   Bytes record_command(NodeId node, bool with_groups) const;
@@ -40,7 +40,7 @@ class Losses final : public MetadataSection {
   static Result<std::set<Loss>> decode(BytesView bytes);
 
   const ClusterState& cluster_;
-  const datastore::Schema& schema_;
+  const ShardService& shards_;
   std::set<Loss> losses_;
 };
 

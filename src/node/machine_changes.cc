@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "node/further_nodes.h"
+#include "front/config/further_nodes.h"
 #include "node/member_requests.h"
 
 namespace asterism {

@@ -3,9 +3,9 @@
 #include <boost/json.hpp>
 #include <set>
 
-#include "base/hash.h"
+#include "engine/base/hash.h"
+#include "front/service/request_parts.h"
 #include "node/machine_changes.h"
-#include "node/request_parts.h"
 
 namespace asterism {
 

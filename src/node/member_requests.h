@@ -2,7 +2,7 @@
 // /members/cancel, /members/rebalance and /settings, with a JSON object. Any node takes them.
 #pragma once
 
-#include "gateway/http.h"
+#include "front/http/http.h"
 #include "node/node.h"
 
 namespace asterism {

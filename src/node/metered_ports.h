@@ -1,9 +1,9 @@
 // The ports that a service gets from its node. They add all bytes that pass them to the service's Traffic.
 #pragma once
 
-#include "gateway/traffic.h"
-#include "ports/datagrams.h"
-#include "ports/tls_upgrade.h"
+#include "engine/ports/datagrams.h"
+#include "engine/ports/tls_upgrade.h"
+#include "front/clients/traffic.h"
 
 namespace asterism {
 

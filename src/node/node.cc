@@ -1,10 +1,10 @@
 #include <ranges>
 
-#include "cluster/group_load.h"
-#include "datastore/defects.h"
+#include "engine/cluster/group_load.h"
+#include "engine/runtime/io.h"
+#include "front/service/services.h"
 #include "node/node_parts.h"
 #include "node/node_rpc.h"
-#include "node/services.h"
 
 namespace asterism {
 
@@ -33,7 +33,7 @@ const char* to_string(NodeState state) {
 Node::Parts::~Parts() {
   // Tasks of any part may wait in another: all of them go before the first part does.
   tasks.cancel();
-  faces.reset();
+  http.reset();
   if (backups) backups->stop();
   for (auto& [name, served] : services) served->stop();
   if (member) member->stop();
@@ -42,21 +42,8 @@ Node::Parts::~Parts() {
 }
 
 void Node::Parts::make_parts() {
-  datastore::TableParts::Options options;
-  options.coordinator.datacenter = config.place.datacenter;
-  options.purger.least_grace = tuning.purge_least_grace;
-  options.purger.paxos_grace = tuning.purge_paxos_grace;
-  options.purger.delay = tuning.purge_delay;
-  options.purger.again_after = options.repair.again_after = tuning.repair_again_after;
-  options.repair.pause = tuning.repair_pause;
-  tables = std::make_unique<datastore::TableParts>(*member, *replica, options);
-  shard_sizes = std::make_unique<datastore::ShardSizes>(*member, tables->schema, *replica, tables->service.load());
-  snapshots = std::make_unique<Snapshots>(config, ports, member->rpc, member->metadata, member->cluster, tables->schema,
-                                          member->liveness, *store, *replica, log.child("snapshots"));
-  losses = std::make_unique<Losses>(member->cluster, tables->schema);
   access.follow_level([this] { return member->cluster.level(); });
   member->metadata.state().add_section(AccessState::section_name, access);
-  member->metadata.state().add_section(Losses::section_name, *losses);
   for (const auto& [name, section] : tuning.sections) member->metadata.state().add_section(name, *section);
   member->rpc.handle(rpc_method::node_load,
                      [this](RpcRequest) -> Task<Result<Bytes>> { co_return boost::json::serialize(load_object()); });
@@ -66,12 +53,14 @@ void Node::Parts::make_parts() {
     co_return Bytes(tuning.environment != nullptr && tuning.environment->can_sign() ? "yes" : "");
   });
   member->rpc.handle(rpc_method::node_give_up_rows, [this](RpcRequest) -> Task<Result<Bytes>> {
-    tables->anti_entropy.give_up_lost_rows();
+    shard_service->give_up_lost();
     co_return Bytes();
   });
   answer_load_surveys(*member);
   handle_departures();
   make_services();
+  losses = std::make_unique<Losses>(member->cluster, *shard_service);
+  member->metadata.state().add_section(Losses::section_name, *losses);
   make_backups();
 }
 
@@ -80,38 +69,47 @@ void Node::Parts::make_services() {
   const std::string secret = tuning.environment != nullptr ? tuning.environment->folder_secret() : "";
   http_guard = std::make_unique<HttpGuard>(config.authentication ? HttpGuard(*authenticator, access, secret)
                                                                  : HttpGuard(secret));
-  neighbours.tables = &neighbour_tables.emplace(*member, *tables, access, config.authentication, tuning.audit);
   for (const ServiceDescriptor& service : all_services()) {
     for (const std::string_view resources : service.resources) access.declare_resources(resources);
-    if (service.required) continue;
-    const std::string name(service.name);
-    MeteredPorts& metered =
-        meters.try_emplace(service.name, ports.clients(), ports.plain_clients(), ports.datagrams).first->second;
-    services[name] = service.make({.member = *member,
-                                   .clients = metered.clients,
-                                   .clients_tls = config.tls.enabled(),
-                                   .plain_clients = metered.plain_clients,
-                                   .access = access,
-                                   .logins = config.authentication ? authenticator.get() : nullptr,
-                                   .http_guard = *http_guard,
-                                   .memory_bytes = tuning.memory_bytes / 256 * service.memory_share,
-                                   .outside = ports.outside,
-                                   .outside_tls = ports.outside_tls,
-                                   .datagrams = metered.datagrams,
-                                   .compute = ports.compute,
-                                   .programs = ports.programs,
-                                   .disk_path = ports.programs != nullptr ? config.data_folder + "/data" : "",
-                                   .neighbours = neighbours,
-                                   .traffic = metered.traffic,
-                                   .settings = config.settings,
-                                   .log = log.child(name)});
+    if (!service.required) {
+      services[std::string(service.name)] = service.make(context_for(service));
+      continue;
+    }
+    const ShardContext more{
+        .config = config, .tuning = tuning, .authenticator = *authenticator, .environment = tuning.environment};
+    std::unique_ptr<ShardService> made = store->make_service(context_for(service), more);
+    shard_service = made.get();
+    services[std::string(service.name)] = std::move(made);
   }
+}
+
+ServiceContext Node::Parts::context_for(const ServiceDescriptor& service) {
+  MeteredPorts& metered =
+      meters.try_emplace(service.name, ports.clients(), ports.plain_clients(), ports.datagrams).first->second;
+  return {.member = *member,
+          .clients = service.required ? ports.clients() : metered.clients,  // see ShardService::traffic()
+          .clients_tls = config.tls.enabled(),
+          .plain_clients = metered.plain_clients,
+          .access = access,
+          .logins = config.authentication ? authenticator.get() : nullptr,
+          .http_guard = *http_guard,
+          .memory_bytes = tuning.memory_bytes / 256 * service.memory_share,
+          .outside = ports.outside,
+          .outside_tls = ports.outside_tls,
+          .datagrams = metered.datagrams,
+          .compute = ports.compute,
+          .programs = ports.programs,
+          .disk_path = ports.programs != nullptr ? config.data_folder + "/data" : "",
+          .neighbours = neighbours,
+          .traffic = metered.traffic,
+          .settings = config.settings,
+          .log = log.child(std::string(service.name))};
 }
 
 void Node::Parts::make_backups() {
   backups = std::make_unique<Backups>(*member, access, config.cluster_name);
   for (const ServiceDescriptor& service : all_services()) {
-    ServiceBackup* backup = service.required ? &tables->backup : services.find(service.name)->second->backup();
+    ServiceBackup* backup = services.find(service.name)->second->backup();
     ASSERT((backup != nullptr) == service.backup.left_out_because.empty());
     if (backup != nullptr) backups->add(std::string(service.name), *backup);
   }
@@ -125,15 +123,18 @@ Task<bool> Node::Parts::may_leave() {
 
 /// Notes the served ports in `own`. A port that is taken is reported and left out.
 void Node::Parts::listen_for_services(NodeInfo& own) {
-  own.endpoints = {{"cql", config.cql().port}, {"http", config.http_port}};
+  own.endpoints = {{"http", config.http_port}};
   for (const auto& [service, port] : all_ports()) {
-    const auto served = services.find(service.name);
     const Address address = config.service_address(port.name);
+    if (service.required) {
+      own.endpoints[std::string(port.name)] = address.port;  // it listens once the node is a member
+      continue;
+    }
     if (config.faces.at(port.name).port != 0 && config.lacks_secret(port))
       log.warning("{} are not served: with logins, and beyond loopback, they need {}", port.clients,
                   port.secret->option);
-    if (served == services.end() || address.port == 0) continue;
-    if (Status listening = served->second->listen(port.name, address); !listening) {
+    if (address.port == 0) continue;
+    if (Status listening = services.find(service.name)->second->listen(port.name, address); !listening) {
       unserved.push_back(fmt::format("{} are not served: {}", port.clients, listening.error().message));
       log.warning("{}", unserved.back());
       continue;
@@ -147,35 +148,28 @@ void Node::Parts::listen_for_services(NodeInfo& own) {
   }
 }
 
-/// Those go first that were dropped before this process started and are still there.
-Task<void> Node::Parts::remove_dropped_rows() {
-  const bool planted = tuning.defects.has(defect::drop_unknown_tables);
-  if (!planted) co_await member->metadata.know_past();
-  size_t done = 0;
-  while (true) {
-    const size_t dropped = tables->schema.dropped_numbers();
-    if (dropped == done) {
-      co_await member->news.wait();
-      continue;
-    }
-    const Status removed = co_await replica->drop_tables([&](uint32_t number) {
-      return planted ? tables->schema.table(number) == nullptr : tables->schema.was_dropped(number);
-    });
-    if (removed) {
-      done = dropped;
-      continue;
-    }
-    log.warning("rows of dropped tables stay for now: {}", removed.error().to_string());
-    co_await sleep_for(10s);
-  }
+Status Node::Parts::listen_for_shards() {
+  const std::string_view port = shard_descriptor().ports.front().name;
+  return shard_service->listen(port, config.service_address(port));
+}
+
+/// Before anything is opened, so that nothing changes.
+Task<Status> Node::Parts::refuse_lacking_services() {
+  if (lacking_services().empty()) co_return Status();
+  CO_TRY(const std::vector<DirectoryEntry> entries, co_await list(ports.disk, ""));
+  for (const DirectoryEntry& entry : entries)
+    if (std::ranges::count(lacking_services(), entry.name) > 0)
+      co_return fail(ErrorCode::unsupported, "{}/data has data of the service {}, and nothing was changed{}",
+                     config.data_folder, entry.name, lacking_services_hint());
+  co_return Status();
 }
 
 /// A node that joins begins like one that has lost its disk, and learns from the metadata whether it had any rows.
 Task<Status> Node::Parts::skip_needless_rebuild() {
   if (!rebuilding || !member->metadata.knows_past() || member->cluster.has_had_rows(config.id)) co_return Status{};
-  CO_TRY_STATUS(co_await tables->service.renew_fence());
+  CO_TRY_STATUS(co_await shard_service->renew_fence());
   CO_TRY_STATUS(co_await clear_mark(ports.disk, rebuilding_mark));
-  tables->service.set_rebuilding(false);
+  shard_service->end_rebuild();
   rebuilding = false;
   co_return Status{};
 }
@@ -185,17 +179,17 @@ Task<void> Node::Parts::rebuild() {
   const Instant began = ports.executor.now();
   // With the rows it lost how much of the metadata it had promised to know.
   while (!co_await member->metadata.barrier(ports.executor.now() + metadata_patience)) co_await sleep_for(100ms);
-  if (Status renewed = co_await tables->service.renew_fence(); !renewed) co_return;  // no write succeeds any more
+  if (Status renewed = co_await shard_service->renew_fence(); !renewed) co_return;  // no write succeeds any more
   co_await record_losses();
   while (true) {
-    Status rebuilt = co_await tables->rebuild(began, ports.executor.now() + std::chrono::hours(1));
+    Status rebuilt = co_await shard_service->rebuild(began, ports.executor.now() + std::chrono::hours(1));
     if (rebuilt) rebuilt = co_await store->flush();
     if (rebuilt) rebuilt = co_await clear_mark(ports.disk, rebuilding_mark);
     if (rebuilt) break;
     log.info("rebuilding goes on: {}", rebuilt.error().to_string());
     co_await sleep_for(1s);
   }
-  tables->service.set_rebuilding(false);
+  shard_service->end_rebuild();
   rebuilding = false;
   log.info("the rows that other replicas have are here again");
 }
@@ -256,36 +250,31 @@ Task<Status> Node::start_all() {
     parts.isolation = std::make_unique<IsolatingNetwork>(parts.ports.network);
   CO_TRY(parts.log_lost, co_await has_mark(parts.ports.disk, recovering_mark));
   CO_TRY_STATUS(co_await parts.check_level_marks());
+  CO_TRY_STATUS(co_await parts.refuse_lacking_services());
   CO_TRY_STATUS(co_await parts.open_storage());
   CO_TRY(const bool rebuilding, co_await has_mark(parts.ports.disk, rebuilding_mark));
   parts.make_parts();
   parts.rebuilding = rebuilding;
-  parts.tables->service.set_rebuilding(rebuilding);
-  CO_TRY_STATUS(parts.tables->service.start());
-  if (rebuilding) parts.tables->service.fence_lost();
+  CO_TRY_STATUS(parts.shard_service->start_replica(rebuilding));
   parts.tasks.spawn(parts.watch_for_failure());
   CO_TRY_STATUS(co_await parts.join());
   CO_TRY_STATUS(co_await parts.skip_needless_rebuild());
-  CO_TRY_STATUS(parts.tables->hints.start());
-  CO_TRY_STATUS(parts.tables->coordinator.start());
-  parts.tables->anti_entropy.start();
-  parts.tables->index_keeper.start();
-  parts.tables->view_keeper.start();
-  parts.tables->mover.start([&parts] { return parts.may_leave(); });
+  CO_TRY_STATUS(parts.shard_service->start_upkeep([&parts] { return parts.may_leave(); }));
   parts.tasks.spawn(parts.mark_levels());
   parts.tasks.spawn(parts.keep_marking_log_end());
   parts.tasks.spawn(parts.record_divergences());
-  parts.tasks.spawn(parts.tend_load());
+  parts.tasks.spawn(parts.shard_service->measure_load());
   parts.tasks.spawn(parts.watch_majorities());
   parts.tasks.spawn(parts.tend_balance());
   parts.tasks.spawn(parts.tend_group_balance());
   parts.serving = true;
   if (parts.rebuilding) parts.tasks.spawn(parts.rebuild());
   if (parts.log_lost) parts.tasks.spawn(parts.forget_recovery());
-  parts.faces = std::make_unique<ClientFaces>(*this, parts.ports, parts.tuning.environment, parts.log);
-  CO_TRY_STATUS(parts.faces->listen());
+  parts.shard_service->start();
+  parts.http = std::make_unique<HttpFace>(*this, parts.ports, parts.tuning.environment, parts.log);
+  CO_TRY_STATUS(parts.http->listen());
   // Clients are not told of a node before it is a member, and it serves none.
-  if (parts.member->cluster.nodes().contains(parts.config.id)) CO_TRY_STATUS(parts.faces->listen_cql());
+  if (parts.member->cluster.nodes().contains(parts.config.id)) CO_TRY_STATUS(parts.listen_for_shards());
   parts.tasks.spawn(parts.serve_clients());
   // Nobody watches a simulated node.
   if (parts.tuning.environment != nullptr) parts.tasks.spawn(parts.sample_traffic());
@@ -297,7 +286,7 @@ Task<Status> Node::start_all() {
 Task<void> Node::stop() {
   Parts& parts = *parts_;
   if (!parts.is_open() || parts.full || parts.failed.is_set()) co_return;
-  parts.faces.reset();
+  parts.http.reset();
   if (parts.backups) parts.backups->stop();
   for (auto& [name, served] : parts.services) served->stop();
   parts.tasks.cancel();
@@ -317,7 +306,6 @@ Task<Error> Node::failed() {
 NodeState Node::state() const { return parts_->state(); }
 const NodeConfig& Node::config() const { return parts_->config; }
 ClusterState& Node::cluster() { return parts_->member->cluster; }
-datastore::Schema& Node::schema() { return parts_->tables->schema; }
 const AccessState& Node::access() const { return parts_->access; }
 const Audit& Node::audit() const { return parts_->tuning.audit; }
 MetadataService& Node::metadata() { return parts_->member->metadata; }
@@ -335,18 +323,8 @@ Task<std::vector<std::pair<std::string, std::string>>> Node::verify_services(Ins
   co_return all;
 }
 
-datastore::Coordinator& Node::tables() { return parts_->tables->coordinator; }
-datastore::AntiEntropy& Node::anti_entropy() { return parts_->tables->anti_entropy; }
-const datastore::Purger& Node::purger() const { return parts_->tables->purger; }
-datastore::Hints& Node::hints() { return parts_->tables->hints; }
-const datastore::Replica& Node::replica() const { return *parts_->replica; }
-Snapshots& Node::snapshots() { return *parts_->snapshots; }
+ShardService& Node::shard_service() { return *parts_->shard_service; }
 Backups& Node::backups() { return *parts_->backups; }
-
-Task<datastore::Served<void>> Node::write_versions(datastore::TablePtr table, std::vector<Bytes> mutations,
-                                                   datastore::Consistency consistency, Instant deadline) {
-  return parts_->tables->coordinator.write_versions(std::move(table), std::move(mutations), consistency, deadline);
-}
 
 boost::json::object Node::load() const { return parts_->load_object(); }
 

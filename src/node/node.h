@@ -8,28 +8,27 @@
 #include <memory>
 #include <string>
 
-#include "base/defects.h"
-#include "base/log.h"
-#include "base/metrics.h"
-#include "cluster/group_balance.h"
-#include "cluster/liveness.h"
-#include "cluster/metadata_service.h"
-#include "datastore/anti_entropy.h"
-#include "datastore/coordinator.h"
-#include "gateway/access.h"
-#include "gateway/audit.h"
-#include "gateway/service.h"
+#include "engine/base/defects.h"
+#include "engine/base/log.h"
+#include "engine/base/metrics.h"
+#include "engine/cluster/group_balance.h"
+#include "engine/cluster/liveness.h"
+#include "engine/cluster/member_setup.h"
+#include "engine/cluster/metadata_service.h"
+#include "engine/ports/clock.h"
+#include "engine/ports/disk.h"
+#include "engine/ports/random.h"
+#include "front/access/access.h"
+#include "front/access/audit.h"
+#include "front/config/node_config.h"
+#include "front/service/node_environment.h"
+#include "front/service/service.h"
+#include "front/shards/shard_service.h"
 #include "node/losses.h"
-#include "node/node_config.h"
-#include "node/node_environment.h"
-#include "ports/clock.h"
-#include "ports/disk.h"
-#include "ports/random.h"
 
 namespace asterism {
 
 class Backups;
-class Snapshots;
 
 /// A file on a node's disk which says that it has lost its rows. The node removes it when it has fetched them again.
 inline constexpr const char* rebuilding_mark = "rebuilding";
@@ -60,17 +59,9 @@ struct NodePorts {
 };
 
 /// How a node uses its machine; not part of what the cluster is.
-struct NodeTuning {
+struct NodeTuning : ShardTuning {
   /// The node's budget, of which each service gets the share that its descriptor names.
   uint64_t memory_bytes = 256 << 20;
-  /// Up to three and a half times as much while flushes lag behind writes and the caches leave their memory to it.
-  uint64_t memtable_bytes = 16 << 20;
-  uint64_t block_cache_bytes = 32 << 20;
-  uint64_t row_cache_bytes = 24 << 20;
-  uint64_t slice_cache_bytes = 16 << 20;
-  uint64_t caches_bytes = 24 << 20;  // of rows and slices together
-  /// Of writes that wait for the log, and again of those that wait for the tables.
-  uint64_t pending_bytes = 16 << 20;
   /// Of what services' groups know and is not flushed yet, and again of what was read of it.
   uint64_t state_bytes = 8 << 20;
   uint64_t wal_segment_bytes = 64 << 20;
@@ -78,25 +69,15 @@ struct NodeTuning {
   uint64_t wal_record_bytes = max_payload_bytes;
   /// See raft::HostOptions.
   uint64_t referenced_bytes_min = raft::HostOptions().referenced_bytes_min;
-  /// RocksDB compacts in threads of its own. Off in the simulator, where runs must repeat exactly.
-  bool background_compaction = true;
   /// Raft entries of one group beyond which a snapshot is taken.
   uint64_t snapshot_after_bytes = 4 << 20;
   Duration raft_tick = 30ms;
   /// Tokens of each node, where this one founds the cluster.
   uint32_t tokens_per_node = 16;
-  /// Between two shards that are compared with their other replicas.
-  Duration repair_pause = 500ms;
-  /// Before a shard that was found equal and was not written here since is compared again.
-  Duration repair_again_after = std::chrono::minutes(10);
-  /// See PurgerOptions.
-  Duration purge_least_grace = std::chrono::minutes(1);
-  Duration purge_paxos_grace = std::chrono::hours(3);
-  Duration purge_delay = std::chrono::minutes(1);
   /// Further sections of the metadata log by name, the same on every node. They outlive the node.
   std::map<std::string, MetadataSection*> sections;
   /// Further Raft groups, with the voters of the metadata log; the same on every node. The machines outlive the node.
-  std::map<ShardId, raft::StateMachine*> groups;
+  std::map<ShardId, group::StateMachine*> groups;
   /// The process around the node; null where there is none to speak of.
   NodeEnvironment* environment = nullptr;
   /// How often the leader of the metadata log looks how even the nodes are, and for how long they are uneven before it
@@ -114,9 +95,6 @@ struct NodeTuning {
   uint64_t entry_bytes_most = raft::HostOptions().entry_bytes_most;
   /// Versions of the program that support less can be pretended.
   FeatureLevel feature_level = newest_feature_level;
-  Defects defects;
-  /// Where logins and changes of schemas and users are recorded.
-  Audit audit;
 
   /// Shares that many bytes out: at most 9/32 for memtables, an eighth for blocks, a bit less for rows, a sixteenth for
   /// slices, an eighth for writes that wait, a sixteenth for the state of services; another eighth is for requests of
@@ -156,19 +134,13 @@ class Node {
   NodeState state() const;
   const NodeConfig& config() const;
   ClusterState& cluster();
-  datastore::Schema& schema();
   const AccessState& access() const;
   const Audit& audit() const;
   MetadataService& metadata();
   Liveness& liveness();
   Rpc& rpc();
   raft::Host& raft_host();
-  datastore::Coordinator& tables();
-  datastore::AntiEntropy& anti_entropy();
-  const datastore::Purger& purger() const;
-  datastore::Hints& hints();
-  const datastore::Replica& replica() const;
-  Snapshots& snapshots();
+  ShardService& shard_service();
   Backups& backups();
   Authenticator& authenticator();
   HttpGuard& http_guard();
@@ -189,9 +161,6 @@ class Node {
   Task<Status> recover(bool lose_data, std::vector<Problem>& named, Instant deadline);
   /// Ends the reports of all that Losses has recorded.
   Task<Status> accept_losses(Instant deadline);
-  /// As Coordinator::write_versions().
-  Task<datastore::Served<void>> write_versions(datastore::TablePtr table, std::vector<Bytes> mutations,
-                                               datastore::Consistency consistency, Instant deadline);
   /// Gets ready to be stopped: finishes what clients asked, sends them elsewhere, hands leadership over and flushes the
   /// store. state() and status_json() tell how far it is. Waits until all other nodes have been up for some seconds for
   /// everybody, and gives up where they are not, unless `force`. Errors: invalid_argument where it does not serve.

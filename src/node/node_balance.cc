@@ -1,6 +1,6 @@
 // How the nodes are kept even: what they store and do is measured, and one of them gets other tokens, or groups get
 // other leaders or replicas.
-#include "cluster/group_load.h"
+#include "engine/cluster/group_load.h"
 #include "node/balance_watch.h"
 #include "node/node_parts.h"
 
@@ -8,7 +8,6 @@ namespace asterism {
 
 constexpr Duration measure_limit = 10s;
 constexpr Duration begin_limit = 10s;
-constexpr Duration load_every = 10s;
 constexpr Duration quick = 100ms;
 constexpr int rests_for = 200;                       // times as long as measuring took
 constexpr Duration respect = std::chrono::hours(1);  // pause after an operator cancelled a step
@@ -20,7 +19,7 @@ static Duration between_surveys(const NodeTuning& tuning, const ClusterState& cl
 }
 
 Task<BalanceOutlook> Node::Parts::look_at_balance(size_t most_steps, Instant deadline) {
-  const auto scopes = co_await shard_sizes->measure(deadline);
+  const auto scopes = co_await shard_service->measure(deadline);
   Ring ring = member->cluster.ring();
   BalanceOutlook outlook = look_ahead(ring, scopes, 0);
   while (outlook.steps.size() < most_steps) {
@@ -53,13 +52,6 @@ bool Node::Parts::may_balance() const {
          !member->cluster.is_changing() && member->cluster.level() >= balance_feature_level && member->all_up();
 }
 
-Task<void> Node::Parts::tend_load() {
-  while (true) {
-    tables->service.load().advance(ports.executor.now());
-    co_await sleep_for(load_every);
-  }
-}
-
 Task<void> Node::Parts::tend_balance() {
   BalanceWatch watch({tuning.balance_after, tuning.balance_load_after, tuning.balance_load_rest});
   Instant not_before;
@@ -72,7 +64,7 @@ Task<void> Node::Parts::tend_balance() {
       continue;
     }
     const Instant begun_at = ports.executor.now();
-    const auto scopes = co_await shard_sizes->measure(begun_at + measure_limit);
+    const auto scopes = co_await shard_service->measure(begun_at + measure_limit);
     // With very many tables or shards it is done more seldom.
     const Duration took = ports.executor.now() - begun_at;
     rest = took > quick ? std::max(tuning.balance_every, took * rests_for) : tuning.balance_every;

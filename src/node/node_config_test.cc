@@ -1,9 +1,9 @@
-#include "node/node_config.h"
+#include "front/config/node_config.h"
 
 #include <gtest/gtest.h>
 
-#include "filesystem/settings.h"
-#include "ledger/settings.h"
+#include "services/files/settings.h"
+#include "services/ledgers/settings.h"
 
 namespace asterism {
 namespace node_config_test {
@@ -44,13 +44,13 @@ TEST(NodeConfig, ANodeThatJoinedSaysSo) {
 
 TEST(NodeConfig, ABeginningOfTheChainIsAUrl) {
   NodeConfig config = example();
-  config.settings.set(ledger::ethereum_fork_block, "0");
+  config.settings.set(ledgers::ethereum_fork_block, "0");
   EXPECT_FALSE(check_node_config(config));
-  config.settings.set(ledger::ethereum_fork_url, "https://example.org/v3/key?a=b");
+  config.settings.set(ledgers::ethereum_fork_url, "https://example.org/v3/key?a=b");
   const auto read = parse_node_config(format_node_config(config));
   ASSERT_TRUE(read) << read.error().to_string();
   EXPECT_EQ(*read, config);
-  config.settings.set(ledger::ethereum_fork_url, "https://example.org/\"");
+  config.settings.set(ledgers::ethereum_fork_url, "https://example.org/\"");
   EXPECT_FALSE(check_node_config(config));
 }
 

@@ -1,7 +1,7 @@
 // How a node gets ready to be stopped without any request failing, and how others take notice.
 #include "node/node_parts.h"
 
-#include "gateway/user_programs.h"
+#include "front/service/user_programs.h"
 #include "node/node_rpc.h"
 
 namespace asterism {
@@ -30,7 +30,7 @@ void Node::Parts::handle_departures() {
   });
   member->rpc.handle(rpc_method::node_departure, [this](RpcRequest request) -> Task<Result<Bytes>> {
     if (request.payload.size() != 1) co_return fail(ErrorCode::corrupt, "malformed news of a departure");
-    if (faces) faces->announce(request.from, request.payload[0] == node_serves);
+    shard_service->announce(request.from, request.payload[0] == node_serves);
     co_return Bytes{};
   });
 }
@@ -87,14 +87,14 @@ Task<Status> Node::Parts::wait_for_steady() {
 }
 
 Task<void> Node::Parts::send_clients_away() {
-  faces->refuse_connections();
+  shard_service->refuse_connections();
   co_await tell_departure(node_goes);
   co_await sleep_for(announcing);
-  faces->refuse_requests();
+  shard_service->refuse_requests();
   const Instant until = ports.executor.now() + finish_patience;
-  while (faces->cql_server().admission().open() > 0 && ports.executor.now() < until) co_await sleep_for(node_poll);
+  while (shard_service->open_requests() > 0 && ports.executor.now() < until) co_await sleep_for(node_poll);
   co_await sleep_for(last_words);
-  faces->close_cql();
+  shard_service->stop();
 }
 
 Task<void> Node::Parts::drain(bool force) {
@@ -125,7 +125,7 @@ Task<void> Node::Parts::drain(bool force) {
 Status Node::begin_drain(bool force) {
   Parts& parts = *parts_;
   if (parts.drain_phase != DrainPhase::none) return {};
-  if (parts.state() != NodeState::serving || !parts.faces || !parts.faces->serves_cql())
+  if (parts.state() != NodeState::serving || !parts.http || !parts.shard_service->is_listening())
     return fail(ErrorCode::invalid_argument, "{} does not serve: it can be stopped", parts.config.name);
   parts.drain_phase = DrainPhase::waiting;
   parts.tasks.spawn(parts.drain(force));

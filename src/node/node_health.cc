@@ -1,12 +1,12 @@
 // How a node reports lost data, lost majorities and missing replicas.
 #include <algorithm>
 
-#include "cluster/group_repair.h"
-#include "gateway/user_programs.h"
+#include "engine/cluster/group_repair.h"
+#include "engine/runtime/io.h"
+#include "engine/runtime/timeout.h"
+#include "front/service/user_programs.h"
 #include "node/node_parts.h"
 #include "node/node_rpc.h"
-#include "runtime/io.h"
-#include "runtime/timeout.h"
 
 namespace asterism {
 
@@ -86,7 +86,6 @@ Task<void> Node::Parts::record_divergences() {
 
 Health Node::Parts::health() const {
   std::map<std::string, ScopeName> names;
-  for (const auto& [name, keyspace] : tables->schema.keyspaces()) names[name] = {"tables", "keyspace " + name};
   for (const auto& [service, each] : services)
     for (auto& [scope, name] : each->scope_names()) names[scope] = {service, std::move(name)};
   return {*member, std::move(names)};

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <set>
 
-#include "cluster/ring.h"
-#include "cluster/tokens.h"
+#include "engine/cluster/ring.h"
+#include "engine/cluster/tokens.h"
 
 namespace asterism {
 
@@ -46,7 +46,7 @@ Task<Status> Node::Parts::join() {
   member->metadata.state().on_change([this] {
     if (const auto& change = member->cluster.change(); change && change->moves) balance_cancelled |= change->cancelled;
   });
-  tasks.spawn(remove_dropped_rows());
+  tasks.spawn(shard_service->remove_dropped());
   CO_TRY_STATUS(co_await member->join([this] { return failed.is_set() ? Status(fail(*failure)) : Status(); }));
   if (config.authentication && !config.admin.empty() && !access.has_superuser()) {
     tasks.spawn(found_superuser());
@@ -61,8 +61,8 @@ Task<Status> Node::Parts::join() {
 /// From when this node is a member until it is none.
 Task<void> Node::Parts::serve_clients() {
   while (!member->cluster.nodes().contains(config.id) && !member->left.is_set()) co_await member->news.wait();
-  while (!member->left.is_set() && !faces->serves_cql()) {
-    if (Status listening = faces->listen_cql(); !listening) {
+  while (!member->left.is_set() && !shard_service->is_listening()) {
+    if (Status listening = listen_for_shards(); !listening) {
       log.error("cannot serve clients: {}", listening.error().to_string());
       co_await sleep_for(1s);
     }
@@ -74,9 +74,9 @@ Task<void> Node::Parts::serve_clients() {
   co_await sleep_for(farewell);
   co_await send_clients_away();
   // Services would go on renewing leases and answering from metadata that gets no news. Requests to them end first.
-  faces->close_http();
+  http->close();
   for (auto& [name, served] : services) served->stop();
-  if (Status listening = faces->listen(); !listening) log.error("cannot serve HTTP: {}", listening.error().to_string());
+  if (Status listening = http->listen(); !listening) log.error("cannot serve HTTP: {}", listening.error().to_string());
 }
 
 /// A node that was just killed is noticed within a moment.

@@ -1,9 +1,9 @@
 // What a node tells of every service in the same form: its traffic, its groups without a leader, and what it holds.
 #include <algorithm>
 
+#include "engine/runtime/timeout.h"
+#include "front/service/services.h"
 #include "node/node_parts.h"
-#include "node/services.h"
-#include "runtime/timeout.h"
 
 namespace asterism {
 
@@ -18,8 +18,7 @@ std::vector<const ServiceDescriptor*> Node::Parts::services_on() const {
 }
 
 Traffic Node::Parts::traffic_of(const ServiceDescriptor& service) const {
-  if (!service.required) return meters.at(service.name).traffic;
-  return faces ? faces->traffic() : Traffic();
+  return service.required ? shard_service->traffic() : meters.at(service.name).traffic;
 }
 
 void Node::Parts::visit_traffic(const TrafficVisitor& visit) {
@@ -113,12 +112,8 @@ Task<boost::json::object> Node::holdings(Instant deadline) {
   boost::json::object all;
   if (parts.member->left.is_set()) co_return all;  // its services are stopped
   TaskGroup asking(parts.ports.executor);
-  for (const ServiceDescriptor* service : parts.services_on()) {
-    if (service->required)
-      all[service->name] = holdings_object(parts.tables->holdings());
-    else
-      asking.spawn(note_holdings(*parts.services.find(service->name)->second, service->name, deadline, all));
-  }
+  for (const ServiceDescriptor* service : parts.services_on())
+    asking.spawn(note_holdings(*parts.services.find(service->name)->second, service->name, deadline, all));
   co_await asking.join();
   co_return all;
 }
@@ -139,7 +134,6 @@ std::vector<ServiceRoute> Node::service_routes() {
   std::vector<ServiceRoute> all;
   if (parts.member->left.is_set()) return all;  // its services are stopped
   for (const ServiceDescriptor* service : parts.services_on()) {
-    if (service->required) continue;
     Traffic& traffic = parts.meters.at(service->name).traffic;
     for (ServiceRoute& route : parts.services.find(service->name)->second->routes()) {
       route.handler = counted_handler(std::move(route.handler), route.counts_itself, parts.ports.executor, traffic);

@@ -7,18 +7,16 @@
 
 #include <boost/json.hpp>
 
-#include "cluster/isolation.h"
-#include "datastore/cql/neighbour_tables.h"
-#include "datastore/shard_sizes.h"
-#include "gateway/service.h"
+#include "engine/cluster/isolation.h"
+#include "engine/storage/marks.h"
+#include "front/service/neighbours.h"
+#include "front/service/service.h"
+#include "front/shards/shard_store.h"
 #include "node/backups.h"
-#include "node/client_faces.h"
-#include "node/load_window.h"
+#include "node/http_face.h"
 #include "node/metered_ports.h"
 #include "node/node.h"
-#include "node/snapshots.h"
 #include "node/traffic_window.h"
-#include "storage/marks.h"
 
 namespace asterism {
 
@@ -31,6 +29,9 @@ inline constexpr const char* recovering_mark = "recovering";  // votes and entri
 /// There is one for each feature level that this node has seen active, so that an older version need not join to be
 /// refused.
 inline std::string level_mark(FeatureLevel level) { return fmt::format("feature_level_{}", level); }
+
+/// The first service is the one of shards.
+inline const ServiceDescriptor& shard_descriptor() { return all_services().front(); }
 
 enum class DrainPhase : uint8_t { none, waiting, draining, drained };
 
@@ -53,25 +54,20 @@ struct Node::Parts {
   Instant steady_since;                    // when a node went up or down for this one, the latest time
 
   LatencyHistogram loop_lag;
-  LoadWindow load;
   std::map<std::string_view, MeteredPorts> meters;  // by service
   std::unique_ptr<IsolatingNetwork> isolation;      // in a local cluster, between rpc and the network
-  std::unique_ptr<KeyValueStore> store;             // of tables
-  std::unique_ptr<datastore::Replica> replica;
+  std::unique_ptr<ShardStore> store;
   std::unique_ptr<Member> member;
   AccessState access;
-  std::unique_ptr<datastore::TableParts> tables;
   std::unique_ptr<Losses> losses;
-  std::unique_ptr<datastore::ShardSizes> shard_sizes;
-  std::unique_ptr<Snapshots> snapshots;
   std::unique_ptr<Authenticator> authenticator;
   std::unique_ptr<HttpGuard> http_guard;
-  std::optional<cql::NeighbourTables> neighbour_tables;
   Neighbours neighbours;
   std::map<std::string_view, TrafficWindow> traffic_windows;  // by service
   std::map<std::string, std::unique_ptr<Service>, std::less<>> services;
+  ShardService* shard_service = nullptr;  // one of them
   std::unique_ptr<Backups> backups;
-  std::unique_ptr<ClientFaces> faces;
+  std::unique_ptr<HttpFace> http;
   bool balance_cancelled = false;  // a step was, since the balancer looked
   std::string cluster_metrics;
   Instant cluster_metrics_until;
@@ -89,14 +85,16 @@ struct Node::Parts {
   Task<Status> open_storage();
   bool is_open() const { return member && member->is_open(); }
   void close_storage();
-  MemberOptions member_options() const;
+  MemberSetup member_setup() const;
   Task<Status> open_once(bool& retry);
-  Task<Status> set_aside(const char* folder, const Error& why);
+  Task<Status> set_aside(std::string folder, const Error& why);
   Task<Status> set_aside_marked(const Error& why);
   Task<void> forget_recovery();
   void make_parts();
   void make_services();
+  ServiceContext context_for(const ServiceDescriptor& service);
   void make_backups();
+  Status listen_for_shards();
   void listen_for_services(NodeInfo& own);
   Task<bool> may_leave();
   boost::json::object load_object();
@@ -139,8 +137,8 @@ struct Node::Parts {
   Task<void> send_clients_away();
   FeatureLevel supported_level() const { return std::min(config.most_feature_level, tuning.feature_level); }
   Task<Status> check_level_marks();
+  Task<Status> refuse_lacking_services();
   Task<void> mark_levels();
-  Task<void> tend_load();
   Task<void> tend_balance();
   Task<void> tend_group_balance();
   bool may_balance() const;
@@ -164,7 +162,6 @@ struct Node::Parts {
   std::optional<Error> find_failure() const;
   Task<void> watch_for_failure();
   Task<void> wait_for_room();
-  Task<void> remove_dropped_rows();
 };
 
 }  // namespace asterism

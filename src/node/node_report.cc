@@ -8,42 +8,15 @@
 namespace asterism {
 
 boost::json::object Node::Parts::load_object() {
-  const auto ms = [](Duration time) { return std::chrono::duration<double, std::milli>(time).count(); };
   boost::json::object out{{"state", to_string(state())},
                           {"uptime_s", std::chrono::duration<double>(ports.executor.now() - started).count()}};
   out["clock_us"] = ports.executor.agreed_clock().machine().wall_now().us;
   if (tuning.environment != nullptr) out["version"] = tuning.environment->version();
-  if (rebuilding) out["lacks_rows"] = !tables->anti_entropy.gave_up_lost_rows();
   if (!unserved.empty()) out["unserved"] = boost::json::array(unserved.begin(), unserved.end());
-  if (!faces) return out;
-  const cql::CqlCounters& cql = faces->cql_server().counters();
-  const LoadWindow::Load& lately = load.load(ports.executor.now(), tables->coordinator.counters(), cql, loop_lag,
-                                             tables->anti_entropy.counters().moved_bytes);
+  shard_service->describe_load(out, loop_lag);
+  if (!http) return out;
   add_traffic(out);
-  out["reads_s"] = lately.reads_per_s;
-  out["writes_s"] = lately.writes_per_s;
-  out["failures_s"] = lately.failures_per_s;
-  out["median_ms"] = ms(lately.median);
-  out["slow_ms"] = ms(lately.slow);
-  out["loop_lag_ms"] = ms(lately.lag);
-  out["connections"] = cql.connections_open;
-  out["hints"] = tables->hints.waiting();
-  boost::json::object hints_for;
-  for (const auto& [target, count] : tables->hints.waiting_for()) hints_for[std::to_string(target.value)] = count;
-  if (!hints_for.empty()) out["hints_for"] = std::move(hints_for);
-  const auto& comparisons = tables->anti_entropy.counters();
-  out["compared"] = comparisons.compared;
-  out["differing"] = comparisons.differing;
-  out["repaired"] = comparisons.repaired;
-  out["moved_bytes"] = comparisons.moved_bytes;
-  out["move_mib_s"] = lately.moved_bytes_per_s / (1 << 20);
-  const datastore::AntiEntropy::Progress repair = tables->anti_entropy.progress();
-  boost::json::object comparison{{"shards", repair.shards}, {"compared", repair.compared}};
-  if (repair.last) comparison["last_s"] = std::chrono::duration<double>(ports.executor.now() - *repair.last).count();
-  out["comparison"] = std::move(comparison);
   out["store_bytes"] = store->file_bytes();
-  tables->service.load().advance(ports.executor.now());
-  out["work_s"] = tables->service.load().total();
   if (tuning.environment != nullptr) {
     if (auto bytes = tuning.environment->resident_bytes()) out["resident_bytes"] = *bytes;
     out["cpu_s"] = std::chrono::duration<double>(tuning.environment->processor_time()).count();
@@ -54,7 +27,6 @@ boost::json::object Node::Parts::load_object() {
 void Node::report(MetricsPage& page) const {
   const Parts& parts = *parts_;
   for (const auto& [name, each] : parts.services) each->report(page);
-  parts.tables->report(page);
   parts.report_services(page);
   const auto& log = parts.member->wal().counters();
   page.counter("asterism_wal_records_total", "Records in the write-ahead log.", log.records);
@@ -81,7 +53,7 @@ void Node::report(MetricsPage& page) const {
       page.gauge("asterism_resident_memory_bytes", "Physical memory of the process.", static_cast<double>(*bytes));
   }
   page.gauge("asterism_store_memory_bytes", "Memory of memtables, block cache and table readers.",
-             static_cast<double>(parts.store->approximate_memory()));
+             static_cast<double>(parts.store->memory_bytes()));
 }
 
 static boost::json::object advertised_object(const NodeInfo& node) {
@@ -133,12 +105,12 @@ std::string Node::status_json() {
   if (parts.drain_phase == DrainPhase::waiting) status["drain"] = "waiting";
   if (parts.drain_error) status["drain_error"] = *parts.drain_error;
   boost::json::object keyspaces;
-  for (const auto& [keyspace, definition] : parts.tables->schema.keyspaces())
+  for (const auto& [keyspace, name] : parts.shard_service->scope_names())
     keyspaces[keyspace] = parts.member->cluster.shards_of(keyspace).size();
   status["shards"] = {{"total", parts.member->cluster.shards().size()}, {"keyspaces", std::move(keyspaces)}};
   status["leaderless"] = leaderless();
-  status["hints"] = parts.tables->hints.waiting();
-  status["memory_bytes"] = parts.store->approximate_memory();
+  status["hints"] = parts.shard_service->repairs().hints_waiting;
+  status["memory_bytes"] = parts.store->memory_bytes();
   status["load"] = parts.load_object();
   status["isolated"] = parts.isolation != nullptr && parts.isolation->isolated();
   return boost::json::serialize(status);

@@ -1,7 +1,7 @@
 // The RPC methods of this layer (900–999).
 #pragma once
 
-#include "cluster/rpc.h"
+#include "engine/cluster/rpc.h"
 
 namespace asterism::rpc_method {
 
@@ -13,9 +13,8 @@ inline constexpr RpcMethod node_signs = 901;
 inline constexpr RpcMethod node_steady = 902;
 /// One byte: 0 where the caller is about to stop serving clients, 1 where it serves them.
 inline constexpr RpcMethod node_departure = 903;
-/// What a node does of a snapshot, asked and answered in JSON (snapshots.h): take, keep, drop, list.
-inline constexpr RpcMethod node_snapshot = 904;
-/// AntiEntropy::give_up_lost_rows.
+// 904 is that of snapshots.
+/// ShardService::give_up_lost.
 inline constexpr RpcMethod node_give_up_rows = 905;
 /// A request of `asterism backup` or `restore`, and its answer (backups.h).
 inline constexpr RpcMethod node_backup = 906;

@@ -4,13 +4,10 @@
 #include <algorithm>
 #include <charconv>
 
-#include "cluster/defects.h"
-#include "datastore/descriptor.h"
-#include "runtime/io.h"
+#include "engine/cluster/defects.h"
+#include "engine/runtime/io.h"
 
 namespace asterism {
-
-using datastore::store_folder;
 
 constexpr const char* damaged_log_mark = "log-damaged";  // the log, not set aside yet
 constexpr Duration room_poll = 500ms, caller_poll = 10ms;
@@ -51,7 +48,7 @@ Task<void> Node::Parts::keep_marking_log_end() {
   }
 }
 
-Task<Status> Node::Parts::set_aside(const char* folder, const Error& why) {
+Task<Status> Node::Parts::set_aside(std::string folder, const Error& why) {
   CO_TRY_STATUS(co_await set_mark(ports.disk, rebuilding_mark));
   CO_TRY(const std::string to, co_await KeyValueStore::quarantine(ports.disk, folder));
   log.error("{} is damaged ({}); it is kept in {} and its content comes from the other replicas", folder, why.message,
@@ -66,7 +63,7 @@ Task<Status> Node::Parts::set_aside_marked(const Error& why) {
   CO_TRY(const bool store_damaged, co_await has_mark(ports.disk, damaged_mark));
   if (!log_damaged && !store_damaged) co_return Status{};
   // Positions of a new log begin anew, so the store that counts in the old ones goes as well.
-  CO_TRY_STATUS(co_await set_aside(store_folder, why));
+  CO_TRY_STATUS(co_await set_aside(std::string(shard_descriptor().data_folder), why));
   hole_accepted = true;
   if (log_damaged) {
     log_lost = true;
@@ -80,8 +77,8 @@ Task<Status> Node::Parts::set_aside_marked(const Error& why) {
 }
 
 Task<Status> Node::Parts::open_storage() {
-  for (const char* folder : {store_folder, Member::wal_folder})
-    CO_TRY_STATUS(co_await make_directory(ports.disk, folder));
+  CO_TRY_STATUS(co_await make_directory(ports.disk, std::string(shard_descriptor().data_folder)));
+  CO_TRY_STATUS(co_await make_directory(ports.disk, Member::wal_folder));
   CO_TRY_STATUS(co_await sync_directory(ports.disk, ""));
   // At most the log and the store are set aside, one after the other.
   Error why{ErrorCode::corrupt, "an earlier start or a read found damage"};
@@ -94,13 +91,14 @@ Task<Status> Node::Parts::open_storage() {
   }
 }
 
-MemberOptions Node::Parts::member_options() const {
-  MemberOptions options{.self = config.id,
-                        .cluster_name = config.cluster_name,
-                        .tokens_per_node = tuning.tokens_per_node,
-                        .supported_level = supported_level(),
-                        .defects = tuning.defects,
-                        .log = log};
+MemberSetup Node::Parts::member_setup() const {
+  MemberSetup options{{.self = config.id,
+                       .cluster_name = config.cluster_name,
+                       .tokens_per_node = tuning.tokens_per_node,
+                       .supported_level = supported_level(),
+                       .defects = tuning.defects,
+                       .log = log,
+                       .lacking_services = lacking_services()}};
   options.raft.tick = tuning.raft_tick;
   options.raft.snapshot_after_bytes = tuning.snapshot_after_bytes;
   options.raft.record_bytes = tuning.defects.has(defect::uncut_records) ? SIZE_MAX : tuning.wal_record_bytes / 8;
@@ -117,19 +115,12 @@ MemberOptions Node::Parts::member_options() const {
 
 void Node::Parts::close_storage() {
   member.reset();
-  replica.reset();
   store.reset();
 }
 
 Task<Status> Node::Parts::open_once(bool& retry) {
-  KeyValueStore::Options store_options;
-  store_options.path = store_folder;
-  store_options.memtable_bytes = tuning.memtable_bytes;
-  store_options.block_cache_bytes = tuning.block_cache_bytes;
-  store_options.background_compaction = tuning.background_compaction;
-  store_options.merge = datastore::merge_function();
-  store_options.supersedes = datastore::version_supersedes;
-  auto opened = co_await KeyValueStore::open(ports.disk, store_options);
+  auto opened = co_await shard_descriptor().open_store(
+      {.disk = ports.disk, .executor = ports.executor, .tuning = tuning, .replaces_lost = hole_accepted, .log = log});
   if (!opened) {
     retry = opened.error().code == ErrorCode::corrupt;
     if (retry) CO_TRY_STATUS(co_await set_mark(ports.disk, damaged_mark));
@@ -137,28 +128,13 @@ Task<Status> Node::Parts::open_once(bool& retry) {
   }
   store = std::move(*opened);
 
-  datastore::ReplicaOptions replica_options;
-  replica_options.defects = tuning.defects;
-  replica_options.row_cache_bytes = tuning.row_cache_bytes;
-  replica_options.slice_cache_bytes = tuning.slice_cache_bytes;
-  replica_options.caches_bytes = tuning.caches_bytes;
-  replica_options.max_pending_bytes = tuning.pending_bytes;
-  replica_options.lost_rows = hole_accepted;
-  replica = std::make_unique<datastore::Replica>(replica_options, ports.executor, *store, log.child("replica"));
-  if (const std::optional<Error> unreadable = replica->failure()) {
-    close_storage();
-    retry = unreadable->code == ErrorCode::corrupt;
-    if (retry) CO_TRY_STATUS(co_await set_mark(ports.disk, damaged_mark));
-    co_return fail(*unreadable);
-  }
-
   Network& network = isolation ? *isolation : ports.network;
-  MemberOptions options = member_options();
+  MemberSetup options = member_setup();
   CO_TRY(const auto log_ends, co_await find_log_end_marks(ports.disk));
   if (!log_ends.empty()) options.wal.reaches = log_ends.rbegin()->first;
   member = std::make_unique<Member>(MemberPorts{ports.executor, ports.random, network, ports.disk}, std::move(options));
-  const auto replay_rows = [this](const Record& record) { return replica->replay(record); };
-  const Status log_opened = co_await member->open({{datastore::replica_owner, replay_rows}});
+  const auto replay_rows = [this](const Record& record) { return store->replay(record); };
+  const Status log_opened = co_await member->open({{store->owner(), replay_rows}});
   if (!log_opened) {
     if (log_opened.error().code != ErrorCode::corrupt) co_return fail(log_opened.error());
     if (is_lone_founder()) {
@@ -172,7 +148,7 @@ Task<Status> Node::Parts::open_once(bool& retry) {
     co_return fail(log_opened.error());
   }
 
-  if (!hole_accepted && store->flushed_position() < replica->required_position()) {
+  if (!hole_accepted && store->is_behind_log()) {
     const Error hole{ErrorCode::corrupt, "the store is older than its last flush"};
     close_storage();
     retry = true;
@@ -180,7 +156,7 @@ Task<Status> Node::Parts::open_once(bool& retry) {
     hole_accepted = true;
     co_return fail(hole);
   }
-  co_return co_await replica->start(member->wal());
+  co_return co_await store->start(member->wal());
 }
 
 Error Node::Parts::lost_log_error() const {
@@ -239,7 +215,7 @@ Task<Status> Node::Parts::mark_log_lost(bool has_leftovers) {
 
 std::optional<Error> Node::Parts::find_failure() const {
   if (auto found = member->failure()) return found;
-  return store->damage() ? store->damage() : replica->failure();
+  return store->failure();
 }
 
 Task<void> Node::Parts::watch_for_failure() {

@@ -2,8 +2,8 @@
 // (docs/design/backups.md#resting).
 #pragma once
 
-#include "cluster/feature_level.h"
-#include "cluster/metadata_log.h"
+#include "engine/cluster/feature_level.h"
+#include "engine/cluster/metadata_log.h"
 
 namespace asterism {
 

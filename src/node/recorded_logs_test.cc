@@ -5,11 +5,11 @@
 #include <filesystem>
 #include <fstream>
 
-#include "cluster/metadata.pb.h"
-#include "datastore/schema.h"
-#include "gateway/test_service_member.h"
-#include "node/services.h"
-#include "raft/stored_map.h"
+#include "engine/cluster/metadata.pb.h"
+#include "engine/group/stored_map.h"
+#include "front/service/services.h"
+#include "front/service/test_service_member.h"
+#include "services/tables/schema/schema.h"
 
 namespace asterism::recorded_logs_test {
 
@@ -89,13 +89,13 @@ class Replayer final : public TestServiceMember {
  private:
   struct Group {
     std::string name;
-    raft::StateMachine* machine = nullptr;
+    group::StateMachine* machine = nullptr;
     Contents recorded{};
   };
 
   Task<Status> run(BytesView recording) {
     CO_TRY_STATUS(co_await open());
-    metadata.state().add_section(datastore::Schema::section_name, schema_);
+    metadata.state().add_section(tables::Schema::section_name, schema_);
     context().memory_bytes = 64 << 20;
     for (const ServiceDescriptor& service : all_services())
       if (!service.required) services_.push_back(service.make(context()));
@@ -108,7 +108,7 @@ class Replayer final : public TestServiceMember {
     ByteReader in(recording);
     while (!in.at_end()) {
       TRY(Group* const group, find_or_open(ShardId{static_cast<uint32_t>(in.varint())}));
-      raft::Entry entry;
+      group::Entry entry;
       entry.index.value = in.varint();
       entry.term.value = in.varint();
       entry.payload = Bytes(in.sized());
@@ -127,16 +127,16 @@ class Replayer final : public TestServiceMember {
     const GroupInfo* info = cluster.groups().find(id);
     const GroupKeeper::Machines* machines = info != nullptr ? machines_of(keeper, *info) : nullptr;
     if (machines == nullptr) return fail(ErrorCode::not_found, "no service has group {}", id);
-    raft::StateMachine& machine = machines->open(*info);
+    group::StateMachine& machine = machines->open(*info);
     machine.stored_map()->begin();
     TRY_STATUS(machine.restore({}));
     return &(groups_[id] = {.name = fmt::format("group {} of {}", info->number, info->scope), .machine = &machine});
   }
 
   /// `in` stands at the entry's recorded outcome.
-  static Status replay_entry(Group& group, const raft::Entry& entry, ByteReader& in) {
+  static Status replay_entry(Group& group, const group::Entry& entry, ByteReader& in) {
     const Result<Bytes> outcome = group.machine->apply(entry);
-    raft::StoredMap* map = group.machine->stored_map();
+    group::StoredMap* map = group.machine->stored_map();
     if (map != nullptr) map->commit(entry.index);
     const Bytes replayed =
         outcome ? "ok " + *outcome
@@ -157,7 +157,7 @@ class Replayer final : public TestServiceMember {
     return check_contents(group.recorded, contents);
   }
 
-  datastore::Schema schema_{cluster};
+  tables::Schema schema_{cluster};
   std::vector<std::unique_ptr<Service>> services_;
   std::map<ShardId, Group> groups_;
 };

@@ -1,9 +1,11 @@
-#include "node/services.h"
+#include "node/test_services.h"
 
 #include <gtest/gtest.h>
 
 #include <fstream>
 #include <set>
+
+#include "services/tables/service/snapshot_manifest.h"
 
 namespace asterism::services_test {
 
@@ -75,7 +77,19 @@ TEST(Services, NoTwoDeclareTheSame) {
     if (port.standard != 0) once("port", port.standard);
   }
   for (const ServiceSetting* setting : all_settings()) once("setting", setting->name);
-  for (const Defect& defect : all_defects()) once("defect", defect.name);
+  for (const ServiceDescriptor& service : all_services())
+    for (const Defect& defect : service.defects) once("defect", defect.name);
+}
+
+/// A program that lacks a service knows its folder by that name alone.
+TEST(Services, KeepTheirDataInAFolderOfTheirName) {
+  for (const ServiceDescriptor& service : all_services())
+    EXPECT_TRUE(service.required || service.data_folder == service.name) << service.name;
+}
+
+TEST(Services, AreAllLeftOutOfASnapshotOfAnEarlierVersion) {
+  EXPECT_EQ(left_out_in({}), (LeftOut{"applications", "chains", "files", "jobs", "keys", "pins", "queues", "topics",
+                                      "torrents", "users", "views"}));
 }
 
 }  // namespace asterism::services_test

@@ -2,9 +2,8 @@
 
 #include <charconv>
 
-#include "gateway/json_router.h"
-#include "node/simulation/stories/story.h"
-#include "runtime/programs.h"
+#include "engine/runtime/programs.h"
+#include "front/service/json_router.h"
 
 namespace asterism {
 namespace {
@@ -38,21 +37,22 @@ Task<Result<Bytes>> read_story(Program& program) {
 
 }  // namespace
 
-HttpResponse StoryRequests::list() { return HttpResponse::json(200, simulation::stories_as_json()); }
+HttpResponse StoryRequests::list() const {
+  return HttpResponse::json(200, environment_ != nullptr ? environment_->stories() : "[]");
+}
 
 Task<HttpResponse> StoryRequests::run(HttpRequest request) {
   if (!is_same_origin(request)) co_return json_error(403, "only pages of this node may do this");
-  const simulation::StoryEntry* entry =
-      simulation::find_story(std::string_view(request.path).substr(sizeof "/stories"));
-  if (entry == nullptr) co_return json_error(404, "there is no such story");
+  const std::string name = request.path.substr(sizeof "/stories");
+  if (environment_ == nullptr || !environment_->has_story(name)) co_return json_error(404, "there is no such story");
   const std::optional<uint32_t> seed = story_seed(request);
   if (!seed) co_return json_error(400, fmt::format("the seed must be a number from 0 to {}", UINT32_MAX));
   if (programs_ == nullptr) co_return json_error(503, "this node starts no processes");
   if (!running_.expired()) co_return json_error(429, "another story is being simulated: try again in a moment");
 
-  auto started = programs_->start({.arguments = {"/proc/self/exe", "sim", "--story", std::string(entry->name), "--seed",
-                                                 std::to_string(*seed), "--recording"},
-                                   .limits = story_limits});
+  auto started = programs_->start(
+      {.arguments = {"/proc/self/exe", "sim", "--story", name, "--seed", std::to_string(*seed), "--recording"},
+       .limits = story_limits});
   if (!started) co_return json_error(503, "the simulation cannot start: " + started.error().message);
   // The child is killed if this request is destroyed.
   const std::shared_ptr<Program> program = std::move(*started);

@@ -5,27 +5,27 @@
 
 #include <numeric>
 
-#include "application/erlang/handshake.h"
-#include "application/erlang/wire.h"
-#include "cluster/rpc_frame.h"
-#include "datastore/cql/frame.h"
-#include "filesystem/hdfs/data_transfer.h"
-#include "filesystem/hdfs/rpc.h"
-#include "filesystem/hdfs/rpc.pb.h"
-#include "gateway/client_input.h"
-#include "gateway/http_message.h"
-#include "gateway/websocket.h"
-#include "keys/resp/request.h"
-#include "keys/zookeeper/wire.h"
-#include "ledger/bitcoin/message.h"
-#include "ledger/bitcoin/zmtp.h"
-#include "ledger/ethereum/mining/message.h"
-#include "messaging/kafka/frame.h"
+#include "engine/cluster/rpc_frame.h"
+#include "engine/runtime/io.h"
+#include "engine/runtime/sim/seeded_random.h"
+#include "front/clients/client_input.h"
+#include "front/http/http_message.h"
+#include "front/http/websocket.h"
 #include "node/test_cut_stream.h"
-#include "runtime/io.h"
-#include "runtime/sim/seeded_random.h"
-#include "stream/postgres/messages.h"
-#include "swarm/peer/link.h"
+#include "services/applications/erlang/handshake.h"
+#include "services/applications/erlang/wire.h"
+#include "services/files/hdfs/data_transfer.h"
+#include "services/files/hdfs/rpc.h"
+#include "services/files/hdfs/rpc.pb.h"
+#include "services/keys/resp/request.h"
+#include "services/keys/zookeeper/wire.h"
+#include "services/ledgers/bitcoin/message.h"
+#include "services/ledgers/bitcoin/zmtp.h"
+#include "services/ledgers/ethereum/mining/message.h"
+#include "services/log/kafka/frame.h"
+#include "services/streams/postgres/messages.h"
+#include "services/swarms/peer/link.h"
+#include "services/tables/protocol/frame.h"
 
 namespace asterism::stream_decoders_test {
 
@@ -371,12 +371,12 @@ Protocol hdfs_data(std::string name, const std::vector<Bytes>& payloads) {
 
 const Bytes swarm_id(20, 's'), caller_id(20, 'c'), callee_id(20, 'd');
 
-Task<Status> take_peer_messages(swarm::Link& link, DecodedMessages& out) {
+Task<Status> take_peer_messages(swarms::Link& link, DecodedMessages& out) {
   out.push_back(link.theirs.peer_id);
   while (true) {
     BytesView rest = link.in;
-    CO_TRY(const auto message, swarm::take_message(rest));
-    if (message) swarm::append_message(out.emplace_back(), *message);
+    CO_TRY(const auto message, swarms::take_message(rest));
+    if (message) swarms::append_message(out.emplace_back(), *message);
     link.in.erase(0, link.in.size() - rest.size());
     if (!message) CO_TRY_STATUS(co_await link.receive());
   }
@@ -384,38 +384,38 @@ Task<Status> take_peer_messages(swarm::Link& link, DecodedMessages& out) {
 
 Task<Status> accept_peer(StreamPointer stream, DecodedMessages& out) {
   sim::SeededRandom random(1);
-  swarm::Link link(std::move(stream));
-  const auto served = [] { return std::vector<swarm::Link::Swarms>{{swarm_id}}; };
+  swarms::Link link(std::move(stream));
+  const auto served = [] { return std::vector<swarms::Link::Swarms>{{swarm_id}}; };
   CO_TRY_STATUS(co_await link.accept(served, callee_id, random));
   co_return co_await take_peer_messages(link, out);
 }
 
 Task<Status> call_peer_encrypted(StreamPointer stream, DecodedMessages& out) {
   sim::SeededRandom random(2);
-  swarm::Link link(std::move(stream));
+  swarms::Link link(std::move(stream));
   CO_TRY_STATUS(co_await link.open({swarm_id}, caller_id, true, random));
   co_return co_await take_peer_messages(link, out);
 }
 
 void add_peer_messages(Protocol& peer) {
-  using enum swarm::MessageId;
-  const std::vector<swarm::PeerMessage> messages = {{.id = keep_alive},
-                                                    {.id = unchoke},
-                                                    {.id = bitfield},
-                                                    {.id = request, .block = {1, 2, 3}},
-                                                    {.id = piece, .payload = "a"},
-                                                    {.id = piece},
-                                                    {.id = keep_alive}};
-  for (const swarm::PeerMessage& message : messages) {
+  using enum swarms::MessageId;
+  const std::vector<swarms::PeerMessage> messages = {{.id = keep_alive},
+                                                     {.id = unchoke},
+                                                     {.id = bitfield},
+                                                     {.id = request, .block = {1, 2, 3}},
+                                                     {.id = piece, .payload = "a"},
+                                                     {.id = piece},
+                                                     {.id = keep_alive}};
+  for (const swarms::PeerMessage& message : messages) {
     Bytes encoded;
-    swarm::append_message(encoded, message);
+    swarms::append_message(encoded, message);
     peer.add(encoded, encoded);
   }
 }
 
 Protocol plain_peer() {
   Protocol peer{"BitTorrent", accept_peer};
-  peer.add(swarm::Handshake{swarm_id, caller_id}.encode(), caller_id);
+  peer.add(swarms::Handshake{swarm_id, caller_id}.encode(), caller_id);
   add_peer_messages(peer);
   return peer;
 }
@@ -441,7 +441,7 @@ std::vector<Protocol> encrypted_peers() {
   add_peer_messages(caller);  // the two sides agree on plain text behind the handshake
   add_peer_messages(callee);
   Protocol padded{"BitTorrentTooMuchPadding", accept_peer, sent.of_caller, {}, ErrorCode::corrupt};
-  padded.bytes.insert(swarm::public_key_bytes, 513, 'x');
+  padded.bytes.insert(swarms::public_key_bytes, 513, 'x');
   return {caller, callee, padded};
 }
 
@@ -451,7 +451,7 @@ constexpr size_t erlang_packets = 3;
 
 /// The packets of a handshake, then frames.
 Task<Status> decode_erlang(StreamPointer stream, DecodedMessages& out) {
-  application::Wire wire(std::move(stream));
+  applications::Wire wire(std::move(stream));
   while (out.size() < erlang_packets) {
     CO_TRY(Bytes packet, co_await wire.packet());
     out.push_back(std::move(packet));
@@ -468,7 +468,7 @@ Task<Status> decode_erlang(StreamPointer stream, DecodedMessages& out) {
 Protocol erlang() {
   Protocol peer{"Erlang", decode_erlang};
   for (const Bytes& packet : std::array<Bytes, erlang_packets>{"sok", "", numbered(260)})
-    peer.add(application::framed_packet(packet), packet);
+    peer.add(applications::framed_packet(packet), packet);
   for (const Bytes& frame : small_payloads) peer.add(with_length(frame), frame);
   return peer;
 }
@@ -520,15 +520,15 @@ Protocol zmtp_subscriber() {
 
 Task<Status> decode_miner(StreamPointer stream, DecodedMessages& out) {
   return take_all(std::move(stream), out, [](Bytes& in) -> Result<std::optional<Bytes>> {
-    TRY(auto received, ledger::mining::parse_message(in));
+    TRY(auto received, ledgers::mining::parse_message(in));
     if (!received) return std::nullopt;
     in.erase(0, received->bytes);
-    return ledger::mining::encode_message(std::move(received->message));
+    return ledgers::mining::encode_message(std::move(received->message));
   });
 }
 
 Protocol ethereum_miner() {
-  using namespace ledger::mining;
+  using namespace ledgers::mining;
   Protocol peer{"EthereumMiner", decode_miner};
   for (const Message& message : std::vector<Message>{Hello{}, Ping{}, GetBlocks{}, Transactions{}, Pong{}})
     peer.add(encode_message(message), encode_message(message));
@@ -577,7 +577,7 @@ Protocol zookeeper_requests() {
 Task<Status> decode_postgres(std::unique_ptr<Stream> stream, DecodedMessages& messages) {
   ClientInput input(*stream);
   while (true) {
-    const auto message = stream::postgres::first_message(input.rest(), 1 << 20);
+    const auto message = streams::postgres::first_message(input.rest(), 1 << 20);
     if (!message) co_return fail(ErrorCode::corrupt, "{}", message.error().message);
     if (*message) {
       messages.emplace_back((*message)->body);
@@ -592,7 +592,7 @@ Protocol postgres_messages() {
   Protocol postgres{"PostgreSql", decode_postgres};
   for (const Bytes& body : small_payloads) {
     Bytes message;
-    stream::postgres::append_message(message, stream::postgres::frontend::copy_data, body);
+    streams::postgres::append_message(message, streams::postgres::frontend::copy_data, body);
     postgres.add(message, body);
   }
   return postgres;

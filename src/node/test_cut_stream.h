@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <functional>
 
-#include "ports/network.h"
-#include "runtime/task_group.h"
+#include "engine/ports/network.h"
+#include "engine/runtime/task_group.h"
 
 namespace asterism {
 

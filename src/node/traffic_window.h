@@ -4,7 +4,7 @@
 #include <boost/json/object.hpp>
 #include <deque>
 
-#include "gateway/traffic.h"
+#include "front/clients/traffic.h"
 
 namespace asterism {
 

@@ -132,7 +132,7 @@ def test_the_websockets_of_a_dropped_role_are_closed(guarded):
 
 
 def test_all_users_of_an_upgraded_cluster_rewrite_until_that_is_revoked(guarded):
-    """src/gateway/access_test.cc shows that the log and the snapshots of earlier versions yield this role."""
+    """src/front/access/access_test.cc shows that the log and the snapshots of earlier versions yield this role."""
     user(guarded, "add", "all_chain_users", "--no-login")
     user(guarded, "grant", "all_chain_users", "alter", "--on", "all chains")
     user(guarded, "add", "ada")

@@ -6,11 +6,11 @@
 
 #include <charconv>
 
-#include "cluster/defects.h"
-#include "cluster/group_set.h"
-#include "gateway/http_client.h"
-#include "gateway/service.h"
-#include "gateway/workload.h"
+#include "engine/cluster/defects.h"
+#include "front/groups/group_set.h"
+#include "front/http/http_client.h"
+#include "front/service/service.h"
+#include "front/simulation/workload.h"
 
 namespace asterism::counter {
 

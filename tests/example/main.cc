@@ -1,13 +1,14 @@
 // The asterism command with the example service, and a command that reads its counter.
 #include <CLI/CLI.hpp>
 
-#include "cli/cluster_folder.h"
-#include "cli/open_cluster.h"
-#include "cli/output.h"
 #include "cli/run_command.h"
-#include "cli/run_task.h"
 #include "counter.h"
-#include "node/services.h"
+#include "front/command/cluster_folder.h"
+#include "front/command/open_cluster.h"
+#include "front/command/output.h"
+#include "front/command/run_task.h"
+#include "front/service/services.h"
+#include "node/built_services.h"
 
 namespace asterism::counter {
 
@@ -35,6 +36,7 @@ static void add_counter_commands(CLI::App& app, Chosen& chosen) {
 
 int main(int count, char** arguments) {
   using namespace asterism;
-  all_services().push_back(counter::describe_counter());                // its line in node/services.cc
+  add_built_services();
+  all_services().push_back(counter::describe_counter());                // its line in node/built_services.cc
   return run_command(count, arguments, counter::add_counter_commands);  // its line in cli/commands.cc
 }

@@ -8,8 +8,8 @@
 #include <iterator>
 #include <sstream>
 
-#include "runtime/sim/growing_history.h"
-#include "runtime/sim/linearizability.h"
+#include "engine/runtime/sim/growing_history.h"
+#include "engine/runtime/sim/linearizability.h"
 
 namespace asterism::sim {
 

@@ -234,7 +234,7 @@ def test_a_step_of_the_balancer_can_be_turned_back(tmp_path, by):
         assert all(len(session.execute(select, (key,)).one().v) == BLOB for key in keys)
 
 
-NEWEST_LEVEL = int(re.search(r"newest_feature_level = (\d+)", (ROOT / "src/cluster/feature_level.h").read_text())[1])
+NEWEST_LEVEL = int(re.search(r"newest_feature_level = (\d+)", (ROOT / "src/engine/cluster/feature_level.h").read_text())[1])
 
 
 def hold_back(cluster, i, level):

@@ -5,8 +5,8 @@
 #include <map>
 #include <vector>
 
-#include "filesystem/hdfs/client_protocol.h"
-#include "filesystem/hdfs/errors.h"
+#include "services/files/hdfs/client_protocol.h"
+#include "services/files/hdfs/errors.h"
 
 namespace asterism::hdfs {
 

@@ -11,12 +11,12 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "engine/runtime/io.h"
+#include "engine/runtime/real/core.h"
+#include "engine/runtime/task_group.h"
 #include "files.h"
-#include "filesystem/hdfs/data_transfer.h"
-#include "filesystem/hdfs/rpc.h"
-#include "runtime/io.h"
-#include "runtime/real/core.h"
-#include "runtime/task_group.h"
+#include "services/files/hdfs/data_transfer.h"
+#include "services/files/hdfs/rpc.h"
 
 namespace asterism::hdfs {
 namespace {
@@ -40,7 +40,7 @@ void answer(Files& files, const RpcCall& call, WallTime now, Bytes& out) {
           put_unknown_method(out, call);
         }
       },
-      *decoded);
+      **decoded);
 }
 
 Task<void> serve_calls(Files& files, const Clock& clock, std::unique_ptr<Stream> stream) {

@@ -18,7 +18,7 @@ LARGE_BYTES = 3_000_001  # three blocks, the last of which ends within a chunk
 @contextlib.contextmanager
 def serve(*arguments):
     subprocess.run(["cmake", "--build", BUILD, "--target", TARGET], check=True, capture_output=True)
-    server = subprocess.Popen([BUILD / "src" / "filesystem" / TARGET, *arguments], stdout=subprocess.PIPE, text=True)
+    server = subprocess.Popen([BUILD / "src/services/files" / TARGET, *arguments], stdout=subprocess.PIPE, text=True)
     try:
         yield server.stdout.readline().strip()
     finally:

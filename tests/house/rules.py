@@ -1,47 +1,45 @@
 """The rules of the house. Each function takes a tree (or what a tool said of it) and returns the violations as lines
 of text, so that test_rules_can_fail.py can plant violations in trees of its own."""
 
+import graphlib
+import json
+import os
 import pathlib
 import re
 import subprocess
 
 # Each folder includes only those before it.
-ORDER = ["base", "ports", "runtime", "storage", "raft", "cluster", "overlay", "gateway",
-         "datastore", "messaging", "queue", "keys", "stream", "filesystem", "computing", "swarm", "content", "application",
-         "ledger", "node", "cli"]
-SERVICES = {"datastore", "messaging", "queue", "keys", "stream", "filesystem", "computing", "swarm", "content", "application",
-            "ledger"}
+ENGINE = [f"engine/{name}" for name in "base ports runtime storage group raft cluster overlay".split()]
+SERVICES = [f"services/{name}" for name in
+            "tables log queues keys streams files jobs swarms content applications ledgers".split()]
+ORDER = [*ENGINE, "front", *SERVICES, "node", "simulator", "cli"]
+# What no service includes, not even indirectly.
+BEHIND_THE_FRONT = r"src/engine/(raft/\w+|storage/(write_ahead_log|record))\.h"
 
 # Step machines and codecs: neither they nor anything they include may include a header of the runtime. Beside these,
 # whatever a fuzzer includes is a codec.
 PURE = [
-    r"raft/(?!host|simulated_group|group_log|kept_log|stored_ma|frozen_map)[a-z_0-9]+\.(h|cc)",
-    r"cluster/(failure_detector|ring|rpc_frame|cluster_state|group_balance)\.(h|cc)",
-    r"datastore/cql/(ast|lexer|notation|metadata|protocol|frame|message|request|response\w*|rows|wire_type|parser\w*)"
-    r"\.(h|cc)",
-    r"messaging/(producers|topic_settings)\.(h|cc)",
-    r"messaging/(records/\w+|compaction/(prefix|key_table))\.(h|cc)",
-    r"messaging/groups/(?!coordinator)\w+\.(h|cc)",
-    r"messaging/transactions/(transaction|aborted_index)\.(h|cc)",
-    r"messaging/kafka/fetch_sessions\.(h|cc)",
-    r"queue/((message|routing|store)/\w+|amqp/(wire|refusal)|admin/json|errors)\.(h|cc)",
-    r"queue/(amqp1/(value|sections)|stomp/(frame|headers)|aws/(wire|envelope|filter_policy|queue_attributes))\.(h|cc)",
-    r"keys/((resp|script|store|commands)/\w+|redis/hot_keys)\.(h|cc)",
-    r"keys/zookeeper/(jute|wire|path|acl|records|change_log|draft|writes|reads|tree|watches|expiry)\.(h|cc)",
-    r"stream/((types|functions|records|dataflow|sql)/\w+|catalog/(schema|options|changes))\.(h|cc)",
-    r"stream/postgres/(messages|parameters)\.(h|cc)",
-    r"datastore/(type|value|ordered|literal\w*|number|duration|calendar|varint|row|mutation|schema)\.(h|cc)",
-    r"filesystem/(names(_records|_quota|_removed)?|piece_places)\.(h|cc)",
-    r"computing/records/\w+\.(h|cc)",
-    r"ledger/(evm/|bitcoin/(?!node|service|publisher)|"
+    r"engine/raft/(?!host|simulated_group|group_log)\w+",
+    r"engine/cluster/(failure_detector|ring|rpc_frame|cluster_state|group_balance)",
+    r"engine/overlay/\w+",
+    r"services/tables/(language/\w+|protocol/(?!client)\w+|replica/(row|mutation)|schema/schema)",
+    r"services/log/(partitions/(producers|prefix)|topic_settings|records/\w+|compaction/key_table)",
+    r"services/log/(groups/(?!coordinator)\w+|transactions/(transaction|aborted_index)|kafka/fetch_sessions)",
+    r"services/queues/((message|routing|store)/\w+|amqp/(wire|refusal)|admin/json|errors)",
+    r"services/queues/(amqp1/(value|sections)|stomp/(frame|headers)|aws/(wire|envelope|filter_policy|queue_attributes))",
+    r"services/keys/((resp|script|store|commands)/\w+|redis/hot_keys)",
+    r"services/keys/zookeeper/(jute|wire|path|acl|records|change_log|draft|writes|reads|tree|watches|expiry)",
+    r"services/streams/((types|functions|records|dataflow|sql)/\w+|catalog/(schema|options|changes))",
+    r"services/streams/postgres/(messages|parameters)",
+    r"services/files/(names(_records|_quota|_removed)?|piece_places)",
+    r"services/jobs/records/\w+",
+    r"services/ledgers/(evm/|bitcoin/(?!node|publisher)|ethereum/mining/(?!node)|"
     r"ethereum/(?!replicated_chain|served_chain|server|source_chain|subscriptions|test_ledger))?"
-    r"(?!ledger_service|workload|peer_connections|peer_node|test_peer_network)[a-z_0-9]+\.(h|cc)",
-    r"application/(registry(_format)?|release|process/mailbox|erlang/(term|term_json|external|signal|handshake))\.(h|cc)",
-    r"application/(erlang/big_integer|lua/heap|objects/table)\.(h|cc)",
-    r"ledger/ethereum/mining/(?!node)[a-z_0-9]+\.(h|cc)",
-    r"overlay/[a-z_0-9]+\.(h|cc)",
-    r"content/(identity/\w+|store/(layout|block_index|state))\.(h|cc)",
-    r"swarm/(catalog_format|wire/[a-z_0-9]+|peer/(policy|peer_table|tokens|metadata_fetch))\.(h|cc)",
+    r"(?!ledger_service|peer_connections|peer_node|test_peer_network)\w+",
+    r"services/applications/(registry(_format)?|release|process/mailbox|lua/heap|objects/table)",
+    r"services/applications/erlang/(term|term_json|external|signal|handshake|big_integer)",
+    r"services/content/(identity/\w+|store/(layout|block_index|state))",
+    r"services/swarms/(cluster/catalog_format|wire/\w+|peer/(policy|peer_table|tokens|metadata_fetch))",
 ]
 
 LINES_MAX = 1500
@@ -100,10 +98,12 @@ def is_equipment(name):
 
 
 def folder_of(name):
-    return name.split("/")[1]
+    """Of a file below src/, as in ORDER."""
+    parts = name.split("/")[1:]
+    return "/".join(parts[:2]) if parts[0] in ("engine", "services") else parts[0]
 
 
-GENERATED_HEADERS = {"keys/lua51_names.h"}
+GENERATED_HEADERS = {"built.h", "services/keys/lua51_names.h"}
 
 
 def wrong_includes(tree):
@@ -115,7 +115,7 @@ def wrong_includes(tree):
             wrong.append(f"{name}: src/{here} has no place in the order of folders")
             continue
         for include in tree.includes(name):
-            there = include.split("/")[0]
+            there = folder_of("src/" + include)
             if include.endswith(".pb.h"):
                 if f"src/{include[:-5]}.proto" not in tree.files:
                     wrong.append(f"{name}: includes {include}, which no .proto file makes")
@@ -125,52 +125,87 @@ def wrong_includes(tree):
                 continue
             if ORDER.index(there) > ORDER.index(here):
                 wrong.append(f"{name}: includes {include}, and {there} is above {here}")
-            elif there != here and {there, here} <= SERVICES:
+            elif there != here and {there, here} <= set(SERVICES):
                 wrong.append(f"{name}: includes {include}: services do not know one another")
     return wrong
+
+
+def circular_directories(tree):
+    """The rule of layers within a folder: no directory includes one that includes it, directly or not."""
+    uses = {}
+    for name in tree.sources():
+        for include in [] if is_equipment(name) else tree.includes(name):
+            here, there = os.path.dirname(name), os.path.dirname("src/" + include)
+            if here != there:
+                uses.setdefault(here, set()).add(there)
+    try:
+        graphlib.TopologicalSorter(uses).prepare()
+    except graphlib.CycleError as error:
+        return ["these directories include one another: " + " <- ".join(error.args[1])]
+    return []
+
+
+def beyond_the_front(tree):
+    """Services see no header of Raft or of the write-ahead log. Their tests may."""
+    return sorted({f"{by}: includes {include[4:]}, and so shows it to a service"
+                   for name in tree.sources() if name.startswith("src/services/") and not is_equipment(name)
+                   for include, by in tree.closure(name).items() if re.fullmatch(BEHIND_THE_FRONT, include)})
+
+
+def units_of(tree, build):
+    """The sources of each translation unit of the program."""
+    units = []
+    for entry in json.loads((build / "compile_commands.json").read_text()):
+        if re.search(r"/asterism\w*\.dir/Unity/", entry["file"]):
+            included = re.findall(r'#include "(.*)"', pathlib.Path(entry["file"]).read_text())
+            names = [os.path.relpath(path, tree.root) for path in included]
+            units.append([name for name in names if name.startswith("src/")])
+    return units
+
+
+def rebuilt_shares(tree, units, headers):
+    """For each header that matches: the part of the program's lines whose units include it."""
+    lines = [sum(tree.text(source).count("\n") for source in unit) for unit in units]
+    included = [{header for source in unit for header in tree.closure(source)} for unit in units]
+    return {header: sum(count for count, seen in zip(lines, included) if header in seen) / sum(lines)
+            for header in tree.sources() if re.fullmatch(headers, header)}
 
 
 def wrong_runtimes(tree):
     """Product code does not know which runtime it runs on; it does not include equipment of tests."""
     wrong = []
     for name in tree.sources():
-        here = folder_of(name)
+        if is_equipment(name) or re.match(r"src/(simulator|front/simulation|services/\w+/simulation)/", name):
+            continue
+        is_command = re.match(r"src/(cli|front/command|services/\w+/(cli|mount))/", name)
         for include in tree.includes(name):
-            simulated, real = include.startswith("runtime/sim/"), include.startswith("runtime/real/")
-            if name.startswith("src/runtime/"):
-                if is_equipment(name):
-                    continue
-                own = name.split("/")[2]
-                if (simulated and own != "sim") or (real and own != "real"):
-                    wrong.append(f"{name}: includes {include}")
-            elif is_equipment(name) or name.startswith("src/node/simulation") or pathlib.Path(name).stem == "workload":
-                continue
-            elif (simulated or real) and here != "cli":
-                wrong.append(f"{name}: includes {include}: only cli, node/simulation, workloads and tests choose a runtime")
+            runtime = re.match(r"engine/runtime/(sim|real)/", include)
+            if runtime and not is_command and not name.startswith("src/" + runtime[0]):
+                wrong.append(f"{name}: includes {include}: only commands, simulations and tests choose a runtime")
             if is_equipment("src/" + include):
                 wrong.append(f"{name}: includes {include}, which is equipment of tests")
     return wrong
 
 
 def protocol_in_the_log(tree):
-    """The log does not depend on Kafka's protocol. Its descriptor starts the server, and tests may use a broker."""
+    """The log does not depend on Kafka's protocol. Its descriptor starts the server, and its clients speak it."""
     wrong = []
     for name in tree.sources():
-        if not name.startswith("src/messaging/") or name.startswith(("src/messaging/kafka/", "src/messaging/log_service.cc")):
+        if not re.match(r"src/services/log/(?!kafka/|cli/|simulation/|service/log_service\.cc)", name):
             continue
-        allowed = {"messaging/kafka/test_broker.h"} if is_equipment(name) else set()
+        allowed = {"services/log/kafka/test_broker.h"} if is_equipment(name) else set()
         wrong += [f"{name}: includes {include}: the log does not know Kafka's protocol" for include in tree.includes(name)
-                  if include.startswith("messaging/kafka/") and include not in allowed]
+                  if include.startswith("services/log/kafka/") and include not in allowed]
     return wrong
 
 
 def impure_codecs(tree):
     wrong = set()
     pure = [name for name in tree.sources() if not name.endswith("_test.cc") and
-            (name.endswith("_fuzz.cc") or any(re.fullmatch("src/" + form, name) for form in PURE))]
+            (name.endswith("_fuzz.cc") or any(re.fullmatch(rf"src/{form}\.(h|cc)", name) for form in PURE))]
     for name in pure:
         for include, by in tree.closure(name).items():
-            if include.startswith("src/runtime/"):
+            if include.startswith("src/engine/runtime/"):
                 wrong.add(f"{name}: is pure and includes {include[4:]} (through {by})")
     return sorted(wrong)
 
@@ -188,21 +223,28 @@ def source_folders(tree):
 
 
 def folders_without_readme(tree):
-    return [f"{folder}: no README.md" for folder in source_folders(tree) if f"{folder}/README.md" not in tree.files]
+    """The directories that every service has are described once, and so are the simulator's for each service."""
+    alike = re.compile(r"src/services/\w+/(service|simulation)|src/simulator/(?!stories)\w+")
+    return [f"{folder}: no README.md" for folder in source_folders(tree)
+            if f"{folder}/README.md" not in tree.files and not alike.fullmatch(folder)]
 
 
 def wrong_map(tree, page="docs/ARCHITECTURE.md"):
-    """The map names folders in code spans: a row of a table begins with | `src/base/` |."""
+    """The map names folders in code spans: a row of a table begins with | `src/engine/base/` |. A README names the
+    directories below its own."""
     if page not in tree.files:
         return [f"{page}: does not exist"]
-    mapped = {folder.rstrip("/") for folder in re.findall(r"^\|\s*`(src/[^`]+)`", tree.text(page), re.M)}
-    existing = {str(parent) for name in tree.files if name.startswith("src/")
-                for parent in pathlib.Path(name).parents if len(parent.parts) >= 2}
-    wrong = [f"{page}: the map lacks {folder}/" for folder in sorted(existing - mapped)]
-    wrong += [f"{page}: the map has {folder}/, which does not exist" for folder in sorted(mapped - existing)]
-    order = [folder[4:] for folder in re.findall(r"^\|\s*`(src/[a-z]+)/?`", tree.text(page), re.M)]
-    if order != [folder for folder in ORDER if folder in order]:
+    mapped = re.findall(r"^\|\s*`src/([^`]+)/`", tree.text(page), re.M)
+    existing = {folder_of(name) for name in tree.sources()}
+    wrong = [f"{page}: the map lacks src/{folder}/" for folder in sorted(existing - set(mapped))]
+    wrong += [f"{page}: the map has src/{folder}/, which does not exist" for folder in sorted(set(mapped) - existing)]
+    if (order := [folder for folder in mapped if folder in ORDER]) != sorted(order, key=ORDER.index):
         wrong.append(f"{page}: the map is not in the order of layers: {' '.join(order)}")
+    for directory in map(pathlib.Path, source_folders(tree)):
+        above = f"{directory.parent}/README.md"
+        has_own_page = f"{directory}/README.md" in tree.files and str(directory)[4:] not in existing
+        if has_own_page and (above not in tree.files or f"{directory.name}/" not in tree.text(above)):
+            wrong.append(f"{above}: does not name {directory.name}/")
     return wrong
 
 
@@ -298,6 +340,8 @@ def function_lengths(text):
 def local_names(text):
     """Functions, types and constants of formatted code that are private to their source."""
     names, anonymous = set(), False
+    # A source's inner namespaces of constants, such as the fields of a message, have names of their own.
+    text = re.sub(r"^namespace (\w+) \{\n(?:(?:constexpr|  |///).*\n)+\}  // namespace \1$", "", text, flags=re.M)
     for line in text.splitlines():
         if line in ("namespace {", "}  // namespace"):
             anonymous = line == "namespace {"
@@ -309,14 +353,15 @@ def local_names(text):
     return names
 
 
-def colliding_names(tree):
-    """The sources of a directory are compiled as one, where a call could silently take another source's overload."""
-    first, wrong = {}, []
-    for source in tree.sources():
-        if source.endswith(".cc") and not source.endswith(("_test.cc", "_fuzz.cc")):
+def colliding_names(tree, units):
+    """In a unit, a call could silently take another source's overload."""
+    wrong = []
+    for unit in units:
+        first = {}
+        for source in unit:
             namespaces = tuple(re.findall(r"^namespace ([\w:]+) \{", tree.text(source), re.M)[:1])
             for name in sorted(local_names(tree.text(source))):
-                other = first.setdefault((pathlib.Path(source).parent, namespaces, name), source)
+                other = first.setdefault((namespaces, name), source)
                 if other != source:
                     wrong.append(f"{source}: {name} is also defined in {other}")
     return wrong
@@ -338,51 +383,33 @@ def long_functions(tree, exempt):
     return wrong
 
 
-# service: (its own files, the words that name it)
-SERVICE_NAMES = {
-    "tables": (r"src/(datastore|cli/tables)/|console/src/(tables|levels)\.", r"datastore|cql|tables_commands|cli/tables"),
-    "log": (r"src/(messaging|cli/log)/|console/src/(log|log_topic)\.",
-            r"messaging|kafka|topic|log_commands|cli/log/|LogPage"),
-    "queues": (r"src/(queue|cli/queue)/|console/src/queues\.", r"queue/|amqp|describe_queues|queue_commands|QueuesPage"),
-    "keys": (r"src/(keys|cli/keys)/|console/src/keys\w*\.",
-             r"keys/\w+\.h|\bredis\b|zookeeper|describe_keys|keys_commands|KeysPage"),
-    "streams": (r"src/(stream|cli/sql)/|console/src/streams?\w*\.",
-                r"\bstream/|describe_streams|sql_commands|cli/sql/|StreamsPage"),
-    "files": (r"src/(filesystem|cli/fs|cli/mount)/|console/src/files\.",
-              r"filesystem/|hdfs|trash|describe_files|files_commands|cli/fs/|FilesPage"),
-    "jobs": (r"src/(computing|cli/job)/|console/src/jobs\.", r"computing|job_commands|cli/job/|JobsPage"),
-    "swarms": (r"src/(swarm|cli/torrent)/|console/src/swarms\.",
-               r"swarm/|describe_swarms|torrent_commands|cli/torrent/|SwarmsPage"),
-    "content": (r"src/(content|cli/ipfs)/|console/src/content\.", r'"content/|describe_content|ipfs|ContentPage'),
-    "ledgers": (r"src/(ledger|cli/ledger)/|console/src/(bitcoin|ethereum|chain\w+)\.", r"ledger|ethereum|bitcoin|ChainsPage"),
-    "applications": (r"src/(application|cli/app)/|console/src/applications\.",
-                     r"application/\w+\.h|application::|erlang|app_commands|cli/app/|ApplicationsPage"),
+# The words that name a service, beside the path of its folder and the function that adds its commands.
+SERVICE_WORDS = {
+    "tables": r"tables::|cql", "log": r"kafka|topic|LogPage", "queues": r"amqp|describe_queues|QueuesPage",
+    "keys": r"\bredis\b|zookeeper|describe_keys|KeysPage", "streams": r"describe_streams|StreamsPage",
+    "files": r"hdfs|trash|describe_files|FilesPage", "jobs": r"describe_jobs|JobsPage",
+    "swarms": r"describe_swarms|SwarmsPage", "content": r"describe_content|ipfs|ContentPage",
+    "ledgers": r"ledger|ethereum|bitcoin|ChainsPage", "applications": r"applications::|erlang|ApplicationsPage",
 }
+# Services whose own protocols have another one's words: topics of Ethereum, ZMQ and AMQP. And those that read and write
+# another one's data through front/service/neighbours.h.
+SHARED_WORDS = {"log": {"ledgers", "queues", "jobs", "streams"}, "files": {"jobs"}, "tables": {"streams"}}
 
 
 def count_service_names(tree):
     """{"service file": lines of product code that name the service}, for files that are not its own."""
     found = {}
     for name in tree.sources() + [name for name in tree.files if name.endswith(".ts")]:
-        exempt = is_equipment(name) or name == "src/gateway/neighbours.h"  # what services offer one another
-        # A story shows an idea by one service's own protocol, so no descriptor could stand in for that service.
-        exempt = exempt or name.startswith("src/node/simulation/stories/")
-        code = [] if exempt else [line.split("// ")[0] for line in tree.text(name).splitlines()]
-        for service, (own, words) in SERVICE_NAMES.items():
-            # Ethereum's events, ZMQ and AMQP have topics of their own.
-            has_topics = any(re.match(SERVICE_NAMES[other][0], name) for other in ("ledgers", "queues"))
-            if re.match(own, name) or (service == "log" and has_topics):
+        # Neighbours are what services offer one another. A story, and a run in a directory with a service's name,
+        # speak the services' own protocols, so no descriptor could stand in for them.
+        if is_equipment(name) or name == "src/front/service/neighbours.h" or re.match(r"src/simulator/\w+/", name):
+            continue
+        code = [line.split("// ")[0] for line in tree.text(name).splitlines()]
+        for service, words in SERVICE_WORDS.items():
+            if any(name.startswith(f"src/services/{own}/") for own in {service} | SHARED_WORDS.get(service, set())):
                 continue
-            # Jobs read and write topics and hdfs:// paths, through gateway/neighbours.h.
-            if service in ("log", "files") and re.match(SERVICE_NAMES["jobs"][0], name):
-                continue
-            # So do SQL's views with topics and CQL tables.
-            if service in ("log", "tables") and re.match(SERVICE_NAMES["streams"][0], name):
-                continue
-            # Kubo's RPC has the commands swarm/….
-            if service == "swarms" and re.match(SERVICE_NAMES["content"][0], name):
-                continue
-            if lines := len(list(filter(re.compile(words, re.I).search, code))):
+            names_it = re.compile(rf"{words}|services/{service}/|add_{service}_commands", re.I)
+            if lines := len(list(filter(names_it.search, code))):
                 found[f"{service} {name}"] = lines
     return found
 
@@ -400,7 +427,8 @@ def handmade_nodes(tree):
     part = r"(?:Host|MetadataService|GroupKeeper|GroupClient|GroupVerifier)"
     owned = re.compile(rf"<(?:raft::)?{part}>|^ *(?:raft::)?{part} \w+[;({{]", re.M)
     return [f"{name}: makes a part of a member: use Member or TestMember" for name in tree.files
-            if name.endswith((".h", ".cc")) and not name.startswith("src/cluster/member.") and owned.search(tree.text(name))]
+            if name.endswith((".h", ".cc")) and not name.startswith("src/engine/cluster/member.") and
+            owned.search(tree.text(name))]
 
 
 def changed_numbers(tree: Tree, pinned: str) -> list[str]:

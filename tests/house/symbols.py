@@ -74,6 +74,9 @@ MOUNT = [
     "getgrgid", "getgrnam", "getpwnam", "getpwuid",
 ]
 
+# CLI11's header, which all cold units read, defines validators of paths.
+IN_COLD_UNITS = "std::filesystem::status(std::filesystem::__cxx11::path const&, std::error_code&)"
+
 # folder: {symbol: why}
 ALLOWED = {
     "base": {
@@ -88,23 +91,19 @@ ALLOWED = {
         "sched_yield": "rocksdb_adapters.cc: RocksDB's own threads give way to others",
         "__cxa_thread_atexit": "memtable.cc, likewise: each thread looks entries up with a cursor of its own",
     },
-    "gateway": {
+    "front": {
         "RAND_bytes": "secret_random.cc: keys and passwords must not be predictable; the simulator takes seeded ones",
     },
-    "application": {
+    "applications": {
         "RAND_bytes": "effects.cc: crypto.random must not be predictable; the simulator takes its seeded numbers instead",
     },
     "keys": {
         "__cxa_thread_atexit": "script/script.cc: each thread has its own cache of compiled scripts",
     },
-    "stream": {
+    "streams": {
         "__cxa_thread_atexit": "functions/regular_expressions.cc: each thread has its own cache of compiled patterns",
     },
-    "cli": {
-        "std::filesystem::status(std::filesystem::__cxx11::path const&, std::error_code&)":
-            "CLI11's validators of paths",
-        **dict.fromkeys(MOUNT, "mount/: the kernel's FUSE through libfuse, and the users of this machine"),
-    },
+    "files": dict.fromkeys(MOUNT, "mount/: the kernel's FUSE through libfuse, and the users of this machine"),
 }
 
 
@@ -142,7 +141,7 @@ def banned_calls(folder, archive):
     allowed = ALLOWED.get(folder, {})
     return [f"{archive.name}({member}): {name} is for runtime/real"
             for name, member in sorted(undefined_symbols(archive).items())
-            if name not in allowed and is_door(name)]
+            if name not in allowed and is_door(name) and not (name == IN_COLD_UNITS and "_cold" in member)]
 
 
 def unused_allowances(folder, archive):

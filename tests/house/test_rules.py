@@ -15,10 +15,22 @@ def nothing(wrong):
 
 @pytest.mark.parametrize("rule", [
     rules.wrong_includes, rules.wrong_runtimes, rules.impure_codecs, rules.folders_without_readme, rules.wrong_map,
-    rules.broken_links, rules.dead_citations, rules.wrong_sizes, rules.forbidden_words, rules.colliding_names,
-    rules.handmade_nodes, rules.protocol_in_the_log], ids=lambda rule: rule.__name__)
+    rules.broken_links, rules.dead_citations, rules.wrong_sizes, rules.forbidden_words, rules.circular_directories,
+    rules.beyond_the_front, rules.handmade_nodes, rules.protocol_in_the_log], ids=lambda rule: rule.__name__)
 def test_rule(tree, rule):
     nothing(rule(tree))
+
+
+def test_private_names_differ_within_a_unit(tree, build):
+    units = rules.units_of(tree, build)
+    assert len(units) > len(rules.ORDER)
+    nothing(rules.colliding_names(tree, units))
+
+
+def test_a_header_behind_the_front_rebuilds_a_third_at_most(tree, build):
+    shares = rules.rebuilt_shares(tree, rules.units_of(tree, build), rules.BEHIND_THE_FRONT)
+    print({header: round(share, 2) for header, share in shares.items()})
+    assert 0 < max(shares.values()) <= 1 / 3
 
 
 def frozen(name):
@@ -33,16 +45,15 @@ def test_functions_are_short(tree):
 def test_only_the_real_runtime_reaches_the_system(tree, build):
     """Every folder's library was built, needs no symbol that is a door, and every allowance is in use."""
     wrong = []
-    for folder in sorted({rules.folder_of(name) for name in tree.sources()} - {"runtime"}):
-        archive = build / "src" / folder / f"libasterism_{folder}.a"
-        has_code = any(name.startswith(f"src/{folder}/") and name.endswith(".cc") and name != "src/cli/main.cc" and
-                       not rules.is_equipment(name) for name in tree.sources())
-        if not has_code:
+    for folder in [*rules.ORDER, "front/command"]:
+        name = folder.rpartition("/")[2]
+        archive = build / "src" / folder / f"libasterism_{name}.a"
+        if name == "runtime":
             continue
         if not archive.exists():
             wrong.append(f"{archive} was not built")
             continue
-        wrong += symbols.banned_calls(folder, archive) + symbols.unused_allowances(folder, archive)
+        wrong += symbols.banned_calls(name, archive) + symbols.unused_allowances(name, archive)
     nothing(wrong)
 
 

@@ -20,36 +20,55 @@ def plant(tmp_path):
 
 
 def test_upward_include(plant):
-    tree = plant({"src/raft/a.h": '#include "datastore/b.h"\n', "src/datastore/b.h": '#include "raft/a.h"\n'})
-    assert rules.wrong_includes(tree) == ["src/raft/a.h: includes datastore/b.h, and datastore is above raft"]
+    tree = plant({"src/engine/raft/a.h": '#include "services/tables/b.h"\n',
+                  "src/services/tables/b.h": '#include "engine/raft/a.h"\n'})
+    assert rules.wrong_includes(tree) == [
+        "src/engine/raft/a.h: includes services/tables/b.h, and services/tables is above engine/raft"]
+
+
+def test_directories_that_include_one_another(plant):
+    files = {"src/front/a/x.h": '#include "front/b/y.h"\n', "src/front/b/y.h": "",
+             "src/front/b/y_test.cc": '#include "front/a/x.h"\n'}
+    assert rules.circular_directories(plant(files)) == []
+    assert "src/front/b" in rules.circular_directories(plant({"src/front/b/z.cc": '#include "front/a/x.h"\n'}))[0]
+
+
+def test_a_header_of_raft_that_reaches_a_service(plant):
+    tree = plant({"src/services/log/a.cc": '#include "front/b.h"\n', "src/front/b.h": '#include "engine/raft/host.h"\n',
+                  "src/engine/raft/host.h": "", "src/services/keys/c.cc": "\n\n\n"})
+    assert [line.split(":")[0] for line in rules.beyond_the_front(tree)] == ["src/front/b.h"]
+    units = [["src/services/log/a.cc"], ["src/services/keys/c.cc"]]
+    assert rules.rebuilt_shares(tree, units, rules.BEHIND_THE_FRONT) == {"src/engine/raft/host.h": 0.25}
 
 
 def test_the_log_includes_its_protocol(plant):
-    api, broker = '#include "messaging/kafka/api.h"\n', '#include "messaging/kafka/test_broker.h"\n'
-    tree = plant({"src/messaging/groups/a.h": api, "src/messaging/b_test.cc": api, "src/messaging/c_test.cc": broker,
-                  "src/messaging/log_service.cc": api, "src/messaging/kafka/d.cc": api})
-    assert [line.split(":")[0] for line in rules.protocol_in_the_log(tree)] == ["src/messaging/b_test.cc",
-                                                                                "src/messaging/groups/a.h"]
+    api, broker = '#include "services/log/kafka/api.h"\n', '#include "services/log/kafka/test_broker.h"\n'
+    tree = plant({"src/services/log/groups/a.h": api, "src/services/log/b_test.cc": api, "src/services/log/c_test.cc": broker,
+                  "src/services/log/service/log_service.cc": api, "src/services/log/kafka/d.cc": api})
+    assert [line.split(":")[0] for line in rules.protocol_in_the_log(tree)] == ["src/services/log/b_test.cc",
+                                                                                "src/services/log/groups/a.h"]
 
 
 def test_private_names_that_collide(plant):
-    tree = plant({"src/raft/a.cc": "namespace {\nint f(long x) {\n}\nconstexpr int j = 1, k = 2;\n}  // namespace\n",
-                  "src/raft/b.cc": "static int f(int x) {\n}\nconstexpr int k = 3;\n",
-                  "src/base/c.cc": "constexpr int k = 3;\n"})
-    assert rules.colliding_names(tree) == [f"src/raft/b.cc: {name} is also defined in src/raft/a.cc" for name in "fk"]
+    tree = plant({"src/engine/raft/a.cc": "namespace {\nint f(long x) {\n}\nconstexpr int j = 1, k = 2;\n}  // namespace\n",
+                  "src/engine/raft/b.cc": "static int f(int x) {\n}\nconstexpr int k = 3;\n",
+                  "src/engine/base/c.cc": "constexpr int k = 3;\n"})
+    units = [["src/engine/raft/a.cc", "src/engine/raft/b.cc"], ["src/engine/base/c.cc"]]
+    assert rules.colliding_names(tree, units) == [
+        f"src/engine/raft/b.cc: {name} is also defined in src/engine/raft/a.cc" for name in "fk"]
 
 
 def test_a_service_that_is_named_outside_its_folder(plant):
-    tree = plant({"src/node/a.cc": "int kafka_port;\n// Kafka\n", "src/messaging/b.cc": "int kafka_port;\n"})
+    tree = plant({"src/node/a.cc": "int kafka_port;\n// Kafka\n", "src/services/log/b.cc": "int kafka_port;\n"})
     assert rules.named_services(tree, {"log src/node/a.cc": 1}) == []
     assert "use the service's descriptor" in rules.named_services(tree, {})[0]
     assert "shorten the list" in rules.named_services(tree, {"log src/node/a.cc": 2})[0]
 
 
 def test_a_node_that_is_put_together_by_hand(plant):
-    tree = plant({"src/raft/a_test.cc": "  raft::Host host;\n", "src/raft/b.h": "std::unique_ptr<GroupKeeper> k;\n",
-                  "src/raft/c.h": "  raft::Host& host;\n", "src/cluster/member.h": "  raft::Host host;\n"})
-    assert [line.split(":")[0] for line in rules.handmade_nodes(tree)] == ["src/raft/a_test.cc", "src/raft/b.h"]
+    tree = plant({"src/engine/raft/a_test.cc": "  raft::Host host;\n", "src/engine/raft/b.h": "std::unique_ptr<GroupKeeper> k;\n",
+                  "src/engine/raft/c.h": "  raft::Host& host;\n", "src/engine/cluster/member.h": "  raft::Host host;\n"})
+    assert [line.split(":")[0] for line in rules.handmade_nodes(tree)] == ["src/engine/raft/a_test.cc", "src/engine/raft/b.h"]
 
 
 @pytest.mark.parametrize("enumerators, wrong", [
@@ -57,13 +76,13 @@ def test_a_node_that_is_put_together_by_hand(plant):
     ("a = 1, b = 0", ["lost a=0", "lost b=1", "a=1 needs", "b=0 needs"]),
     ("a = 0, b = 1, c", ["c needs"])])
 def test_a_stored_number_that_changes(plant, enumerators, wrong):
-    tree = plant({"src/raft/a.h": f"enum class Kind : uint8_t {{ {enumerators} }};\n"})
-    found = rules.changed_numbers(tree, "src/raft/a.h Kind\n  a=0\n  b=1\n")
+    tree = plant({"src/engine/raft/a.h": f"enum class Kind : uint8_t {{ {enumerators} }};\n"})
+    found = rules.changed_numbers(tree, "src/engine/raft/a.h Kind\n  a=0\n  b=1\n")
     assert len(found) == len(wrong) and all(part in line for part, line in zip(wrong, found)), found
 
 
 def test_services_that_know_one_another(plant):
-    tree = plant({"src/messaging/a.cc": '#include "datastore/b.h"\n', "src/datastore/b.h": ""})
+    tree = plant({"src/services/log/a.cc": '#include "services/tables/b.h"\n', "src/services/tables/b.h": ""})
     assert "services do not know one another" in rules.wrong_includes(tree)[0]
 
 
@@ -72,42 +91,51 @@ def test_folder_without_a_place(plant):
 
 
 def test_include_of_what_is_not_there(plant):
-    assert len(rules.wrong_includes(plant({"src/base/a.h": '#include "base/b.h"\n#include "base/c.pb.h"\n'}))) == 2
+    tree = plant({"src/engine/base/a.h": '#include "engine/base/b.h"\n#include "engine/base/c.pb.h"\n'})
+    assert len(rules.wrong_includes(tree)) == 2
 
 
 @pytest.mark.parametrize("name, include, legal", [
-    ("src/storage/a.cc", "runtime/real/core.h", False), ("src/datastore/a.cc", "runtime/sim/machine.h", False),
-    ("src/node/node.cc", "runtime/sim/machine.h", False), ("src/node/simulation.cc", "runtime/sim/machine.h", True),
-    ("src/cli/a.cc", "runtime/real/core.h", True), ("src/storage/a_test.cc", "runtime/sim/machine.h", True),
-    ("src/storage/test_rig.h", "runtime/sim/machine.h", True), ("src/storage/a.cc", "storage/test_rig.h", False),
-    ("src/runtime/task.h", "runtime/real/core.h", False), ("src/runtime/sim/a.cc", "runtime/real/core.h", False),
-    ("src/runtime/real/a.cc", "runtime/real/core.h", True)])
+    ("src/engine/storage/a.cc", "engine/runtime/real/core.h", False),
+    ("src/services/tables/a.cc", "engine/runtime/sim/machine.h", False),
+    ("src/node/node.cc", "engine/runtime/sim/machine.h", False),
+    ("src/simulator/a.cc", "engine/runtime/sim/machine.h", True),
+    ("src/cli/a.cc", "engine/runtime/real/core.h", True),
+    ("src/engine/storage/a_test.cc", "engine/runtime/sim/machine.h", True),
+    ("src/engine/storage/test_rig.h", "engine/runtime/sim/machine.h", True),
+    ("src/engine/storage/a.cc", "engine/storage/test_rig.h", False),
+    ("src/engine/runtime/task.h", "engine/runtime/real/core.h", False),
+    ("src/engine/runtime/sim/a.cc", "engine/runtime/real/core.h", False),
+    ("src/engine/runtime/real/a.cc", "engine/runtime/real/core.h", True)])
 def test_choice_of_a_runtime(plant, name, include, legal):
     tree = plant({name: f'#include "{include}"\n', f"src/{include}": ""})
     assert bool(rules.wrong_runtimes(tree)) != legal
 
 
 def test_codec_that_waits(plant):
-    tree = plant({"src/datastore/cql/frame.h": '#include "datastore/helper.h"\n', "src/runtime/task.h": "",
-                  "src/datastore/helper.h": '  # include "runtime/task.h"\n',
-                  "src/storage/x_fuzz.cc": '#include "runtime/task.h"\n',
-                  "src/raft/host.cc": '#include "runtime/task.h"\n'})
-    assert [line.split(":")[0] for line in rules.impure_codecs(tree)] == ["src/datastore/cql/frame.h",
-                                                                          "src/storage/x_fuzz.cc"]
+    tree = plant({"src/services/tables/protocol/frame.h": '#include "services/tables/helper.h"\n',
+                  "src/engine/runtime/task.h": "",
+                  "src/services/tables/helper.h": '  # include "engine/runtime/task.h"\n',
+                  "src/engine/storage/x_fuzz.cc": '#include "engine/runtime/task.h"\n',
+                  "src/engine/raft/host.cc": '#include "engine/runtime/task.h"\n'})
+    assert [line.split(":")[0] for line in rules.impure_codecs(tree)] == ["src/engine/storage/x_fuzz.cc",
+                                                                          "src/services/tables/protocol/frame.h"]
 
 
 def test_folder_without_readme(plant):
-    tree = plant({"src/base/README.md": "", "src/base/a.h": "", "src/base/deep/b.h": ""})
-    assert rules.folders_without_readme(tree) == ["src/base/deep: no README.md"]
+    tree = plant({"src/engine/base/README.md": "", "src/engine/base/a.h": "", "src/engine/base/deep/b.h": ""})
+    assert rules.folders_without_readme(tree) == ["src/engine/base/deep: no README.md"]
 
 
 def test_map_that_is_not_true(plant):
-    page = "| `src/ports/` | doors |\n| `src/base/` | all |\n| `src/gone/` | was |\n"
-    wrong = rules.wrong_map(plant({"docs/ARCHITECTURE.md": page, "src/base/a.h": "", "src/ports/a.h": "",
-                                   "src/raft/b.h": ""}))
-    assert any("lacks src/raft/" in line for line in wrong) and any("src/gone/" in line for line in wrong)
+    page = "| `src/engine/ports/` | doors |\n| `src/engine/base/` | all |\n| `src/gone/` | was |\n"
+    wrong = rules.wrong_map(plant({"docs/ARCHITECTURE.md": page, "src/engine/base/a.h": "", "src/engine/ports/a.h": "",
+                                   "src/engine/raft/b.h": ""}))
+    assert any("lacks src/engine/raft/" in line for line in wrong) and any("src/gone/" in line for line in wrong)
     assert any("not in the order" in line for line in wrong)
-    assert rules.wrong_map(plant({"src/base/a.h": ""}), "docs/NONE.md")
+    deep = plant({"src/engine/base/deep/b.h": "", "src/engine/base/deep/README.md": ""})
+    assert "src/engine/base/README.md: does not name deep/" in rules.wrong_map(deep)
+    assert rules.wrong_map(deep, "docs/NONE.md")
 
 
 def test_broken_link(plant):
@@ -119,14 +147,14 @@ def test_broken_link(plant):
 
 def test_dead_citation(plant):
     text = "// (docs/a.md), docs/a.md#part, b.md, docs/gone/7, c.md, docs/a.md#none, glob(\"*.md\")\n"
-    tree = plant({"src/base/a.h": text, "src/base/b.md": "", "docs/a.md": "# Part\n"})
-    assert rules.dead_citations(tree) == ["src/base/a.h: cites docs/gone/7, which does not exist",
-                                          "src/base/a.h: cites c.md, which does not exist",
-                                          "src/base/a.h: cites docs/a.md#none: no such heading"]
+    tree = plant({"src/engine/base/a.h": text, "src/engine/base/b.md": "", "docs/a.md": "# Part\n"})
+    assert rules.dead_citations(tree) == ["src/engine/base/a.h: cites docs/gone/7, which does not exist",
+                                          "src/engine/base/a.h: cites c.md, which does not exist",
+                                          "src/engine/base/a.h: cites docs/a.md#none: no such heading"]
 
 
 def test_sizes(plant):
-    tree = plant({"src/base/a.cc": "\n" * 1501, "src/base/b.cc": "x" * 121, "src/base/c.cc": "\n" * 1500})
+    tree = plant({"src/engine/base/a.cc": "\n" * 1501, "src/engine/base/b.cc": "x" * 121, "src/engine/base/c.cc": "\n" * 1500})
     assert len(rules.wrong_sizes(tree)) == 2
 
 
@@ -147,15 +175,15 @@ static const Table table = {{
 
 def test_long_functions(plant):
     text = LONG.format(member="    x();\n" * 70, free="  if (x) {\n  }\n" * 35, table="  {1, 2},\n" * 80)
-    tree = plant({"src/base/a.cc": text})
+    tree = plant({"src/engine/base/a.cc": text})
     assert rules.function_lengths(text) == [("Y", 72), ("Y::run", 73)]
-    key = "src/base/a.cc Y"
+    key = "src/engine/base/a.cc Y"
     assert len(rules.long_functions(tree, {})) == 2
     assert len(rules.long_functions(tree, {key: 72})) == 1
-    exact = {key: 72, "src/base/a.cc Y::run": 73}
+    exact = {key: 72, "src/engine/base/a.cc Y::run": 73}
     assert rules.long_functions(tree, exact) == []
     assert "shorten the list" in rules.long_functions(tree, {**exact, key: 90})[0]
-    assert "shorten the list" in rules.long_functions(tree, {**exact, "src/base/gone.cc f": 90})[0]
+    assert "shorten the list" in rules.long_functions(tree, {**exact, "src/engine/base/gone.cc f": 90})[0]
 
 
 def test_forbidden_words(plant):
@@ -166,7 +194,7 @@ def test_forbidden_words(plant):
 
 
 def test_commit_subjects():
-    good = ["raft: the host reads", "cli, real runtime: a node", "runtime/sim: plans"]
+    good = ["raft: the host reads", "cli, real runtime: a node", "engine/runtime/sim: plans"]
     bad = ["Fix things", "raft:no space", "WIP", "raft: ", "fixup! raft: x"]
     assert rules.wrong_subjects(good + bad) == ["commit subject without an area: " + subject for subject in bad]
 

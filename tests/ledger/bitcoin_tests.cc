@@ -12,9 +12,9 @@
 #include <map>
 #include <sstream>
 
-#include "ledger/bitcoin/interpreter.h"
-#include "ledger/bitcoin/script.h"
-#include "ledger/bitcoin/signature.h"
+#include "services/ledgers/bitcoin/interpreter.h"
+#include "services/ledgers/bitcoin/script.h"
+#include "services/ledgers/bitcoin/signature.h"
 
 namespace asterism::bitcoin {
 namespace {

@@ -7,9 +7,9 @@
 // left out: most of them are for a chain to refuse. Prints each test that fails, then a line for each network.
 #include "official_tests.h"
 
-#include "ledger/evm/execute_block.h"
+#include "services/ledgers/evm/execute_block.h"
 
-namespace asterism::ledger {
+namespace asterism::ledgers {
 namespace {
 
 /// The rules of a network at a block. A network's name is that of a fork, or like HomesteadToEIP150At5 and
@@ -105,10 +105,10 @@ class Runner {
 };
 
 }  // namespace
-}  // namespace asterism::ledger
+}  // namespace asterism::ledgers
 
 int main(int argc, char** argv) {
-  using namespace asterism::ledger;
+  using namespace asterism::ledgers;
   Runner runner;
   for (const std::filesystem::path& path : find_files({argv + 1, argv + argc})) runner.run_file(path);
   return runner.tally.report() ? 0 : 1;

@@ -7,10 +7,10 @@
 #include <iostream>
 #include <map>
 
-#include "ledger/evm/revision.h"
-#include "ledger/evm/trie_state.h"
+#include "services/ledgers/evm/revision.h"
+#include "services/ledgers/evm/trie_state.h"
 
-namespace asterism::ledger {
+namespace asterism::ledgers {
 
 namespace json = boost::json;
 
@@ -136,4 +136,4 @@ class Tally {
   int unreadable_ = 0;
 };
 
-}  // namespace asterism::ledger
+}  // namespace asterism::ledgers

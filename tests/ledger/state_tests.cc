@@ -6,11 +6,11 @@
 // Prints each case whose state root or logs differ, then a line for each fork. Ends with 1 where there was one.
 #include "official_tests.h"
 
-#include "ledger/evm/execute.h"
-#include "ledger/evm/fees.h"
-#include "ledger/evm/rlp.h"
+#include "services/ledgers/evm/execute.h"
+#include "services/ledgers/evm/fees.h"
+#include "services/ledgers/evm/rlp.h"
 
-namespace asterism::ledger {
+namespace asterism::ledgers {
 namespace {
 
 BlockContext read_block(const json::object& test, std::string_view fork, Revision revision) {
@@ -197,10 +197,10 @@ class Runner {
 };
 
 }  // namespace
-}  // namespace asterism::ledger
+}  // namespace asterism::ledgers
 
 int main(int argc, char** argv) {
-  using namespace asterism::ledger;
+  using namespace asterism::ledgers;
   std::vector<std::string> names(argv + 1, argv + argc);
   std::string fork;
   if (names.size() > 1 && names[0] == "--fork") {

@@ -87,7 +87,7 @@ class Client:
 
 
 def check_coverage():
-    tables = "".join(path.read_text() for path in (ROOT / "src/keys/commands").glob("*.cc"))
+    tables = "".join(path.read_text() for path in (ROOT / "src/services/keys/commands").glob("*.cc"))
     missing = set(re.findall(r'\{"(\w+)", -?\d+, ', tables)) - {words[0] for each in PARAGRAPHS for words in each}
     # redis_replies() has FLUSHALL, and CLUSTER never reaches the log.
     assert missing == {"flushall", "cluster"}, f"redis_commands.txt lacks {missing}"

@@ -14,7 +14,8 @@ SERVICES = re.search(r"--service \{(.*?)\}", HELP)[1].split(",")
 
 @pytest.mark.parametrize("service", SERVICES)
 def test_a_service_keeps_its_promises_beside_tables(service):
-    code, results = sim("--service", service, "--seed", 1 + SEEDS * SERVICES.index(service), "--seeds", SEEDS, "--jobs", 2)
+    chosen = ["--service", service] if service else []  # a build may have tables alone
+    code, results = sim(*chosen, "--seed", 1 + SEEDS * SERVICES.index(service), "--seeds", SEEDS, "--jobs", 2)
     assert [result for result in results if not result["ok"]] == []
     assert code == 0 and len(results) == SEEDS
     assert all(result["ops"] > 0 and result["faults"] > 0 for result in results), results

@@ -5,9 +5,9 @@
 #include "cli/backup/backup_retention.h"
 #include "cli/backup/backup_run.h"
 #include "cli/backup/commands.h"
-#include "cli/output.h"
-#include "cli/run_task.h"
-#include "node/services.h"
+#include "front/command/output.h"
+#include "front/command/run_task.h"
+#include "front/service/services.h"
 
 namespace asterism {
 

@@ -1,6 +1,6 @@
 #include "cli/backup/backup_client.h"
 
-#include "cli/ask_nodes.h"
+#include "front/command/ask_nodes.h"
 
 namespace asterism {
 

@@ -1,7 +1,7 @@
 // Sends the requests of node/backups.h to one node of the cluster.
 #pragma once
 
-#include "cli/backup/backup_nodes.h"
+#include "front/command/backup_nodes.h"
 #include "node/backups.h"
 
 namespace asterism {

@@ -3,10 +3,10 @@
 #include <boost/json.hpp>
 #include <charconv>
 
-#include "cli/ask_nodes.h"
 #include "cli/backup/backup_client.h"
-#include "gateway/scram.h"
-#include "node/request_parts.h"
+#include "front/access/scram.h"
+#include "front/command/ask_nodes.h"
+#include "front/service/request_parts.h"
 
 namespace asterism {
 

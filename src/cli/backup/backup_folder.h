@@ -10,9 +10,9 @@
 #include <map>
 #include <set>
 
-#include "base/time.h"
-#include "gateway/backup_stream.h"
-#include "runtime/real/files.h"
+#include "engine/base/time.h"
+#include "engine/runtime/real/files.h"
+#include "front/service/backup_stream.h"
 
 namespace asterism {
 
@@ -20,7 +20,7 @@ struct BackupManifest {
   static constexpr int64_t format = 1;
   static constexpr uint64_t bytes_max = 1 << 30;
 
-  /// Its chunks, joined, are records (gateway/backup_stream.h).
+  /// Its chunks, joined, are records (front/service/backup_stream.h).
   struct Part {
     std::string service{}, name{};
     std::string home{};  // see BackupPlan::Part

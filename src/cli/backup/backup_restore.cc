@@ -3,10 +3,10 @@
 #include <boost/json.hpp>
 #include <ranges>
 
-#include "base/hash.h"
-#include "cli/ask_nodes.h"
-#include "cli/output.h"
-#include "node/services.h"
+#include "engine/base/hash.h"
+#include "front/command/ask_nodes.h"
+#include "front/command/output.h"
+#include "front/service/services.h"
 
 namespace asterism {
 

@@ -3,7 +3,7 @@
 
 #include "cli/backup/backup_client.h"
 #include "cli/backup/backup_folder.h"
-#include "cli/progress_bar.h"
+#include "front/command/progress_bar.h"
 
 namespace asterism {
 

@@ -2,8 +2,8 @@
 
 #include <ranges>
 
-#include "cli/ask_nodes.h"
-#include "node/request_parts.h"
+#include "front/command/ask_nodes.h"
+#include "front/service/request_parts.h"
 
 namespace asterism {
 

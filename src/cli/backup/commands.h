@@ -1,10 +1,11 @@
-// The command `backup`. `restore` is among the commands of tables, since it also takes snapshots.
+// The commands `backup` and `restore`.
 #pragma once
 
-#include "cli/commands.h"
+#include "front/command/command.h"
 
 namespace asterism {
 
 void add_backup(CLI::App& app, Chosen& chosen);
+void add_restore(CLI::App& app, Chosen& chosen);
 
 }  // namespace asterism

@@ -1,8 +1,8 @@
 // For a node behind forwarded ports: whatever address it asks for, it listens on all IPv4 addresses of the machine.
 #pragma once
 
-#include "ports/datagrams.h"
-#include "ports/network.h"
+#include "engine/ports/datagrams.h"
+#include "engine/ports/network.h"
 
 namespace asterism {
 

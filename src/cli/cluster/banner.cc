@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "base/ascii.h"
-#include "cli/cluster_folder.h"
-#include "cli/node_tls.h"
-#include "cli/output.h"
-#include "node/further_nodes.h"
+#include "engine/base/ascii.h"
+#include "front/command/cluster_folder.h"
+#include "front/command/node_tls.h"
+#include "front/command/output.h"
+#include "front/config/further_nodes.h"
 
 namespace asterism {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "node/node_config.h"
+#include "front/config/node_config.h"
 
 namespace asterism {
 

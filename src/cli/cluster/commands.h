@@ -1,7 +1,7 @@
 // The commands that run, change and inspect a cluster.
 #pragma once
 
-#include "cli/commands.h"
+#include "front/command/command.h"
 
 namespace asterism {
 

@@ -3,8 +3,8 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
-#include "node/node_config.h"
-#include "runtime/real/machine.h"
+#include "engine/runtime/real/machine.h"
+#include "front/config/node_config.h"
 
 namespace asterism {
 

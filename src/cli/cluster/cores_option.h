@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "cli/commands.h"
+#include "front/command/command.h"
 
 namespace asterism {
 

@@ -5,8 +5,8 @@
 
 #include "cli/cluster/commands.h"
 #include "cli/cluster/supervisor.h"
-#include "cli/look_until.h"
-#include "cli/output.h"
+#include "front/command/look_until.h"
+#include "front/command/output.h"
 
 namespace asterism {
 namespace {

@@ -3,11 +3,11 @@
 #include <CLI/CLI.hpp>
 #include <boost/json.hpp>
 
-#include "cli/ask_nodes.h"
 #include "cli/cluster/launch.h"
-#include "cli/commands.h"
-#include "cli/look_until.h"
-#include "cli/output.h"
+#include "front/command/ask_nodes.h"
+#include "front/command/command.h"
+#include "front/command/look_until.h"
+#include "front/command/output.h"
 
 namespace asterism {
 namespace {

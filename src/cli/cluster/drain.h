@@ -1,8 +1,8 @@
 // Getting a node of this machine ready to be stopped, and stopping it: asterism node drain and stop.
 #pragma once
 
-#include "cli/commands.h"
-#include "node/node_config.h"
+#include "front/command/command.h"
+#include "front/config/node_config.h"
 
 namespace asterism {
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "cli/passwords.h"
-#include "gateway/scram.h"
-#include "runtime/real/secret.h"
+#include "engine/runtime/real/secret.h"
+#include "front/access/scram.h"
+#include "front/command/passwords.h"
 
 namespace asterism {
 namespace {

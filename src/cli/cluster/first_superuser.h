@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/cluster_folder.h"
+#include "front/command/cluster_folder.h"
 
 namespace asterism {
 

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <csignal>
 
-#include "cli/cluster_folder.h"
-#include "node/further_nodes.h"
+#include "engine/runtime/real/files.h"
+#include "engine/runtime/timeout.h"
+#include "front/command/cluster_folder.h"
+#include "front/config/further_nodes.h"
 #include "node/machine_changes.h"
-#include "runtime/real/files.h"
-#include "runtime/timeout.h"
 
 namespace asterism {
 

@@ -4,9 +4,9 @@
 #include <list>
 #include <set>
 
-#include "base/log.h"
 #include "cli/cluster/launch.h"
-#include "runtime/task.h"
+#include "engine/base/log.h"
+#include "engine/runtime/task.h"
 
 namespace asterism {
 

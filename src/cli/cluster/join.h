@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "base/result.h"
-#include "cli/commands.h"
+#include "engine/base/result.h"
+#include "front/command/command.h"
 
 namespace asterism {
 

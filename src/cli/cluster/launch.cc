@@ -4,12 +4,12 @@
 #include <csignal>
 
 #include "cli/cluster/packaged_service.h"
-#include "cli/cluster_folder.h"
-#include "cli/output.h"
-#include "node/further_nodes.h"
-#include "ports/loopback.h"
-#include "runtime/real/line_socket.h"
-#include "runtime/real/machine.h"
+#include "engine/ports/loopback.h"
+#include "engine/runtime/real/line_socket.h"
+#include "engine/runtime/real/machine.h"
+#include "front/command/cluster_folder.h"
+#include "front/command/output.h"
+#include "front/config/further_nodes.h"
 
 namespace asterism {
 

@@ -3,9 +3,9 @@
 
 #include <memory>
 
-#include "node/node_config.h"
-#include "runtime/real/core.h"
-#include "runtime/real/process.h"
+#include "engine/runtime/real/core.h"
+#include "engine/runtime/real/process.h"
+#include "front/config/node_config.h"
 
 namespace asterism {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/utf8.h"
-#include "datastore/calendar.h"
+#include "engine/base/calendar.h"
+#include "engine/base/utf8.h"
 
 namespace asterism {
 namespace {
@@ -36,7 +36,7 @@ std::string_view take_word(std::string_view& text) {
 std::optional<int64_t> parse_time_us(std::string_view text) {
   constexpr size_t size = 27;
   if (text.size() != size || text[10] != 'T' || text[19] != '.' || text.back() != 'Z') return std::nullopt;
-  const auto ms = datastore::parse_timestamp(text);
+  const auto ms = parse_timestamp(text);
   const std::string_view fine = text.substr(23, 3);
   if (!ms || !std::ranges::all_of(fine, [](char c) { return c >= '0' && c <= '9'; })) return std::nullopt;
   return *ms * 1000 + (fine[0] - '0') * 100 + (fine[1] - '0') * 10 + (fine[2] - '0');

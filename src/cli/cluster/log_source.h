@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "base/log.h"
-#include "runtime/real/tailed_file.h"
+#include "engine/base/log.h"
+#include "engine/runtime/real/tailed_file.h"
 
 namespace asterism {
 
@@ -18,7 +18,7 @@ struct LogEntry {
   std::string component, message;  // without control characters
 };
 
-/// A line of a log file (runtime/real/log_sink.h). Nothing where it is no such line.
+/// A line of a log file (engine/runtime/real/log_sink.h). Nothing where it is no such line.
 std::optional<LogEntry> parse_log_line(std::string_view line);
 
 /// One log file and, before it, its predecessor "<path>.1". Lines that the log did not write, such as what a process

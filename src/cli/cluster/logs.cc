@@ -8,10 +8,10 @@
 #include "cli/cluster/commands.h"
 #include "cli/cluster/log_source.h"
 #include "cli/cluster/packaged_service.h"
-#include "cli/cluster_folder.h"
-#include "cli/output.h"
-#include "cli/since.h"
-#include "runtime/real/core.h"
+#include "engine/runtime/real/core.h"
+#include "front/command/cluster_folder.h"
+#include "front/command/output.h"
+#include "front/command/since.h"
 
 namespace asterism {
 namespace {

@@ -3,18 +3,18 @@
 #include <CLI/CLI.hpp>
 #include <boost/json.hpp>
 
-#include "cli/ask_nodes.h"
 #include "cli/cluster/cores_option.h"
 #include "cli/cluster/launch.h"
 #include "cli/cluster/own_authority.h"
 #include "cli/cluster/packaged_service.h"
-#include "cli/commands.h"
-#include "cli/look_until.h"
-#include "cli/output.h"
-#include "cli/progress_bar.h"
-#include "node/further_nodes.h"
-#include "ports/loopback.h"
-#include "runtime/real/files.h"
+#include "engine/ports/loopback.h"
+#include "engine/runtime/real/files.h"
+#include "front/command/ask_nodes.h"
+#include "front/command/command.h"
+#include "front/command/look_until.h"
+#include "front/command/output.h"
+#include "front/command/progress_bar.h"
+#include "front/config/further_nodes.h"
 
 namespace asterism {
 namespace {

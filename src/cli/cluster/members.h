@@ -6,9 +6,9 @@
 
 #include <boost/json/object.hpp>
 
-#include "base/result.h"
-#include "cli/commands.h"
-#include "node/node_config.h"
+#include "engine/base/result.h"
+#include "front/command/command.h"
+#include "front/config/node_config.h"
 
 namespace asterism {
 

@@ -1,20 +1,20 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
-#include "cli/ask_nodes.h"
 #include "cli/cluster/commands.h"
 #include "cli/cluster/drain.h"
 #include "cli/cluster/join.h"
 #include "cli/cluster/launch.h"
-#include "cli/cluster/machine_answers.h"
 #include "cli/cluster/members.h"
 #include "cli/cluster/node_run.h"
 #include "cli/cluster/own_authority.h"
 #include "cli/cluster/token.h"
-#include "cli/cluster_folder.h"
-#include "cli/look_until.h"
-#include "cli/output.h"
-#include "node/further_nodes.h"
+#include "front/command/ask_nodes.h"
+#include "front/command/cluster_folder.h"
+#include "front/command/look_until.h"
+#include "front/command/machine_answers.h"
+#include "front/command/output.h"
+#include "front/config/further_nodes.h"
 
 namespace asterism {
 namespace {

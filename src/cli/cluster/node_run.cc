@@ -5,14 +5,14 @@
 #include "cli/cluster/further_processes.h"
 #include "cli/cluster/launch.h"
 #include "cli/cluster/serve.h"
-#include "cli/cluster_folder.h"
-#include "cli/output.h"
+#include "engine/runtime/io.h"
+#include "engine/runtime/real/files.h"
+#include "engine/runtime/real/log_sink.h"
+#include "engine/runtime/task_group.h"
+#include "engine/runtime/timeout.h"
+#include "front/command/cluster_folder.h"
+#include "front/command/output.h"
 #include "node/node.h"
-#include "runtime/io.h"
-#include "runtime/real/files.h"
-#include "runtime/real/log_sink.h"
-#include "runtime/task_group.h"
-#include "runtime/timeout.h"
 
 namespace asterism {
 namespace {

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <set>
 
-#include "cli/node_tls.h"
-#include "runtime/real/certificates.h"
-#include "runtime/real/files.h"
-#include "runtime/real/machine.h"
+#include "engine/runtime/real/certificates.h"
+#include "engine/runtime/real/files.h"
+#include "engine/runtime/real/machine.h"
+#include "front/command/node_tls.h"
 
 namespace asterism {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "cli/cluster_folder.h"
+#include "front/command/cluster_folder.h"
 
 namespace asterism {
 

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "cli/ask_nodes.h"
-#include "cli/cluster_folder.h"
-#include "cli/look_until.h"
-#include "runtime/real/files.h"
-#include "runtime/real/machine.h"
+#include "engine/runtime/real/files.h"
+#include "engine/runtime/real/machine.h"
+#include "front/command/ask_nodes.h"
+#include "front/command/cluster_folder.h"
+#include "front/command/look_until.h"
 
 namespace asterism {
 

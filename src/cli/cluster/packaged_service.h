@@ -1,8 +1,8 @@
 // The node that the Debian package's systemd service runs, as the user asterism.
 #pragma once
 
-#include "cli/cluster_folder.h"
-#include "runtime/real/process.h"
+#include "engine/runtime/real/process.h"
+#include "front/command/cluster_folder.h"
 
 namespace asterism {
 

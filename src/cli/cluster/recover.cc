@@ -1,10 +1,10 @@
 #include <CLI/CLI.hpp>
 #include <boost/json.hpp>
 
-#include "cli/ask_nodes.h"
 #include "cli/cluster/commands.h"
 #include "cli/cluster/members.h"
-#include "cli/output.h"
+#include "front/command/ask_nodes.h"
+#include "front/command/output.h"
 
 namespace asterism {
 namespace {

@@ -2,24 +2,25 @@
 
 #include "cli/cluster/all_addresses.h"
 #include "cli/cluster/own_authority.h"
-#include "cli/cluster_folder.h"
-#include "cli/commands.h"
-#include "cli/node_tls.h"
-#include "gateway/own_host_names.h"
+#include "engine/ports/loopback.h"
+#include "engine/runtime/one_shot.h"
+#include "engine/runtime/real/certificates.h"
+#include "engine/runtime/real/files.h"
+#include "engine/runtime/real/line_socket.h"
+#include "engine/runtime/real/named_datagrams.h"
+#include "engine/runtime/real/named_network.h"
+#include "engine/runtime/real/process.h"
+#include "engine/runtime/real/programs.h"
+#include "engine/runtime/real/secret.h"
+#include "engine/runtime/real/tls.h"
+#include "engine/runtime/task_group.h"
+#include "engine/runtime/timeout.h"
+#include "front/command/cluster_folder.h"
+#include "front/command/command.h"
+#include "front/command/node_tls.h"
+#include "front/http/own_host_names.h"
 #include "node/node.h"
-#include "ports/loopback.h"
-#include "runtime/one_shot.h"
-#include "runtime/real/certificates.h"
-#include "runtime/real/files.h"
-#include "runtime/real/line_socket.h"
-#include "runtime/real/named_datagrams.h"
-#include "runtime/real/named_network.h"
-#include "runtime/real/process.h"
-#include "runtime/real/programs.h"
-#include "runtime/real/secret.h"
-#include "runtime/real/tls.h"
-#include "runtime/task_group.h"
-#include "runtime/timeout.h"
+#include "simulator/stories/story.h"
 
 namespace asterism {
 namespace {
@@ -41,6 +42,8 @@ class ProcessEnvironment final : public NodeEnvironment {
     co_return co_await async<std::string>(
         [&](auto done) { ask_line(core_, socket_, std::move(question), limit, std::move(done)); });
   }
+  std::string stories() const override { return simulation::stories_as_json(); }
+  bool has_story(std::string_view name) const override { return simulation::find_story(name) != nullptr; }
   const std::string& folder_secret() const override { return secret_; }
   Result<std::string> authority() const override { return read_authority(config_); }
   bool can_sign() const override { return has_authority_key(config_); }

@@ -3,11 +3,11 @@
 
 #include <memory>
 
-#include "base/log.h"
-#include "gateway/audit.h"
-#include "node/node_config.h"
-#include "runtime/real/core.h"
-#include "runtime/task.h"
+#include "engine/base/log.h"
+#include "engine/runtime/real/core.h"
+#include "engine/runtime/task.h"
+#include "front/access/audit.h"
+#include "front/config/node_config.h"
 
 namespace asterism {
 

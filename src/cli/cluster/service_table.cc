@@ -4,7 +4,7 @@
 #include <boost/json.hpp>
 
 #include "cli/cluster/short_numbers.h"
-#include "cli/output.h"
+#include "front/command/output.h"
 
 namespace asterism {
 namespace {

@@ -1,7 +1,7 @@
 // What the nodes say of each service, added up for the cluster: the table and the JSON that `status` and `top` share.
 #pragma once
 
-#include "cli/ask_nodes.h"
+#include "front/command/ask_nodes.h"
 
 namespace asterism {
 

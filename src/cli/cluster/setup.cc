@@ -2,7 +2,6 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
-#include "base/ascii.h"
 #include "cli/cluster/banner.h"
 #include "cli/cluster/commands.h"
 #include "cli/cluster/cores_option.h"
@@ -13,11 +12,12 @@
 #include "cli/cluster/packaged_service.h"
 #include "cli/cluster/token.h"
 #include "cli/cluster/up.h"
-#include "cli/node_tls.h"
-#include "cli/output.h"
-#include "node/further_nodes.h"
-#include "runtime/real/files.h"
-#include "runtime/real/machine.h"
+#include "engine/base/ascii.h"
+#include "engine/runtime/real/files.h"
+#include "engine/runtime/real/machine.h"
+#include "front/command/node_tls.h"
+#include "front/command/output.h"
+#include "front/config/further_nodes.h"
 
 namespace asterism {
 namespace {

@@ -2,18 +2,18 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
-#include "cli/ask_nodes.h"
 #include "cli/cluster/commands.h"
-#include "cli/cluster/machine_answers.h"
 #include "cli/cluster/members.h"
 #include "cli/cluster/packaged_service.h"
 #include "cli/cluster/service_table.h"
-#include "cli/cluster_folder.h"
-#include "cli/columns.h"
-#include "cli/node_tls.h"
-#include "cli/output.h"
-#include "ports/loopback.h"
-#include "runtime/real/files.h"
+#include "engine/ports/loopback.h"
+#include "engine/runtime/real/files.h"
+#include "front/command/ask_nodes.h"
+#include "front/command/cluster_folder.h"
+#include "front/command/columns.h"
+#include "front/command/machine_answers.h"
+#include "front/command/node_tls.h"
+#include "front/command/output.h"
 
 namespace asterism {
 namespace {

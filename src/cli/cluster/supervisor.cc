@@ -9,10 +9,10 @@
 #include "cli/cluster/first_superuser.h"
 #include "cli/cluster/own_authority.h"
 #include "cli/cluster/packaged_service.h"
-#include "cli/node_tls.h"
-#include "cli/output.h"
-#include "gateway/http_client.h"
-#include "ports/datagrams.h"
+#include "engine/ports/datagrams.h"
+#include "front/command/node_tls.h"
+#include "front/command/output.h"
+#include "front/http/http_client.h"
 
 namespace asterism {
 

@@ -5,12 +5,12 @@
 #include <optional>
 
 #include "cli/cluster/launch.h"
-#include "cli/cluster_folder.h"
-#include "runtime/real/background.h"
-#include "runtime/real/core.h"
-#include "runtime/real/files.h"
-#include "runtime/real/line_socket.h"
-#include "runtime/task_group.h"
+#include "engine/runtime/real/background.h"
+#include "engine/runtime/real/core.h"
+#include "engine/runtime/real/files.h"
+#include "engine/runtime/real/line_socket.h"
+#include "engine/runtime/task_group.h"
+#include "front/command/cluster_folder.h"
 
 namespace asterism {
 

@@ -4,15 +4,15 @@
 #include <boost/json.hpp>
 #include <charconv>
 
-#include "cli/ask_nodes.h"
 #include "cli/cluster/own_authority.h"
-#include "cli/commands.h"
-#include "cli/output.h"
-#include "gateway/join_token.h"
-#include "ports/loopback.h"
-#include "runtime/real/certificates.h"
-#include "runtime/real/files.h"
-#include "runtime/real/secret.h"
+#include "engine/ports/loopback.h"
+#include "engine/runtime/real/certificates.h"
+#include "engine/runtime/real/files.h"
+#include "engine/runtime/real/secret.h"
+#include "front/access/join_token.h"
+#include "front/command/ask_nodes.h"
+#include "front/command/command.h"
+#include "front/command/output.h"
 
 namespace asterism {
 namespace {

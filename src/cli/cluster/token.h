@@ -1,7 +1,7 @@
 // Making, listing and revoking join tokens: asterism node token.
 #pragma once
 
-#include "cli/commands.h"
+#include "front/command/command.h"
 
 namespace asterism {
 

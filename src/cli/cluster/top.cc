@@ -3,9 +3,9 @@
 #include <csignal>
 
 #include "cli/cluster/commands.h"
-#include "cli/cluster/machine_answers.h"
 #include "cli/cluster/top_view.h"
-#include "cli/output.h"
+#include "front/command/machine_answers.h"
+#include "front/command/output.h"
 
 namespace asterism {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "cli/cluster/members.h"
 #include "cli/cluster/short_numbers.h"
-#include "cli/output.h"
+#include "front/command/output.h"
 
 namespace asterism {
 namespace {

@@ -5,7 +5,7 @@
 #include <map>
 
 #include "cli/cluster/service_table.h"
-#include "runtime/real/full_screen.h"
+#include "engine/runtime/real/full_screen.h"
 
 namespace asterism {
 

@@ -7,9 +7,9 @@
 #include "cli/cluster/cores_option.h"
 #include "cli/cluster/launch.h"
 #include "cli/cluster/supervisor.h"
-#include "cli/output.h"
-#include "runtime/real/files.h"
-#include "runtime/real/machine.h"
+#include "engine/runtime/real/files.h"
+#include "engine/runtime/real/machine.h"
+#include "front/command/output.h"
 
 namespace asterism {
 
@@ -47,11 +47,16 @@ void add_service_options(CLI::App& command, ClusterOptions& cluster) {
   }
   std::vector<std::string> names;
   for (const ServiceDescriptor& service : all_services()) names.emplace_back(service.name);
+  const auto is_built = [](const std::string& name) {
+    return std::ranges::count(lacking_services(), name) == 0 ? "" : name + " is not there" + lacking_services_hint();
+  };
   command.add_option("--services", cluster.services, "The services to serve; tables always are (all)")
       ->delimiter(',')
+      ->check(is_built)
       ->check(CLI::IsMember(names));
   command.add_option("--plain", cluster.plain, "The services whose ports without TLS are open to other machines too")
       ->delimiter(',')
+      ->check(is_built)
       ->check(CLI::IsMember(names));
   for (const ServiceSetting* setting : all_settings())
     if (!setting->option.empty()) add_setting_option(command, *setting, cluster);

@@ -1,8 +1,8 @@
 // The options of `up` that `setup` has too.
 #pragma once
 
-#include "cli/cluster_folder.h"
-#include "cli/commands.h"
+#include "front/command/cluster_folder.h"
+#include "front/command/command.h"
 
 namespace asterism {
 

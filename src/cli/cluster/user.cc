@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
-#include "cli/ask_nodes.h"
 #include "cli/cluster/commands.h"
-#include "cli/output.h"
-#include "cli/passwords.h"
-#include "gateway/scram.h"
-#include "runtime/real/secret.h"
+#include "engine/runtime/real/secret.h"
+#include "front/access/scram.h"
+#include "front/command/ask_nodes.h"
+#include "front/command/output.h"
+#include "front/command/passwords.h"
 
 namespace asterism {
 namespace {

@@ -4,15 +4,15 @@
 #include <boost/json.hpp>
 #include <csignal>
 
-#include "cli/ask_nodes.h"
-#include "cli/commands.h"
-#include "cli/demo/demo_part.h"
-#include "cli/node_tls.h"
-#include "cli/open_cluster.h"
-#include "cli/output.h"
-#include "cli/run_task.h"
-#include "node/services.h"
-#include "runtime/real/process.h"
+#include "engine/runtime/real/process.h"
+#include "front/command/ask_nodes.h"
+#include "front/command/command.h"
+#include "front/command/demo_part.h"
+#include "front/command/node_tls.h"
+#include "front/command/open_cluster.h"
+#include "front/command/output.h"
+#include "front/command/run_task.h"
+#include "front/service/services.h"
 
 namespace asterism {
 namespace {

@@ -1,4 +1,0 @@
-find_package(BZip2 REQUIRED)
-pkg_check_modules(re2 REQUIRED re2)
-asterism_folder(computing DEPENDS gateway LIBRARIES protobuf::libprotobuf-lite PkgConfig::zstd ZLIB::ZLIB BZip2::BZip2
-                ${re2_LIBRARIES})

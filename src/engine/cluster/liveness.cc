@@ -1,0 +1,198 @@
+#include "engine/cluster/liveness.h"
+
+#include <algorithm>
+#include <cmath>
+#include <ranges>
+
+#include "engine/cluster/liveness_parts.h"
+#include "engine/cluster/rpc_methods.h"
+
+namespace asterism {
+
+/// After this node has begun to send or receive large data.
+constexpr Duration congestion_lasts = 10s;
+
+Liveness::Liveness(NodeId self, Executor& executor, Rpc& rpc, Log log, Defects defects)
+    : self_(self),
+      executor_(executor),
+      rpc_(rpc),
+      log_(std::move(log)),
+      defects_(std::move(defects)),
+      gossip_(std::make_unique<Gossip>()),
+      tasks_(executor) {
+  gossip_->life = static_cast<uint64_t>(executor.clock().wall_now().us);
+  rpc.handle(rpc_method::ping, [this](RpcRequest request) -> Task<Result<Bytes>> { co_return answer_ping(request); });
+  rpc.handle(rpc_method::gossip,
+             [this](RpcRequest request) -> Task<Result<Bytes>> { co_return answer_gossip(request); });
+  rpc.on_sign([this](NodeId node, bool alive) {
+    if (node == self_) gossip_->congested_until = executor_.now() + congestion_lasts;
+    if (gossip_->is_used && alive != up(node)) gossip_->doubts.insert(node);
+  });
+}
+
+Liveness::~Liveness() { rpc_.on_sign({}); }
+
+// A ping is the caller's feature level (varint) and its Groups (u8), as far as its version knew of them. The answer is
+// empty but for those that are no members any more.
+
+Result<Bytes> Liveness::answer_ping(const RpcRequest& request) {
+  ByteReader in(request.payload);
+  Peer& peer = peers_[request.from];
+  peer.has_called = true;
+  const uint64_t level = request.payload.empty() ? first_feature_level : in.varint();
+  if (!in.failed()) peer.level = static_cast<FeatureLevel>(std::min<uint64_t>(level, UINT32_MAX));
+  note_groups(request.from, in.at_end() ? Groups::running : static_cast<Groups>(in.u8()));
+  return is_gone_ && is_gone_(request.from) ? Bytes("gone") : Bytes();
+}
+
+Task<Status> Liveness::ping(NodeId node) {
+  Bytes request;
+  ByteWriter out(request);
+  out.varint(own_level_);
+  out.u8(static_cast<uint8_t>(groups_of(self_)));
+  CO_TRY(const Bytes answer, co_await rpc_.call(node, rpc_method::ping, std::move(request),
+                                                executor_.now() + ping_timeout, RpcPriority::heartbeat));
+  if (!answer.empty() && told_gone_) told_gone_();
+  co_return Status();
+}
+
+void Liveness::note_groups(NodeId node, Groups groups) {
+  if (std::exchange(peers_[node].groups, groups) != groups && on_groups_change_) on_groups_change_(node);
+}
+
+void Liveness::watch(NodeId node) {
+  if (node == self_ || std::exchange(peers_[node].watched, true)) return;
+  if (tasks_.size() == 0) tasks_.spawn(judge_loop());
+  gossip_->must_choose = true;
+  if (gossip_->is_used)
+    judge(node);
+  else
+    begin_pings(node);
+}
+
+void Liveness::forget(NodeId node) {
+  pinged_.erase(node);
+  peers_.erase(node);
+  detector_.forget(node);
+  gossip_->rumours.forget(node);
+  gossip_->suspects.erase(node);
+  gossip_->must_choose = true;
+}
+
+void Liveness::use_gossip(bool gossips) {
+  if (std::exchange(gossip_->is_used, gossips) == gossips) return;
+  gossip_->must_choose = true;
+  gossip_->silent_rounds = 0;
+  if (gossips) return;
+  for (const auto& [node, peer] : peers_)
+    if (peer.watched) begin_pings(node);
+}
+
+Liveness::Groups Liveness::groups_of(NodeId node) const {
+  if (node == self_) return own_groups_ ? own_groups_() : Groups::running;
+  const auto peer = peers_.find(node);
+  return peer == peers_.end() ? Groups::running : peer->second.groups;
+}
+
+std::vector<NodeId> Liveness::callers() const {
+  std::vector<NodeId> nodes;
+  for (const auto& [node, peer] : peers_)
+    if (peer.has_called) nodes.push_back(node);
+  return nodes;
+}
+
+std::optional<FeatureLevel> Liveness::level_of(NodeId node) const {
+  if (node == self_) return own_level_;
+  if (!up(node)) return std::nullopt;
+  const Rumour* rumour = gossip_->is_used ? gossip_->rumours.find(node) : nullptr;
+  return rumour != nullptr && !rumour->down ? rumour->level : peers_.at(node).level;
+}
+
+bool Liveness::up(NodeId node) const {
+  if (node == self_) return true;
+  const auto peer = peers_.find(node);
+  return peer != peers_.end() && peer->second.up;
+}
+
+bool Liveness::awaits_first_ping() const {
+  if (gossip_->is_used && gossip_->neighbours.empty()) return true;
+  return std::ranges::any_of(pinged_,
+                             [](const auto& entry) { return entry.second->is_new && entry.second->is_unknown; });
+}
+
+/// This node's own pings outrank rumours, once one of them has had an outcome.
+void Liveness::judge(NodeId node) {
+  Peer& peer = peers_.at(node);
+  const auto pinged = pinged_.find(node);
+  const bool by_rumour = pinged == pinged_.end() || (pinged->second->is_new && gossip_->is_used);
+  const Instant now = executor_.now();
+  // A suspicion would end the connection that carries the data, so only the longest silence counts meanwhile.
+  const bool is_excused = peer.up && now < gossip_->congested_until && std::isfinite(detector_.phi(node, now));
+  const bool up = peer.watched && (by_rumour ? peer.said_up : is_excused || detector_.alive(node, now));
+  if (up == peer.up) return;
+  peer.up = up;
+  gossip_->must_choose = true;
+  // The detector goes on from what rumours have said: a first ping gets the usual time, and its failure revives nobody.
+  if (by_rumour && pinged != pinged_.end()) up ? detector_.heard(node, executor_.now()) : detector_.refused(node);
+  // A peer that comes back may run another version.
+  if (!up) peer.level.reset();
+  // Calls in flight to a node that fell silent would wait for TCP's timeout, also after it is back.
+  if (!up) rpc_.reset(node);
+  // Every start would list all nodes.
+  if (up && by_rumour)
+    log_.debug("node {} is up", node);
+  else
+    log_.info("node {} is {}", node, up ? "up" : "suspected to be down");
+  for (auto& listener : listeners_) listener(node, up);
+}
+
+/// A task of its own judges: a ping under way must not delay the verdict on a silent node.
+Task<void> Liveness::judge_loop() {
+  while (true) {
+    if (gossip_->is_used) tend_gossip();
+    const Instant due = executor_.now() + ping_every / 2;
+    co_await sleep_until(due);
+    // A node that has stood still itself could hear nobody, so it gives the others time for one more ping.
+    if (executor_.now() - due > ping_every / 2) co_await sleep_for(ping_every * 3 / 2);
+    for (const NodeId node : pinged_ | std::views::keys) judge(node);
+  }
+}
+
+void Liveness::begin_pings(NodeId node) {
+  const auto [entry, is_added] = pinged_.try_emplace(node);
+  if (!is_added) return;
+  Pinged& pinged = *(entry->second = std::make_unique<Pinged>(executor_));
+  pinged.is_unknown = gossip_->rumours.find(node) == nullptr;
+  if (up(node)) detector_.heard(node, executor_.now());
+  pinged.tasks.spawn(ping_loop(node, pinged));
+}
+
+Task<void> Liveness::ping_loop(NodeId node, Pinged& pinged) {
+  while (true) {
+    const Status answered = co_await (gossip_->is_used ? exchange_rumours(node, pinged) : ping(node));
+    const bool was_silent = !answered && answered.error().code == ErrorCode::timeout;
+    if (answered) {
+      pinged.silent_pings = 0;
+      // The time that a connection took, or a suspected silence, would count as rhythm and delay the next verdict.
+      if (gossip_->is_used && (pinged.is_new || !up(node))) detector_.refused(node);
+      // Pings that hurry with news are no samples of the rhythm.
+      if (pinged.is_new || !up(node) || executor_.now() - pinged.heard_at >= ping_every / 2) {
+        pinged.heard_at = executor_.now();
+        detector_.heard(node, executor_.now());
+      }
+    } else if (answered.error().code == ErrorCode::unavailable) {
+      detector_.refused(node);
+    } else if (was_silent && ++pinged.silent_pings >= 2) {
+      // The other end may be gone without a word: a new connection finds out.
+      rpc_.reset(node);
+    }
+    pinged.is_new = false;
+    if (!was_silent) judge(node);
+    const bool has_news = gossip_->is_used && answered && pinged.sent < gossip_->rumours.latest();
+    pinged.ping_at(executor_.now() + (has_news ? Gossip::spread_after : up(node) ? ping_every : ping_down_every));
+    co_await pinged.due.wait();
+    pinged.next_ping.reset();
+  }
+}
+
+}  // namespace asterism

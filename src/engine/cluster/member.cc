@@ -1,0 +1,428 @@
+#include "engine/cluster/member.h"
+
+#include <algorithm>
+
+#include "engine/cluster/clock_watch.h"
+#include "engine/cluster/founding.h"
+#include "engine/cluster/group_repair.h"
+#include "engine/cluster/member_setup.h"
+#include "engine/cluster/rpc_methods.h"
+#include "engine/cluster/voters.h"
+#include "engine/storage/marks.h"
+
+namespace asterism {
+namespace {
+
+constexpr const char* state_folder = "state";
+constexpr Duration member_poll = 10ms, peers_patience = 500ms, level_patience = 3s, own_proposal_limit = 5s;
+constexpr Duration raise_level_every = 200ms, first_record_poll = 1ms;
+constexpr Duration tell_of_wait = 5s, tell_of_wait_again = 60s;
+constexpr Duration early_campaigns = 500ms;  // the longest pause between two
+
+static_assert(Seeds::founders_max == raft::max_members);
+
+MemberSetup completed(MemberSetup options) {
+  options.raft.self = options.self;
+  options.raft.defects = options.defects;
+  options.wal.directory = Member::wal_folder;
+  options.state.path = state_folder;
+  return options;
+}
+
+/// Whether the next feature level is about to become active: all nodes are up, and none has told of a lower one.
+bool level_rises(const Member& member) {
+  const FeatureLevel next = member.cluster.level() + 1;
+  return next <= member.options.supported_level && member.all_up() &&
+         std::ranges::all_of(member.cluster.nodes(), [&](const auto& entry) {
+           return member.liveness.level_of(entry.first).value_or(next) >= next;
+         });
+}
+
+}  // namespace
+
+Bytes random_host_id(Random& random) {
+  Bytes uuid;
+  ByteWriter out(uuid);
+  out.u64_be(random.next());
+  out.u64_be(random.next());
+  uuid[6] = static_cast<char>((uuid[6] & 0x0f) | 0x40);
+  uuid[8] = static_cast<char>((uuid[8] & 0x3f) | 0x80);
+  return uuid;
+}
+
+raft::Configuration Seeds::first_configuration() const {
+  raft::Configuration configuration;
+  if (!founders) return configuration;
+  for (const NodeInfo& node : nodes) {
+    const bool votes = configuration.voters.size() < max_voters && !node.place.machine;
+    (votes ? configuration.voters : configuration.learners).push_back(node.id);
+  }
+  std::ranges::sort(configuration.voters);
+  std::ranges::sort(configuration.learners);
+  return configuration;
+}
+
+Member::Member(MemberPorts its_ports, MemberSetup setup)
+    : ports(its_ports),
+      options(setup),
+      rpc({.self = options.self, .cluster = options.cluster_name}, ports.executor, ports.network, ports.random,
+          options.log.child("rpc")),
+      setup_(std::make_unique<MemberSetup>(completed(std::move(setup)))),
+      host_(std::make_unique<raft::Host>(
+          setup_->raft, ports.executor, ports.clock, ports.random,
+          [this](NodeId to, Buffers batch, bool are_heartbeats) {
+            const RpcPriority priority = are_heartbeats ? RpcPriority::heartbeat : RpcPriority::control;
+            rpc.send_shared(to, rpc_method::raft, std::move(batch), priority);
+          },
+          options.log.child("raft"))),
+      host(*host_),
+      local_groups(*host_),
+      metadata(options.self, ports.executor, rpc, host, options.log.child("metadata")),
+      liveness(options.self, ports.executor, rpc, options.log.child("liveness"), options.defects),
+      log_files(ports.disk, ports.clock),
+      keeper(options.self, ports.executor, metadata, cluster, host, liveness, options.log.child("groups"),
+             options.defects),
+      clock_watch_(std::make_unique<ClockWatch>(*this)),
+      founding_(std::make_unique<Founding>(ports.executor, ports.random, rpc, liveness, host, options.log)),
+      tasks_(ports.executor) {
+  rpc.handle(rpc_method::raft, [this](RpcRequest request) -> Task<Result<Bytes>> {
+    const bool has_no_metadata_log = is_open() && seeds_.nodes.empty();
+    if (!has_no_metadata_log && !takes_part_.is_set()) co_await takes_part_.wait();
+    host.receive(request.from, std::move(request.payload));
+    co_return Bytes{};
+  });
+  host.allow_references([this] { return cluster.level() >= references_feature_level; });
+  cluster.plant(options.defects);
+  cluster.set_supported_level(options.supported_level);
+  metadata.state().add_section(ClusterState::section_name, cluster);
+  metadata.state().set_guard([this] { return cluster.check_level(); });
+  if (!options.lacking_services.empty()) {
+    metadata.state().keep_foreign_sections();
+    metadata.state().on_change([this] { look_for_foreign_groups(); });
+  }
+  metadata.relay_among(cluster, liveness, options.defects);
+  liveness.announce(options.supported_level);
+  liveness.announce([this] {
+    if (host.stopped()) return Liveness::Groups::stopped;
+    const raft::Raft* log = host.has_group(metadata_shard) ? &host.raft(metadata_shard) : nullptr;
+    const bool recovers = log != nullptr && log->recovering() && !log->is_outsider();
+    return recovers ? Liveness::Groups::recovering : Liveness::Groups::running;
+  });
+  liveness.on_change([this](NodeId node, bool) { tell_host_of(node); });
+  liveness.on_groups_change([this](NodeId node) {
+    // It may have lost its disk between two pings, and resting groups must not wait for it to speak first.
+    if (liveness.groups_of(node) == Liveness::Groups::recovering) host.report_unreachable(node);
+    tell_host_of(node);
+  });
+  liveness.on_removal([this](NodeId node) { return cluster.removed(node); }, [this] { leave(); });
+}
+
+Member::~Member() { stop(); }
+
+bool Member::has_empty_log() const { return !host.was_replayed(metadata_shard); }
+
+uint64_t Member::record_bytes_max() const { return setup_->wal.max_record_bytes; }
+
+void Member::look_for_foreign_groups() {
+  for (const auto& [id, group] : cluster.groups().all())
+    if (!keeper.has_machines_for(group)) foreign_scope_ = group.scope;
+}
+
+/// Whether this program can follow the metadata log.
+Status Member::check_metadata() const {
+  TRY_STATUS(cluster.check_level());
+  const std::string& section = metadata.state().foreign_command();
+  if (section.empty() && foreign_scope_.empty()) return {};
+  return fail(ErrorCode::unsupported,
+              "the cluster has data of a service that this program lacks ({}): it was built without {}. Nothing was "
+              "deleted. Build it with ASTERISM_BUILD_SERVICES=all",
+              section.empty() ? foreign_scope_ : section, fmt::join(options.lacking_services, ", "));
+}
+
+void Member::tell_host_of(NodeId node) {
+  if (liveness.up(node) && liveness.groups_of(node) != Liveness::Groups::stopped)
+    host.report_reachable(node);
+  else
+    host.report_unreachable(node);
+}
+
+Task<Status> Member::open_state() {
+  CO_TRY(const bool marked, co_await has_mark(ports.disk, damaged_state_mark));
+  if (!marked) {
+    auto opened = co_await StateStore::open(ports.disk, ports.executor, setup_->state);
+    if (opened || opened.error().code != ErrorCode::corrupt) {
+      CO_TRY(state_, std::move(opened));
+      co_return Status{};
+    }
+  }
+  CO_TRY(const std::string to, co_await KeyValueStore::quarantine(ports.disk, state_folder));
+  if (marked) CO_TRY_STATUS(co_await clear_mark(ports.disk, damaged_state_mark));
+  options.log.error("{} is damaged; it is kept in {} and its content comes from the other members", state_folder, to);
+  auto empty = co_await StateStore::open(ports.disk, ports.executor, setup_->state);
+  // The caller would take `corrupt` for a damaged write-ahead log.
+  if (!empty && empty.error().code == ErrorCode::corrupt) empty.error().code = ErrorCode::io;
+  CO_TRY(state_, std::move(empty));
+  co_return Status{};
+}
+
+Task<Status> Member::open(OtherOwners others) {
+  CO_TRY_STATUS(co_await open_state());
+  WriteAheadLog::Options wal_options = setup_->wal;
+  wal_options.new_log_id = ports.random.next() | 1;
+  const auto replay = [&](const Record& record) {
+    const auto other = others.find(record.owner);
+    return other != others.end() ? other->second(record) : host.replay(record);
+  };
+  CO_TRY(wal_, co_await WriteAheadLog::open(ports.disk, ports.executor, wal_options, replay));
+  host.start(*wal_);
+  group_client_ = std::make_unique<GroupClient>(ports.executor, ports.random, rpc, cluster, liveness, host, *state_,
+                                                options.defects);
+  group_verifier_ = std::make_unique<GroupVerifier>(ports.executor, ports.disk, rpc, cluster, host, *state_);
+  group_repair_ = std::make_unique<GroupRepair>(*this);
+  co_return Status{};
+}
+
+const NodeInfo* Member::seed(NodeId node) const {
+  const auto found = std::ranges::lower_bound(seeds_.nodes, node, {}, &NodeInfo::id);
+  return found == seeds_.nodes.end() || found->id != node ? nullptr : &*found;
+}
+
+Status Member::start(Seeds seeds) {
+  TRY_STATUS(listen(std::move(seeds)));
+  return take_part();
+}
+
+Status Member::listen(Seeds seeds) {
+  seeds_ = std::move(seeds);
+  std::ranges::sort(seeds_.nodes, {}, &NodeInfo::id);
+  ASSERT(is_open() && seed(options.self) != nullptr);
+  if (seeds_.founders && seeds_.nodes.size() > Seeds::founders_max)
+    return fail(ErrorCode::invalid_argument, "{} nodes found the cluster; the limit is {}: let the others join",
+                seeds_.nodes.size(), Seeds::founders_max);
+  for (const NodeInfo& node : seeds_.nodes) rpc.set_peer(node.id, node.rpc_address());
+  TRY_STATUS(rpc.listen(seed(options.self)->rpc_address()));
+  // So many seeds are those of a large cluster, whose nodes tell of one another.
+  const size_t stride = seeds_.nodes.size() > Seeds::founders_max ? seeds_.nodes.size() / small_cluster_nodes : 1;
+  for (size_t i = options.self.value % stride; i < seeds_.nodes.size(); i += stride) liveness.watch(seeds_.nodes[i].id);
+  return {};
+}
+
+Task<bool> Member::is_new_founder(Duration least) {
+  if (!seeds_.founders) co_return false;
+  std::map<NodeId, std::string> others;
+  for (const NodeInfo& node : seeds_.nodes)
+    if (node.id != options.self) others[node.id] = node.name;
+  co_return co_await founding_->is_new(std::move(others), least);
+}
+
+/// Even the answer to a pre-vote lets others begin, who would then tell this member that it has lost its disk.
+Task<void> Member::admit_messages() {
+  while (host.awaits_base(metadata_shard) && !host.stopped()) co_await sleep_for(first_record_poll);
+  takes_part_.set();
+}
+
+Status Member::take_part() {
+  TRY_STATUS(metadata.start(seeds_.first_configuration()));
+  metadata.state().on_change([this] { follow_metadata(); });
+  clock_watch_->start();
+  tasks_.spawn(admit_messages());
+  if (seeds_.founders) {
+    tasks_.spawn(campaign_early());
+    tasks_.spawn(found_cluster());
+  }
+  tasks_.spawn(tend_members());
+  tasks_.spawn(outvote_removed());
+  return {};
+}
+
+/// With no leader in sight the founding members need not wait for election timeouts: the first asks at once, each later
+/// one a little later. Asking disturbs no leader (pre-vote), but it disturbs an election: they ask again less
+/// and less often, and soon leave it to the timeouts.
+Task<void> Member::campaign_early() {
+  Duration wait{0};
+  for (const NodeInfo& node : seeds_.nodes) {
+    if (node.id == options.self) break;
+    wait += 5 * setup_->raft.tick;
+  }
+  co_await sleep_for(wait);
+  for (Duration pause = 2 * setup_->raft.tick; !metadata.leader() && pause < early_campaigns;) {
+    const auto connected = static_cast<size_t>(
+        std::ranges::count_if(seeds_.nodes, [&](const NodeInfo& node) { return rpc.connected(node.id); }));
+    const bool asks = connected > seeds_.first_configuration().voters.size() / 2;
+    if (asks) host.campaign(metadata_shard);
+    co_await sleep_for(pause);
+    if (asks) pause *= 2;
+  }
+}
+
+Task<void> Member::found_cluster() {
+  while (cluster.nodes().empty()) {
+    if (host.is_leader(metadata_shard)) {
+      std::vector<NodeInfo> nodes = seeds_.nodes;
+      for (NodeInfo& node : nodes) {
+        node.host_id = random_host_id(ports.random);
+        // Each node corrects these when it announces its address.
+        node.endpoints = seed(options.self)->endpoints;
+        node.advertised.clear();
+      }
+      // Another leader may have been first: the command then fails and changes nothing.
+      co_await metadata.propose(ClusterState::section_name,
+                                ClusterState::bootstrap_command(nodes, options.tokens_per_node),
+                                ports.executor.now() + own_proposal_limit);
+    }
+    co_await sleep_for(member_poll);
+  }
+}
+
+Status Member::check_membership() const {
+  const NodeInfo& own = *seed(options.self);
+  if (left.is_set() || cluster.removed(own.id))
+    return fail(ErrorCode::not_found, "{} has left this cluster, and cannot come back: add a new node", own.name);
+  const NodeInfo* known = cluster.node(own.id);
+  if (known == nullptr) return fail(ErrorCode::invalid_argument, "node {} is not a member of this cluster", own.id);
+  // Replicas are placed by datacenter and rack; a change would need them moved.
+  if (known->place.machine != own.place.machine)
+    return fail(ErrorCode::invalid_argument,
+                "{} is on the machine of node {}, which cannot be changed to that of node {}", own.name,
+                machine_of(own.id, known->place), machine_of(own.id, own.place));
+  if (known->place != own.place)
+    return fail(ErrorCode::invalid_argument,
+                "{} belongs to datacenter {} and rack {}, which cannot be changed to {} and {}", own.name,
+                known->place.datacenter, known->place.rack, own.place.datacenter, own.place.rack);
+  return {};
+}
+
+Task<Status> Member::join(std::function<Status()> may_wait) {
+  Instant tell_at = ports.executor.now() + tell_of_wait;
+  while (true) {
+    CO_TRY_STATUS(check_metadata());
+    if (may_wait) CO_TRY_STATUS(may_wait());
+    const bool known = seeds_.founders ? !cluster.nodes().empty() : cluster.node(options.self) != nullptr;
+    if (known || left.is_set()) break;
+    // Members that are no seeds hear only from pings that this one has lost its log. It may be their resting leader.
+    for (NodeId caller : liveness.callers()) liveness.watch(caller);
+    if (ports.executor.now() >= tell_at) {
+      options.log.warning(
+          "waits for the metadata, which only a leader sends: a majority of its voters must run with their logs, and "
+          "reach {}",
+          seed(options.self)->rpc_address().to_string());
+      tell_at = tell_at + tell_of_wait_again;
+    }
+    co_await sleep_for(member_poll);
+  }
+  CO_TRY_STATUS(check_membership());
+  if (Status current = co_await metadata.barrier(ports.executor.now() + metadata_patience); !current)
+    options.log.warning("no leader of the metadata log answers; going on with what was known");
+  CO_TRY_STATUS(check_metadata());
+  follow_metadata();
+  keeper.start();
+  group_repair_->start();
+  // Clients that come at once should find the replicas that are there, and get the cluster's time for their writes.
+  const auto knows_peers = [this] { return all_up() && ports.clock.is_trusted(); };
+  for (const Instant until = ports.executor.now() + peers_patience; !knows_peers() && ports.executor.now() < until;)
+    co_await sleep_for(member_poll);
+  tasks_.spawn(announce_address());
+  tasks_.spawn(raise_level());
+  // A new cluster that loses a node in its first moments would stay at the first level until that node is back.
+  for (const Instant until = ports.executor.now() + level_patience; level_rises(*this) && ports.executor.now() < until;)
+    co_await sleep_for(member_poll);
+  // Its own log may end before the entry that removed it: then only its peers have told it by now.
+  co_return check_membership();
+}
+
+/// Updates this member's addresses in the metadata, if they differ.
+Task<void> Member::announce_address() {
+  const NodeInfo& own = *seed(options.self);
+  while (true) {
+    // Older versions would forget advertised addresses.
+    if (!own.advertised.empty()) (void)co_await wait_for_level(groups_feature_level);
+    const NodeInfo* known = cluster.node(own.id);
+    if (known == nullptr || (own.host == known->host && own.rpc_port == known->rpc_port &&
+                             own.endpoints == known->endpoints && own.advertised == known->advertised))
+      co_return;
+    const auto told = co_await metadata.propose(ClusterState::section_name, ClusterState::update_node_command(own),
+                                                ports.executor.now() + own_proposal_limit);
+    if (!told) co_await sleep_for(1s);
+  }
+}
+
+/// The leader of the metadata log raises the level when all nodes are up and support the next one.
+Task<void> Member::raise_level() {
+  while (cluster.level() < options.supported_level) {
+    const FeatureLevel next = cluster.level() + 1;
+    const auto supports = [&](const NodeInfo* node) { return liveness.level_of(node->id).value_or(0) >= next; };
+    if (host.is_leader(metadata_shard) && std::ranges::all_of(cluster.nodes_and_joiners(), supports)) {
+      const auto raised = co_await metadata.propose(ClusterState::section_name, ClusterState::raise_level_command(next),
+                                                    ports.executor.now() + own_proposal_limit);
+      if (raised) {
+        options.log.info("the cluster is at feature level {} now", next);
+        continue;
+      }
+    }
+    co_await sleep_for(level_rises(*this) ? member_poll : raise_level_every);
+  }
+}
+
+Task<Status> Member::wait_for_level(FeatureLevel level, std::optional<Instant> deadline) {
+  Instant until = ports.executor.now() + level_patience;
+  if (deadline) until = std::min(until, *deadline);
+  while (cluster.level() < level && ports.executor.now() < until) co_await sleep_for(member_poll);
+  // A node with a new disk knows no level yet. Its client must retry, and not take the feature for absent.
+  if (cluster.level() < level && !metadata.knows_past())
+    co_return fail(ErrorCode::unavailable, "this node does not have the cluster's current metadata yet");
+  co_return cluster.check_active(level);
+}
+
+bool Member::all_up() const {
+  return std::ranges::all_of(cluster.nodes(), [&](const auto& entry) { return liveness.up(entry.first); });
+}
+
+bool Member::majority_is_up(const std::vector<NodeId>& replicas) const {
+  const auto up = std::ranges::count_if(replicas, [&](NodeId node) { return liveness.up(node); });
+  return 2 * static_cast<size_t>(up) > replicas.size();
+}
+
+NodeId Member::live_leader(const GroupInfo& group) const {
+  // A quiet leader does not notice that it has lost its majority.
+  if (!majority_is_up(group.replicas)) return {};
+  // The replicas hear of an election before the metadata does.
+  const group::KnownLeader known = host.known_leader(group.id);
+  const NodeId leader = known.term.value > group.term ? known.node : group.leader;
+  return leader && liveness.up(leader) ? leader : NodeId();
+}
+
+std::vector<NodeId> Member::down_for_placement() const {
+  std::vector<NodeId> down;
+  // Older nodes would ignore the list, and place the group elsewhere.
+  if (cluster.level() < spread_feature_level) return down;
+  // A member that has just started takes all others for down.
+  if (liveness.awaits_first_ping()) return down;
+  for (const auto& [id, node] : cluster.nodes())
+    if (!liveness.up(id)) down.push_back(id);
+  return down;
+}
+
+std::optional<Error> Member::failure() const {
+  if (wal_->failure()) return wal_->failure();
+  if (host.failure()) return host.failure();
+  if (Status supported = check_metadata(); !supported) return supported.error();
+  return state_->failure();
+}
+
+Task<Status> Member::close() {
+  tasks_.cancel();
+  clock_watch_->stop();
+  metadata.stop();
+  group_repair_->stop();
+  co_return co_await wal_->close();
+}
+
+void Member::stop() {
+  tasks_.cancel();
+  clock_watch_->stop();
+  metadata.stop();
+  if (group_repair_) group_repair_->stop();
+  rpc.stop();
+}
+
+}  // namespace asterism

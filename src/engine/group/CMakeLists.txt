@@ -1,0 +1,1 @@
+asterism_folder(group DEPENDS storage)

@@ -1,0 +1,13 @@
+#include "engine/group/frozen_map.h"
+
+#include "engine/group/stored_map_key.h"
+
+namespace asterism::group {
+
+static uint32_t generation_of(const StoredMap& map) { return load_big_endian<uint32_t>(map.name().data()); }
+
+FrozenMap::FrozenMap(const StateStore& store, ShardId group, const StoredMap& map)
+    : asterism::FrozenMap(store.map(), stored_key(group, generation_of(map), entry_kind),
+                          stored_key(group, generation_of(map), end_kind)) {}
+
+}  // namespace asterism::group

@@ -1,0 +1,62 @@
+// The replicas of consensus groups that run on this node, as services use them.
+#pragma once
+
+#include <vector>
+
+#include "engine/group/state_machine.h"
+#include "engine/runtime/one_shot.h"
+
+namespace asterism::group {
+
+struct Committed {
+  LogIndex index;
+  Result<Bytes> outcome;
+};
+
+struct KnownLeader {
+  NodeId node{};  // 0: unknown
+  Term term{};
+};
+
+/// Used by one core.
+class LocalGroups {
+ public:
+  /// Completes when the entry is applied here. Errors: not_leader (message: nothing was done), unavailable (nothing
+  /// was done), overloaded, closed (leadership was lost: it may or may not be applied later).
+  virtual Task<Result<Committed>> propose(ShardId group, Bytes payload) = 0;
+  /// The same, proposed before this returns: entries are logged in the order of calls. Errors here, too_large among
+  /// them, say that nothing was done; the others are sent.
+  virtual Status propose(ShardId group, Buffer payload, OneShot<Committed>::Sender outcome) = 0;
+  /// Whether a proposal would fail with `overloaded`.
+  virtual bool is_full(ShardId group) const = 0;
+  /// Completes when this node has applied everything that was committed when it was called. Errors: not_leader,
+  /// unavailable, overloaded.
+  virtual Task<Status> read_barrier(ShardId group) = 0;
+  /// Adds to the group's load the time of work that is no entry, such as the answer to a question.
+  virtual void add_work(ShardId group, Duration time) = 0;
+
+  virtual bool has_group(ShardId group) const = 0;
+  /// A disk has failed: no group does anything any more. The node then knows the leaders that others have told it of,
+  /// and that it leads the groups whose only voter it is.
+  virtual bool stopped() const = 0;
+  virtual KnownLeader known_leader(ShardId group) const = 0;
+  NodeId leader(ShardId group) const { return known_leader(group).node; }
+  virtual bool is_leader(ShardId group) const = 0;
+  /// As is_leader(), and also while a stopped node is still named as the leader.
+  virtual bool serves_reads(ShardId group) const = 0;
+  /// Null where the group does not run here, or has none.
+  virtual const StoredMap* stored_map(ShardId group) const = 0;
+
+  // Of groups that run here.
+
+  virtual Term term(ShardId group) const = 0;
+  /// Whether the replica is neither damaged nor making good a lost disk.
+  virtual bool is_intact(ShardId group) const = 0;
+  /// On the leader: the intact voters that lack no more than it sends without waiting. It may be among them itself.
+  virtual std::vector<NodeId> voters_that_keep_up(ShardId group) const = 0;
+
+ protected:
+  ~LocalGroups() = default;
+};
+
+}  // namespace asterism::group

@@ -1,0 +1,1 @@
+asterism_folder(raft DEPENDS group)

@@ -1,0 +1,821 @@
+#include "engine/raft/host.h"
+
+#include <algorithm>
+
+#include "engine/base/assert.h"
+#include "engine/group/defects.h"
+#include "engine/raft/host_group.h"
+
+namespace asterism::raft {
+
+constexpr Duration retry_appends_after = 2ms, hold_for = 10ms, tidy_every = 1s;
+/// Messages to one node travel together up to this.
+constexpr size_t batch_bytes_most = 1 << 20;
+/// Entries are kept for members that get a copy of the group's map, up to this many bytes.
+constexpr uint64_t copying_bytes_most = 32 << 20;
+constexpr Duration copying_limit = 5s;  // without a request for more
+/// No snapshot of a group that keeps its log is worth a sync for fewer bytes of entries.
+constexpr uint64_t least_entry_bytes = 64 << 10;
+
+/// A group that has changed so much of its stored map in one turn waits until the store has room. Small entries can
+/// make large changes, and a replica that catches up gets thousands at once.
+constexpr uint64_t applied_bytes_at_once = 2 << 20;
+
+/// Whether a message may overtake entries. Elections and leases depend on these arriving in time.
+static bool is_like_heartbeat(MessageKind kind) {
+  using enum MessageKind;
+  return kind == heartbeat || kind == heartbeat_reply || kind == pre_vote || kind == pre_vote_reply || kind == vote ||
+         kind == vote_reply;
+}
+
+/// Carries out what the groups want once a turn, however many inputs they had.
+struct Host::Turn final : Ready {
+  Host& host;
+  explicit Turn(Host& of) : host(of) {}
+  void run() override { host.step_all(); }
+};
+
+Host::Host(HostOptions options, Executor& executor, const Clock& clock, Random& random, Send send, Log log)
+    : options_(options),
+      executor_(executor),
+      clock_(clock),
+      random_(random),
+      send_(std::move(send)),
+      log_(std::move(log)),
+      tick_timer_(executor),
+      tidy_timer_(executor),
+      retry_timer_(executor),
+      held_timer_(executor),
+      paused_timer_(executor),
+      turn_(std::make_unique<Turn>(*this)) {}
+
+Host::~Host() = default;
+
+Status Host::replay(const Record& record) {
+  auto& log = replayed_[record.owner];
+  if (!log) log = std::make_unique<GroupLog>();
+  return log->replay(static_cast<GroupRecord>(record.kind), record.payload);
+}
+
+void Host::start(WriteAheadLog& wal) {
+  wal_ = &wal;
+  next_tick_ = executor_.now() + options_.tick;
+  tidy();
+}
+
+std::vector<ShardId> Host::unclaimed_groups() const {
+  std::vector<ShardId> groups;
+  for (const auto& [id, log] : replayed_) groups.push_back(id);
+  return groups;
+}
+
+Host::Group* Host::find(ShardId id) const {
+  auto it = groups_.find(id);
+  return it == groups_.end() ? nullptr : it->second.get();
+}
+
+std::vector<NodeId> Host::voters_that_keep_up(ShardId id) const {
+  constexpr uint64_t lag_bytes_max = Config().max_inflight_bytes;
+  const Raft& leading = raft(id);
+  std::vector<NodeId> voters;
+  for (const Raft::PeerStatus& peer : leading.progress()) {
+    const bool is_intact_voter = !peer.recovering && leading.configuration().is_voter(peer.node);
+    if (is_intact_voter && bytes_behind(id, peer.match) <= lag_bytes_max) voters.push_back(peer.node);
+  }
+  return voters;
+}
+
+group::KnownLeader Host::known_leader(ShardId id) const {
+  if (stopped() && !options_.defects.has(defect::lead_while_stopped)) {
+    const auto noted = leaders_while_stopped_.find(id);
+    return noted == leaders_while_stopped_.end() ? group::KnownLeader() : noted->second;
+  }
+  const Group* group = find(id);
+  if (group == nullptr) return {};
+  return {group->raft->leader(), group->raft->term()};
+}
+
+bool Host::is_leader(ShardId id) const { return leader(id) == options_.self && (!stopped() || is_only_voter(id)); }
+
+bool Host::is_only_voter(ShardId id) const {
+  const Configuration& now = raft(id).configuration();
+  return !now.joint() && now.voters == std::vector{options_.self};
+}
+
+void Host::note_leader(ShardId id, group::KnownLeader leader) {
+  ASSERT(stopped());
+  leaders_while_stopped_[id] = leader;
+}
+
+bool Host::awaits_base(ShardId id) const { return find(id)->base_pending; }
+
+KeptLog* Host::kept_log(ShardId id) const {
+  const Group* group = find(id);
+  return group ? group->machine.kept_log() : nullptr;
+}
+
+uint64_t Host::bytes_behind(ShardId id, LogIndex match) const {
+  const Group& group = *find(id);
+  if (match < group.log->snapshot_meta().index) return UINT64_MAX;
+  uint64_t bytes = 0;
+  for (const Entry& entry : group.log->entries(match + 1, group.raft->commit_index(), UINT64_MAX))
+    bytes += entry.cost();
+  return bytes;
+}
+
+uint64_t Host::kept_entry_bytes() const {
+  uint64_t bytes = 0;
+  for (const auto& [id, group] : groups_)
+    if (group->machine.kept_log()) bytes += group->log->entry_bytes();
+  return bytes;
+}
+
+const Raft& Host::raft(ShardId id) const { return *find(id)->raft; }
+
+const StoredMap* Host::stored_map(ShardId id) const {
+  Group* group = find(id);
+  return group ? group->machine.stored_map() : nullptr;
+}
+
+void Host::at_index(ShardId group, LogIndex index, std::weak_ptr<AtIndex> listener) {
+  std::erase_if(at_index_, [](const auto& entry) { return entry.second.expired(); });
+  at_index_.emplace(std::pair(group, index), std::move(listener));
+}
+
+bool Host::recovering() const {
+  const auto recovers = [](const auto& entry) {
+    const Raft& raft = *entry.second->raft;
+    // Its log says that it recovers, so it does that when it becomes a member.
+    const bool only_follows = entry.second->machine.is_essential() && raft.is_outsider() && raft.applied_index();
+    return raft.recovering() && !only_follows;
+  };
+  return std::ranges::any_of(groups_, recovers) ||
+         std::ranges::any_of(starting_, [](const auto& entry) { return entry.second->log->hard_state().recovering; });
+}
+
+Host::Counters Host::counters() const {
+  Counters counters = counters_;
+  counters.groups = groups_.size();
+  counters.quiet = groups_.size() - awake_.size();
+  return counters;
+}
+
+void Host::touch(Group& group) {
+  if (!group.awake && !group.raft->quiet()) {
+    group.awake = true;
+    awake_.insert(group.id);
+    arm_tick();
+  }
+  if (group.touched) return;
+  group.touched = true;
+  touched_.push_back(group.id);
+  if (!turn_->queued()) executor_.post(*turn_);
+}
+
+void Host::step_all() {
+  while (!touched_.empty() && !stopped()) {
+    for (ShardId id : std::exchange(touched_, {})) {
+      auto found = groups_.find(id);
+      if (found == groups_.end()) continue;
+      const GroupPtr group = found->second;
+      group->touched = false;
+      if (group->raft->has_output()) carry_out(*group);
+    }
+  }
+  flush_messages();
+}
+
+void Host::carry_out(Group& group) {
+  Output output = group.raft->take();
+  if (output.diverged) {
+    log_.error("group {} went on without entries that were committed here", group.id);
+    diverged_.insert(group.id);
+    return end_as_damaged(group.id,
+                          {ErrorCode::corrupt, "the other nodes went on without entries that were committed here"});
+  }
+  for (const Message& message : output.messages) send_message(message);
+  const bool progresses = output.soft_state || !output.committed.empty() || (output.write && output.write->snapshot);
+  if (output.write) write(group, std::move(*output.write));
+  if (output.soft_state) {
+    const bool lost = group.role == Role::leader && output.soft_state->role != Role::leader;
+    group.role = output.soft_state->role;
+    if (group.role == Role::leader)
+      for (NodeId node : unreachable_) group.raft->report_unreachable(node);
+    if (lost) fail_waiters(group, ErrorCode::closed, "leadership was lost before the entry was committed");
+    log_.debug("group {}: {} in term {}, leader {}", group.id, to_string(group.role), output.soft_state->term,
+               output.soft_state->leader);
+  }
+  for (const ReadState& read : output.reads) {
+    auto asked = group.asked.extract(read.context);
+    if (asked.empty()) continue;
+    if (read.ok) {
+      group.reads.emplace(read.index, std::move(asked.mapped()));
+    } else {
+      asked.mapped().send(fail(ErrorCode::unavailable, "the leader changed"));
+    }
+  }
+  for (auto& chunk : output.received_chunks) receive_chunk(group, std::move(chunk));
+  for (const ChunkRequest& request : output.chunk_requests) send_chunk(group, request);
+  if (!output.committed.empty()) apply(group, std::move(output.committed));
+  if (progresses) group.machine.on_progress();
+  finish_reads(group);
+  if (on_change_ && (output.soft_state || output.configuration_changed)) on_change_(group.id);
+  if (group.raft->has_output()) touch(group);
+}
+
+void Host::send_chunk(Group& group, const ChunkRequest& request) {
+  StoredMap* map = group.machine.stored_map();
+  if (map != nullptr && !group.has_blob()) return send_copy(group, *map, request);
+  const std::optional<SnapshotMeta> meta = group.log->snapshot();
+  const Payload data =
+      group.machine.kept_log() ? make_payload(group.machine.start_snapshot()) : group.log->snapshot_data();
+  if (!data || meta != request.meta || request.offset > data->size())
+    return group.raft->send_snapshot_chunk(request.to, request.meta, request.offset, nullptr, false);
+  Bytes piece = data->substr(request.offset, options_.snapshot_chunk_bytes);
+  const bool done = request.offset + piece.size() == data->size();
+  group.raft->send_snapshot_chunk(request.to, request.meta, request.offset, make_payload(std::move(piece)), done);
+}
+
+/// What is sent holds the snapshot and whatever has taken effect since, which does not do so again. The receiver joins
+/// all pieces that name the same snapshot, so a copy of a later state has to wait for a new one.
+void Host::send_copy(Group& group, StoredMap& map, const ChunkRequest& request) {
+  auto& copying = group.copying[request.to];
+  const bool is_latest = group.log->snapshot() == request.meta;
+  const bool may_begin = copying.meta != request.meta || (!copying.copy && map.applied() == request.meta.index);
+  if (request.offset == 0 && is_latest && may_begin) copying = {request.meta, map.copy(), executor_.now()};
+  if (copying.meta == request.meta) {
+    if (copying.copy)
+      if (const auto piece = copying.copy->read(request.offset, options_.snapshot_chunk_bytes)) {
+        copying.asked = executor_.now();
+        return group.raft->send_snapshot_chunk(request.to, request.meta, request.offset, piece->data, piece->last);
+      }
+    copying.copy.reset();
+    if (is_latest) take_snapshot(group);
+  }
+  group.raft->send_snapshot_chunk(request.to, request.meta, request.offset, nullptr, false);
+}
+
+void Host::send_message(const Message& message) {
+  const bool is_heartbeat = is_like_heartbeat(message.kind);
+  BufferWriter& batch = outgoing_[{message.to, is_heartbeat}];
+  encode(message, batch);
+  ++counters_.messages_sent;
+  // The receiver keeps a large entry in the block that it came in, which therefore holds little else.
+  const bool large = !message.entries.empty() && message.entries.back().bytes().size() >= large_payload_bytes;
+  if (batch.size() < batch_bytes_most && !large) return;
+  ++counters_.batches_sent;
+  send_(message.to, batch.take(), is_heartbeat);
+}
+
+void Host::write(Group& group, Write write) {
+  Payload data;
+  if (write.snapshot) {
+    data = std::exchange(group.received[write.snapshot->index], nullptr);
+    group.received.clear();
+    group.unapplied.clear();
+    ASSERT(data != nullptr);
+    if (Status restored = group.restore(*data, write.snapshot->index); !restored) return stop(restored.error());
+  }
+  Append next{groups_.at(group.id), std::nullopt, write.id};
+  if (write.snapshot) next.base = write.snapshot->index;
+  KeptLog* kept = group.machine.kept_log();
+  // Until this write is durable, a restart looks in the kept log for the entries that it replaces.
+  const bool replaces = !write.snapshot && !write.entries.empty() && write.entries[0].index <= group.log->last_index();
+  const bool resets = write.snapshot && !options_.defects.has(defect::leave_reset_unfinished);
+  if (kept != nullptr && (replaces || resets) && !options_.defects.has(defect::cut_referenced))
+    next.release = kept->hold();
+  if (Status done = group.log->apply(write, data); !done) return stop(done.error());
+  if (kept != nullptr) {
+    if (write.snapshot) kept->reset(write.snapshot->index);
+    kept->append(write.entries);
+    if (!write.snapshot && !replaces && is_worth_a_reference(write)) refer(group, *kept, next);
+  }
+  ++counters_.writes;
+  next.records = next.base ? group.log->encode_base(options_.record_bytes)
+                           : GroupLog::encode_write(write, options_.record_bytes, group.log->referenced());
+  append(group, std::move(next));
+}
+
+bool Host::is_worth_a_reference(const Write& write) const {
+  uint64_t bytes = 0;
+  for (const Entry& entry : write.entries) bytes += entry.bytes().size();
+  return bytes >= options_.referenced_bytes_min && references_allowed_ && references_allowed_();
+}
+
+/// The record follows the sync, so a reference without its entry is damage and never a torn write.
+void Host::refer(Group& group, KeptLog& kept, Append& append) {
+  group.log->refer_to_all();
+  if (options_.defects.has(defect::refer_before_sync)) return;
+  append.unsynced = true;
+  kept.sync([this, weak = append.group](Status synced) {
+    const GroupPtr there = weak.lock();
+    if (there == nullptr || stopped() || !synced) return;
+    auto& unwritten = there->unwritten;
+    unwritten.front().unsynced = false;
+    while (!unwritten.empty() && !unwritten.front().unsynced) {
+      Append first = std::move(unwritten.front());
+      unwritten.pop_front();
+      append_now(std::move(first));
+    }
+  });
+}
+
+void Host::write_base(Group& group) {
+  if (std::exchange(group.base_pending, true)) return;
+  append(group, {groups_.at(group.id), group.log->snapshot_meta().index, std::nullopt,
+                 group.log->encode_base(options_.record_bytes)});
+}
+
+void Host::append(Group& group, Append append) {
+  if (append.unsynced || !group.unwritten.empty()) return group.unwritten.push_back(std::move(append));
+  append_now(std::move(append));
+}
+
+void Host::append_now(Append append) {
+  if (stopped()) return;
+  if (backlog_.empty() && try_append(append)) return;
+  backlog_.push_back(std::move(append));
+  if (!retry_timer_.armed()) retry_timer_.arm(executor_.now() + retry_appends_after, [this] { retry_appends(); });
+}
+
+/// False where the log has no room now: others fill it too.
+bool Host::try_append(Append& append) {
+  const GroupPtr group = append.group.lock();
+  if (group == nullptr) return true;
+  Position last;
+  for (; append.done < append.records.payloads.size(); ++append.done) {
+    auto position =
+        wal_->append(group->id, static_cast<uint8_t>(append.records.kind), append.records.payloads[append.done]);
+    if (!position && position.error().code == ErrorCode::overloaded) return false;
+    if (!position) {
+      stop(position.error());
+      return true;
+    }
+    last = *position;
+    if (append.done == 0) append.first = last;
+  }
+  append.records = {};
+  wal_->when_durable(last, [this, written = std::move(append)](Status done) mutable { durable(written, done); });
+  return true;
+}
+
+void Host::durable(Append& append, const Status& done) {
+  const GroupPtr group = append.group.lock();
+  if (group == nullptr) return;
+  if (!append.write) group->base_pending = false;
+  if (!done) return stop(done.error());
+  if (append.release) append.release({});
+  if (append.base) {
+    wal_->release(group->id, append.first);
+    if (KeptLog* kept = group->machine.kept_log()) kept->released(*append.base);
+    if (append.write && group->machine.stored_map()) group->machine.stored_map()->forget_previous();
+  }
+  // A snapshot that was taken meanwhile has no base yet.
+  if (!append.write && *append.base < group->log->snapshot_meta().index) write_base(*group);
+  if (!append.write) return;
+  group->raft->persisted(*append.write);
+  touch(*group);
+  maybe_snapshot(*group);
+}
+
+void Host::retry_appends() {
+  while (!backlog_.empty() && !stopped() && try_append(backlog_.front())) backlog_.pop_front();
+  if (!backlog_.empty() && !stopped())
+    retry_timer_.arm(executor_.now() + retry_appends_after, [this] { retry_appends(); });
+}
+
+void Host::apply(Group& group, std::vector<Entry> entries) {
+  if (!group.unapplied.empty()) {
+    std::ranges::move(entries, std::back_inserter(group.unapplied));
+    return;
+  }
+  group.unapplied = std::move(entries);
+  apply_some(group);
+}
+
+void Host::apply_some(Group& group) {
+  // What logging and replicating cost is not measured for each group.
+  constexpr Duration entry_work = 10us, byte_work = 1ns;
+  const Instant began = clock_.now();
+  Duration work{0};
+  StoredMap* map = group.machine.stored_map();
+  const std::vector<Entry> entries = std::exchange(group.unapplied, {});
+  auto next = entries.begin();
+  do {
+    if (next->kind == EntryKind::normal) work += entry_work + byte_work * next->bytes().size();
+    apply_entry(group, *next++);
+  } while (next != entries.end() && (map == nullptr || map->changed_bytes() < applied_bytes_at_once));
+  const LogIndex last = std::prev(next)->index;
+  if (map != nullptr) map->commit(last);
+  group.work_s.add(began, std::chrono::duration<double>(work + (clock_.now() - began)).count());
+  if (group.migrating != nullptr)
+    if (const auto failure = group.migrating->failure()) return stop(*failure);
+  group.raft->applied(last);
+  if (next == entries.end()) return;
+  group.unapplied.assign(next, entries.end());
+  paused_.insert(group.id);
+  if (!paused_timer_.armed()) paused_timer_.arm(executor_.now() + 1us, [this] { resume_applying(); });
+}
+
+void Host::apply_entry(Group& group, const Entry& entry) {
+  StoredMap* map = group.machine.stored_map();
+  Result<Bytes> outcome = Bytes{};
+  const bool known = map != nullptr && entry.index <= map->applied();
+  if (entry.kind == EntryKind::normal && !known) outcome = group.machine.apply(entry);
+  while (map != nullptr && !known) {
+    const auto waiting = at_index_.extract({group.id, entry.index});
+    if (waiting.empty()) break;
+    map->commit(entry.index);
+    if (const auto listener = waiting.mapped().lock()) (*listener)(*map);
+  }
+  auto proposal = group.proposals.extract(entry.index);
+  if (proposal.empty()) return;
+  if (proposal.mapped().term == entry.term) {
+    proposal.mapped().sender.send(Committed{entry.index, std::move(outcome)});
+  } else {
+    proposal.mapped().sender.send(fail(ErrorCode::closed, "another leader's entry took the place"));
+  }
+}
+
+void Host::resume_applying() {
+  for (const ShardId id : std::exchange(paused_, {})) {
+    Group* group = find(id);
+    if (group == nullptr || group->unapplied.empty() || stopped()) continue;
+    if (is_behind(*group)) {
+      paused_.insert(id);
+      continue;
+    }
+    apply_some(*group);
+    group->machine.on_progress();
+    finish_reads(*group);
+    maybe_snapshot(*group);
+    touch(*group);
+  }
+  if (!paused_.empty() && !paused_timer_.armed() && !stopped())
+    paused_timer_.arm(executor_.now() + hold_for, [this] { resume_applying(); });
+}
+
+void Host::add_work(ShardId id, Duration time) {
+  if (Group* group = find(id)) group->work_s.add(clock_.now(), std::chrono::duration<double>(time).count());
+}
+
+void Host::visit_led(const std::function<void(ShardId, double load, const StateMachine&)>& visit) const {
+  const Instant now = clock_.now();
+  for (const auto& [id, group] : groups_)
+    if (is_leader(id)) visit(id, group->work_s.per_second(now), group->machine);
+}
+
+void Host::finish_reads(Group& group) {
+  const LogIndex applied = group.raft->applied_index();
+  while (!group.reads.empty() && group.reads.begin()->first <= applied) {
+    auto read = group.reads.extract(group.reads.begin());
+    read.mapped().send(applied);
+  }
+}
+
+void Host::receive_copy(Group& group, StoredMap& map, ReceivedChunk chunk) {
+  if (chunk.offset == 0) group.receiving_copy = true;
+  group.receiving_copy = group.receiving_copy && map.receive(chunk.offset, chunk.data ? *chunk.data : Bytes());
+  if (!chunk.done) return;
+  if (!group.receiving_copy) return group.raft->snapshot_received(chunk.meta, false);
+  map.finish_receiving([this, weak = std::weak_ptr(groups_.at(group.id)), meta = chunk.meta](Result<Bytes> name) {
+    const GroupPtr there = weak.lock();
+    if (there == nullptr || stopped()) return;
+    if (!name) return stop(name.error());
+    there->received[meta.index] = make_payload(std::move(*name));
+    there->raft->snapshot_received(meta, true);
+    touch(*there);
+  });
+}
+
+void Host::receive_chunk(Group& group, ReceivedChunk chunk) {
+  if (chunk.offset == 0) group.receiving_blob = group.begins_blob(chunk.data ? *chunk.data : BytesView());
+  StoredMap* map = group.machine.stored_map();
+  if (map != nullptr && !group.receiving_blob) return receive_copy(group, *map, std::move(chunk));
+  constexpr size_t max_snapshot_bytes = 1 << 30;
+  if (chunk.offset == 0) group.receiving.clear();
+  bool intact = chunk.offset == group.receiving.size() && chunk.data != nullptr &&
+                chunk.offset + chunk.data->size() <= max_snapshot_bytes;
+  if (intact) group.receiving += *chunk.data;
+  if (!chunk.done) return;
+  if (intact) group.received[chunk.meta.index] = make_payload(std::exchange(group.receiving, {}));
+  group.raft->snapshot_received(chunk.meta, intact);
+}
+
+void Host::maybe_snapshot(Group& group) {
+  GroupLog& log = *group.log;
+  const uint64_t last_size = log.snapshot_data() ? log.snapshot_data()->size() : 0;
+  uint64_t most = std::max(options_.snapshot_after_bytes, last_size);
+  if (group.machine.kept_log())
+    most = std::max(options_.entry_bytes_most / std::max<size_t>(awake_.size(), 2), least_entry_bytes);
+  for (auto& [node, copying] : group.copying) {
+    if (copying.asked + copying_limit < executor_.now()) copying.copy.reset();
+    if (copying.copy) most = std::max(most, copying_bytes_most);
+  }
+  if (log.entry_bytes() >= most || group.has_obsolete_blob()) take_snapshot(group);
+}
+
+/// A group at rest takes no part in the sharing of entry_bytes_most, so it keeps only what all groups could.
+void Host::rest(Group& group) {
+  group.awake = false;
+  awake_.erase(group.id);
+  if (group.has_obsolete_blob()) take_snapshot(group);
+  KeptLog* kept = group.machine.kept_log();
+  if (kept == nullptr || options_.defects.has(defect::rest_without_snapshot)) return;
+  kept->rest();
+  const uint64_t most = std::min(least_entry_bytes, options_.entry_bytes_most / groups_.size());
+  if (group.log->entry_bytes() >= most) take_snapshot(group);
+}
+
+void Host::take_snapshot(Group& group) {
+  SnapshotMeta meta = group.raft->describe_snapshot();
+  if (group.snapshot_pending || meta.index <= group.log->snapshot_meta().index || meta.index > group.log->last_index())
+    return;
+  if (stopped()) return;  // the machine may have failed within an entry
+  StoredMap* map = group.machine.stored_map();
+  if (map != nullptr && map->applied() < meta.index) return;  // a copy has arrived, and is about to replace the map
+  ++counters_.snapshots;
+  KeptLog* kept = group.machine.kept_log();
+  Result<Bytes> made = group.make_snapshot();
+  if (!made) return stop(made.error());
+  const Payload data = make_payload(std::move(*made));
+  if (kept == nullptr && group.is_blob(*data)) {
+    group.log->compact(std::move(meta), data);
+    return write_base(group);
+  }
+  group.snapshot_pending = true;
+  Callback<void> synced = [this, weak = std::weak_ptr(groups_.at(group.id)), meta, data](Status done) {
+    const GroupPtr there = weak.lock();
+    if (there == nullptr || stopped()) return;
+    there->snapshot_pending = false;
+    if (!done) return stop(done.error());
+    if (meta.index <= there->log->snapshot_meta().index) return;  // one from elsewhere came first
+    if (KeptLog* log = there->machine.kept_log()) log->covered(meta.index);
+    there->log->compact(meta, data);
+    write_base(*there);
+    if (!there->awake) rest(*there);  // entries may have come during the sync
+  };
+  kept ? kept->sync(std::move(synced)) : map->sync(std::move(synced));
+}
+
+/// Groups that write seldom would hold old segments for ever: they write everything they have again.
+size_t Host::rewrite_oldest() {
+  constexpr size_t segments_kept = 2, groups_at_once = 64;
+  if (wal_->segments() <= segments_kept) return 0;
+  // Groups that fill more segments than are kept would otherwise be rewritten without end.
+  uint64_t live_bytes = 0;
+  for (const auto& [id, group] : groups_)
+    live_bytes += group->log->entry_bytes() + (group->log->snapshot_data() ? group->log->snapshot_data()->size() : 0);
+  if (wal_->stored_bytes() <= 2 * live_bytes) return 0;
+  size_t asked = 0;
+  for (ShardId holder : wal_->oldest_live().holders) {
+    Group* group = find(holder);
+    if (group == nullptr) continue;
+    write_base(*group);
+    if (++asked == groups_at_once) break;
+  }
+  return asked;
+}
+
+/// Goes on when all groups are at rest: others write to the log.
+void Host::tidy() {
+  const size_t rewritten = rewrite_oldest();
+  if (!stopped()) tidy_timer_.arm(executor_.now() + (rewritten > 0 ? options_.tick : tidy_every), [this] { tidy(); });
+}
+
+void Host::flush_messages() {
+  for (auto& [to, batch] : std::exchange(outgoing_, {})) {
+    if (batch.size() == 0) continue;
+    ++counters_.batches_sent;
+    send_(to.first, batch.take(), to.second);
+  }
+}
+
+void Host::receive(NodeId from, const Buffer& batch) {
+  make_up_ticks();
+  ByteReader in(batch);
+  while (!in.at_end() && !stopped()) {
+    auto message = decode(in, from, options_.self, {}, &batch);
+    if (!message) {
+      log_.warning("dropping messages of node {}: {}", from, message.error().to_string());
+      return;
+    }
+    Group* group = find(message->group);
+    if (group == nullptr) continue;
+    if (message->kind == MessageKind::snapshot_chunk && is_behind(*group)) {
+      held_chunks_[group->id] = std::move(*message);
+      if (!held_timer_.armed()) held_timer_.arm(executor_.now() + hold_for, [this] { take_held_chunks(); });
+      continue;
+    }
+    // Leaders stop at the reserve. A follower with a smaller disk falls behind, and goes on voting and deleting.
+    KeptLog* kept = message->entries.empty() ? nullptr : group->machine.kept_log();
+    if (kept != nullptr && kept->reserve().level() == DiskReserve::Level::half_used) continue;
+    group->raft->step(std::move(*message));
+    touch(*group);
+  }
+}
+
+bool Host::is_behind(const Group& group) {
+  const StoredMap* map = group.machine.stored_map();
+  return map != nullptr && map->behind();
+}
+
+void Host::take_held_chunks() {
+  for (auto& [id, message] : std::exchange(held_chunks_, {})) {
+    Group* group = find(id);
+    if (group == nullptr) continue;
+    if (is_behind(*group)) {
+      held_chunks_[id] = std::move(message);
+      continue;
+    }
+    group->raft->step(std::move(message));
+    touch(*group);
+  }
+  if (!held_chunks_.empty()) held_timer_.arm(executor_.now() + hold_for, [this] { take_held_chunks(); });
+}
+
+void Host::report_unreachable(NodeId node) {
+  unreachable_.insert(node);
+  for (auto& [id, group] : groups_) {
+    if (!group->raft->configuration().contains(node)) continue;
+    group->raft->report_unreachable(node);
+    touch(*group);
+  }
+}
+
+void Host::report_reachable(NodeId node) {
+  if (unreachable_.erase(node) == 0) return;
+  for (auto& [id, group] : groups_) {
+    if (!group->raft->configuration().contains(node)) continue;
+    group->raft->report_reachable(node);
+    touch(*group);
+  }
+}
+
+void Host::campaign(ShardId id) {
+  if (const auto starting = starting_.find(id); starting != starting_.end()) starting->second->campaigns = true;
+  Group* group = find(id);
+  if (group == nullptr || stopped()) return;
+  group->raft->campaign();
+  touch(*group);
+}
+
+void Host::allow_election_among(ShardId id, Survivors survivors) {
+  Group* group = find(id);
+  if (group == nullptr || stopped()) return;
+  group->raft->allow_election_among(std::move(survivors));
+  touch(*group);
+}
+
+void Host::update_reluctance(Group& group) {
+  group.raft->set_reluctant(clock_is_off_ || damaged_.contains(group.id) || (low_on_disk_ && group.machine.kept_log()));
+  touch(group);
+}
+
+void Host::set_low_on_disk(bool low) {
+  if (std::exchange(low_on_disk_, low) == low) return;
+  for (auto& [id, group] : groups_) update_reluctance(*group);
+}
+
+void Host::set_clock_is_off(bool is_off) {
+  if (std::exchange(clock_is_off_, is_off) == is_off) return;
+  for (auto& [id, group] : groups_) update_reluctance(*group);
+}
+
+size_t Host::hand_over() {
+  if (stopped()) return 0;
+  std::vector<ShardId> led;
+  for (const auto& [id, group] : groups_)
+    if (group->raft->configuration().voters.size() > 1 && is_leader(id)) led.push_back(id);
+  std::ranges::sort(led);
+  for (ShardId id : led) {
+    Group& group = *find(id);
+    const auto progress = group.raft->progress();
+    const Raft::PeerStatus* best = nullptr;
+    for (const Raft::PeerStatus& peer : progress)
+      if (peer.node != options_.self && peer.active && !peer.recovering && !peer.reluctant &&
+          group.raft->configuration().is_voter(peer.node) && (best == nullptr || peer.match > best->match))
+        best = &peer;
+    if (best == nullptr) continue;
+    (void)group.raft->transfer_leadership(best->node);
+    touch(group);
+  }
+  return led.size();
+}
+
+Status Host::change_configuration(ShardId id, ConfigurationTarget target) {
+  Group* group = find(id);
+  if (group == nullptr || stopped()) return fail(ErrorCode::unavailable, "group {} does not run here", id);
+  auto index = group->raft->propose_config_change(std::move(target));
+  touch(*group);
+  return index ? Status() : Status(fail(index.error()));
+}
+
+Status Host::propose(ShardId id, Buffer payload, OneShot<Committed>::Sender outcome) {
+  Group* group = find(id);
+  if (group == nullptr || stopped()) return fail(ErrorCode::unavailable, "group {} does not run here", id);
+  if (payload.size() > group::max_entry_bytes)
+    return fail(ErrorCode::too_large, "{} bytes are proposed at once; the limit is {}", payload.size(),
+                group::max_entry_bytes);
+  TRY(const LogIndex index, group->raft->propose(std::span(&payload, 1)));
+  group->proposals[index] = {group->raft->term(), std::move(outcome)};
+  touch(*group);
+  return {};
+}
+
+Task<Result<Host::Committed>> Host::propose(ShardId id, Bytes payload) {
+  OneShot<Committed> outcome;
+  CO_TRY_STATUS(propose(id, std::move(payload), outcome.sender()));
+  co_return co_await outcome.receive();
+}
+
+bool Host::is_full(ShardId id) const {
+  const Group* group = find(id);
+  return group != nullptr && !stopped() && group->raft->is_full();
+}
+
+Task<Status> Host::read_barrier(ShardId id) {
+  Group* group = find(id);
+  // Nothing can be committed without it.
+  if (stopped() && is_leader(id) && group->raft->applied_index() == group->raft->commit_index()) co_return Status{};
+  if (group == nullptr || stopped()) co_return fail(ErrorCode::unavailable, "group {} does not run here", id);
+  if (options_.defects.has(defect::read_without_asking)) co_return Status{};
+  make_up_ticks();
+  const uint64_t context = next_context_++;
+  CO_TRY_STATUS(group->raft->read_index(context));
+  OneShot<LogIndex> answer;
+  group->asked[context] = answer.sender();
+  touch(*group);
+  auto index = co_await answer.receive();
+  if (!index) co_return fail(index.error());
+  co_return Status{};
+}
+
+void Host::fail_waiters(Group& group, ErrorCode code, const char* why) {
+  for (auto& [index, proposal] : std::exchange(group.proposals, {})) proposal.sender.send(fail(code, "{}", why));
+}
+
+/// A lease is counted in ticks, so a leader must have seen those that a busy or frozen machine missed before it
+/// answers anything. Followers need not: a late election is a safe one.
+void Host::make_up_ticks() {
+  const Instant now = executor_.now();
+  if (options_.defects.has(defect::lease_outlives_freeze)) return;
+  if (awake_.empty() || now < next_tick_ + options_.tick) return;
+  const int64_t missed = (now - next_tick_) / options_.tick;
+  next_tick_ = next_tick_ + missed * options_.tick;
+  const int64_t made_up = std::min<int64_t>(missed, 2 * options_.election_ticks);
+  for (ShardId id : awake_) {
+    Group& group = *find(id);
+    for (int64_t i = 0; i < made_up && group.raft->role() == Role::leader; ++i) group.raft->tick();
+    if (!group.touched && group.raft->has_output()) touch(group);
+  }
+}
+
+void Host::tick() {
+  make_up_ticks();
+  for (ShardId id : std::vector<ShardId>(awake_.begin(), awake_.end())) {
+    Group& group = *find(id);
+    group.raft->tick();
+    if (group.raft->quiet() && !group.touched && !group.raft->has_output()) {
+      rest(group);
+      // A group that goes to rest under a leader that is dead already must hear of it.
+      if (unreachable_.contains(group.raft->leader())) {
+        group.raft->report_unreachable(group.raft->leader());
+        touch(group);
+      }
+    } else {
+      touch(group);
+    }
+  }
+  arm_tick();
+}
+
+void Host::arm_tick() {
+  if (tick_timer_.armed() || awake_.empty() || stopped()) return;
+  next_tick_ = std::max(next_tick_ + options_.tick, executor_.now());
+  tick_timer_.arm(next_tick_, [this] { tick(); });
+}
+
+void Host::stop(const Error& error) {
+  if (stopped()) return;
+  failure_ = error;
+  const bool node_stops = error.code == ErrorCode::closed && wal_ != nullptr && wal_->closing();
+  if (!node_stops) log_.error("Raft stops on this node: {}", error.to_string());
+  tick_timer_.cancel();
+  tidy_timer_.cancel();
+  retry_timer_.cancel();
+  held_timer_.cancel();
+  paused_timer_.cancel();
+  for (auto& [id, group] : groups_) {
+    fail_waiters(*group, ErrorCode::closed, "the node's disk failed: the other members may still commit the proposal");
+    group->unwritten.clear();
+    group->asked.clear();
+    group->reads.clear();
+    const bool leads_alone = group->raft->role() == Role::leader && is_only_voter(id);
+    leaders_while_stopped_[id] = {leads_alone ? options_.self : NodeId{}, group->raft->term()};
+  }
+  if (on_change_)
+    for (auto& [id, group] : groups_) on_change_(id);
+}
+
+}  // namespace asterism::raft

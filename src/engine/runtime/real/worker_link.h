@@ -1,0 +1,72 @@
+// The protocol between a node and its worker. Both run the same executable, so structures travel as their bytes.
+//
+// The worker's standard input is a socket, on which each Handover brings the descriptors of one program:
+// - control: a socket. The node sends ProgramOptions, and shuts it down to kill; the worker sends the program's end.
+// - input: the pipe that becomes the program's standard input.
+// - output, errors: sockets on which the worker forwards the program's pipes, a message for each piece.
+// Includes Boost.Asio, so no other folder may include it.
+#pragma once
+
+#include <sys/socket.h>
+
+#include <array>
+#include <boost/asio/posix/stream_descriptor.hpp>
+
+#include "engine/ports/programs.h"
+#include "engine/runtime/real/impl.h"
+#include "engine/runtime/real/system_file.h"
+
+namespace asterism::worker_link {
+
+/// Each piece of output is followed by this byte, so that the empty last piece differs from the worker's death.
+inline constexpr char piece_mark = '.';
+inline constexpr size_t piece_bytes_max = 64 << 10;
+
+/// A message of one byte that carries descriptors (unix(7), SCM_RIGHTS).
+struct Handover {
+  using Numbers = std::array<int, 4>;  // control, input, output, errors
+  Handover();
+  Handover(const Handover&) = delete;
+
+  char byte = 0;
+  iovec data{&byte, 1};
+  alignas(cmsghdr) char rights[CMSG_SPACE(sizeof(Numbers))]{};
+  msghdr header{};
+};
+
+/// Both are closed on exec.
+struct Ends {
+  Descriptor reading, writing;
+};
+Result<Ends> make_pipe();
+/// Carries messages, in both directions.
+Result<Ends> make_socket_pair();
+
+Result<Bytes> encode_options(const ProgramOptions& options);
+ProgramOptions decode_options(BytesView bytes);
+Bytes encode_end(const Result<ProgramEnd>& end);
+Result<ProgramEnd> decode_end(BytesView bytes);
+
+/// A descriptor on a core's loop, with one wait or read and one write at a time. Destroying it drops their callbacks.
+class Endpoint {
+ public:
+  Endpoint(RealCore& core, Descriptor descriptor) : core_(core.impl()), stream_(core_.io, descriptor.release()) {}
+  Endpoint(const Endpoint&) = delete;
+
+  int number() { return stream_.native_handle(); }
+  /// May complete early.
+  void wait_readable(Callback<void> done);
+  /// One message of a socket. Errors: closed.
+  void read(Callback<Bytes> done);
+  /// Errors: closed.
+  void write(Bytes bytes, Callback<void> done);
+  void close();
+
+ private:
+  using Pending = std::shared_ptr<Callback<void>>;
+  RealCore::Impl& core_;
+  boost::asio::posix::stream_descriptor stream_;
+  Pending readable_ = std::make_shared<Callback<void>>(), written_ = std::make_shared<Callback<void>>();
+};
+
+}  // namespace asterism::worker_link

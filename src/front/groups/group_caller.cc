@@ -1,0 +1,42 @@
+#include "front/groups/group_caller.h"
+
+#include "engine/runtime/timeout.h"
+
+namespace asterism::group_set {
+
+Task<Result<ShardId>> Caller::find_group(uint32_t number, Instant deadline) {
+  constexpr Duration create_again_after = 10ms;
+  Executor& executor = member_.ports.executor;
+  std::string reason = "the deadline has passed";
+  while (executor.now() < deadline) {
+    Result<ShardId> id = co_await directory_.find_or_create(number, deadline);
+    if (id || id.error().code == ErrorCode::unsupported) co_return id;
+    reason = std::move(id.error().message);
+    co_await sleep_until(std::min(deadline, executor.now() + create_again_after));
+  }
+  co_return fail(ErrorCode::timeout, "group {} has no leader that answers: {}", number, reason);
+}
+
+Task<Result<Bytes>> Caller::call_in_turn(NodeId node, BytesView request, Instant deadline) {
+  Semaphore& turns = turns_.try_emplace(node, calls_max).first->second;
+  const Semaphore::Permit turn = co_await turns.acquire();
+  co_return co_await member_.rpc.call(node, method_, Bytes(request), deadline);
+}
+
+Task<Result<Reply>> Caller::call(Request request, Instant deadline) {
+  const Executor& executor = member_.ports.executor;
+  CO_TRY(const ShardId id, co_await find_group(request.group(), deadline));
+  const bool is_held = request.kind_case() == Request::kChangesAfter;
+  const Bytes payload = std::exchange(request, {}).SerializeAsString();
+  GroupClient& client = member_.group_client();
+  const auto attempt = [&](NodeId node) {
+    if (!is_held) return client.while_it_leads(id, node, call_in_turn(node, payload, deadline), deadline);
+    return member_.rpc.call(node, method_, payload, std::min(deadline, executor.now() + GroupClient::attempt_limit));
+  };
+  CO_TRY(const Bytes answer, co_await client.call_leader(id, std::ref(attempt), deadline));
+  Reply reply;
+  CO_TRY_STATUS(parse(answer, reply));
+  co_return reply;
+}
+
+}  // namespace asterism::group_set

@@ -1,0 +1,33 @@
+// Sends requests to the leaders of a GroupSet's groups, until one answers. Internal to GroupSet.
+#pragma once
+
+#include "front/groups/group_directory.h"
+
+namespace asterism::group_set {
+
+/// Used by one core.
+class Caller {
+ public:
+  /// In flight to one node, beside one request for changes per group. A connection that serves RpcOptions::max_serving
+  /// requests reads no messages of Raft either.
+  static constexpr uint64_t calls_max = 512;
+
+  /// All must outlive it.
+  Caller(Member& member, DirectorySection& directory, RpcMethod method)
+      : member_(member), directory_(directory), method_(method) {}
+
+  /// Creates the group unless it exists. The request may be served more than once. Errors: unsupported (see
+  /// DirectorySection); timeout: it may or may not have been served.
+  Task<Result<Reply>> call(Request request, Instant deadline);
+
+ private:
+  Task<Result<ShardId>> find_group(uint32_t number, Instant deadline);
+  Task<Result<Bytes>> call_in_turn(NodeId node, BytesView request, Instant deadline);
+
+  Member& member_;
+  DirectorySection& directory_;
+  const RpcMethod method_;
+  std::map<NodeId, Semaphore> turns_;
+};
+
+}  // namespace asterism::group_set

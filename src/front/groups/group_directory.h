@@ -1,0 +1,42 @@
+// The section of the metadata log that says which groups of a GroupSet exist. Internal to GroupSet.
+#pragma once
+
+#include "front/groups/group_set.h"
+#include "front/groups/group_set_format.h"
+
+namespace asterism::group_set {
+
+/// Used by one core.
+class DirectorySection final : public MetadataSection {
+ public:
+  /// Registers the section. Both must outlive it.
+  DirectorySection(Member& member, const GroupSet::Options& options);
+
+  /// 0 if this node knows no group of that number.
+  ShardId find(uint32_t number) const { return ids_.contains(number) ? ids_.at(number) : ShardId{}; }
+  std::vector<uint32_t> numbers() const;
+  /// The group of that number, which is created unless it exists. Errors: unsupported (the feature level, or another
+  /// layout is stored), and those of MetadataService::propose.
+  Task<Result<ShardId>> find_or_create(uint32_t number, Instant deadline);
+
+  /// Of the set, as stored. Valid once a group exists.
+  uint32_t stored_groups() const { return stored_layout_.groups(); }
+
+  Result<Bytes> apply(uint64_t index, BytesView command) override;
+  Bytes snapshot() const override;
+  Status restore(BytesView snapshot) override;
+
+ private:
+  Task<Status> create(uint32_t number, Instant deadline);
+  Result<ShardId> place(const Create& create, uint64_t index);
+  Status check_layout(const Layout& layout) const;
+
+  Member& member_;
+  const GroupSet::Options& options_;
+  Layout own_layout_;
+  Layout stored_layout_;  // valid once a group exists
+  std::map<uint32_t, ShardId> ids_;
+  std::map<uint32_t, Semaphore> creating_;  // callers that miss the same group propose it once
+};
+
+}  // namespace asterism::group_set

@@ -1,0 +1,151 @@
+#include "front/groups/group_machine.h"
+
+#include <bit>
+
+#include "engine/cluster/defects.h"
+#include "front/groups/group_set_format.h"
+
+namespace asterism {
+
+GroupMachine::GroupMachine(const Context& context)
+    : context_(context), stored_(context.store, context.id), service_map_(stored_, Bytes(group_set::service_prefix)) {
+  ASSERT(context.number < context.groups || context.has_node_groups);
+}
+
+Status GroupMachine::restore(BytesView) {
+  if (!context_.defects.has(defect::forget_timers)) timers_.load();
+  TRY_STATUS(outbox_.load());
+  changes_.reset(stored_.applied().value);
+  changed_.wake_all();
+  earlier_timer_.wake_all();
+  new_target_.wake_all();
+  return load();
+}
+
+/// The outcome is a Reply without its index.
+Result<Bytes> GroupMachine::apply(const group::Entry& entry) {
+  group_set::Entry parsed;
+  TRY_STATUS(group_set::parse(entry.bytes(), parsed));
+  applying_ = {.index = entry.index.value,
+               .time = {parsed.time_us()},
+               .level = std::max(parsed.level(), stamped_entries_feature_level - 1),
+               .is_delivery = parsed.has_delivery()};
+  Result<Bytes> reply = apply_parsed(parsed);
+  applying_.reset();
+  return reply;
+}
+
+Result<Bytes> GroupMachine::apply_parsed(const group_set::Entry& entry) {
+  switch (entry.kind_case()) {
+    case group_set::Entry::kBatch:
+      return apply_batch(entry.batch());
+    case group_set::Entry::kDelivery:
+      return apply_delivery(entry.delivery());
+    case group_set::Entry::kReceipt:
+      TRY_STATUS(outbox_.remove(entry.receipt().target(), entry.receipt().through()));
+      return Bytes();
+    case group_set::Entry::kTick:
+      TRY_STATUS(run_due_timers());
+      return Bytes();
+    case group_set::Entry::KIND_NOT_SET:
+      break;
+  }
+  return fail(ErrorCode::unsupported, "an entry of an unknown kind");
+}
+
+Result<Bytes> GroupMachine::apply_batch(const group_set::Batch& batch) {
+  const group_set::BatchId id{.session = batch.session(), .sequence = batch.sequence(), .since = batch.since()};
+  TRY(auto outcomes, sessions_.apply_once(id, applying_->index, [&] { return take_all(batch); }));
+  if (outcomes) return std::move(*outcomes);
+  group_set::Reply refusal;
+  refusal.set_expired(true);
+  return refusal.SerializeAsString();
+}
+
+/// Stops where the outcomes have become large. The session sends the other commands again in its next batch.
+Bytes GroupMachine::take_all(const group_set::Batch& batch) {
+  group_set::Reply reply;
+  size_t bytes = 0;
+  for (const Bytes& command : batch.commands()) {
+    Result<Bytes> outcome = take(command);
+    if (outcome)
+      if (Status fits = group_set::check_size("the command took effect, but its outcome", *outcome); !fits)
+        outcome = fail(fits.error());
+    bytes += outcome ? outcome->size() : outcome.error().message.size();
+    group_set::add_outcome(reply, std::move(outcome));
+    if (bytes >= group_set::entry_bytes_wanted) break;
+  }
+  return reply.SerializeAsString();
+}
+
+Result<Bytes> GroupMachine::apply_delivery(const group_set::Delivery& delivery) {
+  const auto take_delivered = [this](BytesView command) {
+    if (const Result<Bytes> outcome = take(command); !outcome) log_dropped("a handed-over command", outcome.error());
+  };
+  TRY(const uint64_t received, outbox_.receive(delivery, take_delivered));
+  group_set::Reply reply;
+  reply.set_received(received);
+  return reply.SerializeAsString();
+}
+
+Status GroupMachine::run_due_timers() {
+  TRY(const auto names, timers_.due(now(), group_set::entry_commands_max));
+  size_t bytes = 0;
+  for (const Bytes& name : names) {
+    TRY(const auto command, timers_.take(name, now()));
+    if (!command) continue;  // an earlier timer's command has cancelled or postponed it
+    const Result<Bytes> outcome = take(*command);
+    if (!outcome && outcome.error().code == ErrorCode::overloaded) {
+      TRY_STATUS(set_timer(name, {now().us + timer_retry / 1us}, *command));
+    } else if (!outcome) {
+      log_dropped("a timer's command", outcome.error());
+    }
+    bytes += command->size();
+    if (bytes >= group_set::entry_bytes_wanted) break;
+  }
+  return {};
+}
+
+/// Logs the 1st, 2nd, 4th, 8th … error, so that a command that always fails does not fill the disk.
+void GroupMachine::log_dropped(std::string_view command, const Error& error) {
+  if (std::has_single_bit(++dropped_errors_))
+    context_.log.warning("{} failed in group {} ({} so far): {}", command, number(), dropped_errors_,
+                         error.to_string());
+}
+
+WallTime GroupMachine::now() const {
+  ASSERT(applying_);
+  return applying_->time;
+}
+
+FeatureLevel GroupMachine::level() const {
+  ASSERT(applying_);
+  return applying_->level;
+}
+
+void GroupMachine::notify(BytesView subject) {
+  ASSERT(applying_);
+  changes_.add(applying_->index, xxh3(subject));
+  changed_.wake_all();
+}
+
+Status GroupMachine::set_timer(BytesView name, WallTime time, BytesView command) {
+  ASSERT(applying_);
+  if (time < timers_.none_before()) earlier_timer_.wake_all();
+  return timers_.set(name, time, command);
+}
+
+Status GroupMachine::cancel_timer(BytesView name) {
+  ASSERT(applying_);
+  return timers_.cancel(name);
+}
+
+Status GroupMachine::hand_over(uint32_t target, BytesView command) {
+  ASSERT(applying_);
+  if (target >= context_.groups && !context_.has_node_groups)
+    return fail(ErrorCode::invalid_argument, "there is no group {}", target);
+  if (!outbox_.targets().contains(target)) new_target_.wake_all();
+  return outbox_.add(target, command, applying_->is_delivery ? UINT64_MAX : group_set::lane_bytes_max);
+}
+
+}  // namespace asterism

@@ -1,0 +1,133 @@
+#include "front/groups/group_server.h"
+
+#include "engine/cluster/defects.h"
+#include "engine/runtime/io.h"
+#include "engine/runtime/timeout.h"
+
+namespace asterism::group_set {
+
+Server::Server(Member& member, const GroupSet::Options& options, const DirectorySection& directory, Caller& caller,
+               GroupSet::MakeMachine make)
+    : member_(member),
+      options_(options),
+      directory_(directory),
+      caller_(caller),
+      make_(std::move(make)),
+      tasks_(member.ports.executor) {
+  member.keeper.add_machines(options.name,
+                             {.open = [this](const GroupInfo& group) -> group::StateMachine& { return open(group); },
+                              .close = [this](ShardId id) { close(id); }});
+  member.rpc.handle(options.rpc_method, [this](RpcRequest call) { return serve(std::move(call)); });
+}
+
+group::StateMachine& Server::open(const GroupInfo& group) {
+  if (replicas_.empty()) tasks_.spawn(make_folder());
+  Replica& replica = replicas_[group.number];
+  replica.errands.reset();  // of a replica that failed to start
+  replica.machine = make_({.store = member_.state(),
+                           .defects = member_.options.defects,
+                           .log = member_.options.log.child(options_.name),
+                           .id = group.id,
+                           .number = group.number,
+                           .groups = directory_.stored_groups(),
+                           .has_node_groups = options_.has_node_groups});
+  replica.errands = std::make_unique<Errands>(member_, caller_, *replica.machine);
+  return *replica.machine;
+}
+
+void Server::close(ShardId id) {
+  const auto has_id = [id](const auto& entry) { return entry.second.machine->context_.id == id; };
+  const auto found = std::ranges::find_if(replicas_, has_id);
+  ASSERT(found != replicas_.end());
+  GroupMachine& machine = *found->second.machine;
+  machine.stored_.erase();
+  machine.changed_.wake_all();
+  replicas_.erase(found);
+}
+
+Task<void> Server::make_folder() {
+  Status made = co_await make_directory(member_.ports.disk, options_.folder);
+  if (made) made = co_await sync_directory(member_.ports.disk, "");
+  if (!made) member_.options.log.warning("the folder {} was not made: {}", options_.folder, made.error().message);
+}
+
+std::shared_ptr<GroupMachine> Server::machine(uint32_t number) const {
+  const auto found = replicas_.find(number);
+  return found == replicas_.end() ? nullptr : found->second.machine;
+}
+
+/// A replica can end at any co_await, so this is asked again after each.
+Result<std::shared_ptr<GroupMachine>> Server::led(uint32_t number) const {
+  std::shared_ptr<GroupMachine> found = machine(number);
+  if (found && member_.local_groups.is_leader(found->context_.id)) return found;
+  return fail(ErrorCode::not_leader, "it is led elsewhere");
+}
+
+Task<Result<Bytes>> Server::serve(RpcRequest call) {
+  Request request;
+  CO_TRY_STATUS(parse(std::exchange(call.payload, {}), request));
+  switch (request.kind_case()) {
+    case Request::kEntry:
+      co_return co_await serve_entry(request.group(), std::move(*request.mutable_entry()), call.deadline);
+    case Request::kQuestion:
+    case Request::kPosition:
+      co_return co_await serve_read(request);
+    case Request::kChangesAfter:
+      co_return co_await serve_changes(request.group(), request.changes_after());
+    case Request::KIND_NOT_SET:
+      break;
+  }
+  co_return fail(ErrorCode::unsupported, "a request of an unknown kind");
+}
+
+Task<Result<Bytes>> Server::serve_entry(uint32_t number, Bytes entry, Instant deadline) {
+  CO_TRY(const auto leader, led(number));
+  CO_TRY(Bytes reply, co_await commit_entry(member_, leader->context_.id, std::move(entry), deadline));
+  Reply position;
+  position.set_index(leader->stored_.applied().value);
+  position.AppendToString(&reply);
+  co_return reply;
+}
+
+Task<Result<Bytes>> Server::serve_read(const Request& request) {
+  CO_TRY(auto leader, led(request.group()));
+  CO_TRY_STATUS(co_await member_.local_groups.read_barrier(leader->context_.id));
+  if (machine(request.group()) != leader) co_return fail(ErrorCode::not_leader, "its replica has ended");
+  Reply reply;
+  reply.set_index(leader->stored_.applied().value);
+  if (request.kind_case() == Request::kPosition) co_return reply.SerializeAsString();
+  const Instant began = member_.ports.clock.now();
+  Result<std::optional<Bytes>> answer = leader->answer(request.question());
+  member_.local_groups.add_work(leader->context_.id, member_.ports.clock.now() - began);
+  if (answer && *answer)
+    if (Status fits = check_size("the answer", **answer); !fits) answer = fail(fits.error());
+  if (!answer)
+    add_outcome(reply, fail(answer.error()));
+  else if (*answer)
+    add_outcome(reply, std::move(**answer));
+  co_return reply.SerializeAsString();
+}
+
+/// Takes no read barrier, which would keep the group from resting. The queries that it wakes take their own.
+Task<Result<Bytes>> Server::serve_changes(uint32_t number, uint64_t after) {
+  CO_TRY(auto leader, led(number));
+  Reply reply = changes_of(*leader, after);
+  if (reply.all_changed() || !reply.subjects().empty()) co_return reply.SerializeAsString();
+  (void)co_await with_timeout(changes_hold, woken(leader->changed_));
+  CO_TRY(leader, led(number));
+  co_return changes_of(*leader, after).SerializeAsString();
+}
+
+Reply Server::changes_of(const GroupMachine& machine, uint64_t after) const {
+  Reply reply;
+  reply.set_index(machine.stored_.applied().value);
+  const std::optional<std::vector<uint64_t>> subjects = machine.changes_.after(after);
+  // The sender is ahead of a new leader that has not applied everything yet, or of a group that has lost data.
+  if (subjects && after <= reply.index())
+    reply.mutable_subjects()->Add(subjects->begin(), subjects->end());
+  else if (!member_.options.defects.has(defect::miss_changes))
+    reply.set_all_changed(true);
+  return reply;
+}
+
+}  // namespace asterism::group_set

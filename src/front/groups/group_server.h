@@ -1,0 +1,48 @@
+// The replicas of a GroupSet on this node, and the answers of those that lead. Internal to GroupSet.
+#pragma once
+
+#include "front/groups/group_errands.h"
+
+namespace asterism::group_set {
+
+/// Used by one core.
+class Server {
+ public:
+  /// A request for changes is answered after this time even if there are none: its sender learns that the leader lives.
+  static constexpr Duration changes_hold = 2s;
+  static_assert(changes_hold < GroupClient::attempt_limit);
+
+  /// Registers its machines and its RPC handler. All must outlive it.
+  Server(Member& member, const GroupSet::Options& options, const DirectorySection& directory, Caller& caller,
+         GroupSet::MakeMachine make);
+
+  /// Null where this node has no replica of the group.
+  std::shared_ptr<GroupMachine> machine(uint32_t number) const;
+  bool is_leader(uint32_t number) const { return led(number).has_value(); }
+
+ private:
+  struct Replica {
+    std::shared_ptr<GroupMachine> machine;
+    std::unique_ptr<Errands> errands;
+  };
+
+  group::StateMachine& open(const GroupInfo& group);
+  void close(ShardId id);
+  Task<void> make_folder();
+  Result<std::shared_ptr<GroupMachine>> led(uint32_t number) const;
+  Task<Result<Bytes>> serve(RpcRequest call);
+  Task<Result<Bytes>> serve_entry(uint32_t number, Bytes entry, Instant deadline);
+  Task<Result<Bytes>> serve_read(const Request& request);
+  Task<Result<Bytes>> serve_changes(uint32_t number, uint64_t after);
+  Reply changes_of(const GroupMachine& machine, uint64_t after) const;
+
+  Member& member_;
+  const GroupSet::Options& options_;
+  const DirectorySection& directory_;
+  Caller& caller_;
+  const GroupSet::MakeMachine make_;
+  std::map<uint32_t, Replica> replicas_;
+  TaskGroup tasks_;
+};
+
+}  // namespace asterism::group_set

@@ -1,0 +1,92 @@
+// The many consensus groups of a service: found by key, each created at its first use, and reached from any node.
+// See docs/design/group-sets.md.
+#pragma once
+
+#include "engine/cluster/member.h"
+#include "front/groups/group_machine.h"
+
+namespace asterism {
+
+/// The section, the entries and the RPC of group_set.proto.
+inline constexpr FeatureLevel group_set_feature_level = 9;
+/// Groups with one replica on a chosen node.
+inline constexpr FeatureLevel node_groups_feature_level = 14;
+
+/// Groups are named by their numbers, from 0. Made between Member::open() and Member::start(), and destroyed after
+/// Member::stop() and after the tasks that it has returned. Used by one core.
+class GroupSet {
+ public:
+  static constexpr uint32_t replicas = 3;
+  static constexpr size_t subjects_max = 1024;
+
+  struct Options {
+    // These never change once they are released.
+
+    /// Names its section of the metadata log and the scope of its groups: a word that no other service uses.
+    std::string name;
+    /// Made on the disk of each node that has a replica: see ServiceDescriptor::data_folder.
+    std::string folder;
+    /// Up to group_set::groups_max. The set refuses all calls if another number is stored.
+    uint32_t groups = 0;
+    /// One of the service's own range: see "Adding a service" in docs/ARCHITECTURE.md.
+    RpcMethod rpc_method = 0;
+    /// No group is created below this level. A new service adds one, since older versions lack its section.
+    FeatureLevel level = group_set_feature_level;
+    /// See group_on().
+    bool has_node_groups = false;
+
+    // These bound the memory of one node.
+
+    /// Of the commands that have no outcome yet, by group_set::weight_of.
+    uint64_t pending_bytes_max = 32 << 20;
+    /// Of all queries that wait, together.
+    uint64_t waiting_subjects_max = 65'536;
+  };
+  /// Makes the state machine of a replica on this node.
+  using MakeMachine = std::function<std::shared_ptr<GroupMachine>(const GroupMachine::Context&)>;
+  template <class Machine>
+  static std::shared_ptr<GroupMachine> make_machine(const GroupMachine::Context& context) {
+    return std::make_shared<Machine>(context);
+  }
+
+  GroupSet(Member& member, Options options, MakeMachine make);
+  ~GroupSet();
+
+  uint32_t size() const;
+  uint32_t group_of(BytesView key) const { return group_set::group_of(key, size()); }
+  /// With `has_node_groups`: one more group for each node, which no key belongs to. Its only replica lies on that node,
+  /// so it works while the node is cut off. It moves to another one when the node leaves.
+  uint32_t group_on(NodeId node) const { return size() + node.value; }
+  /// The groups that were used so far, as far as this node knows.
+  std::vector<uint32_t> existing() const;
+  /// In the metadata, which knows its leader. 0 before its first use.
+  ShardId id(uint32_t group) const;
+  bool is_leader(uint32_t group) const;
+  /// Null if this node has no replica. Its state may be stale. It must not be used after a co_await.
+  std::shared_ptr<GroupMachine> machine(uint32_t group) const;
+
+  /// Applies a command once, and returns its outcome. The command is queued by this call, before the task is awaited:
+  /// this node's commands to one group take effect in the order of the calls. Errors: the command's own;
+  /// invalid_argument (no such group), too_large, overloaded, unsupported (the feature level, or the number of groups):
+  /// nothing was done, unless it is the outcome that is too large; timeout, also for an expired session: the command
+  /// takes effect before all later ones, or never. The same holds if the task is destroyed.
+  Task<Result<Bytes>> propose(uint32_t group, Bytes command, Instant deadline);
+  /// A linearizable read: it sees every command whose outcome was returned before. None where the machine has no answer
+  /// yet. Errors: the answer's own; invalid_argument, too_large, unsupported, timeout.
+  Task<Result<std::optional<Bytes>>> query(uint32_t group, Bytes question, Instant deadline);
+  /// As query(), but while the machine has no answer, asks again whenever it notifies one of the subjects, of which
+  /// there are 1 to subjects_max. None at the deadline. Errors also: overloaded; timeout only if no leader ever
+  /// replied. The first query has a second at least, so a deadline of now means to ask once.
+  Task<Result<std::optional<Bytes>>> wait(uint32_t group, Bytes question, std::vector<Bytes> subjects,
+                                          Instant deadline);
+  /// The differences between the replicas of each group, in words.
+  Task<std::vector<std::string>> verify(Instant deadline);
+
+ private:
+  struct Parts;
+  Status check(uint32_t group, std::string_view what, BytesView message) const;
+
+  std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace asterism

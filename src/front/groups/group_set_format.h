@@ -1,0 +1,48 @@
+// The keys that a GroupSet keeps in a group's map, and how its messages are read and written. Internal to GroupSet.
+#pragma once
+
+#include "engine/storage/ordered_map.h"
+#include "front/groups/group_set.pb.h"
+#include "front/groups/group_set_limits.h"
+
+namespace asterism::group_set {
+
+/// What stands before each key of the service.
+inline constexpr BytesView service_prefix = "s";
+
+/// Every other key is the byte ff, the kind, and the parts that are named here. Numbers in keys are u64, big-endian.
+enum class KeyKind : uint8_t {
+  session = 1,   // session: its Session
+  outcomes = 2,  // session: the Reply to its latest batch
+  evicted = 3,   // the Number that is the highest Session.used of all evicted sessions
+  timer = 4,     // time in microseconds, name: its command
+  due = 5,       // name: the Number that is the timer's time
+  lane = 6,      // target: its Lane
+  outgoing = 7,  // target, sequence number: the command
+  received = 8,  // source: the Number that is the sequence number of its latest command
+};
+inline constexpr size_t key_prefix_bytes = 2;
+
+Bytes make_key(KeyKind kind, std::initializer_list<uint64_t> numbers = {}, BytesView name = {});
+/// Behind all keys of the kind.
+Bytes end_key(KeyKind kind);
+/// The first number in a key that has one.
+uint64_t number_in(BytesView key);
+
+/// Errors: corrupt.
+Status parse(BytesView bytes, google::protobuf::MessageLite& message);
+/// False where the key is absent: `record` is then unchanged. Errors: corrupt, io.
+Result<bool> read_record(const OrderedMap& map, BytesView key, google::protobuf::MessageLite& record);
+/// 0 where the key is absent. Errors: corrupt, io.
+Result<uint64_t> read_number(const OrderedMap& map, BytesView key);
+Bytes encode_number(uint64_t value);
+/// Without a value the key is removed.
+Status write_key(OrderedMap& map, Bytes key, std::optional<Bytes> value);
+
+/// Errors: too_large beyond message_bytes_max. `what`: "a command".
+Status check_size(std::string_view what, BytesView message);
+void add_outcome(Reply& reply, Result<Bytes> outcome);
+/// Moves the value out.
+Result<Bytes> take_outcome(Outcome& outcome);
+
+}  // namespace asterism::group_set

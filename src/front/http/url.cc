@@ -1,0 +1,54 @@
+#include "front/http/url.h"
+
+#include <boost/url/ipv6_address.hpp>
+#include <boost/url/parse.hpp>
+#include <charconv>
+#include <optional>
+
+namespace asterism {
+
+Result<Url> parse_url(std::string_view text) {
+  const auto invalid = [](const char* why) { return fail(ErrorCode::invalid_argument, "the URL {}", why); };
+  const auto parsed = boost::urls::parse_uri(text);
+  if (!parsed) return invalid("is malformed: write it like https://example.org/path");
+  Url url{.tls = parsed->scheme_id() == boost::urls::scheme::https};
+  if (!url.tls && parsed->scheme_id() != boost::urls::scheme::http)
+    return invalid("must begin with http:// or https://");
+  if (parsed->has_userinfo()) return invalid("must have no user and password");
+  url.address.host = parsed->host_address();
+  if (url.address.host.empty()) return invalid("names no host");
+  const uint16_t usual = url.tls ? 443 : 80;
+  url.address.port = usual;
+  if (const std::string_view port = parsed->port(); !port.empty()) {
+    const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), url.address.port);
+    if (error != std::errc() || end != port.data() + port.size() || url.address.port == 0)
+      return invalid("has no port from 1 to 65535");
+  }
+  url.host = url.address.port == usual ? std::string(parsed->encoded_host()) : url.address.to_string();
+  if (const std::string_view target = parsed->encoded_target(); target.starts_with('/')) {
+    url.target = target;
+  } else {
+    url.target += target;
+  }
+  return url;
+}
+
+static std::optional<boost::urls::ipv6_address> as_ipv6(std::string_view text) {
+  if (const auto v4 = boost::urls::parse_ipv4_address(text)) return boost::urls::ipv6_address(*v4);
+  if (const auto v6 = boost::urls::parse_ipv6_address(text)) return *v6;
+  return std::nullopt;
+}
+
+std::string ip_address_bytes(std::string_view text) {
+  const std::optional<boost::urls::ipv6_address> address = as_ipv6(text);
+  if (!address) return "";
+  const auto bytes = address->to_bytes();
+  return {text.contains(':') ? bytes.begin() : bytes.end() - 4, bytes.end()};
+}
+
+bool is_same_ip_address(std::string_view one, std::string_view other) {
+  const auto parsed = as_ipv6(one);
+  return parsed ? parsed == as_ipv6(other) : one == other;
+}
+
+}  // namespace asterism

@@ -1,0 +1,9 @@
+// The services that the build has chosen (docs/design/building.md).
+#pragma once
+
+namespace asterism {
+
+/// Fills all_services() and lacking_services(). Once, before anything else.
+void add_built_services();
+
+}  // namespace asterism

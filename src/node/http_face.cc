@@ -1,0 +1,256 @@
+#include "node/http_face.h"
+
+#include <boost/json.hpp>
+
+#include "front/service/request_parts.h"
+#include "node/backups.h"
+#include "node/member_requests.h"
+#include "node/node_rpc.h"
+
+namespace asterism {
+
+constexpr Duration verify_limit = 55s, problems_limit = 1s, failing_programs_limit = 300ms;
+/// How long verify waits for replicas that are being made.
+constexpr Duration replicas_patience = 7s;
+/// A request's body arrives before its login is checked, so these bound the memory that strangers can take.
+constexpr size_t outside_connections_max = 64, outside_large_bodies_max = 4;
+constexpr Duration member_report_limit = 1s, holdings_limit = 1s;
+
+HttpFace::HttpFace(Node& node, NodePorts ports, NodeEnvironment* environment, Log log)
+    : node_(node),
+      ports_(ports),
+      log_(std::move(log)),
+      guard_(node.http_guard()),
+      console_(node, ports.executor, environment),
+      stories_(ports.programs, environment) {
+  if (environment == nullptr) return;
+  joins_ = std::make_unique<JoinRequests>(node, ports_.executor, ports_.clock, *environment);
+  operator_routes_.emplace(guard_, environment->folder_secret(), node.audit());
+}
+
+static HttpServerOptions http_options() {
+  HttpServerOptions options;
+  options.limits.large_target = restore_rows_target;
+  options.limits.large_body_bytes_max = restore_rows_bytes_max;
+  return options;
+}
+
+Status HttpFace::listen() {
+  TRY(auto http, ports_.clients().listen(node_.config().http()));
+  http_ =
+      std::make_unique<HttpServer>(ports_.executor, std::move(http), routes(false), log_.child("http"), http_options());
+  listen_outside();
+  return {};
+}
+
+void HttpFace::close() {
+  outside_http_.reset();
+  http_.reset();
+}
+
+/// If `http_` listens on loopback instead of the node's address, other machines get a server of their own, so that they
+/// cannot take the connections of local commands. It exists only with logins and TLS.
+void HttpFace::listen_outside() {
+  const NodeConfig& config = node_.config();
+  if (joins_ == nullptr || config.tls.nodes.empty() || config.http().host == config.address) return;
+  HttpServerOptions options = http_options();
+  options.connections_max = outside_connections_max;
+  options.large_bodies_max = outside_large_bodies_max;
+  auto listener = ports_.clients().listen({config.address, config.http_port});
+  if (!listener) return log_.warning("other machines cannot reach HTTP or join here: {}", listener.error().message);
+  outside_http_ =
+      std::make_unique<HttpServer>(ports_.executor, std::move(*listener), routes(true), log_.child("http"), options);
+}
+
+HttpHandler HttpFace::guarded(HttpHandler handler, bool superuser) {
+  return [this, superuser, handler = std::move(handler)](HttpRequest request) -> Task<HttpResponse> {
+    if (auto refused = co_await guard_.refusal(request, superuser)) co_return std::move(*refused);
+    co_return co_await handler(std::move(request));
+  };
+}
+
+/// Needs no login, so it names services only.
+static HttpResponse health_page(Node& node) {
+  if (node.state() != NodeState::serving) return HttpResponse::text(503, std::string(to_string(node.state())) + "\n");
+  const Health health = node.health();
+  if (health.metadata_has_majority()) return HttpResponse::text(200, "serving\n");
+  std::vector<std::string> services;
+  for (const Problem& problem : health.lost_majorities()) services.push_back(problem.service);
+  return HttpResponse::text(503, fmt::format("no majority: {}\n", fmt::join(services, ", ")));
+}
+
+static Task<void> fetch_member_report(Node& node, NodeId member, RpcMethod method, Instant deadline,
+                                      boost::json::object& reports) {
+  const std::string name = node.cluster().name_of(member);
+  const auto answer = co_await node.rpc().call(member, method, {}, deadline);
+  if (!answer) co_return;
+  boost::json::error_code malformed;
+  boost::json::value report = boost::json::parse(*answer, malformed);
+  if (report.is_object()) reports[name] = std::move(report);
+}
+
+/// What the members answer to `method` in time, by name. Those that `reports` has already are not asked.
+static Task<HttpResponse> members_page(Node& node, Executor& executor, RpcMethod method, boost::json::object reports) {
+  TaskGroup asking(executor);
+  for (const auto& [id, member] : node.cluster().nodes())
+    if (!reports.contains(member.name) && node.liveness().up(id))
+      asking.spawn(fetch_member_report(node, id, method, executor.now() + member_report_limit, reports));
+  co_await asking.join();
+  co_return HttpResponse::json(200, boost::json::serialize(reports));
+}
+
+void HttpFace::add_overview_routes(HttpRouter& router) {
+  const auto load = [this](HttpRequest) {
+    boost::json::object own;
+    own[node_.config().name] = node_.load();
+    return members_page(node_, ports_.executor, rpc_method::node_load, std::move(own));
+  };
+  const auto history = [this](HttpRequest) {
+    return members_page(node_, ports_.executor, rpc_method::node_history, {});
+  };
+  const auto holdings = [this](HttpRequest) -> Task<HttpResponse> {
+    const boost::json::object held = co_await node_.holdings(ports_.executor.now() + holdings_limit);
+    co_return HttpResponse::json(200, boost::json::serialize(held));
+  };
+  router.add(HttpMethod::get, "/load", guarded(load, false));
+  router.add(HttpMethod::get, "/history", guarded(history, false));
+  router.add(HttpMethod::get, "/holdings", guarded(holdings, false));
+  const auto stories = [this](HttpRequest) -> Task<HttpResponse> { co_return stories_.list(); };
+  router.add(HttpMethod::get, "/stories", guarded(stories, false));
+  router.add(HttpMethod::post, "/stories/", guarded(std::bind_front(&StoryRequests::run, &stories_), false));
+}
+
+HttpRouter HttpFace::routes(bool outside) {
+  HttpRouter router;
+  const auto status = [this](HttpRequest) -> Task<HttpResponse> {
+    co_return HttpResponse::json(200, node_.status_json());
+  };
+  router.add(HttpMethod::get, "/status", guarded(status, false));
+  router.add(HttpMethod::get, "/problems", guarded([this](HttpRequest) { return problems(); }, false));
+  router.add(HttpMethod::get, "/healthz", [this](HttpRequest) -> Task<HttpResponse> { co_return health_page(node_); });
+  add_overview_routes(router);
+  const HttpHandler metrics = [this](HttpRequest) -> Task<HttpResponse> {
+    const std::string of_cluster = co_await node_.cluster_metrics();
+    MetricsPage page;
+    report(page);
+    HttpResponse response = HttpResponse::text(200, page.text() + of_cluster);
+    response.headers = {{"Content-Type", MetricsPage::content_type}};
+    co_return response;
+  };
+  const bool is_forwarded = !node_.config().advertise.empty() && !node_.config().insecure;
+  router.add(HttpMethod::get, "/metrics", outside || is_forwarded ? guarded(metrics, false) : metrics);
+  router.add(HttpMethod::post, "/verify",
+             guarded([this](HttpRequest request) { return verify(std::move(request)); }, true));
+  const auto drain = [this](HttpRequest request) -> Task<HttpResponse> { co_return begin_drain(request); };
+  router.add(HttpMethod::post, "/drain", guarded(drain, true));
+  console_.add_routes(router);
+  if (joins_ != nullptr) {
+    joins_->add_routes(router);
+    joins_->add_token_routes(router);
+  }
+  node_.shard_service().add_routes(router);
+  if (operator_routes_) operator_routes_->add(router, "/backup", std::bind_front(&HttpFace::call_backups, this));
+  for (const MemberAction action : {MemberAction::add, MemberAction::remove, MemberAction::remove_dead,
+                                    MemberAction::give_up, MemberAction::cancel, MemberAction::rebalance})
+    router.add(
+        HttpMethod::post, std::string("/members/") + to_string(action),
+        guarded([this, action](
+                    HttpRequest request) { return change_members(node_, ports_.executor, action, std::move(request)); },
+                true));
+  const auto recover = [this](HttpRequest request) {
+    return recover_groups(node_, ports_.executor, std::move(request));
+  };
+  router.add(HttpMethod::post, "/recover", guarded(recover, true));
+  const auto balance = [this](HttpRequest) { return balance_page(node_, ports_.executor); };
+  router.add(HttpMethod::get, "/balance", guarded(balance, false));
+  const auto settings = [this](HttpRequest request) {
+    return change_setting(node_, ports_.executor, std::move(request));
+  };
+  router.add(HttpMethod::post, "/settings", guarded(settings, true));
+  const auto password = [this](HttpRequest request) {
+    return reset_password(node_, ports_.executor, std::move(request));
+  };
+  router.add(HttpMethod::post, "/password", guarded(password, true));
+  for (ServiceRoute& route : node_.service_routes())
+    router.add(route.method, route.path, guarded(std::move(route.handler), route.superuser));
+  return router;
+}
+
+Task<Result<HttpResponse>> HttpFace::call_backups(HttpRequest request) {
+  CO_TRY(BackupMessage message, BackupMessage::decode(std::move(request.body)));
+  const std::string action = text_or_empty(message.head, "do");
+  if (action == "save" || action == "restore") {
+    const std::string part = text_or_empty(message.head, "service") + "/" + text_or_empty(message.head, "part");
+    operator_routes_->audit(request, (action == "save" ? "BACKUP " : "RESTORE ") + part, Status());
+  }
+  if (action == "end" && message.head["abandons"] == true)
+    operator_routes_->audit(request, "ABANDON RESTORE", Status());
+  CO_TRY(Bytes answer, co_await node_.backups().call(std::move(message)));
+  co_return HttpResponse{200, {{"Content-Type", "application/octet-stream"}}, std::move(answer)};
+}
+
+HttpResponse HttpFace::begin_drain(const HttpRequest& request) {
+  if (!is_same_origin(request)) return HttpResponse::text(403, "only pages of this server may do this\n");
+  const std::string* force = request.parameter("force");
+  Status begun = node_.begin_drain(force != nullptr && *force == "true");
+  if (!begun) return HttpResponse::text(409, begun.error().message + "\n");
+  return HttpResponse::json(200, R"({"ok":true})");
+}
+
+Task<HttpResponse> HttpFace::problems() {
+  constexpr Duration hot_groups_limit = 300ms;
+  boost::json::array errors, warnings;
+  std::vector<Problem> all = co_await node_.find_problems(ports_.executor.now() + problems_limit);
+  for (Problem& failing : co_await node_.find_failing_programs(ports_.executor.now() + failing_programs_limit))
+    all.push_back(std::move(failing));
+  for (const Problem& problem : all)
+    (problem.lost ? errors : warnings)
+        .push_back({{"service", problem.service}, {"what", problem.what}, {"missing", problem.missing}});
+  boost::json::array hot;
+  for (const Problem& group : co_await node_.find_hot_groups(ports_.executor.now() + hot_groups_limit))
+    hot.push_back({{"service", group.service}, {"what", group.what}});
+  const boost::json::object answer{
+      {"errors", std::move(errors)}, {"warnings", std::move(warnings)}, {"hot", std::move(hot)}};
+  co_return HttpResponse::json(200, boost::json::serialize(answer));
+}
+
+static Task<std::vector<Problem>> lasting_problems(Node& node, Executor& executor, Instant deadline) {
+  for (const Instant until = executor.now() + replicas_patience;; co_await sleep_for(200ms)) {
+    auto problems = co_await node.find_problems(deadline);
+    const auto may_pass = [](const Problem& problem) { return problem.missing > 0; };
+    if (problems.empty() || !std::ranges::all_of(problems, may_pass) || executor.now() >= until) co_return problems;
+  }
+}
+
+Task<HttpResponse> HttpFace::verify(HttpRequest request) {
+  if (!is_same_origin(request)) co_return HttpResponse::text(403, "only pages of this server may do this\n");
+  const Instant deadline = ports_.executor.now() + verify_limit;
+  if (const std::string* accept = request.parameter("accept_losses"); accept != nullptr && *accept == "true")
+    if (const Status accepted = co_await node_.accept_losses(deadline); !accepted)
+      co_return HttpResponse::text(503, accepted.error().to_string() + "\n");
+  auto differences = co_await node_.shard_service().compare_replicas(deadline);
+  if (!differences) co_return HttpResponse::text(503, differences.error().to_string() + "\n");
+  boost::json::array& found = *differences;
+  if (node_.state() == NodeState::rebuilding)
+    found.push_back({{"service", "tables"}, {"what", node_.config().name + " is being rebuilt"}});
+  for (const Problem& problem : co_await lasting_problems(node_, ports_.executor, deadline))
+    found.push_back({{"service", problem.service}, {"what", problem.what}});
+  for (const auto& [service, what] : co_await node_.verify_services(deadline))
+    found.push_back({{"service", service}, {"what", what}});
+  size_t tables = 0;
+  for (const auto& [scope, name] : node_.shard_service().scope_names())
+    tables += node_.shard_service().tables_of(scope).size();
+  const boost::json::object answer{
+      {"differences", std::move(found)}, {"shards", node_.cluster().shards().size()}, {"tables", tables}};
+  co_return HttpResponse::json(200, boost::json::serialize(answer));
+}
+
+void HttpFace::report(MetricsPage& page) const {
+  const AuthenticatorCounters& logins = node_.authenticator().counters();
+  page.counter("asterism_logins_total", "Logins that succeeded.", logins.logins);
+  page.counter("asterism_logins_refused_total", "Logins that were refused.", logins.refused);
+  node_.report(page);
+  http_->report(page);
+}
+
+}  // namespace asterism

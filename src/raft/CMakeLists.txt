@@ -1,1 +1,0 @@
-asterism_folder(raft DEPENDS storage)

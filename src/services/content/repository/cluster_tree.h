@@ -1,0 +1,35 @@
+// Between the cluster's files and UnixFS.
+#pragma once
+
+#include "services/content/repository/request_blocks.h"
+#include "services/content/unixfs/import_options.h"
+
+namespace asterism::content {
+
+/// It may be read while the task runs.
+struct TreeProgress {
+  uint64_t files = 0, bytes = 0;
+  uint64_t unchanged_files = 0, unchanged_bytes = 0;  // among those: not read by an import, or not written by an export
+};
+
+struct TreeImport {
+  std::string path;
+  ImportOptions options{};
+  bool with_hidden = false;  // names that begin with a dot
+};
+
+/// Puts a file of the cluster, or a directory with its regular files and directories; the caller then calls finish().
+/// It needs the caller's right to read each of them. A file of more than 64 KiB is not copied: its blocks refer to a
+/// clone. Each file is taken as it is at one moment, but not the whole tree.
+/// Errors: those of FileAccess, RequestBlocks and the importers.
+Task<Result<Imported>> import_cluster_tree(RequestBlocks& blocks, Caller caller, TreeImport order,
+                                           TreeProgress& progress);
+
+/// Makes `path` equal to a file or a tree, in the caller's name. Directories and equal files that are there already are
+/// left alone. All that differs is written beside `path` first, and then renamed into place, one entry at a time.
+/// Symbolic links in the tree are an error. Errors: already_exists unless `replaces`; too_large; those of FileAccess
+/// and TreeWalk.
+Task<Status> export_cluster_tree(RequestBlocks& blocks, Caller caller, Cid root, std::string path, bool replaces,
+                                 TreeProgress& progress);
+
+}  // namespace asterism::content

@@ -1,0 +1,223 @@
+// The commands asterism/*, which Kubo lacks: the cluster's files and their versions. README.md describes the answers.
+#include "services/content/repository/cluster_tree.h"
+#include "services/content/repository/names.h"
+#include "services/content/repository/versions.h"
+#include "services/content/rpc/add_options.h"
+#include "services/content/rpc/call.h"
+#include "services/content/unixfs/tree_diff.h"
+
+namespace asterism::content::rpc {
+
+namespace {
+
+json::value text_or_null(const CidStyle& cids, const std::optional<Cid>& cid) {
+  return cid ? json::value(json::string(cids.text(*cid))) : json::value();
+}
+
+/// "/site/" and "/site" are one path, and so one key.
+std::string without_last_slashes(std::string path) {
+  while (path.size() > 1 && path.starts_with('/') && path.ends_with('/')) path.pop_back();
+  return path;
+}
+
+json::object progress_line(const TreeProgress& progress) {
+  return {{"Progress", json::object{{"Files", progress.files},
+                                    {"Bytes", progress.bytes},
+                                    {"UnchangedFiles", progress.unchanged_files},
+                                    {"UnchangedBytes", progress.unchanged_bytes}}}};
+}
+
+/// Runs work that goes through a tree and yields the last line. The line before that has the final progress.
+template <Task<Result<json::object>> (*work)(Call&, TreeProgress&)>
+Task<Status> with_tree_progress(Call& call) {
+  call.reply.end_with_error_line();
+  TreeProgress progress;
+  const auto run = [&]() -> Task<Status> {
+    CO_TRY(const json::object result, co_await work(call, progress));
+    call.reply.add(progress_line(progress));
+    call.reply.add(result);
+    co_return Status();
+  };
+  co_return co_await call.with_progress(run(), [&] { return progress_line(progress); });
+}
+
+Task<Result<Imported>> import_argument(Call& call, bool takes_hidden_usually, TreeProgress& progress) {
+  TreeImport order{.path = without_last_slashes(call.arguments[0]),
+                   .with_hidden = call.options.flag("hidden", takes_hidden_usually)};
+  CO_TRY(order.options, import_options_of(call.options));
+  co_return co_await import_cluster_tree(call.blocks, call.caller, std::move(order), progress);
+}
+
+Task<Result<json::object>> add_cluster_tree(Call& call, TreeProgress& progress) {
+  CO_TRY_STATUS(check_pin_name(call.options.text("pin-name")));
+  CO_TRY(const Imported root, co_await import_argument(call, false, progress));
+  std::vector<NewPin> pins;
+  if (call.options.flag("pin", true)) pins.push_back({.cid = root.cid, .name = call.options.text("pin-name")});
+  CO_TRY_STATUS(co_await call.finish(std::move(pins)));
+  co_return json::object{{"Hash", call.cids.text(root.cid)}, {"Size", root.tsize}};
+}
+
+Task<Result<json::object>> commit_cluster_tree(Call& call, TreeProgress& progress) {
+  const std::string key = call.options.text("key", without_last_slashes(call.arguments[0]));
+  CO_TRY_STATUS(co_await check_commit(call.store, call.caller, key));
+  // A checkout over the directory would lose what its version lacks.
+  CO_TRY(const Imported tree, co_await import_argument(call, true, progress));
+  const Commit order{.key = key, .tree = tree.cid, .message = call.options.text("message")};
+  CO_TRY(const Committed done, co_await commit(call.blocks, call.caller, order));
+  co_return json::object{{"Version", call.cids.text(done.version.cid)},
+                         {"Tree", call.cids.text(done.version.tree)},
+                         {"Parent", text_or_null(call.cids, done.version.parent)},
+                         {"Name", done.name.cid().text(Multibase::base36)},
+                         {"Key", key},
+                         {"IsNew", done.is_new}};
+}
+
+/// The tree of a revision, or else what an IPFS path or a CID leads to.
+Task<Result<Cid>> find_tree(Call& call, std::string text) {
+  if (text.starts_with("/ipns/")) co_return co_await call.resolve_cid(text);
+  const Result<Version> version = co_await find_version(call.blocks, without_last_slashes(text));
+  if (version) co_return version->tree;
+  const ErrorCode why = version.error().code;
+  const bool is_no_revision = why == ErrorCode::not_found || why == ErrorCode::invalid_argument;
+  if (!is_no_revision || !ContentPath::parse(text)) co_return fail(version.error());
+  co_return co_await call.resolve_cid(text);
+}
+
+Task<Result<json::object>> check_out(Call& call, TreeProgress& progress) {
+  CO_TRY(const Cid tree, co_await find_tree(call, call.arguments[0]));
+  CO_TRY_STATUS(co_await export_cluster_tree(call.blocks, call.caller, tree, without_last_slashes(call.arguments[1]),
+                                             call.options.flag("replace"), progress));
+  co_return json::object{{"Tree", call.cids.text(tree)}, {"Files", progress.files}, {"Bytes", progress.bytes}};
+}
+
+Task<Status> list_versions(Call& call) {
+  call.reply.end_with_error_line();
+  const int64_t wanted = call.options.number("max", INT64_MAX);
+  if (wanted < 1) co_return fail(ErrorCode::invalid_argument, "max must be greater than 0");
+  CO_TRY(Version version, co_await find_version(call.blocks, without_last_slashes(call.arguments[0])));
+  for (int64_t sent = 1;; ++sent) {
+    json::object line{{"Version", call.cids.text(version.cid)},
+                      {"Tree", call.cids.text(version.tree)},
+                      {"Parent", text_or_null(call.cids, version.parent)},
+                      {"Message", version.message},
+                      {"Author", version.author},
+                      {"Time", to_rfc3339(version.time)}};
+    CO_TRY_STATUS(co_await call.reply.send(std::move(line)));
+    if (sent == wanted || !version.parent) co_return Status();
+    CO_TRY(version, co_await read_version(call.blocks, *version.parent));
+  }
+}
+
+const char* word_for(TreeChange::Kind kind) {
+  if (kind == TreeChange::Kind::changed) return "changed";
+  return kind == TreeChange::Kind::added ? "added" : "removed";
+}
+
+Task<Status> list_changes(Call& call) {
+  call.reply.end_with_error_line();
+  // A first version is compared with an empty directory, which this CID holds in itself.
+  const Cid nothing{.codec = codec::dag_pb,
+                    .hash = {.function = hash_function::identity, .digest = "\x0a\x02\x08\x01"}};
+  Cid before = nothing, after;
+  if (call.arguments.size() == 2) {
+    CO_TRY(before, co_await find_tree(call, call.arguments[0]));
+    CO_TRY(after, co_await find_tree(call, call.arguments[1]));
+  } else {
+    CO_TRY(const Version version, co_await find_version(call.blocks, without_last_slashes(call.arguments[0])));
+    after = version.tree;
+    if (version.parent) {
+      CO_TRY(const Version parent, co_await read_version(call.blocks, *version.parent));
+      before = parent.tree;
+    }
+  }
+  for (TreeDiff diff(call.blocks, before, after);;) {
+    CO_TRY(std::optional<TreeChange> change, co_await diff.next());
+    if (!change) co_return Status();
+    if (change->path.empty() && change->before == nothing) change->before.reset();
+    json::object line{{"Change", word_for(change->kind())},
+                      {"Path", change->path},
+                      {"Before", text_or_null(call.cids, change->before)},
+                      {"After", text_or_null(call.cids, change->after)}};
+    CO_TRY_STATUS(co_await call.reply.send(std::move(line)));
+  }
+}
+
+Task<Status> list_names(Call& call) {
+  call.reply.end_with_error_line();
+  CO_TRY(const std::vector<SigningKey> keys, co_await list_keys(call.store));
+  for (const SigningKey& key : keys) {
+    CO_TRY(const proto::Name stored, co_await stored_name(call.store, key.id));
+    json::object line{{"Key", key.name},
+                      {"Name", key.id.cid().text(Multibase::base36)},
+                      {"Value", nullptr},
+                      {"Sequence", nullptr},
+                      {"Expires", nullptr}};
+    if (!stored.record().empty()) {
+      CO_TRY(const IpnsRecord record, decode_record(stored.record()));
+      line["Value"] = record.value;
+      line["Sequence"] = record.sequence;
+      line["Expires"] = to_rfc3339(record.valid_until);
+    }
+    CO_TRY_STATUS(co_await call.reply.send(std::move(line)));
+  }
+  co_return Status();
+}
+
+Task<Status> list_peers(Call& call) {
+  for (const ClusterPeer& peer : co_await call.repository.peers.all()) {
+    json::array nodes;
+    for (const std::string& node : peer.nodes) nodes.emplace_back(node);
+    call.reply.add({{"Peer", peer.id.text()},
+                    {"Address", peer.address.text()},
+                    {"Agent", peer.agent},
+                    {"Nodes", nodes},
+                    {"SentBytes", peer.sent_bytes},
+                    {"ReceivedBytes", peer.received_bytes}});
+  }
+  co_return Status();
+}
+
+}  // namespace
+
+std::span<const Command> version_commands() {
+  static constexpr Command commands[] = {
+      {.name = "asterism/add",
+       .run = with_tree_progress<add_cluster_tree>,
+       .needs = Permission::write,
+       .required = "path",
+       .syntax = {.flags = "hidden,H pin",
+                  .texts = "pin-name",
+                  .ignored = "progress,p recursive,r",
+                  .unsupported = "only-hash,n wrap-with-directory,w"},
+       .imports = true,
+       .reach = Reach::cluster},
+      {.name = "asterism/commit",
+       .run = with_tree_progress<commit_cluster_tree>,
+       .needs = Permission::write,
+       .required = "path",
+       .syntax = {.flags = "hidden,H", .texts = "message,m key,k", .ignored = "progress,p recursive,r"},
+       .imports = true,
+       .reach = Reach::cluster},
+      {.name = "asterism/checkout",
+       .run = with_tree_progress<check_out>,
+       .needs = Permission::read,
+       .required = "revision",
+       .arguments_min = 2,
+       .syntax = {.flags = "replace", .ignored = "progress,p"}},
+      {.name = "asterism/log",
+       .run = list_versions,
+       .needs = Permission::read,
+       .required = "revision",
+       .syntax = {.numbers = "max"}},
+      {.name = "asterism/diff",
+       .run = list_changes,
+       .needs = Permission::read,
+       .required = "revision",
+       .arguments_max = 2},
+      {.name = "asterism/names", .run = list_names, .needs = Permission::read},
+      {.name = "asterism/peers", .run = list_peers, .needs = Permission::read},
+  };
+  return commands;
+}
+
+}  // namespace asterism::content::rpc

@@ -1,0 +1,51 @@
+#include "services/content/store/layout.h"
+
+#include "engine/base/assert.h"
+
+namespace asterism::content {
+
+Bytes key_of(KeyKind kind, uint64_t number, BytesView rest) {
+  Bytes key = key_of(kind);
+  ByteWriter(key).u64_be(number);
+  return key.append(rest);
+}
+
+Bytes end_of(BytesView prefix) {
+  const size_t last = prefix.find_last_not_of('\xff');
+  ASSERT(last != BytesView::npos);  // the kind is a letter
+  Bytes end(prefix.substr(0, last + 1));
+  end.back() = static_cast<char>(static_cast<uint8_t>(end.back()) + 1);
+  return end;
+}
+
+Cid node_of(const Cid& cid) {
+  const bool is_leaf = cid.codec == codec::json || cid.codec == codec::cbor || cid.codec == codec::libp2p_key;
+  return {.version = 1, .codec = is_leaf ? codec::raw : cid.codec, .hash = cid.hash};
+}
+
+Status parse_record(BytesView bytes, google::protobuf::MessageLite& record) {
+  if (record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return {};
+  return fail(ErrorCode::corrupt, "a malformed {}", record.GetTypeName());
+}
+
+Result<bool> read_record(const OrderedMap& map, BytesView key, google::protobuf::MessageLite& record) {
+  TRY(const std::optional<Bytes> stored, map.get(key));
+  if (stored) TRY_STATUS(parse_record(*stored, record));
+  return stored.has_value();
+}
+
+Status write_key(OrderedMap& map, Bytes key, std::optional<Bytes> value) {
+  const OrderedMap::Change change{.key = std::move(key), .value = std::move(value)};
+  return map.apply({&change, 1});
+}
+
+Result<Pairs> first_pairs(const OrderedMap& map, BytesView prefix, size_t max) {
+  Pairs pairs;
+  TRY_STATUS(map.scan(prefix, end_of(prefix), [&](BytesView key, BytesView value) {
+    pairs.emplace_back(key.substr(prefix.size()), value);
+    return pairs.size() < max;
+  }));
+  return pairs;
+}
+
+}  // namespace asterism::content

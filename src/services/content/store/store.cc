@@ -1,0 +1,150 @@
+#include "services/content/store/store.h"
+
+namespace asterism::content {
+
+namespace {
+
+class ContentMachine final : public group::StoredMachine {
+ public:
+  ContentMachine(StateStore& store, ShardId group, const Defects& defects)
+      : StoredMachine(store, group), defects_(defects) {}
+
+  ContentState state() { return {map_, defects_}; }
+
+ protected:
+  Result<Bytes> take(const group::Entry&, BytesView bytes) override {
+    proto::Command command;
+    TRY_STATUS(parse_record(bytes, command));
+    TRY(const proto::Outcome outcome, state().take(command));
+    return outcome.SerializeAsString();
+  }
+
+ private:
+  const Defects& defects_;
+};
+
+Result<Bytes> answer_with(ContentMachine& machine, BytesView bytes) {
+  proto::Question question;
+  TRY_STATUS(parse_record(bytes, question));
+  TRY(const proto::Answer answer, machine.state().answer(question));
+  return answer.SerializeAsString();
+}
+
+}  // namespace
+
+Store::Store(ServiceContext& context)
+    : context_(context),
+      group_(
+          context.member,
+          {.section = "content", .scope = content_scope, .folder = content_folder, .level = content_feature_level},
+          [&context](StateStore& store, ShardId id) {
+            return std::make_shared<ContentMachine>(store, id, context.defects);
+          },
+          [this](const Bytes& question) { return finished(answer_with(*group_.machine<ContentMachine>(), question)); }),
+      tasks_(context.executor) {}
+
+std::string Store::pack_path(uint64_t pack) {
+  return fmt::format("{}/content/{:016x}", FileAccess::services_path, pack);
+}
+
+Task<Result<proto::Outcome>> Store::propose(proto::Command command) {
+  command.set_now_us(context_.clock.wall_now().us);
+  CO_TRY(const Bytes bytes, co_await group_.propose(command.SerializeAsString(), context_.executor.now() + patience));
+  proto::Outcome outcome;
+  CO_TRY_STATUS(parse_record(bytes, outcome));
+  co_return outcome;
+}
+
+Task<Result<proto::Answer>> Store::ask(proto::Question question) {
+  const Instant deadline = context_.executor.now() + patience;
+  // Another node may have created the group a moment ago.
+  if (!group_.id()) CO_TRY_STATUS(co_await context_.member.metadata.barrier(deadline));
+  if (!group_.id()) {
+    InMemoryMap empty;
+    co_return ContentState(empty, context_.defects).answer(question);
+  }
+  CO_TRY(const Bytes bytes, co_await group_.query(question.SerializeAsString(), deadline));
+  proto::Answer answer;
+  CO_TRY_STATUS(parse_record(bytes, answer));
+  co_return answer;
+}
+
+Task<Result<bool>> Store::read(Bytes key, google::protobuf::MessageLite& record) {
+  CO_TRY(const std::optional<Bytes> value, co_await get(std::move(key)));
+  if (value) CO_TRY_STATUS(parse_record(*value, record));
+  co_return value.has_value();
+}
+
+Task<Result<std::optional<Bytes>>> Store::get(Bytes key) {
+  proto::Question question;
+  question.mutable_range()->set_to(key + '\0');
+  question.mutable_range()->set_from(std::move(key));
+  question.mutable_range()->set_max(1);
+  CO_TRY(const proto::Answer answer, co_await ask(std::move(question)));
+  if (answer.pairs().empty()) co_return std::nullopt;
+  co_return answer.pairs(0).value();
+}
+
+Task<Result<Pairs>> Store::list(KeyKind kind, Bytes from, uint32_t max) {
+  proto::Question question;
+  question.mutable_range()->set_from(key_of(kind, from));
+  question.mutable_range()->set_to(end_of(key_of(kind)));
+  question.mutable_range()->set_max(max);
+  CO_TRY(const proto::Answer answer, co_await ask(std::move(question)));
+  Pairs pairs;
+  for (const proto::Answer::Pair& pair : answer.pairs()) pairs.emplace_back(pair.key().substr(1), pair.value());
+  co_return pairs;
+}
+
+Task<Result<std::vector<proto::Located>>> Store::locate(std::vector<Bytes> hashes, bool with_data) {
+  proto::Question question;
+  question.mutable_locate()->set_with_data(with_data);
+  for (Bytes& hash : hashes) question.mutable_locate()->add_hashes(std::move(hash));
+  CO_TRY(proto::Answer answer, co_await ask(std::move(question)));
+  auto& located = *answer.mutable_located();
+  co_return std::vector<proto::Located>(std::make_move_iterator(located.begin()),
+                                        std::make_move_iterator(located.end()));
+}
+
+bool Store::has_garbage(WallTime touched_before) const {
+  if (!group_.is_leader()) return false;
+  const int64_t now_us = context_.clock.wall_now().us;
+  return group_.machine<ContentMachine>()->state().has_garbage(now_us, touched_before.us).value_or(false);
+}
+
+void Store::keep_session(uint64_t session) {
+  sessions_.insert(session);
+  if (!std::exchange(is_renewing_, true)) run(renew_sessions());
+}
+
+Task<void> Store::renew_sessions() {
+  while (true) {
+    co_await sleep_for(ContentState::session_lease / 4);
+    if (sessions_.empty()) break;
+    proto::Command command;
+    for (const uint64_t session : sessions_) command.mutable_renew_sessions()->add_ids(session);
+    (void)co_await propose(std::move(command));  // the writer of an expired session gets the error
+  }
+  is_renewing_ = false;
+}
+
+void Store::close_session(uint64_t session) {
+  forget_session(session);
+  proto::Command command;
+  command.mutable_write()->set_session(session);
+  command.mutable_write()->set_closes(true);
+  run([](Store& store, proto::Command closing) -> Task<void> {
+    (void)co_await store.propose(std::move(closing));  // otherwise it expires
+  }(*this, std::move(command)));
+}
+
+void Store::run(Task<void> task) {
+  if (!has_stopped_) tasks_.spawn(std::move(task));
+}
+
+void Store::stop() {
+  has_stopped_ = true;
+  tasks_.cancel();
+}
+
+}  // namespace asterism::content

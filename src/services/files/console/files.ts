@@ -1,0 +1,239 @@
+// The files: directories in pages, where copies lie, and simple file operations.
+import {asked, confirmed, facts, h, put, rows, say, table, time} from "console/src/dom";
+import {Poll, post} from "console/src/live";
+import {bytes, count} from "console/src/model";
+
+const everyMs = 3000, previewBytes = 1024, uploadMax = 1 << 20, downloadMax = 256 << 20;
+
+interface Entry {
+  name: string;
+  directory: boolean;
+  /** Entries of a directory, bytes of a file. */
+  size: number;
+  owner: string;
+  group: string;
+  mode: number;
+  modified_ms: number;
+  nodes?: string[];
+  copies?: number;
+  wanted?: number;
+}
+interface Report {
+  entry: Entry;
+  entries?: Entry[];
+  more?: boolean;
+  error?: string;
+}
+
+function size(entry: Entry): string {
+  if (entry.directory) return count(entry.size, "entry", "entries");
+  return entry.size < 10240 ? count(entry.size, "byte") : bytes(entry.size);
+}
+function copies(entry: Entry): string | HTMLElement {
+  const nodes = (entry.nodes ?? []).join(" ");
+  if (entry.copies === undefined || entry.copies >= entry.wanted!) return nodes;
+  return h("span", {class: "wrong"}, `${entry.copies} of ${entry.wanted} copies: ${nodes}`);
+}
+function rights(entry: Entry): string {
+  return [...entry.mode.toString(8).padStart(3, "0").slice(-3)].map((digit) =>
+    [..."rwx"].map((letter, i) => Number(digit) & (4 >> i) ? letter : "-").join("")).join("");
+}
+function address(path: string): string {
+  return `#files${path.split("/").map(encodeURIComponent).join("/")}`;
+}
+
+export class FilesPage {
+  readonly element: HTMLElement;
+  private readonly crumbs = h("nav", {class: "path", "aria-label": "Path"});
+  private readonly note = h("p", {class: "note", role: "status"});
+  private readonly entries = h("tbody");
+  private readonly next = h("button", {type: "button", class: "more", onclick: () => this.turn(this.last)}, "Next page");
+  private readonly first = h("button", {type: "button", class: "more", onclick: () => this.turn("")}, "First page");
+  private readonly directory = h("input", {id: "directory", required: true, maxlength: 255, autocomplete: "off", spellcheck: "false"});
+  private readonly upload = h("input", {id: "upload", type: "file", multiple: true, onchange: () => void this.send()});
+  private readonly list: HTMLElement;
+  private readonly file = h("div");
+  private readonly text = h("pre", {tabindex: 0, "aria-label": "How it begins"});
+  private readonly save = h("button", {type: "button", class: "primary", onclick: () => void this.download()}, "Download");
+  private readonly content = h("div", {}, h("p", {class: "create"}, this.save), this.text);
+  private readonly poll = new Poll(everyMs, () => this.ask());
+  private path = "";
+  private after = "";
+  private last = "";
+  private opened?: Entry;
+
+  constructor(private readonly complain: (text: string | undefined) => void) {
+    const form = h("form", {class: "create"}, h("label", {for: "directory"}, "New directory"), this.directory,
+      h("button", {class: "primary"}, "Create"), h("label", {for: "upload"}, "Upload"), this.upload);
+    form.addEventListener("submit", (event) => {
+      event.preventDefault();
+      void this.create();
+    });
+    this.list = h("div", {}, form, table("entries stacked", ["name", "size", "copies on", "owner", "changed", ""], this.entries),
+                  this.first, " ", this.next);
+    this.element = h("div", {class: "service files"}, h("section", {class: "panel", "aria-label": "Files"},
+      h("h2", {}, "Files"), this.crumbs, this.note, this.list, this.file, this.content));
+  }
+
+  show(shown: boolean, place: string): void {
+    if (shown) this.go(place);
+    this.poll.show(shown);
+  }
+
+  private go(place: string): void {
+    let path = place;
+    try {
+      path = decodeURIComponent(place);
+    } catch { /* typed by hand */ }
+    path = `/${path.replace(/\/+$/, "")}`;
+    if (path === this.path) return;
+    this.path = path;
+    const names = path.split("/").filter(Boolean);
+    this.crumbs.replaceChildren(h("a", {href: "#files"}, "/"), ...names.flatMap((name, i) => [i > 0 ? " / " : " ",
+      h("a", {href: address(`/${names.slice(0, i + 1).join("/")}`), "aria-current": i === names.length - 1 && "page"}, name)]));
+    this.list.hidden = this.file.hidden = this.content.hidden = true;
+    this.opened = undefined;
+    this.turn("");
+  }
+
+  private turn(after: string): void {
+    this.after = after;
+    this.poll.now();
+  }
+
+  private within(name: string): string {
+    return `${this.path === "/" ? "" : this.path}/${name}`;
+  }
+
+  private async ask(): Promise<void> {
+    const path = this.path, after = this.after;
+    const report = await post("/files/list", {path, after}).catch(() => ({error: "The node does not answer."})) as Report;
+    if (path !== this.path || after !== this.after) return;
+    put(this.note, "class", "note bad");
+    say(this.note, report.error ?? "");
+    this.list.hidden = !report.entries;
+    this.file.hidden = this.content.hidden = !!report.error || !!report.entries;
+    if (report.entries) this.showList(report.entries, report.more!);
+    else if (!report.error) await this.showFile(report.entry);
+  }
+
+  private showList(entries: Entry[], more: boolean): void {
+    rows(this.entries, entries, this.after ? "There is nothing more." : "This directory is empty.", (entry) => [
+      h("a", {href: address(this.within(entry.name)), title: entry.name}, entry.directory ? `${entry.name}/` : entry.name),
+      size(entry), copies(entry), entry.owner, time(entry.modified_ms),
+      h("span", {}, h("button", {type: "button", "aria-label": `Rename ${entry.name}`, onclick: () => void this.rename(entry)}, "Rename"),
+        h("button", {type: "button", "aria-label": `Delete ${entry.name}`, onclick: () => void this.remove(entry)}, "Delete"))]);
+    this.last = entries[entries.length - 1]?.name ?? "";
+    this.next.hidden = !more;
+    this.first.hidden = !this.after;
+  }
+
+  private async showFile(entry: Entry): Promise<void> {
+    const known = facts(["size", size(entry)], ["copies on", copies(entry)], ["owner", `${entry.owner}, group ${entry.group}`],
+                        ["rights", rights(entry)], ["changed", time(entry.modified_ms)]);
+    if (!this.file.firstElementChild?.isEqualNode(known)) this.file.replaceChildren(known);
+    if (this.opened?.modified_ms === entry.modified_ms && this.opened.size === entry.size) return;
+    this.opened = entry;
+    const path = this.path;
+    const [begin] = await this.read(path, 0, previewBytes);
+    if (path !== this.path) return;
+    say(this.text, begin === undefined ? "It cannot be read now." : this.preview(begin, entry.size));
+  }
+
+  private preview(begin: ArrayBuffer, size: number): string {
+    if (size === 0) return "It is empty.";
+    try {
+      // The last character may be cut.
+      const text = new TextDecoder("utf-8", {fatal: true}).decode(begin, {stream: true});
+      if (!text.includes("\0")) return size > previewBytes ? `${text}…` : text;
+    } catch { /* as below */ }
+    return "It is no text.";
+  }
+
+  /** A part of the content, and which version of the file it is of. */
+  private async read(path: string, offset: number, size?: number): Promise<[ArrayBuffer?, string?]> {
+    try {
+      const response = await fetch("/files/read", {method: "POST", headers: {"Content-Type": "application/json"},
+                                                   body: JSON.stringify({path, offset, size})});
+      return response.ok ? [await response.arrayBuffer(), response.headers.get("ETag") ?? ""] : [];
+    } catch {
+      return [];
+    }
+  }
+
+  private async download(): Promise<void> {
+    const path = this.path, entry = this.opened!;
+    if (entry.size > downloadMax)
+      return this.complain(`The page saves files of up to ${bytes(downloadMax)}. Type: hdfs dfs -get ${path}`);
+    const parts: ArrayBuffer[] = [];
+    let version: string | undefined;
+    this.save.disabled = true;
+    for (let done = 0; done < entry.size;) {
+      say(this.save, `Download: ${Math.floor((done / entry.size) * 100)} %`);
+      const [part, of] = await this.read(path, done);
+      if (!part || part.byteLength === 0 || of !== (version ??= of)) break;
+      parts.push(part);
+      done += part.byteLength;
+    }
+    this.save.disabled = false;
+    say(this.save, "Download");
+    const content = new Blob(parts);
+    if (content.size < entry.size) return this.complain(`${path} changed, or cannot be read now. Try again.`);
+    const place = URL.createObjectURL(content);
+    h("a", {href: place, download: path.slice(path.lastIndexOf("/") + 1)}).click();
+    setTimeout(() => URL.revokeObjectURL(place), 60000);
+  }
+
+  private async create(): Promise<void> {
+    if (await this.change("/files/directory", {path: this.within(this.directory.value)})) this.directory.value = "";
+  }
+
+  private async send(): Promise<void> {
+    // The field is emptied at once, since the next files may be chosen while these are on their way.
+    const files = [...this.upload.files ?? []];
+    this.upload.value = "";
+    this.complain(undefined);
+    for (const file of files) {
+      const path = this.within(file.name);
+      if (file.size > uploadMax) {
+        this.complain(`${file.name} has more than 1 MiB. Type: hdfs dfs -put ${file.name} ${this.path}`);
+        continue;
+      }
+      let answer = await this.write(path, file, false);
+      if (answer.code === "already_exists") {
+        if (!await confirmed(`Replace ${file.name}?`, "Its content is gone for good.", "Replace")) continue;
+        answer = await this.write(path, file, true);
+      }
+      if (answer.error) this.complain(answer.error);
+    }
+    this.poll.now();
+  }
+
+  private async write(path: string, file: File, replace: boolean): Promise<{error?: string; code?: string}> {
+    try {
+      const response = await fetch(`/files/write?path=${encodeURIComponent(path)}&replace=${replace}`, {
+        method: "POST", headers: {"Content-Type": "application/octet-stream"}, body: file});
+      return await response.json();
+    } catch {
+      return {error: `Nobody says whether ${file.name} was taken.`};
+    }
+  }
+
+  private async rename(entry: Entry): Promise<void> {
+    const name = await asked(`Rename ${entry.name}`, "New name, or a path from / on", entry.name, "Rename");
+    if (name) await this.change("/files/rename", {path: this.within(entry.name), to: name.startsWith("/") ? name : this.within(name)});
+  }
+
+  private async remove(entry: Entry): Promise<void> {
+    const what = entry.directory ? `Its ${size(entry)} and everything below are` : "It is";
+    if (await confirmed(`Delete ${entry.name}?`, `${what} gone for good.`, "Delete"))
+      await this.change("/files/delete", {path: this.within(entry.name)});
+  }
+
+  private async change(path: string, body: object): Promise<boolean> {
+    const answer = await post(path, body).catch(() => ({error: "The node does not answer."}));
+    this.complain(answer.error);
+    this.poll.now();
+    return !answer.error;
+  }
+}

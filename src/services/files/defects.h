@@ -1,0 +1,24 @@
+// Planted bugs of files.
+#pragma once
+
+#include "engine/base/defects.h"
+
+namespace asterism::defect {
+
+/// A file is closed before the names of files know its content.
+inline constexpr Defect close_uncommitted{"close_uncommitted"};
+/// Between which a file has neither of its names.
+inline constexpr Defect rename_in_two_steps{"rename_in_two_steps"};
+/// Pieces that are being written are removed as strays.
+inline constexpr Defect remove_claimed_pieces{"remove_claimed_pieces"};
+/// Bytes of a file that a client syncs stay unknown to the names.
+inline constexpr Defect sync_in_memory{"sync_in_memory"};
+/// Packets of HDFS's clients are acknowledged before the names know their bytes.
+inline constexpr Defect acknowledge_unsynced_packets{"acknowledge_unsynced_packets"};
+/// Copies that went with a node, or were never written, are not made again.
+inline constexpr Defect forget_lacking_copies{"forget_lacking_copies"};
+
+inline constexpr Defect of_files[] = {forget_lacking_copies, close_uncommitted, rename_in_two_steps,
+                                      remove_claimed_pieces, sync_in_memory,    acknowledge_unsynced_packets};
+
+}  // namespace asterism::defect

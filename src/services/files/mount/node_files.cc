@@ -1,0 +1,184 @@
+#include "services/files/mount/node_files.h"
+
+#include <boost/json.hpp>
+
+#include "engine/runtime/io.h"
+#include "engine/runtime/timeout.h"
+#include "front/command/ask_nodes.h"
+
+namespace asterism {
+
+namespace json = boost::json;
+
+namespace {
+
+/// For one node. Another one is asked after it: a change that both hear of takes effect once.
+constexpr Duration answer_limit = 5s, answer_limit_with_bytes = 30s;
+constexpr Duration pause = 50ms;
+constexpr size_t read_bytes = 256 << 10, answer_bytes_max = 64 << 20;
+
+Result<Bytes> bytes_of(HttpResponse response) {
+  TRY_STATUS(check_answer(response.status, response.body));
+  return std::move(response.body);
+}
+
+std::string string_member(const json::object& object, std::string_view name) {
+  const json::value* value = object.if_contains(name);
+  return value != nullptr && value->is_string() ? std::string(value->get_string()) : std::string();
+}
+
+Names::Kind kind_of(const json::object& status) {
+  const std::string kind = string_member(status, "kind");
+  if (kind == "SYMLINK") return Names::Kind::symlink;
+  if (kind == "FIFO") return Names::Kind::fifo;
+  if (kind == "SOCKET") return Names::Kind::socket;
+  if (kind == "CHARACTER_DEVICE") return Names::Kind::character_device;
+  if (kind == "BLOCK_DEVICE") return Names::Kind::block_device;
+  return string_member(status, "type") == "DIRECTORY" ? Names::Kind::directory : Names::Kind::file;
+}
+
+Names::Entry entry_of(const json::object& status) {
+  const auto number = [&](const char* name) { return static_cast<uint64_t>(integer_member(status, name)); };
+  Names::Entry entry;
+  entry.kind = kind_of(status);
+  entry.id = number("fileId");
+  entry.mode = static_cast<uint16_t>(std::strtoul(string_member(status, "permission").c_str(), nullptr, 8));
+  entry.owner = string_member(status, "owner");
+  entry.group = string_member(status, "group");
+  entry.modified.us = integer_member(status, "modificationTimeUs");
+  entry.accessed.us = integer_member(status, "accessTimeUs");
+  entry.changed.us = integer_member(status, "changeTimeUs");
+  entry.bytes = number("length");
+  entry.children = number("childrenNum");
+  entry.device = number("device");
+  if (status.contains("links")) entry.links = number("links");
+  return entry;
+}
+
+std::unexpected<Error> strange() { return fail(ErrorCode::corrupt, "the node answered something else"); }
+
+Task<Result<HttpResponse>> converse(Stream& stream, Buffers request) {
+  CO_TRY_STATUS(co_await write(stream, std::move(request)));
+  HttpResponseDecoder decoder({.body_bytes_max = answer_bytes_max});
+  Bytes in;
+  while (!decoder.done()) {
+    CO_TRY(const Bytes bytes, co_await read(stream, read_bytes));
+    if (bytes.empty()) co_return fail(ErrorCode::closed, "the node went away");
+    in += bytes;
+    CO_TRY_STATUS(decoder.feed(in));
+  }
+  co_return decoder.take();
+}
+
+Task<Result<std::unique_ptr<Stream>>> connected(Network& network, Address to) {
+  co_return co_await connect(network, to);
+}
+
+}  // namespace
+
+std::string path_by_id(uint64_t id, std::string_view name) {
+  return fmt::format("{}{}{}", Names::path_by_id(id), name.empty() ? "" : "/", name);
+}
+
+Result<std::unique_ptr<NodeFiles>> NodeFiles::open(RealCore& core, const std::string& data, std::string user) {
+  TRY(FilesAccess access, FilesAccess::open(core, data, std::move(user)));
+  return std::unique_ptr<NodeFiles>(new NodeFiles(core, std::move(access)));
+}
+
+Task<Result<NodeFiles::Connection>> NodeFiles::connect() {
+  if (!idle_.empty()) {
+    Connection connection = std::move(idle_.back());
+    idle_.pop_back();
+    connection.used = true;
+    co_return connection;
+  }
+  const FilesAccess::Node& node = access_.nodes()[node_];
+  Connection connection{.stream = nullptr, .node = node_, .headers = headers_for(node.config)};
+  CO_TRY(connection.stream, co_await with_timeout(answer_limit, connected(access_.network(), node.address)));
+  co_return connection;
+}
+
+Task<Result<HttpResponse>> NodeFiles::exchange(Connection& connection, const Call& call, std::string target) {
+  Bytes head = fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\nContent-Length: {}\r\n", to_string(call.method), target,
+                           access_.nodes()[connection.node].address.to_string(), call.body.size());
+  for (const auto& [name, value] : connection.headers) head += fmt::format("{}: {}\r\n", name, value);
+  Buffers request = pieces_of(head + "\r\n");
+  if (!call.body.empty()) request.push_back(call.body);
+  co_return co_await with_timeout(call.body.empty() ? answer_limit : answer_limit_with_bytes,
+                                  converse(*connection.stream, std::move(request)));
+}
+
+Task<Result<Bytes>> NodeFiles::call(Call call) {
+  const auto room = co_await room_.acquire();
+  if (call.method != HttpMethod::get)
+    call.parameters.emplace_back("request", std::to_string(call.request != 0 ? call.request : new_number()));
+  const std::string target = access_.target(call.operation, call.path, call.parameters);
+  const Instant until = core_.clock().now() + (answered_ ? patience : first_patience);
+  while (true) {
+    Error error;
+    auto connection = co_await connect();
+    if (connection) {
+      auto response = co_await exchange(*connection, call, target);
+      if (response) {
+        auto bytes = bytes_of(std::move(*response));
+        const size_t node = connection->node;
+        connection->used = false;
+        idle_.push_back(std::move(*connection));
+        if (bytes || bytes.error().code != ErrorCode::unavailable) {
+          node_ = node;
+          answered_ = true;
+          co_return bytes;
+        }
+        error = bytes.error();
+      } else {
+        // The node may only have closed an idle connection.
+        if (connection->used && response.error().code != ErrorCode::timeout) continue;
+        error = response.error();
+      }
+    } else {
+      error = connection.error();
+    }
+    const size_t failed = connection ? connection->node : node_;
+    std::erase_if(idle_, [&](const Connection& each) { return each.node == failed; });
+    if (node_ == failed) node_ = (node_ + 1) % access_.nodes().size();
+    if (core_.clock().now() >= until) co_return fail(ErrorCode::unavailable, "no node answers: {}", error.message);
+    co_await sleep_for(pause);
+  }
+}
+
+Task<Result<json::object>> NodeFiles::ask(Call asked) {
+  CO_TRY(const Bytes bytes, co_await call(std::move(asked)));
+  if (bytes.empty()) co_return json::object();
+  json::error_code error;
+  json::value answer = json::parse(bytes, error);
+  if (!answer.is_object()) co_return strange();
+  co_return std::move(answer.get_object());
+}
+
+Task<Result<Names::Entry>> NodeFiles::entry(Call asked) {
+  CO_TRY(const json::object answer, co_await ask(std::move(asked)));
+  const json::value* status = answer.if_contains("FileStatus");
+  if (status == nullptr || !status->is_object()) co_return strange();
+  co_return entry_of(status->get_object());
+}
+
+Task<Result<Names::Entry>> NodeFiles::find(std::string path) {
+  co_return co_await entry({.operation = "GETFILESTATUS", .path = std::move(path)});
+}
+
+Task<Result<Names::Page>> NodeFiles::list(uint64_t directory, std::string after) {
+  CO_TRY(const json::object answer, co_await ask({.operation = "LISTSTATUS_BATCH",
+                                                  .path = path_by_id(directory),
+                                                  .parameters = {{"startafter", std::move(after)}}}));
+  const json::value* statuses = find_member(answer, "DirectoryListing.partialListing.FileStatuses.FileStatus");
+  if (statuses == nullptr || !statuses->is_array()) co_return strange();
+  Names::Page page;
+  for (const json::value& each : statuses->get_array())
+    if (each.is_object())
+      page.entries.emplace_back(string_member(each.get_object(), "pathSuffix"), entry_of(each.get_object()));
+  const json::value* remaining = find_member(answer, "DirectoryListing.remainingEntries");
+  page.more = remaining != nullptr && *remaining != 0;
+  co_return page;
+}
+
+}  // namespace asterism

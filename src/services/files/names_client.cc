@@ -1,0 +1,150 @@
+#include "services/files/names_client.h"
+
+#include "engine/runtime/run_to_end.h"
+#include "front/service/fence.h"
+#include "services/files/piece_network.h"
+
+namespace asterism {
+
+namespace {
+
+/// A call that takes longer makes the node ask whether disks are full.
+constexpr Duration suspect_disks_after = 3s, disk_question_limit = 1s;
+
+Result<files::proto::Answer> decode_answer(const Result<Bytes>& bytes) {
+  if (!bytes) return fail(bytes.error());
+  files::proto::Answer answer;
+  if (!answer.ParseFromString(*bytes)) return fail(ErrorCode::corrupt, "a malformed answer about names");
+  return answer;
+}
+
+}  // namespace
+
+NamesClient::NamesClient(ServiceContext& context)
+    : context_(context),
+      group_(
+          context.member,
+          {.section = "files",
+           .scope = names_scope,
+           .folder = files_folder,
+           .create_command = "1",
+           .snapshot_prefix = ""},
+          [](StateStore& store, ShardId group) { return std::make_shared<NamesMachine>(store, group); },
+          [this](Bytes question) -> Task<Result<Bytes>> {
+            co_return group_.machine<NamesMachine>()->answer(question);
+          }),
+      tasks_(context.executor) {
+  context.member.rpc.handle(rpc_method::names_full,
+                            [this](RpcRequest) -> Task<Result<Bytes>> { co_return Bytes(1, is_full() ? '1' : '0'); });
+}
+
+bool NamesClient::is_full() const {
+  const auto failure = context_.member.failure();
+  return failure && failure->code == ErrorCode::no_space;
+}
+
+Task<Status> NamesClient::check_disks() {
+  const GroupInfo* group = context_.member.cluster.groups().find(group_.id());
+  if (group == nullptr) co_return Status();
+  const std::vector<NodeId> replicas = group->replicas;
+  size_t full = 0;
+  for (const NodeId node : replicas) {
+    if (node != context_.self && !context_.member.liveness.up(node)) continue;
+    const auto answer = co_await context_.member.rpc.call(node, rpc_method::names_full, {},
+                                                          context_.executor.now() + disk_question_limit);
+    full += answer && *answer == "1" ? 1 : 0;
+  }
+  if (full == 0 || replicas.size() - full > replicas.size() / 2) co_return Status();
+  co_return fail(ErrorCode::no_space, "{}: the disk is full on {} of the {} nodes that keep the names of files",
+                 Files::disk_full, full, replicas.size());
+}
+
+template <class Call>
+Task<Result<NamesClient::Answer>> NamesClient::call_unless_full(Call call, Instant deadline) {
+  Result<Bytes> answer = co_await call(std::min(deadline, context_.executor.now() + suspect_disks_after));
+  if (!answer && answer.error().code == ErrorCode::timeout) {
+    CO_TRY_STATUS(co_await check_disks());
+    answer = co_await call(deadline);
+  }
+  co_return decode_answer(answer);
+}
+
+const NamesMachine* NamesClient::led() const {
+  return group_.is_leader() ? group_.machine<NamesMachine>().get() : nullptr;
+}
+
+template <class Message>
+Bytes NamesClient::encode(const FileUser& user, Message message) const {
+  auto& caller = *message.mutable_caller();
+  caller.set_user(user.name);
+  for (const std::string& group : user.groups) caller.add_groups(group);
+  caller.set_administrator(user.administrator);
+  caller.set_now_us(context_.clock.wall_now().us);
+  if (context_.member.cluster.level() >= links_feature_level) caller.set_format(Names::steps_format);
+  if (context_.member.cluster.level() >= blocks_feature_level) caller.set_format(Names::blocks_format);
+  if (context_.member.cluster.level() >= clones_feature_level) caller.set_format(Names::clones_format);
+  if (!user.fence.writer.empty() && context_.member.cluster.level() >= fences_feature_level) {
+    caller.mutable_fence()->set_writer(user.fence.writer);
+    caller.mutable_fence()->set_epoch(user.fence.epoch);
+  }
+  return message.SerializeAsString();
+}
+
+Task<Status> NamesClient::create_if_missing(Instant deadline) {
+  if (exists()) co_return Status();
+  co_return co_await run_to_end(tasks_, create(deadline));
+}
+
+Task<Status> NamesClient::create(Instant deadline) {
+  // The first steps use the newest format if the cluster is about to allow it.
+  (void)co_await context_.member.wait_for_level(blocks_feature_level, deadline);
+  CO_TRY_STATUS(co_await group_.create(deadline));
+  co_await make_first_directories(deadline);
+  co_return Status();
+}
+
+/// Created by the administrator, so that the first client does not own them.
+Task<void> NamesClient::make_first_directories(Instant deadline) {
+  for (const auto& [path, mode] : {std::pair("/user", 0755), std::pair("/tmp", 01777)}) {
+    Step step;
+    step.set_path(path);
+    step.mutable_make_directory()->set_mode(static_cast<uint32_t>(mode));
+    (void)co_await group_.propose(encode(administrator, std::move(step)), deadline);
+  }
+}
+
+Task<Result<NamesClient::Answer>> NamesClient::take(FileUser user, Step step) {
+  const Instant deadline = context_.executor.now() + patience;
+  CO_TRY_STATUS(co_await create_if_missing(deadline));
+  group::CommandId id{context_.random.next(), context_.random.next()};
+  if (user.request != 0) id = {user.request, static_cast<uint64_t>(step.step_case())};
+  const Bytes command = encode(user, std::move(step));
+  if (is_full()) CO_TRY_STATUS(co_await check_disks());
+  auto answer = co_await call_unless_full([&](Instant until) { return group_.propose(command, until, id); }, deadline);
+  for (uint32_t i = 0; answer && answer->counting(); ++i) {
+    if (i == countings_max) co_return fail(ErrorCode::overloaded, "there is too much to be counted for a quota");
+    id.low += uint64_t{1} << 32;  // the same ones when a client asks again elsewhere
+    answer = decode_answer(co_await group_.propose(command, context_.executor.now() + patience, id));
+  }
+  co_return answer;
+}
+
+Task<Result<NamesClient::Answer>> NamesClient::ask(FileUser user, Question question) {
+  const Instant deadline = context_.executor.now() + patience;
+  CO_TRY_STATUS(co_await create_if_missing(deadline));
+  const Bytes asked = encode(user, std::move(question));
+  co_return co_await call_unless_full([&](Instant until) { return group_.query(asked, until); }, deadline);
+}
+
+Task<Result<std::vector<uint64_t>>> NamesClient::held_by(NodeId node, uint64_t from, uint32_t max) {
+  Question question;
+  question.mutable_held()->set_node(node.value);
+  question.mutable_held()->set_from(from);
+  question.mutable_held()->set_max(max);
+  CO_TRY(const Answer answer, co_await ask(administrator, std::move(question)));
+  std::vector<uint64_t> pieces;
+  for (const auto& piece : answer.pieces()) pieces.push_back(piece.id());
+  co_return pieces;
+}
+
+}  // namespace asterism

@@ -1,0 +1,67 @@
+// Steps and questions to the group that keeps names, from any node.
+#pragma once
+
+#include "front/groups/service_group.h"
+#include "front/service/service.h"
+#include "services/files/files.h"
+#include "services/files/names_machine.h"
+
+namespace asterism {
+
+/// Entries and steps of Names::blocks_format; the steps `Concatenate` and `EndLease`, and `Edit` at the end of a file.
+inline constexpr FeatureLevel blocks_feature_level = 8;
+/// Steps of Names::clones_format, and the step `clone`.
+inline constexpr FeatureLevel clones_feature_level = 15;
+/// The field `tells_writer` of the steps `Create` and `Append`.
+inline constexpr FeatureLevel told_writers_feature_level = 18;
+
+/// In whose name the nodes themselves act.
+inline const FileUser administrator = FileUser::named("root");
+
+/// Has the group made when it is first needed, and runs its machine where a replica lies. Used by one core.
+class NamesClient {
+ public:
+  using Step = files::proto::Step;
+  using Question = files::proto::Question;
+  using Answer = files::proto::Answer;
+  /// For a client's request.
+  static constexpr Duration patience = 30s;
+  /// A step for which names are counted is sent so often: a hundred million names.
+  static constexpr uint32_t countings_max = 50'000;
+
+  /// Registers section and machine.
+  explicit NamesClient(ServiceContext& context);
+
+  /// Once, however often a user's request comes (FileUser::request). Errors: those of Names; unavailable, timeout;
+  /// no_space where too many replicas have a full disk. After the last two the step may still take effect.
+  Task<Result<Answer>> take(FileUser user, Step step);
+  Task<Result<Answer>> ask(FileUser user, Question question);
+  /// Up to `max` pieces of which the node should have copies, ascending from `from` on. Errors: unavailable, timeout.
+  Task<Result<std::vector<uint64_t>>> held_by(NodeId node, uint64_t from, uint32_t max);
+
+  /// The state machine if this node is the leader, else null.
+  const NamesMachine* led() const;
+  ServiceGroup& group() { return group_; }
+  bool exists() const { return bool(group_.id()); }
+  ShardId group_id() const { return group_.id(); }
+
+ private:
+  Task<Status> create_if_missing(Instant deadline);
+  /// Creates the group and the first directories.
+  Task<Status> create(Instant deadline);
+  /// `call` is repeatable, and takes its deadline. It is given up early where full disks keep the group from answering.
+  template <class Call>
+  Task<Result<Answer>> call_unless_full(Call call, Instant deadline);
+  bool is_full() const;
+  /// Errors: no_space.
+  Task<Status> check_disks();
+  Task<void> make_first_directories(Instant deadline);
+  template <class Message>
+  Bytes encode(const FileUser& user, Message message) const;
+
+  ServiceContext& context_;
+  ServiceGroup group_;
+  TaskGroup tasks_;
+};
+
+}  // namespace asterism

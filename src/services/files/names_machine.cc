@@ -1,0 +1,410 @@
+#include "services/files/names_machine.h"
+
+#include <algorithm>
+
+#include "front/service/fence.h"
+#include "services/files/files.h"
+
+namespace asterism {
+
+using files::proto::Question;
+
+namespace {
+
+/// What a limit becomes.
+std::optional<uint64_t> limit_of(bool given, uint64_t wanted, std::optional<uint64_t> before) {
+  if (!given) return before;
+  return wanted == Files::no_limit ? std::nullopt : std::optional(wanted);
+}
+
+std::optional<WallTime> time_if(bool there, int64_t us) { return there ? std::optional(WallTime{us}) : std::nullopt; }
+
+template <class T>
+Status only_status(const Result<T>& result) {
+  if (!result) return fail(result.error());
+  return {};
+}
+
+}  // namespace
+
+Names::Caller from_proto(const files::proto::Caller& caller) {
+  Names::Caller out{
+      .user = caller.user(),
+      .groups = {caller.groups().begin(), caller.groups().end()},
+      .administrator = caller.administrator(),
+      .now = {caller.now_us()},
+      .format = static_cast<uint8_t>(std::clamp<uint32_t>(caller.format(), Names::first_format, Names::clones_format))};
+  return out;
+}
+
+void to_proto(const Names::Entry& entry, files::proto::Entry& out) {
+  out.set_kind(static_cast<uint32_t>(entry.kind));
+  out.set_id(entry.id);
+  out.set_mode(entry.mode);
+  out.set_owner(entry.owner);
+  out.set_group(entry.group);
+  out.set_modified_us(entry.modified.us);
+  out.set_accessed_us(entry.accessed.us);
+  out.set_changed_us(entry.changed.us);
+  out.set_bytes(entry.bytes);
+  out.set_children(entry.children);
+  out.set_copies(entry.copies);
+  out.set_version(entry.version);
+  out.set_device(entry.device);
+  out.set_block_bytes(entry.block_bytes);
+  if (entry.links != 1) out.set_links(entry.links);
+}
+
+Names::Entry from_proto(const files::proto::Entry& entry) {
+  return {.kind = static_cast<Names::Kind>(entry.kind()),
+          .id = entry.id(),
+          .mode = static_cast<uint16_t>(entry.mode()),
+          .owner = entry.owner(),
+          .group = entry.group(),
+          .modified = {entry.modified_us()},
+          .accessed = {entry.accessed_us()},
+          .changed = {entry.changed_us()},
+          .bytes = entry.bytes(),
+          .children = entry.children(),
+          .copies = static_cast<uint8_t>(entry.copies()),
+          .version = entry.version(),
+          .device = entry.device(),
+          .links = entry.has_links() ? entry.links() : 1,
+          .block_bytes = entry.block_bytes(),
+          .writer = entry.writer()};
+}
+
+void to_proto(const Names::Quota& quota, files::proto::Quota& out) {
+  if (quota.names_max) out.set_names_max(*quota.names_max);
+  if (quota.bytes_max) out.set_bytes_max(*quota.bytes_max);
+  out.set_names(quota.names);
+  out.set_bytes(quota.bytes);
+  out.set_counted(quota.counted);
+}
+
+Names::Quota from_proto(const files::proto::Quota& quota) {
+  return {.names_max = quota.has_names_max() ? std::optional(quota.names_max()) : std::nullopt,
+          .bytes_max = quota.has_bytes_max() ? std::optional(quota.bytes_max()) : std::nullopt,
+          .names = quota.names(),
+          .bytes = quota.bytes(),
+          .counted = quota.counted()};
+}
+
+// Steps.
+
+Result<Bytes> NamesMachine::take(const group::Entry& entry, BytesView command) {
+  Step step;
+  if (!step.ParseFromArray(command.data(), static_cast<int>(command.size())))
+    return fail(ErrorCode::invalid_argument, "a malformed step of names");
+  if (step.caller().has_fence()) TRY_STATUS(pass_fence(step.caller()));
+  TRY(const Answer answer, step.has_take_pieces() ? take_pieces(step.take_pieces(), entry.term) : take_step(step));
+  return answer.SerializeAsString();
+}
+
+/// Stores the writer's highest epoch under the key `z <writer>`.
+Status NamesMachine::pass_fence(const files::proto::Caller& caller) {
+  files::proto::Fence fence = caller.fence();
+  const Bytes key = "z" + fence.writer();
+  TRY(const auto stored, map_.get(key));
+  files::proto::Fence highest;
+  if (stored && !highest.ParseFromString(*stored)) return fail(ErrorCode::corrupt, "a malformed fence");
+  if (stored && fence.epoch() == highest.epoch()) return {};
+  // A delayed step keeps its old time. A new step has a lower epoch only if its service has lost its count of epochs.
+  const bool is_old = caller.now_us() < highest.since_us() + fence_kept / 1us;
+  if (fence.epoch() < highest.epoch() && is_old) return fenced_off(fence.writer());
+  fence.set_since_us(caller.now_us());
+  return map_.apply(std::vector<OrderedMap::Change>{{key, fence.SerializeAsString()}});
+}
+
+/// A group that has lost entries has forgotten ids whose pieces are still on disks. It has skipped terms too.
+Result<NamesMachine::Answer> NamesMachine::take_pieces(const Step::TakePieces& wanted, group::Term term) {
+  const uint64_t least = wanted.by_term() ? term.value / group::terms_skipped_after_loss << 32 : 0;
+  TRY(const uint64_t first, places_.take_ids(wanted.count(), least));
+  Answer answer;
+  answer.set_first_piece(first);
+  return answer;
+}
+
+Result<NamesMachine::Answer> NamesMachine::take_step(const Step& step) {
+  const Names::Caller caller = from_proto(step.caller());
+  switch (step.step_case()) {
+    case Step::kMake:
+      return make(caller, step);
+    case Step::kCreate:
+      return create(caller, step);
+    case Step::kAppend:
+      return append(caller, step);
+    case Step::kWrite:
+      return write(caller, step);
+    case Step::kEdit:
+      return edit(caller, step);
+    case Step::kLink: {
+      Answer answer;
+      TRY(const Names::Entry linked, names_.link(caller, step.path(), step.link().to()));
+      to_proto(linked, *answer.add_entries());
+      return answer;
+    }
+    case Step::kClone:
+      return clone(caller, step);
+    case Step::kSetQuota:
+      return set_quota(caller, step);
+    case Step::kRenew:
+      TRY_STATUS(renew(caller, step));
+      break;
+    case Step::kTruncate:
+      TRY_STATUS(truncate(caller, step.path(), step.truncate().bytes()));
+      break;
+    case Step::kConcatenate:
+      TRY_STATUS(concatenate(caller, step));
+      break;
+    case Step::kEndLease:
+      TRY_STATUS(recover(caller, step.path()));
+      break;
+    case Step::kTidy:
+      TRY_STATUS(tidy(caller.now));
+      break;
+    case Step::kForget:
+      TRY_STATUS(forget(step));
+      break;
+    case Step::kLost:
+      for (const uint64_t piece : step.lost().pieces())
+        TRY_STATUS(places_.remove_copy(piece, NodeId{step.lost().node()}, step.lost().may_return()));
+      break;
+    case Step::kCopied:
+      TRY_STATUS(places_.add_copy(step.copied().piece(), NodeId{step.copied().node()}));
+      break;
+    default:
+      return change_or_count(caller, step);
+  }
+  return Answer();
+}
+
+/// A directory that leaves a quota, or comes to one, is counted first where it holds much.
+Result<NamesMachine::Answer> NamesMachine::change_or_count(const Names::Caller& caller, const Step& step) {
+  Answer answer;
+  const Status changed = change_entry(caller, step);
+  if (changed) return answer;
+  if (changed.error().code != ErrorCode::overloaded) return fail(changed.error());
+  TRY(std::ignore, names_.count(as_administrator(caller), step.path()));
+  answer.set_counting(true);
+  return answer;
+}
+
+Result<NamesMachine::Answer> NamesMachine::set_quota(const Names::Caller& caller, const Step& step) {
+  const auto& wanted = step.set_quota();
+  TRY(const Names::Quota before, names_.quota(caller, step.path()));
+  const auto names_max = limit_of(wanted.has_names_max(), wanted.names_max(), before.names_max);
+  const auto bytes_max = limit_of(wanted.has_bytes_max(), wanted.bytes_max(), before.bytes_max);
+  TRY_STATUS(names_.set_quota(caller, step.path(), names_max, bytes_max));
+  Answer answer;
+  if (!names_max && !bytes_max) return answer;
+  TRY(const bool more, names_.count(caller, step.path()));
+  answer.set_counting(more);
+  return answer;
+}
+
+Status NamesMachine::change_entry(const Names::Caller& caller, const Step& step) {
+  const std::string& path = step.path();
+  switch (step.step_case()) {
+    case Step::kMakeDirectory:
+      return names_.make_directory(caller, path, static_cast<uint16_t>(step.make_directory().mode()),
+                                   step.make_directory().parents());
+    case Step::kRemove:
+      return names_.remove(caller, path, step.remove().recursive(), step.remove().keep());
+    case Step::kRename:
+      return names_.rename(caller, path, step.rename().to(), step.rename().replace(), step.rename().keep());
+    case Step::kSetMode:
+      return names_.set_mode(caller, path, static_cast<uint16_t>(step.set_mode()));
+    case Step::kSetOwner:
+      return names_.set_owner(caller, path, step.set_owner().owner(), step.set_owner().group());
+    case Step::kSetTimes:
+      return set_times(caller, step);
+    case Step::kSetCopies:
+      return set_copies(caller, path, static_cast<uint8_t>(step.set_copies()));
+    case Step::kSetAttribute: {
+      const auto& attribute = step.set_attribute();
+      return names_.set_attribute(caller, path, attribute.name(),
+                                  attribute.has_value() ? std::optional(attribute.value()) : std::nullopt);
+    }
+    default:
+      return fail(ErrorCode::unsupported, "an unknown step of names");
+  }
+}
+
+Status NamesMachine::renew(const Names::Caller& caller, const Step& step) {
+  for (const auto& lease : step.renew().leases()) {
+    TRY(const auto held, lease_of(lease.file()));
+    if (held && held->writer == lease.writer()) TRY_STATUS(put_lease(lease.file(), lease.writer(), caller.now));
+  }
+  return {};
+}
+
+Status NamesMachine::forget(const Step& step) {
+  std::vector<Names::Piece> pieces;
+  for (const auto& piece : step.forget().pieces()) {
+    pieces.push_back({piece.id(), piece.bytes()});
+    TRY_STATUS(places_.put(piece.id(), {}));
+  }
+  return names_.forget(pieces);
+}
+
+Status NamesMachine::set_times(const Names::Caller& caller, const Step& step) {
+  TRY(const Names::Entry entry, names_.find(caller, step.path()));
+  const auto& times = step.set_times();
+  return names_.set_times(caller, step.path(),
+                          time_if(times.has_modified_us(), times.modified_us()).value_or(entry.modified),
+                          time_if(times.has_accessed_us(), times.accessed_us()).value_or(entry.accessed));
+}
+
+Status NamesMachine::set_copies(const Names::Caller& caller, const std::string& path, uint8_t copies) {
+  if (copies == 0) return fail(ErrorCode::invalid_argument, "{}: a file has at least one copy", path);
+  TRY_STATUS(names_.set_copies(caller, path, copies));
+  TRY(const Names::Content content, names_.read(as_administrator(caller), path));
+  for (const Extent& extent : content.extents()) {
+    TRY(auto place, places_.find(extent.piece));
+    if (!place) continue;
+    TRY(const bool is_shared, names_.is_shared(extent.piece));
+    place->copies = is_shared ? std::max(copies, Names::usual_copies) : copies;
+    TRY_STATUS(places_.put(extent.piece, *place));
+  }
+  return {};
+}
+
+// What has ended.
+
+Result<bool> NamesMachine::untidy(WallTime now) const {
+  TRY(const auto forsaken, names_.forsaken({now.us - unlinked_kept / 1us}));
+  bool found = forsaken.has_value();
+  TRY_STATUS(map_.scan("d", "e", [&](BytesView, BytesView) { return !(found = true); }));
+  TRY_STATUS(map_.scan("w", "x", [&](BytesView, BytesView value) {
+    found |= static_cast<int64_t>(load_big_endian<uint64_t>(value.data() + sizeof(uint64_t))) <= now.us;
+    return !found;
+  }));
+  return found;
+}
+
+Status NamesMachine::tidy(WallTime now) {
+  TRY_STATUS(only_status(names_.sweep(entries_swept_at_once)));
+  const Names::Caller root{.user = "root", .groups = {}, .administrator = true, .now = now};
+  TRY(const auto forsaken, names_.forsaken({now.us - unlinked_kept / 1us}));
+  if (forsaken) TRY_STATUS(names_.remove(root, Names::path_by_id(*forsaken), false));
+  std::vector<OrderedMap::Change> ended;
+  TRY_STATUS(map_.scan("w", "x", [&](BytesView key, BytesView value) {
+    if (static_cast<int64_t>(load_big_endian<uint64_t>(value.data() + sizeof(uint64_t))) <= now.us)
+      ended.push_back({Bytes(key), std::nullopt});
+    return ended.size() < leases_ended_at_once;
+  }));
+  return map_.apply(ended);
+}
+
+// Questions.
+
+Status NamesMachine::locate(uint64_t id, files::proto::Piece& piece) const {
+  TRY(const auto place, places_.find(id));
+  piece.set_id(id);
+  if (!place) return {};
+  piece.set_copies(place->copies);
+  piece.set_bytes(place->bytes);
+  for (const NodeId node : place->nodes) piece.add_nodes(node.value);
+  return {};
+}
+
+Status NamesMachine::find_lost(const Question::Lost& question, Answer& answer) const {
+  std::set<NodeId> removed;
+  for (const uint32_t node : question.removed()) removed.insert(NodeId{node});
+  TRY(const uint64_t missing, places_.count_missing(removed, question.members()));
+  answer.set_missing_copies(missing);
+  return places_.visit_lost(removed, [&](uint64_t piece) -> Result<bool> {
+    TRY(const bool released, names_.is_released(piece));
+    if (!released) answer.add_pieces()->set_id(piece);
+    return static_cast<uint32_t>(answer.pieces_size()) < question.max();
+  });
+}
+
+Status NamesMachine::list(const Names::Caller& caller, const Question& question, Answer& answer) const {
+  TRY(const Names::Page page, names_.list(caller, question.path(), question.list().after(), question.list().max()));
+  for (const auto& [name, entry] : page.entries) {
+    auto& listed = *answer.add_entries();
+    TRY_STATUS(describe(entry, caller.now, listed));
+    listed.set_name(name);
+  }
+  answer.set_more(page.more);
+  return {};
+}
+
+Status NamesMachine::open(const Names::Caller& caller, const Question& question, Answer& answer) const {
+  TRY(const Names::Entry entry, names_.find(caller, question.path()));
+  TRY(Names::Content content, names_.read(caller, question.path()));
+  if (question.bytes() != 0) content = content.range(question.offset(), question.bytes());
+  TRY_STATUS(describe(entry, caller.now, *answer.add_entries()));
+  for (const Extent& extent : content.extents()) {
+    auto& piece = *answer.add_pieces();
+    if (extent.piece != 0) TRY_STATUS(locate(extent.piece, piece));
+    piece.set_bytes(extent.bytes);
+    piece.set_begin(extent.begin);
+    piece.set_data(extent.data);
+  }
+  return {};
+}
+
+Result<Bytes> NamesMachine::answer(BytesView bytes) const {
+  Question question;
+  if (!question.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
+    return fail(ErrorCode::invalid_argument, "a malformed question about names");
+  const Names::Caller caller = from_proto(question.caller());
+  const std::string& path = question.path();
+  Answer answer;
+  switch (question.question_case()) {
+    case Question::kFind: {
+      TRY(const Names::Entry entry, names_.find(caller, path));
+      TRY_STATUS(describe(entry, caller.now, *answer.add_entries()));
+      break;
+    }
+    case Question::kList:
+      TRY_STATUS(list(caller, question, answer));
+      break;
+    case Question::kOpen:
+      TRY_STATUS(open(caller, question, answer));
+      break;
+    case Question::kAttributes: {
+      TRY(const Names::Attributes attributes, names_.attributes(caller, path));
+      for (const auto& [name, value] : attributes) {
+        auto& attribute = *answer.add_attributes();
+        attribute.set_name(name);
+        attribute.set_value(value);
+      }
+      break;
+    }
+    case Question::kCheckAccess:
+      TRY_STATUS(names_.check_access(caller, path, static_cast<uint16_t>(question.check_access())));
+      break;
+    case Question::kQuota: {
+      TRY(const Names::Quota quota, names_.quota(caller, path));
+      to_proto(quota, *answer.mutable_quota());
+      break;
+    }
+    case Question::kLocate:
+      TRY_STATUS(locate(question.locate(), *answer.add_pieces()));
+      break;
+    case Question::kHeld: {
+      const auto& held = question.held();
+      TRY(const auto pieces, places_.held_by(NodeId{held.node()}, held.from(), held.max()));
+      for (const uint64_t piece : pieces) answer.add_pieces()->set_id(piece);
+      break;
+    }
+    case Question::kLost:
+      TRY_STATUS(find_lost(question.lost(), answer));
+      break;
+    case Question::kIsWritten:
+      TRY_STATUS(find_writer(caller, path, answer));
+      break;
+    case Question::kWrittenAfter:
+      TRY_STATUS(list_written(caller, question.written_after(), answer));
+      break;
+    case Question::QUESTION_NOT_SET:
+      return fail(ErrorCode::unsupported, "an unknown question about names");
+  }
+  return answer.SerializeAsString();
+}
+
+}  // namespace asterism

@@ -1,0 +1,312 @@
+// Changes to the contents of files, and writers' leases.
+#include <ranges>
+
+#include "services/files/files.h"
+#include "services/files/names_machine.h"
+
+namespace asterism {
+
+namespace {
+
+// Keys beside those of Names and PiecePlaces:
+//   w <file>  the writer's lease
+Bytes lease_key(uint64_t file) {
+  Bytes key = "w";
+  ByteWriter(key).u64_be(file);
+  return key;
+}
+
+/// Of a directory: what is made in it belongs to its group.
+constexpr uint16_t set_group_id = 02000;
+
+std::string parent_of(const std::string& path) {
+  const size_t slash = path.rfind('/');
+  return slash == 0 || slash == std::string::npos ? "/" : path.substr(0, slash);
+}
+
+/// Whether it lies in the entry as a whole.
+bool is_small(const Names::Content& content) {
+  return !content.has_pieces() && content.bytes() <= Names::small_bytes_max;
+}
+
+}  // namespace
+
+Names::Caller as_administrator(Names::Caller caller) {
+  caller.administrator = true;
+  return caller;
+}
+
+Result<NamesMachine::Answer> NamesMachine::make(const Names::Caller& caller, const Step& step) {
+  const std::string& path = step.path();
+  const auto& wanted = step.make();
+  const auto kind = static_cast<Names::Kind>(wanted.kind());
+  const auto mode = static_cast<uint16_t>(wanted.mode());
+  if (std::max(wanted.owner().size(), wanted.group().size()) > Names::principal_bytes_max)
+    return fail(ErrorCode::too_large, "{}: an owner or group has at most {} bytes", path, Names::principal_bytes_max);
+  if (!caller.administrator && (!wanted.group().empty() || (!wanted.owner().empty() && wanted.owner() != caller.user)))
+    return fail(ErrorCode::unauthorized, "{}: only administrators make files for others", path);
+  TRY(const Names::Entry directory, names_.find(as_administrator(caller), parent_of(path)));
+  const uint16_t passed_on = directory.mode & set_group_id;
+  if (kind == Names::Kind::directory) {
+    TRY_STATUS(names_.make_directory(caller, path, mode | passed_on, false));
+  } else {
+    TRY(std::ignore, names_.make_file(caller, path, mode, Content::of(wanted.target()), kind, wanted.device()));
+  }
+  const Names::Caller owner = as_administrator(caller);
+  if (!wanted.owner().empty() || !wanted.group().empty())
+    TRY_STATUS(names_.set_owner(owner, path, wanted.owner(), passed_on != 0 ? "" : wanted.group()));
+  Answer answer;
+  TRY(const Names::Entry made, names_.find(owner, path));
+  to_proto(made, *answer.add_entries());
+  return answer;
+}
+
+Result<NamesMachine::Answer> NamesMachine::create(const Names::Caller& caller, const Step& step) {
+  std::string path = step.path();
+  const auto& wanted = step.create();
+  Answer answer;
+  const auto found = names_.find(caller, path);
+  if (!found && found.error().code != ErrorCode::not_found) return fail(found.error());
+  const bool as_hdfs = caller.format >= Names::blocks_format;  // older replicas keep the entry of a replaced file
+  if (found && as_hdfs && !wanted.replace()) TRY_STATUS(check_unwritten(found->id, path, caller.now));
+  if (found && (found->kind == Names::Kind::directory || !wanted.replace()))
+    return fail(ErrorCode::already_exists, "{} exists already", path);
+  if (found && as_hdfs) {
+    TRY(const Names::Entry made, names_.replace_file(caller, path, static_cast<uint16_t>(wanted.mode())));
+    path = Names::path_by_id(made.id);  // the given one may have had the id of the replaced file
+  } else if (found) {
+    TRY_STATUS(check_unwritten(found->id, path, caller.now));
+    TRY_STATUS(names_.write(caller, path, {}));
+  } else {
+    if (wanted.parents()) TRY_STATUS(names_.make_directory(caller, parent_of(path), 0755, true));
+    TRY(std::ignore, names_.make_file(caller, path, static_cast<uint16_t>(wanted.mode()), {}));
+  }
+  const Names::Caller owner = as_administrator(caller);
+  if (wanted.copies() != 0) TRY_STATUS(names_.set_copies(owner, path, static_cast<uint8_t>(wanted.copies())));
+  if (as_hdfs && wanted.block_bytes() != 0 && wanted.block_bytes() != Names::usual_block_bytes)
+    TRY_STATUS(names_.set_block_bytes(owner, path, wanted.block_bytes()));
+  TRY(const Names::Entry made, names_.find(owner, path));
+  TRY_STATUS(put_lease(made.id, wanted.writer(), caller.now));
+  to_proto(made, *answer.add_entries());
+  if (wanted.tells_writer()) answer.mutable_entries(0)->set_writer(wanted.writer());
+  return answer;
+}
+
+Result<NamesMachine::Answer> NamesMachine::append(const Names::Caller& caller, const Step& step) {
+  const std::string& path = step.path();
+  TRY_STATUS(names_.check_access(caller, path, 2));
+  const Names::Caller writer = as_administrator(caller);
+  TRY(const Names::Content content, names_.read(writer, path));
+  TRY(const Names::Entry entry, names_.find(writer, path));
+  TRY_STATUS(take_lease(entry.id, step.append().writer(), path, caller.now));
+  Answer answer;
+  to_proto(entry, *answer.add_entries());
+  if (step.append().tells_writer()) answer.mutable_entries(0)->set_writer(step.append().writer());
+  if (is_small(content))
+    answer.set_small(content.data());
+  else if (step.append().with_tail())
+    answer.set_small(content.extents().back().data);
+  return answer;
+}
+
+Result<NamesMachine::Answer> NamesMachine::write(const Names::Caller& caller, const Step& step) {
+  std::string path = step.path();
+  const auto& written = step.write();
+  TRY(const auto lease, lease_of(written.file()));
+  if (!lease || lease->writer != written.writer())
+    return fail(ErrorCode::closed, "{} was taken over by another writer, or removed", path);
+  const Names::Caller writer = as_administrator(caller);
+  auto entry = names_.find(writer, path);
+  if ((!entry || entry->id != written.file()) && caller.format >= Names::blocks_format) {
+    path = Names::path_by_id(written.file());  // the writer follows a renamed file
+    entry = names_.find(writer, path);
+    if (!entry || entry->links == 0)
+      return fail(ErrorCode::closed, "{} was removed or replaced while it was written", step.path());
+  }
+  if (!entry || entry->id != written.file())
+    return fail(ErrorCode::closed, "{} was removed or renamed while it was written", path);
+
+  if (written.has_small() || written.pieces_size() > 0) {
+    TRY(Names::Content content, names_.read(writer, path));
+    if (written.has_offset()) {
+      if (entry->bytes != written.file_bytes())
+        return fail(ErrorCode::closed, "{} was changed by another client after the writer's lease expired", path);
+      content.resize(written.offset());
+      content.append({.bytes = written.small().size(), .data = written.small()});
+    } else if (is_small(content)) {
+      content = Content::of(written.small());
+    }
+    for (const auto& piece : written.pieces()) content.append({.bytes = piece.bytes(), .piece = piece.id()});
+    TRY_STATUS(names_.write(writer, path, content));
+    for (const auto& piece : written.pieces()) TRY_STATUS(put_place(piece));
+  }
+  TRY_STATUS(written.close() ? end_lease(written.file()) : put_lease(written.file(), written.writer(), caller.now));
+  return Answer();
+}
+
+Status NamesMachine::truncate(const Names::Caller& caller, const std::string& path, uint64_t bytes) {
+  TRY_STATUS(names_.check_access(caller, path, 2));
+  const Names::Caller writer = as_administrator(caller);
+  TRY(const Names::Entry entry, names_.find(writer, path));
+  TRY(Names::Content content, names_.read(writer, path));
+  if (bytes > entry.bytes)
+    return fail(ErrorCode::invalid_argument, "{} has {} bytes, and cannot be cut to {}", path, entry.bytes, bytes);
+  TRY_STATUS(check_unwritten(entry.id, path, caller.now));
+  content.resize(bytes);
+  return names_.write(caller, path, content);
+}
+
+/// The owner may, whatever the mode says: it was checked when the file was opened.
+Result<NamesMachine::Answer> NamesMachine::edit(const Names::Caller& caller, const Step& step) {
+  const std::string& path = step.path();
+  const auto& edit = step.edit();
+  TRY(const Names::Entry before, names_.find(caller, path));
+  if (before.owner != caller.user) TRY_STATUS(names_.check_access(caller, path, 2));
+  TRY_STATUS(check_unwritten(before.id, path, caller.now));
+  if (edit.has_version() && edit.version() != before.version)
+    return fail(ErrorCode::closed, "{} was changed meanwhile", path);
+
+  Names::Caller writer = as_administrator(caller);
+  TRY(Names::Content content, names_.read(writer, path));
+  if (edit.has_length()) content.resize(edit.length());
+  TRY(auto placed, place(edit, path));
+  if (edit.append() && placed.size() == 1) placed.front().offset = content.bytes();
+  content.write(placed);
+  TRY_STATUS(names_.write(writer, path, content));
+  if (edit.has_piece()) TRY_STATUS(put_place(edit.piece()));
+  TRY(const Names::Entry after, names_.find(writer, path));
+  Answer answer;
+  to_proto(after, *answer.add_entries());
+  answer.set_extents(static_cast<uint32_t>(content.extents().size()));
+  answer.set_data_bytes(is_small(content) ? 0 : content.data_bytes());
+  return answer;
+}
+
+Status NamesMachine::concatenate(const Names::Caller& caller, const Step& step) {
+  const std::vector<std::string> sources(step.concatenate().sources().begin(), step.concatenate().sources().end());
+  TRY(const Names::Entry target, names_.find(caller, step.path()));
+  TRY_STATUS(check_unwritten(target.id, step.path(), caller.now));
+  for (const std::string& path : sources | std::views::take(Names::concatenated_max)) {
+    TRY(const Names::Entry source, names_.find(caller, path));
+    TRY_STATUS(check_unwritten(source.id, path, caller.now));
+  }
+  TRY_STATUS(names_.concatenate(caller, step.path(), sources));
+  return set_copies(as_administrator(caller), step.path(), target.copies != 0 ? target.copies : Names::usual_copies);
+}
+
+/// A clone has at least the usual copies, whatever its source had.
+Result<NamesMachine::Answer> NamesMachine::clone(const Names::Caller& caller, const Step& step) {
+  TRY(const Names::Entry source, names_.clone(caller, step.path(), step.clone().to()));
+  TRY_STATUS(set_copies(as_administrator(caller), step.clone().to(), std::max(source.copies, Names::usual_copies)));
+  Answer answer;
+  to_proto(source, *answer.add_entries());
+  return answer;
+}
+
+/// What an edit puts where.
+Result<std::vector<Names::Content::Placed>> NamesMachine::place(const Step::Edit& edit, const std::string& path) {
+  std::vector<Names::Content::Placed> placed;
+  const uint64_t there = edit.has_piece() ? edit.piece().bytes() : edit.data().size();
+  uint64_t taken = 0, end = 0;
+  for (int i = 0; i + 1 < edit.ranges_size(); i += 2) {
+    const uint64_t offset = edit.ranges(i), bytes = edit.ranges(i + 1);
+    if (offset < end || bytes > there - taken || offset > Names::file_bytes_max)
+      return fail(ErrorCode::invalid_argument, "{}: malformed ranges", path);
+    Extent extent{.bytes = bytes};
+    if (edit.has_piece()) {
+      extent.piece = edit.piece().id();
+      extent.begin = taken;
+    } else {
+      extent.data = edit.data().substr(taken, bytes);
+    }
+    placed.push_back({offset, std::move(extent)});
+    taken += bytes;
+    end = offset + bytes;
+  }
+  return placed;
+}
+
+Status NamesMachine::put_place(const files::proto::Piece& piece) {
+  PiecePlaces::Place place{piece.bytes(), static_cast<uint8_t>(piece.copies()), {}};
+  for (const uint32_t node : piece.nodes()) place.nodes.push_back(NodeId{node});
+  return places_.put(piece.id(), place);
+}
+
+// Leases.
+
+Result<std::optional<NamesMachine::Lease>> NamesMachine::lease_of(uint64_t file) const {
+  TRY(const auto stored, map_.get(lease_key(file)));
+  if (!stored) return std::nullopt;
+  ByteReader in(*stored);
+  Lease lease;
+  lease.writer = in.u64_be();
+  lease.until.us = static_cast<int64_t>(in.u64_be());
+  return lease;
+}
+
+Status NamesMachine::recover(const Names::Caller& caller, const std::string& path) {
+  TRY(const Names::Entry entry, names_.find(caller, path));
+  if (entry.kind == Names::Kind::directory) return fail(ErrorCode::invalid_argument, "{} is a directory", path);
+  TRY_STATUS(names_.check_access(caller, path, 2));
+  return end_lease(entry.id);
+}
+
+Status NamesMachine::describe(const Names::Entry& entry, WallTime now, files::proto::Entry& out) const {
+  to_proto(entry, out);
+  if (entry.kind != Names::Kind::file) return {};
+  TRY(const auto held, lease_of(entry.id));
+  if (held && held->until > now) out.set_writer(held->writer);
+  return {};
+}
+
+Status NamesMachine::find_writer(const Names::Caller& caller, const std::string& path, Answer& answer) const {
+  TRY(const Names::Entry entry, names_.find(caller, path));
+  if (entry.kind == Names::Kind::directory) return fail(ErrorCode::invalid_argument, "{} is a directory", path);
+  return describe(entry, caller.now, *answer.add_entries());
+}
+
+Status NamesMachine::list_written(const Names::Caller& caller, uint64_t after, Answer& answer) const {
+  if (!caller.administrator) return fail(ErrorCode::unauthorized, "only administrators list the open files");
+  std::vector<uint64_t> leased;
+  TRY_STATUS(map_.scan(lease_key(after) + '\0', "x", [&](BytesView key, BytesView) {
+    leased.push_back(load_big_endian<uint64_t>(key.data() + 1));
+    return true;
+  }));
+  for (const uint64_t file : leased) {
+    TRY(const auto held, lease_of(file));
+    const auto path = names_.path_of(file);
+    if (!path && path.error().code != ErrorCode::not_found) return fail(path.error());
+    if (!path || !held || held->until <= caller.now) continue;
+    auto& listed = *answer.add_entries();
+    listed.set_id(file);
+    listed.set_name(*path);
+    listed.set_writer(held->writer);
+    if (static_cast<size_t>(answer.entries_size()) == Names::page_entries_max) break;
+  }
+  return {};
+}
+
+Status NamesMachine::check_unwritten(uint64_t file, std::string_view path, WallTime now) const {
+  TRY(const auto held, lease_of(file));
+  if (held && held->until > now) return fail(ErrorCode::already_exists, "{} is being written by another client", path);
+  return {};
+}
+
+Status NamesMachine::take_lease(uint64_t file, uint64_t writer, std::string_view path, WallTime now) {
+  TRY_STATUS(check_unwritten(file, path, now));
+  return put_lease(file, writer, now);
+}
+
+Status NamesMachine::put_lease(uint64_t file, uint64_t writer, WallTime now) {
+  Bytes value;
+  ByteWriter out(value);
+  out.u64_be(writer);
+  out.u64_be(static_cast<uint64_t>(now.us + FileWriter::lease / 1us));
+  return map_.apply(std::vector<OrderedMap::Change>{{lease_key(file), std::move(value)}});
+}
+
+Status NamesMachine::end_lease(uint64_t file) {
+  return map_.apply(std::vector<OrderedMap::Change>{{lease_key(file), std::nullopt}});
+}
+
+}  // namespace asterism

@@ -1,0 +1,35 @@
+// The cluster's files as other services use them.
+#pragma once
+
+#include "front/service/neighbours.h"
+#include "front/service/service.h"
+#include "services/files/files.h"
+
+namespace asterism {
+
+class NeighbourFiles final : public FileAccess {
+ public:
+  /// Enters itself among the context's neighbours. Both must outlive it.
+  NeighbourFiles(ServiceContext& context, Files& files);
+
+  Task<Result<Info>> find(std::string user, std::string path) override;
+  Task<Result<Page>> list(std::string user, std::string path, std::string after) override;
+  Task<Result<std::unique_ptr<Reader>>> open(std::string user, std::string path) override;
+  Task<Result<std::unique_ptr<Writer>>> create(std::string user, std::string path, Creation creation) override;
+  Task<Result<Info>> write_at(std::string user, std::string path, uint64_t offset, Bytes bytes) override;
+  Task<Result<Info>> clone(std::string user, std::string path, std::string to) override;
+  Task<Status> make_directory(std::string user, std::string path) override;
+  Task<Status> make_private_directory(std::string user, std::string path) override;
+  Task<Status> rename(std::string user, std::string from, std::string to, bool replace) override;
+  Task<Status> replace_file(std::string user, std::string from, std::string to) override;
+  Task<Status> remove(std::string user, std::string path, Fence fence) override;
+  using FileAccess::remove;
+
+ private:
+  Result<FileUser> file_user(const std::string& name) const;
+
+  ServiceContext& context_;
+  Files& files_;
+};
+
+}  // namespace asterism

@@ -1,0 +1,63 @@
+// Which nodes have copies of which pieces: records in the same map as Names, and changed by the same steps. Pure.
+#pragma once
+
+#include <functional>
+#include <set>
+#include <vector>
+
+#include "engine/base/id.h"
+#include "engine/storage/ordered_map.h"
+
+namespace asterism {
+
+class PiecePlaces {
+ public:
+  struct Place {
+    uint64_t bytes = 0;
+    uint8_t copies = 0;         // that are wanted
+    std::vector<NodeId> nodes;  // that have one, sorted
+    bool operator==(const Place&) const = default;
+  };
+
+  /// The map must outlive it.
+  explicit PiecePlaces(OrderedMap& map) : map_(map) {}
+
+  /// Ids that no piece had; returns the first of them, which is `least` or above.
+  Result<uint64_t> take_ids(uint64_t count, uint64_t least = 1);
+
+  Result<std::optional<Place>> find(uint64_t piece) const;
+  /// Up to `max` pieces of which a node has copies, ascending from `from` on.
+  Result<std::vector<uint64_t>> held_by(NodeId node, uint64_t from, size_t max) const;
+  /// Up to `max` pieces, ascending from `from` on.
+  Result<std::vector<uint64_t>> all(uint64_t from, size_t max) const;
+  struct Lacking {
+    uint8_t copies = 0;  // that are there
+    uint64_t piece = 0;
+    bool operator==(const Lacking&) const = default;
+  };
+  /// Up to `max` pieces with fewer copies than are wanted, those with the fewest first, from `from` on.
+  Result<std::vector<Lacking>> lacking(Lacking from, size_t max) const;
+  /// The pieces that have no copy, or copies on `removed` nodes only, until `visit` returns false.
+  Status visit_lost(const std::set<NodeId>& removed, const std::function<Result<bool>(uint64_t)>& visit) const;
+  static constexpr uint64_t counted_max = 10'000;
+  /// The pieces that lack a copy which one of so many members could take, and the copies on `removed` nodes; up to
+  /// counted_max.
+  Result<uint64_t> count_missing(const std::set<NodeId>& removed, size_t members) const;
+  /// The nodes that have copies of anything.
+  Result<std::vector<NodeId>> holders() const;
+
+  /// No wanted copies: forgets the piece.
+  Status put(uint64_t piece, const Place& place);
+  // Nothing happens where the piece is unknown.
+
+  Status add_copy(uint64_t piece, NodeId node);
+  /// `keep_last`: not where no other node has one.
+  Status remove_copy(uint64_t piece, NodeId node, bool keep_last);
+
+ private:
+  Status change(uint64_t piece, const std::optional<Place>& before, const std::optional<Place>& after);
+
+  OrderedMap& map_;
+};
+
+}  // namespace asterism

@@ -1,0 +1,117 @@
+#include "services/files/service/files_service.h"
+
+#include "services/files/cluster_files.h"
+#include "services/files/defects.h"
+#include "services/files/hdfs/server.h"
+#include "services/files/lost_files.h"
+#include "services/files/neighbour_files.h"
+#include "services/files/piece_verifier.h"
+#include "services/files/service/count_files.h"
+#include "services/files/service/file_browser.h"
+#include "services/files/service/files_backup.h"
+#include "services/files/settings.h"
+#include "services/files/simulation/workload.h"
+#include "services/files/upkeep.h"
+#include "services/files/webhdfs/server.h"
+
+namespace asterism {
+
+namespace {
+
+class FilesService final : public Service {
+ public:
+  explicit FilesService(ServiceContext context) : context_(std::move(context)), files_(context_) {}
+
+  Status listen(std::string_view port, const Address& address) override {
+    if (port == "webhdfs") return webhdfs_.listen(address);
+    return port == "hdfs" ? hdfs_.listen_for_calls(address) : hdfs_.listen_for_blocks(address);
+  }
+  std::vector<ServiceRoute> routes() override { return browser_.routes(); }
+  ServiceBackup* backup() override { return &backup_; }
+  void stop() override {
+    hdfs_.stop();
+    webhdfs_.stop();
+  }
+  void report(MetricsPage& page) const override {
+    hdfs_.report(page);
+    webhdfs_.report(page);
+  }
+  Task<Result<Holdings>> holdings(Instant) override { return count_files(files_); }
+  Task<std::vector<std::string>> verify(Instant deadline) override {
+    auto differences = co_await files_.names().group().verify(deadline);
+    std::ranges::move(co_await verifier_.verify(deadline), std::back_inserter(differences));
+    if (const auto lost = co_await find_lost_pieces(files_))
+      for (const std::string& path : co_await find_files_of(files_, lost->pieces, deadline))
+        differences.push_back(fmt::format("{} has lost bytes: remove the file, or write it again", path));
+    co_return differences;
+  }
+  Task<Result<std::vector<Problem>>> problems() override {
+    CO_TRY(const LostPieces lost, co_await find_lost_pieces(files_));
+    std::vector<Problem> found;
+    if (const size_t pieces = lost.pieces.size())
+      found.push_back({{},
+                       fmt::format("pieces of files are lost, no copy is left of {}{}; asterism verify names the files",
+                                   pieces, pieces == lost_pieces_max ? " or more" : ""),
+                       true});
+    if (const uint64_t missing = lost.missing_copies)
+      found.push_back({{},
+                       fmt::format("pieces of files that lack a copy: {}{}", missing,
+                                   missing == PiecePlaces::counted_max ? " or more" : ""),
+                       false,
+                       missing});
+    const Upkeep::Spread spread = co_await upkeep_.ask_spread();
+    if (spread == Upkeep::Spread::under_way)
+      found.push_back({{}, "copies of files are being spread over datacenters and racks", false, 1});
+    if (spread == Upkeep::Spread::failed)
+      found.push_back({{}, "some copies of files cannot be spread over datacenters and racks; asterism logs says why"});
+    co_return found;
+  }
+  Task<Status> report_cluster(MetricsPage& page, Instant) override {
+    CO_TRY(const LostPieces lost, co_await find_lost_pieces(files_));
+    page.gauge("asterism_files_copies_missing", "Pieces of files that lack a copy.",
+               static_cast<double>(lost.missing_copies + lost.pieces.size()));
+    co_return Status();
+  }
+  std::map<std::string, std::string> scope_names() const override { return {{names_scope, "the names of files"}}; }
+  Task<bool> may_leave() override { return upkeep_.is_cleared(); }
+
+ private:
+  ServiceContext context_;
+  ClusterFiles files_;
+  NeighbourFiles neighbour_files_{context_, files_};
+  FilesBackup backup_{files_};
+  Upkeep upkeep_{context_, files_.names(), files_.pieces()};
+  PieceVerifier verifier_{context_, files_.names(), files_.pieces()};
+  const hdfs::Tokens tokens_{context_.access, context_.clock};
+  const hdfs::Tokens* const wanted_tokens_ = context_.logins != nullptr ? &tokens_ : nullptr;
+  hdfs::Server hdfs_{context_, files_, wanted_tokens_};
+  FileBrowser browser_{context_, files_};
+  webhdfs::Server webhdfs_{context_, files_, wanted_tokens_};
+};
+
+}  // namespace
+
+ServiceDescriptor describe_files() {
+  return {.name = "files",
+          .ports = {{.name = "hdfs",
+                     .standard = 8020,
+                     .clients = "HDFS clients",
+                     .plain = true,
+                     .example = "HADOOP_NAMENODE={} hdfs ls /",
+                     .use = "lists files; any HDFS client works"},
+                    {.name = "hdfs_data",
+                     .standard = 9866,
+                     .clients = "contents of files for HDFS clients",
+                     .plain = true,
+                     .place_on_core = 4},
+                    {.name = "webhdfs", .standard = 9870, .clients = "WebHDFS clients"}},
+          .settings = {&trash_minutes},
+          .data_folder = files_folder,
+          .backup = {.item = "directory"},
+          .memory_share = 8,
+          .defects = defect::of_files,
+          .make = make_service<FilesService>,
+          .make_workload = simulation::make_workload<simulation::FileLoad>};
+}
+
+}  // namespace asterism

@@ -1,0 +1,357 @@
+#include "services/files/upkeep.h"
+
+#include <algorithm>
+
+#include "engine/cluster/node_sets.h"
+#include "engine/runtime/timeout.h"
+#include "services/files/cluster_files.h"
+#include "services/files/defects.h"
+
+namespace asterism {
+
+namespace {
+
+constexpr Duration look_every = 5s, least_pause = 500ms, disk_look_every = 60s, first_inventory_after = 10s;
+constexpr Duration first_scrub_after = 60s;
+/// A step that was sent before its piece lost its claim has reached the names by then, or never does.
+constexpr Duration stray_patience = 2 * NamesClient::patience;
+constexpr size_t pieces_at_once = 500, released_at_once = 10'000;
+constexpr size_t scrubbed_at_once = 256 << 10;
+constexpr int tidy_steps_at_once = 100;
+
+}  // namespace
+
+Upkeep::Upkeep(ServiceContext& context, NamesClient& names, PieceNetwork& pieces)
+    : context_(context), names_(names), pieces_(pieces), tasks_(context.executor) {
+  context.member.liveness.on_change([this](NodeId node, bool) { std::erase(spread_among_, node); });
+  context.member.rpc.handle(rpc_method::piece_spread, [this](RpcRequest) -> Task<Result<Bytes>> {
+    co_return Bytes(1, static_cast<char>(spread_state()));
+  });
+  tasks_.spawn(lead());
+  tasks_.spawn(balance());
+  tasks_.spawn(see_to_disk());
+  tasks_.spawn(scrub());
+}
+
+// For all pieces.
+
+Task<void> Upkeep::lead() {
+  const auto news = [](Member& member) -> Task<Status> {
+    co_await member.news.wait();
+    co_return Status();
+  };
+  bool busy = false;
+  for (uint64_t seen = 0;;) {
+    if (!std::exchange(busy, false) && leaving_nodes(context_.member.cluster).empty() &&
+        seen == context_.member.metadata.applied_index())
+      (void)co_await with_timeout(look_every - least_pause, news(context_.member));
+    co_await sleep_for(least_pause);
+    seen = context_.member.metadata.applied_index();
+    if (names_.led() == nullptr) {
+      absent_since_.clear();
+      released_.clear();
+      next_lacking_ = {};
+      spread_among_.clear();
+      continue;
+    }
+    co_await trash_.tend();
+    co_await tidy();
+    co_await forget_released();
+    co_await give_up_absent();
+    for (const NodeId leaving : leaving_nodes(context_.member.cluster)) co_await clear_leaving(leaving);
+    if (!context_.defects.has(defect::forget_lacking_copies)) busy = co_await copy_lacking();
+    if (!busy && spread_is_due() && !std::exchange(moving_, true)) tasks_.spawn(spread());
+  }
+}
+
+Task<void> Upkeep::tidy() {
+  for (int i = 0; i < tidy_steps_at_once; ++i) {
+    const NamesMachine* machine = names_.led();
+    if (machine == nullptr || !machine->untidy(context_.clock.wall_now()).value_or(false)) co_return;
+    Step step;
+    step.mutable_tidy();
+    if (!co_await names_.take(administrator, std::move(step))) co_return;
+  }
+}
+
+Task<void> Upkeep::forget_released() {
+  const NamesMachine* machine = names_.led();
+  if (machine == nullptr) co_return;
+  if (released_.empty()) {
+    released_ = machine->names().released(released_at_once).value_or(std::vector<Names::Piece>());
+    released_at_ = context_.executor.now();
+  }
+  if (released_.empty() || context_.executor.now() - released_at_ < kept_for_readers) co_return;
+  std::vector<Names::Piece> unread = std::exchange(released_, {});
+  for (const auto& [node, info] : std::map(context_.member.cluster.nodes())) {
+    if (node != context_.self && !context_.member.liveness.up(node)) continue;
+    const auto claimed = co_await pieces_.claims(node);
+    if (!claimed) continue;
+    if (claimed->contains(PieceClaim::every_piece)) co_return;
+    std::erase_if(unread, [&](const Names::Piece& piece) { return claimed->contains(piece.id); });
+  }
+  machine = names_.led();
+  if (machine == nullptr || unread.empty()) co_return;
+  std::map<NodeId, std::vector<uint64_t>> by_node;
+  Step step;
+  for (const Names::Piece& piece : unread) {
+    step.mutable_forget()->add_pieces()->set_id(piece.id);
+    if (const auto place = machine->places().find(piece.id); place && *place)
+      for (const NodeId node : (*place)->nodes) by_node[node].push_back(piece.id);
+  }
+  // A node that misses the request finds the stray pieces when it scans its disk.
+  if (co_await names_.take(administrator, std::move(step)))
+    for (const auto& [node, pieces] : by_node) pieces_.drop(node, pieces);
+}
+
+Task<void> Upkeep::give_up_absent() {
+  const NamesMachine* machine = names_.led();
+  if (machine == nullptr) co_return;
+  const Instant now = context_.executor.now();
+  for (const NodeId node : machine->places().holders().value_or(std::vector<NodeId>())) {
+    const bool removed = context_.member.cluster.removed(node);
+    if (!removed && context_.member.liveness.up(node)) {
+      absent_since_.erase(node);
+      continue;
+    }
+    if (now - absent_since_.try_emplace(node, now).first->second < absence_max && !removed) continue;
+    for (uint64_t from = 0; (machine = names_.led()) != nullptr;) {
+      const auto pieces = machine->places().held_by(node, from, pieces_at_once);
+      if (!pieces || pieces->empty()) break;
+      from = pieces->back() + 1;
+      Step step;
+      step.mutable_lost()->set_node(node.value);
+      step.mutable_lost()->set_may_return(!removed);
+      for (const uint64_t piece : *pieces)
+        if (const auto place = machine->places().find(piece);
+            place && *place && (removed || (*place)->nodes.size() > 1))
+          step.mutable_lost()->add_pieces(piece);
+      if (step.lost().pieces_size() > 0 && !co_await names_.take(administrator, std::move(step))) co_return;
+    }
+  }
+}
+
+/// Each of its copies goes from the names when there are enough others.
+Task<void> Upkeep::clear_leaving(NodeId leaving) {
+  for (uint64_t from = 0; names_.led() != nullptr;) {
+    const auto pieces = names_.led()->places().held_by(leaving, from, pieces_at_once);
+    if (!pieces || pieces->empty()) co_return;
+    from = pieces->back() + 1;
+    Step step;
+    step.mutable_lost()->set_node(leaving.value);
+    step.mutable_lost()->set_may_return(true);
+    for (const uint64_t piece : *pieces)
+      if (co_await clear(piece)) step.mutable_lost()->add_pieces(piece);
+    if (step.lost().pieces_size() > 0 && !co_await names_.take(administrator, std::move(step))) co_return;
+  }
+}
+
+/// Makes copies until the piece does not need those of the leaving nodes. False where that is not to be had now.
+Task<bool> Upkeep::clear(uint64_t piece) {
+  while (const NamesMachine* machine = names_.led()) {
+    const auto place = machine->places().find(piece);
+    if (!place || !*place) co_return false;
+    const ClusterState& cluster = context_.member.cluster;
+    const std::vector<NodeId> leaving = leaving_nodes(cluster);
+    NodePlaces staying = cluster.ring().places();
+    for (const NodeId node : leaving) staying.erase(node);
+    const size_t wanted = std::min<size_t>((*place)->copies, count_machines(staying));
+    if (without((*place)->nodes, leaving).size() >= wanted) co_return true;
+    if (!co_await add_copy(piece)) co_return false;
+  }
+  co_return false;
+}
+
+NodeId Upkeep::choose_target(std::vector<NodeId> holders) {
+  holders = without(std::move(holders), leaving_nodes(context_.member.cluster));
+  return least_crowded(possible_targets(), holders, context_.member.cluster.ring().places(), by_chance());
+}
+
+std::vector<NodeId> Upkeep::possible_targets() const {
+  std::vector<NodeId> targets;
+  const std::vector<NodeId> leaving = leaving_nodes(context_.member.cluster);
+  for (const auto& [id, node] : context_.member.cluster.nodes())
+    if (!contains(leaving, id) && context_.member.liveness.up(id)) targets.push_back(id);
+  return targets;
+}
+
+NodeRank Upkeep::by_chance() {
+  return [this](NodeId) { return context_.random.next(); };
+}
+
+/// Whether it made any copy.
+Task<bool> Upkeep::copy_lacking() {
+  const NamesMachine* machine = names_.led();
+  if (machine == nullptr) co_return false;
+  const auto lacking = machine->places().lacking(std::exchange(next_lacking_, {}), pieces_at_once);
+  bool copied = false;
+  for (const auto& [copies, piece] : lacking.value_or(std::vector<PiecePlaces::Lacking>())) {
+    const Status added = co_await add_copy(piece);
+    if (!added && added.error().code == ErrorCode::not_leader) co_return false;
+    copied |= added.has_value();
+  }
+  if (!copied && lacking && !lacking->empty())
+    next_lacking_ = {.copies = lacking->back().copies, .piece = lacking->back().piece + 1};
+  co_return copied;
+}
+
+/// Errors: not_leader; unavailable where there is no node to copy it from or to; those of the copy.
+Task<Status> Upkeep::add_copy(uint64_t piece) {
+  const NamesMachine* machine = names_.led();
+  if (machine == nullptr) co_return fail(ErrorCode::not_leader, "this node does not lead the group of names");
+  const auto place = machine->places().find(piece);
+  if (!place || !*place) co_return fail(ErrorCode::not_found, "piece {} is not needed any more", piece);
+  const NodeId target = choose_target((*place)->nodes);
+  if (!target || std::ranges::none_of((*place)->nodes, [&](NodeId node) { return context_.member.liveness.up(node); }))
+    co_return fail(ErrorCode::unavailable, "no node can get piece {}", piece);
+  co_return co_await copy(piece, **place, target);
+}
+
+/// Errors: those of the copy.
+Task<Status> Upkeep::copy(uint64_t piece, const PiecePlaces::Place& place, NodeId target) {
+  const PieceClaim claim(pieces_, piece);
+  const Instant ends = context_.executor.now() + Duration(1s) * place.bytes / copy_bytes_per_s;
+  if (const Status copied = co_await pieces_.copy(piece, place.nodes, target); !copied) {
+    context_.log.warning("piece {} gets no copy on node {}: {}", piece, target, copied.error().message);
+    co_return copied;
+  }
+  Step step;
+  step.mutable_copied()->set_piece(piece);
+  step.mutable_copied()->set_node(target.value);
+  CO_TRY(std::ignore, co_await names_.take(administrator, std::move(step)));
+  co_await sleep_until(ends);
+  co_return Status();
+}
+
+// For the pieces on this node.
+
+Task<void> Upkeep::scrub() {
+  co_await sleep_for(first_scrub_after);
+  while (true) {
+    const Instant begun = context_.executor.now();
+    const auto folders = co_await pieces_.store().folders();
+    for (const uint64_t folder : folders.value_or(std::vector<uint64_t>())) {
+      const auto stored = co_await pieces_.store().list(folder);
+      for (const auto& each : stored.value_or(std::vector<PieceStore::Stored>())) co_await scrub(each.piece);
+    }
+    co_await sleep_until(begun + scrub_every);
+  }
+}
+
+Task<void> Upkeep::scrub(uint64_t piece) {
+  for (uint64_t offset = 0; !pieces_.store().writes(piece);) {
+    const Instant begun = context_.executor.now();
+    const auto bytes = co_await pieces_.read_own(piece, offset, scrubbed_at_once);
+    if (!bytes || bytes->empty()) co_return;
+    offset += bytes->size();
+    co_await sleep_until(begun + Duration(1s) * bytes->size() / scrub_bytes_per_s);
+  }
+}
+
+Task<void> Upkeep::see_to_disk() {
+  // The planted bug looks often: the one inventory of a short run rarely meets a piece that is being written.
+  while (context_.defects.has(defect::remove_claimed_pieces)) {
+    co_await sleep_for(1s);
+    if (names_.exists()) (void)co_await take_inventory();
+  }
+  co_await sleep_for(first_inventory_after);
+  Instant next_inventory = context_.executor.now();
+  while (true) {
+    co_await pieces_.store().abandon_idle();
+    if (context_.executor.now() >= next_inventory && names_.exists()) {
+      if (const Status taken = co_await take_inventory(); !taken)
+        context_.log.warning("cannot scan the pieces on disk: {}", taken.error().message);
+      next_inventory = context_.executor.now() + inventory_every;
+    }
+    co_await sleep_for(disk_look_every);
+  }
+}
+
+Task<bool> Upkeep::is_cleared() {
+  if (!names_.exists()) co_return true;
+  const auto held = co_await names_.held_by(context_.self, 0, 1);
+  co_return held && held->empty();
+}
+
+Task<Status> Upkeep::take_inventory() {
+  CO_TRY(const std::vector<uint64_t> folders, co_await pieces_.store().folders());
+  std::vector<uint64_t> strays;
+  uint64_t used_bytes = 0;
+  for (uint64_t folder = 0;; ++folder) {
+    // The next one that is here or should be.
+    CO_TRY(const auto next, co_await names_.held_by(context_.self, folder * PieceStore::folder_ids, 1));
+    const auto here = std::ranges::lower_bound(folders, folder);
+    if (next.empty() && here == folders.end()) break;
+    folder = std::min(next.empty() ? UINT64_MAX : next.front() / PieceStore::folder_ids,
+                      here == folders.end() ? UINT64_MAX : *here);
+
+    CO_TRY(auto wanted,
+           co_await names_.held_by(context_.self, folder * PieceStore::folder_ids, PieceStore::folder_ids));
+    std::erase_if(wanted, [&](uint64_t piece) { return piece / PieceStore::folder_ids != folder; });
+    const auto stored = co_await pieces_.store().list(folder);
+    if (!stored && stored.error().code != ErrorCode::not_found) co_return fail(stored.error());
+    std::vector<uint64_t> found;
+    for (const auto& each : stored.value_or(std::vector<PieceStore::Stored>())) {
+      found.push_back(each.piece);
+      used_bytes += each.bytes;
+      if (!std::ranges::binary_search(wanted, each.piece)) strays.push_back(each.piece);
+    }
+    Step step;
+    step.mutable_lost()->set_node(context_.self.value);
+    for (const uint64_t piece : wanted)
+      if (!std::ranges::binary_search(found, piece)) step.mutable_lost()->add_pieces(piece);
+    if (step.lost().pieces_size() > 0) {
+      context_.log.warning("{} pieces are missing on disk", step.lost().pieces_size());
+      CO_TRY(std::ignore, co_await names_.take(administrator, std::move(step)));
+    }
+  }
+  pieces_.set_used_bytes(used_bytes);
+  if (context_.defects.has(defect::remove_claimed_pieces))
+    for (const uint64_t piece : strays) (void)co_await pieces_.store().remove(piece);
+  if (!strays.empty() && co_await leave_claimed(strays)) {
+    co_await sleep_for(stray_patience);
+    co_await settle(std::move(strays));
+  }
+  co_return Status();
+}
+
+/// Drops the claimed pieces from the list: the names may still be told of them. False where a node does not answer.
+Task<bool> Upkeep::leave_claimed(std::vector<uint64_t>& strays) {
+  // Behind the barrier this node knows all nodes that could have written what was found.
+  Status asked = co_await context_.member.metadata.barrier(context_.executor.now() + NamesClient::patience);
+  for (const auto& [node, info] : std::map(context_.member.cluster.nodes())) {
+    if (!asked) break;
+    const auto claimed = co_await pieces_.claims(node);
+    if (claimed)
+      std::erase_if(strays, [&](uint64_t piece) { return claimed->contains(piece); });
+    else
+      asked =
+          fail(ErrorCode::unavailable, "node {} did not report its claimed pieces: {}", node, claimed.error().message);
+  }
+  if (!asked) context_.log.info("{} pieces without a file stay on disk: {}", strays.size(), asked.error().message);
+  co_return asked.has_value();
+}
+
+Task<void> Upkeep::settle(std::vector<uint64_t> strays) {
+  for (const uint64_t piece : strays) {
+    if (pieces_.store().writes(piece)) continue;
+    files::proto::Question question;
+    question.set_locate(piece);
+    const auto answer = co_await names_.ask(administrator, std::move(question));
+    if (!answer) co_return;
+    const auto& place = answer->pieces(0);
+    if (std::ranges::find(place.nodes(), context_.self.value) != place.nodes().end()) continue;
+    // This node was given up, and is back with a copy that is still wanted.
+    const auto bytes = co_await pieces_.store().size_of(piece);
+    if (bytes && *bytes == place.bytes() && static_cast<uint32_t>(place.nodes_size()) < place.copies()) {
+      Step step;
+      step.mutable_copied()->set_piece(piece);
+      step.mutable_copied()->set_node(context_.self.value);
+      (void)co_await names_.take(administrator, std::move(step));
+    } else {
+      (void)co_await pieces_.store().remove(piece);
+    }
+  }
+}
+
+}  // namespace asterism

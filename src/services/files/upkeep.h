@@ -1,0 +1,95 @@
+// Background work: repairs, spreading, balancing, removal.
+#pragma once
+
+#include "services/files/names_client.h"
+#include "services/files/piece_network.h"
+#include "services/files/trash_emptier.h"
+
+namespace asterism {
+
+/// The node that leads the names sees to all pieces, each node to its own disk. Used by one core.
+class Upkeep {
+ public:
+  /// A node that is down is waited for so long before its copies are made elsewhere.
+  static constexpr Duration absence_max = std::chrono::minutes(5);
+  /// Copies are made one after the other, at this rate on average.
+  static constexpr uint64_t copy_bytes_per_s = 50'000'000;
+  /// Pieces that no file has can still be read for so long at least, and while a reader claims them.
+  static constexpr Duration kept_for_readers = 60s;
+  /// Each node compares its disk with what it should have.
+  static constexpr Duration inventory_every = std::chrono::hours(1);
+  /// Each node reads its copies in turn, once a day at most and at this rate, and has damaged ones made again.
+  static constexpr Duration scrub_every = std::chrono::hours(24);
+  static constexpr uint64_t scrub_bytes_per_s = 5'000'000;
+  /// Copies move from the fullest node to the emptiest while the shares of their disks that pieces fill differ by more.
+  static constexpr double imbalance_max = 0.1;
+
+  /// All must outlive it.
+  Upkeep(ServiceContext& context, NamesClient& names, PieceNetwork& pieces);
+
+  /// Whether no file has a copy on this node: those of a node that leaves the cluster are made elsewhere.
+  Task<bool> is_cleared();
+
+  /// How far copies are spread over datacenters and racks, since the latest node came up or joined.
+  enum class Spread : uint8_t { done = 0, under_way = 1, failed = 2 };
+  /// As the leader of the names says; done where it does not answer.
+  Task<Spread> ask_spread();
+
+ private:
+  using Step = files::proto::Step;
+
+  Task<void> lead();
+  Task<void> tidy();
+  Task<void> forget_released();
+  Task<void> give_up_absent();
+  Task<void> clear_leaving(NodeId leaving);
+  Task<bool> clear(uint64_t piece);
+  Task<bool> copy_lacking();
+  Task<Status> add_copy(uint64_t piece);
+  Task<Status> copy(uint64_t piece, const PiecePlaces::Place& place, NodeId target);
+  NodeId choose_target(std::vector<NodeId> holders);
+  std::vector<NodeId> possible_targets() const;
+  NodeRank by_chance();
+
+  /// By node, the pieces that it has no more in the names, and still on its disk.
+  using Moved = std::map<NodeId, std::vector<uint64_t>>;
+  struct Filled {
+    NodeId node;
+    double used_bytes = 0, all_bytes = 0;
+    double share() const { return used_bytes / all_bytes; }
+  };
+  Task<void> balance();
+  Spread spread_state() const;
+  bool spread_is_due() const;
+  Task<void> spread();
+  Task<bool> spread(uint64_t piece, const std::vector<NodeId>& targets, Moved& moved);
+  Task<void> even_out(Moved& moved);
+  Task<void> even_out(Filled fullest, Filled emptiest, Moved& moved);
+  Task<bool> move_copy(uint64_t piece, const PiecePlaces::Place& place, CopyMove move, Moved& moved);
+  Task<void> drop_later(Moved moved);
+
+  Task<void> scrub();
+  Task<void> scrub(uint64_t piece);
+  Task<void> see_to_disk();
+  Task<Status> take_inventory();
+  Task<bool> leave_claimed(std::vector<uint64_t>& strays);
+  /// Pieces that are here, and should not be as far as the names knew. No node claims them.
+  Task<void> settle(std::vector<uint64_t> strays);
+
+  ServiceContext& context_;
+  NamesClient& names_;
+  PieceNetwork& pieces_;
+  TrashEmptier trash_{context_, names_};
+  std::map<NodeId, Instant> absent_since_;
+  PiecePlaces::Lacking next_lacking_;   // those before it could not be copied lately
+  std::vector<Names::Piece> released_;  // that were so at `released_at_`
+  Instant released_at_;
+  bool moving_ = false;  // copies are spread or evened out, one of both at a time
+  /// The nodes that have been up since spread() last began, and when that was.
+  std::vector<NodeId> spread_among_;
+  Instant spread_at_;
+  Spread spread_ = Spread::done;
+  TaskGroup tasks_;
+};
+
+}  // namespace asterism

@@ -1,0 +1,63 @@
+#include "services/jobs/service/jobs_service.h"
+
+#include "services/jobs/coordinator.h"
+#include "services/jobs/records/defects.h"
+#include "services/jobs/runner.h"
+#include "services/jobs/schedule_keeper.h"
+#include "services/jobs/service/job_report.h"
+#include "services/jobs/service/job_routes.h"
+#include "services/jobs/simulation/workload.h"
+
+namespace asterism::jobs {
+namespace {
+
+class JobsService final : public Service {
+ public:
+  explicit JobsService(ServiceContext context) : context_(std::move(context)) {}
+
+  Status listen(std::string_view, const Address&) override { return {}; }
+  void start() override { runner_.start(); }
+  void stop() override { runner_.stop(); }
+  void report(MetricsPage& page) const override { runner_.report(page); }
+  Task<Result<Holdings>> holdings(Instant) override {
+    std::vector<proto::Job> jobs;
+    if (group_.exists()) {
+      CO_TRY(jobs, co_await group_.jobs());
+    }
+    const auto running = static_cast<uint64_t>(std::ranges::count(jobs, proto::Job::RUNNING, &proto::Job::state));
+    co_return Holdings{.counts = {{"running_jobs", running}, {"ended_jobs", jobs.size() - running}}};
+  }
+  std::vector<ServiceRoute> routes() override { return routes_.routes(); }
+  Task<std::vector<std::string>> verify(Instant deadline) override { return group_.verify(deadline); }
+  std::map<std::string, std::string> scope_names() const override { return {{"jobs/", "the table of jobs"}}; }
+
+ private:
+  ServiceContext context_;
+  JobGroup group_{context_,
+                  [this](JobTable& table, JobGroup::Question question, uint64_t id) {
+                    return answer_question(context_, table, coordinator_.reports(), question, id);
+                  },
+                  [this] {
+                    coordinator_.wake();
+                    keeper_.wake();
+                  }};
+  Coordinator coordinator_{context_, group_};
+  ScheduleKeeper keeper_{context_, group_};
+  Runner runner_{context_, group_};
+  JobRoutes routes_{context_, group_};
+};
+
+}  // namespace
+
+ServiceDescriptor describe_jobs() {
+  return {.name = "jobs",
+          .settings = {&job_slots},
+          .data_folder = "jobs",
+          .backup = {.left_out_because = "a job cannot go on in another cluster; its output is saved where it lies"},
+          .memory_share = 28,
+          .defects = defect::of_jobs,
+          .make = make_service<JobsService>,
+          .make_workload = make_job_workload};
+}
+
+}  // namespace asterism::jobs

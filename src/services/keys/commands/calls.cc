@@ -1,0 +1,159 @@
+#include "services/keys/commands/calls.h"
+
+#include "services/keys/commands/table.h"
+#include "services/keys/resp/request.h"
+
+namespace asterism::keys {
+
+namespace {
+
+constexpr uint32_t slots_of_a_group = resp::slots / slot_groups;
+/// Behind these, the remaining commands come in another entry, so that other clients get their turn.
+constexpr uint64_t outcome_bytes_wanted = 512 << 10, outcome_work_wanted = work_max / 100;
+constexpr size_t blocked_keys_max = 1000, blocked_request_bytes_max = 256 << 10;
+
+class CallsRun {
+ public:
+  CallsRun(const Stage& stage, const proto::Calls& calls)
+      : stage_(stage),
+        calls_(calls),
+        caller_{.database = calls.database(),
+                .seed = calls.seed(),
+                .lacks_disk = calls.lacks_disk(),
+                .may_block = !calls.is_transaction(),
+                .is_retry = calls.is_retry()},
+        reply_(*outcome_.mutable_replies(), calls.is_resp3() ? resp::Protocol::resp3 : resp::Protocol::resp2) {
+    if (stage.group == standalone_group) return;
+    caller_.first_slot = first_slot_of(stage.group);
+    caller_.end_slot = first_slot_of(stage.group + 1);
+  }
+
+  proto::Outcome run() {
+    if (!calls_.to_watch().empty()) {
+      step([this](Keyspace& keys) { return watch(keys); });
+    } else if (calls_.is_transaction()) {
+      step([this](Keyspace& keys) { return run_transaction(keys); });
+    } else {
+      for (const Bytes& request : calls_.requests())
+        if (!step([&](Keyspace& keys) { return run_request(keys, request); })) break;
+    }
+    outcome_.set_database(caller_.database);
+    outcome_.set_version(stage_.head.version);
+    for (Bytes& request : caller_.forwards) outcome_.add_forwards(std::move(request));
+    return std::move(outcome_);
+  }
+
+ private:
+  /// Runs what takes effect together and has one reply. Says whether more may follow.
+  bool step(const std::function<Status(Keyspace&)>& run) {
+    Bytes& replies = reply_.buffer();
+    const size_t start = replies.size(), forwards = caller_.forwards.size();
+    const uint32_t database = caller_.database;
+    Keyspace keys(stage_.map, stage_.head, stage_.now_ms, {~calls_.unreadable(), ~calls_.unwritable()});
+    Status done = run(keys);
+    const bool has_changes = done && keys.draft.has_changes();
+    if (has_changes && stage_.mode == Stage::Mode::read) {
+      replies.resize(start);
+      caller_.database = database;
+      outcome_.set_needs_log(true);
+      return false;
+    }
+    if (done && stage_.mode == Stage::Mode::write) done = stage_.commit(keys);
+    if (done && stage_.mode == Stage::Mode::write) note_subjects(keys);
+    if (!done) {
+      replies.resize(start);
+      reply_.error((done.error().code == ErrorCode::no_space ? "OOM " : "ERR ") + done.error().message);
+      caller_.database = database;
+      caller_.forwards.resize(forwards);
+      caller_.block.reset();
+    }
+    if (caller_.block) {
+      note_block(start);
+      return false;
+    }
+    outcome_.set_answered(outcome_.answered() + 1);
+    outcome_.set_failed(outcome_.failed() + (replies[start] == '-'));
+    work_ += keys.draft.budget.work();
+    return replies.size() < outcome_bytes_wanted && work_ < outcome_work_wanted;
+  }
+
+  Status run_request(Keyspace& keys, BytesView request) {
+    resp::unpack(request, arguments_);
+    if (arguments_.size() == 2 && arguments_[0].empty()) {
+      reply_.buffer() += arguments_[1];
+      return {};
+    }
+    const Command* command = arguments_.empty() ? nullptr : find_command(arguments_[0]);
+    if (command == nullptr) return fail(ErrorCode::unsupported, "a replica does not know this command");
+    TRY_STATUS(execute(*command, arguments_, caller_, keys, reply_));
+    if (caller_.block && (caller_.block->keys.size() > blocked_keys_max || request.size() > blocked_request_bytes_max))
+      return fail(ErrorCode::too_large, "a command that blocks has at most {} keys and {} bytes", blocked_keys_max,
+                  blocked_request_bytes_max);
+    return {};
+  }
+
+  void note_subjects(Keyspace& keys) {
+    constexpr int subjects_max = 16;
+    constexpr size_t subject_bytes_max = 1024;
+    for (Bytes& subject : keys.subjects)
+      if (outcome_.subjects_size() < subjects_max && subject.size() <= subject_bytes_max)
+        outcome_.add_subjects(std::move(subject));
+  }
+
+  void note_block(size_t reply_start) {
+    proto::Block& block = *outcome_.mutable_block();
+    for (Bytes& key : caller_.block->keys) block.add_keys(std::move(key));
+    block.set_timeout_ms(caller_.block->timeout_ms);
+    block.set_has_line(caller_.block->line.has_value());
+    block.set_line(caller_.block->line.value_or(""));
+    block.set_retry(std::move(caller_.block->retry));
+    block.set_timeout_reply(reply_.buffer().substr(reply_start));
+    reply_.buffer().resize(reply_start);
+  }
+
+  Status watch(Keyspace& keys) {
+    outcome_.mutable_watched()->CopyFrom(calls_.to_watch());
+    for (proto::Watched& each : *outcome_.mutable_watched()) {
+      TRY(const Key key, keys.open(each.database(), each.name()));
+      each.set_exists(key.exists());
+      each.set_version(key.exists() ? key.version() : keys.head.version);
+    }
+    reply_.ok();
+    return {};
+  }
+
+  static Result<bool> has_changed(Keyspace& keys, const proto::Watched& watched) {
+    TRY(const Key key, keys.open(watched.database(), watched.name()));
+    if (key.exists() || watched.exists()) return key.exists() != watched.exists() || key.version() != watched.version();
+    return keys.may_have_existed(watched.database(), watched.name(), watched.version());
+  }
+
+  Status run_transaction(Keyspace& keys) {
+    for (const proto::Watched& watched : calls_.watched()) {
+      TRY(const bool is_changed, has_changed(keys, watched));
+      if (!is_changed) continue;
+      reply_.null_array();
+      return {};
+    }
+    reply_.array(static_cast<uint64_t>(calls_.requests_size()));
+    for (const Bytes& request : calls_.requests()) TRY_STATUS(run_request(keys, request));
+    return {};
+  }
+
+  const Stage& stage_;
+  const proto::Calls& calls_;
+  Caller caller_;
+  proto::Outcome outcome_;
+  resp::Reply reply_;
+  std::vector<BytesView> arguments_;
+  uint64_t work_ = 0;
+};
+
+}  // namespace
+
+uint32_t group_of_slot(uint32_t slot) { return 1 + slot / slots_of_a_group; }
+uint32_t first_slot_of(uint32_t group) { return (group - 1) * slots_of_a_group; }
+
+proto::Outcome run_calls(const Stage& stage, const proto::Calls& calls) { return CallsRun(stage, calls).run(); }
+
+}  // namespace asterism::keys

@@ -1,0 +1,37 @@
+// Runs a client's commands, one after another or as a transaction. Pure.
+#pragma once
+
+#include "services/keys/keys.pb.h"
+#include "services/keys/store/keyspace.h"
+
+namespace asterism::keys {
+
+/// Group 0 has the databases, scripts and channels of the standalone server. The others share the cluster's slots.
+inline constexpr uint32_t standalone_group = 0, slot_groups = 16;
+uint32_t group_of_slot(uint32_t slot);
+uint32_t first_slot_of(uint32_t group);
+
+/// A group's keys, as the commands find them.
+struct Stage {
+  /// What becomes of a command's changes.
+  enum class Mode : uint8_t {
+    /// They go to `commit`, which stores them in `map` and `head`.
+    write,
+    /// A command that would change something is not answered: Outcome.needs_log.
+    read,
+    /// They are dropped.
+    trial
+  };
+
+  const OrderedMap& map;
+  const Head& head;
+  uint64_t now_ms = 0;
+  uint32_t group = standalone_group;
+  Mode mode = Mode::read;
+  std::function<Status(Keyspace&)> commit{};
+};
+
+/// Stops at a command that blocks, and behind one that has filled the outcome. All failures become error replies.
+proto::Outcome run_calls(const Stage& stage, const proto::Calls& calls);
+
+}  // namespace asterism::keys

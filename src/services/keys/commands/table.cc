@@ -1,0 +1,71 @@
+#include "services/keys/commands/table.h"
+
+#include <unordered_map>
+
+#include "engine/base/ascii.h"
+
+namespace asterism::keys {
+
+namespace {
+
+constexpr size_t name_bytes_max = 32;
+constexpr uint64_t command_work = 5;
+
+Status admit(const Command& command, Arguments arguments, const Caller& caller, const Keyspace& keys) {
+  TRY_STATUS(command.check_arity(arguments));
+  // Most writes tell something of what was there.
+  if (command.has(flag::reads | flag::writes)) TRY_STATUS(keys.check_readable(caller.database));
+  if (command.has(flag::writes)) TRY_STATUS(keys.check_writable(caller.database));
+  if (command.has(flag::grows) && caller.lacks_disk)
+    return fail(ErrorCode::no_space,
+                "command not allowed while the disk is nearly full; delete keys or add disk space");
+  if (!caller.is_sharded()) return {};
+  for (const BytesView key : command.keys_in(arguments))
+    if (const uint32_t slot = resp::slot_of(key); slot < caller.first_slot || slot >= caller.end_slot)
+      return refuse("ERR Script attempted to access a non local key in a cluster node");
+  return {};
+}
+
+}  // namespace
+
+const std::vector<const Command*>& all_commands() {
+  static const std::vector<const Command*> all = [] {
+    std::vector<const Command*> commands;
+    for (const Commands part : {bit_commands(), channel_commands(), database_commands(), hash_commands(),
+                                key_commands(), lcs_commands(), list_commands(), script_commands(), set_commands(),
+                                sort_commands(), sorted_set_commands(), sorted_set_range_commands(), stream_commands(),
+                                stream_group_commands(), stream_info_commands(), string_commands()})
+      for (const Command& command : part) commands.push_back(&command);
+    return commands;
+  }();
+  return all;
+}
+
+const Command* find_command(BytesView name) {
+  static const auto by_name = [] {
+    std::unordered_map<std::string_view, const Command*> commands;
+    for (const Command* command : all_commands()) commands[command->name] = command;
+    return commands;
+  }();
+  const auto found = by_name.find(folded(name.substr(0, name_bytes_max)));
+  return found == by_name.end() ? nullptr : found->second;
+}
+
+Status execute(const Command& command, Arguments arguments, Caller& caller, Keyspace& keys, resp::Reply& reply) {
+  Budget& budget = keys.draft.budget;
+  const Bytes* const outer_reply = budget.watch_reply(&reply.buffer());
+  const size_t reply_start = reply.buffer().size();
+  Call call(command, arguments, caller, keys, reply);
+  Status done = admit(command, arguments, caller, keys);
+  if (done) done = command.run(call);
+  if (!done && done.error().code == ErrorCode::invalid_argument) {
+    reply.buffer().resize(reply_start);
+    reply.error(done.error().message);
+    done = {};
+  }
+  if (done) done = budget.spend(command_work + arguments.size());
+  budget.watch_reply(outer_reply);
+  return done;
+}
+
+}  // namespace asterism::keys

@@ -1,0 +1,30 @@
+// The limits of Redis's data (docs/keys.md). Replicas must agree on them: a change needs a feature level.
+#pragma once
+
+#include <cstddef>
+
+#include "engine/cluster/feature_level.h"
+
+namespace asterism::keys {
+
+/// The groups of Redis's and ZooKeeper's data.
+inline constexpr FeatureLevel keys_feature_level = 14;
+
+inline constexpr uint32_t databases = 16;
+inline constexpr size_t key_bytes_max = 64 << 10;
+/// Of a command with its arguments, or of all commands of a transaction.
+inline constexpr size_t request_bytes_max = 14 << 20;
+inline constexpr size_t arguments_max = 1 << 20;
+inline constexpr size_t reply_bytes_max = 14 << 20;
+/// Of a string that is built piece by piece.
+inline constexpr uint64_t string_bytes_max = 512 << 20;
+
+// Of one command, script or transaction.
+
+/// See Budget::spend().
+inline constexpr uint64_t work_max = 20'000'000;
+/// Its changes and its intermediate results.
+inline constexpr uint64_t held_bytes_max = 128 << 20;
+inline constexpr uint64_t script_instructions_max = 100'000'000;
+
+}  // namespace asterism::keys

@@ -1,0 +1,118 @@
+#include "services/keys/redis/blocked_command.h"
+
+#include "services/keys/defects.h"
+
+namespace asterism::keys {
+
+namespace {
+
+constexpr Duration ask_again_after = 100ms, ready_query_limit = 60s;
+constexpr uint64_t timeout_ms_max = uint64_t{100} * 365 * 24 * 3600 * 1000;
+
+}  // namespace
+
+BlockedCommand::BlockedCommand(Client& client, uint32_t group, const proto::Block& block, bool writes)
+    : client_(client),
+      server_(client.server),
+      group_(group),
+      block_(block),
+      writes_(writes),
+      until_(block.timeout_ms() == 0 ? Instant::never()
+                                     : client.active_at + std::min(block.timeout_ms(), timeout_ms_max) * 1ms),
+      place_(server_.lines, client.link.news) {
+  for (const Bytes& key : block.keys()) {
+    subjects_.push_back(Keyspace::subject_of(client.database, key));
+    if (block.has_line()) place_.join(group, subjects_.back(), block.line());
+  }
+  client_.blocked = this;
+  ++server_.blocked;
+}
+
+BlockedCommand::~BlockedCommand() {
+  client_.blocked = nullptr;
+  --server_.blocked;
+}
+
+bool BlockedCommand::unblock(bool with_error) {
+  if (is_ready_ || ended_with_) return false;
+  ended_with_ =
+      with_error ? Result<Bytes>(refuse("UNBLOCKED client unblocked via CLIENT UNBLOCK")) : block_.timeout_reply();
+  client_.link.news.wake_all();
+  return true;
+}
+
+proto::Calls BlockedCommand::retry() const {
+  proto::Calls calls = client_.begin_calls();
+  calls.add_requests(block_.retry().empty() ? client_.link.requests().front() : block_.retry());
+  calls.set_is_retry(true);
+  return calls;
+}
+
+Task<void> BlockedCommand::ask_until_ready() {
+  co_await place_.turn();
+  while (!is_ready_ && !ended_with_) {
+    const Instant until = server_.context.executor.now() + ready_query_limit;
+    const Result<bool> ready = co_await server_.groups.wait_until_ready(group_, retry(), subjects_, until);
+    is_ready_ = ready.value_or(false);
+    if (ready) continue;
+    // The client waits on while the group has no majority, or is being restored.
+    if (ready.error().code == ErrorCode::timeout || ready.error().code == ErrorCode::unavailable)
+      co_await sleep_for(ask_again_after);
+    else
+      ended_with_ = refusal_of(ready.error(), false);
+  }
+  client_.link.news.wake_all();
+}
+
+Task<void> BlockedCommand::wait() {
+  Executor& executor = server_.context.executor;
+  is_ready_ = false;
+  TaskGroup asking(executor);
+  asking.spawn(ask_until_ready());
+  Timer timeout(executor);
+  if (until_ != Instant::never()) timeout.arm(until_, [this] { unblock(false); });
+  while (!is_ready_ && !ended_with_ && !client_.link.has_ended()) {
+    if (place_.precedences.empty()) {
+      co_await client_.link.news.wait();
+      continue;
+    }
+    std::vector<Precedence> given = std::exchange(place_.precedences, {});
+    const Result<bool> ready = co_await server_.groups.wait_until_ready(group_, retry(), subjects_, executor.now());
+    is_ready_ |= ready.value_or(false);
+    if (is_ready_) std::ranges::move(given, std::back_inserter(place_.precedences));
+  }
+}
+
+Task<Result<proto::Outcome>> BlockedCommand::run_again() {
+  proto::Calls calls = retry();
+  const Machine* own = server_.context.defects.has(defect::pop_without_log) ? server_.groups.replica(group_) : nullptr;
+  if (own != nullptr) co_return own->read(calls, Stage::Mode::trial);
+  co_return co_await client_.run(group_, calls, writes_);
+}
+
+/// To those who wait for what it has pushed.
+void BlockedCommand::pass_precedences(const proto::Outcome& outcome) {
+  for (const Precedence& precedence : std::vector(place_.precedences))
+    for (const Bytes& subject : outcome.subjects()) server_.lines.give(group_, subject, precedence);
+}
+
+Task<std::optional<Bytes>> BlockedCommand::answer() {
+  while (!ended_with_) {
+    co_await wait();
+    if (client_.link.has_ended()) co_return std::nullopt;
+    if (ended_with_) break;
+    Result<proto::Outcome> outcome = co_await run_again();
+    if (outcome && !outcome->has_block()) pass_precedences(*outcome);
+    // It blocks again if another client was quicker.
+    if (!outcome)
+      ended_with_ = fail(outcome.error());
+    else if (!outcome->has_block())
+      ended_with_ = std::move(*outcome->mutable_replies());
+  }
+  if (*ended_with_) co_return std::move(**ended_with_);
+  Bytes refusal;
+  resp::Reply(refusal, client_.protocol).error(ended_with_->error().message);
+  co_return refusal;
+}
+
+}  // namespace asterism::keys

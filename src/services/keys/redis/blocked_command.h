@@ -1,0 +1,39 @@
+// A command that waits for its keys. It waits outside the log, and runs again whenever its group says that it would go
+// on. So nothing is popped for a client that has left, or whose node has died.
+#pragma once
+
+#include "services/keys/redis/client.h"
+
+namespace asterism::keys {
+
+/// The client's first request, which has blocked. The client and the block must outlive it.
+class BlockedCommand {
+ public:
+  BlockedCommand(Client& client, uint32_t group, const proto::Block& block, bool writes);
+  ~BlockedCommand();
+
+  /// The reply. None: the client has left.
+  Task<std::optional<Bytes>> answer();
+  /// CLIENT UNBLOCK. False: the command is running again, and may still get its element.
+  bool unblock(bool with_error);
+
+ private:
+  proto::Calls retry() const;
+  Task<void> ask_until_ready();
+  Task<void> wait();
+  Task<Result<proto::Outcome>> run_again();
+  void pass_precedences(const proto::Outcome& outcome);
+
+  Client& client_;
+  Server& server_;
+  const uint32_t group_;
+  const proto::Block& block_;
+  const bool writes_;
+  const Instant until_;
+  std::vector<Bytes> subjects_{Bytes(Keyspace::any_subject)};
+  Lines::Place place_;
+  bool is_ready_ = false;
+  std::optional<Result<Bytes>> ended_with_;
+};
+
+}  // namespace asterism::keys

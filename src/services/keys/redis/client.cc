@@ -1,0 +1,276 @@
+#include "services/keys/redis/client.h"
+
+#include "services/keys/commands/table.h"
+#include "services/keys/redis/blocked_command.h"
+#include "services/keys/redis/local_commands.h"
+
+namespace asterism::keys {
+
+namespace {
+
+constexpr size_t batch_bytes_wanted = 512 << 10, batch_requests_max = 1024;
+constexpr Duration redirect_limit = 500ms;
+
+bool goes_through_log(const Command& command) { return command.has(flag::writes | flag::logged); }
+
+std::unexpected<Error> unknown_command(Arguments arguments) {
+  constexpr size_t shown_bytes = 128;
+  std::string shown;
+  for (size_t i = 1; i < arguments.size() && shown.size() < shown_bytes; ++i)
+    shown += fmt::format("'{}' ", arguments[i].substr(0, shown_bytes - shown.size()));
+  return refuse("ERR unknown command '{}', with args beginning with: {}", arguments[0].substr(0, shown_bytes), shown);
+}
+
+}  // namespace
+
+std::unexpected<Error> refusal_of(const Error& error, bool writes) {
+  if (error.code == ErrorCode::timeout && writes)
+    return refuse("TIMEOUT no majority of the replicas has answered; the command may or may not take effect");
+  if (error.code == ErrorCode::timeout) return refuse("CLUSTERDOWN no majority of the replicas has answered");
+  if (error.code == ErrorCode::unavailable) return refuse("LOADING {}", error.message);
+  return refuse("{} {}", error.code == ErrorCode::overloaded ? "TRYAGAIN" : "ERR", error.message);
+}
+
+Result<uint32_t> common_slot(std::span<const BytesView> keys) {
+  const uint32_t slot = resp::slot_of(keys[0]);
+  for (const BytesView key : keys.subspan(1))
+    if (resp::slot_of(key) != slot) return refuse("CROSSSLOT Keys in request don't hash to the same slot");
+  return slot;
+}
+
+Client::Client(Server& of, std::unique_ptr<Stream> stream, bool on_cluster_port)
+    : server(of),
+      link(of, std::move(stream)),
+      id(++of.accepted),
+      is_cluster(on_cluster_port),
+      connected_at(of.context.executor.now()),
+      active_at(connected_at) {
+  server.clients[id] = this;
+  if (is_logged_in()) link.trust();
+}
+
+Client::~Client() {
+  server.clients.erase(id);
+  for (size_t kind = 0; kind < subscriptions.size(); ++kind) {
+    const std::vector<Bytes> names(subscriptions[kind].begin(), subscriptions[kind].end());
+    (void)server.subscribers.remove(id, static_cast<ChannelKind>(kind), names);
+  }
+}
+
+size_t Client::subscription_count() const {
+  return subscriptions[0].size() + subscriptions[1].size() + subscriptions[2].size();
+}
+
+void Client::end_transaction() {
+  transaction.reset();
+  transaction_slot.reset();
+  watched = {};
+  watched_bytes = 0;
+  link.set_other_bytes(0);
+}
+
+void Client::deliver(const proto::Message& message, std::optional<BytesView> pattern) {
+  if (user && !user->may(Permission::read, channel_resources)) return link.close();
+  resp::Reply out = reply();
+  out.push(pattern ? 4 : 3);
+  out.bulk(pattern ? "pmessage" : message.is_sharded() ? "smessage" : "message");
+  if (pattern) out.bulk(*pattern);
+  out.bulk(message.channel());
+  out.bulk(message.payload());
+  link.flush_or_drop();
+}
+
+proto::Calls Client::begin_calls() const {
+  proto::Calls calls = server.begin_calls(user);
+  calls.set_database(database);
+  calls.set_is_resp3(protocol == resp::Protocol::resp3);
+  return calls;
+}
+
+Task<Result<proto::Outcome>> Client::run(uint32_t group, proto::Calls& calls, bool writes) {
+  const bool may_be_stale = reads_stale && !writes && calls.to_watch().empty() && calls.watched().empty();
+  const Machine* own = may_be_stale ? server.replicas.for_stale_read(group) : nullptr;
+  Result<proto::Outcome> outcome;
+  if (own != nullptr)
+    outcome = own->read(calls, Stage::Mode::trial);
+  else
+    outcome = co_await server.run(group, calls, writes);
+  if (!outcome) co_return refusal_of(outcome.error(), writes);
+  database = outcome->database();
+  if (writes) written[group] = outcome->version();
+  if (blocked == nullptr && !outcome->has_block() && !outcome->subjects().empty() && !server.lines.empty()) {
+    others_served_ = std::make_unique<OneShot<void>>();
+    const auto precedence = std::make_shared<OneShot<void>::Sender>(others_served_->sender());
+    for (const Bytes& subject : outcome->subjects()) server.lines.give(group, subject, precedence);
+  }
+  co_return outcome;
+}
+
+Task<Result<Bytes>> Client::run_one(uint32_t group, Arguments request, bool writes) {
+  proto::Calls calls = begin_calls();
+  calls.add_requests(resp::pack(request));
+  CO_TRY(proto::Outcome outcome, co_await run(group, calls, writes));
+  co_return std::move(*outcome.mutable_replies());
+}
+
+Task<Result<uint32_t>> Client::find_group(uint32_t slot) {
+  const uint32_t group = group_of_slot(slot);
+  Member& member = server.context.member;
+  if (reads_stale || server.serving_node(group) == server.context.self) co_return group;
+  // With the latest metadata no two nodes send a client to each other. Without it, this node passes the command on.
+  if (!co_await member.metadata.barrier(server.context.executor.now() + redirect_limit)) co_return group;
+  const NodeId serving = server.serving_node(group);
+  if (serving == server.context.self || serving != server.groups.primary(group)) co_return group;
+  const Address address = member.cluster.node(serving)->client_address(cluster_port);
+  co_return refuse("MOVED {} {}:{}", slot, address.host, address.port);
+}
+
+void Client::answered(size_t requests, size_t failed, std::optional<Instant> since) {
+  const auto took = since ? std::optional(server.context.executor.now() - *since) : std::nullopt;
+  for (size_t i = 0; i < requests; ++i) server.context.traffic.count(took, i < failed);
+  server.commands += requests;
+  link.pop(requests);
+  link.flush();
+}
+
+Task<void> Client::serve() {
+  while (!is_closing && co_await link.next()) {
+    if (const auto served = std::exchange(others_served_, nullptr)) (void)co_await served->receive();
+    active_at = server.context.executor.now();
+    resp::unpack(link.requests().front(), arguments_);
+    const Status taken = co_await take_first();
+    if (taken) continue;
+    reply().error(taken.error().code == ErrorCode::invalid_argument ? taken.error().message
+                                                                    : "ERR " + taken.error().message);
+    answered(1, 1, active_at);
+  }
+  co_await link.finish();
+}
+
+Status Client::check_state(const Command& command) const {
+  TRY_STATUS(command.check_arity(arguments_));
+  if (!is_logged_in() && !command.has(local::before_login)) return refuse("NOAUTH Authentication required.");
+  if (protocol == resp::Protocol::resp2 && subscription_count() > 0 && !command.has(local::while_subscribed))
+    return refuse(
+        "ERR Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this "
+        "context",
+        command.name);
+  if (user && !server.limits.take(user->role(), active_at))
+    return refuse("ERR user '{}' has made more requests than its requests_per_second", user->role());
+  return {};
+}
+
+/// Answers the first request, and maybe some behind it. After an error it has answered none.
+Task<Status> Client::take_first() {
+  // A page of another site can make a browser send a form here, whose body would be read as commands.
+  if (is_word(arguments_[0], "post") || is_word(arguments_[0], "host:")) {
+    link.close();
+    co_return Status();
+  }
+  const local::LocalCommand* local = local::find(arguments_[0]);
+  const Command* command = local != nullptr ? &local->command : find_command(arguments_[0]);
+  Status admitted = command == nullptr ? Status(unknown_command(arguments_)) : check_state(*command);
+  if (admitted && transaction && !command->has(local::is_not_queued)) {
+    admitted = enqueue(*command, arguments_);
+    if (admitted) co_return admitted;
+  }
+  if (!admitted && transaction && is_word(arguments_[0], "exec")) {
+    end_transaction();
+    co_return refuse("EXECABORT Transaction discarded because of: {}", admitted.error().message);
+  }
+  if (!admitted && transaction) transaction->has_error = true;
+  CO_TRY_STATUS(admitted);
+  last_command = command->name;
+
+  if (local == nullptr && !is_cluster) co_return co_await run_batch(standalone_group, *command);
+  if (local == nullptr) {
+    const std::vector<BytesView> keys = command->keys_in(arguments_);
+    if (command->name == "spublish") co_return co_await run_batch(standalone_group, *command);
+    if (!keys.empty()) {
+      CO_TRY(const uint32_t slot, common_slot(keys));
+      CO_TRY(const uint32_t group, co_await find_group(slot));
+      co_return co_await run_batch(group, *command);
+    }
+  }
+  Bytes bytes;
+  local::Request request(*this, arguments_, bytes);
+  CO_TRY_STATUS(co_await (local != nullptr ? local->run(request) : local::run_in_all_slots(request, *command)));
+  link.output() += bytes;
+  answered(1, bytes.starts_with('-'), command->has(flag::blocks) ? std::nullopt : std::optional(active_at));
+  co_return Status();
+}
+
+Status Client::enqueue(const Command& command, Arguments arguments) {
+  if (command.has(local::no_transaction)) return refuse("ERR Command not allowed inside a transaction");
+  const Command* logged = find_command(command.name);
+  if (const auto keys = is_cluster ? command.keys_in(arguments) : std::vector<BytesView>(); !keys.empty()) {
+    TRY(const uint32_t slot, common_slot(keys));
+    if (transaction_slot.value_or(slot) != slot) return refuse("CROSSSLOT Keys in request don't hash to the same slot");
+    transaction_slot = slot;
+  } else if (is_cluster && command.has(flag::reads | flag::writes) && command.keys.counted_at == 0) {
+    return refuse("ERR in cluster mode '{}' concerns many slots, and is not allowed inside a transaction",
+                  command.name);
+  }
+  const Bytes& request = link.requests().front();
+  transaction->bytes += request.size() + sizeof(uint64_t);
+  if (transaction->bytes + watched_bytes > request_bytes_max)
+    return refuse("ERR the commands of a transaction have at most {} bytes", request_bytes_max);
+  transaction->requests.push_back(request);
+  transaction->writes |= logged != nullptr && goes_through_log(*logged);
+  link.set_other_bytes(transaction->bytes + transaction->requests.size() * sizeof(Bytes));
+  reply().status("QUEUED");
+  answered(1, 0, active_at);
+  return {};
+}
+
+/// Whether a request behind the first can run in the same entry or question.
+bool Client::joins_batch(BytesView request, uint32_t group, bool& writes) {
+  resp::unpack(request, arguments_);
+  const Command* command = find_command(arguments_[0]);
+  if (command == nullptr || command->name == "cluster" || !command->check_arity(arguments_)) return false;
+  if (is_cluster && command->name == "spublish") return false;
+  if (is_cluster) {
+    const std::vector<BytesView> keys = command->keys_in(arguments_);
+    const Result<uint32_t> slot = keys.empty() ? syntax_error() : common_slot(keys);
+    if (!slot || group_of_slot(*slot) != group) return false;
+  }
+  if (user && !server.limits.take(user->role(), active_at)) return false;
+  writes |= goes_through_log(*command);
+  return true;
+}
+
+Task<Status> Client::run_batch(uint32_t group, const Command& first) {
+  proto::Calls calls = begin_calls();
+  bool writes = goes_through_log(first);
+  size_t bytes = 0;
+  for (const Bytes& request : link.requests()) {
+    const bool is_full =
+        bytes + request.size() > batch_bytes_wanted || std::cmp_equal(calls.requests_size(), batch_requests_max);
+    if (bytes > 0 && (is_full || !joins_batch(request, group, writes))) break;
+    calls.add_requests(request);
+    bytes += request.size();
+  }
+  const Result<proto::Outcome> outcome = co_await run(group, calls, writes);
+  if (!outcome) {
+    const auto count = static_cast<size_t>(calls.requests_size());
+    for (size_t i = 0; i < count; ++i) reply().error(outcome.error().message);
+    answered(count, count, active_at);
+    co_return Status();
+  }
+  link.output() += outcome->replies();
+  answered(outcome->answered(), outcome->failed(), active_at);
+  if (outcome->has_block()) co_await answer_blocked(group, outcome->block());
+  co_return Status();
+}
+
+Task<void> Client::answer_blocked(uint32_t group, const proto::Block& block) {
+  resp::unpack(link.requests().front(), arguments_);
+  BlockedCommand command(*this, group, block, goes_through_log(*find_command(arguments_[0])));
+  const std::optional<Bytes> answer = co_await command.answer();
+  // What a client has sent behind a blocked command must not run once it has left.
+  if (!answer) co_return link.close();
+  link.output() += *answer;
+  answered(1, answer->starts_with('-'), std::nullopt);
+}
+
+}  // namespace asterism::keys

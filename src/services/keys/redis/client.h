@@ -1,0 +1,93 @@
+// One Redis client: what its connection remembers, and the way of its commands. client.cc takes them in order;
+// local_commands.h has those that no group runs.
+#pragma once
+
+#include "services/keys/commands/call.h"
+#include "services/keys/redis/link.h"
+
+namespace asterism::keys {
+
+class BlockedCommand;
+
+/// Used by one core. The server must outlive it.
+class Client final : public Subscriber {
+ public:
+  /// Of its subscriptions together, and of its watched keys, with 64 bytes added for each.
+  static constexpr size_t names_bytes_max = 8 << 20;
+
+  /// What follows MULTI.
+  struct Transaction {
+    std::vector<Bytes> requests{};
+    size_t bytes = 0;
+    bool writes = false, has_error = false;
+  };
+
+  Client(Server& of, std::unique_ptr<Stream> stream, bool on_cluster_port);
+  ~Client();
+
+  /// Until the connection ends.
+  Task<void> serve();
+
+  resp::Reply reply() { return {link.output(), protocol}; }
+  bool is_logged_in() const { return server.context.logins == nullptr || (user && user->rights().login); }
+  size_t subscription_count() const;
+  /// With its database, protocol and rights.
+  proto::Calls begin_calls() const;
+  /// Remembers the database and the version of the outcome. An error has the text of an error reply.
+  Task<Result<proto::Outcome>> run(uint32_t group, proto::Calls& calls, bool writes);
+  /// One request with its own reply.
+  Task<Result<Bytes>> run_one(uint32_t group, Arguments request, bool writes);
+  /// On the cluster's port. Errors: invalid_argument (MOVED).
+  Task<Result<uint32_t>> find_group(uint32_t slot);
+  /// Forgets the transaction and the watched keys.
+  void end_transaction();
+  void deliver(const proto::Message& message, std::optional<BytesView> pattern) override;
+  void lose() override { link.close(); }
+
+  Server& server;
+  Link link;
+  const uint64_t id;
+  const bool is_cluster;
+  const Instant connected_at;
+  Instant active_at;
+  std::string_view last_command = "NULL";
+  std::string name, library, library_version;
+  std::optional<Principal> user;
+  resp::Protocol protocol = resp::Protocol::resp2;
+  uint32_t database = 0;
+  bool reads_stale = false;  // after READONLY
+  bool is_closing = false;   // after its reply
+
+  std::optional<Transaction> transaction;
+  std::vector<proto::Watched> watched;
+  size_t watched_bytes = 0;
+  /// On the cluster's port: of the watched keys and those of the transaction.
+  std::optional<uint32_t> transaction_slot;
+
+  /// By ChannelKind.
+  std::array<std::set<Bytes>, 3> subscriptions;
+  size_t subscription_bytes = 0;
+
+  BlockedCommand* blocked = nullptr;
+  /// For WAIT: the version of each group behind its last write there.
+  std::map<uint32_t, uint64_t> written;
+
+ private:
+  Task<Status> take_first();
+  Status check_state(const Command& command) const;
+  Status enqueue(const Command& command, Arguments arguments);
+  Task<Status> run_batch(uint32_t group, const Command& first);
+  bool joins_batch(BytesView request, uint32_t group, bool& writes);
+  Task<void> answer_blocked(uint32_t group, const proto::Block& block);
+  void answered(size_t requests, size_t failed, std::optional<Instant> since);
+
+  std::unique_ptr<OneShot<void>> others_served_;  // see Precedence
+  std::vector<BytesView> arguments_;              // of the first request
+};
+
+/// The error reply for an error of KeyGroups.
+std::unexpected<Error> refusal_of(const Error& error, bool writes);
+/// The slot of all these keys, of which there is one at least. Errors: invalid_argument (CROSSSLOT).
+Result<uint32_t> common_slot(std::span<const BytesView> keys);
+
+}  // namespace asterism::keys

@@ -1,0 +1,121 @@
+#include "services/keys/redis/groups.h"
+
+#include "engine/runtime/timeout.h"
+
+namespace asterism::keys {
+
+namespace {
+
+constexpr RpcMethod groups_rpc = 800;
+/// The cache of records has so many times the service's share of the memory: a sixteenth of a node's budget.
+constexpr uint64_t cache_shares = 4, cache_bytes_min = 64 << 10;
+constexpr size_t question_bytes_wanted = 512 << 10, question_reads_max = 256;
+
+Task<Result<proto::Outcome>> receive(OneShot<proto::Outcome>& outcome) { co_return co_await outcome.receive(); }
+
+}  // namespace
+
+KeyGroups::KeyGroups(const ServiceContext& context)
+    : context_(context),
+      cache_(std::max(cache_bytes_min, cache_shares * context.memory_bytes)),
+      set_(context.member,
+           {.name = "redis",
+            .folder = "keys",
+            .groups = 1 + slot_groups,
+            .rpc_method = groups_rpc,
+            .level = keys_feature_level},
+           [this](const GroupMachine::Context& of) {
+             return std::make_shared<Machine>(of, context_.clock, room_, cache_);
+           }),
+      tasks_(context.executor) {}
+
+Task<Result<Bytes>> KeyGroups::propose(uint32_t group, const proto::Entry& entry) {
+  return set_.propose(group, entry.SerializeAsString(), deadline());
+}
+
+Task<Result<proto::Outcome>> KeyGroups::write(uint32_t group, proto::Calls& calls) {
+  constexpr Duration room_poll = 5ms;
+  Result<Bytes> bytes;
+  for (const Instant until = deadline();; co_await sleep_for(room_poll)) {
+    proto::Entry entry;
+    entry.mutable_calls()->Swap(&calls);
+    Task<Result<Bytes>> proposal = propose(group, entry);
+    entry.mutable_calls()->Swap(&calls);
+    bytes = co_await std::move(proposal);
+    if (bytes || bytes.error().code != ErrorCode::overloaded || context_.executor.now() >= until) break;
+  }
+  CO_TRY_STATUS(bytes);
+  proto::Outcome outcome;
+  if (!outcome.ParseFromString(*bytes)) co_return fail(ErrorCode::corrupt, "an outcome is malformed");
+  co_return outcome;
+}
+
+Task<Result<proto::Outcome>> KeyGroups::read(uint32_t group, proto::Calls& calls) {
+  OneShot<proto::Outcome> outcome;
+  reads_[group].waiting.push_back({&calls, outcome.sender()});
+  if (!std::exchange(reads_[group].is_asking, true)) tasks_.spawn(ask_all(group));
+  co_return co_await with_deadline(deadline(), receive(outcome));
+}
+
+Task<void> KeyGroups::ask_all(uint32_t group) {
+  std::deque<Read>& waiting = reads_[group].waiting;
+  while (!waiting.empty()) {
+    proto::Question question;
+    std::vector<Read> reads;
+    for (size_t bytes = 0; !waiting.empty() && bytes < question_bytes_wanted && reads.size() < question_reads_max;
+         waiting.pop_front()) {
+      if (!waiting.front().outcome) continue;  // its client has left
+      bytes += (*question.mutable_reads()->add_calls() = *waiting.front().calls).ByteSizeLong();
+      reads.push_back(std::move(waiting.front()));
+    }
+    if (reads.empty()) break;
+    if (const Status asked = co_await ask(group, reads, question); !asked)
+      for (Read& read : reads) read.outcome.send(fail(asked.error()));
+  }
+  reads_[group].is_asking = false;
+}
+
+Task<Status> KeyGroups::ask(uint32_t group, std::vector<Read>& reads, const proto::Question& question) {
+  CO_TRY(const std::optional<Bytes> bytes, co_await set_.query(group, question.SerializeAsString(), deadline()));
+  proto::Outcomes answer;
+  if (!bytes || !answer.ParseFromString(*bytes) || answer.outcomes().empty())
+    co_return fail(ErrorCode::corrupt, "an answer is malformed");
+  for (; std::cmp_greater(reads.size(), answer.outcomes_size()); reads.pop_back())
+    reads_[group].waiting.push_front(std::move(reads.back()));
+  for (size_t i = 0; i < reads.size(); ++i)
+    reads[i].outcome.send(std::move(*answer.mutable_outcomes(static_cast<int>(i))));
+  co_return Status();
+}
+
+Task<Result<bool>> KeyGroups::wait_until_ready(uint32_t group, proto::Calls calls, std::vector<Bytes> subjects,
+                                               Instant until) {
+  proto::Question question;
+  *question.mutable_is_ready() = std::move(calls);
+  CO_TRY(const auto answer, co_await set_.wait(group, question.SerializeAsString(), std::move(subjects), until));
+  co_return answer.has_value();
+}
+
+Task<Result<Head>> KeyGroups::head(uint32_t group, Instant until) {
+  proto::Question question;
+  question.set_head(true);
+  CO_TRY(const std::optional<Bytes> bytes, co_await set_.query(group, question.SerializeAsString(), until));
+  co_return Head::decode(bytes.value_or(""));
+}
+
+const GroupInfo* KeyGroups::info(uint32_t group) const {
+  const ShardId id = set_.id(group);
+  return id == ShardId() ? nullptr : context_.member.cluster.groups().find(id);
+}
+
+NodeId KeyGroups::primary(uint32_t group) const {
+  const GroupInfo* found = info(group);
+  if (found == nullptr) return {};
+  return found->has_replica(found->leader) ? found->leader : found->replicas.front();
+}
+
+const Machine* KeyGroups::replica(uint32_t group) const {
+  const auto* machine = static_cast<const Machine*>(set_.machine(group).get());
+  return machine != nullptr && machine->check_whole() ? machine : nullptr;
+}
+
+}  // namespace asterism::keys

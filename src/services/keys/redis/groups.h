@@ -1,0 +1,67 @@
+// The groups of Redis's keys as any node reaches them.
+#pragma once
+
+#include "front/groups/group_set.h"
+#include "front/service/service.h"
+#include "services/keys/redis/machine.h"
+
+namespace asterism::keys {
+
+/// Errors of the calls that wait: those of GroupSet; unavailable, during a restore. Used by one core.
+class KeyGroups {
+ public:
+  /// For a command without a majority. It is longer than an election.
+  static constexpr Duration request_limit = 10s;
+
+  /// The context must outlive it.
+  explicit KeyGroups(const ServiceContext& context);
+
+  Instant deadline() const { return context_.executor.now() + request_limit; }
+
+  /// Through the log. It is queued by this call, before the task is awaited. After `timeout` it may have taken effect.
+  Task<Result<Bytes>> propose(uint32_t group, const proto::Entry& entry);
+  /// The calls are left as they were.
+  Task<Result<proto::Outcome>> write(uint32_t group, proto::Calls& calls);
+  /// A linearizable read. Reads that come while a question is in flight share the next one.
+  Task<Result<proto::Outcome>> read(uint32_t group, proto::Calls& calls);
+  /// Whether the command that has blocked would now go on; false at the deadline.
+  Task<Result<bool>> wait_until_ready(uint32_t group, proto::Calls calls, std::vector<Bytes> subjects, Instant until);
+  /// Creates the group unless it exists.
+  Task<Result<Head>> head(uint32_t group, Instant until);
+
+  /// Null before the group's first use.
+  const GroupInfo* info(uint32_t group) const;
+  /// As the metadata says. 0 before the group's first use.
+  NodeId primary(uint32_t group) const;
+  /// Null if this node has none, or while it is being restored. Not to be used after a co_await.
+  const Machine* replica(uint32_t group) const;
+  bool lacks_disk() const { return room_.is_lacking(); }
+
+  GroupSet& set() { return set_; }
+  void stop() {
+    tasks_.cancel();
+    room_.stop();
+  }
+
+ private:
+  struct Read {
+    proto::Calls* calls;
+    OneShot<proto::Outcome>::Sender outcome;  // while it waits, `calls` is alive
+  };
+  struct Reads {
+    std::deque<Read> waiting;
+    bool is_asking = false;
+  };
+
+  Task<void> ask_all(uint32_t group);
+  Task<Status> ask(uint32_t group, std::vector<Read>& reads, const proto::Question& question);
+
+  const ServiceContext& context_;
+  DiskRoom room_{context_.member};
+  RecordCache cache_;
+  GroupSet set_;
+  std::array<Reads, 1 + slot_groups> reads_;
+  TaskGroup tasks_;
+};
+
+}  // namespace asterism::keys

@@ -1,0 +1,54 @@
+// The state machine of one group of Redis's keys. Its commands are proto::Entry, and its questions proto::Question.
+#pragma once
+
+#include "engine/ports/clock.h"
+#include "front/groups/disk_room.h"
+#include "front/groups/group_machine.h"
+#include "services/keys/commands/calls.h"
+#include "services/keys/redis/hot_keys.h"
+#include "services/keys/store/record_cache.h"
+
+namespace asterism::keys {
+
+class Machine final : public GroupMachine {
+ public:
+  /// A holder of subscriptions is dropped when it has not renewed them for so long.
+  static constexpr Duration holder_lease = 10s;
+
+  /// The clock is that of reads. The arguments must outlive it.
+  Machine(const Context& context, const Clock& clock, DiskRoom& room, RecordCache& cache)
+      : GroupMachine(context), clock_(clock), room_(room), defects_(context.defects), records_(map(), cache) {}
+
+  group::Activity activity() const override { return hot_keys_.activity(clock_.now()); }
+  const Head& head() const { return head_; }
+  /// Errors: unavailable, while a backup is being restored.
+  Status check_whole() const;
+  /// On this replica as it is. Not for Stage::Mode::write.
+  proto::Outcome read(const proto::Calls& calls, Stage::Mode mode) const;
+
+ private:
+  Result<Bytes> take(BytesView command) override;
+  Result<std::optional<Bytes>> answer(BytesView question) const override;
+  Status load() override;
+
+  Result<Bytes> take_entry(const proto::Entry& entry);
+  Result<Bytes> take_subscribe(const proto::Subscribe& change);
+  Result<Bytes> take_restore(const proto::Restore& restore);
+  Result<Bytes> clear_some(BytesView from);
+  Status commit(Keyspace& keys);
+  Status schedule_tidying();
+  Status write(Bytes key, std::optional<Bytes> value);
+  Bytes answer_reads(const proto::Reads& reads) const;
+  uint64_t entry_ms() const { return static_cast<uint64_t>(now().us / 1000); }
+  uint64_t clock_ms() const { return static_cast<uint64_t>(clock_.wall_now().us / 1000); }
+
+  const Clock& clock_;
+  DiskRoom& room_;
+  const Defects& defects_;
+  CachedMap records_;  // in the place of map()
+  Head head_;
+  mutable HotKeys hot_keys_;  // no part of the replicated state
+  uint64_t restoring_ = 0;    // the token of the restore that replaces the map
+};
+
+}  // namespace asterism::keys

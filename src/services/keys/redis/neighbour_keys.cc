@@ -1,0 +1,49 @@
+#include "services/keys/redis/neighbour_keys.h"
+
+#include "services/keys/commands/table.h"
+#include "services/keys/resp/request.h"
+#include "services/keys/resp/value.h"
+
+namespace asterism::keys {
+
+namespace {
+
+constexpr size_t neighbour_reply_bytes_max = 1 << 20;
+
+Result<KeyAccess::Reply> to_reply(resp::Value value) {
+  using Kind = KeyAccess::Reply::Kind;
+  if (value.type == resp::Value::Type::error) return fail(ErrorCode::invalid_argument, "{}", value.text);
+  if (value.type == resp::Value::Type::null) return KeyAccess::Reply();
+  if (value.type == resp::Value::Type::integer) return KeyAccess::Reply{.kind = Kind::integer, .number = value.number};
+  if (value.type != resp::Value::Type::array)
+    return KeyAccess::Reply{.kind = Kind::string, .text = std::move(value.text)};
+  KeyAccess::Reply list{.kind = Kind::list};
+  for (resp::Value& element : value.elements) {
+    TRY(list.items.emplace_back(), to_reply(std::move(element)));
+  }
+  return list;
+}
+
+}  // namespace
+
+Task<Result<KeyAccess::Reply>> NeighbourKeys::call(std::string user, uint32_t database, std::vector<Bytes> words) {
+  CO_TRY(const auto role, acting_role(server_.context.access, server_.context.logins != nullptr, user));
+  if (database >= databases) co_return refuse("ERR DB index is out of range");
+  const std::vector<BytesView> arguments(words.begin(), words.end());
+  const Command* command = arguments.empty() ? nullptr : find_command(arguments[0]);
+  if (command == nullptr) co_return refuse("ERR unknown command, or one that needs a connection");
+  proto::Calls calls = server_.begin_calls(role);
+  calls.set_database(database);
+  calls.add_requests(resp::pack(arguments));
+  CO_TRY(const proto::Outcome outcome,
+         co_await server_.run(standalone_group, calls, command->has(flag::writes | flag::logged)));
+  BytesView bytes = outcome.has_block() ? outcome.block().timeout_reply() : outcome.replies();
+  if (bytes.size() > neighbour_reply_bytes_max)
+    co_return fail(ErrorCode::too_large, "the command has run, but its reply has more than {} bytes",
+                   neighbour_reply_bytes_max);
+  CO_TRY(std::optional<resp::Value> value, resp::take_value(bytes));
+  if (!value) co_return fail(ErrorCode::corrupt, "a reply is incomplete");
+  co_return to_reply(std::move(*value));
+}
+
+}  // namespace asterism::keys

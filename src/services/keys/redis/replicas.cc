@@ -1,0 +1,80 @@
+#include "services/keys/redis/replicas.h"
+
+namespace asterism::keys {
+
+namespace {
+
+constexpr RpcMethod version_rpc = 801;
+constexpr Duration measure_every = 100ms, measure_limit = 1s, applied_poll = 10ms, version_limit = 200ms;
+
+}  // namespace
+
+Replicas::Replicas(const ServiceContext& context, KeyGroups& groups)
+    : context_(context),
+      groups_(groups),
+      staleness_max_(context.settings.number(staleness_max_setting).value_or(0) * 1ms),
+      tasks_(context.executor) {
+  context.member.rpc.handle(version_rpc, [this](RpcRequest request) { return tell_version(std::move(request)); });
+}
+
+const Machine* Replicas::for_stale_read(uint32_t group) {
+  const Machine* replica = groups_.replica(group);
+  // A replica that is still being filled has no version.
+  if (replica == nullptr || replica->head().version == 0) return nullptr;
+  Freshness& known = freshness_[group];
+  const bool is_due = !known.measured_at || context_.executor.now() - *known.measured_at >= measure_every;
+  if (is_due && !std::exchange(known.is_measuring, true)) tasks_.spawn(measure_in_background(group));
+  return staleness_max_ == 0s || staleness(group).value_or(Duration::max()) <= staleness_max_ ? replica : nullptr;
+}
+
+std::optional<Duration> Replicas::staleness(uint32_t group) const {
+  const std::optional<Instant> complete_at = freshness_[group].complete_at;
+  if (!complete_at || groups_.replica(group) == nullptr) return std::nullopt;
+  return context_.executor.now() - *complete_at;
+}
+
+Task<Status> Replicas::measure(uint32_t group) {
+  const Instant asked_at = context_.executor.now(), until = asked_at + measure_limit;
+  freshness_[group].measured_at = asked_at;
+  CO_TRY(const Head primary, co_await groups_.head(group, until));
+  for (const Machine* own = groups_.replica(group); own != nullptr && context_.executor.now() < until;
+       own = groups_.replica(group)) {
+    if (own->head().version >= primary.version) {
+      freshness_[group].complete_at = std::max(freshness_[group].complete_at.value_or(asked_at), asked_at);
+      break;
+    }
+    co_await sleep_for(applied_poll);
+  }
+  co_return Status();
+}
+
+Task<void> Replicas::measure_in_background(uint32_t group) {
+  (void)co_await measure(group);
+  freshness_[group].is_measuring = false;
+}
+
+Task<Result<Bytes>> Replicas::tell_version(RpcRequest request) {
+  const Machine* replica = groups_.replica(ByteReader(request.payload).u8());
+  if (replica == nullptr) co_return fail(ErrorCode::not_found, "this node has no replica of the group");
+  Bytes version;
+  ByteWriter(version).varint(replica->head().version);
+  co_return version;
+}
+
+Task<void> Replicas::ask_version(uint32_t group, NodeId node, std::map<NodeId, uint64_t>& into) {
+  const Result<Bytes> version = co_await context_.member.rpc.call(node, version_rpc, Bytes(1, static_cast<char>(group)),
+                                                                  context_.executor.now() + version_limit);
+  if (version) into[node] = ByteReader(*version).varint();
+}
+
+Task<std::map<NodeId, uint64_t>> Replicas::versions(uint32_t group) {
+  std::map<NodeId, uint64_t> all;
+  TaskGroup calls(context_.executor);
+  if (const GroupInfo* info = groups_.info(group))
+    for (const NodeId node : info->replicas)
+      if (context_.member.liveness.up(node)) calls.spawn(ask_version(group, node, all));
+  co_await calls.join();
+  co_return all;
+}
+
+}  // namespace asterism::keys

@@ -1,0 +1,20 @@
+// The routes by which the console and the command line reach Redis's keys.
+//
+// POST /keys/run {"commands": [["SET", "a", "1"], …], "database": 0, "cluster": false} answers {"replies": […],
+// "database": the selected one afterwards}. Arguments are words (json_word.h). A reply is a word, a number, null, an
+// array, {"status": …} or {"error": …}. The commands are a pipeline and no transaction: see command_batch.h.
+//
+// POST /keys/overview {} answers {"databases": [{number, keys, expiring}], "groups": [{group, first_slot, last_slot,
+// exists, primary, replicas: [{node, behind}], keys, version, error}]}, and creates no group. Group 0 has no slots. A
+// replica that does not answer has no `behind`; a group without a majority has `error` in place of its numbers.
+// A group may also have `load` (requests a second), `is_hot`, and `hot_keys`: [{name, share}].
+#pragma once
+
+#include "services/keys/redis/server.h"
+
+namespace asterism::keys {
+
+/// The server must outlive them.
+std::vector<ServiceRoute> redis_routes(Server& server);
+
+}  // namespace asterism::keys

@@ -1,0 +1,68 @@
+#include "services/keys/redis/server.h"
+
+#include "front/access/resource_pattern.h"
+#include "services/keys/defects.h"
+
+namespace asterism::keys {
+
+proto::Calls Server::begin_calls(const std::optional<Principal>& user) const {
+  proto::Calls calls;
+  calls.set_seed(context.random.next());
+  calls.set_lacks_disk(groups.lacks_disk());
+  if (!user) return calls;
+  static const auto resources = [] {
+    std::array<std::string, channels_database + 1> paths;
+    for (uint32_t number = 0; number < databases; ++number)
+      paths[number] = named_resource(database_resources, std::to_string(number));
+    paths[channels_database] = channel_resources;
+    return paths;
+  }();
+  const auto denied = [&](Permission permission) {
+    const bool has_all = user->may(permission, database_resources);
+    uint32_t bits = 0;
+    for (uint32_t number = has_all ? channels_database : 0; number < resources.size(); ++number)
+      bits |= static_cast<uint32_t>(!user->may(permission, resources[number])) << number;
+    return bits;
+  };
+  calls.set_unreadable(denied(Permission::read));
+  calls.set_unwritable(denied(Permission::write));
+  return calls;
+}
+
+Task<Result<proto::Outcome>> Server::run(uint32_t group, proto::Calls& calls, bool writes) {
+  if (!writes) {
+    if (const Machine* own = context.defects.has(defect::read_own_keys) ? groups.replica(group) : nullptr)
+      co_return own->read(calls, Stage::Mode::trial);
+    CO_TRY(proto::Outcome outcome, co_await groups.read(group, calls));
+    if (!outcome.needs_log() || outcome.answered() > 0) co_return outcome;
+  }
+  CO_TRY(proto::Outcome outcome, co_await groups.write(group, calls));
+  if (!outcome.forwards().empty()) {
+    proto::Entry published;
+    published.mutable_calls()->mutable_requests()->Swap(outcome.mutable_forwards());
+    // One transaction, so that all of them run. Messages are delivered at most once, so an error is dropped.
+    published.mutable_calls()->set_is_transaction(true);
+    (void)co_await groups.propose(standalone_group, published);
+  }
+  co_return outcome;
+}
+
+NodeId Server::serving_node(uint32_t group) const {
+  const auto serves = [this](NodeId id) {
+    const NodeInfo* node = context.member.cluster.node(id);
+    return node != nullptr && context.member.liveness.up(id) && node->port(cluster_port) != 0;
+  };
+  if (serves(groups.primary(group))) return groups.primary(group);
+  // All nodes choose the same one, so that a client's map has each slot once.
+  if (const GroupInfo* info = groups.info(group))
+    if (const auto other = std::ranges::find_if(info->replicas, serves); other != info->replicas.end()) return *other;
+  return context.self;
+}
+
+void Server::stop() {
+  subscribers.stop();
+  replicas.stop();
+  groups.stop();
+}
+
+}  // namespace asterism::keys

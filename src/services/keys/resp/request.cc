@@ -1,0 +1,128 @@
+#include "services/keys/resp/request.h"
+
+#include "services/keys/limits.h"
+#include "services/keys/resp/number.h"
+#include "services/keys/resp/reply.h"
+
+namespace asterism::keys::resp {
+
+namespace {
+
+constexpr BytesView spaces = " \t\r\n\v\f";
+constexpr size_t crlf_bytes = 2;
+
+std::unexpected<Error> protocol_error(std::string_view what) {
+  return fail(ErrorCode::corrupt, "Protocol error: {}", what);
+}
+
+/// `rest` begins behind a backslash within double quotes, and is not empty.
+char take_escaped(BytesView& rest) {
+  Bytes byte;
+  if (rest[0] == 'x' && rest.size() >= 3 && from_hex(rest.substr(1, 2), byte)) {
+    rest.remove_prefix(3);
+    return byte[0];
+  }
+  const char letter = rest[0];
+  rest.remove_prefix(1);
+  const size_t known = BytesView("nrtba").find(letter);
+  return known == BytesView::npos ? letter : "\n\r\t\b\a"[known];
+}
+
+std::optional<Bytes> take_word(BytesView& rest) {
+  Bytes word;
+  char quote = 0;
+  while (!rest.empty() && (quote != 0 || !spaces.contains(rest[0]))) {
+    const char letter = rest[0];
+    rest.remove_prefix(1);
+    if (quote == 0 && (letter == '"' || letter == '\'')) {
+      quote = letter;
+    } else if (quote != 0 && letter == quote) {
+      const bool ends_word = rest.empty() || spaces.contains(rest[0]);
+      return ends_word ? std::optional(word) : std::nullopt;
+    } else if (letter == '\\' && !rest.empty() && (quote == '"' || (quote == '\'' && rest[0] == '\''))) {
+      word += take_escaped(rest);
+    } else {
+      word += letter;
+    }
+  }
+  return quote == 0 ? std::optional(word) : std::nullopt;
+}
+
+}  // namespace
+
+Bytes pack(std::span<const BytesView> arguments) {
+  Bytes packed;
+  for (const BytesView argument : arguments) ByteWriter(packed).sized(argument);
+  return packed;
+}
+
+void unpack(BytesView packed, std::vector<BytesView>& arguments) {
+  arguments.clear();
+  for (ByteReader in(packed); !in.at_end();) arguments.push_back(in.sized());
+}
+
+void write_request(std::span<const BytesView> arguments, Bytes& out) {
+  Reply request(out, Protocol::resp2);
+  request.array(arguments.size());
+  for (const BytesView argument : arguments) request.bulk(argument);
+}
+
+std::optional<std::vector<Bytes>> split_line(BytesView line) {
+  std::vector<Bytes> words;
+  for (size_t start = 0; (start = line.find_first_not_of(spaces)) != BytesView::npos;) {
+    line.remove_prefix(start);
+    std::optional<Bytes> word = take_word(line);
+    if (!word) return std::nullopt;
+    words.push_back(std::move(*word));
+  }
+  return words;
+}
+
+Result<std::optional<Bytes>> RequestReader::take(BytesView& in) {
+  while (arguments_left_ > 0 || bytes_left_ > 0 || packed_.empty()) {
+    if (in.empty()) return std::nullopt;
+    if (bytes_left_ > 0) {
+      const BytesView piece = in.substr(0, bytes_left_);
+      packed_.append(piece.substr(0, bytes_left_ - std::min(bytes_left_, crlf_bytes)));
+      bytes_left_ -= piece.size();
+      in.remove_prefix(piece.size());
+      continue;
+    }
+    const size_t end = in.substr(0, line_bytes_max).find('\n');
+    if (end == BytesView::npos && in.size() >= line_bytes_max) return protocol_error("too big inline request");
+    if (end == BytesView::npos) return std::nullopt;
+    BytesView line = in.substr(0, end);
+    in.remove_prefix(end + 1);
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    TRY_STATUS(arguments_left_ > 0 ? begin_argument(line) : begin_request(line));
+  }
+  return std::exchange(packed_, {});
+}
+
+Status RequestReader::begin_request(BytesView line) {
+  if (line.starts_with('*')) {
+    const std::optional<int64_t> count = parse_integer(line.substr(1));
+    if (!count || std::cmp_greater(*count, arguments_max)) return protocol_error("invalid multibulk length");
+    arguments_left_ = static_cast<uint64_t>(std::max<int64_t>(*count, 0));
+    return {};
+  }
+  const std::optional<std::vector<Bytes>> words = split_line(line);
+  if (!words) return protocol_error("unbalanced quotes in request");
+  for (const Bytes& word : *words) ByteWriter(packed_).sized(word);
+  return {};
+}
+
+Status RequestReader::begin_argument(BytesView line) {
+  if (!line.starts_with('$')) return protocol_error(fmt::format("expected '$', got '{}'", line.substr(0, 1)));
+  const int64_t length = parse_integer(line.substr(1)).value_or(-1);
+  if (length < 0 || std::cmp_greater(length, string_bytes_max)) return protocol_error("invalid bulk length");
+  const auto size = static_cast<uint64_t>(length);
+  if (packed_.size() + size > bytes_max)
+    return fail(ErrorCode::too_large, "Protocol error: a command has at most {} bytes", bytes_max);
+  ByteWriter(packed_).varint(size);
+  bytes_left_ = size + crlf_bytes;
+  --arguments_left_;
+  return {};
+}
+
+}  // namespace asterism::keys::resp

@@ -1,0 +1,42 @@
+// Bounds the time and memory of one command, script or transaction, by counts that are equal on all replicas. Pure.
+#pragma once
+
+#include "engine/base/bytes.h"
+#include "engine/base/result.h"
+#include "services/keys/limits.h"
+
+namespace asterism::keys {
+
+/// The error of all calls is too_large. The command then ends, and all its changes are dropped.
+class Budget {
+ public:
+  /// A unit of work is about 100 ns.
+  Status spend(uint64_t work) {
+    work_ += work;
+    if (work_ > work_max || (reply_ != nullptr && reply_->size() > reply_bytes_max)) [[unlikely]]
+      return exceeded();
+    return {};
+  }
+  /// For copying or comparing them.
+  Status spend_on_bytes(uint64_t bytes) { return spend(1 + bytes / 128); }
+  /// For an item that stays in memory until the command ends.
+  Status hold(uint64_t bytes) {
+    held_bytes_ += bytes + item_overhead_bytes;
+    return held_bytes_ > held_bytes_max ? exceeded() : spend_on_bytes(bytes);
+  }
+  /// spend() checks the size of this buffer from now on. Returns the one before.
+  const Bytes* watch_reply(const Bytes* reply) { return std::exchange(reply_, reply); }
+  uint64_t work() const { return work_; }
+
+  uint64_t instructions = script_instructions_max;
+
+ private:
+  static constexpr uint64_t item_overhead_bytes = 80;
+
+  Status exceeded() const;
+
+  uint64_t work_ = 0, held_bytes_ = 0;
+  const Bytes* reply_ = nullptr;
+};
+
+}  // namespace asterism::keys

@@ -1,0 +1,46 @@
+#include "services/keys/store/draft.h"
+
+namespace asterism::keys {
+
+namespace {
+
+constexpr uint64_t read_work = 30, write_work = 30, scanned_work = 3;
+
+}  // namespace
+
+Result<std::optional<Bytes>> Draft::get(BytesView key) {
+  const bool is_changed = staged_.find(key) != nullptr;
+  TRY(std::optional<Bytes> value, staged_.get(key));
+  TRY_STATUS(budget.spend(is_changed ? 0 : read_work));
+  TRY_STATUS(budget.spend_on_bytes(value ? value->size() : 0));
+  return value;
+}
+
+Status Draft::scan(BytesView from, BytesView to, const OrderedMap::Visit& visit) {
+  Status spent = budget.spend(read_work);
+  const auto show = [&](BytesView key, BytesView value) {
+    spent = budget.spend(scanned_work + value.size() / 128);
+    return spent && visit(key, value);
+  };
+  const auto pass = [&] { return (spent = budget.spend(scanned_work)).has_value(); };
+  TRY_STATUS(staged_.scan(from, to, show, pass));
+  return spent;
+}
+
+Status Draft::put(Bytes key, std::optional<Bytes> value) {
+  const size_t key_bytes = key.size(), bytes = value ? value->size() : 0;
+  const StagedMap::Staged staged = staged_.stage(std::move(key));
+  const size_t bytes_before = staged.value ? staged.value->size() : 0;
+  staged.value = std::move(value);
+  TRY_STATUS(budget.spend(staged.is_new ? write_work : bytes / 128));
+  if (staged.is_new) return budget.hold(key_bytes + bytes);
+  return bytes > bytes_before ? budget.hold(bytes - bytes_before) : Status();
+}
+
+Bytes end_of(BytesView prefix) {
+  Bytes end(prefix.substr(0, prefix.find_last_not_of('\xff') + 1));
+  end.back() = static_cast<char>(static_cast<uint8_t>(end.back()) + 1);
+  return end;
+}
+
+}  // namespace asterism::keys

@@ -1,0 +1,35 @@
+// The changes of one command, script or transaction. They reach the map together, or never. Pure.
+#pragma once
+
+#include <vector>
+
+#include "engine/storage/staged_map.h"
+#include "services/keys/store/budget.h"
+
+namespace asterism::keys {
+
+/// Reads see the changes. Errors of all calls: those of the map and of the budget.
+class Draft {
+ public:
+  /// The map must outlive it.
+  explicit Draft(const OrderedMap& map) : staged_(map) {}
+
+  Result<std::optional<Bytes>> get(BytesView key);
+  /// As OrderedMap::scan().
+  Status scan(BytesView from, BytesView to, const OrderedMap::Visit& visit);
+  /// No value: removes the key.
+  Status put(Bytes key, std::optional<Bytes> value);
+
+  bool has_changes() const { return !staged_.changes().empty(); }
+  std::vector<OrderedMap::Change> take_changes() { return staged_.take_changes(); }
+
+  Budget budget;
+
+ private:
+  StagedMap staged_;
+};
+
+/// The first key behind all that begin with the prefix, which has a byte below ff.
+Bytes end_of(BytesView prefix);
+
+}  // namespace asterism::keys

@@ -1,0 +1,36 @@
+// The counters of one group's keys, which the machine keeps in memory. Pure.
+#pragma once
+
+#include <array>
+
+#include "engine/base/bytes.h"
+#include "engine/base/result.h"
+#include "services/keys/limits.h"
+
+namespace asterism::keys {
+
+/// Two more databases than clients can select hold what is not a key.
+inline constexpr uint32_t channels_database = databases, scripts_database = databases + 1;
+
+struct Head {
+  struct Database {
+    uint64_t space = 0;  // see layout::record(); 0 while it has never had a key
+    uint64_t keys = 0, expiring = 0;
+    /// For WATCH: the versions of the newest key that was created, and of the newest that was flushed or swapped out.
+    uint64_t created = 0, replaced = 0;
+  };
+
+  /// Rises with every change. It gives versions to keys, and numbers to trees and spaces.
+  uint64_t version = 0;
+  /// No key expires before this millisecond. 0: none expires.
+  uint64_t first_expiry_ms = 0;
+  /// The numbers of layout::garbage() that exist lie in [garbage_first, garbage_end).
+  uint64_t garbage_first = 0, garbage_end = 0;
+  std::array<Database, scripts_database + 1> databases{};
+
+  Bytes encode() const;
+  /// Errors: corrupt.
+  static Result<Head> decode(BytesView bytes);
+};
+
+}  // namespace asterism::keys

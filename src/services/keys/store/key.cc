@@ -1,0 +1,144 @@
+#include "services/keys/store/key.h"
+
+#include "services/keys/store/keyspace.h"
+
+namespace asterism::keys {
+
+namespace {
+
+Bytes chunk_key(uint64_t chunk) {
+  Bytes key;
+  ByteWriter(key).u32_be(static_cast<uint32_t>(chunk));
+  return key;
+}
+
+}  // namespace
+
+BytesView name_of(Type type) {
+  constexpr BytesView names[] = {"none", "string", "list", "set", "zset", "hash", "stream"};
+  return names[static_cast<size_t>(type)];
+}
+
+Key::Key(Keyspace& keyspace, uint32_t database, BytesView name)
+    : members(keyspace.draft, keyspace.head.version), keyspace_(&keyspace), database_(database), name_(name) {}
+
+// A record is the type in one byte; version, expiry and count as varints; and the string or the root of the tree.
+
+Status Key::load(BytesView record) {
+  ByteReader in(record);
+  stored_ = {.type = static_cast<Type>(in.u8()), .version = in.varint(), .expiry_ms = in.varint()};
+  count = in.varint();
+  if (in.failed() || stored_.type > Type::stream) return fail(ErrorCode::corrupt, "the record of a key is malformed");
+  type = stored_.type;
+  expiry_ms = stored_.expiry_ms;
+  if (type != Type::string || is_chunked()) return members.load(in.rest());
+  text_ = in.rest();
+  return {};
+}
+
+Result<Bytes> Key::encode() {
+  Bytes record;
+  record.reserve(text_.size() + 32);
+  ByteWriter out(record);
+  out.u8(static_cast<uint8_t>(type));
+  for (const uint64_t number : {stored_.version, expiry_ms, count}) out.varint(number);
+  if (type != Type::string || is_chunked())
+    TRY_STATUS(members.save(record));
+  else
+    out.raw(text_);
+  return record;
+}
+
+Status Key::reset(Type new_type) {
+  TRY_STATUS(keyspace_->drop_pages(members));
+  members = Tree(keyspace_->draft, keyspace_->head.version);
+  type = new_type;
+  expiry_ms = count = 0;
+  text_.clear();
+  return {};
+}
+
+Status Key::take_value(Key& source) {
+  TRY_STATUS(reset(source.type));
+  TRY(const Bytes record, source.encode());
+  const Stored stored = stored_;
+  TRY_STATUS(load(record));
+  stored_ = stored;
+  return {};
+}
+
+Status Key::move_from(Key& source) {
+  TRY_STATUS(take_value(source));
+  source.members = Tree(keyspace_->draft, keyspace_->head.version);
+  return source.remove();
+}
+
+Status Key::copy_from(Key& source) {
+  TRY_STATUS(take_value(source));
+  return members.copy_pages();
+}
+
+Status Key::save() {
+  const bool is_empty = type != Type::string && members.size() == 0;
+  if (is_empty || keyspace_->has_passed(expiry_ms)) return remove();
+  return keyspace_->store(*this);
+}
+
+Status Key::remove() {
+  TRY_STATUS(reset(Type::none));
+  return exists() ? keyspace_->store(*this) : Status();
+}
+
+Result<Bytes> Key::read(uint64_t offset, uint64_t size) {
+  offset = std::min(offset, length());
+  size = std::min(size, length() - offset);
+  if (!is_chunked()) return text_.substr(offset, size);
+  if (size > chunk_bytes) TRY_STATUS(keyspace_->draft.budget.hold(size));
+  Bytes bytes(size, '\0');
+  TRY(const uint64_t from, members.rank_of(chunk_key(offset / chunk_bytes)));
+  TRY(const uint64_t to, members.rank_of(chunk_key((offset + size + chunk_bytes - 1) / chunk_bytes)));
+  TRY_STATUS(members.visit(from, to, [&](BytesView key, BytesView chunk) {
+    const uint64_t start = load_big_endian<uint32_t>(key.data()) * chunk_bytes;
+    const uint64_t first = std::max(start, offset), end = std::min(start + chunk.size(), offset + size);
+    if (first < end) chunk.copy(bytes.data() + (first - offset), end - first, first - start);
+    return true;
+  }));
+  return bytes;
+}
+
+Status Key::write_chunks(uint64_t offset, BytesView bytes) {
+  while (!bytes.empty()) {
+    const Bytes key = chunk_key(offset / chunk_bytes);
+    const uint64_t within = offset % chunk_bytes;
+    const BytesView piece = bytes.substr(0, chunk_bytes - within);
+    TRY(std::optional<Bytes> stored, members.get(key));
+    Bytes chunk = std::move(stored).value_or(Bytes());
+    chunk.resize(std::max(chunk.size(), within + piece.size()));
+    piece.copy(chunk.data() + within, piece.size());
+    TRY_STATUS(members.put(key, chunk));
+    offset += piece.size();
+    bytes.remove_prefix(piece.size());
+  }
+  return {};
+}
+
+Status Key::write(uint64_t offset, BytesView bytes) {
+  const uint64_t new_length = std::max(length(), offset + bytes.size());
+  if (new_length <= chunk_bytes) {
+    text_.resize(new_length);
+    bytes.copy(text_.data() + offset, bytes.size());
+    return {};
+  }
+  TRY_STATUS(write_chunks(0, std::exchange(text_, {})));
+  count = new_length;
+  return write_chunks(offset, bytes);
+}
+
+Status Key::assign(BytesView bytes) {
+  const uint64_t kept_expiry_ms = expiry_ms;
+  TRY_STATUS(reset(Type::string));
+  expiry_ms = kept_expiry_ms;
+  return write(0, bytes);
+}
+
+}  // namespace asterism::keys

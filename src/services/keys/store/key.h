@@ -1,0 +1,76 @@
+// One Redis key while a command works on it. Pure.
+#pragma once
+
+#include "services/keys/store/tree.h"
+
+namespace asterism::keys {
+
+class Keyspace;
+
+/// The numbers are stored.
+enum class Type : uint8_t { none = 0, string = 1, list = 2, set = 3, zset = 4, hash = 5, stream = 6 };
+
+/// As TYPE answers.
+BytesView name_of(Type type);
+
+/// Comes from Keyspace::open(). A command has at most one of these for a key that it changes. Errors of all calls:
+/// those of Tree; of save() and remove() also invalid_argument, where the client lacks the permission.
+class Key {
+ public:
+  /// A longer string lies in the tree, in chunks of this size. Missing bytes there are zeros.
+  static constexpr uint64_t chunk_bytes = 16 << 10;
+
+  /// When it was opened or last saved.
+  bool exists() const { return stored_.type != Type::none; }
+  BytesView name() const { return name_; }
+  /// Changes with each save(). 0 if the key does not exist.
+  uint64_t version() const { return stored_.version; }
+
+  /// Drops its value and expiry.
+  Status reset(Type new_type);
+  /// Takes the type, value and expiry of a key that has no unsaved changes, and removes that one.
+  Status move_from(Key& source);
+  Status copy_from(Key& source);
+  /// Writes it. A list, set, sorted set or hash without members is removed, as is a key whose expiry has passed.
+  Status save();
+  Status remove();
+
+  // Of a string.
+
+  uint64_t length() const { return is_chunked() ? count : text_.size(); }
+  /// Fewer bytes at its end.
+  Result<Bytes> read(uint64_t offset = 0, uint64_t size = UINT64_MAX);
+  /// Extends it with zeros as far as needed.
+  Status write(uint64_t offset, BytesView bytes);
+  /// Makes it a string with this value, and keeps its expiry.
+  Status assign(BytesView bytes);
+
+  Type type = Type::none;
+  /// It exists up to and including this millisecond since 1970. 0: for ever.
+  uint64_t expiry_ms = 0;
+  Tree members;
+  /// The length of a string in chunks, or the number of fields that a hash has ever got.
+  uint64_t count = 0;
+
+ private:
+  friend class Keyspace;
+  struct Stored {
+    Type type = Type::none;
+    uint64_t version = 0, expiry_ms = 0;
+  };
+
+  Key(Keyspace& keyspace, uint32_t database, BytesView name);
+  Status load(BytesView record);
+  Result<Bytes> encode();
+  Status take_value(Key& source);
+  bool is_chunked() const { return type == Type::string && count > 0; }
+  Status write_chunks(uint64_t offset, BytesView bytes);
+
+  Keyspace* keyspace_;
+  uint32_t database_;
+  Bytes name_;
+  Stored stored_;
+  Bytes text_;  // of a string that is not in chunks
+};
+
+}  // namespace asterism::keys

@@ -1,0 +1,230 @@
+#include "services/keys/store/keyspace.h"
+
+#include <algorithm>
+
+#include "services/keys/store/layout.h"
+
+namespace asterism::keys {
+
+namespace {
+
+/// A tree that has made no more pages is deleted at once, and others by tidy().
+constexpr uint64_t pages_dropped_at_once = 16;
+constexpr size_t tidied_records_max = 1000, tidied_bytes_max = 8 << 20;
+/// Expired keys are invisible at once. Their removal waits for others, so that they share an entry of the log.
+constexpr uint64_t expiry_delay_ms = 100;
+
+/// The first records of a range, as many as one tidy() takes.
+Result<std::vector<Tree::Item>> first_records(Draft& draft, BytesView from, BytesView to) {
+  std::vector<Tree::Item> records;
+  size_t bytes = 0;
+  TRY_STATUS(draft.scan(from, to, [&](BytesView key, BytesView value) {
+    records.push_back({Bytes(key), Bytes(value)});
+    bytes += key.size() + value.size();
+    return records.size() < tidied_records_max && bytes < tidied_bytes_max;
+  }));
+  return records;
+}
+
+Bytes encode_range(BytesView from, BytesView to) {
+  Bytes range;
+  ByteWriter(range).sized(from);
+  return range.append(to);
+}
+
+Status check_right(uint32_t bits, uint32_t database, std::string_view verb) {
+  if ((bits >> database & 1) != 0) return {};
+  const std::string what = database == channels_database ? "channels" : fmt::format("database {}", database);
+  return fail(ErrorCode::invalid_argument, "NOPERM this user has no permissions to {} {}", verb, what);
+}
+
+}  // namespace
+
+std::unexpected<Error> wrong_type() {
+  return fail(ErrorCode::invalid_argument, "WRONGTYPE Operation against a key holding the wrong kind of value");
+}
+
+Bytes Keyspace::subject_of(uint32_t database, BytesView name) {
+  return Bytes(1, static_cast<char>(database)).append(name);
+}
+
+Status Keyspace::check_readable(uint32_t database) const { return check_right(rights_.readable, database, "read"); }
+Status Keyspace::check_writable(uint32_t database) const { return check_right(rights_.writable, database, "write to"); }
+
+Result<Key> Keyspace::load(uint32_t database, BytesView name, BytesView record) {
+  Key key(*this, database, name);
+  TRY_STATUS(key.load(record));
+  return key;
+}
+
+Result<Key> Keyspace::open(uint32_t database, BytesView name) {
+  if (name.size() > key_bytes_max)
+    return fail(ErrorCode::too_large, "a key has at most {} bytes; nothing was changed", key_bytes_max);
+  const Head::Database& counts = head.databases[database];
+  if (counts.keys == 0) return Key(*this, database, name);
+  TRY(const std::optional<Bytes> record, draft.get(layout::record(counts.space, name)));
+  if (!record) return Key(*this, database, name);
+  TRY(Key key, load(database, name, *record));
+  if (has_passed(key.expiry_ms)) TRY_STATUS(key.remove());
+  return key;
+}
+
+Result<Key> Keyspace::open(uint32_t database, BytesView name, Type type) {
+  TRY(Key key, open(database, name));
+  if (key.exists() && key.type != type) return wrong_type();
+  key.type = type;
+  return key;
+}
+
+Status Keyspace::index_expiry(const Key& key, uint64_t expiry_ms) {
+  Head::Database& counts = head.databases[key.database_];
+  if (key.stored_.expiry_ms != 0) {
+    --counts.expiring;
+    TRY_STATUS(draft.put(layout::expiry(key.stored_.expiry_ms, counts.space, key.name_), std::nullopt));
+  }
+  if (expiry_ms == 0) return {};
+  ++counts.expiring;
+  if (head.first_expiry_ms == 0 || expiry_ms < head.first_expiry_ms) head.first_expiry_ms = expiry_ms;
+  return draft.put(layout::expiry(expiry_ms, counts.space, key.name_), Bytes());
+}
+
+/// Writes the key, or deletes it if its type is `none`.
+Status Keyspace::store(Key& key) {
+  Head::Database& counts = head.databases[key.database_];
+  if (counts.space == 0) counts.space = ++head.version;
+  const uint64_t version = ++head.version;
+  if (key.expiry_ms != key.stored_.expiry_ms) TRY_STATUS(index_expiry(key, key.expiry_ms));
+
+  const bool gets_members = key.type != key.stored_.type && (key.type == Type::list || key.type == Type::zset);
+  if (gets_members || key.type == Type::stream || key.stored_.type == Type::stream)
+    subjects.push_back(subject_of(key.database_, key.name_));
+
+  if (key.type == Type::none) {
+    --counts.keys;
+    key.stored_ = {};
+    Bytes deleted;
+    ByteWriter(deleted).varint(version);
+    TRY_STATUS(draft.put(layout::deletion(counts.space, key.name_), std::move(deleted)));
+    return draft.put(layout::record(counts.space, key.name_), std::nullopt);
+  }
+  if (!key.exists()) {
+    ++counts.keys;
+    counts.created = version;
+  }
+  key.stored_ = {.type = key.type, .version = version, .expiry_ms = key.expiry_ms};
+  TRY(Bytes record, key.encode());
+  return draft.put(layout::record(counts.space, key.name_), std::move(record));
+}
+
+Status Keyspace::add_garbage(BytesView prefix) {
+  return draft.put(layout::garbage(head.garbage_end++), encode_range(prefix, end_of(prefix)));
+}
+
+Status Keyspace::drop_pages(const Tree& tree) {
+  if (tree.pages_made() > pages_dropped_at_once) return add_garbage(layout::pages(tree.number()));
+  for (uint64_t page = 1; page <= tree.pages_made(); ++page)
+    TRY_STATUS(draft.put(layout::page(tree.number(), page), std::nullopt));
+  return {};
+}
+
+Status Keyspace::scan(uint32_t database, uint64_t order, const std::function<bool(const Listed&)>& visit) {
+  const Head::Database& counts = head.databases[database];
+  if (counts.keys == 0) return {};
+  const Bytes end = end_of(layout::records(counts.space));
+  return draft.scan(layout::records_from(counts.space, order), end, [&](BytesView key, BytesView record) {
+    ByteReader in(record);
+    const Key::Stored stored{.type = static_cast<Type>(in.u8()), .version = in.varint(), .expiry_ms = in.varint()};
+    return visit({.name = layout::rest_in(key, 2),
+                  .order = layout::number_in(key, 1),
+                  .type = stored.type,
+                  .has_expired = has_passed(stored.expiry_ms)});
+  });
+}
+
+Status Keyspace::flush(uint32_t database) {
+  Head::Database& counts = head.databases[database];
+  if (counts.keys == 0) return {};
+  TRY_STATUS(add_garbage(layout::records(counts.space)));
+  counts = {.space = ++head.version, .replaced = std::max(counts.replaced, counts.created)};
+  subjects.emplace_back(any_subject);
+  return {};
+}
+
+Status Keyspace::swap(uint32_t first, uint32_t second) {
+  Head::Database &one = head.databases[first], &other = head.databases[second];
+  if (first == second || one.keys + other.keys == 0) return {};
+  std::swap(one, other);
+  one.replaced = other.replaced = ++head.version;
+  subjects.emplace_back(any_subject);
+  return {};
+}
+
+Result<bool> Keyspace::may_have_existed(uint32_t database, BytesView name, uint64_t since) {
+  const Head::Database& counts = head.databases[database];
+  if (counts.replaced > since) return true;
+  if (counts.created <= since) return false;
+  TRY(const std::optional<Bytes> deleted, draft.get(layout::deletion(counts.space, name)));
+  return deleted && ByteReader(*deleted).varint() > since;
+}
+
+std::optional<uint64_t> Keyspace::next_tidying_ms(const Head& head) {
+  if (head.garbage_first != head.garbage_end) return 0;
+  if (head.first_expiry_ms == 0) return std::nullopt;
+  return head.first_expiry_ms + expiry_delay_ms;
+}
+
+Status Keyspace::tidy() {
+  ++head.version;
+  TRY_STATUS(remove_expired());
+  return remove_garbage();
+}
+
+Status Keyspace::remove_expired() {
+  if (!has_passed(head.first_expiry_ms)) return {};
+  const Bytes from = layout::of(layout::expiry_kind, {head.first_expiry_ms});
+  TRY(auto due, first_records(draft, from, layout::of(layout::expiry_kind, {now_ms})));
+  for (Tree::Item& entry : due) {
+    const auto owner = std::ranges::find(head.databases, layout::number_in(entry.key, 1), &Head::Database::space);
+    // No database has the space after a flush.
+    if (owner != head.databases.end())
+      TRY_STATUS(open(static_cast<uint32_t>(owner - head.databases.begin()), layout::rest_in(entry.key, 2)));
+    TRY_STATUS(draft.put(std::move(entry.key), std::nullopt));
+  }
+  head.first_expiry_ms = 0;
+  return draft.scan(from, end_of(layout::of(layout::expiry_kind)), [this](BytesView key, BytesView) {
+    head.first_expiry_ms = layout::number_in(key, 0);
+    return false;
+  });
+}
+
+Status Keyspace::remove_garbage() {
+  for (size_t removed = 0; removed < tidied_records_max && head.garbage_first != head.garbage_end; ++removed) {
+    Bytes at = layout::garbage(head.garbage_first);
+    TRY(const std::optional<Bytes> range, draft.get(at));
+    if (!range) return fail(ErrorCode::corrupt, "the range {} of deleted keys is missing", head.garbage_first);
+    ByteReader in(*range);
+    const BytesView from = in.sized();
+    TRY(const auto records, first_records(draft, from, in.rest()));
+    if (records.empty()) {
+      ++head.garbage_first;
+      TRY_STATUS(draft.put(std::move(at), std::nullopt));
+      continue;
+    }
+    for (const Tree::Item& record : records) {
+      TRY_STATUS(draft.put(record.key, std::nullopt));
+      if (record.key[0] != layout::records(0)[0]) continue;
+      TRY(const Key key, load(0, {}, record.value));
+      TRY_STATUS(drop_pages(key.members));
+      if (key.expiry_ms == 0) continue;
+      const uint64_t space = layout::number_in(record.key, 0);
+      TRY_STATUS(draft.put(layout::expiry(key.expiry_ms, space, layout::rest_in(record.key, 2)), std::nullopt));
+    }
+    TRY_STATUS(draft.put(std::move(at), encode_range(records.back().key, in.rest())));
+    removed += records.size();
+    // A few large values may be all that one step should read.
+    if (draft.budget.work() > work_max / 100) break;
+  }
+  return {};
+}
+
+}  // namespace asterism::keys

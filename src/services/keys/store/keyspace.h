@@ -1,0 +1,77 @@
+// The databases of one group as one command, script or transaction sees and changes them. Pure.
+#pragma once
+
+#include "services/keys/store/head.h"
+#include "services/keys/store/key.h"
+
+namespace asterism::keys {
+
+/// One bit for each database, and one for channels_database.
+struct Rights {
+  uint32_t readable = UINT32_MAX, writable = UINT32_MAX;
+};
+
+/// Nothing reaches the map before its owner applies `draft` and stores `head`. An error invalid_argument has the text
+/// of an error reply. Errors of all calls: those of Key.
+class Keyspace {
+ public:
+  /// Blocked clients wait for the subjects of their keys, and for this one, which stands for any key.
+  static constexpr BytesView any_subject = "*";
+  static Bytes subject_of(uint32_t database, BytesView name);
+
+  /// The map must outlive it.
+  Keyspace(const OrderedMap& map, const Head& stored_head, uint64_t time_ms, Rights rights = {})
+      : draft(map), head(stored_head), now_ms(time_ms), rights_(rights) {}
+  Keyspace(const Keyspace&) = delete;
+
+  /// Removes the key first if it has expired. A key that does not exist has the type `none`.
+  Result<Key> open(uint32_t database, BytesView name);
+  /// The same for one type, which a key that does not exist gets. Errors also: invalid_argument (WRONGTYPE).
+  Result<Key> open(uint32_t database, BytesView name, Type type);
+  bool has_passed(uint64_t expiry_ms) const { return expiry_ms != 0 && expiry_ms < now_ms; }
+  Status check_readable(uint32_t database) const;
+  Status check_writable(uint32_t database) const;
+
+  struct Listed {
+    BytesView name;
+    uint64_t order;  // layout::order_of()
+    Type type;
+    bool has_expired;
+  };
+  /// Visits the keys from this order on, while `visit` says so.
+  Status scan(uint32_t database, uint64_t order, const std::function<bool(const Listed&)>& visit);
+  /// Both take constant time.
+  Status flush(uint32_t database);
+  Status swap(uint32_t first, uint32_t second);
+
+  /// Whether the key, which did not exist at that version of the head, may have existed since.
+  Result<bool> may_have_existed(uint32_t database, BytesView name, uint64_t since);
+
+  /// When tidy() has something to do. None: never.
+  static std::optional<uint64_t> next_tidying_ms(const Head& head);
+  /// Removes some of the expired keys, and some of what deletions and flushes have left behind.
+  Status tidy();
+
+  Draft draft;
+  Head head;
+  const uint64_t now_ms;
+  /// Of the keys on which blocked clients may go on.
+  std::vector<Bytes> subjects;
+
+ private:
+  friend class Key;
+
+  Status store(Key& key);
+  Status index_expiry(const Key& key, uint64_t expiry_ms);
+  Status drop_pages(const Tree& tree);
+  Status add_garbage(BytesView prefix);
+  Result<Key> load(uint32_t database, BytesView name, BytesView record);
+  Status remove_expired();
+  Status remove_garbage();
+
+  Rights rights_;
+};
+
+std::unexpected<Error> wrong_type();
+
+}  // namespace asterism::keys

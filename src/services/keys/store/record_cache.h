@@ -1,0 +1,71 @@
+// The records of a node's groups that were read or written lately. A read of the state store costs several times as
+// much.
+#pragma once
+
+#include <memory>
+
+#include "engine/storage/ordered_map.h"
+
+namespace asterism::keys {
+
+/// Records lie in a ring, where the newest overwrite the oldest, and are found by a table of their hashes. It takes
+/// memory as it fills. Pure; one thread at a time.
+class RecordCache {
+ public:
+  /// With its key. A larger record is not kept.
+  static constexpr size_t record_bytes_max = 4096;
+
+  /// Of ring and table together; at least 64 KiB.
+  explicit RecordCache(size_t bytes);
+
+  /// A number under which no record is kept yet.
+  uint32_t new_owner() { return ++owners_; }
+  /// None if the key is not kept; else its value, or none if it is known to be missing. The view is good until keep().
+  std::optional<std::optional<BytesView>> find(uint32_t owner, BytesView key) const;
+  /// Whatever was kept for the key is replaced or forgotten.
+  void keep(uint32_t owner, BytesView key, std::optional<BytesView> value);
+
+ private:
+  /// Stands before the key and the value.
+  struct Header {
+    uint32_t owner = 0;
+    uint16_t key_bytes = 0, value_bytes = 0;
+    uint16_t room = 0;  // for key and value
+    bool exists = false;
+  };
+  struct Slot {
+    uint64_t tag : 12 = 0;
+    uint64_t position : 52 = 0;  // counts all bytes ever written, from ring_bytes_ on; 0: empty
+  };
+  static constexpr size_t bucket_slots = 8;
+
+  std::span<Slot> bucket_of(uint64_t hash) const;
+  Slot* slot_of(uint64_t hash, uint32_t owner, BytesView key) const;
+  char* record_at(const Slot& slot) const { return ring_.get() + slot.position % ring_bytes_; }
+  Slot& add_slot(uint64_t hash, size_t record_bytes);
+
+  const size_t buckets_, ring_bytes_;
+  std::unique_ptr<Slot[]> slots_;  // both are made at the first keep()
+  std::unique_ptr<char[]> ring_;
+  uint64_t end_ = ring_bytes_;
+  uint32_t owners_ = 0;
+};
+
+/// A map whose gets go through the cache. All changes of the map must go through it, or be followed by forget().
+class CachedMap final : public OrderedMap {
+ public:
+  /// Both must outlive it.
+  CachedMap(OrderedMap& map, RecordCache& cache) : map_(map), cache_(cache), owner_(cache.new_owner()) {}
+
+  Result<std::optional<Bytes>> get(BytesView key) const override;
+  Status scan(BytesView from, BytesView to, const Visit& visit) const override { return map_.scan(from, to, visit); }
+  Status apply(std::span<const Change> changes) override;
+  void forget() { owner_ = cache_.new_owner(); }
+
+ private:
+  OrderedMap& map_;
+  RecordCache& cache_;
+  uint32_t owner_;
+};
+
+}  // namespace asterism::keys

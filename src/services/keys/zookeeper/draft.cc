@@ -1,0 +1,159 @@
+#include "services/keys/zookeeper/draft.h"
+
+#include "engine/base/assert.h"
+#include "services/keys/zookeeper/limits.h"
+#include "services/keys/zookeeper/path.h"
+
+namespace asterism::keys::zookeeper {
+
+Draft::Draft(const OrderedMap& map, const proto::Head& head, int64_t now_ms)
+    : map_(map), now_ms_(now_ms), effects_{.head = head} {
+  effects_.head.set_zxid(head.zxid() + 1);
+}
+
+Result<std::optional<Bytes>> Draft::get(BytesView key) const {
+  const auto changed = effects_.records.find(key);
+  if (changed != effects_.records.end()) return changed->second;
+  return map_.get(key);
+}
+
+Result<std::optional<proto::Znode>> Draft::find(BytesView path) const {
+  if (!is_valid_path(path)) return std::nullopt;
+  TRY(const std::optional<Bytes> stored, get(key::znode(path)));
+  if (!stored) return std::nullopt;
+  return parse_record<proto::Znode>(*stored);
+}
+
+Result<int64_t> Draft::ephemeral_bytes(int64_t session) const {
+  TRY(const std::optional<Bytes> stored, get(key::ephemeral_bytes(session)));
+  return stored ? JuteReader(*stored).take<int64_t>() : 0;
+}
+
+Status Draft::create(BytesView path, proto::Znode& znode, std::optional<BytesView> data, proto::Znode parent) {
+  ASSERT(parent.owner() == 0);
+  znode.set_created_zxid(zxid());
+  znode.set_modified_zxid(zxid());
+  znode.set_children_zxid(zxid());
+  znode.set_created_ms(now_ms_);
+  znode.set_modified_ms(now_ms_);
+  znode.set_has_null_data(!data);
+  znode.set_data_bytes(static_cast<uint32_t>(data.value_or("").size()));
+  put(path, znode);
+  if (znode.data_bytes() > 0) put_data(path, *data);
+  if (znode.owner() != 0) TRY_STATUS(index_ephemeral(path, znode.owner(), true));
+  schedule_reaping(path, znode);
+  head().set_znodes(head().znodes() + 1);
+
+  parent.set_children(parent.children() + 1);
+  parent.set_children_created(parent.children_created() + 1);
+  parent.set_children_zxid(zxid());
+  put(parent_of(path), parent);
+  note(EventType::created, path, znode);
+  note(EventType::children_changed, parent_of(path), parent);
+  return {};
+}
+
+Status Draft::remove(BytesView path, const proto::Znode& znode) {
+  ASSERT(znode.children() == 0 && !is_built_in(path));
+  TRY(std::optional<proto::Znode> parent, find(parent_of(path)));
+  if (!parent) return fail(ErrorCode::corrupt, "the znode {} has no parent", path);
+  effects_.records[key::znode(path)] = std::nullopt;
+  if (znode.data_bytes() > 0) put_data(path, "");
+  if (znode.owner() != 0) TRY_STATUS(index_ephemeral(path, znode.owner(), false));
+  if (znode.is_container() || znode.ttl_ms() > 0) effects_.reap_at_ms[Bytes(path)] = std::nullopt;
+  head().set_znodes(head().znodes() - 1);
+
+  parent->set_children(parent->children() - 1);
+  parent->set_children_zxid(zxid());
+  put(parent_of(path), *parent);
+  schedule_reaping(parent_of(path), *parent);
+  note(EventType::deleted, path, znode);
+  note(EventType::children_changed, parent_of(path), *parent);
+  return {};
+}
+
+void Draft::set_data(BytesView path, proto::Znode& znode, std::optional<BytesView> data) {
+  znode.set_version(znode.version() + 1);
+  znode.set_modified_zxid(zxid());
+  znode.set_modified_ms(now_ms_);
+  znode.set_has_null_data(!data);
+  znode.set_data_bytes(static_cast<uint32_t>(data.value_or("").size()));
+  put(path, znode);
+  put_data(path, data.value_or(""));
+  note(EventType::data_changed, path, znode);
+}
+
+void Draft::set_acl(BytesView path, proto::Znode& znode, Bytes acl) {
+  znode.set_acl_version(znode.acl_version() + 1);
+  znode.set_acl(std::move(acl));
+  put(path, znode);
+}
+
+Status Draft::restore(const proto::WholeZnode& saved) {
+  const BytesView path = saved.path();
+  proto::Znode znode = saved.znode();
+  const int64_t saved_zxid = std::max(znode.modified_zxid(), znode.children_zxid());
+  const bool has_sane_numbers = saved_zxid < INT64_MAX / 2 && znode.ttl_ms() <= ttl_ms_max &&
+                                znode.modified_ms() >= 0 && znode.modified_ms() < INT64_MAX / 2000;
+  if (!is_valid_path(path) || znode.owner() != 0 || znode.data_bytes() != saved.data().size() || !has_sane_numbers)
+    return fail(ErrorCode::invalid_argument, "the saved znode {} is malformed", path);
+  TRY(const std::optional<proto::Znode> existing, find(path));
+  if (existing && !is_built_in(path)) return fail(ErrorCode::already_exists, "the znode {} exists already", path);
+  // Clients use zxids as fencing tokens, so later ones must exceed the saved ones.
+  head().set_zxid(std::max(zxid(), saved_zxid));
+  znode.set_children(existing ? existing->children() : 0);
+  put(path, znode);
+  put_data(path, saved.data());
+  note(existing ? EventType::data_changed : EventType::created, path, znode);
+  if (existing) return {};
+
+  TRY(std::optional<proto::Znode> parent, find(parent_of(path)));
+  if (!parent || parent->owner() != 0)
+    return fail(ErrorCode::invalid_argument, "the saved znode {} has no persistent parent", path);
+  parent->set_children(parent->children() + 1);
+  put(parent_of(path), *parent);
+  note(EventType::children_changed, parent_of(path), *parent);
+  head().set_znodes(head().znodes() + 1);
+  return {};
+}
+
+void Draft::schedule_reaping(BytesView path, const proto::Znode& znode) {
+  if (znode.children() > 0) return;
+  if (znode.ttl_ms() > 0) effects_.reap_at_ms[Bytes(path)] = znode.modified_ms() + znode.ttl_ms();
+  if (znode.is_container() && znode.children_created() > 0)
+    effects_.reap_at_ms[Bytes(path)] = now_ms_ + container_grace_ms;
+}
+
+void Draft::put_session(int64_t id, const proto::Session* session) {
+  std::optional<Bytes>& record = effects_.records[key::session(id)];
+  record = session != nullptr ? std::optional(session->SerializeAsString()) : std::nullopt;
+}
+
+void Draft::put(BytesView path, const proto::Znode& znode) {
+  effects_.records[key::znode(path)] = znode.SerializeAsString();
+}
+
+void Draft::put_data(BytesView path, BytesView data) {
+  effects_.records[key::data(path)] = data.empty() ? std::nullopt : std::optional<Bytes>(data);
+}
+
+Status Draft::index_ephemeral(BytesView path, int64_t session, bool exists) {
+  const int64_t sign = exists ? 1 : -1;
+  TRY(int64_t bytes, ephemeral_bytes(session));
+  bytes += sign * static_cast<int64_t>(path.size() + ephemeral_overhead_bytes);
+  effects_.records[key::ephemeral_bytes(session)] = bytes > 0 ? std::optional(to_jute(bytes)) : std::nullopt;
+  effects_.records[key::ephemerals(session).from.append(path)] = exists ? std::optional(Bytes()) : std::nullopt;
+  head().set_ephemerals(head().ephemerals() + sign);
+  return {};
+}
+
+void Draft::note(EventType type, BytesView path, const proto::Znode& znode) {
+  proto::Change change;
+  change.set_zxid(zxid());
+  change.set_type(std::to_underlying(type));
+  change.set_path(Bytes(path));
+  change.set_acl(znode.acl());
+  effects_.changes.add(std::move(change));
+}
+
+}  // namespace asterism::keys::zookeeper

@@ -1,0 +1,59 @@
+#include "services/ledgers/bitcoin/node.h"
+
+#include "engine/runtime/io.h"
+
+namespace asterism::bitcoin {
+
+BitcoinNode::BitcoinNode(NodeParts parts)
+    : parts_(std::move(parts)),
+      node_({.executor = parts_.executor,
+             .clock = parts_.clock,
+             .random = parts_.random,
+             .disk = parts_.disk,
+             .network = parts_.network,
+             .log = parts_.log,
+             .neighbours = parts_.neighbours,
+             .map = {.directory = parts_.folder,
+                     .memory_bytes = parts_.memory_bytes,
+                     .background_compaction = parts_.background_compaction},
+             .open_chain = [this](DurableMap& map) { return open_chain(map); }}) {}
+
+Result<ledgers::PeerConversation*> BitcoinNode::open_chain(DurableMap& map) {
+  TRY(chain_, Blockchain::open(map, parts_.clock, parts_.defects));
+  peers_ = std::make_unique<Peers>(*chain_, parts_.clock, parts_.random.next(),
+                                   [this](Peers::Id id) { connections().wake(id); });
+  return peers_.get();
+}
+
+Task<Result<bool>> BitcoinNode::was_used() {
+  const auto entries = co_await list(parts_.disk, parts_.folder);
+  if (!entries && entries.error().code == ErrorCode::not_found) co_return false;
+  if (!entries) co_return fail(entries.error());
+  // The cookie of the JSON-RPC server lies there too.
+  co_return std::ranges::any_of(*entries, &DirectoryEntry::directory);
+}
+
+Status BitcoinNode::disconnect(const Address& address) {
+  const auto& all = peers_->all();
+  const auto found = std::ranges::find_if(all, [&](const auto& peer) { return peer.second.address == address; });
+  return disconnect(found == all.end() ? Peers::Id{0} : found->first);
+}
+
+Status BitcoinNode::disconnect(Peers::Id id) {
+  if (peers_->find(id) == nullptr) return fail(ErrorCode::not_found, "Node not found in connected nodes");
+  peers_->drop(id, {ErrorCode::closed, "disconnected on request"});
+  return {};
+}
+
+void BitcoinNode::report(MetricsPage& page) const {
+  if (!is_open()) return;
+  const auto gauge = [&](std::string_view name, std::string_view help, size_t value) {
+    page.gauge(name, help, static_cast<double>(value));
+  };
+  gauge("asterism_bitcoin_height", "Blocks of Bitcoin's chain after the first.", chain_->tip().height);
+  gauge("asterism_bitcoin_peers", "Connections to other nodes of Bitcoin's network.", peers_->all().size());
+  gauge("asterism_bitcoin_pool_transactions", "Transactions that wait for a block.", chain_->pool().entries().size());
+  gauge("asterism_bitcoin_pool_bytes", "Virtual bytes of these.", chain_->pool().bytes());
+}
+
+}  // namespace asterism::bitcoin

@@ -1,0 +1,54 @@
+#include "services/ledgers/ethereum/server.h"
+
+#include "services/ledgers/ethereum/subscriptions.h"
+
+namespace asterism::ledgers {
+
+Status EthereumServer::listen(const asterism::Address& address) {
+  TRY(auto listener, context_.clients.listen(address));
+  HttpRouter router;
+  router.add(HttpMethod::post, "/", [this](HttpRequest request) -> Task<HttpResponse> {
+    auto caller = co_await admit(request);
+    if (!caller) co_return std::move(caller.error());
+    Bytes answer = co_await chain_.answer(std::move(request.body), std::move(*caller));
+    co_return answer.empty() ? HttpResponse{.status = 204, .headers = {}, .body = {}}
+                             : HttpResponse::json(200, std::move(answer));
+  });
+  router.add_websocket(
+      "/",
+      [this](WebSocketConnection& socket, const HttpRequest& request) -> Task<void> {
+        auto caller = co_await admit(request);
+        if (!caller) co_return;
+        ClientSocket client(socket, chain_, std::move(*caller), context_.executor);
+        co_await client.run();
+      },
+      [this](const HttpRequest& request) -> Task<std::optional<HttpResponse>> {
+        auto caller = co_await admit(request);
+        if (!caller) co_return std::move(caller.error());
+        co_return std::nullopt;
+      });
+  HttpServerOptions options;
+  options.limits.body_bytes_max = request_bytes_max;
+  options.connections_max = connections_max;
+  options.websockets_max = websockets_max;
+  options.websocket.message_bytes_max = request_bytes_max;
+  options.any_origin = true;
+  http_ = std::make_unique<HttpServer>(context_.executor, std::move(listener), std::move(router),
+                                       context_.log.child("ethereum"), options);
+  return {};
+}
+
+/// With logins, rejects cross-origin requests: a browser lets other pages act for a user that has logged in.
+Task<std::expected<Caller, HttpResponse>> EthereumServer::admit(const HttpRequest& request) {
+  if (context_.http_guard.on() && request.header("Origin") != nullptr && !is_same_origin(request))
+    co_return std::unexpected(HttpResponse::text(403, "with logins, no page from elsewhere may do this\n"));
+  co_return co_await identify_caller(context_, ethereum_chain, request);
+}
+
+void EthereumServer::report(MetricsPage& page) const {
+  page.counter("asterism_ethereum_calls_total", "Calls of Ethereum's JSON-RPC.", chain_.calls());
+  page.gauge("asterism_ethereum_connections", "Open connections of Ethereum's clients.",
+             http_ ? static_cast<double>(http_->connection_count()) : 0);
+}
+
+}  // namespace asterism::ledgers

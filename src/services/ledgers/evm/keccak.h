@@ -1,0 +1,15 @@
+// Keccak-256 as Ethereum uses it: Keccak's submission to SHA-3, whose padding differs from the standard's.
+#pragma once
+
+#include "services/ledgers/types.h"
+
+namespace asterism::ledgers {
+
+Hash keccak256(BytesView bytes);
+
+/// Of no bytes: the code hash of accounts without code.
+inline constexpr Hash empty_keccak{{0xc5, 0xd2, 0x46, 0x01, 0x86, 0xf7, 0x23, 0x3c, 0x92, 0x7e, 0x7d,
+                                    0xb2, 0xdc, 0xc7, 0x03, 0xc0, 0xe5, 0x00, 0xb6, 0x53, 0xca, 0x82,
+                                    0x27, 0x3b, 0x7b, 0xfa, 0xd8, 0x04, 0x5d, 0x85, 0xa4, 0x70}};
+
+}  // namespace asterism::ledgers

@@ -1,0 +1,4 @@
+pkg_check_modules(re2 REQUIRED re2)
+asterism_folder(log DEPENDS command LIBRARIES PkgConfig::lz4 PkgConfig::snappy PkgConfig::zstd ${re2_LIBRARIES}
+                COLD cli service simulation
+                HOT cli/consume_run cli/produce_run service/log_backup)

@@ -1,0 +1,71 @@
+// One compaction of a partition, on its leader.
+#pragma once
+
+#include "services/log/compaction/key_table.h"
+#include "services/log/partitions/partition.h"
+#include "services/log/records/batch_packer.h"
+
+namespace asterism::log {
+
+/// Copies the records that stay into new chunks, in steps: the files that a step has replaced are freed while the next
+/// one runs. Every error leaves the partition as the last step has, but for chunks that the next compaction removes.
+class CompactionPass {
+ public:
+  struct Options {
+    TopicSettings settings;
+    int64_t now_ms = 0;
+    /// The offsets that producers are expected to write during the pass. They count as dirty already.
+    uint64_t expected_offsets = 0;
+    uint64_t key_table_bytes = 0;
+    uint64_t seed = 0;
+    Defects defects{};
+  };
+
+  /// The partition must be ready to lead. It and the executor must outlive the pass.
+  CompactionPass(Partition& partition, Executor& executor, Options options);
+
+  /// The next prefix, to which Partition::switch_prefix() must switch before the next call. None after the last, or if
+  /// the settings ask for no compaction now.
+  /// Errors: no_space; not_leader, also if the prefix has changed meanwhile; others of reading and writing.
+  Task<Result<std::optional<CompactedPrefix>>> step();
+  group::Term term() const { return term_; }
+
+ private:
+  /// False ends the walk before that record.
+  using Visit = std::function<bool(const kafka::RecordBatch&, const kafka::RecordView&)>;
+
+  Task<Status> plan();
+  Task<Result<uint64_t>> find_due_end();
+  Task<Result<uint64_t>> note_keys(uint64_t limit);
+  Task<Status> copy(uint64_t end);
+  bool stays(const kafka::RecordView& record);
+  Task<Result<uint64_t>> walk(uint64_t from, uint64_t to, Visit visit);
+  Task<Result<uint64_t>> walk_batch(BytesView batch, uint64_t from, uint64_t to, const Visit& visit);
+  Task<Status> store_chunk();
+  Task<void> append_chunk(kafka::BatchPacker::Packed packed);
+  Task<Result<group::LogIndex>> find_first_needed();
+  Status check_unchanged() const;
+
+  Partition& partition_;
+  group::KeptLog& log_;
+  Executor& executor_;
+  const Options options_;
+  const group::Term term_;
+  uint64_t generation_;
+  const uint64_t dirty_start_, expired_tombstones_end_;
+  const uint64_t chunk_bytes_;
+  std::optional<KeyTable> keys_;
+  std::optional<kafka::BatchPacker> packer_;
+  std::vector<uint64_t> step_ends_;  // of the steps to come, the next one last
+  CompactedPrefix made_;
+  uint64_t read_bytes_ = 0;
+  Bytes last_marker_;  // that the walk has passed
+  uint64_t last_marker_end_ = 0;
+  bool has_stopped_ = false;  // the walk
+  bool has_new_tombstones_ = false;
+  Instant turn_began_;
+  Status stored_;      // the chunks so far
+  TaskGroup storing_;  // one chunk, while the next is packed
+};
+
+}  // namespace asterism::log

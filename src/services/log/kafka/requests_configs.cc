@@ -1,0 +1,286 @@
+// Requests about the settings of topics and brokers.
+#include <algorithm>
+#include <charconv>
+
+#include "services/log/kafka/broker.h"
+#include "services/log/kafka/server.h"
+#include "services/log/partitions/partitioned_log.h"
+
+namespace asterism::kafka {
+
+using log::PartitionedLog;
+using log::SettingKind;
+using log::SettingType;
+using log::SettingValues;
+
+namespace {
+
+using Configs = std::vector<DescribeConfigsResponse::Config>;
+
+constexpr const char* only_topics =
+    "Changing settings is only supported for topics; those of a node are in its node.toml.";
+
+/// kafka-reassign-partitions sets and deletes these on brokers.
+constexpr std::string_view throttle_names[] = {"follower.replication.throttled.rate",
+                                               "leader.replication.throttled.rate",
+                                               "replica.alter.log.dirs.io.max.bytes.per.second"};
+
+Configs topic_configs(const SettingValues& values) {
+  Configs configs;
+  for (const SettingKind& kind : log::topic_settings()) {
+    auto& config = configs.emplace_back();
+    config.name = kind.name;
+    config.value = kind.value_in(values);
+    config.source = source_of(values, kind);
+    config.type = static_cast<int8_t>(kind.type);
+    config.documentation = kind.meaning;
+    if (config.source == ConfigSource::topic) config.synonyms.push_back({kind.name, config.value, ConfigSource::topic});
+    config.synonyms.push_back({kind.name, kind.otherwise, ConfigSource::default_value});
+  }
+  return configs;
+}
+
+/// This node's settings and limits, under the names that they have in Kafka.
+Configs broker_configs(PartitionedLog& log, const NodeInfo& node) {
+  using enum SettingType;
+  using log::ConsumerGroup;
+  using log::Coordinator;
+  const ServiceContext& context = log.context();
+  Configs configs;
+  const auto add = [&](const char* name, SettingType type, const auto& value, bool is_default = true) {
+    const ConfigSource source = is_default ? ConfigSource::default_value : ConfigSource::static_broker;
+    const std::string shown = fmt::format("{}", value);
+    configs.push_back({name, shown, true, source, false, {{name, shown, source}}, static_cast<int8_t>(type), {}});
+  };
+  const char* protocol = context.logins != nullptr ? (context.clients_tls ? "SASL_SSL" : "SASL_PLAINTEXT")
+                                                   : (context.clients_tls ? "SSL" : "PLAINTEXT");
+  const Address listens{node.host, node.port(endpoint_name)};
+  add("node.id", number, node.id.value, false);
+  add("broker.id", number, node.id.value, false);
+  add("broker.rack", text, node.place.rack, false);
+  add("listeners", text, fmt::format("{}://{}", protocol, listens.to_string()), false);
+  add("advertised.listeners", text, fmt::format("{}://{}", protocol, node.client_address(endpoint_name).to_string()),
+      false);
+  add("log.dirs", text, log::partitions_folder);
+  add("num.partitions", number, log.default_partitions(), !context.settings.is_set(log::num_partitions));
+  add("default.replication.factor", number, log.default_copies());
+  add("auto.create.topics.enable", boolean, context.settings.flag(log::auto_create_topics),
+      !context.settings.is_set(log::auto_create_topics));
+  add("delete.topic.enable", boolean, true);
+  add("log.cleaner.enable", boolean, true);
+  add("log.retention.hours", number, log::TopicSettings::of({}).retention_ms / (1h / 1ms));
+  add("socket.request.max.bytes", number, Server::request_bytes_max);
+  add("max.connections", number, Server::connections_max);
+  add("group.initial.rebalance.delay.ms", number, ConsumerGroup::first_quiet / 1ms);
+  add("group.min.session.timeout.ms", number, ConsumerGroup::shortest_session / 1ms);
+  add("group.max.session.timeout.ms", number, ConsumerGroup::longest_session / 1ms);
+  add("group.max.size", number, ConsumerGroup::members_max);
+  add("offset.metadata.max.bytes", number, Coordinator::metadata_bytes_max);
+  add("offsets.retention.minutes", number, Coordinator::kept_for / 1min);
+  add("transaction.max.timeout.ms", number, log::Transactions::timeout_max_ms);
+  add("transactional.id.expiration.ms", number, log::Transaction::idle_kept_ms);
+  for (const SettingKind& kind : log::topic_settings())
+    if (kind.broker_name != nullptr) add(kind.broker_name, kind.type, kind.otherwise);
+  for (const auto& [name, value] : log.topics().throttles(node.id))
+    configs.push_back({name,
+                       value,
+                       false,
+                       ConfigSource::dynamic_broker,
+                       false,
+                       {{name, value, ConfigSource::dynamic_broker}},
+                       static_cast<int8_t>(long_number),
+                       "No effect: replication is not throttled."});
+  std::ranges::sort(configs, {}, &DescribeConfigsResponse::Config::name);
+  return configs;
+}
+
+/// Fills in all settings of the resource that `answered` names, or the error.
+void find_configs(PartitionedLog& log, const Client& client, DescribeConfigsResponse::Resource& answered) {
+  if (answered.kind == ResourceKind::topic) {
+    const log::Topic* topic = log.topics().find(answered.name);
+    if (!client.knows(answered.name))
+      answered.error = Error::topic_authorization_failed;
+    else if (topic == nullptr)
+      answered.error = Error::unknown_topic_or_partition;
+    else
+      answered.configs = topic_configs(topic->settings);
+    return;
+  }
+  const NodeId self = log.context().self;
+  if (answered.kind != ResourceKind::broker) {
+    answered.error = Error::invalid_request;
+    answered.error_message = "Settings are only supported for topics and brokers.";
+  } else if (answered.name == std::to_string(self.value)) {
+    for (const NodeInfo* node : log.context().member.cluster.nodes_and_joiners())
+      if (node->id == self) answered.configs = broker_configs(log, *node);
+  } else if (!answered.name.empty()) {  // no name: what clients have set for all brokers, which is nothing
+    answered.error = Error::invalid_request;
+    answered.error_message =
+        fmt::format("Unexpected broker id, expected {} or empty string, but received {}", self.value, answered.name);
+  }
+}
+
+/// The topic that `answered` names. Null, with the error filled in, where the client cannot change its settings.
+const log::Topic* find_alterable(PartitionedLog& log, const Client& client, AlterConfigsResponse::Resource& answered) {
+  const log::Topic* topic = log.topics().find(answered.name);
+  if (answered.kind != ResourceKind::topic) {
+    answered.error = Error::invalid_request;
+    answered.error_message = only_topics;
+  } else if (!client.may(Permission::alter, answered.name)) {
+    answered.error = Error::topic_authorization_failed;
+  } else if (topic == nullptr) {
+    answered.error = Error::unknown_topic_or_partition;
+    answered.error_message = fmt::format("there is no topic {}", answered.name);
+  }
+  return answered.error == Error::none ? topic : nullptr;
+}
+
+struct SettingsChange {
+  SettingValues set;
+  std::vector<std::string> reset;
+  bool replace = false;
+};
+
+Result<SettingsChange> read_change(const AlterConfigsRequest::Resource& asked, const SettingValues&) {
+  SettingsChange change{{}, {}, true};
+  for (const auto& config : asked.configs) {
+    if (!config.value && log::find_setting(config.name)) continue;  // null: the default
+    TRY_STATUS(log::check_setting(config.name, config.value.value_or("")));
+    change.set[config.name] = config.value.value_or("");
+  }
+  return change;
+}
+
+Result<SettingsChange> read_change(const IncrementalAlterConfigsRequest::Resource& asked, const SettingValues& now) {
+  SettingsChange change;
+  for (const auto& config : asked.configs) {
+    const SettingKind* kind = log::find_setting(config.name);
+    if (config.operation == ConfigOperation::remove) {
+      // Unknown settings are skipped, however many are named: no topic has them.
+      if (kind != nullptr) change.reset.push_back(config.name);
+      continue;
+    }
+    std::string value = config.value.value_or("");
+    if (kind != nullptr && config.operation != ConfigOperation::set) {
+      const bool appends = config.operation == ConfigOperation::append;
+      if (kind->type != SettingType::list || (!appends && config.operation != ConfigOperation::subtract))
+        return fail(ErrorCode::invalid_argument, "{} can only be set or deleted", config.name);
+      if (value.size() <= log::setting_bytes_max) value = log::change_list(kind->value_in(now), value, appends);
+    }
+    TRY_STATUS(log::check_setting(config.name, value));
+    change.set[config.name] = std::move(value);
+  }
+  return change;
+}
+
+template <class Number>
+std::optional<Number> whole_number(std::string_view text) {
+  Number number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  return error == std::errc() && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
+}
+
+/// The throttles that would change; one that is deleted has an empty value.
+Result<SettingValues> read_throttles(const IncrementalAlterConfigsRequest::Resource& asked, const SettingValues& now) {
+  SettingValues change;
+  for (const auto& config : asked.configs) {
+    if (std::ranges::count(throttle_names, config.name) == 0)
+      return fail(ErrorCode::invalid_argument, "{}", only_topics);
+    if (config.operation == ConfigOperation::remove) {
+      if (now.contains(config.name)) change[config.name] = "";
+      continue;
+    }
+    const auto rate = whole_number<int64_t>(config.value.value_or(""));
+    if (config.operation != ConfigOperation::set || !rate || *rate < 0)
+      return fail(ErrorCode::invalid_argument, "{} can only be deleted, or set to a number of 0 or more", config.name);
+    change[config.name] = std::to_string(*rate);
+  }
+  return change;
+}
+
+Task<Status> alter_throttles(PartitionedLog& log, const IncrementalAlterConfigsRequest::Resource& asked,
+                             bool validate_only) {
+  const NodeId node{whole_number<uint32_t>(asked.name).value_or(0)};
+  CO_TRY(const SettingValues change, read_throttles(asked, log.topics().throttles(node)));
+  if (log.context().member.cluster.node(node) == nullptr)
+    co_return fail(ErrorCode::invalid_argument, "Throttles are only supported for one broker, named by its id");
+  if (change.empty() || validate_only) co_return Status();
+  const Instant deadline = log.context().executor.now() + topic_timeout;
+  CO_TRY_STATUS(co_await log.context().member.wait_for_level(log::assignments_feature_level, deadline));
+  co_return co_await log.propose(log::Topics::set_throttles(node, change), deadline);
+}
+
+template <class Response, class Request>
+Task<Response> alter_topics(PartitionedLog& log, const Client& client, Request request) {
+  Response response;
+  for (const auto& asked : request.resources) {
+    auto& answered = response.resources.emplace_back();
+    answered.kind = asked.kind;
+    answered.name = asked.name;
+    const log::Topic* topic = find_alterable(log, client, answered);
+    if (topic == nullptr) continue;
+    const auto change = read_change(asked, topic->settings);
+    const Instant deadline = log.context().executor.now() + topic_timeout;
+    Status valid = change ? Status() : fail(change.error());
+    if (change) valid = co_await log.check_level(change->set, deadline);
+    if (!valid) {
+      answered.error = Error::invalid_config;
+      answered.error_message = valid.error().message;
+    }
+    if (!valid || request.validate_only) continue;
+    const Bytes command = log::Topics::configure(asked.name, change->set, change->reset, change->replace);
+    const Status done = co_await log.propose(command, deadline);
+    if (done) continue;
+    answered.error = error_of(done.error());
+    answered.error_message = done.error().message;
+  }
+  co_return response;
+}
+
+}  // namespace
+
+Task<DescribeConfigsResponse> Broker::serve(Client& client, DescribeConfigsRequest request, int16_t) {
+  DescribeConfigsResponse response;
+  drop_repeats(request.resources, [](const auto& asked) { return std::pair(asked.kind, asked.name); });
+  for (const auto& asked : request.resources) {
+    auto& answered = response.resources.emplace_back();
+    answered.kind = asked.kind;
+    answered.name = asked.name;
+    find_configs(log_, client, answered);
+    if (asked.keys && !asked.keys->empty())
+      std::erase_if(answered.configs, [&](const auto& config) {
+        return std::ranges::find(*asked.keys, config.name) == asked.keys->end();
+      });
+    for (auto& config : answered.configs) {
+      if (!request.include_documentation) config.documentation.reset();
+      if (!request.include_synonyms) config.synonyms.clear();
+    }
+  }
+  co_return response;
+}
+
+Task<AlterConfigsResponse> Broker::serve(Client& client, AlterConfigsRequest request, int16_t) {
+  return alter_topics<AlterConfigsResponse>(log_, client, std::move(request));
+}
+
+Task<IncrementalAlterConfigsResponse> Broker::serve(Client& client, IncrementalAlterConfigsRequest request, int16_t) {
+  std::vector<AlterConfigsResponse::Resource> of_brokers;
+  for (const auto& asked : request.resources) {
+    if (asked.kind != ResourceKind::broker) continue;
+    auto& answered = of_brokers.emplace_back();
+    answered.kind = asked.kind;
+    answered.name = asked.name;
+    if (!client.may_on_cluster(Permission::alter)) {
+      answered.error = Error::cluster_authorization_failed;
+    } else if (const Status done = co_await alter_throttles(log_, asked, request.validate_only); !done) {
+      answered.error = error_of(done.error());
+      answered.error_message = done.error().message;
+    }
+  }
+  std::erase_if(request.resources, [](const auto& asked) { return asked.kind == ResourceKind::broker; });
+  auto response = co_await alter_topics<IncrementalAlterConfigsResponse>(log_, client, std::move(request));
+  response.resources.insert(response.resources.end(), of_brokers.begin(), of_brokers.end());
+  co_return response;
+}
+
+}  // namespace asterism::kafka

@@ -1,0 +1,118 @@
+#include "services/log/kafka/server.h"
+
+#include "engine/runtime/io.h"
+#include "front/clients/pipeline.h"
+#include "services/log/kafka/frame.h"
+#include "services/log/kafka/messages/api.h"
+#include "services/log/partitions/partitioned_log.h"
+
+namespace asterism::kafka {
+
+namespace {
+
+constexpr size_t read_bytes = 256 << 10;
+
+/// These wait for records or for other members, so their time says nothing about the node.
+bool waits_on_purpose(ApiKey key) {
+  return key == ApiKey::fetch || key == ApiKey::join_group || key == ApiKey::sync_group;
+}
+
+}  // namespace
+
+/// Requests begin in their order and run side by side, so that a producer's batches share a sync; answers leave in the
+/// order of the requests, as clients expect.
+class Server::Connection {
+ public:
+  Connection(Server& server, std::unique_ptr<Stream> stream)
+      : server_(server),
+        client_{stream->remote_address(), {}},
+        pipeline_(server.log_.context().executor, std::move(stream),
+                  {.requests_max = requests_most,
+                   .bytes_max = bytes_under_way_most,
+                   .bytes_sent = &server.counters_.bytes_sent,
+                   .memory = &server.broker_.memory()}) {
+    ServiceContext& context = server.log_.context();
+    if (context.logins != nullptr)
+      client_.login = std::make_unique<Login>(*context.logins, context.random, client_.address);
+  }
+
+  Task<void> run() {
+    while (!pipeline_.closed()) {
+      const uint64_t before = received_.received();
+      if (!co_await receive(pipeline_.stream(), received_, knows_client() ? read_bytes : login_bytes_max)) break;
+      server_.counters_.bytes_received += received_.received() - before;
+      while (!pipeline_.closed() && take_request()) {
+        while (pipeline_.full() || is_logging_in()) co_await pipeline_.progress();
+      }
+    }
+    co_await pipeline_.finish();
+  }
+
+ private:
+  bool knows_client() const { return client_.login == nullptr; }
+  bool is_logging_in() const { return !knows_client() && pipeline_.pending() > 0 && !pipeline_.closed(); }
+
+  /// False where no whole request is there.
+  bool take_request() {
+    auto received = receive_request(received_, knows_client() ? request_bytes_max : login_bytes_max);
+    if (!received) {
+      close(received.error());
+      return false;
+    }
+    std::optional<Bytes>& request = *received;
+    if (!request) return false;
+    Pipeline::Ticket ticket = pipeline_.admit(request->size());
+    pipeline_.spawn(answer_request(std::move(*request), std::move(ticket)));
+    return true;
+  }
+
+  Task<void> answer_request(Buffer request, Pipeline::Ticket ticket) {
+    ServiceContext& context = server_.log_.context();
+    const Instant begun = context.executor.now();
+    const auto key = request.size() < 2 ? int16_t{-1} : load_big_endian<int16_t>(request.data());
+    auto body = co_await server_.broker_.serve(client_, request);
+    const Duration took = context.executor.now() - begun;
+    // The broker counts the errors within answers.
+    context.traffic.count(waits_on_purpose(ApiKey{key}) ? std::nullopt : std::optional(took), !body);
+    if (!body) co_return close(body.error());
+    ticket.answer(std::move(*body));
+    if (find_api(key) != nullptr) server_.counters_.requests[key].record(took);
+  }
+
+  void close(const asterism::Error& why) {
+    server_.log_.context().log.warning("closed {}: {}", client_.address.to_string(), why.message);
+    pipeline_.close();
+  }
+
+  Server& server_;
+  Client client_;
+  ReceiveBuffer received_;
+  Pipeline pipeline_;
+};
+
+Server::Server(log::PartitionedLog& log)
+    : log_(log), broker_(log), connections_(log.context().executor, log.context().clients, connections_max) {}
+
+Server::~Server() { stop(); }
+
+Status Server::listen(const Address& address) {
+  TRY_STATUS(connections_.listen(address, [this](std::unique_ptr<Stream> stream) -> Task<void> {
+    Connection connection(*this, std::move(stream));
+    co_await connection.run();
+  }));
+  log_.context().log.info("Kafka clients are served at {}", address.to_string());
+  return {};
+}
+
+void Server::stop() { connections_.stop(); }
+
+void Server::report(MetricsPage& page) const {
+  connections_.report(page, "kafka", "Kafka");
+  page.counter("asterism_kafka_received_bytes_total", "Bytes received from Kafka clients.", counters_.bytes_received);
+  page.counter("asterism_kafka_sent_bytes_total", "Bytes sent to Kafka clients.", counters_.bytes_sent);
+  for (const auto& [key, time] : counters_.requests)
+    page.histogram("asterism_kafka_request_seconds", "From the whole Kafka request to the whole answer, by API.", time,
+                   {{"api", find_api(key)->name}});
+}
+
+}  // namespace asterism::kafka

@@ -1,0 +1,476 @@
+#include "services/log/service/log_backup.h"
+
+#include "engine/runtime/timeout.h"
+#include "services/log/records/batch_packer.h"
+
+namespace asterism::log {
+
+namespace {
+
+/// The first two begin with the partition's group as a varint. Then: nothing, answered by start, end and the end of
+/// the compacted records, which earlier releases leave out; the offset before which records are cut, and batches.
+/// The third is a SavedCommit.
+constexpr RpcMethod partition_latest_offsets = 206, partition_refill = 207, coordinator_commit = 208;
+
+constexpr const char *topics_part = "topics", *offsets_part = "offsets-";
+/// The first byte of a topic's content. A beginning has the partition's index and first offset as varints.
+constexpr char beginning_kind = 'p', batch_kind = 'b';
+constexpr int16_t saved_commit_version = 8;
+
+constexpr Duration backup_call_limit = 10s, coordinator_pause = 50ms;
+constexpr size_t refill_bytes = 1 << 20, refill_batches = 2000;
+
+/// The offsets of a group, laid out as Kafka's OffsetCommit request of `saved_commit_version`.
+struct SavedCommit {
+  struct Partition {
+    int32_t index = 0;
+    int64_t offset = 0;
+    int32_t leader_epoch = -1;  // those of this cluster mean nothing in another
+    std::optional<std::string> metadata;
+    void fields(auto& io) { io(index, offset, leader_epoch, metadata); }
+  };
+  struct Topic {
+    std::string name;
+    std::vector<Partition> partitions;
+    void fields(auto& io) { io(name, partitions); }
+  };
+  MemberClaim by;
+  std::vector<Topic> topics;
+  void fields(auto& io) { io(by.group_id, by.generation_id, by.member_id, by.group_instance_id, topics); }
+};
+
+Bytes encode_commit(const std::string& group_id, const TopicOffsets& topic) {
+  SavedCommit saved;
+  saved.by.group_id = group_id;
+  saved.topics.push_back({.name = topic.name, .partitions = {}});
+  for (const PartitionOffset& each : topic.partitions)
+    saved.topics.back().partitions.push_back({.index = each.index, .offset = each.offset, .metadata = each.metadata});
+  Bytes bytes;
+  kafka::Encoder(bytes, saved_commit_version, true, kafka::any_length)(saved);
+  return bytes;
+}
+
+Result<CommitRequest> decode_commit(BytesView bytes) {
+  SavedCommit saved;
+  kafka::Decoder in(bytes, saved_commit_version, true, kafka::any_length);
+  in(saved);
+  if (!in.complete()) return fail(ErrorCode::corrupt, "the offsets of a consumer group in the backup are malformed");
+  CommitRequest request{std::move(saved.by), {}};
+  for (const SavedCommit::Topic& topic : saved.topics) {
+    request.topics.push_back({.name = topic.name, .partitions = {}});
+    for (const SavedCommit::Partition& each : topic.partitions)
+      request.topics.back().partitions.push_back(
+          {each.index, each.offset, each.leader_epoch, each.metadata.value_or("")});
+  }
+  return request;
+}
+
+Bytes encode_saved_topic(const Topic& topic) {
+  Bytes bytes;
+  ByteWriter out(bytes);
+  out.varint(topic.partitions.size());
+  out.varint(topic.copies);
+  for (const auto& [name, value] : topic.settings) {
+    out.sized(name);
+    out.sized(value);
+  }
+  return bytes;
+}
+
+Result<PartitionedLog::NewTopic> decode_saved_topic(const BackupRecord& head) {
+  PartitionedLog::NewTopic topic;
+  topic.name = head.item;
+  ByteReader in(head.value);
+  topic.partitions = static_cast<int32_t>(in.varint());
+  topic.copies = static_cast<int32_t>(in.varint());
+  while (!in.at_end()) {
+    const std::string name(in.sized());
+    topic.settings[name] = in.sized();
+  }
+  if (in.failed()) return fail(ErrorCode::corrupt, "topic {} in the backup is malformed", head.item);
+  return topic;
+}
+
+Bytes encode_beginning(size_t partition, uint64_t start) {
+  Bytes bytes(1, beginning_kind);
+  ByteWriter out(bytes);
+  out.varint(partition);
+  out.varint(start);
+  return bytes;
+}
+
+/// Takes the first batch from `batches`.
+Result<std::pair<kafka::RecordBatch, BytesView>> take_batch(BytesView& batches) {
+  TRY(const kafka::RecordBatch header, kafka::read_batch_header(batches));
+  if (header.base_offset < 0 || !kafka::batch_is_whole(header, batches))
+    return fail(ErrorCode::corrupt, "the batch at offset {} is damaged", header.base_offset);
+  const BytesView batch = batches.substr(0, header.bytes);
+  batches.remove_prefix(header.bytes);
+  return std::pair(header, batch);
+}
+
+std::unexpected<Error> written_meanwhile() {
+  return fail(ErrorCode::already_exists,
+              "a producer has written to it during the restore: stop the producers, and restore with --replace");
+}
+
+/// Whether the partition has this batch at its offset, from an attempt whose answer was lost.
+Task<bool> has_batch(Partition& partition, kafka::RecordBatch header, BytesView batch) {
+  // The attempt has cut it too, or a compaction has changed it since.
+  if (static_cast<uint64_t>(header.next_offset()) <= partition.dirty_start()) co_return true;
+  Partition::Fetched stored;
+  const uint64_t offset = std::max(static_cast<uint64_t>(header.base_offset), partition.dirty_start());
+  if (!co_await partition.fetch(offset, 1, stored) || stored.batches.empty()) co_return false;
+  Bytes found(BytesView(stored.batches.front()));
+  kafka::place_batch(found.data(), header.base_offset, header.leader_epoch);
+  co_return found == batch;
+}
+
+}  // namespace
+
+/// Appends saved batches to an empty partition, each at the offset that it had.
+class LogBackup::Refill {
+ public:
+  Refill(NeighbourTopics& leaders, ShardId group) : leaders_(leaders), group_(group) {}
+
+  ShardId group() const { return group_; }
+  void begin_at(uint64_t start) { start_ = start; }
+
+  Task<Status> add(Bytes batch) {
+    BytesView rest = batch;
+    CO_TRY(const auto taken, take_batch(rest));
+    const kafka::RecordBatch& header = taken.first;
+    const auto base = static_cast<uint64_t>(header.base_offset);
+    if (base < end_) co_return fail(ErrorCode::corrupt, "the backup has offset {} twice", base);
+    CO_TRY_STATUS(co_await skip_to(base));
+    // This cluster gives the same ids to other producers, whose batches would be taken for repeated ones.
+    if (header.producer_id != kafka::no_producer) kafka::disown_batch(batch);
+    co_return co_await queue(std::move(batch), static_cast<uint64_t>(header.next_offset()));
+  }
+
+  Task<Status> finish() {
+    CO_TRY_STATUS(co_await skip_to(start_));
+    if (end_ == 0) co_return Status();
+    co_return co_await send();
+  }
+
+ private:
+  /// Offsets that retention had removed are taken by batches of one empty record, which are cut at once.
+  Task<Status> skip_to(uint64_t offset) {
+    if (offset > end_ && offset > start_) co_return fail(ErrorCode::corrupt, "the backup lacks offset {}", end_);
+    while (end_ < offset) {
+      const auto count = static_cast<int32_t>(std::min<uint64_t>(offset - end_, INT32_MAX));
+      Bytes filler = kafka::write_batch({kafka::Record()});
+      kafka::stretch_batch(filler, count);
+      kafka::place_batch(filler.data(), static_cast<int64_t>(end_), -1);
+      CO_TRY_STATUS(co_await queue(std::move(filler), end_ + static_cast<uint64_t>(count)));
+    }
+    co_return Status();
+  }
+
+  Task<Status> queue(Buffer batch, uint64_t end) {
+    const bool is_full = queued_.size() + batch.size() > refill_bytes || batches_ == refill_batches;
+    if (is_full && batches_ > 0) CO_TRY_STATUS(co_await send());
+    queued_ += batch.view();
+    ++batches_;
+    end_ = end;
+    co_return Status();
+  }
+
+  Task<Status> send() {
+    Bytes request = pooled_room(varint_bytes_max + queued_.size());
+    ByteWriter(request).varint(std::min(start_, end_));
+    request += queued_;
+    queued_.clear();
+    batches_ = 0;
+    CO_TRY_STATUS(co_await leaders_.call_leader(group_, partition_refill, std::move(request)));
+    co_return Status();
+  }
+
+  NeighbourTopics& leaders_;
+  const ShardId group_;
+  uint64_t start_ = 0;
+  uint64_t end_ = 0;  // behind the queued batches
+  Bytes queued_;
+  size_t batches_ = 0;  // that are queued
+};
+
+LogBackup::LogBackup(PartitionedLog& log, NeighbourTopics& leaders)
+    : log_(log), context_(log.context()), leaders_(leaders) {
+  Rpc& rpc = context_.member.rpc;
+  rpc.handle(partition_latest_offsets, [this](RpcRequest request) { return serve_latest_offsets(std::move(request)); });
+  rpc.handle(partition_refill, [this](RpcRequest request) { return serve_refill(std::move(request)); });
+  rpc.handle(coordinator_commit, [this](RpcRequest request) { return serve_commit(std::move(request)); });
+}
+
+Instant LogBackup::deadline() const { return context_.executor.now() + backup_call_limit; }
+
+// Saving.
+
+Task<BackupPlan> LogBackup::plan(Instant deadline) {
+  BackupPlan plan;
+  const std::vector<ShardId> coordinators = log_.topics().coordinators();
+  for (size_t i = 0; i < coordinators.size(); ++i)
+    co_await plan_at_leader(context_.member, coordinators[i], offsets_part + std::to_string(i),
+                            "offsets of consumer groups", deadline, plan);
+  plan.parts.push_back({.name = topics_part, .node = context_.self});
+  co_return plan;
+}
+
+Task<Status> LogBackup::save(std::string part, BackupWriter& out) {
+  const std::vector<ShardId> coordinators = log_.topics().coordinators();
+  for (size_t i = 0; i < coordinators.size(); ++i)
+    if (part == offsets_part + std::to_string(i)) co_return co_await save_offsets(coordinators[i], out);
+  if (part != topics_part) co_return fail(ErrorCode::not_found, "the log has no part {}", part);
+  const auto& topics = log_.topics().all();
+  // Topics come and go while one is saved.
+  for (auto next = topics.begin(); next != topics.end();) {
+    const std::string name = next->first;
+    // The offsets are saved with their coordinators.
+    if (name != offsets_topic) CO_TRY_STATUS(co_await save_topic(next->second, out));
+    next = topics.upper_bound(name);
+  }
+  co_return Status();
+}
+
+Task<Status> LogBackup::save_offsets(ShardId group, BackupWriter& out) {
+  const Error moved{ErrorCode::unavailable, "a coordinator of consumer groups has another leader"};
+  const std::shared_ptr<Coordinator> coordinator = log_.coordinator(group);
+  if (!coordinator || !co_await with_deadline(deadline(), context_.member.local_groups.read_barrier(group)))
+    co_return fail(moved);
+  std::vector<ListedGroup> groups;
+  if (co_await coordinator->list(groups) != LogError::none) co_return fail(moved);
+  std::ranges::sort(groups, {}, &ListedGroup::id);
+  for (const auto& listed : groups) {
+    const auto found = co_await coordinator->offsets({.group_id = listed.id});
+    if (found.error != LogError::none) co_return fail(moved);
+    for (const auto& topic : found.topics) CO_TRY_STATUS(co_await out.add(topic.name, encode_commit(listed.id, topic)));
+  }
+  co_return Status();
+}
+
+Task<Status> LogBackup::save_topic(Topic topic, BackupWriter& out) {
+  topic.copies = log_.topics().copies_of(topic);
+  CO_TRY_STATUS(co_await out.add(topic.name, encode_saved_topic(topic)));
+  std::vector<size_t> without_quorum;
+  for (size_t index = 0; index < topic.partitions.size(); ++index) {
+    const ShardId group = topic.partitions[index];
+    const PartitionPlace place = log_.place(group);
+    if (!place.replicas.empty() && 2 * place.up.size() <= place.replicas.size()) {
+      without_quorum.push_back(index);
+      continue;
+    }
+    const auto offsets = co_await latest_offsets(group);
+    const Status saved = offsets ? co_await save_partition(group, index, *offsets, out) : fail(offsets.error());
+    if (!saved)
+      co_return fail(saved.error().code, "partition {} of topic {}: {}", index, topic.name, saved.error().message);
+  }
+  if (!without_quorum.empty())
+    out.lacks(
+        fmt::format("topic {}: these partitions have no quorum: {}", topic.name, fmt::join(without_quorum, ", ")));
+  co_return Status();
+}
+
+Task<Result<LogBackup::Offsets>> LogBackup::latest_offsets(ShardId group) {
+  CO_TRY(const Bytes answer, co_await leaders_.call_leader(group, partition_latest_offsets, {}));
+  ByteReader in(answer);
+  co_return Offsets{.start = in.varint(), .end = in.varint(), .compacted_end = in.at_end() ? 0 : in.varint()};
+}
+
+Task<Status> LogBackup::save_partition(ShardId group, size_t index, Offsets offsets, BackupWriter& out) {
+  CO_TRY_STATUS(co_await out.add({}, encode_beginning(index, offsets.start)));
+  Bytes record;
+  for (uint64_t next = offsets.start, round_start = next; next < offsets.end;) {
+    const Result<Buffer> fetched = co_await leaders_.fetch_batches(group, next, Partition::AtOpen::skip);
+    if (!fetched) {
+      // Retention may have overtaken the backup.
+      CO_TRY(const Offsets now, co_await latest_offsets(group));
+      if (now.start <= next) co_return fail(fetched.error());
+      const uint64_t end = now.compacted_end == offsets.compacted_end ? offsets.end : now.end;
+      co_return co_await save_partition(group, index,
+                                        {.start = now.start, .end = end, .compacted_end = now.compacted_end}, out);
+    }
+    if (fetched->empty()) co_return fail(ErrorCode::unavailable, "its leader lacks offset {}", next);
+    for (BytesView rest = *fetched; !rest.empty();) {
+      CO_TRY(const auto taken, take_batch(rest));
+      const auto& [header, batch] = taken;
+      record.assign(1, batch_kind);
+      // After a compaction batches have other bounds than before.
+      const bool may_be_repacked = next > offsets.start || next < offsets.compacted_end;
+      if (static_cast<uint64_t>(header.base_offset) < next && may_be_repacked) {
+        CO_TRY(const Bytes clipped, kafka::clip_batch(header, batch, next));
+        record += clipped;
+      } else {
+        record += batch;
+      }
+      CO_TRY_STATUS(co_await out.add({}, record));
+      next = static_cast<uint64_t>(header.next_offset());
+    }
+    if (next < offsets.end) continue;
+    // A compaction may have removed a key's record in favour of one that lies behind the end.
+    CO_TRY(const Offsets now, co_await latest_offsets(group));
+    const bool was_compacted = now.compacted_end > std::max(offsets.compacted_end, round_start);
+    if (was_compacted) offsets.end = now.end;
+    offsets.compacted_end = now.compacted_end;
+    round_start = next;
+  }
+  co_return Status();
+}
+
+// Restoring.
+
+Task<Status> LogBackup::check(RestoreOrder, BackupReader& heads) {
+  while (true) {
+    CO_TRY(const std::optional<BackupRecord> head, co_await heads.next_head());
+    if (!head) co_return Status();
+    if (log_.topics().find(head->item) != nullptr) co_return exists_already("topic " + head->item);
+  }
+}
+
+Task<Status> LogBackup::restore(RestoreOrder order, BackupReader& in) {
+  while (true) {
+    CO_TRY(std::optional<BackupRecord> head, co_await in.next_head());
+    if (!head) co_return Status();
+    if (order.part != topics_part) {
+      CO_TRY_STATUS(co_await restore_offsets(std::move(*head)));
+      continue;
+    }
+    CO_TRY(const Topic topic, co_await create_topic(std::move(*head), order, in));
+    if (const Status restored = co_await restore_records(topic, in); !restored)
+      co_return fail(restored.error().code, "topic {}: {}", topic.name, restored.error().message);
+  }
+}
+
+void LogBackup::follow_resting(std::function<bool(const std::string& name)> is_resting) {
+  log_.follow_resting(std::move(is_resting));
+}
+
+Task<Result<Topic>> LogBackup::create_topic(BackupRecord head, const RestoreOrder& order, BackupReader& in) {
+  CO_TRY(PartitionedLog::NewTopic wanted, decode_saved_topic(head));
+  if (const Topic* existing = log_.topics().find(wanted.name)) {
+    // An interrupted restore has left it. Refilling skips the batches that it has.
+    if (!order.replace && log_.is_resting(wanted.name)) co_return *existing;
+    if (!order.replace) co_return exists_already("topic " + wanted.name);
+    // Unlike PartitionedLog::drop(), this keeps the permissions on the topic.
+    CO_TRY_STATUS(co_await log_.propose(Topics::drop(wanted.name), deadline()));
+  }
+  if (order.put_to_rest) CO_TRY_STATUS(co_await order.put_to_rest(wanted.name));
+  const auto members = static_cast<int32_t>(context_.member.cluster.ring().machines());
+  if (wanted.copies > members) {
+    in.note(fmt::format("topic {} gets a replication factor of {} instead of {}, and keeps it when nodes join",
+                        wanted.name, members, wanted.copies));
+    wanted.copies = members;
+  }
+  CO_TRY(const Topic* const created, co_await log_.create(std::move(wanted), deadline()));
+  if (created == nullptr) co_return fail(ErrorCode::not_found, "topic {} was deleted during the restore", head.item);
+  co_return *created;
+}
+
+Task<Status> LogBackup::restore_records(Topic topic, BackupReader& in) {
+  const Error malformed{ErrorCode::corrupt, "its records in the backup are malformed"};
+  std::optional<Refill> refill;
+  while (true) {
+    CO_TRY(std::optional<Bytes> content, co_await in.next_content());
+    if (!content) break;
+    if (content->starts_with(batch_kind) && refill) {
+      content->erase(0, 1);
+      CO_TRY_STATUS(co_await refill->add(std::move(*content)));
+      continue;
+    }
+    ByteReader beginning(*content);
+    const bool begins = beginning.u8() == beginning_kind;
+    const uint64_t index = beginning.varint();
+    const uint64_t start = beginning.varint();
+    if (!begins || beginning.failed() || index >= topic.partitions.size()) co_return fail(malformed);
+    if (!refill || refill->group() != topic.partitions[index]) {
+      if (refill) CO_TRY_STATUS(co_await refill->finish());
+      refill.emplace(leaders_, topic.partitions[index]);
+    }
+    refill->begin_at(start);
+  }
+  if (refill) CO_TRY_STATUS(co_await refill->finish());
+  co_return Status();
+}
+
+Task<Status> LogBackup::restore_offsets(BackupRecord head) {
+  CO_TRY(const CommitRequest commit, decode_commit(head.value));
+  // The topic was deleted between the two parts of the backup.
+  if (log_.topics().find(head.item) == nullptr) co_return Status();
+  for (const Instant until = deadline(); context_.executor.now() < until; co_await sleep_for(coordinator_pause)) {
+    const NodeId leader = co_await log_.find_coordinator(commit.group_id, until);
+    if (!leader) continue;
+    const auto done = co_await context_.member.rpc.call(leader, coordinator_commit, head.value, until);
+    if (done) co_return Status();
+    if (done.error().code == ErrorCode::invalid_argument) co_return fail(done.error());
+  }
+  co_return fail(ErrorCode::unavailable, "consumer group {} has no coordinator that answers", commit.group_id);
+}
+
+// On the leaders.
+
+Task<Result<Bytes>> LogBackup::serve_latest_offsets(RpcRequest request) {
+  const ShardId group{ByteReader(request.payload).varint()};
+  CO_TRY(const auto partition, co_await leaders_.led_partition(group, request.deadline));
+  // A leader that was replaced lacks the latest records. One with a full disk serves only where no other can lead.
+  if (!context_.member.local_groups.stopped())
+    CO_TRY_STATUS(co_await with_deadline(request.deadline, context_.member.local_groups.read_barrier(group)));
+  Bytes answer;
+  ByteWriter out(answer);
+  out.varint(partition->start());
+  out.varint(partition->end());
+  out.varint(partition->compacted().end());
+  co_return answer;
+}
+
+/// May be repeated.
+Task<Result<Bytes>> LogBackup::serve_refill(RpcRequest request) {
+  const Buffer payload = std::move(request.payload);
+  ByteReader in(payload);
+  const ShardId group{in.varint()};
+  const uint64_t start = in.varint();
+  CO_TRY(const auto partition, co_await leaders_.led_partition(group, request.deadline));
+  CO_TRY_STATUS(co_await with_deadline(request.deadline, context_.member.local_groups.read_barrier(group)));
+  std::vector<std::unique_ptr<Partition::Appending>> appended;
+  for (BytesView rest = in.rest(); !rest.empty();) {
+    CO_TRY(const auto taken, take_batch(rest));
+    const auto base = static_cast<uint64_t>(taken.first.base_offset);
+    if (base < partition->end()) {
+      if (!co_await has_batch(*partition, taken.first, taken.second)) co_return written_meanwhile();
+      continue;
+    }
+    auto appending = co_await partition->append_saved(payload.keep(taken.second), taken.first, request.deadline);
+    if (!appending) co_return neighbour_error(appending.error());
+    if ((*appending)->offset != base) co_return written_meanwhile();
+    appended.push_back(std::move(*appending));
+  }
+  for (const auto& appending : appended)
+    if (const auto done = co_await partition->finish(*appending, request.deadline); !done)
+      co_return neighbour_error(done.error());
+  if (const auto cut = co_await partition->cut(start, request.deadline); !cut) co_return neighbour_error(cut.error());
+  co_return Bytes();
+}
+
+Task<Result<Bytes>> LogBackup::serve_commit(RpcRequest request) {
+  CO_TRY(const CommitRequest commit, decode_commit(request.payload));
+  // The sender may have created the topic a moment ago.
+  CO_TRY_STATUS(co_await context_.member.metadata.barrier(request.deadline));
+  const Error elsewhere{ErrorCode::not_leader, "another node coordinates the consumer group"};
+  const std::shared_ptr<Coordinator> coordinator = log_.coordinator(commit.group_id);
+  if (!coordinator) co_return fail(elsewhere);
+  const OffsetsAnswer response = co_await coordinator->commit(commit);
+  for (const auto& topic : response.topics)
+    for (const auto& each : topic.partitions) {
+      if (each.error == LogError::none) continue;
+      if (each.error == LogError::not_coordinator || each.error == LogError::coordinator_loading)
+        co_return fail(elsewhere);
+      if (each.error == LogError::unknown_member)
+        co_return fail(ErrorCode::invalid_argument,
+                       "consumer group {} has members: stop its consumers, and restore with --replace",
+                       commit.group_id);
+      co_return fail(ErrorCode::invalid_argument, "consumer group {} rejects its offset of partition {} of topic {}",
+                     commit.group_id, each.index, topic.name);
+    }
+  co_return Bytes();
+}
+
+}  // namespace asterism::log

@@ -1,0 +1,49 @@
+// The log in a backup: the offsets of consumer groups, and then the topics, so that no offset lies behind the records.
+//
+// Items are topics. A part "offsets-N" has one head for each topic of each group of coordinator N: an OffsetCommit
+// request. The part "topics" has a head with the topic's settings, and as content the beginnings of partitions, each
+// followed by its batches as they are stored.
+#pragma once
+
+#include "front/service/service_backup.h"
+#include "services/log/partitions/neighbour_topics.h"
+
+namespace asterism::log {
+
+class LogBackup final : public ServiceBackup {
+ public:
+  /// Registers its RPC handlers. The arguments must outlive it.
+  LogBackup(PartitionedLog& log, NeighbourTopics& leaders);
+
+  Task<BackupPlan> plan(Instant deadline) override;
+  Task<Status> save(std::string part, BackupWriter& out) override;
+  Task<Status> check(RestoreOrder order, BackupReader& heads) override;
+  Task<Status> restore(RestoreOrder order, BackupReader& in) override;
+  void follow_resting(std::function<bool(const std::string& name)> is_resting) override;
+
+ private:
+  class Refill;
+  struct Offsets {
+    uint64_t start = 0, end = 0, compacted_end = 0;
+  };
+
+  Task<Status> save_offsets(ShardId group, BackupWriter& out);
+  Task<Status> save_topic(Topic topic, BackupWriter& out);
+  Task<Status> save_partition(ShardId group, size_t index, Offsets offsets, BackupWriter& out);
+  Task<Result<Offsets>> latest_offsets(ShardId group);
+
+  Task<Status> restore_offsets(BackupRecord head);
+  Task<Result<Topic>> create_topic(BackupRecord head, const RestoreOrder& order, BackupReader& in);
+  Task<Status> restore_records(Topic topic, BackupReader& in);
+
+  Task<Result<Bytes>> serve_latest_offsets(RpcRequest request);
+  Task<Result<Bytes>> serve_refill(RpcRequest request);
+  Task<Result<Bytes>> serve_commit(RpcRequest request);
+  Instant deadline() const;
+
+  PartitionedLog& log_;
+  ServiceContext& context_;
+  NeighbourTopics& leaders_;
+};
+
+}  // namespace asterism::log

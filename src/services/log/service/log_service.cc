@@ -1,0 +1,103 @@
+#include "services/log/service/log_service.h"
+
+#include "front/access/resource_pattern.h"
+#include "services/log/compaction/compactor.h"
+#include "services/log/defects.h"
+#include "services/log/kafka/server.h"
+#include "services/log/partitions/neighbour_topics.h"
+#include "services/log/partitions/offsets_topic.h"
+#include "services/log/service/log_backup.h"
+#include "services/log/service/log_console.h"
+#include "services/log/service/log_report.h"
+#include "services/log/service/log_verify.h"
+#include "services/log/simulation/compacted_load.h"
+#include "services/log/simulation/emergency_load.h"
+#include "services/log/simulation/topic_load.h"
+#include "services/log/simulation/transaction_load.h"
+
+namespace asterism::log {
+
+namespace {
+
+class LogService final : public Service {
+ public:
+  explicit LogService(ServiceContext context)
+      : context_(std::move(context)),
+        log_(context_),
+        report_(log_),
+        console_(log_, report_),
+        verifier_(log_),
+        server_(log_) {}
+
+  Status listen(std::string_view, const Address& address) override { return server_.listen(address); }
+  void stop() override { server_.stop(); }
+  void report(MetricsPage& page) const override {
+    server_.report(page);
+    compactor_.report(page);
+    log_.transactions().report(page);
+  }
+  Task<Result<Holdings>> holdings(Instant) override {
+    uint64_t partitions = 0;
+    for (const auto& [name, topic] : log_.topics().all()) partitions += topic.partitions.size();
+    co_return Holdings{.counts = {{"topics", log_.topics().all().size()}, {"partitions", partitions}}};
+  }
+  std::vector<ServiceRoute> routes() override { return console_.routes(); }
+  ServiceBackup* backup() override { return &backup_; }
+  Task<std::vector<std::string>> verify(Instant deadline) override { return verifier_.verify(deadline); }
+  Task<Status> report_cluster(MetricsPage& page, Instant deadline) override {
+    co_await report_.report(page, deadline);
+    co_return Status();
+  }
+  std::map<std::string, std::string> scope_names() const override {
+    std::map<std::string, std::string> names{{fmt::format("{}/", coordinator_groups), "consumer groups"},
+                                             {fmt::format("{}/", transaction_groups), "transactions"}};
+    for (const auto& [name, topic] : log_.topics().all()) names[topic.scope()] = "topic " + name;
+    return names;
+  }
+
+ private:
+  ServiceContext context_;
+  PartitionedLog log_;
+  NeighbourTopics neighbour_topics_{log_};
+  LogBackup backup_{log_, neighbour_topics_};
+  OffsetsPublisher offsets_publisher_{log_, neighbour_topics_};
+  Compactor compactor_{log_};
+  LogReport report_;
+  LogConsole console_;
+  LogVerifier verifier_;
+  kafka::Server server_;
+};
+
+std::unique_ptr<simulation::Workload> make_log_workload(simulation::ClientView& cluster, simulation::Verdict& verdict,
+                                                        Random& plan) {
+  constexpr double transactions_share = 0.35, compacted_share = 0.35;  // the second of the remaining runs
+  if (!cluster.has_datacenters() && plan.chance(transactions_share))
+    return std::make_unique<simulation::TransactionLoad>(cluster, verdict, plan);
+  if (!cluster.has_datacenters() && plan.chance(compacted_share))
+    return std::make_unique<simulation::CompactedLoad>(cluster, verdict, plan);
+  return std::make_unique<simulation::TopicLoad>(cluster, verdict, plan);
+}
+
+}  // namespace
+
+ServiceDescriptor describe_log() {
+  return {.name = "log",
+          .ports = {{.name = "kafka",
+                     .standard = 9092,
+                     .clients = "Kafka clients",
+                     .example = "kcat -b {} -L",
+                     .use = "lists topics; any Kafka client works",
+                     .place_on_core = 3}},
+          .settings = {&num_partitions, &auto_create_topics},
+          .resources = {topic_resources, group_resources, transactional_id_resources, broker_resources},
+          .data_folder = partitions_folder,
+          .backup = {.item = "topic"},
+          .memory_share = 24,
+          .defects = defect::of_log,
+          .make = make_service<LogService>,
+          .make_workload = make_log_workload,
+          .make_emergency_workload = simulation::make_emergency_topics,
+          .workload_weight = 3};
+}
+
+}  // namespace asterism::log

@@ -1,0 +1,109 @@
+// Keys of the map: 't' and an id, for its Transaction; 'n', for their number as a varint. Each has one timer.
+#include "services/log/transactions/table.h"
+
+namespace asterism::log {
+
+namespace {
+
+constexpr BytesView ids_begin = "t", ids_end = "u", id_count_key = "n";
+constexpr int64_t overdue_pause_ms = 2'000;
+
+Bytes key_of_id(std::string_view id) { return Bytes(ids_begin).append(id); }
+
+Bytes encode_count(uint64_t count) {
+  Bytes bytes;
+  ByteWriter(bytes).varint(count);
+  return bytes;
+}
+
+}  // namespace
+
+Result<std::optional<Transaction>> TransactionTable::find(std::string_view id) const {
+  TRY(const auto stored, map().get(key_of_id(id)));
+  if (!stored) return std::nullopt;
+  TRY(Transaction transaction, transaction_format::decode<Transaction>(*stored));
+  return transaction;
+}
+
+Result<uint64_t> TransactionTable::count() const {
+  TRY(const auto stored, map().get(id_count_key));
+  return stored ? ByteReader(*stored).varint() : 0;
+}
+
+Result<Bytes> TransactionTable::take(BytesView bytes) {
+  using Kind = TransactionCommand::Kind;
+  TRY(const auto command, transaction_format::decode<TransactionCommand>(bytes));
+  TRY(std::optional<Transaction> found, find(command.id));
+  if (!found && command.kind != Kind::init)
+    return transaction_format::encode(Outcome{.verdict = TransactionVerdict::unknown_producer});
+  if (command.kind == Kind::tick) {
+    TRY_STATUS(tick(std::move(*found)));
+    return Bytes();
+  }
+  const bool is_new = !found;
+  TRY(const uint64_t ids, is_new ? count() : Result<uint64_t>(0));
+  if (ids >= ids_max) return transaction_format::encode(Outcome{.verdict = TransactionVerdict::too_large});
+
+  Outcome outcome{.transaction = is_new ? Transaction{.id = command.id} : std::move(*found)};
+  Transaction& transaction = outcome.transaction;
+  outcome.verdict = transaction.apply(command, now_ms(), defects_);
+  if (outcome.verdict == TransactionVerdict::done) {
+    TRY_STATUS(store(transaction, transaction.due_ms()));
+    if (is_new) TRY_STATUS(write(Bytes(id_count_key), encode_count(ids + 1)));
+  }
+  if (!transaction.needs_markers()) transaction.participants = {};
+  return transaction_format::encode(std::move(outcome));
+}
+
+Status TransactionTable::tick(Transaction transaction) {
+  transaction.timer_ms = 0;
+  if (now_ms() < transaction.due_ms()) return store(transaction, transaction.due_ms());
+  if (transaction.is_idle()) {
+    TRY(const uint64_t ids, count());
+    TRY_STATUS(write(Bytes(id_count_key), encode_count(ids - 1)));
+    return write(key_of_id(transaction.id), std::nullopt);
+  }
+  transaction.apply({.kind = TransactionCommand::Kind::tick}, now_ms());
+  overdue_(transaction);
+  return store(transaction, now_ms() + overdue_pause_ms);
+}
+
+/// A timer that comes too early stays, so that a busy producer does not move it with every command.
+Status TransactionTable::store(Transaction& transaction, int64_t due_ms) {
+  if (transaction.timer_ms == 0 || due_ms < transaction.timer_ms) {
+    transaction.timer_ms = due_ms;
+    const TransactionCommand later{.kind = TransactionCommand::Kind::tick, .id = transaction.id};
+    TRY_STATUS(set_timer(transaction.id, {due_ms * 1000}, transaction_format::encode(later)));
+  }
+  return write(key_of_id(transaction.id), transaction_format::encode(transaction));
+}
+
+Status TransactionTable::write(Bytes key, std::optional<Bytes> value) {
+  const OrderedMap::Change change{std::move(key), std::move(value)};
+  return map().apply(std::span(&change, 1));
+}
+
+Result<std::optional<Bytes>> TransactionTable::answer(BytesView bytes) const {
+  TRY(const auto question, transaction_format::decode<Question>(bytes));
+  std::vector<Transaction> found;
+  if (!question.lists) {
+    TRY(auto one, find(question.id));
+    if (one) found.push_back(std::move(*one));
+    return transaction_format::encode(std::move(found));
+  }
+  Status decoded;
+  TRY_STATUS(map().scan(key_of_id(question.id), ids_end, [&](BytesView, BytesView value) {
+    auto transaction = transaction_format::decode<Transaction>(value);
+    if (!transaction) {
+      decoded = fail(transaction.error());
+      return false;
+    }
+    transaction->participants = {};
+    found.push_back(std::move(*transaction));
+    return found.size() < listed_at_once;
+  }));
+  TRY_STATUS(decoded);
+  return transaction_format::encode(std::move(found));
+}
+
+}  // namespace asterism::log

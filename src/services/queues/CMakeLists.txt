@@ -1,0 +1,2 @@
+asterism_folder(queues DEPENDS command LIBRARIES protobuf::libprotobuf-lite
+                COLD cli service simulation admin)

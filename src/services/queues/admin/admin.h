@@ -1,0 +1,63 @@
+// What operators do with queues: the management API, the commands and the console all come here.
+#pragma once
+
+#include "services/queues/admin/json.h"
+#include "services/queues/aws/signature.h"
+#include "services/queues/broker/session.h"
+
+namespace asterism::queues {
+
+/// For one request. Bodies and answers are those of RabbitMQ's management API. Lists have what the user has any
+/// permission for; an empty `vhost` stands for all. Errors: those of Session.
+class Admin {
+ public:
+  Admin(Broker& broker, std::optional<Principal> user) : broker_(broker), user_(std::move(user)) {}
+
+  Session session_in(BytesView vhost) const {
+    return {broker_, {.vhost = Bytes(vhost), .user = user_, .is_operator = true}};
+  }
+  const Topology& topology() const { return broker_.exchanges.topology(); }
+  /// Before topology() and the lists are read. Errors also: not_found.
+  Task<Status> refresh(BytesView vhost);
+
+  /// By virtual host and name.
+  Task<Result<std::vector<proto::QueueInfo>>> queues(Bytes vhost);
+  Task<Result<proto::QueueInfo>> queue(Bytes vhost, Bytes name);
+  std::vector<std::string> nodes_of(const proto::QueueName& queue) const { return broker_.groups.nodes_of(queue); }
+  json::array exchanges(BytesView vhost) const;
+  json::array bindings(BytesView vhost) const;
+  json::array bindings_json(BytesView vhost, const std::vector<const Binding*>& bindings) const;
+  bool may_see(std::string_view kind, BytesView vhost, BytesView name) const {
+    return queues::may_see(user_, kind, vhost, name);
+  }
+
+  /// Of the user if `role` is empty. Only a superuser gets that of another.
+  Task<Result<aws::AccessKey>> access_key(std::string role);
+
+  /// For superusers.
+  Task<Status> add_vhost(Bytes name);
+  Task<Status> delete_vhost(Bytes name);
+  Task<Status> declare_queue(Bytes vhost, Bytes name, const json::object& body);
+  Task<Status> declare_exchange(Bytes vhost, Bytes name, const json::object& body);
+  /// `binding` has source and destination. Returns it whole.
+  Task<Result<proto::Binding>> bind(Bytes vhost, proto::Binding binding, const json::object& body);
+
+  /// Whether a queue has taken it.
+  Task<Result<bool>> publish(Bytes vhost, Bytes exchange, const json::object& body);
+  Task<Result<json::array>> get(Bytes vhost, Bytes queue, const json::object& body);
+  /// Moves up to so many ready messages, and returns their number. After an error some may be in both queues.
+  Task<Result<uint64_t>> move(Bytes vhost, Bytes from, Bytes to, uint64_t most);
+
+  Task<Result<json::object>> definitions(Bytes vhost);
+  /// Creates what is missing, in the order of the file. Users and permissions are left to the cluster's own.
+  Task<Status> import(Bytes vhost, const json::object& definitions);
+
+ private:
+  Status check_superuser() const;
+  Task<Status> delete_queues(Bytes vhost);
+
+  Broker& broker_;
+  const std::optional<Principal> user_;
+};
+
+}  // namespace asterism::queues

@@ -1,0 +1,287 @@
+#include "services/queues/admin/backup.h"
+
+#include "engine/base/hash.h"
+
+namespace asterism::queues {
+
+namespace {
+
+/// No queue has this name. The content of the item is a VhostSnapshot for each virtual host.
+constexpr std::string_view topology_item = "amq.exchanges";
+
+/// "orders", or "orders@shop" in the virtual host shop.
+std::string item_of(const proto::QueueName& queue) {
+  const auto escaped = [](BytesView name) {
+    std::string text;
+    for (const char c : name) {
+      const bool is_special = c == '%' || c == '/' || c == '@' || static_cast<uint8_t>(c) < ' ';
+      text += is_special ? percent_encode({&c, 1}) : std::string(1, c);
+    }
+    return text;
+  };
+  return escaped(queue.name()) + (queue.vhost() == Topology::default_vhost ? "" : "@" + escaped(queue.vhost()));
+}
+
+std::string words_for(const proto::QueueName& queue) { return "queue " + item_of(queue); }
+
+/// For RestoreOrder::put_to_rest. No virtual host has a zero byte in its name.
+std::string resting_name(const proto::QueueName& queue) { return queue.vhost() + '\0' + queue.name(); }
+
+/// A queue is saved before those that get its dead letters, so that none moves into a queue that is already saved.
+auto place_in_backup(const proto::QueueInfo& queue) {
+  const proto::Policy& policy = queue.definition().policy();
+  const bool has_dead_letters = policy.has_dead_letter_exchange();
+  const bool delays = has_dead_letters && policy.has_message_ttl_ms();
+  const proto::QueueName& name = queue.definition().queue();
+  return std::tuple(!delays, !has_dead_letters, BytesView(name.vhost()), BytesView(name.name()));
+}
+
+/// The messages that an interrupted restore has left in a queue, in 8 bytes and a bit each.
+class LeftMessages {
+ public:
+  /// All calls come before the first take().
+  void add(const Message& message) { hashes_.push_back(hash_of(message)); }
+
+  /// Whether an equal message is there that no earlier call has taken.
+  bool take(const Message& message) {
+    if (taken_.size() < hashes_.size()) std::ranges::sort(hashes_);
+    taken_.resize(hashes_.size());
+    const auto equal = std::ranges::equal_range(hashes_, hash_of(message));
+    const auto last = taken_.begin() + (equal.end() - hashes_.begin());
+    const auto free = std::partition_point(last - std::ssize(equal), last, std::identity());
+    if (free != last) *free = true;
+    return free != last;
+  }
+
+ private:
+  static uint64_t hash_of(const Message& message) { return xxh3(message.body, xxh3(message.properties)); }
+
+  std::vector<uint64_t> hashes_;
+  std::vector<bool> taken_;
+};
+
+}  // namespace
+
+Task<BackupPlan> QueueBackup::plan(Instant deadline) {
+  BackupPlan leaders;
+  for (const uint32_t group : broker_.groups.known())
+    if (broker_.groups.check_home(group))
+      co_await plan_at_leader(broker_.context.member, broker_.groups.id(group), "queues", "the queues", deadline,
+                              leaders);
+  if (!leaders.lacking.empty()) co_return BackupPlan{.lacking = std::move(leaders.lacking)};
+  if (leaders.parts.empty() && !admin_.topology().was_changed()) co_return BackupPlan();
+  co_return BackupPlan{.parts = {{.name = "queues", .node = broker_.context.self}}};
+}
+
+Task<Status> QueueBackup::save(std::string, BackupWriter& out) {
+  CO_TRY(auto queues, co_await admin_.queues(""));
+  std::ranges::sort(queues, {}, place_in_backup);
+  std::set<Bytes> saved;
+  for (const proto::QueueInfo& each : queues) {
+    if (each.definition().owner() != 0) continue;  // it ends with its connection
+    if (each.is_down()) {
+      out.lacks(words_for(each.definition().queue()) + " is local to a node that is down");
+      continue;
+    }
+    CO_TRY_STATUS(co_await save_queue(each.definition(), out));
+    saved.insert(key::name(each.definition().queue()));
+  }
+  std::vector<Bytes> hosts;
+  for (const auto& [name, host] : admin_.topology().vhosts()) {
+    proto::VhostSnapshot snapshot;
+    snapshot.set_name(name);
+    for (const auto& [each, exchange] : host.exchanges) *snapshot.add_exchanges() = exchange.definition;
+    for (const Binding& binding : host.bindings)
+      if (binding.to_exchange || saved.contains(key::name(queue_name(name, binding.destination))))
+        (*snapshot.add_bindings() = binding.to_proto()).clear_queue_id();
+    hosts.push_back(snapshot.SerializeAsString());
+  }
+  CO_TRY_STATUS(co_await out.add(topology_item, ""));
+  for (const Bytes& host : hosts) CO_TRY_STATUS(co_await out.add({}, host));
+  co_return Status();
+}
+
+Task<Status> QueueBackup::save_queue(proto::Definition definition, BackupWriter& out) {
+  const proto::QueueName name = definition.queue();
+  definition.mutable_queue()->clear_id();
+  CO_TRY_STATUS(co_await out.add(item_of(name), definition.SerializeAsString()));
+  co_return co_await browse(name, [&](BytesView message) { return out.add({}, message); });
+}
+
+/// The messages that have arrived before it began, so that it ends while publishers go on.
+Task<Status> QueueBackup::browse(proto::QueueName name, std::function<Task<Status>(BytesView)> visit) {
+  proto::Question question;
+  *question.mutable_queue() = name;
+  question.mutable_browse()->set_with_delayed(true);
+  while (true) {
+    auto answer = co_await broker_.groups.wait(broker_.groups.group_of(name), question, key::state(name.id()));
+    if (!answer && answer.error().code == ErrorCode::not_found) co_return Status();  // it was deleted meanwhile
+    CO_TRY(const std::optional<proto::Answer> page, std::move(answer));
+    if (!page) continue;
+    for (const Bytes& message : page->messages()) CO_TRY_STATUS(co_await visit(message));
+    if (!page->has_rest()) co_return Status();
+    *question.mutable_browse() = page->rest();
+  }
+}
+
+Task<Status> QueueBackup::check(RestoreOrder, BackupReader& heads) {
+  while (true) {
+    CO_TRY(const std::optional<BackupRecord> head, co_await heads.next_head());
+    if (!head) co_return Status();
+    if (head->item == topology_item) continue;
+    CO_TRY(const auto definition, parsed<proto::Definition>(head->value));
+    const auto existing = co_await broker_.groups.describe(definition.queue());
+    if (existing) co_return exists_already(words_for(definition.queue()));
+    if (existing.error().code != ErrorCode::not_found) co_return fail(existing.error());
+  }
+}
+
+Task<Status> QueueBackup::restore(RestoreOrder order, BackupReader& in) {
+  while (true) {
+    CO_TRY(const std::optional<BackupRecord> head, co_await in.next_head());
+    if (!head) co_return Status();
+    if (head->item != topology_item) {
+      CO_TRY(auto definition, parsed<proto::Definition>(head->value));
+      CO_TRY_STATUS(co_await restore_queue(std::move(definition), order, in));
+      continue;
+    }
+    while (true) {
+      CO_TRY(const std::optional<Bytes> content, co_await in.next_content());
+      if (!content) break;
+      CO_TRY(auto host, parsed<proto::VhostSnapshot>(*content));
+      CO_TRY_STATUS(co_await restore_vhost(std::move(host), order.replace));
+    }
+  }
+}
+
+/// A queue that is replaced keeps its bindings. One that rests is kept, with what publishers have added to it.
+Task<Result<proto::QueueName>> QueueBackup::create_queue(proto::Definition definition, const RestoreOrder& order) {
+  const bool rests = order.put_to_rest != nullptr;
+  const proto::QueueName& name = definition.queue();
+  CO_TRY_STATUS(co_await admin_.add_vhost(name.vhost()));
+  CO_TRY(const VirtualHost* host, admin_.topology().vhost(name.vhost()));
+  std::vector<proto::Binding> bindings;
+  for (const Binding* each : host->bindings_to(name.name(), false)) bindings.push_back(each->to_proto());
+  Session session = admin_.session_in(name.vhost());
+  const auto existing = co_await broker_.groups.describe(name);
+  if (!existing && existing.error().code != ErrorCode::not_found) co_return fail(existing.error());
+  const bool is_kept = rests && existing && existing->definition().is_resting();
+  if (existing && !is_kept && !order.replace) co_return exists_already(words_for(name));
+  if (rests) CO_TRY_STATUS(co_await order.put_to_rest(resting_name(name)));
+  if (is_kept) co_return existing->definition().queue();
+  if (order.replace) CO_TRY_STATUS(co_await session.delete_queue(name.name(), false, false));
+  CO_TRY(const proto::QueueInfo made, co_await session.declare_queue({.name = name.name(),
+                                                                      .durable = definition.durable(),
+                                                                      .auto_delete = definition.auto_delete(),
+                                                                      .arguments = definition.arguments(),
+                                                                      .is_resting = rests}));
+  if (rests && !made.definition().is_resting())
+    co_return fail(ErrorCode::already_exists, "a client has declared {} during the restore", words_for(name));
+  // A restore that was abandoned a moment ago may have looked for the queue before it existed.
+  const Status goes_on = rests ? co_await order.put_to_rest(resting_name(name)) : Status();
+  if (!goes_on) {
+    CO_TRY_STATUS(co_await wake(resting_name(name), RestoreEnd::abandoned));
+    co_return fail(goes_on.error());
+  }
+  // An auto-delete exchange has gone with the old queue, and comes back with the last item.
+  for (proto::Binding& each : bindings)
+    if (const Status bound = co_await session.bind(std::move(each));
+        !bound && bound.error().code != ErrorCode::not_found)
+      co_return fail(bound.error());
+  co_return made.definition().queue();
+}
+
+Task<Status> QueueBackup::restore_queue(proto::Definition definition, const RestoreOrder& order, BackupReader& in) {
+  const bool rests = order.put_to_rest != nullptr;
+  CO_TRY(const proto::QueueName name, co_await create_queue(std::move(definition), order));
+  Session session = admin_.session_in(name.vhost());
+  const auto receipt = std::make_shared<Receipt>();
+  LeftMessages left;
+  const auto note_left = [&left](BytesView encoded) -> Task<Status> {
+    CO_TRY(const Message message, Message::decode(encoded));
+    if (message.was_delivered) left.add(message);
+    co_return Status();
+  };
+  if (rests) CO_TRY_STATUS(co_await browse(name, note_left));
+  uint64_t saved = 0;
+  while (true) {
+    CO_TRY(const std::optional<Bytes> content, co_await in.next_content());
+    if (!content) break;
+    CO_TRY(Message message, Message::decode(*content));
+    CO_TRY_STATUS(Properties::decode(message.properties));
+    ++saved;
+    if (left.take(message)) continue;
+    message.was_delivered = true;
+    message.prepare_move();
+    if (message.is_of_version_2()) CO_TRY_STATUS(co_await broker_.check_protocols_level());
+    if (session.sender().is_full()) CO_TRY_STATUS(co_await session.sender().make_room());
+    session.sender().enqueue(name, message.encode(), receipt, /*is_admitted=*/rests);
+  }
+  CO_TRY_STATUS(co_await session.sender().drain());
+  if (rests) co_return co_await compare_count(name, saved, in);
+  if (receipt->is_refused) in.note(words_for(name) + " has refused the messages beyond its maximal length");
+  co_return Status();
+}
+
+/// Publishers may have added messages to the resting queue, but no consumer has taken any.
+Task<Status> QueueBackup::compare_count(proto::QueueName queue, uint64_t saved, BackupReader& in) {
+  CO_TRY(const proto::QueueInfo info, co_await broker_.groups.describe(queue));
+  const uint64_t present = info.state().ready() + count_in(info.state(), proto::Schedule::DELAYED);
+  if (present < saved)
+    co_return fail(ErrorCode::unavailable, "{} has {} of the backup's {} messages", words_for(queue), present, saved);
+  const proto::Policy& policy = info.definition().policy();
+  if (saved > 0 && policy.has_message_ttl_ms() && policy.message_ttl_ms() == 0)
+    in.note(fmt::format("{} has a time to live of 0: those of its {} messages for which no consumer waits {}",
+                        words_for(queue), saved, policy.has_dead_letter_exchange() ? "become dead letters" : "expire"));
+  co_return Status();
+}
+
+Task<Status> QueueBackup::wake(std::string name, RestoreEnd) {
+  const size_t split = name.find('\0');
+  proto::Command command;
+  *command.mutable_queue() = queue_name(name.substr(0, split), name.substr(split + 1));
+  command.set_wake(true);
+  const auto woken = co_await broker_.groups.propose(std::move(command));
+  if (!woken && woken.error().code != ErrorCode::not_found) co_return fail(woken.error());
+  co_return Status();
+}
+
+/// Removes the bindings that differ from a saved one only by arguments that route nothing, such as the attributes of
+/// a subscription of SNS.
+Task<Status> QueueBackup::unbind_changed(const proto::VhostSnapshot& saved) {
+  CO_TRY(const VirtualHost* host, admin_.topology().vhost(saved.name()));
+  std::vector<proto::Binding> changed;
+  for (const proto::Binding& each : saved.bindings()) {
+    const Binding wanted = Binding::from(each);
+    const auto source = host->exchanges.find(wanted.source);
+    if (source == host->exchanges.end() || source->second.type == Exchange::Type::headers) continue;
+    for (const Binding* present : host->bindings_to(wanted.destination, wanted.to_exchange))
+      if (present->source == wanted.source && present->key == wanted.key && present->arguments != wanted.arguments)
+        changed.push_back(present->to_proto());
+  }
+  Session session = admin_.session_in(saved.name());
+  for (proto::Binding& each : changed) CO_TRY_STATUS(co_await session.unbind(std::move(each)));
+  co_return Status();
+}
+
+Task<Status> QueueBackup::restore_vhost(proto::VhostSnapshot saved, bool replace) {
+  CO_TRY_STATUS(co_await admin_.add_vhost(saved.name()));
+  Session session = admin_.session_in(saved.name());
+  for (const proto::Exchange& exchange : saved.exchanges()) {
+    if (exchange.name().empty() || exchange.name().starts_with("amq.")) continue;
+    const Status declared = co_await session.declare_exchange(exchange);
+    if (declared) continue;
+    if (declared.error().code != ErrorCode::invalid_argument) co_return declared;
+    if (!replace) co_return exists_already("exchange " + exchange.name());
+    CO_TRY_STATUS(co_await session.delete_exchange(exchange.name(), false));
+    CO_TRY_STATUS(co_await session.declare_exchange(exchange));
+  }
+  if (replace) CO_TRY_STATUS(co_await unbind_changed(saved));
+  // A queue may have been deleted since it was restored.
+  for (const proto::Binding& binding : saved.bindings())
+    if (const Status bound = co_await session.bind(binding); !bound && bound.error().code != ErrorCode::not_found)
+      co_return bound;
+  co_return Status();
+}
+
+}  // namespace asterism::queues

@@ -1,0 +1,32 @@
+// Saves and restores queues. An item is a queue with its messages; the last one has the exchanges and bindings.
+#pragma once
+
+#include "front/service/service_backup.h"
+#include "services/queues/admin/admin.h"
+
+namespace asterism::queues {
+
+class QueueBackup final : public ServiceBackup {
+ public:
+  explicit QueueBackup(Broker& broker) : broker_(broker), admin_(broker, std::nullopt) {}
+
+  Task<BackupPlan> plan(Instant deadline) override;
+  Task<Status> save(std::string part, BackupWriter& out) override;
+  Task<Status> check(RestoreOrder order, BackupReader& heads) override;
+  Task<Status> restore(RestoreOrder order, BackupReader& in) override;
+  Task<Status> wake(std::string name, RestoreEnd end) override;
+
+ private:
+  Task<Status> save_queue(proto::Definition definition, BackupWriter& out);
+  Task<Status> browse(proto::QueueName name, std::function<Task<Status>(BytesView)> visit);
+  Task<Status> restore_queue(proto::Definition definition, const RestoreOrder& order, BackupReader& in);
+  Task<Result<proto::QueueName>> create_queue(proto::Definition definition, const RestoreOrder& order);
+  Task<Status> compare_count(proto::QueueName queue, uint64_t saved, BackupReader& in);
+  Task<Status> unbind_changed(const proto::VhostSnapshot& saved);
+  Task<Status> restore_vhost(proto::VhostSnapshot saved, bool replace);
+
+  Broker& broker_;
+  Admin admin_;
+};
+
+}  // namespace asterism::queues

@@ -1,0 +1,56 @@
+// Queues, exchanges, bindings and messages in the JSON of RabbitMQ's management API. Pure.
+#pragma once
+
+#include <boost/json/object.hpp>
+
+#include "services/queues/message/message.h"
+#include "services/queues/queue.pb.h"
+
+namespace asterism::queues {
+
+namespace json = boost::json;
+
+// Bytes that are no UTF-8 become U+FFFD.
+
+json::object table_json(const FieldTable& table);
+/// With `with_state`, also the numbers of messages and consumers.
+json::object queue_json(const proto::QueueInfo& queue, bool with_state);
+json::object exchange_json(BytesView vhost, const proto::Exchange& exchange);
+json::object binding_json(BytesView vhost, const proto::Binding& binding);
+/// Tells the bindings between one source and one destination apart.
+std::string properties_key(const proto::Binding& binding);
+
+struct PayloadForm {
+  bool is_base64 = false;  // otherwise only if it is no UTF-8
+  size_t bytes_max = SIZE_MAX;
+};
+/// Errors: corrupt.
+Result<json::object> delivery_json(const proto::Delivery& delivery, PayloadForm form);
+
+/// Reads the members of a request. A missing or null member gives the default. The first error stays in `status`.
+class JsonMembers {
+ public:
+  /// The object must outlive it.
+  explicit JsonMembers(const json::object& object) : object_(object) {}
+
+  Bytes text(std::string_view name, BytesView otherwise = "");
+  /// Also from "true" and "false", which RabbitMQ's own tools send.
+  bool flag(std::string_view name, bool otherwise = false);
+  uint64_t number(std::string_view name, uint64_t otherwise);
+  /// Encoded.
+  Bytes table(std::string_view name);
+  Properties properties(std::string_view name);
+  /// Its objects.
+  std::vector<const json::object*> list(std::string_view name);
+
+  /// Errors: invalid_argument.
+  Status status;
+
+ private:
+  const json::value* find(std::string_view name) const;
+  void refuse(std::string_view name, std::string_view wanted);
+
+  const json::object& object_;
+};
+
+}  // namespace asterism::queues

@@ -1,0 +1,76 @@
+#include "services/queues/amqp/client.h"
+
+#include "engine/runtime/timeout.h"
+
+namespace asterism::queues::amqp {
+
+static Task<Result<std::unique_ptr<Stream>>> connect_to(Network& network, Address address) {
+  co_return co_await connect(network, address);
+}
+
+Task<Result<std::unique_ptr<Client>>> Client::open(Network& network, Address address, Duration limit) {
+  CO_TRY(auto stream, co_await with_timeout(limit, connect_to(network, std::move(address))));
+  auto client = std::make_unique<Client>(std::move(stream), limit);
+  CO_TRY_STATUS(co_await with_timeout(limit, client->shake_hands()));
+  co_return client;
+}
+
+Task<Status> Client::shake_hands() {
+  using enum MethodId;
+  output_ = protocol_header;
+  CO_TRY_STATUS(co_await receive());
+  Method{.id = connection_start_ok, .mechanism = "PLAIN", .response = {"\0guest\0guest", 12}}.append_to(output_, 0);
+  CO_TRY_STATUS(co_await receive());
+  Method{.id = connection_tune_ok, .heartbeat = 10}.append_to(output_, 0);
+  Method{.id = connection_open, .vhost = "/"}.append_to(output_, 0);
+  CO_TRY_STATUS(co_await receive());
+  CO_TRY_STATUS(co_await call({.id = channel_open}));
+  co_return Status();
+}
+
+void Client::publish(const Method& method, BytesView body) {
+  send(method);
+  append_content(output_, 1, {"\0\0", 2}, body, frame_bytes_least);
+}
+
+Task<Result<Client::Received>> Client::receive() {
+  using enum MethodId;
+  if (!output_.empty()) CO_TRY_STATUS(co_await write_all(*stream_, Buffer(std::exchange(output_, {}))));
+  CO_TRY(const Frame frame, co_await next_frame(input_));
+  Received received{.payload = Bytes(frame.payload)};
+  CO_TRY(const Method method, Method::decode(received.payload));
+  if (method.id == connection_close || method.id == channel_close)
+    co_return fail(ErrorCode::closed, "{}", method.reply_text);
+  if (method.id != basic_deliver && method.id != basic_get_ok && method.id != basic_return) co_return received;
+  CO_TRY(const Frame second, co_await next_frame(input_));
+  CO_TRY(const ContentHeader header, ContentHeader::decode(second.payload));
+  while (received.body.size() < header.body_bytes) {
+    CO_TRY(const Frame part, co_await next_frame(input_));
+    received.body += part.payload;
+  }
+  co_return received;
+}
+
+Task<Result<Client::Received>> Client::receive_answer() {
+  using enum MethodId;
+  while (true) {
+    CO_TRY(Received received, co_await receive());
+    const MethodId id = received.method().id;
+    if (id != basic_deliver && id != basic_return && id != basic_ack && id != basic_nack) co_return received;
+    unasked_.push_back(std::move(received));
+  }
+}
+
+Task<Result<Client::Received>> Client::call(Method method) {
+  send(method);
+  co_return co_await with_timeout(limit_, receive_answer());
+}
+
+Task<Result<Client::Received>> Client::next() {
+  if (unasked_.empty()) co_return co_await with_timeout(limit_, receive());
+  Received first = std::move(unasked_.front());
+  unasked_.pop_front();
+  co_return first;
+}
+
+}  // namespace asterism::queues::amqp

@@ -1,0 +1,165 @@
+#include "services/queues/amqp/consumers.h"
+
+namespace asterism::queues::amqp {
+
+namespace {
+
+using Settle = proto::Command::Settle;
+
+/// A direct reply is dropped while the client has not taken so much.
+constexpr size_t reply_backlog_bytes_max = 16 << 20;
+
+}  // namespace
+
+Consumers::~Consumers() { link_.broker.direct_replies.close(reply_address_); }
+
+uint32_t Consumers::window_of(const Consumer& consumer) const {
+  uint32_t window = window_max;
+  for (const uint32_t limit : {consumer.prefetch, channel_prefetch_})
+    if (limit != 0 && !consumer.no_ack) window = std::min(window, limit);
+  return window;
+}
+
+Verdict Consumers::set_prefetch(const Method& qos) {
+  if (qos.prefetch_size != 0) return refuse(ReplyCode::not_implemented, "prefetch_size!=0");
+  const auto count = static_cast<uint32_t>(qos.prefetch_count);
+  if (!qos.global) {
+    prefetch_ = count;
+  } else if (std::exchange(channel_prefetch_, count) != count) {
+    for (const auto& [tag, consumer] : inbox_.consumers()) inbox_.set_window(consumer, window_of(consumer));
+    link_.deliverable.wake_all();
+  }
+  link_.send(channel_, {.id = MethodId::basic_qos_ok});
+  return {};
+}
+
+Task<Verdict> Consumers::consume(Bytes queue, const Method& method) {
+  Bytes tag(method.consumer_tag);
+  if (tag.empty()) tag = fmt::format("amq.ctag-{:016x}", link_.broker.context.random.next());
+  if (inbox_.consumers().contains(tag) || tag == reply_tag_)
+    co_return refuse(ReplyCode::not_allowed, fmt::format("attempt to reuse consumer tag '{}'", tag));
+  if (inbox_.consumers().size() >= Inbox::consumers_max)
+    co_return refuse(ReplyCode::not_allowed, fmt::format("a channel has at most {} consumers", Inbox::consumers_max));
+  if (queue == DirectReplies::queue) co_return consume_replies(tag, method);
+  CO_TRY(const FieldTable arguments, FieldTable::decode(method.table));
+  const Field* priority = arguments.find("x-priority");
+  if (priority != nullptr && !priority->integer())
+    co_return refuse(ReplyCode::precondition_failed, "invalid arg 'x-priority': it must be an integer");
+
+  const Consumer consumer{.tag = tag, .queue = std::move(queue), .no_ack = method.no_ack, .prefetch = prefetch_};
+  proto::Consumer wanted;
+  wanted.set_window(window_of(consumer));
+  wanted.set_priority(priority != nullptr ? *priority->integer() : 0);
+  wanted.set_exclusive(method.exclusive);
+  CO_TRY(Consumer * added, co_await inbox_.consume(consumer, std::move(wanted)));
+  if (!method.no_wait) link_.send(channel_, {.id = MethodId::basic_consume_ok, .consumer_tag = tag});
+  inbox_.start(*added);
+  co_return Verdict();
+}
+
+Verdict Consumers::consume_replies(const Bytes& tag, const Method& method) {
+  if (!method.no_ack) return refuse(ReplyCode::precondition_failed, "reply consumer cannot acknowledge");
+  if (!reply_tag_.empty()) return refuse(ReplyCode::precondition_failed, "reply consumer already set");
+  reply_tag_ = tag;
+  reply_address_ = link_.broker.direct_replies.open([this](BytesView encoded) {
+    const Result<Message> reply = Message::decode(encoded);
+    if (!reply || link_.pipeline.backlog() > reply_backlog_bytes_max) return;
+    link_.send(channel_, {.id = MethodId::basic_deliver, .consumer_tag = reply_tag_, .delivery_tag = ++last_tag_},
+               *reply);
+  });
+  if (!method.no_wait) link_.send(channel_, {.id = MethodId::basic_consume_ok, .consumer_tag = tag});
+  return {};
+}
+
+Task<Verdict> Consumers::cancel(const Method& method) {
+  if (method.consumer_tag == reply_tag_) {
+    link_.broker.direct_replies.close(std::exchange(reply_address_, {}));
+    reply_tag_.clear();
+  }
+  if (const auto found = inbox_.consumers().find(method.consumer_tag); found != inbox_.consumers().end())
+    inbox_.end(found->second);
+  CO_TRY_STATUS(co_await link_.session.sender().drain());
+  if (!method.no_wait) link_.send(channel_, {.id = MethodId::basic_cancel_ok, .consumer_tag = method.consumer_tag});
+  co_return Verdict();
+}
+
+Task<Verdict> Consumers::get(Bytes queue, bool no_ack) {
+  if (unacknowledged_.size() >= unacknowledged_max)
+    co_return refuse(ReplyCode::precondition_failed, fmt::format("{} messages are unacknowledged", unacknowledged_max));
+  CO_TRY(const Session::Got got, co_await link_.session.get(queue, 1));
+  if (got.deliveries.empty()) {
+    link_.send(channel_, {.id = MethodId::basic_get_empty});
+    co_return Verdict();
+  }
+  CO_TRY_STATUS(
+      send({.id = MethodId::basic_get_ok, .message_count = got.ready}, got.deliveries.front(), *got.holder, no_ack));
+  co_return Verdict();
+}
+
+Status Consumers::send(Method method, const proto::Delivery& delivery, Holder& holder, bool no_ack) {
+  method.delivery_tag = ++last_tag_;
+  method.redelivered = delivery.redelivered();
+  if (no_ack && !link_.is_closing && !link_.pipeline.closed())
+    link_.session.sender().settle(holder, delivery.number(), Settle::ACKNOWLEDGE);
+  else
+    unacknowledged_.try_emplace(unacknowledged_.end(), method.delivery_tag, &holder, delivery.number());
+  TRY(Message message, Message::decode(delivery.message()));
+  Bytes with_count;
+  if (delivery.failures() > 0) {
+    TRY(Properties properties, Properties::decode(message.properties));
+    if (!properties.headers) properties.headers.emplace();
+    properties.headers->set("x-delivery-count", Field::of_integer(static_cast<int64_t>(delivery.failures())));
+    message.properties = with_count = properties.encode();
+  }
+  link_.send(channel_, method, message);
+  return {};
+}
+
+std::expected<Consumers::Deliveries, Refusal> Consumers::take(uint64_t tag, bool multiple) {
+  if (multiple && tag == 0) return std::exchange(unacknowledged_, {});
+  const auto last = unacknowledged_.find(tag);
+  if (last == unacknowledged_.end())
+    return refuse(ReplyCode::precondition_failed, fmt::format("unknown delivery tag {}", tag));
+  Deliveries taken;
+  while (multiple && unacknowledged_.begin() != last)
+    taken.insert(taken.end(), unacknowledged_.extract(unacknowledged_.begin()));
+  taken.insert(taken.end(), unacknowledged_.extract(last));
+  return taken;
+}
+
+void Consumers::settle(const Deliveries& deliveries, Sender::Settlement kind) {
+  for (const auto& [tag, each] : deliveries) link_.session.sender().settle(*each.holder, each.number, kind);
+  if (inbox_.front() != nullptr) link_.deliverable.wake_all();
+}
+
+void Consumers::close() {
+  inbox_.close([this] { settle(std::exchange(unacknowledged_, {}), Settle::REQUEUE); });
+  link_.broker.direct_replies.close(std::exchange(reply_address_, {}));
+}
+
+bool Consumers::has_deliverable() const {
+  const Inbox::Waiting* first = inbox_.front();
+  if (first == nullptr) return false;
+  return channel_prefetch_ == 0 || unacknowledged_.size() < channel_prefetch_ || first->consumer->no_ack ||
+         first->delivery.cancels();
+}
+
+Task<Status> Consumers::deliver() {
+  while (has_deliverable() && link_.takes_deliveries()) {
+    Consumer& consumer = *inbox_.front()->consumer;
+    if (inbox_.front()->delivery.cancels()) {
+      if (link_.takes_cancels)
+        link_.send(channel_, {.id = MethodId::basic_cancel, .consumer_tag = consumer.tag, .no_wait = true});
+      inbox_.end(consumer);
+    } else if (inbox_.lacks_message()) {
+      CO_TRY_STATUS(co_await inbox_.read_messages());
+    } else {
+      CO_TRY(const Inbox::Waiting next, inbox_.pop());
+      CO_TRY_STATUS(send({.id = MethodId::basic_deliver, .consumer_tag = consumer.tag}, next.delivery, *consumer.holder,
+                         consumer.no_ack));
+    }
+  }
+  co_return Status();
+}
+
+}  // namespace asterism::queues::amqp

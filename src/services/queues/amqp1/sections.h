@@ -1,0 +1,28 @@
+// The sections of a message of AMQP 1.0 (part 3.2), to and from what queues store. Pure.
+#pragma once
+
+#include "engine/base/time.h"
+#include "services/queues/amqp1/value.h"
+#include "services/queues/message/message.h"
+
+namespace asterism::queues::amqp1 {
+
+/// Refers to the transfer's payload.
+struct Arrived {
+  Message message{};  // without destination, properties and envelope
+  Properties properties{};
+  /// The sections around the body as they came, so that a receiver of this protocol gets the same bare message.
+  Bytes envelope{};
+  // For a link without an address.
+  BytesView to{};
+  std::optional<bool> is_to_topic{};
+  bool replies_to_topic = false;
+
+  /// Errors: corrupt.
+  static Result<Arrived> decode(BytesView payload, WallTime now);
+};
+
+/// `failures`: the header's delivery-count. Errors: corrupt.
+Result<Bytes> sections_of(BytesView stored, uint64_t failures, bool redelivered);
+
+}  // namespace asterism::queues::amqp1

@@ -1,0 +1,40 @@
+// The parts of queues on one node, which all protocols share.
+#pragma once
+
+#include "front/access/request_limits.h"
+#include "front/clients/memory_share.h"
+#include "front/service/service.h"
+#include "services/queues/broker/caretaker.h"
+#include "services/queues/broker/direct_replies.h"
+#include "services/queues/broker/holder.h"
+
+namespace asterism::queues {
+
+/// Made like a Service. Used by one core.
+struct Broker {
+  explicit Broker(ServiceContext with) : context(std::move(with)) {}
+  void stop() {
+    caretaker.stop();
+    holders.stop();
+  }
+
+  /// None where no login is required. Errors: those of Authenticator::log_in.
+  Task<Result<std::optional<Principal>>> log_in(Bytes user, Bytes password, Address from);
+  /// Before a client uses the virtual host. Errors: not_found; timeout (the node is cut off, and has no local queues).
+  Task<Status> open(Bytes vhost);
+  /// Errors: unsupported.
+  Task<Status> check_protocols_level() const { return context.member.wait_for_level(protocols_feature_level); }
+
+  const ServiceContext context;
+  MemoryShare memory{context.memory_bytes};
+  RequestLimits limits{context.access};
+  Exchanges exchanges{context.member};
+  QueueGroups groups{context.member, exchanges};
+  Holders holders{context.member, groups};
+  DirectReplies direct_replies{context.member};
+  Caretaker caretaker{context.member, groups, exchanges};
+  // By clients of this node.
+  uint64_t published = 0, delivered = 0;
+};
+
+}  // namespace asterism::queues

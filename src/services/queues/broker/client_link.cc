@@ -1,0 +1,55 @@
+#include "services/queues/broker/client_link.h"
+
+#include "engine/runtime/timeout.h"
+
+namespace asterism::queues {
+
+constexpr Duration disk_poll = 250ms, rate_poll = 10ms;
+
+static Task<Status> send_rest(Pipeline& pipeline) {
+  co_await pipeline.finish();
+  co_return Status();
+}
+
+Task<void> ClientLink::finish(Pipeline& pipeline) { (void)co_await with_timeout(close_limit, send_rest(pipeline)); }
+
+Status ClientLink::count_unsent(size_t bytes) {
+  unsent.set(unsent.bytes() + bytes);
+  if (unsent.bytes() <= unsent_bytes_max) return {};
+  return fail(ErrorCode::too_large, "the open transactions and unfinished messages of a connection have at most {} MiB",
+              unsent_bytes_max >> 20);
+}
+
+Status ClientLink::check() const {
+  TRY_STATUS(session.failure());
+  if (!broker.exchanges.topology().vhosts().contains(session.vhost()))
+    return fail(ErrorCode::closed, "vhost '{}' is deleted", session.vhost());
+  if (session.user() && !session.user()->rights().login)
+    return fail(ErrorCode::closed, "user '{}' may not log in any more", session.user()->role());
+  return {};
+}
+
+Task<void> ClientLink::send_heartbeats(Duration every, Bytes frame) {
+  while (true) {
+    co_await sleep_for(every);
+    if (pipeline.backlog() > 0) continue;
+    pipeline.output() += frame;
+    pipeline.flush();
+  }
+}
+
+Task<void> ClientLink::wait_for_rate() {
+  while (session.user() && !broker.limits.take(session.user()->role(), broker.context.executor.now())) {
+    session.sender().flush();
+    co_await sleep_for(rate_poll);
+  }
+}
+
+Task<void> ClientLink::wait_for_disk() {
+  while (broker.groups.lacks_disk() && !pipeline.closed()) {
+    session.sender().flush();
+    co_await sleep_for(disk_poll);
+  }
+}
+
+}  // namespace asterism::queues

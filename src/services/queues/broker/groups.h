@@ -1,0 +1,72 @@
+// The consensus groups of queues, as any node reaches them.
+#pragma once
+
+#include "front/groups/group_set.h"
+#include "services/queues/broker/exchanges.h"
+#include "services/queues/store/queues.h"
+
+namespace asterism::queues {
+
+/// Made like a GroupSet. Calls end within request_limit.
+class QueueGroups {
+ public:
+  QueueGroups(Member& member, Exchanges& exchanges);
+
+  /// As far as this node knows: it may lack a local queue that was declared a moment ago.
+  uint32_t group_of(const proto::QueueName& queue) const;
+  /// With all local queues that were declared before. Errors: timeout.
+  Task<Result<uint32_t>> locate(proto::QueueName queue);
+  /// For this node's local queues.
+  uint32_t own_group() const { return set_.group_on(member_.options.self); }
+  /// The nodes that have the queue, by their names.
+  std::vector<std::string> nodes_of(const proto::QueueName& queue) const;
+  bool has_local_queues() const;
+  /// Errors: unavailable, for the group of a node that is down.
+  Status check_home(uint32_t group) const;
+  /// The groups that were used so far, as far as this node knows.
+  std::vector<uint32_t> known() const { return set_.existing(); }
+  /// 0 before its first use.
+  ShardId id(uint32_t group) const { return set_.id(group); }
+  bool is_leader(uint32_t group) const { return set_.is_leader(group); }
+  /// Null if this node has no replica. It may be stale, and must not be used after a co_await.
+  const Records* replica(uint32_t group) const;
+  /// Of the replicas on this node.
+  uint64_t backlog_bytes() const;
+  /// While this holds, the node takes no messages, so that the store can still compact and consumers can make room.
+  bool lacks_disk() const;
+  /// Woken when a replica on this node has a new holder, errand or backlog.
+  WaitQueue& caretaker_news() { return caretaker_news_; }
+  /// Those that were used so far, but for those of nodes that are down. Errors: unavailable, timeout.
+  Task<Result<std::vector<uint32_t>>> existing(Instant deadline);
+
+  /// The command is queued by this call, behind this node's earlier ones. Errors: those of Queues::take; unsupported;
+  /// those of check_home(); timeout: it takes effect before all later ones, or never.
+  Task<Result<proto::Outcome>> propose(uint32_t group, const proto::Command& command);
+  /// To the group of its queue.
+  Task<Result<proto::Outcome>> propose(proto::Command command);
+  /// Errors: those of Queues::answer; unsupported, timeout.
+  Task<Result<proto::Answer>> ask(uint32_t group, proto::Question question, std::optional<Instant> deadline = {});
+  /// Creates no group. Errors also: not_found.
+  Task<Result<proto::QueueInfo>> describe(proto::QueueName queue);
+  /// Of one virtual host, or of all if it is empty. By virtual host and name.
+  Task<Result<std::vector<proto::QueueInfo>>> list(Bytes vhost);
+  /// For questions that may have no answer yet. None if there is still none at the deadline.
+  Task<Result<std::optional<proto::Answer>>> wait(uint32_t group, proto::Question question, Bytes subject,
+                                                  std::optional<Instant> deadline = {});
+  Task<std::vector<std::string>> verify(Instant deadline) { return set_.verify(deadline); }
+
+ private:
+  class Machine;
+
+  Task<Result<proto::Outcome>> follow(Task<Result<proto::Outcome>> proposed, uint32_t group, proto::Command command);
+  Task<Result<proto::QueueInfo>> describe_in(uint32_t group, proto::QueueName queue);
+
+  Member& member_;
+  Exchanges& exchanges_;
+  WaitQueue caretaker_news_;
+  GroupSet set_;
+};
+
+proto::QueueName queue_name(BytesView vhost, BytesView name, uint64_t id = 0);
+
+}  // namespace asterism::queues

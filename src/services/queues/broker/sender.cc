@@ -1,0 +1,115 @@
+#include "services/queues/broker/sender.h"
+
+#include "services/queues/defects.h"
+
+namespace asterism::queues {
+
+namespace {
+
+constexpr size_t batch_bytes_wanted = 256 << 10, batch_deliveries_max = 1024;
+constexpr size_t sender_bytes_max = 2 << 20, sender_commands_max = 1024;
+/// What a message weighs beside its bytes.
+constexpr size_t enqueue_weight = 128;
+
+}  // namespace
+
+void Sender::enqueue(const proto::QueueName& queue, BytesView message, const std::shared_ptr<Receipt>& receipt,
+                     bool is_admitted) {
+  const size_t bytes = message.size() + enqueue_weight;
+  const auto earlier = enqueues_.find(queue.name());
+  // The other queues of the message need not wait for this one.
+  if (earlier == enqueues_.end() && !broker_.groups.check_home(broker_.groups.group_of(queue))) {
+    receipt->is_routed = receipt->is_refused = true;
+    return;
+  }
+  const bool names_it_otherwise = earlier != enqueues_.end() && earlier->second.command.queue().id() != queue.id();
+  if (names_it_otherwise || collected_bytes_ + bytes > batch_bytes_wanted) flush();
+  Enqueue& batch = enqueues_[queue.name()];
+  if (batch.receipts.empty()) *batch.command.mutable_queue() = queue;
+  batch.command.mutable_enqueue()->add_messages(message.data(), message.size());
+  batch.command.mutable_enqueue()->set_is_admitted(is_admitted);
+  batch.receipts.push_back(receipt);
+  batch.bytes += bytes;
+  ++receipt->open;
+  collected_bytes_ += bytes;
+  held_.set(held_.bytes() + bytes);
+}
+
+void Sender::settle(Holder& holder, uint64_t delivery, Settlement kind) {
+  const auto is_its = [&](const Settle& each) { return each.holder == &holder; };
+  const auto last = std::find_if(settles_.rbegin(), settles_.rend(), is_its);
+  const bool goes_on = last != settles_.rend() && last->command.settle().kind() == kind &&
+                       std::cmp_less(last->command.settle().deliveries_size(), batch_deliveries_max);
+  Settle& batch = goes_on ? *last : settles_.emplace_back(&holder);
+  batch.command.mutable_settle()->set_kind(kind);
+  batch.command.mutable_settle()->add_deliveries(delivery);
+}
+
+void Sender::flush() {
+  collected_bytes_ = 0;
+  in_flight_ += enqueues_.size() + settles_.size();
+  for (auto& [name, batch] : std::exchange(enqueues_, {}))
+    tasks_.spawn(
+        await_enqueue(broker_.groups.propose(std::move(batch.command)), std::move(batch.receipts), batch.bytes));
+  for (Settle& batch : std::exchange(settles_, {}))
+    tasks_.spawn(await_other(batch.holder->propose(std::move(batch.command))));
+}
+
+void Sender::send(Holder& holder, proto::Command command) {
+  flush();
+  ++in_flight_;
+  tasks_.spawn(await_other(holder.propose(std::move(command))));
+}
+
+Task<void> Sender::await_enqueue(Task<Result<proto::Outcome>> proposed, std::vector<std::shared_ptr<Receipt>> receipts,
+                                 size_t bytes) {
+  const auto complete = [&](const proto::Outcome& outcome) {
+    for (const uint32_t index : outcome.refused()) receipts.at(index)->is_refused = true;
+    for (const auto& receipt : std::exchange(receipts, {})) {
+      receipt->is_routed |= !outcome.missing();
+      --receipt->open;
+    }
+  };
+  if (broker_.context.defects.has(defect::confirm_before_commit)) {
+    complete({});
+    on_progress_();
+  }
+  const Result<proto::Outcome> outcome = co_await std::move(proposed);
+  if (outcome && failure_) complete(*outcome);
+  end_command(outcome, bytes);
+}
+
+Task<void> Sender::await_other(Task<Result<proto::Outcome>> proposed) { end_command(co_await std::move(proposed), 0); }
+
+void Sender::end_command(const Result<proto::Outcome>& outcome, size_t bytes) {
+  --in_flight_;
+  held_.set(held_.bytes() - bytes);
+  if (!outcome && failure_) failure_ = fail(outcome.error());
+  progress_.wake_all();
+  on_progress_();
+}
+
+/// While the node's share of memory is used up, a client has one batch at a time.
+bool Sender::is_full() const {
+  return held_.bytes() >= sender_bytes_max || in_flight_ >= sender_commands_max ||
+         (held_.bytes() > collected_bytes_ && held_.share_is_used_up());
+}
+
+Task<Status> Sender::make_room() {
+  flush();
+  while (failure_ && is_full()) co_await progress_.wait();
+  co_return failure_;
+}
+
+Task<Status> Sender::drain() {
+  flush();
+  while (failure_ && in_flight_ > 0) co_await progress_.wait();
+  co_return failure_;
+}
+
+Task<void> Sender::finish() {
+  flush();
+  while (in_flight_ > 0) co_await progress_.wait();
+}
+
+}  // namespace asterism::queues

@@ -1,0 +1,319 @@
+// asterism queue: lists, fills and empties queues, through the HTTP routes of any node.
+#include "services/queues/cli/commands.h"
+
+#include <CLI/CLI.hpp>
+#include <boost/json.hpp>
+
+#include "engine/base/base64.h"
+#include "engine/runtime/real/system_file.h"
+#include "engine/runtime/real/terminal.h"
+#include "front/command/ask_nodes.h"
+#include "front/command/columns.h"
+#include "front/command/output.h"
+#include "front/command/progress_bar.h"
+#include "front/command/run_task.h"
+#include "services/queues/message/message.h"
+
+namespace asterism {
+
+namespace {
+
+namespace json = boost::json;
+
+/// In base64 it fits into a request.
+constexpr size_t published_bytes_max = 700 << 10;
+
+struct QueueOptions {
+  std::string data = default_data_folder;
+  bool json = false, ack = false, if_empty = false;
+  std::optional<std::string> vhost, body;
+  std::optional<uint64_t> count;
+  std::string name, to, exchange;
+  std::vector<std::string> arguments, headers, properties;
+};
+
+class QueueCalls {
+ public:
+  explicit QueueCalls(const QueueOptions& options) : options_(options), client_(open_queues(core_, options.data)) {}
+
+  Result<json::object> ask(const std::string& action, json::object body) {
+    if (!client_) return fail(client_.error());
+    if (options_.vhost) body["vhost"] = *options_.vhost;
+    const bool repeatable = action == "list" || action == "show" || action == "declare";
+    return *run_task(
+        core_,
+        client_->call({.path = "/queues/" + action, .body = std::move(body), .repeatable = repeatable, .limit = 60s}));
+  }
+  /// Prints the answer, or the words for people.
+  Status tell(const json::object& answer, const std::string& words) const {
+    print_line(options_.json ? json::serialize(answer) : words);
+    return {};
+  }
+
+ private:
+  const QueueOptions& options_;
+  RealCore core_;
+  Result<RouteClient> client_;
+};
+
+/// With `typed`, a value is JSON if it can be without a change, and else a string.
+Result<json::object> assignments(const std::vector<std::string>& words, std::string_view option, bool typed) {
+  json::object object;
+  for (const std::string& word : words) {
+    const size_t equals = word.find('=');
+    if (equals == std::string::npos)
+      return fail(ErrorCode::invalid_argument, "{} takes NAME=VALUE, not {}", option, word);
+    const std::string text = word.substr(equals + 1);
+    boost::system::error_code error;
+    const json::value value = json::parse(text, error);
+    const std::string name = word.substr(0, equals);
+    const bool is_long_integer =
+        value.is_number() && !value.is_int64() && text.find_first_of(".eE") == std::string::npos;
+    const bool is_name = name.ends_with("-exchange") || name.ends_with("-routing-key");
+    object[name] = typed && !error && !is_long_integer && (!is_name || value.is_string()) ? value : json::value(text);
+  }
+  return object;
+}
+
+void print_columns(const std::vector<std::vector<std::string>>& rows) {
+  const std::vector<size_t> widths = column_widths(rows);
+  for (const std::vector<std::string>& row : rows) {
+    std::string line;
+    for (size_t i = 0; i + 1 < row.size(); ++i) line += fmt::format("{:<{}}", row[i], widths[i]);
+    line += row.back();
+    print_line(&row == &rows.front() ? bold(line) : line);
+  }
+}
+
+Status list_queues(const QueueOptions& options) {
+  QueueCalls calls(options);
+  TRY(const json::object all, calls.ask("list", {}));
+  const json::array& queues = array_member(all, "queues");
+  if (options.json || queues.empty())
+    return calls.tell(all, "There are no queues. Clients declare them, or: " + as_typed("asterism queue declare NAME"));
+  std::vector<std::vector<std::string>> rows{{"queue", "vhost", "ready", "unacknowledged", "consumers", "size"}};
+  for (const json::value& each : queues) {
+    const json::object& queue = each.as_object();
+    const bool is_down = text_member(queue, "state") == "down";
+    const auto count = [&](const char* name) { return is_down ? "?" : with_commas(integer_member(queue, name)); };
+    rows.push_back({text_member(queue, "name"), text_member(queue, "vhost"), count("messages_ready"),
+                    count("messages_unacknowledged"), count("consumers"),
+                    is_down ? "its node is down" : size_text(integer_member(queue, "message_bytes_ready"))});
+  }
+  print_columns(rows);
+  return {};
+}
+
+Status show_queue(const QueueOptions& options) {
+  QueueCalls calls(options);
+  TRY(const json::object queue, calls.ask("show", {{"name", options.name}}));
+  if (options.json) return calls.tell(queue, "");
+  const json::object& totals = queue.at("message_stats").as_object();
+  std::string traits;
+  for (const char* name : {"durable", "exclusive", "auto_delete"})
+    if (queue.at(name) == true) traits += fmt::format(", {}", name);
+  print_line(bold(text_member(queue, "name")) + " in " + text_member(queue, "vhost") + traits);
+  print_line(fmt::format("{} ready ({}), {} unacknowledged, {}", with_commas(integer_member(queue, "messages_ready")),
+                         size_text(integer_member(queue, "message_bytes_ready")),
+                         with_commas(integer_member(queue, "messages_unacknowledged")),
+                         plural(integer_member(queue, "consumers"), "consumer")));
+  if (const int64_t delayed = integer_member(queue, "messages_delayed"); delayed > 0)
+    print_line(with_commas(delayed) + " delayed");
+  std::string nodes;
+  for (const json::value& each : array_member(queue, "members"))
+    nodes += " " + printable(std::string(each.as_string()));
+  if (!nodes.empty()) print_line((text_member(queue, "type") == "local" ? "local, on" : "replicated on") + nodes);
+  print_line(
+      fmt::format("so far {} published, {} delivered, {} acknowledged", with_commas(integer_member(totals, "publish")),
+                  with_commas(integer_member(totals, "deliver_get")), with_commas(integer_member(totals, "ack"))));
+  for (const auto& [name, value] : queue.at("arguments").as_object())
+    print_line(printable(fmt::format("{} = {}", std::string_view(name), json::serialize(value))));
+  for (const json::value& each : array_member(queue, "bindings")) {
+    const json::object& arguments = each.at("arguments").as_object();
+    print_line(fmt::format("bound to {} by '{}'{}", text_member(each.as_object(), "source"),
+                           text_member(each.as_object(), "routing_key"),
+                           arguments.empty() ? "" : " " + printable(json::serialize(arguments))));
+  }
+  return {};
+}
+
+Status declare_queue(const QueueOptions& options) {
+  QueueCalls calls(options);
+  TRY(json::object arguments, assignments(options.arguments, "--argument", true));
+  TRY(const json::object queue,
+      calls.ask("declare", {{"name", options.name}, {"durable", true}, {"arguments", arguments}}));
+  return calls.tell(queue, fmt::format("the queue {} is declared", text_member(queue, "name")));
+}
+
+/// Of standard input. A line that is too long is passed on unfinished, to be refused.
+Status publish_lines(const std::function<Status(const std::string&)>& publish) {
+  if (is_terminal(0)) print_error("each line that you type is a message; Ctrl-D ends");
+  Bytes rest;
+  for (uint64_t number = 1;; ++number) {
+    while (!rest.contains('\n') && rest.size() <= published_bytes_max) {
+      TRY(const Bytes more, read_descriptor(0, 4096));
+      if (more.empty()) break;
+      rest += more;
+    }
+    if (rest.empty()) return {};
+    const size_t size = std::min(rest.find('\n'), rest.size() - 1) + 1;
+    if (const Status done = publish(Bytes(without_line_end(BytesView(rest).substr(0, size)))); !done)
+      return fail(done.error().code, "line {}: {}", number, done.error().message);
+    rest.erase(0, size);
+  }
+}
+
+Status publish_messages(const QueueOptions& options) {
+  QueueCalls calls(options);
+  TRY(json::object properties, assignments(options.properties, "--property", false));
+  for (const auto& [name, value] : properties)
+    if (std::ranges::count(queues::Properties::slots, std::string_view(name), &queues::Properties::Slot::name) == 0)
+      return fail(ErrorCode::invalid_argument, "a message has no property {}: --header adds any name",
+                  std::string_view(name));
+  if (!options.headers.empty()) {
+    TRY(properties["headers"], assignments(options.headers, "--header", true));
+  }
+  properties.emplace("delivery_mode", 2);
+  json::object request{{"exchange", options.exchange}, {"routing_key", options.name}, {"payload_encoding", "base64"}};
+  request["properties"] = std::move(properties);
+  ProgressBar bar(!options.json);
+  uint64_t published = 0;
+  const auto publish = [&](const std::string& body) -> Status {
+    if (body.size() > published_bytes_max)
+      return fail(ErrorCode::too_large, "this command publishes at most {} KiB: use an AMQP client",
+                  published_bytes_max >> 10);
+    request["payload"] = to_base64(body);
+    TRY(const json::object answer, calls.ask("publish", request));
+    if (answer.at("routed") != true && options.exchange.empty())
+      return fail(ErrorCode::not_found, "there is no queue {0}: asterism queue declare {0} makes it", options.name);
+    if (answer.at("routed") != true)
+      return fail(ErrorCode::not_found, "the exchange {} routes the key '{}' to no queue", options.exchange,
+                  options.name);
+    if (++published % 256 == 0) bar.show(-1, plural(with_commas(published), "message"));
+    return {};
+  };
+  TRY_STATUS(options.body ? publish(*options.body) : publish_lines(publish));
+  bar.clear();
+  return calls.tell({{"published", published}}, plural(with_commas(published), "message") + " published");
+}
+
+void print_message(const json::object& message, bool as_json) {
+  std::string body = exact_text_member(message, "payload");
+  if (message.at("payload_encoding") == "base64") (void)from_base64(std::exchange(body, {}), body, SIZE_MAX);
+  print_line(as_json ? json::serialize(message) : is_terminal(1) ? printable(body) : body);
+}
+
+Status get_messages(const QueueOptions& options) {
+  QueueCalls calls(options);
+  const char* mode = options.ack ? "ack_requeue_false" : "ack_requeue_true";
+  for (uint64_t left = options.count.value_or(1); left > 0;) {
+    TRY(const json::object answer, calls.ask("get", {{"name", options.name}, {"count", left}, {"ackmode", mode}}));
+    const json::array& messages = array_member(answer, "messages");
+    for (const json::value& each : messages) print_message(each.as_object(), options.json);
+    if (messages.empty() && left == options.count.value_or(1)) print_error("the queue has no ready message");
+    if (messages.empty() || messages.back().at("message_count") == 0) break;
+    left -= messages.size();
+    if (options.ack || left == 0) continue;
+    print_error(fmt::format("without --ack only the first {} are shown", messages.size()));
+    break;
+  }
+  return {};
+}
+
+Status purge_queue(const QueueOptions& options) {
+  QueueCalls calls(options);
+  TRY(const json::object answer, calls.ask("purge", {{"name", options.name}}));
+  return calls.tell(answer, plural(with_commas(integer_member(answer, "purged")), "message") + " deleted");
+}
+
+Status delete_queue(const QueueOptions& options) {
+  QueueCalls calls(options);
+  TRY(const json::object answer, calls.ask("delete", {{"name", options.name}, {"if_empty", options.if_empty}}));
+  return calls.tell(answer, fmt::format("the queue {} is deleted, with {}", printable(options.name),
+                                        plural(with_commas(integer_member(answer, "purged")), "message")));
+}
+
+/// No more than were ready at the start, so that it ends although they come back.
+Status move_messages(const QueueOptions& options) {
+  QueueCalls calls(options);
+  TRY(const json::object queue, calls.ask("show", {{"name", options.name}}));
+  TRY_STATUS(calls.ask("show", {{"name", options.to}}));
+  const uint64_t wanted =
+      std::min<uint64_t>(integer_member(queue, "messages_ready"), options.count.value_or(UINT64_MAX));
+  ProgressBar bar(!options.json);
+  uint64_t moved = 0;
+  while (moved < wanted) {
+    TRY(const json::object answer,
+        calls.ask("move", {{"name", options.name}, {"to", options.to}, {"count", wanted - moved}}));
+    if (integer_member(answer, "moved") == 0) break;
+    moved += integer_member(answer, "moved");
+    bar.show(static_cast<double>(moved) / static_cast<double>(wanted), plural(with_commas(moved), "message"));
+  }
+  bar.clear();
+  return calls.tell({{"moved", moved}}, plural(with_commas(moved), "message") + " moved");
+}
+
+/// With --json as the setting credential_process of AWS's tools wants it.
+Status print_access_key(const QueueOptions& options) {
+  QueueCalls calls(options);
+  TRY(const json::object key, calls.ask("access-key", {{"role", options.name}}));
+  return calls.tell(key, fmt::format("export AWS_ACCESS_KEY_ID={}\nexport AWS_SECRET_ACCESS_KEY={}",
+                                     text_member(key, "AccessKeyId"), text_member(key, "SecretAccessKey")));
+}
+
+void add_publish_options(CLI::App& publish, QueueOptions& options) {
+  publish.add_option("key", options.name, "The queue; with --exchange, the routing key")->required();
+  publish.add_option("body", options.body, "The message (each line of standard input)");
+  publish.add_option("--exchange", options.exchange, "Publish to this exchange");
+  publish.add_option("--header", options.headers, "NAME=VALUE; may be repeated")->allow_extra_args(false);
+  publish.add_option("--property", options.properties, "NAME=VALUE, such as priority=5; may be repeated")
+      ->allow_extra_args(false);
+}
+
+}  // namespace
+
+Result<RouteClient> open_queues(RealCore& core, const std::string& data) {
+  return RouteClient::open(core, data,
+                           {.absent = "the nodes serve no queues: see --services and --amqp-port of asterism up",
+                            .stopped = no_node_runs(data)});
+}
+
+void add_queues_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
+  demo.push_back(queues_demo);
+  CLI::App* all = app.add_subcommand("queue", "Queues for the clients of RabbitMQ, JMS, STOMP and SQS");
+  all->require_subcommand(1);
+  all->footer("  asterism queue declare tasks\n  asterism queue publish tasks hello\n  asterism queue get tasks --ack");
+  const auto options = std::make_shared<QueueOptions>();
+  const auto add = [&](const char* name, const char* help, Status (*run)(const QueueOptions&)) {
+    CLI::App* command = all->add_subcommand(name, help);
+    add_data_option(*command, options->data);
+    command->add_flag("--json", options->json, "Print JSON");
+    command->add_option("--vhost", options->vhost,
+                        run == list_queues ? "Only of this virtual host" : "The virtual host (/)");
+    when_chosen(*command, chosen, [options, run] { return run(*options); });
+    return command;
+  };
+  const auto of_one = [&](CLI::App* command) {
+    command->add_option("name", options->name, "The queue")->required();
+    return command;
+  };
+  add("list", "List the queues with their messages and consumers", list_queues);
+  of_one(add("show", "Print a queue's numbers, arguments and bindings", show_queue));
+  of_one(add("declare", "Make a durable queue", declare_queue))
+      ->add_option("--argument", options->arguments, "NAME=VALUE, such as x-max-length=1000; may be repeated")
+      ->allow_extra_args(false);
+  add_publish_options(*add("publish", "Publish messages, and wait until they are stored", publish_messages), *options);
+  CLI::App* get = of_one(add("get", "Print the next messages. They stay, marked as redelivered", get_messages));
+  get->add_option("--count", options->count, "How many (1)");
+  get->add_flag("--ack", options->ack, "Remove them from the queue");
+  of_one(add("purge", "Delete the ready messages of a queue", purge_queue));
+  CLI::App* move = of_one(add("move", "Move the ready messages to the end of another queue", move_messages));
+  move->add_option("to", options->to, "The other queue")->required();
+  move->add_option("--count", options->count, "At most so many (all)");
+  of_one(add("delete", "Delete a queue with its messages and bindings", delete_queue))
+      ->add_flag("--if-empty", options->if_empty, "Refuse if it has ready messages");
+  add("access-key", "Print the access key with which a role signs requests to SQS and SNS", print_access_key)
+      ->add_option("role", options->name, "The role (the one that logs in)");
+}
+
+}  // namespace asterism

@@ -1,0 +1,29 @@
+// Planted bugs of queues: see engine/base/defects.h.
+#pragma once
+
+#include "engine/base/defects.h"
+
+namespace asterism::queues::defect {
+
+/// A message is confirmed before it is committed.
+inline constexpr Defect confirm_before_commit{"confirm_before_commit"};
+/// A transaction is answered before its acknowledgements are committed.
+inline constexpr Defect answer_before_settling{"answer_before_settling"};
+/// A message that comes again is not marked.
+inline constexpr Defect forget_redelivered{"forget_redelivered"};
+/// The unacknowledged messages of a node that has died are deleted.
+inline constexpr Defect drop_unacknowledged{"drop_unacknowledged"};
+/// A dead letter is deleted without being handed to its next queue.
+inline constexpr Defect drop_dead_letters{"drop_dead_letters"};
+/// A message is taken although one with its id for deduplication was.
+inline constexpr Defect take_duplicates{"take_duplicates"};
+/// A group offers its next message while earlier ones are leased.
+inline constexpr Defect ignore_group_locks{"ignore_group_locks"};
+/// Deleting a message whose lease has ended is answered, and does nothing.
+inline constexpr Defect ignore_late_deletes{"ignore_late_deletes"};
+
+inline constexpr Defect all[] = {confirm_before_commit, answer_before_settling, forget_redelivered,
+                                 drop_unacknowledged,   drop_dead_letters,      take_duplicates,
+                                 ignore_group_locks,    ignore_late_deletes};
+
+}  // namespace asterism::queues::defect

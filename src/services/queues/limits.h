@@ -1,0 +1,50 @@
+// The limits of queues (docs/queues.md#limits), and the constants that their parts share.
+#pragma once
+
+#include <cstddef>
+
+#include "engine/base/time.h"
+#include "engine/cluster/feature_level.h"
+
+namespace asterism::queues {
+
+inline constexpr FeatureLevel queues_feature_level = 13;
+/// SQS, SNS, AMQP 1.0 and STOMP, local queues, and all that queue.proto marks with it.
+inline constexpr FeatureLevel protocols_feature_level = 14;
+/// All that queue.proto marks with it.
+inline constexpr FeatureLevel waiting_copies_feature_level = 18;
+
+/// The release of RabbitMQ whose behaviour clients are told to expect.
+inline constexpr const char* rabbitmq_version = "4.0.0";
+
+namespace method {
+inline constexpr uint16_t groups = 700;
+inline constexpr uint16_t holders = 701;       // answers with the ids of the node's holders, each u64
+inline constexpr uint16_t direct_reply = 702;  // broker/direct_replies.h
+}  // namespace method
+
+// Replicas must agree on these: a change needs a feature level.
+
+inline constexpr uint32_t group_count = 16;
+/// The id of a local queue is this plus the index of the metadata log's entry that has placed it.
+inline constexpr uint64_t first_local_id = uint64_t{1} << 62;
+constexpr bool is_local_id(uint64_t queue) { return queue >= first_local_id; }
+inline constexpr size_t group_queues_max = 8192;
+inline constexpr size_t queue_consumers_max = 10'000;
+/// Unacknowledged messages of one consumer.
+inline constexpr uint32_t window_max = 5000;
+inline constexpr Duration deduplication_time = 5min, lease_max = 12h;
+inline constexpr size_t vhosts_max = 1000;
+/// Of all exchanges and bindings: their names and arguments, and definition_weight for each.
+inline constexpr size_t topology_bytes_max = 24 << 20, definition_weight = 200;
+
+inline constexpr size_t name_bytes_max = 255;
+inline constexpr size_t arguments_bytes_max = 16 << 10;
+/// With its properties a message fits into one command of a group.
+inline constexpr size_t body_bytes_max = 15 << 20;
+inline constexpr size_t properties_bytes_max = (128 << 10) - 32;
+
+/// After this time without an outcome a client is disconnected, so that it tries another node.
+inline constexpr Duration request_limit = 15s;
+
+}  // namespace asterism::queues

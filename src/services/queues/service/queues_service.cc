@@ -1,0 +1,113 @@
+#include "services/queues/service/queues_service.h"
+
+#include "engine/runtime/timeout.h"
+#include "front/clients/connections.h"
+#include "services/queues/admin/backup.h"
+#include "services/queues/admin/management.h"
+#include "services/queues/admin/routes.h"
+#include "services/queues/amqp/connection.h"
+#include "services/queues/amqp1/connection.h"
+#include "services/queues/amqp1/value.h"
+#include "services/queues/aws/server.h"
+#include "services/queues/broker/client_link.h"
+#include "services/queues/defects.h"
+#include "services/queues/simulation/workload.h"
+#include "services/queues/stomp/connection.h"
+
+namespace asterism::queues {
+
+namespace {
+
+constexpr size_t port_connections_max = 10'000;
+
+/// Both versions of AMQP share the port.
+Task<void> serve_amqp(Broker& broker, Pipeline& pipeline, ClientInput& input) {
+  if (!co_await with_timeout(ClientLink::handshake_limit, input.receive_at_least(amqp1::protocol_header.size())))
+    co_return;
+  co_await (amqp1::is_spoken(input.rest()) ? amqp1::serve : amqp::serve)(broker, pipeline, input);
+}
+
+Task<void> serve_stream(Broker& broker, std::unique_ptr<Stream> stream, decltype(&serve_amqp) serve) {
+  Pipeline pipeline(broker.context.executor, std::move(stream), ClientLink::pipeline_options());
+  ClientInput input(pipeline.stream());
+  co_await serve(broker, pipeline, input);
+  co_await ClientLink::finish(pipeline);
+}
+
+class QueueService final : public Service {
+ public:
+  explicit QueueService(ServiceContext context) : broker_(std::move(context)) {}
+
+  Status listen(std::string_view port, const Address& address) override {
+    if (port == "amqp" || port == "stomp") {
+      const auto serve = port == "amqp" ? serve_amqp : stomp::serve;
+      return (port == "amqp" ? amqp_ : stomp_).listen(address, [this, serve](std::unique_ptr<Stream> stream) {
+        return serve_stream(broker_, std::move(stream), serve);
+      });
+    }
+    TRY(auto listener, broker_.context.clients.listen(address));
+    http_.push_back(port == "sqs" ? aws::serve(broker_, std::move(listener))
+                                  : serve_management(broker_, std::move(listener)));
+    return {};
+  }
+
+  void stop() override {
+    amqp_.stop();
+    stomp_.stop();
+    http_.clear();
+    broker_.stop();
+  }
+
+  void report(MetricsPage& page) const override {
+    amqp_.report(page, "amqp", "AMQP");
+    stomp_.report(page, "stomp", "STOMP");
+    page.counter("asterism_queues_published_total", "Messages that clients of this node have published.",
+                 broker_.published);
+    page.counter("asterism_queues_delivered_total", "Messages that clients of this node have got.", broker_.delivered);
+    page.gauge("asterism_queues_memory_bytes", "Messages on their way through this node.", broker_.memory.used());
+  }
+
+  Task<Result<Holdings>> holdings(Instant deadline) override {
+    CO_TRY(const auto groups, co_await broker_.groups.existing(deadline));
+    proto::Question question;
+    question.set_head(true);
+    uint64_t queues = 0, messages = 0;
+    for (const uint32_t group : groups) {
+      CO_TRY(const proto::Answer answer, co_await broker_.groups.ask(group, question, deadline));
+      queues += answer.head().queues();
+      messages += answer.head().messages();
+    }
+    co_return Holdings{.counts = {{"queues", queues}, {"messages", messages}}};
+  }
+
+  std::vector<ServiceRoute> routes() override { return queue_routes(broker_); }
+  ServiceBackup* backup() override { return &backup_; }
+  Task<std::vector<std::string>> verify(Instant deadline) override { return broker_.groups.verify(deadline); }
+  std::map<std::string, std::string> scope_names() const override { return {{"queues/", "the queues"}}; }
+
+ private:
+  Broker broker_;
+  QueueBackup backup_{broker_};
+  Connections amqp_{broker_.context.executor, broker_.context.clients, port_connections_max};
+  Connections stomp_{broker_.context.executor, broker_.context.clients, port_connections_max};
+  std::vector<std::unique_ptr<HttpServer>> http_;
+};
+
+}  // namespace
+
+ServiceDescriptor describe_queues() {
+  return {.name = "queues",
+          .ports = {{.name = "amqp", .standard = 5672, .clients = "AMQP clients"},
+                    {.name = "amqp_http", .standard = 15672, .clients = "clients of RabbitMQ's management API"},
+                    {.name = "stomp", .standard = 61613, .clients = "STOMP clients"},
+                    {.name = "sqs", .standard = 4566, .clients = "clients of SQS and SNS"}},
+          .resources = {queue_resources, exchange_resources, vhost_resources},
+          .data_folder = "queues",
+          .backup = {.item = "queue"},
+          .memory_share = 4,
+          .defects = defect::all,
+          .make = make_service<QueueService>,
+          .make_workload = make_queue_workload};
+}
+
+}  // namespace asterism::queues

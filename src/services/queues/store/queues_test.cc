@@ -1,0 +1,749 @@
+#include "services/queues/store/queues.h"
+
+#include <fmt/ranges.h>
+#include <gtest/gtest.h>
+
+#include <random>
+
+#include "services/queues/limits.h"
+#include "services/queues/store/policy.h"
+
+namespace asterism::queues::queues_test {
+
+using Settle = proto::Command::Settle;
+
+constexpr uint64_t first_holder = 11, second_holder = 22;
+
+/// A group with its timers.
+class Replica : Queues::Effects {
+ public:
+  Result<proto::Outcome> take(const proto::Command& command) {
+    Result<proto::Outcome> outcome = queues->take(command);
+    run_timers();
+    return outcome;
+  }
+  void pass(int64_t ms) {
+    now_us_ += ms * 1000;
+    run_timers();
+  }
+  void restart() {
+    queues.emplace(map, static_cast<Effects&>(*this), Defects());
+    ASSERT_TRUE(queues->load());
+  }
+  Records::Pairs contents() const {
+    Records::Pairs all;
+    (void)map.scan("", "\xff",
+                   [&](BytesView key, BytesView value) { return !all.emplace_back(key, value).first.empty(); });
+    return all;
+  }
+
+  InMemoryMap map;
+  std::optional<Queues> queues{std::in_place, map, static_cast<Effects&>(*this), Defects()};
+  std::vector<proto::Command> sent;
+  std::optional<uint32_t> unreachable_group;  // its outbox is full
+  size_t timers_run = 0;
+
+ private:
+  void run_timers() {
+    const auto is_due = [this](const auto& timer) { return timer.second.first <= now_us_; };
+    for (auto due = std::ranges::find_if(timers_, is_due); due != timers_.end();
+         due = std::ranges::find_if(timers_, is_due)) {
+      ++timers_run;
+      ASSERT_TRUE(queues->take(timers_.extract(due).mapped().second));
+    }
+  }
+  WallTime time() const override { return {now_us_}; }
+  void wake(BytesView) override {}
+  Status run_at(BytesView name, WallTime time, const proto::Command& command) override {
+    timers_[Bytes(name)] = {time.us, command};
+    return {};
+  }
+  Status run_never(BytesView name) override {
+    timers_.erase(Bytes(name));
+    return {};
+  }
+  Status send(const proto::Command& command, std::optional<uint32_t> group) override {
+    if (group && group == unreachable_group) return fail(ErrorCode::overloaded, "the outbox is full");
+    sent.push_back(command);
+    return {};
+  }
+  void call_caretaker() override {}
+
+  int64_t now_us_ = 1'000'000;
+  std::map<Bytes, std::pair<int64_t, proto::Command>> timers_;
+};
+
+proto::Command about(BytesView queue, uint64_t holder = 0) {
+  proto::Command command;
+  command.mutable_queue()->set_vhost("/");
+  command.mutable_queue()->set_name(Bytes(queue));
+  command.set_holder(holder);
+  return command;
+}
+
+proto::Command opening(uint64_t holder) {
+  proto::Command command = about("", holder);
+  command.set_open_holder(1);
+  return command;
+}
+
+proto::Command declaration(BytesView queue, const FieldTable& arguments) {
+  proto::Command command = about(queue);
+  *command.mutable_declare()->mutable_definition()->mutable_policy() =
+      policy_of(command.queue(), arguments.encode()).value();
+  return command;
+}
+
+proto::Command consumption(BytesView queue, ConsumerId id, uint32_t window, int64_t priority = 0) {
+  proto::Command command = about(queue, id.holder);
+  command.mutable_consume()->set_number(id.number);
+  command.mutable_consume()->set_window(window);
+  command.mutable_consume()->set_priority(priority);
+  return command;
+}
+
+proto::Command settlement(uint64_t holder, Settle::Kind kind, std::vector<uint64_t> deliveries) {
+  proto::Command command = about("", holder);
+  command.mutable_settle()->set_kind(kind);
+  command.mutable_settle()->mutable_deliveries()->Add(deliveries.begin(), deliveries.end());
+  return command;
+}
+
+proto::Command dropping(uint64_t holder) {
+  proto::Command command = about("", holder);
+  command.set_drop_holder(true);
+  return command;
+}
+
+std::pair<Bytes, Field> number(const char* name, int64_t value) { return {name, Field::of_integer(value)}; }
+const std::pair<Bytes, Field> to_dead_letters{"x-dead-letter-exchange", Field::of_text("dead")};
+
+class QueueStore : public testing::Test {
+ protected:
+  QueueStore() {
+    must(opening(first_holder));
+    must(opening(second_holder));
+  }
+
+  proto::Outcome must(const proto::Command& command) {
+    Result<proto::Outcome> outcome = group.take(command);
+    EXPECT_TRUE(outcome) << outcome.error().message;
+    return outcome.value_or(proto::Outcome());
+  }
+  void declare(const FieldTable& arguments = {}) { must(declaration("q", arguments)); }
+  /// Each letter is a message.
+  proto::Outcome publish(std::string_view letters, Message message = {}) {
+    proto::Command command = about("q");
+    for (size_t i = 0; i < letters.size(); ++i) {
+      message.body = letters.substr(i, 1);
+      command.mutable_enqueue()->add_messages(message.encode());
+    }
+    return must(command);
+  }
+  /// The new deliveries, each as its consumer and its body; "!" if redelivered, and "-" for the body of a cancellation.
+  std::string delivered(uint64_t holder = first_holder) {
+    proto::Question question;
+    question.set_holder(holder);
+    question.set_deliveries_after(read_[holder]);
+    const auto answer = group.queues->answer(question).value();
+    if (!answer) return "";
+    read_[holder] = answer->through();
+    std::vector<std::string> all;
+    for (const proto::Delivery& each : answer->deliveries())
+      all.push_back(fmt::format("{}{}{}", each.consumer(), each.cancels() ? "-" : Message::decode(each.message())->body,
+                                each.redelivered() ? "!" : ""));
+    return fmt::to_string(fmt::join(all, " "));
+  }
+  void cancel(ConsumerId id) {
+    proto::Command command = about("", id.holder);
+    command.mutable_cancel()->set_consumer(id.number);
+    command.mutable_cancel()->set_after(read_[id.holder]);
+    must(command);
+  }
+  Result<proto::QueueState> state() {
+    proto::Question question;
+    *question.mutable_queue() = about("q").queue();
+    question.set_describe(true);
+    TRY(const auto answer, group.queues->answer(question));
+    return answer->queues(0).state();
+  }
+  const proto::Head& head() const { return group.queues->records().head(); }
+  std::string death_reasons() const {
+    std::vector<std::string> all;
+    for (uint64_t each = head().first_errand(); each < head().errands_end(); ++each)
+      all.push_back(group.queues->records().read<proto::Errand>(key::errand(each))->reason());
+    return fmt::to_string(fmt::join(all, " "));
+  }
+
+  /// The bodies, each with its number of deliveries. Their handles are kept.
+  std::string receive(uint32_t most, proto::Command::Receive wanted = {}) {
+    wanted.set_most(most);
+    wanted.set_lease_ms(100);
+    proto::Command command = about("q");
+    *command.mutable_receive() = wanted;
+    std::vector<std::string> all;
+    const proto::Outcome outcome = must(command);
+    for (const proto::Leased& each : outcome.leased()) {
+      all.push_back(fmt::format("{}{}", Message::decode(each.message())->body, each.handle().deliveries()));
+      handles_[all.back()] = each.handle();
+    }
+    return fmt::to_string(fmt::join(all, " "));
+  }
+  proto::Outcome::LeaseChange change_lease(const std::string& received, std::optional<uint64_t> lease_ms = {}) {
+    proto::Command command = about("q");
+    auto& change = *command.mutable_change_leases()->add_changes();
+    *change.mutable_handle() = handles_.at(received);
+    if (lease_ms) change.set_lease_ms(*lease_ms);
+    return must(command).lease_changes(0);
+  }
+
+  Replica group;
+
+ private:
+  std::map<std::string, proto::Handle> handles_;
+  std::map<uint64_t, uint64_t> read_;
+};
+
+TEST_F(QueueStore, ConsumersTakeTurnsWithinTheirWindows) {
+  declare();
+  must(consumption("q", {first_holder, 1}, 1));
+  must(consumption("q", {first_holder, 2}, 2));
+  publish("abcde");
+  EXPECT_EQ(delivered(), "1a 2b 2c");
+  must(settlement(first_holder, Settle::ACKNOWLEDGE, {1}));
+  EXPECT_EQ(delivered(), "1d");
+  EXPECT_EQ(state()->ready(), 1u);
+  EXPECT_EQ(state()->unacknowledged(), 3u);
+}
+
+TEST_F(QueueStore, AConsumerOfLowerPriorityGetsOnlyWhatTheOthersHaveNoRoomFor) {
+  declare();
+  must(consumption("q", {first_holder, 1}, 9, -1));
+  must(consumption("q", {first_holder, 2}, 2));
+  publish("abc");
+  EXPECT_EQ(delivered(), "2a 2b 1c");
+}
+
+TEST_F(QueueStore, TheSingleActiveConsumerIsFollowedByTheOneOfHighestPriority) {
+  declare({{{"x-single-active-consumer", Field::of_flag(true)}}});
+  must(consumption("q", {first_holder, 1}, 1));
+  must(consumption("q", {first_holder, 2}, 9));
+  must(consumption("q", {first_holder, 3}, 9, 5));
+  publish("abc");
+  EXPECT_EQ(delivered(), "1a");
+  cancel({first_holder, 1});
+  EXPECT_EQ(delivered(), "3b 3c");
+}
+
+TEST_F(QueueStore, RequeuedMessagesReturnToTheirPlacesBehindHigherPriorities) {
+  declare({{number("x-max-priority", 2)}});
+  publish("abc");
+  must(consumption("q", {first_holder, 1}, 2));
+  EXPECT_EQ(delivered(), "1a 1b");
+  cancel({first_holder, 1});
+  must(settlement(first_holder, Settle::REQUEUE, {2, 1}));
+  publish("x", {.priority = 1});
+  publish("y", {.priority = 200});
+  must(consumption("q", {first_holder, 2}, 9));
+  EXPECT_EQ(delivered(), "2y 2x 2a! 2b! 2c");
+}
+
+TEST_F(QueueStore, ACancellationGivesBackWhatTheNodeHasNotRead) {
+  declare({{number("x-delivery-limit", 0)}});
+  must(consumption("q", {first_holder, 1}, 9));
+  publish("a");
+  EXPECT_EQ(delivered(), "1a");
+  publish("b");
+  cancel({first_holder, 1});
+  must(consumption("q", {second_holder, 1}, 9));
+  EXPECT_EQ(delivered(second_holder), "1b!");
+}
+
+TEST_F(QueueStore, ADroppedHolderReturnsEverythingInStepsAndIsRefusedAfterwards) {
+  declare();
+  must(consumption("q", {first_holder, 1}, 5000));
+  publish(std::string(3000, 'a'));
+  must(dropping(first_holder));
+  EXPECT_GE(group.timers_run, 2u);
+  EXPECT_EQ(state()->ready(), 3000u);
+  EXPECT_EQ(state()->consumers(), 0u);
+  EXPECT_EQ(group.take(settlement(first_holder, Settle::ACKNOWLEDGE, {1})).error().code, ErrorCode::closed);
+}
+
+TEST_F(QueueStore, AnExclusiveQueueIsLockedAndEndsWithItsHolder) {
+  proto::Command exclusive = declaration("q", {});
+  exclusive.set_holder(first_holder);
+  exclusive.set_connection(5);
+  exclusive.mutable_declare()->mutable_definition()->set_owner(5);
+  must(exclusive);
+  proto::Command other = consumption("q", {first_holder, 1}, 1);
+  other.set_connection(6);
+  EXPECT_EQ(group.take(other).error().code, ErrorCode::already_exists);
+  must(dropping(first_holder));
+  EXPECT_EQ(state().error().code, ErrorCode::not_found);
+}
+
+TEST_F(QueueStore, MessagesExpireAtTheFrontByTheShorterTime) {
+  declare({{number("x-message-ttl", 100), to_dead_letters}});
+  publish("a", {.ttl_ms = 10});
+  publish("b", {.ttl_ms = 1000});
+  group.pass(9);
+  EXPECT_EQ(state()->ready(), 2u);
+  group.pass(1);
+  EXPECT_EQ(state()->ready(), 1u);
+  group.pass(90);
+  EXPECT_EQ(death_reasons(), "expired expired");
+}
+
+TEST_F(QueueStore, ATimeToLiveOfZeroReachesOnlyAWaitingConsumer) {
+  declare({{number("x-message-ttl", 0)}});
+  must(consumption("q", {first_holder, 1}, 1));
+  publish("ab");
+  EXPECT_EQ(delivered(), "1a");
+  EXPECT_EQ(head().messages(), 1u);
+}
+
+TEST_F(QueueStore, AQueueExpiresOnlyWhileItIsUnused) {
+  declare({{number("x-expires", 100)}});
+  group.pass(99);
+  must(consumption("q", {first_holder, 1}, 1));
+  group.pass(1000);
+  cancel({first_holder, 1});
+  group.pass(99);
+  EXPECT_TRUE(state());
+  group.pass(1);
+  EXPECT_FALSE(state());
+}
+
+TEST_F(QueueStore, ALongQueueDropsItsHead) {
+  declare({{number("x-max-length", 2), to_dead_letters}});
+  publish("abcd");
+  must(consumption("q", {first_holder, 1}, 9));
+  EXPECT_EQ(delivered(), "1c 1d");
+  EXPECT_EQ(death_reasons(), "maxlen maxlen");
+}
+
+TEST_F(QueueStore, ALongQueueRefusesOnlyWhatWouldBeReady) {
+  declare({{number("x-max-length-bytes", 2), {"x-overflow", Field::of_text("reject-publish-dlx")}, to_dead_letters}});
+  must(consumption("q", {first_holder, 1}, 1));
+  EXPECT_EQ(fmt::to_string(fmt::join(publish("abcde").refused(), " ")), "3 4");
+  EXPECT_EQ(death_reasons(), "maxlen maxlen");
+  EXPECT_EQ(state()->ready(), 2u);
+}
+
+TEST_F(QueueStore, AMessageThatReturnsTooOftenIsForwardedOnceToEachTarget) {
+  declare({{number("x-delivery-limit", 1), to_dead_letters}});
+  must(consumption("q", {first_holder, 1}, 1));
+  publish("a", {.ttl_ms = 5000});
+  must(settlement(first_holder, Settle::REQUEUE, {1}));
+  must(settlement(first_holder, Settle::REQUEUE, {2}));
+  EXPECT_EQ(death_reasons(), "delivery_limit");
+
+  proto::Command step, end;
+  step.mutable_forward()->mutable_target()->set_name("graves");
+  EXPECT_EQ(end.mutable_forward()->forwarded_to(), "");
+  must(step);
+  EXPECT_EQ(group.take(step).error().code, ErrorCode::wrong_epoch);
+  EXPECT_EQ(group.take(end).error().code, ErrorCode::wrong_epoch);
+  end.mutable_forward()->set_forwarded_to("graves");
+  must(end);
+  ASSERT_EQ(group.sent.size(), 1u);
+  EXPECT_EQ(group.sent[0].enqueue().messages(0), (Message{.exchange = "dead", .body = "a"}.encode()));
+  EXPECT_EQ(head().messages(), 0u);
+}
+
+TEST_F(QueueStore, APurgeSparesWhatIsUnacknowledged) {
+  declare();
+  must(consumption("q", {first_holder, 1}, 2));
+  publish("ab" + std::string(3000, 'c'));
+  EXPECT_EQ(delivered(), "1a 1b");
+  cancel({first_holder, 1});
+  must(settlement(first_holder, Settle::REQUEUE, {2}));
+  proto::Command purge = about("q");
+  purge.set_purge(true);
+  EXPECT_EQ(must(purge).queue().state().ready(), 3001u);
+  EXPECT_EQ(head().messages(), 1u);
+  must(settlement(first_holder, Settle::REQUEUE, {1}));
+  must(consumption("q", {first_holder, 2}, 9));
+  EXPECT_EQ(delivered(), "2a!");
+}
+
+TEST_F(QueueStore, ADeletionTellsTheConsumersAndALaterQueueOfTheNameIsAnother) {
+  const uint64_t id = must(declaration("q", {})).queue().definition().queue().id();
+  must(consumption("q", {first_holder, 1}, 1));
+  proto::Command deletion = about("q");
+  deletion.mutable_delete_queue()->set_if_unused(true);
+  EXPECT_EQ(group.take(deletion).error().message, "queue 'q' in vhost '/' in use");
+  deletion.mutable_delete_queue()->set_if_unused(false);
+  must(deletion);
+  EXPECT_EQ(delivered(), "1-");
+  declare();
+  proto::Command late = about("q");
+  late.mutable_queue()->set_id(id);
+  late.mutable_enqueue()->add_messages(Message().encode());
+  EXPECT_TRUE(must(late).missing());
+}
+
+TEST_F(QueueStore, ALeaseEndsUnlessItIsExtendedAndALateDeletionCounts) {
+  declare();
+  publish("abc");
+  EXPECT_EQ(receive(2), "a1 b1");
+  EXPECT_EQ(change_lease("b1", 200), proto::Outcome::DONE);
+  EXPECT_EQ(change_lease("b1", lease_max / 1ms + 1), proto::Outcome::TOO_LONG);
+  group.pass(100);
+  EXPECT_EQ(receive(9), "a2 c1");
+  group.pass(100);
+  EXPECT_EQ(change_lease("a1"), proto::Outcome::DONE);
+  EXPECT_EQ(change_lease("a2"), proto::Outcome::GONE);
+  EXPECT_EQ(receive(9), "b2 c2");
+}
+
+TEST_F(QueueStore, AHandleOfAnotherMessageAtThePlaceChangesNothing) {
+  declare();
+  publish("a");
+  EXPECT_EQ(receive(1), "a1");
+  proto::Command command = about("q");
+  proto::Handle& handle = *command.mutable_change_leases()->add_changes()->mutable_handle();
+  handle.set_deliveries(1);
+  handle.set_arrival_us(7);
+  EXPECT_EQ(must(command).lease_changes(0), proto::Outcome::ENDED);
+  group.pass(100);
+  EXPECT_EQ(must(command).lease_changes(0), proto::Outcome::ENDED);
+  EXPECT_EQ(receive(1), "a2");
+}
+
+TEST_F(QueueStore, AGroupIsLockedWhileItHasALease) {
+  declare();
+  publish("abc", {.group = "x"});
+  publish("d", {.group = "y"});
+  EXPECT_EQ(receive(2), "a1 b1");
+  EXPECT_EQ(receive(9), "d1");
+  change_lease("a1", 0);
+  EXPECT_EQ(change_lease("a1"), proto::Outcome::ENDED);
+  EXPECT_EQ(receive(9), "a2");
+  change_lease("a2");
+  EXPECT_EQ(receive(9), "");
+  change_lease("b1");
+  EXPECT_EQ(receive(9), "c1");
+}
+
+TEST_F(QueueStore, AGroupStaysWithItsConsumerUntilAllIsSettled) {
+  declare();
+  must(consumption("q", {first_holder, 1}, 2));
+  must(consumption("q", {first_holder, 2}, 9));
+  publish("abc", {.group = "x"});
+  publish("d", {.group = "y"});
+  EXPECT_EQ(delivered(), "1a 1b 2d");
+  cancel({first_holder, 1});
+  must(settlement(first_holder, Settle::REQUEUE, {2}));
+  EXPECT_EQ(delivered(), "");
+  must(settlement(first_holder, Settle::ACKNOWLEDGE, {1}));
+  EXPECT_EQ(delivered(), "2b! 2c");
+}
+
+TEST_F(QueueStore, CreditFeedsTheGroupsOfAConsumer) {
+  declare();
+  proto::Command with_credit = consumption("q", {first_holder, 1}, 5000), more = about("", first_holder);
+  with_credit.mutable_consume()->set_limit(1);
+  must(with_credit);
+  publish(std::string(3000, 'a'), {.group = "x"});
+  *more.mutable_set_window() = with_credit.consume();
+  more.mutable_set_window()->set_limit(2999);
+  must(more);
+  EXPECT_EQ(state()->unacknowledged(), 2999u);
+}
+
+TEST_F(QueueStore, AMessageThatWasReceivedTooOftenMovesOnlyToANamedQueue) {
+  declare();
+  publish("ab");
+  proto::Command::Receive once;
+  once.set_deliveries_max(1);
+  EXPECT_EQ(receive(1, once), "a1");
+  group.pass(100);
+  EXPECT_EQ(receive(1, once), "");
+  once.set_dead_letter_queue("dead");
+  EXPECT_EQ(receive(1, once), "b1");
+  EXPECT_EQ(death_reasons(), "rejected");
+}
+
+TEST_F(QueueStore, ADuplicateIsDroppedForFiveMinutes) {
+  declare();
+  const proto::Outcome outcome = publish("ab", {.deduplication_id = "same"});
+  EXPECT_EQ(outcome.originals(0).arrival_us(), outcome.originals(1).arrival_us());
+  group.pass(deduplication_time / 1ms);
+  publish("c", {.deduplication_id = "same"});
+  group.pass(1000);
+  publish("d", {.deduplication_id = "same"});
+  EXPECT_EQ(receive(9), "a1 d1");
+}
+
+TEST_F(QueueStore, AGroupKeepsItsOrderWhenTheDelayBecomesShorter) {
+  declare({{{"x-sqs-DelaySeconds", Field::of_text("2")}}});
+  publish("a", {.group = "x", .deduplication_id = "a"});
+  proto::Command without_delay = about("q");
+  without_delay.mutable_alter();
+  without_delay.set_revision(0);
+  must(without_delay);
+  EXPECT_EQ(group.take(without_delay).error().code, ErrorCode::wrong_epoch);
+  publish("b", {.group = "x", .deduplication_id = "b"});
+  publish("c");
+  EXPECT_EQ(receive(9), "c1");
+  change_lease("c1");
+  group.pass(2000);
+  EXPECT_EQ(receive(9), "a1 b1");
+}
+
+TEST_F(QueueStore, ASelectorPassesOverALongBacklogAndSeesWhatReturns) {
+  const Bytes urgent = Properties{.type = "urgent"}.encode(), usual = Properties().encode();
+  declare();
+  publish("a", {.properties = urgent});
+  must(consumption("q", {second_holder, 1}, 1));
+  publish(std::string(3000, 'b'), {.properties = usual});
+  publish("c", {.properties = urgent});
+  proto::Command selecting = consumption("q", {first_holder, 1}, 9);
+  selecting.mutable_consume()->set_selector("JMSType = 'urgent'");
+  must(selecting);
+  EXPECT_EQ(delivered(), "1c");
+  must(dropping(second_holder));
+  EXPECT_EQ(delivered(), "1a!");
+  must(consumption("q", {first_holder, 2}, 1));
+  EXPECT_EQ(delivered(), "2b");
+}
+
+TEST_F(QueueStore, ADrainEndsTheCredit) {
+  declare();
+  publish("ab");
+  proto::Command with_credit = consumption("q", {first_holder, 1}, 9), drain = about("", first_holder);
+  with_credit.mutable_consume()->set_limit(5);
+  must(with_credit);
+  drain.set_drain(1);
+  EXPECT_EQ(must(drain).drained_at(), 2u);
+  publish("c");
+  EXPECT_EQ(delivered(), "1a 1b");
+}
+
+TEST_F(QueueStore, ARestingQueueKeepsAllAndItsTimesBeginWhenItWakes) {
+  proto::Command resting =
+      declaration("q", {{number("x-max-length", 2), number("x-message-ttl", 100), number("x-expires", 500)}});
+  resting.mutable_declare()->mutable_definition()->set_is_resting(true);
+  must(resting);
+  publish("abcd");
+  group.pass(1000);
+  group.restart();
+  proto::Command wake = about("q");
+  wake.set_wake(true);
+  must(wake);
+  group.pass(99);
+  EXPECT_EQ(state()->ready(), 4);
+  publish("e");
+  EXPECT_EQ(state()->ready(), 4);
+  must(wake);
+  group.pass(2);
+  EXPECT_EQ(state()->ready(), 1);
+  publish("fg");
+  EXPECT_EQ(state()->ready(), 2);
+}
+
+TEST_F(QueueStore, ABackupMissesNoMessageThatBecomesDueMeanwhile) {
+  declare();
+  publish("a");
+  publish("b", {.due_us = 1'100'000});
+  publish("c", {.due_us = 9'000'000});
+  proto::Question question;
+  *question.mutable_queue() = about("q").queue();
+  question.mutable_browse()->set_with_delayed(true);
+  std::string saved;
+  for (bool has_more = true; has_more; group.pass(100)) {
+    const proto::Answer answer = *group.queues->answer(question).value();
+    for (const Bytes& each : answer.messages()) saved += Message::decode(each)->body;
+    *question.mutable_browse() = answer.rest();
+    has_more = answer.has_rest();
+  }
+  EXPECT_EQ(saved, "acb");
+}
+
+TEST_F(QueueStore, TheIdOfALocalQueueIsUsedOnce) {
+  proto::Command local = declaration("q", {}), deletion = about("q");
+  local.mutable_declare()->mutable_definition()->mutable_queue()->set_id(first_local_id + 7);
+  EXPECT_EQ(must(local).queue().definition().queue().id(), first_local_id + 7);
+  deletion.mutable_delete_queue();
+  must(deletion);
+  EXPECT_EQ(group.take(local).error().code, ErrorCode::wrong_epoch);
+}
+
+/// What version 2 adds.
+proto::Command random_addition(std::mt19937& random, uint64_t holder, uint64_t step,
+                               std::vector<proto::Handle>& handles) {
+  const std::string queue(1, static_cast<char>('a' + random() % 3));
+  proto::Command command = about(queue);
+  const uint32_t choice = random() % 100;
+  if (choice < 50) {
+    const auto priority = static_cast<uint8_t>(random() % 3);
+    const Bytes properties = Properties{.priority = priority}.encode(), id = std::to_string(random() % 50);
+    Message message{
+        .properties = properties, .body = "body", .priority = priority, .group = BytesView("xy").substr(random() % 3)};
+    if (random() % 4 == 0) message.deduplication_id = id;
+    if (random() % 4 == 0) message.due_us = 1'000'000 + static_cast<int64_t>(step * 3000 + random() % 50'000);
+    command.mutable_enqueue()->add_messages(message.encode());
+  } else if (choice < 55) {
+    command = consumption(queue, {holder, step}, 1 + random() % 3);
+    command.mutable_consume()->set_selector(fmt::format("JMSPriority = {}", random() % 3));
+  } else if (choice < 80 || handles.empty()) {
+    proto::Command::Receive& wanted = *command.mutable_receive();
+    wanted.set_most(1 + random() % 3);
+    wanted.set_lease_ms(random() % 60);
+    wanted.set_deliveries_max(random() % 3);
+    wanted.set_dead_letter_queue("dead");
+    if (random() % 4 == 0) wanted.set_attempt("attempt");
+  } else {
+    auto& change = *command.mutable_change_leases()->add_changes();
+    *change.mutable_handle() = handles[handles.size() - 1 - random() % std::min<size_t>(handles.size(), 5)];
+    if (random() % 2 == 0) change.set_lease_ms(random() % 60);
+  }
+  return command;
+}
+
+proto::Command random_command(std::mt19937& random, uint64_t holder, uint64_t step, const Records& records) {
+  const std::string queue(1, static_cast<char>('a' + random() % 3));
+  proto::Command command = about(queue);
+  const auto found = records.holders().find(holder);
+  const uint64_t latest = found != records.holders().end() ? found->second.deliveries() : 0;
+  const uint64_t recent = latest - std::min<uint64_t>(latest, random() % 4);
+  const FieldTable kinds[] = {{},
+                              {{number("x-max-priority", 2), number("x-max-length", 5), to_dead_letters}},
+                              {{number("x-message-ttl", 30), number("x-expires", 200), number("x-delivery-limit", 1)}},
+                              {{{"x-single-active-consumer", Field::of_flag(true)}}}};
+  const uint32_t choice = random() % 100;
+  if (choice < 8) return declaration(queue, kinds[random() % std::size(kinds)]);
+  if (choice < 16) return consumption(queue, {holder, step}, 1 + random() % 3, static_cast<int64_t>(random() % 2));
+  if (choice < 50) return settlement(holder, static_cast<Settle::Kind>(random() % 4), {recent});
+  if (choice < 80) {
+    command.mutable_enqueue()->add_messages(
+        Message{.properties = Properties().encode(), .body = "body", .priority = static_cast<uint8_t>(random() % 3)}
+            .encode());
+  } else if (choice < 82) {
+    command.mutable_delete_queue();
+  } else if (choice < 85) {
+    command.set_purge(true);
+  } else if (choice < 90) {
+    command.set_holder(holder);
+    command.set_get(2);
+  } else {
+    command.set_holder(holder);
+    command.mutable_cancel()->set_consumer(step - random() % step);
+    command.mutable_cancel()->set_after(recent);
+  }
+  return command;
+}
+
+/// The messages that stay ready or unacknowledged, such as those of a group that is locked for ever.
+uint64_t left_after_receiving_all(Replica& replica, BytesView queue) {
+  proto::Command receiving = about(queue), touching = about(queue);
+  receiving.mutable_receive()->set_most(1);
+  receiving.mutable_receive()->set_lease_ms(1000);
+  for (auto got = replica.take(receiving); got && !got->leased().empty(); got = replica.take(receiving)) {
+    proto::Command deleting = about(queue);
+    *deleting.mutable_change_leases()->add_changes()->mutable_handle() = got->leased(0).handle();
+    EXPECT_EQ(replica.take(deleting)->lease_changes(0), proto::Outcome::DONE);
+  }
+  touching.set_touch(true);
+  const proto::QueueState state = replica.take(touching).value_or(proto::Outcome()).queue().state();
+  return state.ready() + state.unacknowledged();
+}
+
+TEST(QueueStoreAtRandom, ARestartChangesNothingAndNothingIsLeftInTheEnd) {
+  for (uint32_t seed = 1; seed <= 30; ++seed) {
+    std::mt19937 random(seed);
+    Replica steady, restarting;
+    std::vector<proto::Handle> handles;
+    const auto take = [&](const proto::Command& command) {
+      restarting.restart();
+      const auto text = [](const Result<proto::Outcome>& each) {
+        return each ? each->SerializeAsString() : each.error().message;
+      };
+      const Result<proto::Outcome> outcome = steady.take(command);
+      EXPECT_TRUE(outcome || outcome.error().code == ErrorCode::not_found) << text(outcome);
+      EXPECT_EQ(text(restarting.take(command)), text(outcome)) << "seed " << seed;
+      for (int i = 0; outcome && i < outcome->leased_size(); ++i) handles.push_back(outcome->leased(i).handle());
+    };
+    uint64_t holder = 1;
+    take(opening(holder));
+    for (uint64_t step = 1; step <= 500; ++step) {
+      take(random() % 3 < seed % 3 ? random_addition(random, holder, step, handles)
+                                   : random_command(random, holder, step, steady.queues->records()));
+      for (Replica* each : {&steady, &restarting}) each->pass(static_cast<int64_t>(step % 7));
+      if (step % 100 != 0) continue;
+      take(dropping(holder));
+      if (step < 500) take(opening(++holder));
+    }
+    EXPECT_EQ(steady.contents(), restarting.contents()) << "seed " << seed;
+
+    for (Replica* each : {&steady, &restarting}) each->pass(100);
+    for (const char* queue : {"a", "b", "c"}) {
+      EXPECT_EQ(left_after_receiving_all(steady, queue), 0u) << "seed " << seed;
+      left_after_receiving_all(restarting, queue);
+      proto::Command deletion = about(queue);
+      deletion.mutable_delete_queue();
+      take(deletion);
+    }
+    for (const proto::Head& head = steady.queues->records().head(); head.first_errand() < head.errands_end();) {
+      proto::Command end;
+      end.mutable_forward()->set_errand(head.first_errand());
+      take(end);
+    }
+    EXPECT_EQ(steady.queues->records().head().messages(), 0u) << "seed " << seed;
+    EXPECT_EQ(steady.queues->records().head().backlog_bytes(), 0u) << "seed " << seed;
+    EXPECT_EQ(steady.map.size(), 1u) << "seed " << seed;
+  }
+}
+
+TEST_F(QueueStore, DeadLettersForAFullOutboxWaitInOrderAndHoldUpNoOthers) {
+  constexpr uint32_t down = 20, healthy = 3;
+  declare({{number("x-max-length", 0), to_dead_letters}});
+  publish("abcd");
+  const auto forward_to = [&](uint32_t target, bool may_park) -> Status {
+    proto::Command command;
+    proto::Command::Forward& step = *command.mutable_forward();
+    step.set_errand(head().first_errand());
+    step.mutable_target()->set_name("target");
+    step.set_group(target);
+    step.set_may_park(may_park);
+    TRY_STATUS(group.take(command));
+    step.clear_target();
+    step.set_forwarded_to("target");
+    TRY_STATUS(group.take(command));
+    return {};
+  };
+  const auto sent = [&] {
+    Bytes bodies;
+    for (const proto::Command& each : group.sent) bodies += Message::decode(each.enqueue().messages(0))->body;
+    return bodies;
+  };
+  group.unreachable_group = down;
+  EXPECT_EQ(forward_to(down, false).error().code, ErrorCode::overloaded);
+  for (const uint32_t target : {down, healthy, down}) ASSERT_TRUE(forward_to(target, true));
+  group.pass(5000);
+  group.restart();
+  group.unreachable_group.reset();
+  ASSERT_TRUE(forward_to(down, true));
+  EXPECT_EQ(sent(), "b");
+  EXPECT_EQ(head().messages(), 3u);
+  group.pass(1000);
+  EXPECT_EQ(sent(), "bacd");
+  EXPECT_EQ(head().messages(), 0u);
+  EXPECT_FALSE(group.queues->records().get(key::parking(down)).value());
+}
+
+TEST(QueuePolicy, NamesTheArgumentThatIsWrong) {
+  const auto error_of = [](const FieldTable& arguments) {
+    return policy_of(about("q").queue(), arguments.encode()).error().message;
+  };
+  EXPECT_EQ(error_of({{number("x-expires", 0)}}),
+            "invalid arg 'x-expires' for queue 'q' in vhost '/': it must be an integer from 1 to 315360000000");
+  EXPECT_TRUE(error_of({{{"x-message-ttl", Field::of_text("5")}}}).contains("x-message-ttl"));
+  EXPECT_TRUE(error_of({{{"x-queue-type", Field::of_text("stream")}}}).contains("classic, quorum, replicated"));
+  EXPECT_TRUE(
+      error_of({{{"x-dead-letter-routing-key", Field::of_text("k")}}}).contains("needs x-dead-letter-exchange"));
+}
+
+}  // namespace asterism::queues::queues_test

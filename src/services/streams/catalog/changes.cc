@@ -1,0 +1,291 @@
+#include "services/streams/catalog/changes.h"
+
+#include <ranges>
+#include <set>
+
+#include "engine/base/contains.h"
+#include "services/streams/catalog/options.h"
+
+namespace asterism::streams {
+
+namespace {
+
+std::unexpected<SqlError> name_is_taken(std::string_view name) {
+  return sql_error(sqlstate::duplicate_table, "relation \"{}\" already exists", name);
+}
+
+/// Keeps each key's latest record, unless that is a tombstone.
+Plan upsert_plan(const Relation& source) {
+  const auto place = [&](TopicColumn column) {
+    return static_cast<uint32_t>(source.columns.size() - topic_columns().size() + static_cast<size_t>(column));
+  };
+  std::vector<Type> types;
+  op::Map present{.from = 1};
+  for (const Column& column : source.columns) {
+    const auto number = static_cast<uint32_t>(types.size());
+    present.outputs.push_back({.kind = Expression::Kind::column, .type = column.type, .column = number});
+    types.push_back(column.type);
+  }
+  present.conditions.push_back({.kind = Expression::Kind::negation,
+                                .type = Type::boolean,
+                                .arguments = {present.outputs[place(TopicColumn::is_tombstone)]}});
+  const op::Top latest{.from = 0,
+                       .partition = {place(TopicColumn::key_bytes)},
+                       .order = {{.column = place(TopicColumn::offset), .direction = {.descending = true}}},
+                       .limit = 1};
+  return {.inputs = {{.relation = source.id, .only_appends = true, .needed = std::vector(types.size(), true)}},
+          .operators = {{op::Scan{}, types}, {latest, types}, {std::move(present), types}}};
+}
+
+SqlResult<proto::Definition> define_table(Relation table) {
+  if (table.options.empty()) {
+    proto::Definition definition = definition_of(table);
+    definition.set_flow(flow_of_tables);
+    definition.set_store(table.id);
+    return definition;
+  }
+  TRY(proto::Source source, source_of(table));
+  table.kind = Relation::Kind::source;
+  table.only_appends = !source.upserts();
+  if (!source.topic().empty())
+    table.columns.insert(table.columns.end(), topic_columns().begin(), topic_columns().end());
+  if (table.columns.size() > columns_max)
+    return sql_error(sqlstate::too_many_columns, "tables can have at most {} columns, hidden ones included",
+                     columns_max);
+  if (source.upserts()) table.plan = std::make_shared<const Plan>(upsert_plan(table));
+  proto::Definition definition = definition_of(table);
+  *definition.mutable_source() = std::move(source);
+  return definition;
+}
+
+/// Views of one source share a flow, so that they are read at one step and the source is decoded once.
+uint32_t choose_flow(const Schema& schema, const Plan& plan) {
+  std::set<uint32_t> of_stored, of_sources;
+  std::array<size_t, flow_count> views{};
+  for (const Input& input : plan.inputs)
+    if (const Entry* read = schema.find(input.relation); read->is_stored()) of_stored.insert(read->definition.flow());
+  for (const auto& [store, entry] : schema.by_store) {
+    if (entry->is_table()) continue;
+    ++views[entry->definition.flow()];
+    for (const Input& input : entry->relation->plan->inputs)
+      if (contains(plan.inputs, input.relation, &Input::relation)) of_sources.insert(entry->definition.flow());
+  }
+  static_assert(flow_of_tables == 0, "it comes first, since a copy of a table would miss its writes");
+  if (!of_stored.empty()) return *of_stored.begin();
+  if (!of_sources.empty()) return *of_sources.begin();
+  return static_cast<uint32_t>(std::min_element(views.begin() + 1, views.end()) - views.begin());
+}
+
+/// The views of other flows that the plan reads, directly or not.
+std::set<RelationId> read_in_other_flows(const Schema& schema, const Plan& plan, uint32_t flow) {
+  std::set<RelationId> views;
+  const auto add_inputs = [&](const Plan& reader) {
+    for (const Input& input : reader.inputs)
+      if (const Entry* read = schema.find(input.relation); read->is_stored() && read->definition.flow() != flow)
+        views.insert(input.relation);
+  };
+  add_inputs(plan);
+  for (const auto& [id, entry] : schema.entries | std::views::reverse)
+    if (views.contains(id)) add_inputs(*entry->relation->plan);
+  return views;
+}
+
+/// `copies` has their ids by those of their originals.
+Bytes plan_reading_copies(Plan plan, const std::map<RelationId, RelationId>& copies) {
+  for (Input& input : plan.inputs)
+    if (copies.contains(input.relation)) input.relation = copies.at(input.relation);
+  return encode_plan(plan);
+}
+
+/// Puts the copies that the new view needs. These take its id and the next ones, and the view gets the one behind.
+void add_copies(const Schema& schema, const Plan& plan, proto::Definition& view, proto::CatalogChange& change) {
+  std::map<RelationId, RelationId> copies;
+  for (const RelationId original : read_in_other_flows(schema, plan, view.flow())) {
+    copies[original] = view.id();
+    view.set_id(view.id() + 1);
+  }
+  view.set_store(view.id());
+  view.set_plan(plan_reading_copies(plan, copies));
+  for (const auto& [original_id, id] : copies) {
+    const Entry& original = *schema.find(original_id);
+    proto::Definition& copy = *change.add_put() = original.definition;
+    copy.set_id(id);
+    if (!original.is_copy()) copy.set_name(fmt::format("{} (copy)", original.relation->name));
+    copy.set_plan(plan_reading_copies(*original.relation->plan, copies));
+    copy.set_flow(view.flow());
+    copy.set_store(id);
+    copy.set_copy_of(original_id);
+    copy.set_copied_for(view.id());
+    copy.clear_uses();
+    copy.clear_text();
+    copy.clear_options();
+    copy.clear_sink();
+  }
+}
+
+/// Whether records of the topic reach the plan, also through other views and their topics.
+bool depends_on_topic(const Schema& schema, const Plan& plan, const std::string& topic) {
+  std::vector<const Plan*> unseen{&plan};
+  std::set<RelationId> seen;
+  while (!unseen.empty()) {
+    const Plan& next = *unseen.back();
+    unseen.pop_back();
+    for (const Input& input : next.inputs) {
+      if (!seen.insert(input.relation).second) continue;
+      const Entry& read = *schema.find(input.relation);
+      if (read.relation->kind == Relation::Kind::materialized_view) unseen.push_back(read.relation->plan.get());
+      if (!read.reads_topic()) continue;
+      if (read.definition.source().topic() == topic) return true;
+      for (const auto& [id, writer] : schema.entries)
+        if (writer->definition.sink().topic() == read.definition.source().topic())
+          unseen.push_back(writer->relation->plan.get());
+    }
+  }
+  return false;
+}
+
+SqlResult<proto::Definition> define_materialized(const Schema& schema, const Relation& view) {
+  proto::Definition definition = definition_of(view);
+  definition.set_flow(choose_flow(schema, *view.plan));
+  definition.set_store(view.id);
+  if (view.options.empty()) return definition;
+  TRY(*definition.mutable_sink(), sink_of(view));
+  if (depends_on_topic(schema, *view.plan, definition.sink().topic()))
+    return sql_error(sqlstate::invalid_parameter_value,
+                     "the view would read what it writes to topic {}, without an end", definition.sink().topic());
+  return definition;
+}
+
+SqlResult<proto::Definition> define(const Schema& schema, Relation relation) {
+  if (relation.kind == Relation::Kind::table) return define_table(std::move(relation));
+  for (const Input& input : relation.plan->inputs) {
+    if (schema.find(input.relation) == nullptr)
+      return sql_error(sqlstate::feature_not_supported, "a view cannot read a system relation");
+    if (input.part != Input::Part::rows)
+      return sql_error(sqlstate::feature_not_supported, "a view cannot read errors()");
+  }
+  if (relation.kind == Relation::Kind::materialized_view) return define_materialized(schema, relation);
+  if (!relation.options.empty())
+    return sql_error(sqlstate::invalid_parameter_value, "only a materialized view takes parameters");
+  return definition_of(relation);
+}
+
+}  // namespace
+
+SqlResult<const Entry*> entry_of(const Schema& schema, const Relation& relation) {
+  const Entry* entry = schema.find(relation.id);
+  // A restore can bring another relation with this id.
+  const bool is_same = entry != nullptr && entry->relation->kind == relation.kind &&
+                       entry->relation->name == relation.name && entry->relation->columns == relation.columns;
+  if (!is_same) return sql_error(sqlstate::undefined_table, "relation \"{}\" does not exist", relation.name);
+  return entry;
+}
+
+std::string_view kind_name(Relation::Kind kind) {
+  if (kind == Relation::Kind::materialized_view) return "materialized view";
+  return kind == Relation::Kind::view ? "view" : "table";
+}
+
+SqlResult<proto::CatalogChange> plan_create(const Schema& schema, const statement::Create& create, std::string owner) {
+  if (schema.find(create.relation.name) != nullptr) return name_is_taken(create.relation.name);
+  for (const auto& used : create.uses)
+    if (used->kind != Relation::Kind::system) TRY_STATUS(entry_of(schema, *used));
+  Relation relation = create.relation;
+  relation.id = schema.next_number;
+  relation.owner = std::move(owner);
+  proto::CatalogChange change = schema.begin_change();
+  TRY(proto::Definition definition, define(schema, std::move(relation)));
+  if (create.relation.kind == Relation::Kind::materialized_view)
+    add_copies(schema, *create.relation.plan, definition, change);
+  change.set_next_number(definition.id() + 1);
+  *change.add_put() = std::move(definition);
+  return change;
+}
+
+proto::CatalogChange with_copies(const Schema& schema, proto::CatalogChange creation, ViewCopies& copies) {
+  ViewCopies needed{.first_store = schema.next_number, .replaceable = copies.replaceable};
+  for (const proto::Definition& definition : creation.put()) {
+    needed.flow = definition.flow();
+    if (definition.copy_of() != 0) needed.originals.push_back(schema.entries.at(definition.copy_of()));
+  }
+  const auto store_of = [](const std::shared_ptr<const Entry>& entry) { return entry->definition.store(); };
+  const bool are_usable = copies.are_written && schema.is_reserved(copies.first_store) && copies.flow == needed.flow &&
+                          std::ranges::equal(copies.originals, needed.originals, {}, store_of, store_of);
+  if (are_usable) {
+    for (size_t i = 0; i < copies.originals.size(); ++i)
+      creation.mutable_put(static_cast<int>(i))->set_store(copies.first_store + i);
+    creation.clear_reserved_first();
+    creation.clear_reserved_end();
+    return creation;
+  }
+  copies = std::move(needed);
+  if (copies.originals.empty()) return creation;
+  proto::CatalogChange reservation = schema.begin_change();
+  if (schema.reserved_first != schema.reserved_end && schema.reserved_first != copies.replaceable) return reservation;
+  reservation.set_reserved_first(copies.first_store);
+  reservation.set_reserved_end(copies.first_store + copies.originals.size());
+  reservation.set_next_number(reservation.reserved_end());
+  return reservation;
+}
+
+SqlResult<proto::CatalogChange> plan_drop(const Schema& schema, const statement::Drop& drop) {
+  const std::string_view kind = kind_name(drop.kind);
+  std::set<RelationId> dropped;
+  for (const std::string& name : drop.names) {
+    const Entry* entry = schema.find(name);
+    if (entry == nullptr && drop.if_exists) continue;
+    if (entry == nullptr) return sql_error(sqlstate::undefined_table, "{} \"{}\" does not exist", kind, name);
+    if (kind_name(entry->relation->kind) != kind)
+      return sql_error(sqlstate::wrong_object_type, "\"{}\" is not a {}, but a {}", name, kind,
+                       kind_name(entry->relation->kind));
+    dropped.insert(entry->relation->id);
+  }
+  for (const auto& [id, entry] : schema.entries) {
+    const Relation& view = *entry->relation;
+    const auto used = std::ranges::find_if(view.uses, [&](RelationId each) { return dropped.contains(each); });
+    if (used == view.uses.end() || dropped.contains(id)) continue;
+    if (!drop.cascade) {
+      SqlError error(sqlstate::dependent_objects_still_exist,
+                     fmt::format("cannot drop {} {} because {} {} depends on it", kind,
+                                 schema.find(*used)->relation->name, kind_name(view.kind), view.name));
+      error.hint = "Use DROP ... CASCADE to drop the dependent objects too.";
+      return std::unexpected(std::move(error));
+    }
+    dropped.insert(id);
+  }
+  for (const auto& [id, entry] : schema.entries)
+    if (dropped.contains(entry->definition.copied_for())) dropped.insert(id);
+  proto::CatalogChange change = schema.begin_change();
+  change.mutable_removed()->Add(dropped.begin(), dropped.end());
+  return change;
+}
+
+SqlResult<proto::CatalogChange> plan_rename(const Schema& schema, const statement::Rename& rename) {
+  TRY(const Entry* entry, entry_of(schema, *rename.relation));
+  if (schema.find(rename.name) != nullptr) return name_is_taken(rename.name);
+  proto::CatalogChange change = schema.begin_change();
+  *change.add_put() = entry->definition;
+  change.mutable_put(0)->set_name(rename.name);
+  return change;
+}
+
+SqlResult<proto::CatalogChange> plan_refill(const Schema& schema, const std::vector<RelationId>& views) {
+  std::set<RelationId> refilled(views.begin(), views.end());
+  const auto is_refilled = [&](const Input& input) { return refilled.contains(input.relation); };
+  proto::CatalogChange change = schema.begin_change();
+  for (const auto& [id, entry] : schema.entries) {
+    if (entry->relation->kind != Relation::Kind::materialized_view) continue;
+    if (!refilled.contains(id) && std::ranges::none_of(entry->relation->plan->inputs, is_refilled)) continue;
+    if (entry->definition.has_sink())
+      return sql_error(sqlstate::object_not_in_prerequisite_state,
+                       "view {} would be filled again and repeat its output; drop it and create it again",
+                       entry->relation->name);
+    refilled.insert(id);
+    proto::Definition& again = *change.add_put() = entry->definition;
+    again.set_store(change.next_number());
+    change.set_next_number(change.next_number() + 1);
+  }
+  return change;
+}
+
+}  // namespace asterism::streams

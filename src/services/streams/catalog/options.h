@@ -1,0 +1,18 @@
+// The options of CREATE TABLE and CREATE MATERIALIZED VIEW. Pure.
+#pragma once
+
+#include "services/streams/catalog/catalog.pb.h"
+#include "services/streams/sql/catalog.h"
+
+namespace asterism::streams {
+
+/// The hidden columns behind those that a topic's table declares, in their order.
+enum class TopicColumn : uint8_t { key, key_bytes, partition, offset, timestamp, is_tombstone };
+const Columns& topic_columns();
+
+/// Of a table with options. Errors: invalid_parameter_value, undefined_column, invalid_table_definition.
+SqlResult<proto::Source> source_of(const Relation& table);
+/// Of a materialized view with options. Errors: invalid_parameter_value, undefined_column.
+SqlResult<proto::Sink> sink_of(const Relation& view);
+
+}  // namespace asterism::streams

@@ -1,0 +1,138 @@
+#include "services/streams/catalog/schema.h"
+
+#include "engine/base/assert.h"
+
+namespace asterism::streams {
+
+namespace {
+
+/// By proto::Definition::Kind.
+constexpr Relation::Kind stored_kinds[] = {Relation::Kind::table, Relation::Kind::source, Relation::Kind::view,
+                                           Relation::Kind::materialized_view};
+
+Column column_of(const proto::Column& stored) {
+  Column column{.name = stored.name(),
+                .type = static_cast<Type>(stored.type()),
+                .not_null = stored.not_null(),
+                .is_hidden = stored.is_hidden()};
+  if (stored.has_length()) column.limit = {.length = stored.length(), .scale = stored.scale()};
+  return column;
+}
+
+void store_column(const Column& column, proto::Column& stored) {
+  stored.set_name(column.name);
+  stored.set_type(static_cast<uint32_t>(column.type));
+  stored.set_not_null(column.not_null);
+  stored.set_is_hidden(column.is_hidden);
+  if (!column.limit) return;
+  stored.set_length(column.limit->length);
+  stored.set_scale(column.limit->scale);
+}
+
+}  // namespace
+
+Result<std::shared_ptr<const Entry>> Entry::read(proto::Definition definition) {
+  if (!proto::Definition::Kind_IsValid(definition.kind()) || definition.flow() >= flow_count)
+    return fail(ErrorCode::corrupt, "the definition of {} is malformed", definition.name());
+  Relation relation{.id = definition.id(),
+                    .kind = stored_kinds[definition.kind()],
+                    .name = definition.name(),
+                    .primary_key = {definition.primary_key().begin(), definition.primary_key().end()},
+                    .defaults = {definition.defaults().begin(), definition.defaults().end()},
+                    .only_appends = definition.only_appends(),
+                    .uses = {definition.uses().begin(), definition.uses().end()},
+                    .definition = definition.text(),
+                    .owner = definition.owner()};
+  for (const proto::Column& column : definition.columns()) relation.columns.push_back(column_of(column));
+  for (int i = 0; i + 1 < definition.options_size(); i += 2)
+    relation.options[definition.options(i)] = definition.options(i + 1);
+  if (!definition.plan().empty()) {
+    TRY(Plan plan, decode_plan(definition.plan()));
+    relation.plan = std::make_shared<const Plan>(std::move(plan));
+  }
+  for (const proto::OrderKey& key : definition.order()) {
+    if (relation.plan == nullptr || key.column() >= relation.plan->operators.back().types.size())
+      return fail(ErrorCode::corrupt, "the order of {} is malformed", definition.name());
+    relation.order.push_back(
+        {.column = key.column(), .direction = {.descending = key.descending(), .nulls_first = key.nulls_first()}});
+  }
+  return std::make_shared<const Entry>(std::move(definition), std::make_shared<const Relation>(std::move(relation)));
+}
+
+proto::Definition definition_of(const Relation& relation) {
+  const auto* const kind = std::ranges::find(stored_kinds, relation.kind);
+  ASSERT(kind != std::end(stored_kinds));
+  proto::Definition definition;
+  definition.set_id(relation.id);
+  definition.set_kind(static_cast<proto::Definition::Kind>(kind - stored_kinds));
+  definition.set_name(relation.name);
+  for (const Column& column : relation.columns) store_column(column, *definition.add_columns());
+  definition.mutable_primary_key()->Add(relation.primary_key.begin(), relation.primary_key.end());
+  definition.mutable_defaults()->Add(relation.defaults.begin(), relation.defaults.end());
+  if (relation.plan) definition.set_plan(encode_plan(*relation.plan));
+  for (const SortKey& key : relation.order) {
+    proto::OrderKey& stored = *definition.add_order();
+    stored.set_column(key.column);
+    stored.set_descending(key.direction.descending);
+    stored.set_nulls_first(key.direction.nulls_first);
+  }
+  definition.set_only_appends(relation.only_appends);
+  definition.mutable_uses()->Add(relation.uses.begin(), relation.uses.end());
+  for (const auto& [name, value] : relation.options) {
+    definition.add_options(name);
+    definition.add_options(value);
+  }
+  definition.set_text(relation.definition);
+  definition.set_owner(relation.owner);
+  return definition;
+}
+
+const Entry* Schema::find(RelationId id) const {
+  const auto found = entries.find(id);
+  return found == entries.end() ? nullptr : found->second.get();
+}
+
+const Entry* Schema::find(std::string_view name) const {
+  const auto found = by_name.find(name);
+  return found == by_name.end() ? nullptr : find(found->second->id);
+}
+
+bool Schema::is_dropped(StoreId store) const {
+  return store < next_number && !is_reserved(store) && !by_store.contains(store);
+}
+
+proto::CatalogChange Schema::begin_change() const {
+  proto::CatalogChange change;
+  change.set_base_version(version);
+  change.set_next_number(next_number);
+  change.set_reserved_first(reserved_first);
+  change.set_reserved_end(reserved_end);
+  return change;
+}
+
+Result<std::shared_ptr<const Schema>> Schema::changed(const proto::CatalogChange& change) const {
+  if (change.base_version() != version) return fail(ErrorCode::wrong_epoch, "the relations have changed meanwhile");
+  auto next = std::make_shared<Schema>();
+  next->version = version + 1;
+  next->next_number = change.next_number();
+  next->reserved_first = change.reserved_first();
+  next->reserved_end = change.reserved_end();
+  next->entries = entries;
+  for (const RelationId id : change.removed()) next->entries.erase(id);
+  for (const proto::Definition& definition : change.put()) {
+    TRY(next->entries[definition.id()], Entry::read(definition));
+  }
+  size_t bytes = 0;
+  for (const auto& [id, entry] : next->entries) {
+    if (!entry->is_copy()) next->by_name[entry->relation->name] = entry->relation;
+    if (entry->is_stored()) next->by_store[entry->definition.store()] = entry.get();
+    bytes += entry->definition.ByteSizeLong();
+  }
+  if (next->entries.size() > relations_max || bytes > catalog_bytes_max)
+    return fail(ErrorCode::too_large,
+                "a cluster has at most {} tables and views, whose definitions have at most {} MiB", relations_max,
+                catalog_bytes_max >> 20);
+  return next;
+}
+
+}  // namespace asterism::streams

@@ -1,0 +1,57 @@
+// All relations at one version of the catalog. Pure.
+#pragma once
+
+#include "services/streams/catalog/catalog.pb.h"
+#include "services/streams/sql/catalog.h"
+
+namespace asterism::streams {
+
+/// The number under which a flow keeps the data of a table or a materialized view.
+using StoreId = uint64_t;
+
+inline constexpr uint32_t flow_count = 16;
+/// It has all tables, so that one write can change several, and the views that depend on a table.
+inline constexpr uint32_t flow_of_tables = 0;
+inline constexpr size_t relations_max = 1000;
+/// Of all definitions: a restore replaces them with one record of the metadata log.
+inline constexpr size_t catalog_bytes_max = 3 << 20;
+
+struct Entry {
+  proto::Definition definition;
+  std::shared_ptr<const Relation> relation;
+
+  /// Errors: corrupt.
+  static Result<std::shared_ptr<const Entry>> read(proto::Definition definition);
+  bool is_stored() const { return definition.store() != 0; }
+  bool is_table() const { return relation->kind == Relation::Kind::table; }
+  /// See Definition.copy_of. It is not in Schema::by_name.
+  bool is_copy() const { return definition.copy_of() != 0; }
+  bool reads_topic() const { return !definition.source().topic().empty(); }
+  bool reads_files() const { return !definition.source().path().empty(); }
+};
+
+/// Without flow, store, source and sink.
+proto::Definition definition_of(const Relation& relation);
+
+/// It never changes, so any thread may read it. A relation's id is greater than the ids of those that it reads.
+struct Schema {
+  uint64_t version = 0, next_number = 1;
+  StoreId reserved_first = 0, reserved_end = 0;
+  std::map<RelationId, std::shared_ptr<const Entry>> entries;
+  std::map<std::string, std::shared_ptr<const Relation>, std::less<>> by_name;
+  std::map<StoreId, const Entry*> by_store;
+
+  /// Null if there is none.
+  const Entry* find(RelationId id) const;
+  const Entry* find(std::string_view name) const;
+  bool is_reserved(StoreId store) const { return store >= reserved_first && store < reserved_end; }
+  /// Whether no later version can name the store, so that its data may be deleted.
+  bool is_dropped(StoreId store) const;
+
+  /// A change that changes nothing yet.
+  proto::CatalogChange begin_change() const;
+  /// Errors: wrong_epoch (another base version), too_large, corrupt.
+  Result<std::shared_ptr<const Schema>> changed(const proto::CatalogChange& change) const;
+};
+
+}  // namespace asterism::streams

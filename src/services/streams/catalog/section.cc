@@ -1,0 +1,57 @@
+#include "services/streams/catalog/section.h"
+
+#include "front/groups/group_set_format.h"
+
+namespace asterism::streams {
+
+static constexpr const char* section_name = "streams";
+
+CatalogSection::CatalogSection(Member& member) : member_(member) {
+  member.metadata.state().add_section(section_name, *this);
+}
+
+Instant CatalogSection::deadline() const { return member_.ports.executor.now() + 10s; }
+
+Task<Status> CatalogSection::sync() { return member_.metadata.barrier(deadline()); }
+
+Task<Status> CatalogSection::reach(uint64_t version) {
+  if (schema_->version < version) CO_TRY_STATUS(co_await sync());
+  if (schema_->version < version) co_return fail(ErrorCode::unavailable, "this node lacks the latest relations");
+  co_return Status();
+}
+
+Task<Status> CatalogSection::change(const proto::CatalogChange& change) {
+  CO_TRY_STATUS(co_await member_.wait_for_level(streams_feature_level));
+  CO_TRY_STATUS(co_await member_.metadata.propose(section_name, change.SerializeAsString(), deadline()));
+  co_return Status();
+}
+
+Result<Bytes> CatalogSection::apply(uint64_t, BytesView command) {
+  TRY_STATUS(member_.cluster.check_active(streams_feature_level));
+  proto::CatalogChange change;
+  TRY_STATUS(group_set::parse(command, change));
+  TRY(schema_, schema_->changed(change));
+  return Bytes();
+}
+
+/// The change that makes this version of an empty one before it.
+Bytes CatalogSection::snapshot() const {
+  if (schema_->version == 0) return {};  // versions without the service can read the metadata
+  proto::CatalogChange all = schema_->begin_change();
+  all.set_base_version(schema_->version - 1);
+  for (const auto& [id, entry] : schema_->entries) *all.add_put() = entry->definition;
+  return all.SerializeAsString();
+}
+
+Status CatalogSection::restore(BytesView snapshot) {
+  auto empty = std::make_shared<Schema>();
+  schema_ = empty;
+  if (snapshot.empty()) return {};
+  proto::CatalogChange all;
+  TRY_STATUS(group_set::parse(snapshot, all));
+  empty->version = all.base_version();
+  TRY(schema_, empty->changed(all));
+  return {};
+}
+
+}  // namespace asterism::streams

@@ -1,0 +1,39 @@
+// The catalog as a section of the metadata log.
+#pragma once
+
+#include "engine/cluster/member.h"
+#include "services/streams/catalog/schema.h"
+
+namespace asterism::streams {
+
+/// The section, the groups and the RPC of streams.
+inline constexpr FeatureLevel streams_feature_level = 14;
+/// Definition.order, copy_of and copied_for; Write.copy; the functions jsonb_order_… in stored plans.
+inline constexpr FeatureLevel exact_views_feature_level = 18;
+
+/// Used by one core. The member must outlive it.
+class CatalogSection final : public MetadataSection {
+ public:
+  explicit CatalogSection(Member& member);
+
+  /// As this node knows it.
+  const std::shared_ptr<const Schema>& schema() const { return schema_; }
+  /// Afterwards schema() has every change that was made before the call. Errors: unavailable, timeout.
+  Task<Status> sync();
+  /// Likewise, but it asks other nodes only if schema() is older than that version.
+  Task<Status> reach(uint64_t version);
+  /// Errors: those of Schema::changed() and of MetadataService::propose().
+  Task<Status> change(const proto::CatalogChange& change);
+
+  Result<Bytes> apply(uint64_t index, BytesView command) override;
+  Bytes snapshot() const override;
+  Status restore(BytesView snapshot) override;
+
+ private:
+  Instant deadline() const;
+
+  Member& member_;
+  std::shared_ptr<const Schema> schema_ = std::make_shared<Schema>();
+};
+
+}  // namespace asterism::streams

@@ -1,0 +1,182 @@
+#include "services/streams/database/backup.h"
+
+#include <set>
+
+#include "services/streams/flow/layout.h"
+#include "services/streams/flow/pair_list.h"
+
+namespace asterism::streams {
+
+namespace {
+
+constexpr std::string_view streams_part = "relations";
+
+/// The restored topics have other ids, and their producers are forgotten.
+Result<Bytes> without_topic_ids(BytesView key, Bytes value) {
+  if (key.starts_with(layout::all_progress)) {
+    proto::Progress progress;
+    TRY_STATUS(group_set::parse(value, progress));
+    for (proto::InputProgress& input : *progress.mutable_inputs()) input.clear_topic_id();
+    return progress.SerializeAsString();
+  }
+  if (key[0] != layout::sink(0)[0]) return value;
+  proto::SinkState sink;
+  TRY_STATUS(group_set::parse(value, sink));
+  sink.clear_topic_id();
+  return sink.SerializeAsString();
+}
+
+/// Gives the definitions the ids from `first` on, in their order.
+Status renumber(proto::CatalogChange& saved, RelationId first) {
+  std::map<RelationId, RelationId> ids;
+  for (const proto::Definition& definition : saved.put()) ids[definition.id()] = first++;
+  for (proto::Definition& definition : *saved.mutable_put()) {
+    definition.set_id(ids[definition.id()]);
+    for (uint64_t& used : *definition.mutable_uses()) used = ids[used];
+    // A copy outlives its original, and any number but 0 marks it.
+    if (definition.copy_of() != 0) definition.set_copy_of(definition.id());
+    if (definition.copied_for() != 0) definition.set_copied_for(ids[definition.copied_for()]);
+    if (definition.plan().empty()) continue;
+    TRY(Plan plan, decode_plan(definition.plan()));
+    for (Input& input : plan.inputs) input.relation = ids[input.relation];
+    definition.set_plan(encode_plan(plan));
+  }
+  return {};
+}
+
+Status check_names_free(const Schema& schema, const proto::CatalogChange& saved) {
+  for (const proto::Definition& definition : saved.put())
+    if (definition.copy_of() == 0 && schema.find(definition.name()) != nullptr)
+      return exists_already("the SQL relation " + definition.name());
+  return {};
+}
+
+/// Removes the relations of the saved names, and the views that read them. Notes those that the backup lacks.
+void remove_replaced(const Schema& schema, proto::CatalogChange& saved, BackupReader& in) {
+  std::set<RelationId> removed;
+  for (const proto::Definition& definition : saved.put())
+    if (const Entry* entry = schema.find(definition.name()); entry != nullptr && definition.copy_of() == 0)
+      removed.insert(entry->relation->id);
+  for (const auto& [id, entry] : schema.entries) {
+    const auto used = std::ranges::find_first_of(entry->relation->uses, removed);
+    if (used != entry->relation->uses.end() && removed.insert(id).second)
+      in.note(fmt::format("the view {} is dropped: the backup lacks it, and it reads {}, which is replaced",
+                          entry->relation->name, schema.find(*used)->relation->name));
+  }
+  for (const auto& [id, entry] : schema.entries)
+    if (removed.contains(id) || removed.contains(entry->definition.copied_for())) saved.add_removed(id);
+}
+
+}  // namespace
+
+Task<BackupPlan> StreamsBackup::plan(Instant) {
+  BackupPlan plan;
+  if (!flows_.catalog.schema()->entries.empty())
+    plan.parts.push_back({.name = std::string(streams_part), .node = flows_.context.self});
+  co_return plan;
+}
+
+Task<Status> StreamsBackup::save(std::string, BackupWriter& out) {
+  const std::shared_ptr<const Schema> schema = flows_.catalog.schema();
+  proto::CatalogChange all;
+  std::map<uint32_t, std::vector<StoreId>> stores;
+  for (const auto& [id, entry] : schema->entries) {
+    *all.add_put() = entry->definition;
+    if (entry->is_stored()) stores[entry->definition.flow()].push_back(entry->definition.store());
+  }
+  CO_TRY_STATUS(co_await out.add(streams_part, all.SerializeAsString()));
+  for (auto& [flow, of_flow] : stores)
+    if (const SqlStatus saved = co_await save_flow(flow, std::move(of_flow), out); !saved)
+      co_return fail(ErrorCode::unavailable, "{}", saved.error().message);
+  co_return Status();
+}
+
+Task<SqlStatus> StreamsBackup::save_flow(uint32_t flow, std::vector<StoreId> stores, BackupWriter& out) {
+  proto::Request::Open open;
+  open.set_takes_filling(true);
+  for (const StoreId store : stores) {
+    open.add_stores(store);
+    // The progress comes first: by it a flow finds the keys of a restore that has not ended.
+    for (const Bytes& prefix : {layout::progress(store), layout::sink(store), layout::data(store)}) {
+      proto::KeyRange& range = *open.add_ranges();
+      range.set_from(prefix);
+      range.set_to(layout::end_of(prefix));
+    }
+  }
+  CO_TRY(FlowClient::Opened opened, co_await client_.open(flow, open));
+  for (int i = 0; i < open.ranges_size(); ++i) {
+    for (RangeReader range(opened.cursor, std::move(*opened.reply.mutable_pages(i)), open.ranges(i).to());
+         !range.has_ended();) {
+      CO_TRY(const Bytes pairs, co_await range.next());
+      Bytes record;
+      ByteWriter(record).varint(flow);
+      if (!pairs.empty()) CO_TRY_STATUS(co_await out.add("", record + pairs));
+    }
+  }
+  co_return SqlStatus();
+}
+
+Task<Status> StreamsBackup::check(RestoreOrder order, BackupReader& heads) {
+  CO_TRY(const std::optional<BackupRecord> head, co_await heads.next_head());
+  if (!head || order.replace) co_return Status();
+  proto::CatalogChange saved;
+  CO_TRY_STATUS(group_set::parse(head->value, saved));
+  CO_TRY_STATUS(co_await flows_.catalog.sync());
+  co_return check_names_free(*flows_.catalog.schema(), saved);
+}
+
+Task<Status> StreamsBackup::restore(RestoreOrder order, BackupReader& in) {
+  CO_TRY(const std::optional<BackupRecord> head, co_await in.next_head());
+  if (!head) co_return Status();
+  proto::CatalogChange saved;
+  CO_TRY_STATUS(group_set::parse(head->value, saved));
+  CO_TRY_STATUS(co_await flows_.catalog.sync());
+  if (!order.replace) CO_TRY_STATUS(check_names_free(*flows_.catalog.schema(), saved));
+
+  proto::CatalogChange reservation = flows_.catalog.schema()->begin_change();
+  CO_TRY_STATUS(renumber(saved, reservation.next_number()));
+  uint64_t next = reservation.next_number() + static_cast<uint64_t>(saved.put_size());
+  reservation.set_reserved_first(next);
+  std::map<StoreId, StoreId> stores;
+  for (proto::Definition& definition : *saved.mutable_put()) {
+    if (definition.store() == 0) continue;
+    CO_TRY_STATUS(co_await flows_.create(definition.flow()));
+    stores[definition.store()] = next;
+    definition.set_store(next++);
+  }
+  reservation.set_reserved_end(next);
+  reservation.set_next_number(next);
+  CO_TRY_STATUS(co_await flows_.catalog.change(reservation));
+
+  while (true) {
+    CO_TRY(const std::optional<Bytes> record, co_await in.next_content());
+    if (!record) break;
+    CO_TRY_STATUS(co_await restore_pairs(*record, stores));
+  }
+  // It is refused if a statement or another restore has changed the relations since the reservation.
+  saved.set_base_version(reservation.base_version() + 1);
+  saved.set_next_number(next);
+  remove_replaced(*flows_.catalog.schema(), saved, in);
+  co_return co_await flows_.catalog.change(saved);
+}
+
+Task<Status> StreamsBackup::restore_pairs(BytesView record, const std::map<StoreId, StoreId>& stores) {
+  ByteReader in(record);
+  const auto flow = static_cast<uint32_t>(in.varint());
+  CO_TRY(auto pairs, read_pair_list(in.rest()));
+  PairListWriter moved;
+  for (auto& [key, value] : pairs) {
+    ByteReader parts(key);
+    const BytesView kind = parts.raw(1);
+    const auto store = stores.find(parts.u64_be());
+    if (parts.failed() || store == stores.end() || !value)
+      co_return fail(ErrorCode::corrupt, "a saved key is malformed");
+    CO_TRY(const Bytes restored, without_topic_ids(key, std::move(*value)));
+    moved.add(layout::numbered(Bytes(kind), store->second).append(parts.rest()), restored);
+  }
+  proto::Command command;
+  command.set_restore(moved.take());
+  co_return co_await flows_.propose(flow, command);
+}
+
+}  // namespace asterism::streams

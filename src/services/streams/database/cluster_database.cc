@@ -1,0 +1,190 @@
+#include "services/streams/database/cluster_database.h"
+
+#include "front/access/resource_pattern.h"
+#include "services/streams/catalog/changes.h"
+#include "services/streams/database/readers.h"
+#include "services/streams/flow/layout.h"
+#include "services/streams/flow/row_list.h"
+
+namespace asterism::streams {
+
+namespace {
+
+proto::KeyRange range_of(const Entry& stored, const Input& input) {
+  const StoreId store = stored.definition.store();
+  Bytes prefix = input.part == Input::Part::errors ? layout::errors(store) : layout::rows(store);
+  for (const Value& value : input.prefix) append_key(value, prefix);
+  proto::KeyRange range;
+  range.set_to(layout::end_of(prefix));
+  range.set_from(std::move(prefix));
+  return range;
+}
+
+void warn_about(const Requester& requester, const Relation& view, const proto::Progress& progress) {
+  if (!progress.failure().empty()) {
+    SqlError warning = failure_of(view, progress);
+    warning.state = sqlstate::warning;
+    requester.notify(warning);
+  }
+  if (progress.errors() == 0) return;
+  SqlError warning(sqlstate::warning, fmt::format("rows and records that view {} leaves out because of errors: {}",
+                                                  view.name, progress.errors()));
+  warning.hint = fmt::format("SELECT * FROM errors({}) shows them.", view.name);
+  requester.notify(warning);
+}
+
+SqlResult<Bytes> removals_first(const Changes& changes) {
+  Bytes list, row;
+  for (const bool removes : {true, false}) {
+    for (const Change& change : changes) {
+      if (change.weight == 0 || (change.weight < 0) != removes) continue;
+      row.clear();
+      append_row(change.row, row);
+      if (row.size() > row_bytes_max)
+        return sql_error(sqlstate::program_limit_exceeded, "a row has at most {} MiB", row_bytes_max >> 20);
+      append_change(change.weight, row, list);
+    }
+  }
+  return list;
+}
+
+}  // namespace
+
+std::shared_ptr<const Relations> ClusterDatabase::relations() const {
+  const SchemaPtr& schema = flows_.catalog.schema();
+  return {schema, &schema->by_name};
+}
+
+Task<SqlStatus> ClusterDatabase::sync() {
+  const Status synced = co_await flows_.catalog.sync();
+  if (synced) co_return SqlStatus();
+  co_return sql_error(sqlstate::cannot_connect_now, "no majority of the nodes answers: {}", synced.error().message);
+}
+
+static SqlStatus check_role(const Principal& role, Permission permission, const Relation& relation) {
+  const bool is_owner = role.role() == relation.owner && role.rights().login;
+  if (is_owner || role.may(permission, named_resource(relation_resources, relation.name))) return {};
+  return sql_error(sqlstate::insufficient_privilege, "permission denied for {} {}", kind_name(relation.kind),
+                   relation.name);
+}
+
+/// A view reads other relations with its creator's permissions, for as long as that role can log in.
+static SqlStatus check_creators(const AccessState& access, const Schema& schema, const Relation& view) {
+  // A relation uses only those of lower ids.
+  std::map<RelationId, const Relation*, std::greater<>> readers{{view.id, &view}};
+  for (const auto& [id, reader] : readers) {
+    const Principal creator(access, reader->owner);
+    for (const RelationId used : reader->uses) {
+      const Entry* entry = schema.find(used);
+      if (entry == nullptr) continue;  // it was dropped meanwhile
+      if (creator.rights().login) TRY_STATUS(check_role(creator, Permission::read, *entry->relation));
+      readers.emplace(used, entry->relation.get());
+    }
+  }
+  return {};
+}
+
+SqlStatus ClusterDatabase::check(const Requester& requester, Permission permission, const Relation& relation) const {
+  if (!requester.role || relation.kind == Relation::Kind::system) return {};
+  TRY_STATUS(check_role(*requester.role, permission, relation));
+  if (permission != Permission::read || relation.uses.empty() || requester.role->rights().superuser) return {};
+  return check_creators(flows_.context.access, *flows_.catalog.schema(), relation);
+}
+
+/// The entries are those of the request's stores, all of one flow.
+Task<SqlResult<FlowClient::Opened>> ClusterDatabase::open_filled(const Requester& requester, const Schema& schema,
+                                                                 std::vector<const Entry*> entries,
+                                                                 proto::Request::Open open) {
+  while (true) {
+    CO_TRY(FlowClient::Opened opened, co_await client_.open(entries[0]->definition.flow(), open));
+    const bool has_snapshot = !opened.reply.pages().empty();
+    for (int i = 0; i < opened.reply.stores_size(); ++i) {
+      const Entry& entry = *entries[static_cast<size_t>(i)];
+      const proto::Progress& progress = opened.reply.stores(i).progress();
+      const bool reads_rows = open.ranges(i).from().starts_with(layout::rows(entry.definition.store()));
+      if (has_snapshot && reads_rows) warn_about(requester, *entry.relation, progress);
+      if (!entry.is_table() && !progress.is_filled())
+        CO_TRY_STATUS(co_await watch_.wait(requester, schema, entry, false));
+    }
+    if (has_snapshot) co_return opened;
+  }
+}
+
+Task<SqlResult<RowReaders>> ClusterDatabase::read(const Requester& requester, std::vector<Input> inputs) {
+  const SchemaPtr schema = flows_.catalog.schema();
+  RowReaders readers(inputs.size());
+  std::map<uint32_t, std::vector<size_t>> by_flow;
+  for (size_t i = 0; i < inputs.size(); ++i) {
+    const Entry* entry = schema->find(inputs[i].relation);
+    const bool fits = entry != nullptr && (inputs[i].part == Input::Part::errors ||
+                                           inputs[i].needed.size() == entry->relation->columns.size());
+    if (!fits) co_return sql_error(sqlstate::undefined_table, "a relation was dropped meanwhile");
+    if (entry->is_stored())
+      by_flow[entry->definition.flow()].push_back(i);
+    else
+      readers[i] = source_reader(flows_.context, requester, schema->entries.at(inputs[i].relation), inputs[i]);
+  }
+  for (const auto& [flow, numbers] : by_flow) {
+    std::vector<const Entry*> entries;
+    proto::Request::Open open;
+    for (const size_t i : numbers) {
+      entries.push_back(schema->find(inputs[i].relation));
+      open.add_stores(entries.back()->definition.store());
+      *open.add_ranges() = range_of(*entries.back(), inputs[i]);
+    }
+    CO_TRY(FlowClient::Opened opened, co_await open_filled(requester, *schema, std::move(entries), open));
+    for (int k = 0; k < open.ranges_size(); ++k)
+      readers[numbers[static_cast<size_t>(k)]] =
+          stored_reader(RangeReader(opened.cursor, std::move(*opened.reply.mutable_pages(k)), open.ranges(k).to()));
+  }
+  co_return readers;
+}
+
+Task<SqlResult<std::unique_ptr<ChangeFeed>>> ClusterDatabase::follow(const Requester& requester,
+                                                                     std::shared_ptr<const Relation> relation) {
+  const SchemaPtr schema = flows_.catalog.schema();
+  CO_TRY(const Entry* entry, entry_of(*schema, *relation));
+  CO_TRY_STATUS(check(requester, Permission::read, *relation));
+  ASSERT(entry->is_stored());
+  proto::Request::Open open;
+  open.add_stores(entry->definition.store());
+  *open.add_ranges() = range_of(*entry, {});
+  open.set_follows(true);
+  CO_TRY(FlowClient::Opened opened, co_await open_filled(requester, *schema, {entry}, open));
+  RangeReader rows(opened.cursor, std::move(*opened.reply.mutable_pages(0)), open.ranges(0).to());
+  co_return change_feed(std::move(rows), opened.cursor, opened.reply.version());
+}
+
+Task<SqlStatus> ClusterDatabase::write(const Requester& requester, std::vector<TableChanges> tables) {
+  proto::Write write;
+  size_t bytes = 0;
+  for (TableChanges& table : tables) {
+    CO_TRY(const Entry* entry, entry_of(*flows_.catalog.schema(), *table.table));
+    CO_TRY_STATUS(check(requester, Permission::write, *table.table));
+    CO_TRY(Bytes list, removals_first(std::exchange(table.changes, {})));
+    CO_TRY(Bytes expected, removals_first(std::exchange(table.expected, {})));
+    bytes += list.size() + expected.size();
+    if (list.empty() && expected.empty()) continue;
+    proto::Write::Table& part = *write.add_tables();
+    part.set_store(entry->definition.store());
+    part.set_changes(std::move(list));
+    part.set_expected(std::move(expected));
+  }
+  if (bytes > write_bytes_max)
+    co_return sql_error(sqlstate::program_limit_exceeded, "a transaction changes at most {} MiB of rows",
+                        write_bytes_max >> 20);
+  if (write.tables().empty()) co_return SqlStatus();
+  co_return co_await client_.write(flow_of_tables, std::move(write));
+}
+
+Task<SqlResult<std::vector<RelationStatus>>> ClusterDatabase::statuses(const Requester& requester) {
+  const SchemaPtr schema = flows_.catalog.schema();
+  std::vector<const Entry*> entries;
+  for (const auto& [name, relation] : schema->by_name) {
+    const Entry* entry = schema->find(relation->id);
+    if (entry->is_stored() && check(requester, Permission::read, *relation)) entries.push_back(entry);
+  }
+  co_return co_await watch_.statuses(*schema, std::move(entries));
+}
+
+}  // namespace asterism::streams

@@ -1,0 +1,53 @@
+// The Database of a cluster, as one node reaches it.
+#pragma once
+
+#include "services/streams/catalog/changes.h"
+#include "services/streams/database/view_watch.h"
+
+namespace asterism::streams {
+
+/// Permissions are granted ON RELATION name. A relation's owner has all of them.
+inline constexpr std::string_view relation_resources = "relations";
+
+class ClusterDatabase final : public Database {
+ public:
+  /// The arguments must outlive it.
+  ClusterDatabase(Flows& flows, FlowClient& client) : flows_(flows), client_(client) {}
+
+  std::shared_ptr<const Relations> relations() const override;
+  Task<SqlStatus> sync() override;
+  SqlStatus check(const Requester& requester, Permission permission, const Relation& relation) const override;
+  Task<SqlResult<RowReaders>> read(const Requester& requester, std::vector<Input> inputs) override;
+  Task<SqlResult<std::unique_ptr<ChangeFeed>>> follow(const Requester& requester,
+                                                      std::shared_ptr<const Relation> relation) override;
+  Task<SqlStatus> write(const Requester& requester, std::vector<TableChanges> tables) override;
+  Task<SqlStatus> create(const Requester& requester, statement::Create create) override;
+  Task<SqlStatus> drop(const Requester& requester, statement::Drop drop) override;
+  Task<SqlStatus> rename(const Requester& requester, statement::Rename rename) override;
+  Task<SqlStatus> refresh(const Requester& requester, statement::Refresh refresh) override;
+  Task<SqlResult<std::vector<RelationStatus>>> statuses(const Requester& requester) override;
+
+ private:
+  using SchemaPtr = std::shared_ptr<const Schema>;
+  using PlanChange = std::function<Task<SqlResult<proto::CatalogChange>>(const Schema&)>;
+
+  Task<SqlResult<FlowClient::Opened>> open_filled(const Requester& requester, const Schema& schema,
+                                                  std::vector<const Entry*> entries, proto::Request::Open open);
+  Task<SqlResult<proto::CatalogChange>> change_catalog(PlanChange plan);
+  Task<SqlResult<proto::CatalogChange>> prepare_create(const Requester& requester, const Schema& schema,
+                                                       const statement::Create& create, ViewCopies& copies);
+  Task<SqlResult<proto::CatalogChange>> add_relation(const Requester& requester, const statement::Create& create);
+  Task<void> wait_for_reservation(StoreId first);
+  Task<SqlStatus> write_copies(const Requester& requester, const ViewCopies& copies);
+  Task<SqlResult<proto::CatalogChange>> prepare_refill(const Schema& schema, const std::vector<RelationId>& views,
+                                                       std::vector<SqlError>& warnings);
+  Task<SqlStatus> check_outside(const proto::Definition& definition);
+  Task<SqlStatus> wait_for_view(const Requester& requester, RelationId view);
+
+  Flows& flows_;
+  FlowClient& client_;
+  ViewWatch watch_{flows_, client_};
+  Semaphore catalog_turn_{1};  // this node's changes of the catalog would refuse one another
+};
+
+}  // namespace asterism::streams

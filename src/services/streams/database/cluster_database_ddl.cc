@@ -1,0 +1,277 @@
+// The statements of ClusterDatabase that change the catalog.
+#include "engine/base/contains.h"
+#include "engine/base/retry.h"
+#include "front/access/resource_pattern.h"
+#include "services/streams/database/cluster_database.h"
+#include "services/streams/defects.h"
+#include "services/streams/flow/layout.h"
+#include "services/streams/flow/pair_list.h"
+#include "services/streams/leader/cql_sink.h"
+#include "services/streams/source/files.h"
+
+namespace asterism::streams {
+
+namespace {
+
+using PlannedChange = SqlResult<proto::CatalogChange>;
+
+SqlStatus check_may_create(const Requester& requester, std::string_view name) {
+  if (!requester.role || requester.role->may(Permission::create, named_resource(relation_resources, name))) return {};
+  return sql_error(sqlstate::insufficient_privilege, "permission denied to create relation {}", name);
+}
+
+/// Creates a missing topic, as producers do.
+Task<Status> find_or_create_topic(TopicAccess& topics, std::string user, std::string name, Permission permission) {
+  const auto found = co_await topics.describe(user, name, permission);
+  if (found) co_return Status();
+  if (found.error().code != ErrorCode::not_found) co_return fail(found.error());
+  co_return co_await topics.append(std::move(user), std::move(name), {});
+}
+
+Task<Status> check_files(FileAccess& files, const Entry& source) {
+  CO_TRY(const FileListing listing, co_await list_files(files, source));
+  if (!listing.files.empty()) CO_TRY_STATUS(co_await read_file(files, source, listing, 0, 0));
+  co_return Status();
+}
+
+/// Whether nodes below exact_views_feature_level would not understand the definition.
+bool needs_exact_views(const proto::Definition& definition) {
+  // A stored plan names its functions by their signatures.
+  return definition.copy_of() != 0 || !definition.order().empty() || definition.plan().contains("jsonb_order_");
+}
+
+/// Writes the progress and the data of a view to a reserved store, without its outbox.
+Task<SqlStatus> write_copy(FlowClient& client, uint32_t flow, StoreId store, proto::Progress progress,
+                           RangeReader data) {
+  // It is filled once it stands where the views of its new flow do.
+  progress.clear_is_filled();
+  progress.clear_outbox_end();
+  progress.clear_outbox_records();
+  progress.clear_refused_entry();
+  PairListWriter moved;
+  moved.add(layout::progress(store), progress.SerializeAsString());
+  const Bytes prefix = layout::data(store);
+  while (!data.has_ended()) {
+    CO_TRY(const Bytes page, co_await data.next());
+    CO_TRY(auto pairs, read_pair_list(page));
+    for (auto& [key, value] : pairs) {
+      key.replace(0, prefix.size(), prefix);
+      if (!key.starts_with(layout::outbox(store))) moved.add(key, value);
+    }
+    proto::Write write;
+    write.mutable_copy()->set_store(store);
+    write.mutable_copy()->set_pairs(moved.take());
+    CO_TRY_STATUS(co_await client.write(flow, std::move(write)));
+  }
+  co_return SqlStatus();
+}
+
+}  // namespace
+
+/// Plans the change for the latest catalog, again if another node was faster. Returns it as it was made.
+Task<PlannedChange> ClusterDatabase::change_catalog(PlanChange plan) {
+  constexpr int attempts_max = 100;
+  const Semaphore::Permit turn = co_await catalog_turn_.acquire();
+  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+    CO_TRY_STATUS(co_await flows_.catalog.sync());
+    const SchemaPtr schema = flows_.catalog.schema();
+    CO_TRY(proto::CatalogChange change, co_await plan(*schema));
+    const bool reserves = change.reserved_end() != schema->reserved_end;
+    if (change.put().empty() && change.removed().empty() && !reserves) co_return change;
+    const Status changed = co_await flows_.catalog.change(change);
+    if (changed) co_return change;
+    if (may_have_happened(changed.error()))
+      co_return sql_error(sqlstate::statement_completion_unknown, "the statement may or may not take effect: {}",
+                          changed.error().message);
+    if (changed.error().code != ErrorCode::wrong_epoch) co_return std::unexpected(SqlError(changed.error()));
+  }
+  co_return sql_error(sqlstate::serialization_failure, "other nodes keep changing the relations; try again");
+}
+
+/// That the topics, files or table of a new relation are there, and open to its owner.
+Task<SqlStatus> ClusterDatabase::check_outside(const proto::Definition& definition) {
+  const Neighbours& neighbours = flows_.context.neighbours;
+  const std::string& owner = definition.owner();
+  if (!definition.source().topic().empty())
+    co_return co_await find_or_create_topic(*neighbours.topics, owner, definition.source().topic(), Permission::read);
+  if (!definition.sink().topic().empty())
+    co_return co_await find_or_create_topic(*neighbours.topics, owner, definition.sink().topic(), Permission::write);
+  if (!definition.sink().cql_table().empty()) co_return co_await check_cql_table(*neighbours.tables, definition);
+  if (definition.source().path().empty()) co_return SqlStatus();
+  CO_TRY(const auto source, Entry::read(definition));
+  co_return co_await check_files(*neighbours.files, *source);
+}
+
+Task<PlannedChange> ClusterDatabase::prepare_create(const Requester& requester, const Schema& schema,
+                                                    const statement::Create& create, ViewCopies& copies) {
+  if (create.if_not_exists && schema.find(create.relation.name) != nullptr) {
+    copies = {};
+    requester.notify(
+        SqlError(sqlstate::notice, fmt::format("relation \"{}\" already exists, skipping", create.relation.name)));
+    co_return schema.begin_change();
+  }
+  CO_TRY(proto::CatalogChange change, plan_create(schema, create, requester.role ? requester.role->role() : ""));
+  const proto::Definition& definition = *change.put().rbegin();
+  if (std::ranges::any_of(change.put(), needs_exact_views))
+    CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(exact_views_feature_level));
+  CO_TRY_STATUS(co_await check_outside(definition));
+  if (definition.store() != 0) CO_TRY_STATUS(co_await flows_.create(definition.flow()));
+  co_return with_copies(schema, std::move(change), copies);
+}
+
+/// The result's last definition is the relation's. It has none if that exists already.
+Task<PlannedChange> ClusterDatabase::add_relation(const Requester& requester, const statement::Create& create) {
+  constexpr int copy_attempts_max = 3;
+  ViewCopies copies;
+  const auto plan = [&](const Schema& schema) { return prepare_create(requester, schema, create, copies); };
+  for (int attempts = 0;;) {
+    CO_TRY(proto::CatalogChange change, co_await change_catalog(plan));
+    if (copies.originals.empty() || copies.are_written) co_return change;
+    copies.replaceable = change.reserved_first();
+    if (change.reserved_first() != copies.first_store) {
+      co_await wait_for_reservation(change.reserved_first());
+      continue;
+    }
+    if (++attempts > copy_attempts_max)
+      co_return sql_error(sqlstate::serialization_failure,
+                          "the copying of the views that it reads was interrupted {} times; try again",
+                          copy_attempts_max);
+    const SqlStatus written = co_await write_copies(requester, copies);
+    // That error means that the reservation or a snapshot is gone.
+    if (!written && written.error().state != sqlstate::serialization_failure) CO_TRY_STATUS(written);
+    copies.are_written = written.has_value();
+  }
+}
+
+/// Waits some time for the end of another statement's reservation, which may be abandoned.
+Task<void> ClusterDatabase::wait_for_reservation(StoreId first) {
+  constexpr Duration reservation_patience = 10s, reservation_poll = 20ms;
+  const Instant until = flows_.context.executor.now() + reservation_patience;
+  while (flows_.catalog.schema()->is_reserved(first) && flows_.context.executor.now() < until)
+    co_await sleep_for(reservation_poll);
+}
+
+/// The views of one flow are copied at one step.
+Task<SqlStatus> ClusterDatabase::write_copies(const Requester& requester, const ViewCopies& copies) {
+  if (flows_.context.defects.has(defect::replay_other_views)) co_return SqlStatus();
+  const SchemaPtr schema = flows_.catalog.schema();
+  std::map<uint32_t, std::vector<size_t>> by_flow;
+  for (size_t i = 0; i < copies.originals.size(); ++i) by_flow[copies.originals[i]->definition.flow()].push_back(i);
+  for (const auto& [flow, numbers] : by_flow) {
+    std::vector<const Entry*> entries;
+    proto::Request::Open open;
+    for (const size_t i : numbers) {
+      const StoreId store = copies.originals[i]->definition.store();
+      if (!schema->by_store.contains(store))
+        co_return sql_error(sqlstate::undefined_table, "a view was dropped meanwhile");
+      entries.push_back(schema->by_store.at(store));
+      open.add_stores(store);
+      proto::KeyRange& range = *open.add_ranges();
+      range.set_from(layout::data(store));
+      range.set_to(layout::end_of(range.from()));
+    }
+    CO_TRY(FlowClient::Opened opened, co_await open_filled(requester, *schema, std::move(entries), open));
+    for (int k = 0; k < open.ranges_size(); ++k) {
+      RangeReader keys(opened.cursor, std::move(*opened.reply.mutable_pages(k)), open.ranges(k).to());
+      CO_TRY_STATUS(co_await write_copy(client_, copies.flow, copies.first_store + numbers[static_cast<size_t>(k)],
+                                        opened.reply.stores(k).progress(), std::move(keys)));
+    }
+  }
+  co_return SqlStatus();
+}
+
+/// The views lose their rows, so all their sources must be there, with what the views have read of them.
+Task<PlannedChange> ClusterDatabase::prepare_refill(const Schema& schema, const std::vector<RelationId>& views,
+                                                    std::vector<SqlError>& warnings) {
+  CO_TRY(proto::CatalogChange change, plan_refill(schema, views));
+  const Neighbours& neighbours = flows_.context.neighbours;
+  std::vector<const Entry*> refilled;
+  for (const proto::Definition& view : change.put()) {
+    refilled.push_back(schema.find(view.id()));
+    for (const Input& input : schema.find(view.id())->relation->plan->inputs) {
+      const Entry& source = *schema.find(input.relation);
+      if (source.reads_files()) CO_TRY_STATUS(co_await check_files(*neighbours.files, source));
+      if (!source.reads_topic()) continue;
+      const auto topic = co_await neighbours.topics->describe(source.relation->owner,
+                                                              source.definition.source().topic(), Permission::read);
+      if (topic) continue;
+      SqlError refusal(topic.error());
+      refusal.hint = "The view keeps its rows until its topic is there again.";
+      co_return std::unexpected(std::move(refusal));
+    }
+  }
+  if (refilled.empty()) co_return change;  // they were dropped meanwhile
+  CO_TRY(warnings, co_await watch_.check_refill(schema, refilled));
+  co_return change;
+}
+
+Task<SqlStatus> ClusterDatabase::wait_for_view(const Requester& requester, RelationId id) {
+  const SchemaPtr schema = flows_.catalog.schema();
+  const Entry* view = schema->find(id);
+  SqlStatus filled = sql_error(sqlstate::undefined_table, "");
+  if (view != nullptr) filled = co_await watch_.wait(requester, *schema, *view, true);
+  // The caller would take that error for a reason to run the statement again.
+  if (!filled && filled.error().state == sqlstate::undefined_table)
+    co_return sql_error(sqlstate::object_not_in_prerequisite_state,
+                        "the view was dropped or refreshed while it was filled");
+  if (!filled && filled.error().hint.empty()) filled.error().hint = "The view exists, and goes on when it can.";
+  co_return filled;
+}
+
+Task<SqlStatus> ClusterDatabase::create(const Requester& requester, statement::Create create) {
+  CO_TRY_STATUS(check_may_create(requester, create.relation.name));
+  for (const auto& used : create.uses) CO_TRY_STATUS(check(requester, Permission::read, *used));
+  CO_TRY(const proto::CatalogChange change, co_await add_relation(requester, create));
+  if (change.put().empty() || create.relation.kind != Relation::Kind::materialized_view) co_return SqlStatus();
+  co_return co_await wait_for_view(requester, change.put().rbegin()->id());
+}
+
+Task<SqlStatus> ClusterDatabase::drop(const Requester& requester, statement::Drop drop) {
+  std::vector<std::string> notices;
+  const auto plan = [&](const Schema& schema) -> PlannedChange {
+    TRY(proto::CatalogChange change, plan_drop(schema, drop));
+    notices.clear();
+    for (const std::string& name : drop.names)
+      if (schema.find(name) == nullptr)
+        notices.push_back(fmt::format("{} \"{}\" does not exist, skipping", kind_name(drop.kind), name));
+    for (const RelationId id : change.removed()) {
+      if (schema.find(id)->is_copy()) continue;
+      const Relation& relation = *schema.find(id)->relation;
+      if (contains(drop.names, relation.name))
+        TRY_STATUS(check(requester, Permission::drop, relation));
+      else
+        notices.push_back(fmt::format("drop cascades to {} {}", kind_name(relation.kind), relation.name));
+    }
+    return change;
+  };
+  CO_TRY_STATUS(co_await change_catalog([&](const Schema& schema) { return finished(plan(schema)); }));
+  for (std::string& text : notices) requester.notify(SqlError(sqlstate::notice, std::move(text)));
+  co_return SqlStatus();
+}
+
+Task<SqlStatus> ClusterDatabase::rename(const Requester& requester, statement::Rename rename) {
+  CO_TRY_STATUS(check(requester, Permission::alter, *rename.relation));
+  CO_TRY_STATUS(check_may_create(requester, rename.name));
+  CO_TRY_STATUS(co_await change_catalog([&](const Schema& schema) { return finished(plan_rename(schema, rename)); }));
+  co_return SqlStatus();
+}
+
+Task<SqlStatus> ClusterDatabase::refresh(const Requester& requester, statement::Refresh refresh) {
+  const SchemaPtr before = flows_.catalog.schema();
+  CO_TRY(const Entry* view, entry_of(*before, *refresh.view));
+  CO_TRY_STATUS(check(requester, Permission::read, *refresh.view));
+  CO_TRY(const std::vector<RelationId> outdated, co_await watch_.outdated(*before, *view));
+  for (const RelationId id : outdated) {
+    const Entry& entry = *before->find(id);
+    const Entry& named = entry.is_copy() ? *before->find(entry.definition.copied_for()) : entry;
+    CO_TRY_STATUS(check(requester, Permission::alter, *named.relation));
+  }
+  std::vector<SqlError> warnings;
+  if (!outdated.empty())
+    CO_TRY_STATUS(
+        co_await change_catalog([&](const Schema& schema) { return prepare_refill(schema, outdated, warnings); }));
+  for (const SqlError& warning : warnings) requester.notify(warning);
+  co_return co_await wait_for_view(requester, refresh.view->id);
+}
+
+}  // namespace asterism::streams

@@ -1,0 +1,105 @@
+// What a session needs of the cluster: the relations, their rows, and changes of both.
+#pragma once
+
+#include <functional>
+
+#include "engine/runtime/task.h"
+#include "front/access/access.h"
+#include "services/streams/flow/limits.h"
+#include "services/streams/sql/statement.h"
+
+namespace asterism::streams {
+
+/// By name. All are in the schema `public`.
+using Relations = std::map<std::string, std::shared_ptr<const Relation>, std::less<>>;
+
+/// On whose behalf a call is made. It must outlive the call, and the readers that it returns.
+struct Requester {
+  std::optional<Principal> role;  // none without logins: it may do everything
+  /// Gets a NOTICE (sqlstate::notice), or a WARNING (any other state).
+  std::function<void(const SqlError&)> notify;
+};
+
+/// Destroying it ends the reading. One call at a time.
+class RowReader {
+ public:
+  struct Page {
+    Changes rows;  // may be empty; weights are positive
+    bool is_last = false;
+  };
+  virtual ~RowReader() = default;
+  virtual Task<SqlResult<Page>> next() = 0;
+};
+using RowReaders = std::vector<std::unique_ptr<RowReader>>;
+
+/// Yields a relation's rows, and then the changes of each later step, for ever. Destroying it ends the feed.
+class ChangeFeed {
+ public:
+  struct Page {
+    uint64_t step = 0;
+    Changes changes;  // empty after some seconds without a change
+  };
+  virtual ~ChangeFeed() = default;
+  /// Errors: serialization_failure where changes were missed, because the flow's leader changed or the reader is slow.
+  virtual Task<SqlResult<Page>> next() = 0;
+};
+
+struct TableChanges {
+  std::shared_ptr<const Relation> table;
+  Changes changes{};  // consolidated; values have their columns' types
+  /// Rows of which the table must still have so many copies: those that were removed and added again.
+  Changes expected{};
+};
+
+struct RelationStatus {
+  std::shared_ptr<const Relation> relation;  // a table or a materialized view
+  /// "filling", "running", "failed"; "waiting" while a source or sink cannot be reached; "unknown" without a leader.
+  std::string state;
+  std::string problem{};
+  uint32_t flow = 0;
+  std::string node{};  // that leads the flow
+  uint64_t rows = 0, errors = 0, late_rows = 0;
+  uint64_t records = 0;         // read from topics and files
+  uint64_t lag = 0;             // offsets of its topics that it has not read
+  uint64_t unsent_records = 0;  // for its sink
+  uint64_t disk_bytes = 0;      // of one replica, without the latest changes
+};
+
+/// Every call may be destroyed where it waits; a change may then still take effect. Calls check the permissions that
+/// they need, except where they say otherwise. undefined_table means that this node's relations were out of date, and
+/// that nothing was done: sync() and bind the statement again. Used by one core.
+class Database {
+ public:
+  /// As this node knows them. The map never changes, so any thread may read it.
+  virtual std::shared_ptr<const Relations> relations() const = 0;
+  /// Afterwards relations() has all that was changed before the call.
+  virtual Task<SqlStatus> sync() = 0;
+  /// Errors: insufficient_privilege.
+  virtual SqlStatus check(const Requester& requester, Permission permission, const Relation& relation) const = 0;
+
+  /// A reader for each input, none of a system relation. Tables and views that depend on one another are read at one
+  /// step, which has every write that was acknowledged before. It waits while a view is being filled. The caller checks
+  /// the permissions, by Query::uses. A reader that is not used for a minute may fail.
+  virtual Task<SqlResult<RowReaders>> read(const Requester& requester, std::vector<Input> inputs) = 0;
+  virtual Task<SqlResult<std::unique_ptr<ChangeFeed>>> follow(const Requester& requester,
+                                                              std::shared_ptr<const Relation> relation) = 0;
+  /// Changes the tables and their views at once, durably. The caller checks NOT NULL. Errors: serialization_failure (a
+  /// removed or expected row is gone), unique_violation, program_limit_exceeded: nothing was done;
+  /// statement_completion_unknown.
+  virtual Task<SqlStatus> write(const Requester& requester, std::vector<TableChanges> tables) = 0;
+
+  /// For a materialized view it completes when that is filled.
+  virtual Task<SqlStatus> create(const Requester& requester, statement::Create create) = 0;
+  virtual Task<SqlStatus> drop(const Requester& requester, statement::Drop drop) = 0;
+  virtual Task<SqlStatus> rename(const Requester& requester, statement::Rename rename) = 0;
+  /// Completes when the view has read all that its sources hold now.
+  virtual Task<SqlStatus> refresh(const Requester& requester, statement::Refresh refresh) = 0;
+
+  /// Of the relations that the requester may read, by name.
+  virtual Task<SqlResult<std::vector<RelationStatus>>> statuses(const Requester& requester) = 0;
+
+ protected:
+  ~Database() = default;
+};
+
+}  // namespace asterism::streams

@@ -1,0 +1,135 @@
+#include "services/streams/database/flow_client.h"
+
+#include "engine/base/retry.h"
+
+namespace asterism::streams {
+
+namespace {
+
+constexpr Duration leader_poll = 10ms, answer_limit = 10s;
+/// A write waits for the steps before it, and can be large.
+constexpr Duration write_answer_limit = 120s;
+
+SqlResult<proto::Reply> read_reply(BytesView answer) {
+  proto::Reply reply;
+  TRY_STATUS(group_set::parse(answer, reply));
+  if (reply.has_refusal()) return std::unexpected(SqlError(reply.refusal().state(), reply.refusal().message()));
+  return reply;
+}
+
+}  // namespace
+
+FlowClient::Cursor::~Cursor() {
+  proto::Request request;
+  request.set_flow(flow_);
+  request.set_close(id_);
+  client_.flows_.context.member.rpc.send(node_, flow_leader_rpc, request.SerializeAsString(), RpcPriority::request);
+}
+
+Task<SqlResult<proto::Reply>> FlowClient::Cursor::call(proto::Request request) {
+  const ServiceContext& context = client_.flows_.context;
+  request.set_flow(flow_);
+  const Result<Bytes> answer = co_await context.member.rpc.call(node_, flow_leader_rpc, request.SerializeAsString(),
+                                                                context.executor.now() + answer_limit);
+  if (!answer)
+    co_return sql_error(sqlstate::serialization_failure,
+                        "the node with the query's snapshot does not answer ({}); run the query again",
+                        answer.error().message);
+  co_return read_reply(*answer);
+}
+
+Task<SqlResult<proto::Reply::Page>> FlowClient::Cursor::read(proto::KeyRange range) {
+  proto::Request request;
+  request.mutable_read()->set_cursor(id_);
+  *request.mutable_read()->mutable_range() = std::move(range);
+  CO_TRY(proto::Reply reply, co_await call(std::move(request)));
+  if (reply.pages_size() != 1) co_return sql_error(sqlstate::data_corrupted, "a node has answered without a page");
+  co_return std::move(*reply.mutable_pages(0));
+}
+
+Task<SqlResult<proto::Reply>> FlowClient::Cursor::follow() {
+  proto::Request request;
+  request.set_follow(id_);
+  return call(std::move(request));
+}
+
+Task<SqlResult<FlowClient::Answer>> FlowClient::call_leader(uint32_t flow, proto::Request request, Duration limit) {
+  const ServiceContext& context = flows_.context;
+  const bool writes = request.has_write();
+  request.set_flow(flow);
+  request.set_catalog_version(flows_.catalog.schema()->version);
+  const Buffers payload{Buffer(std::exchange(request, {}).SerializeAsString())};
+  const Instant until = context.executor.now() + limit;
+  // A node that is behind does not know a new flow yet.
+  while (!flows_.groups.id(flow) && context.executor.now() < until) co_await sleep_for(leader_poll);
+  NodeId asked;
+  bool may_have_arrived = false;
+  const auto attempt = [&](NodeId node) -> Task<Result<Bytes>> {
+    if (!flows_.leader(flow)) co_return fail(ErrorCode::unavailable, "no majority of its replicas is up");
+    asked = node;
+    const Instant deadline = context.executor.now() + (writes ? write_answer_limit : std::min(limit, answer_limit));
+    Result<Bytes> answer =
+        co_await context.member.rpc.call_shared(node, flow_leader_rpc, payload, deadline, RpcPriority::request);
+    may_have_arrived |= !answer && may_have_happened(answer.error());
+    co_return answer;
+  };
+  const Result<Bytes> answer =
+      co_await context.member.group_client().call_leader(flows_.groups.id(flow), attempt, until);
+  if (!answer && writes && may_have_arrived)
+    co_return sql_error(sqlstate::statement_completion_unknown, "the write may or may not take effect: {}",
+                        answer.error().message);
+  if (!answer) co_return sql_error(sqlstate::cannot_connect_now, "flow {}: {}", flow, answer.error().message);
+  CO_TRY(proto::Reply reply, read_reply(*answer));
+  co_return Answer{.node = asked, .reply = std::move(reply)};
+}
+
+Task<SqlResult<FlowClient::Opened>> FlowClient::open(uint32_t flow, proto::Request::Open open) {
+  proto::Request request;
+  *request.mutable_open() = std::move(open);
+  CO_TRY(Answer answer, co_await call_leader(flow, std::move(request), patience));
+  Opened opened{.reply = std::move(answer.reply), .cursor = nullptr};
+  if (opened.reply.cursor() != 0)
+    opened.cursor = std::make_shared<Cursor>(*this, answer.node, flow, opened.reply.cursor());
+  co_return opened;
+}
+
+Task<SqlResult<proto::Reply>> FlowClient::report(uint32_t flow, proto::Request::Report report, Duration limit) {
+  proto::Request request;
+  *request.mutable_report() = std::move(report);
+  CO_TRY(Answer answer, co_await call_leader(flow, std::move(request), limit));
+  co_return std::move(answer.reply);
+}
+
+Task<SqlStatus> FlowClient::write(uint32_t flow, proto::Write write) {
+  struct Pending {
+    ~Pending() { all.erase(sequence); }
+    std::set<uint64_t>& all;
+    uint64_t sequence;
+  } const pending{.all = pending_writes_, .sequence = next_write_++};
+  pending_writes_.insert(pending.sequence);
+  write.set_process(process_);
+  write.set_sequence(pending.sequence);
+  write.set_first_pending(*pending_writes_.begin());
+  proto::Request request;
+  *request.mutable_write() = std::move(write);
+  CO_TRY_STATUS(co_await call_leader(flow, std::move(request), patience));
+  co_return SqlStatus();
+}
+
+Task<SqlResult<Bytes>> RangeReader::next() {
+  ASSERT(!has_ended());
+  proto::Reply::Page page;
+  if (first_) {
+    page = *std::exchange(first_, std::nullopt);
+  } else {
+    proto::KeyRange range;
+    range.set_from(next_);
+    range.set_to(to_);
+    CO_TRY(page, co_await cursor_->read(std::move(range)));
+  }
+  next_ = page.next();
+  if (next_.empty()) cursor_.reset();
+  co_return std::move(*page.mutable_pairs());
+}
+
+}  // namespace asterism::streams

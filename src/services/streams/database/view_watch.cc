@@ -1,0 +1,248 @@
+#include "services/streams/database/view_watch.h"
+
+#include <ranges>
+
+#include "engine/runtime/timeout.h"
+#include "services/streams/source/files.h"
+
+namespace asterism::streams {
+
+namespace {
+
+constexpr Duration first_notice_after = 2s, notice_every = 10s, status_limit = 2s;
+/// So that a flow which takes many steps is not asked after each.
+constexpr Duration report_pause = 2ms;
+
+/// The view, and the materialized views that it reads directly or not. The view is the last.
+std::vector<const Entry*> with_those_read(const Schema& schema, const Entry& view) {
+  std::set<RelationId> ids{view.relation->id};
+  for (const auto& [id, entry] : schema.entries | std::views::reverse) {
+    if (!ids.contains(id)) continue;
+    for (const Input& input : entry->relation->plan->inputs)
+      if (schema.find(input.relation)->relation->kind == Relation::Kind::materialized_view) ids.insert(input.relation);
+  }
+  std::vector<const Entry*> views;
+  for (const RelationId id : ids) views.push_back(schema.find(id));
+  return views;
+}
+
+proto::Request::Report report_about(const std::vector<const Entry*>& entries) {
+  proto::Request::Report report;
+  for (const Entry* entry : entries) report.add_stores(entry->definition.store());
+  return report;
+}
+
+/// Of one input. Offsets that the topic has deleted do not count.
+uint64_t offsets_left(const std::vector<TopicAccess::Offsets>& ends, const proto::InputProgress& progress) {
+  uint64_t left = 0;
+  for (int partition = 0; std::cmp_less(partition, ends.size()); ++partition) {
+    const TopicAccess::Offsets& held = ends[static_cast<size_t>(partition)];
+    const uint64_t offset = partition < progress.partitions_size() ? progress.partitions(partition).offset() : 0;
+    left += held.end - std::clamp(offset, std::min(held.start, held.end), held.end);
+  }
+  return left;
+}
+
+uint64_t lag_of(const Entry& view, const proto::Progress& progress,
+                const std::map<RelationId, std::vector<TopicAccess::Offsets>>& ends) {
+  const std::vector<Input>& inputs = view.relation->plan->inputs;
+  uint64_t lag = 0;
+  for (int input = 0; std::cmp_less(input, inputs.size()); ++input)
+    if (const auto topic = ends.find(inputs[static_cast<size_t>(input)].relation); topic != ends.end())
+      lag +=
+          offsets_left(topic->second, input < progress.inputs_size() ? progress.inputs(input) : proto::InputProgress());
+  return lag;
+}
+
+/// Names the offsets that the view has read or was to read, and that its topics have deleted. Empty if there are none.
+std::string deleted_history(const Schema& schema, const Entry& view, const proto::Progress& progress,
+                            const std::map<RelationId, std::vector<TopicAccess::Offsets>>& ends) {
+  constexpr size_t ranges_shown_max = 5;
+  std::string text;
+  size_t ranges = 0;
+  for (int input = 0; input < progress.inputs_size(); ++input) {
+    const RelationId source = view.relation->plan->inputs[static_cast<size_t>(input)].relation;
+    if (!ends.contains(source)) continue;
+    const auto& partitions = progress.inputs(input).partitions();
+    for (int number = 0; number < partitions.size() && std::cmp_less(number, ends.at(source).size()); ++number) {
+      const uint64_t first = partitions[number].first_offset();
+      const uint64_t start = ends.at(source)[static_cast<size_t>(number)].start;
+      if (start <= first || ++ranges > ranges_shown_max) continue;
+      text += fmt::format("{}offsets {} to {} of partition {} of topic {}", text.empty() ? "" : ", ", first, start - 1,
+                          number, schema.find(source)->definition.source().topic());
+    }
+  }
+  if (ranges > ranges_shown_max) text += fmt::format(", and offsets of {} more partitions", ranges - ranges_shown_max);
+  return text;
+}
+
+void fill_status(const Entry& entry, const proto::StoreReport& report, RelationStatus& status) {
+  const proto::Progress& progress = report.progress();
+  status.state = entry.is_table() || progress.is_filled() ? "running" : "filling";
+  if (!report.problem().empty()) status.state = "waiting";
+  if (!progress.failure().empty()) status.state = "failed";
+  status.problem = progress.failure().empty() ? report.problem() : progress.failure();
+  if (status.problem.empty() && report.sink().refused_records() > 0)
+    status.problem = fmt::format("changes that the CQL table has refused: {}; the latest is {}",
+                                 report.sink().refused_records(), report.sink().latest_refusal());
+  status.rows = static_cast<uint64_t>(progress.rows());
+  status.errors = static_cast<uint64_t>(progress.errors());
+  status.late_rows = progress.late_rows();
+  status.records = progress.records();
+  status.unsent_records = progress.outbox_records() - report.sink().sent_records();
+  status.disk_bytes = report.disk_bytes();
+}
+
+/// No user sees a copy, so its view shows what it costs and what it waits for.
+void add_copy_status(const RelationStatus& copy, RelationStatus& view) {
+  view.records += copy.records;
+  view.lag += copy.lag;
+  view.disk_bytes += copy.disk_bytes;
+  if (copy.state != "waiting" || !view.problem.empty()) return;
+  view.state = copy.state;
+  view.problem = copy.problem;
+}
+
+}  // namespace
+
+SqlError failure_of(const Relation& view, const proto::Progress& progress) {
+  SqlError error(sqlstate::object_not_in_prerequisite_state,
+                 fmt::format("view {} has failed: {}", view.name, progress.failure()));
+  error.hint = fmt::format("REFRESH MATERIALIZED VIEW {} fills it again from what its sources hold now.", view.name);
+  if (!view.options.empty()) error.hint = "Drop the view and create it again, which writes all its rows to the sink.";
+  return error;
+}
+
+Task<Status> ViewWatch::add_ends(const Schema& schema, const Entry& view, TopicEnds& ends) {
+  for (const Input& input : view.relation->plan->inputs) {
+    const Entry& source = *schema.find(input.relation);
+    if (!source.reads_topic() || ends.contains(input.relation)) continue;
+    CO_TRY(auto offsets, co_await flows_.context.neighbours.topics->offsets(source.relation->owner,
+                                                                            source.definition.source().topic()));
+    ends[input.relation] = std::move(offsets);
+  }
+  co_return Status();
+}
+
+Task<SqlStatus> ViewWatch::wait(const Requester& requester, const Schema& schema, const Entry& view, bool to_present) {
+  const std::vector<const Entry*> views = with_those_read(schema, view);
+  TopicEnds ends;
+  for (const Entry* each : views)
+    if (to_present) CO_TRY_STATUS(co_await add_ends(schema, *each, ends));
+  proto::Request::Report question = report_about(views);
+  std::optional<uint64_t> outbox_end;  // once the view has read all
+  for (Instant notice_at = flows_.context.executor.now() + first_notice_after;; co_await sleep_for(report_pause)) {
+    CO_TRY(const proto::Reply reply, co_await client_.report(view.definition.flow(), question));
+    question.set_after_change(reply.change());
+    const proto::StoreReport& own = *reply.stores().rbegin();
+    if (!own.progress().failure().empty()) co_return std::unexpected(failure_of(*view.relation, own.progress()));
+    uint64_t lag = 0;
+    std::string problem;
+    for (int i = 0; i < reply.stores_size(); ++i) {
+      lag += lag_of(*views[static_cast<size_t>(i)], reply.stores(i).progress(), ends);
+      if (problem.empty()) problem = reply.stores(i).problem();
+    }
+    if (own.progress().is_filled() && lag == 0 && !outbox_end)
+      outbox_end = to_present ? own.progress().outbox_end() : 0;
+    if (outbox_end && own.sink().next_entry() >= *outbox_end) co_return SqlStatus();
+
+    if (flows_.context.executor.now() < notice_at) continue;
+    notice_at = flows_.context.executor.now() + notice_every;
+    if (problem.empty())
+      problem = fmt::format("it has read {} records and has {} rows", own.progress().records(), own.progress().rows());
+    SqlError notice(sqlstate::notice, fmt::format("waiting for view {}: {}", view.relation->name, problem));
+    notice.hint = "The view goes on if this statement is cancelled.";
+    requester.notify(notice);
+  }
+}
+
+Task<SqlResult<std::vector<RelationId>>> ViewWatch::outdated(const Schema& schema, const Entry& view) {
+  const std::vector<const Entry*> views = with_those_read(schema, view);
+  CO_TRY(const proto::Reply reply, co_await client_.report(view.definition.flow(), report_about(views)));
+  std::vector<RelationId> ids;
+  for (int i = 0; i < reply.stores_size(); ++i) {
+    const Relation& each = *views[static_cast<size_t>(i)]->relation;
+    const proto::Progress& progress = reply.stores(i).progress();
+    bool is_outdated = !progress.failure().empty();
+    for (int input = 0; input < progress.inputs_size() && !is_outdated; ++input) {
+      if (progress.inputs(input).digest() == 0) continue;
+      const Entry& source = *schema.find(each.plan->inputs[static_cast<size_t>(input)].relation);
+      CO_TRY(const FileListing listing, co_await list_files(*flows_.context.neighbours.files, source));
+      is_outdated = listing.digest != progress.inputs(input).digest();
+    }
+    if (is_outdated) ids.push_back(each.id);
+  }
+  co_return ids;
+}
+
+Task<SqlResult<std::vector<SqlError>>> ViewWatch::check_refill(const Schema& schema,
+                                                               const std::vector<const Entry*>& views) {
+  CO_TRY(const proto::Reply reply, co_await client_.report(views[0]->definition.flow(), report_about(views)));
+  TopicEnds ends;
+  std::vector<SqlError> warnings;
+  for (int i = 0; i < reply.stores_size(); ++i) {
+    const Entry& view = *views[static_cast<size_t>(i)];
+    const proto::Progress& progress = reply.stores(i).progress();
+    CO_TRY_STATUS(co_await add_ends(schema, view, ends));
+    const std::string deleted = deleted_history(schema, view, progress, ends);
+    if (progress.failure().empty() && !deleted.empty()) {
+      SqlError refusal(sqlstate::object_not_in_prerequisite_state,
+                       fmt::format("view {} is not filled again, because it would lose {}, which are deleted",
+                                   view.relation->name, deleted));
+      refusal.hint =
+          "It keeps its rows, and goes on with its files as they were. Drop it and create it again to accept the loss. "
+          "A view that reads only the topic keeps its history when a view that joins it with files is filled again.";
+      co_return std::unexpected(std::move(refusal));
+    }
+    const auto is_topic = [&](const Input& input) { return ends.contains(input.relation); };
+    if (progress.failure().empty() || std::ranges::none_of(view.relation->plan->inputs, is_topic)) continue;
+    const std::string missing = deleted.empty() ? "any record that its topics no longer hold" : deleted;
+    warnings.emplace_back(sqlstate::warning, fmt::format("view {} is filled again without {}; it had failed: {}",
+                                                         view.relation->name, missing, progress.failure()));
+  }
+  co_return warnings;
+}
+
+Task<void> ViewWatch::report_flow(const Schema& schema, uint32_t flow,
+                                  std::vector<std::pair<const Entry*, RelationStatus*>> all) {
+  proto::Request::Report question;
+  question.set_measures(true);
+  for (const auto& [entry, status] : all) question.add_stores(entry->definition.store());
+  const SqlResult<proto::Reply> reply = co_await client_.report(flow, question, status_limit);
+  const NodeInfo* leader = flows_.context.member.cluster.node(flows_.leader(flow));
+  const std::string leader_name = reply && leader != nullptr ? leader->name : "";
+  const Instant ends_deadline = flows_.context.executor.now() + status_limit;
+  TopicEnds ends;
+  for (int i = 0; std::cmp_less(i, all.size()); ++i) {
+    const auto [entry, status] = all[static_cast<size_t>(i)];
+    status->node = leader_name;
+    if (!reply) status->problem = reply.error().message;
+    if (!reply) continue;
+    fill_status(*entry, reply->stores(i), *status);
+    if (entry->is_table()) continue;
+    const Status has_ends = co_await with_deadline(ends_deadline, add_ends(schema, *entry, ends));
+    if (!has_ends && status->problem.empty()) status->problem = "the lag is unknown: " + has_ends.error().message;
+    status->lag = lag_of(*entry, reply->stores(i).progress(), ends);
+  }
+}
+
+Task<std::vector<RelationStatus>> ViewWatch::statuses(const Schema& schema, std::vector<const Entry*> entries) {
+  std::map<RelationId, size_t> places;
+  for (size_t i = 0; i < entries.size(); ++i) places[entries[i]->relation->id] = i;
+  for (const auto& [id, entry] : schema.entries)
+    if (places.contains(entry->definition.copied_for())) entries.push_back(entry.get());
+  std::vector<RelationStatus> all(entries.size());
+  std::map<uint32_t, std::vector<std::pair<const Entry*, RelationStatus*>>> by_flow;
+  for (size_t i = 0; i < entries.size(); ++i) {
+    all[i] = {.relation = entries[i]->relation, .state = "unknown", .flow = entries[i]->definition.flow()};
+    by_flow[all[i].flow].emplace_back(entries[i], &all[i]);
+  }
+  TaskGroup reports(flows_.context.executor);
+  for (auto& [flow, of_flow] : by_flow) reports.spawn(report_flow(schema, flow, std::move(of_flow)));
+  co_await reports.join();
+  for (; all.size() > places.size(); all.pop_back())
+    add_copy_status(all.back(), all[places.at(entries[all.size() - 1]->definition.copied_for())]);
+  co_return all;
+}
+
+}  // namespace asterism::streams

@@ -1,0 +1,222 @@
+// GROUP BY. A group's output row is a function of its entry, so the row to retract is computed from the old entry.
+#include <algorithm>
+
+#include "services/streams/dataflow/distinct_values.h"
+#include "services/streams/dataflow/graph.h"
+#include "services/streams/dataflow/operators.h"
+
+namespace asterism::streams {
+
+namespace {
+
+using AggregateCall = op::Aggregate::Call;
+
+/// Whether DISTINCT can change the call's result.
+bool needs_distinct_values(const AggregateCall& call) {
+  using Kind = AggregateCall::Kind;
+  const bool is_extreme = call.kind == Kind::min || call.kind == Kind::max;
+  const bool is_truth = call.kind == Kind::bool_and || call.kind == Kind::bool_or;
+  return call.is_distinct && !is_extreme && !is_truth;
+}
+
+WeightedValues arguments_of(const AggregateCall& call, const KeyGroup& group) {
+  WeightedValues arguments;
+  arguments.reserve(group.changes.size());
+  for (const Change* change : group.changes) {
+    if (call.filter && change->row[*call.filter] != Value(true)) continue;
+    const Value* value = call.kind == AggregateCall::Kind::count_rows ? nullptr : &change->row[call.column];
+    if (value != nullptr && is_null(*value) && call.kind != AggregateCall::Kind::single) continue;
+    arguments.push_back({.value = value, .weight = change->weight});
+  }
+  return arguments;
+}
+
+class AggregateStep {
+ public:
+  AggregateStep(const op::Aggregate& aggregate, const OperatorSource& source, OperatorStep step)
+      : aggregate_(aggregate), source_(source), step_(step), key_types_(types_at(source.types, aggregate.keys)) {
+    for (const uint32_t column : aggregate.keys)
+      if (has_spellings(source.types[column])) spelled_columns_.push_back(column);
+    spelled_types_ = types_at(source.types, spelled_columns_);
+    for (const AggregateCall& call : aggregate.calls)
+      accumulators_.push_back(make_accumulator(call.kind, type_of(call)));
+  }
+
+  SqlStatus run() {
+    std::vector<KeyGroup> groups = group_by_key(source_.changes, aggregate_.keys);
+    if (groups.empty() && aggregate_.keys.empty() && step_.is_first) groups.emplace_back();
+    for (const KeyGroup& group : groups) TRY_STATUS(change_group(group));
+    return {};
+  }
+
+ private:
+  /// What a group yields: nothing, a row, or an error for its keys.
+  struct Outcome {
+    int64_t weight = 0;
+    Row row{};
+    std::optional<SqlError> error{};
+  };
+
+  /// A group's further entries have its key and then one of these numbers.
+  static constexpr size_t spellings_part = 0;
+  static size_t accumulator_part(size_t call) { return 1 + 2 * call; }
+  static size_t distinct_part(size_t call) { return 2 + 2 * call; }
+
+  static Bytes prefix_of(const Bytes& entry, size_t part) {
+    Bytes prefix = entry;
+    ByteWriter(prefix).varint(part);
+    return prefix;
+  }
+
+  Type type_of(const AggregateCall& call) const {
+    return call.kind == AggregateCall::Kind::count_rows ? Type::unknown : source_.types[call.column];
+  }
+
+  SqlStatus change_group(const KeyGroup& group) {
+    Bytes entry = step_.state.prefix() + group.key;
+    TRY(const std::optional<Bytes> stored, step_.state.get(entry));
+    TRY_STATUS(load(stored));
+    Outcome before;
+    if (!step_.is_first) {
+      TRY(before, outcome_of(group));
+    }
+    TRY_STATUS(count_rows(group, entry));
+    for (size_t call = 0; call < accumulators_.size(); ++call) TRY_STATUS(accumulate(call, group, entry));
+    std::optional<Bytes> value = encode();
+    if (value != stored) TRY_STATUS(step_.state.put(std::move(entry), std::move(value)));
+
+    TRY(Outcome after, outcome_of(group));
+    if (are_same(before, after)) return {};
+    before.weight = -before.weight;
+    TRY_STATUS(yield(std::move(before)));
+    return yield(std::move(after));
+  }
+
+  SqlStatus load(const std::optional<Bytes>& stored) {
+    ByteReader in(stored ? BytesView(*stored) : BytesView());
+    rows_ = read_count(in);
+    if (!spelled_columns_.empty()) spellings_.read(in);
+    for (const auto& accumulator : accumulators_) accumulator->read(in);
+    if (stored && (in.failed() || !in.at_end())) return corrupt_state();
+    return {};
+  }
+
+  std::optional<Bytes> encode() const {
+    if (rows_ == 0) return std::nullopt;
+    Bytes value;
+    ByteWriter out(value);
+    out.varint(rows_);
+    if (!spelled_columns_.empty()) spellings_.write(out);
+    for (const auto& accumulator : accumulators_) accumulator->write(out);
+    return value;
+  }
+
+  /// Also counts how they spell the keys.
+  SqlStatus count_rows(const KeyGroup& group, const Bytes& entry) {
+    int64_t added = 0;
+    for (const Change* change : group.changes) {
+      TRY(added, add_weights(added, change->weight));
+    }
+    TRY(rows_, change_count(rows_, added));
+    // The group never becomes empty, and an entry that stays the same is not written.
+    if (source_.only_appends) rows_ = std::min<int64_t>(rows_, 1);
+    if (spelled_columns_.empty()) return {};
+
+    std::vector<EncodedChange> changes;
+    Row spelled(spelled_columns_.size());
+    for (const Change* change : group.changes) {
+      for (size_t place = 0; place < spelled.size(); ++place) spelled[place] = change->row[spelled_columns_[place]];
+      changes.push_back({.bytes = {}, .weight = change->weight});
+      append_row(spelled, changes.back().bytes);
+    }
+    return spellings_.apply(std::move(changes), place_at(prefix_of(entry, spellings_part)));
+  }
+
+  SqlStatus accumulate(size_t index, const KeyGroup& group, const Bytes& entry) {
+    const AggregateCall& call = aggregate_.calls[index];
+    const WeightedValues arguments = arguments_of(call, group);
+    if (arguments.empty()) return {};
+    const Bytes prefix = prefix_of(entry, accumulator_part(index));
+    if (!needs_distinct_values(call)) return accumulators_[index]->add(arguments, place_at(prefix));
+
+    const Bytes distinct_prefix = prefix_of(entry, distinct_part(index));
+    DistinctValues distinct(call.kind, type_of(call), place_at(distinct_prefix));
+    TRY(const WeightedValues changes, distinct.changes_for(arguments));
+    // A lesser spelling retracts the former one, also where the source only appends.
+    return accumulators_[index]->add(changes, {.state = step_.state, .prefix = prefix, .only_appends = false});
+  }
+
+  Least::Place place_at(BytesView prefix) const {
+    return {.state = step_.state, .prefix = prefix, .only_appends = source_.only_appends};
+  }
+
+  /// The group's keys, in the least spelling among its rows.
+  SqlResult<Row> keys_of(const KeyGroup& group) const {
+    Row spelled;
+    if (!spelled_columns_.empty()) {
+      TRY(spelled, decode_stored_row(spellings_.bytes(), spelled_types_));
+    }
+    Row keys;
+    keys.reserve(aggregate_.keys.size() + accumulators_.size());
+    size_t next_spelled = 0;
+    for (const uint32_t column : aggregate_.keys) {
+      if (has_spellings(source_.types[column]))
+        keys.push_back(std::move(spelled[next_spelled++]));
+      else
+        keys.push_back(group.changes.front()->row[column]);
+    }
+    return keys;
+  }
+
+  SqlResult<Outcome> outcome_of(const KeyGroup& group) const {
+    if (rows_ == 0 && !aggregate_.keys.empty()) return Outcome();
+    Outcome outcome{.weight = 1};
+    TRY(outcome.row, keys_of(group));
+    for (const auto& accumulator : accumulators_) {
+      SqlResult<Value> result = accumulator->result();
+      if (result) {
+        outcome.row.push_back(std::move(*result));
+        continue;
+      }
+      if (result.error().state == sqlstate::data_corrupted) return corrupt_state();
+      outcome.row.resize(aggregate_.keys.size());
+      outcome.error = std::move(result).error();
+      break;
+    }
+    return outcome;
+  }
+
+  static bool are_same(const Outcome& left, const Outcome& right) {
+    if (left.weight != right.weight || left.error != right.error) return false;
+    Bytes left_bytes;
+    Bytes right_bytes;
+    append_row(left.row, left_bytes);
+    append_row(right.row, right_bytes);
+    return left_bytes == right_bytes;
+  }
+
+  SqlStatus yield(Outcome outcome) {
+    if (outcome.error) return step_.output.add_error(*outcome.error, outcome.row, key_types_, outcome.weight);
+    return step_.output.add(std::move(outcome.row), outcome.weight);
+  }
+
+  const op::Aggregate& aggregate_;
+  const OperatorSource& source_;
+  OperatorStep step_;
+  std::vector<Type> key_types_;
+  std::vector<uint32_t> spelled_columns_;  // the keys whose types have spellings
+  std::vector<Type> spelled_types_;
+
+  // The entry of the group that is being changed.
+  int64_t rows_ = 0;
+  Least spellings_;
+  std::vector<std::unique_ptr<Accumulator>> accumulators_;
+};
+
+}  // namespace
+
+SqlStatus step_aggregate(const op::Aggregate& aggregate, const OperatorSource& source, OperatorStep step) {
+  return AggregateStep(aggregate, source, step).run();
+}
+
+}  // namespace asterism::streams

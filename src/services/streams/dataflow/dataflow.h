@@ -1,0 +1,49 @@
+// Runs a plan incrementally: changes of its inputs in, changes of its result out. Pure; any one thread may use it.
+#pragma once
+
+#include "engine/storage/ordered_map.h"
+#include "services/streams/dataflow/plan.h"
+
+namespace asterism::streams {
+
+struct Change {
+  Row row;
+  int64_t weight = 1;  // how many copies are added; negative: retracted
+};
+using Changes = std::vector<Change>;
+
+/// Merges the changes of rows that print alike into the first of them, and removes those that cancel out. Changes whose
+/// sum would overflow stay apart.
+void consolidate(Changes& changes);
+
+/// A row for which an expression fails is left out of the result, and yields an error in its place. The error is
+/// retracted with the row. It is a row of these columns: the SQLSTATE, the message, and the failing row as text.
+const Columns& error_columns();
+
+struct StepInput {
+  std::span<const Change> changes{};
+  /// This input changes in no later step, so joins need not keep the rows of their other side. Once true, it must
+  /// be true in all later steps.
+  bool has_ended = false;
+};
+
+/// Not consolidated: a row may come several times, and its retraction before its addition.
+struct StepOutput {
+  Changes rows, errors;
+};
+
+struct StepLimits {
+  /// Of the rows that the operators yield and hold in one step, by memory_of().
+  uint64_t bytes_max = 256 << 20;
+  /// Of the rows that they read or try to join, so that a step also ends where little comes of them.
+  uint64_t work_max = 50'000'000;
+};
+
+/// Takes one step. `inputs` go by Plan::inputs, and no row's weight may ever sum to less than 0. `state` is the plan's
+/// alone, is empty before the first step, and is all that is kept between steps. The first step also yields what does
+/// not depend on an input. Errors: program_limit_exceeded, and the state's own; the state's changes must then be
+/// dropped, and a step with fewer changes may succeed.
+SqlResult<StepOutput> run_step(const Plan& plan, std::span<const StepInput> inputs, bool is_first, OrderedMap& state,
+                               const StepLimits& limits = {});
+
+}  // namespace asterism::streams

@@ -1,0 +1,14 @@
+// One step of each operator that computes something. Errors are those of run_step().
+#pragma once
+
+#include "services/streams/dataflow/step.h"
+
+namespace asterism::streams {
+
+/// `movable` is empty, or is the source's changes, whose values may then be moved away.
+SqlStatus step_map(const op::Map& map, const OperatorSource& source, std::span<Change> movable, OperatorStep step);
+SqlStatus step_join(const op::Join& join, const OperatorSource& left, const OperatorSource& right, OperatorStep step);
+SqlStatus step_aggregate(const op::Aggregate& aggregate, const OperatorSource& source, OperatorStep step);
+SqlStatus step_top(const op::Top& top, const OperatorSource& source, OperatorStep step);
+
+}  // namespace asterism::streams

@@ -1,0 +1,168 @@
+// What steps cost, and how they end at their limits.
+#include <gtest/gtest.h>
+
+#include "services/streams/dataflow/test_plans.h"
+
+namespace asterism::streams::operators_test {
+
+using namespace test_plans;
+
+const std::vector<Type> two_integers = {Type::int8, Type::int8};
+constexpr int64_t many = 2000;
+
+/// The rows (number % keys, number).
+Changes numbered_rows(int64_t keys) {
+  Changes changes;
+  for (int64_t number = 0; number < many; ++number) changes.push_back({.row = integers({number % keys, number})});
+  return changes;
+}
+
+Plan join_plan(JoinKind kind, std::vector<Expression> conditions = {}) {
+  PlanBuilder builder;
+  builder.join({.kind = kind,
+                .left = builder.scan(two_integers),
+                .right = builder.scan(two_integers),
+                .left_keys = {0},
+                .right_keys = {0},
+                .conditions = std::move(conditions)});
+  return builder.plan;
+}
+
+View filled_top(op::Top top, bool appends) {
+  PlanBuilder builder;
+  top.from = builder.scan(two_integers, appends);
+  top.partition = {0};
+  top.order = {{.column = 1, .direction = {.descending = true}}};
+  builder.top(top);
+  View view(builder.plan);
+  EXPECT_TRUE(view.step({numbered_rows(1)}));
+  return view;
+}
+
+View filled_aggregate(std::vector<op::Aggregate::Call> calls, bool appends) {
+  PlanBuilder builder;
+  builder.aggregate({.from = builder.scan(two_integers, appends), .keys = {0}, .calls = std::move(calls)});
+  View view(builder.plan);
+  EXPECT_TRUE(view.step({numbered_rows(1)}));
+  return view;
+}
+
+void expect_cost(const View& view, size_t reads, size_t writes) {
+  EXPECT_EQ(view.state.reads, reads);
+  EXPECT_EQ(view.state.writes, writes);
+}
+
+TEST(JoinCost, AChangeReadsOnlyItsMatches) {
+  View view(join_plan(JoinKind::inner));
+  ASSERT_TRUE(view.step({numbered_rows(many), numbered_rows(many)}));
+  view.change(integers({5, -1}));
+  expect_cost(view, 3, 1);
+}
+
+TEST(JoinCost, ASmallSideIsScannedOnceForManyKeys) {
+  View view(join_plan(JoinKind::inner));
+  ASSERT_TRUE(view.step({{}, {{.row = integers({5, -1})}, {.row = integers({7, -2})}}}));
+  ASSERT_TRUE(view.step({numbered_rows(many), {}}));
+  EXPECT_LT(view.state.reads, many + 10U);  // a get for each stored row
+  EXPECT_EQ(view.rows, (Bag{{"5|5|5|-1", 1}, {"7|7|7|-2", 1}}));
+}
+
+TEST(JoinCost, ALargeSideIsScannedOnlyInPart) {
+  View view(join_plan(JoinKind::inner));
+  ASSERT_TRUE(view.step({{}, numbered_rows(many)}));
+  Changes few = numbered_rows(many);
+  few.resize(100);
+  ASSERT_TRUE(view.step({few, {}}));
+  EXPECT_LT(view.state.reads, 400U);
+  EXPECT_EQ(view.rows.size(), 100U);
+}
+
+TEST(JoinCost, AMarkThatStaysReadsNoRows) {
+  View view(join_plan(JoinKind::mark));
+  ASSERT_TRUE(view.step({numbered_rows(1), numbered_rows(1)}));
+  EXPECT_EQ(view.state.entries.size(), many + 1U);
+  view.change(integers({0, -1}), 1, 1);
+  expect_cost(view, 1, 1);
+}
+
+TEST(JoinCost, AStreamJoinedWithValuesIsNotStored) {
+  PlanBuilder builder;
+  builder.join({.kind = JoinKind::left,
+                .left = builder.scan(two_integers, true),
+                .right = builder.add({.does = op::Values{.rows = {integers({1, 1})}}, .types = two_integers})});
+  EXPECT_TRUE(only_appends(builder.plan));
+  View view(builder.plan);
+  ASSERT_TRUE(view.step({}));
+  ASSERT_TRUE(view.step({numbered_rows(many)}));
+  expect_cost(view, 3, 0);
+  EXPECT_EQ(view.last.rows.size(), size_t{many});
+}
+
+TEST(JoinLimits, ARowWithManyMatchesEndsEarly) {
+  View view(join_plan(JoinKind::inner));
+  ASSERT_TRUE(view.step({{}, numbered_rows(1)}));
+  EXPECT_EQ(view.step({{{.row = integers({0, 0})}}}, {.bytes_max = 4000}).error().state, "54000");
+  EXPECT_LT(view.state.reads, 50U);
+}
+
+TEST(JoinLimits, PairsThatDoNotMatchAreWork) {
+  View view(join_plan(JoinKind::inner, {binary("<", column_at(1), constant_of(0))}));
+  EXPECT_EQ(view.step({numbered_rows(1), numbered_rows(1)}, {.work_max = 10'000}).error().state, "54000");
+}
+
+TEST(JoinLimits, WeightsDoNotOverflow) {
+  const Changes heavy = {{.row = integers({0, 0}), .weight = int64_t{1} << 32}};
+  EXPECT_EQ(View(join_plan(JoinKind::inner)).step({heavy, heavy}).error().state, "54000");
+}
+
+TEST(AggregateCost, AGroupIsReadAndWrittenOnceInAStep) {
+  View view = filled_aggregate({{}, {.kind = CallKind::sum, .column = 1}, {.kind = CallKind::max, .column = 1}}, true);
+  ASSERT_TRUE(view.step({numbered_rows(1)}));
+  expect_cost(view, 1, 1);
+  EXPECT_EQ(view.state.entries.size(), 1U);
+}
+
+TEST(AggregateCost, AnExtremeThatStaysWritesAndYieldsNothing) {
+  View view = filled_aggregate({{.kind = CallKind::max, .column = 1}}, true);
+  view.change(integers({0, 5}));
+  expect_cost(view, 1, 0);
+  EXPECT_TRUE(view.last.rows.empty());
+}
+
+TEST(AggregateCost, ARetractedExtremeReadsOneSuccessor) {
+  View view = filled_aggregate({{.kind = CallKind::min, .column = 1}}, false);
+  view.change(integers({0, 0}), -1);
+  expect_cost(view, 3, 2);
+  EXPECT_EQ(view.rows, (Bag{{"0|1", 1}}));
+}
+
+TEST(TopCost, AnUpsertIsOneGetAndOnePut) {
+  View view = filled_top({.limit = 1}, true);
+  view.change(integers({0, many}));
+  expect_cost(view, 1, 1);
+  EXPECT_EQ(view.state.entries.size(), 1U);
+}
+
+TEST(TopCost, AnAppendingInputKeepsOnlyTheWindow) {
+  View view = filled_top({.offset = 2, .limit = 3}, true);
+  view.change(integers({0, many}));
+  expect_cost(view, 6, 2);
+  EXPECT_EQ(view.state.entries.size(), 5U);
+}
+
+TEST(TopCost, ARetractionReadsOnlyTheWindow) {
+  View view = filled_top({.limit = 3, .is_numbered = true}, false);
+  view.change(integers({0, many - 1}), -1);
+  expect_cost(view, 5, 1);
+  view.change(integers({0, 7}), -1);
+  expect_cost(view, 5, 1);
+  EXPECT_TRUE(view.last.rows.empty());
+}
+
+TEST(TopLimits, NumberingAHeavyRowEndsEarly) {
+  View view = filled_top({.is_numbered = true}, false);
+  const Changes heavy = {{.row = integers({1, 0}), .weight = INT64_MAX}};
+  EXPECT_EQ(view.step({heavy}, {.bytes_max = 10'000}).error().state, "54000");
+}
+
+}  // namespace asterism::streams::operators_test

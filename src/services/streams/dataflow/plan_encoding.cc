@@ -1,0 +1,268 @@
+// Plans to and from plan.proto.
+#include <algorithm>
+
+#include "services/streams/dataflow/plan.h"
+#include "services/streams/dataflow/plan.pb.h"
+
+namespace asterism::streams {
+
+namespace {
+
+using StoredExpressions = google::protobuf::RepeatedPtrField<plan_pb::Expression>;
+
+void store_terms(const Expression& expression, plan_pb::Expression& out) {
+  for (const Expression& argument : expression.arguments) store_terms(argument, out);
+  plan_pb::Term& term = *out.add_terms();
+  term.set_kind(std::to_underlying(expression.kind));
+  term.set_type(std::to_underlying(expression.type));
+  if (!is_null(expression.value)) append_row({expression.value}, *term.mutable_value());
+  term.set_column(expression.column);
+  if (expression.function != nullptr) term.set_function(expression.function->signature());
+  term.set_length(expression.limit.length);
+  term.set_scale(expression.limit.scale);
+  term.set_arguments(expression.arguments.size());
+}
+
+void store_expressions(const std::vector<Expression>& expressions, StoredExpressions& out) {
+  for (const Expression& expression : expressions) store_terms(expression, *out.Add());
+}
+
+void store_operator(const op::Scan& scan, plan_pb::Operator& out) { out.mutable_scan()->set_input(scan.input); }
+
+void store_operator(const op::Values& values, plan_pb::Operator& out) {
+  plan_pb::Values& stored = *out.mutable_values();
+  for (const Row& row : values.rows) append_row(row, *stored.add_rows());
+}
+
+void store_operator(const op::Map& map, plan_pb::Operator& out) {
+  plan_pb::Map& stored = *out.mutable_map();
+  stored.set_from(map.from);
+  store_expressions(map.conditions, *stored.mutable_conditions());
+  store_expressions(map.outputs, *stored.mutable_outputs());
+}
+
+void store_operator(const op::Union& all, plan_pb::Operator& out) {
+  out.mutable_union_all()->mutable_from()->Assign(all.from.begin(), all.from.end());
+}
+
+void store_operator(const op::Join& join, plan_pb::Operator& out) {
+  plan_pb::Join& stored = *out.mutable_join();
+  stored.set_kind(std::to_underlying(join.kind));
+  stored.set_left(join.left);
+  stored.set_right(join.right);
+  stored.mutable_left_keys()->Assign(join.left_keys.begin(), join.left_keys.end());
+  stored.mutable_right_keys()->Assign(join.right_keys.begin(), join.right_keys.end());
+  store_expressions(join.conditions, *stored.mutable_conditions());
+}
+
+void store_operator(const op::Aggregate& aggregate, plan_pb::Operator& out) {
+  plan_pb::Aggregate& stored = *out.mutable_aggregate();
+  stored.set_from(aggregate.from);
+  stored.mutable_keys()->Assign(aggregate.keys.begin(), aggregate.keys.end());
+  for (const op::Aggregate::Call& call : aggregate.calls) {
+    plan_pb::Call& stored_call = *stored.add_calls();
+    stored_call.set_kind(std::to_underlying(call.kind));
+    stored_call.set_column(call.column);
+    stored_call.set_is_distinct(call.is_distinct);
+    if (call.filter) stored_call.set_filter(*call.filter);
+  }
+}
+
+void store_operator(const op::Top& top, plan_pb::Operator& out) {
+  plan_pb::Top& stored = *out.mutable_top();
+  stored.set_from(top.from);
+  stored.mutable_partition()->Assign(top.partition.begin(), top.partition.end());
+  for (const SortKey& key : top.order) {
+    plan_pb::SortKey& stored_key = *stored.add_order();
+    stored_key.set_column(key.column);
+    stored_key.set_descending(key.direction.descending);
+    stored_key.set_nulls_first(key.direction.nulls_first);
+  }
+  stored.set_offset(top.offset);
+  if (top.limit) stored.set_limit(*top.limit);
+  stored.set_is_numbered(top.is_numbered);
+}
+
+template <class Enum>
+Result<Enum> load_enum(uint32_t number, Enum last) {
+  if (number > std::to_underlying(last))
+    return fail(ErrorCode::corrupt, "a plan has the unknown kind or type {}", number);
+  return static_cast<Enum>(number);
+}
+
+Result<Row> load_plan_row(BytesView bytes) {
+  ByteReader in(bytes);
+  TRY(Row row, read_row(in));
+  if (!in.at_end()) return fail(ErrorCode::corrupt, "a plan has bytes after a row");
+  return row;
+}
+
+/// Without its arguments.
+Result<Expression> load_term(const plan_pb::Term& term) {
+  Expression expression{.column = term.column(), .limit = {.length = term.length(), .scale = term.scale()}};
+  TRY(expression.kind, load_enum(term.kind(), Expression::Kind::fit_explicit));
+  TRY(expression.type, load_enum(term.type(), Type::uuid));
+  if (!term.value().empty()) {
+    TRY(Row row, load_plan_row(term.value()));
+    if (row.size() != 1) return fail(ErrorCode::corrupt, "a plan has a constant of {} values", row.size());
+    expression.value = std::move(row.front());
+  }
+  if (!term.function().empty()) {
+    expression.function = function_with(term.function());
+    if (expression.function == nullptr)
+      return fail(ErrorCode::corrupt, "a plan calls the unknown function {}", term.function());
+  }
+  return expression;
+}
+
+Result<Expression> load_expression(const plan_pb::Expression& stored) {
+  struct Operand {
+    Expression expression;
+    size_t depth = 1;
+  };
+  std::vector<Operand> stack;
+  for (const plan_pb::Term& term : stored.terms()) {
+    if (term.arguments() > stack.size()) return fail(ErrorCode::corrupt, "a plan's expression lacks arguments");
+    Operand operand;
+    TRY(operand.expression, load_term(term));
+    for (Operand& argument : std::span(stack).last(term.arguments())) {
+      operand.depth = std::max(operand.depth, argument.depth + 1);
+      operand.expression.arguments.push_back(std::move(argument.expression));
+    }
+    // Checked here already, because destroying an expression recurses too.
+    if (operand.depth > expression_depth_max) return fail(ErrorCode::corrupt, "a plan's expression is too deep");
+    stack.resize(stack.size() - term.arguments());
+    stack.push_back(std::move(operand));
+  }
+  if (stack.size() != 1) return fail(ErrorCode::corrupt, "a plan's expression has {} roots", stack.size());
+  return std::move(stack.front().expression);
+}
+
+Result<std::vector<Expression>> load_expressions(const StoredExpressions& stored) {
+  std::vector<Expression> expressions;
+  for (const plan_pb::Expression& one : stored) {
+    TRY(expressions.emplace_back(), load_expression(one));
+  }
+  return expressions;
+}
+
+std::vector<uint32_t> load_places(const google::protobuf::RepeatedField<uint32_t>& stored) {
+  return {stored.begin(), stored.end()};
+}
+
+Result<op::Values> load_values(const plan_pb::Values& stored) {
+  op::Values values;
+  for (const Bytes& row : stored.rows()) {
+    TRY(values.rows.emplace_back(), load_plan_row(row));
+  }
+  return values;
+}
+
+Result<op::Map> load_map(const plan_pb::Map& stored) {
+  op::Map map{.from = stored.from()};
+  TRY(map.conditions, load_expressions(stored.conditions()));
+  TRY(map.outputs, load_expressions(stored.outputs()));
+  return map;
+}
+
+Result<op::Join> load_join(const plan_pb::Join& stored) {
+  op::Join join{.left = stored.left(),
+                .right = stored.right(),
+                .left_keys = load_places(stored.left_keys()),
+                .right_keys = load_places(stored.right_keys())};
+  TRY(join.kind, load_enum(stored.kind(), op::Join::Kind::mark));
+  TRY(join.conditions, load_expressions(stored.conditions()));
+  return join;
+}
+
+Result<op::Aggregate> load_aggregate(const plan_pb::Aggregate& stored) {
+  op::Aggregate aggregate{.from = stored.from(), .keys = load_places(stored.keys())};
+  for (const plan_pb::Call& stored_call : stored.calls()) {
+    op::Aggregate::Call call{.column = stored_call.column(), .is_distinct = stored_call.is_distinct()};
+    TRY(call.kind, load_enum(stored_call.kind(), op::Aggregate::Call::Kind::single));
+    if (stored_call.has_filter()) call.filter = stored_call.filter();
+    aggregate.calls.push_back(call);
+  }
+  return aggregate;
+}
+
+op::Top load_top(const plan_pb::Top& stored) {
+  op::Top top{.from = stored.from(),
+              .partition = load_places(stored.partition()),
+              .offset = stored.offset(),
+              .is_numbered = stored.is_numbered()};
+  for (const plan_pb::SortKey& key : stored.order()) {
+    const Direction direction{.descending = key.descending(), .nulls_first = key.nulls_first()};
+    top.order.push_back({.column = key.column(), .direction = direction});
+  }
+  if (stored.has_limit()) top.limit = stored.limit();
+  return top;
+}
+
+Result<decltype(Operator::does)> load_operator(const plan_pb::Operator& stored) {
+  switch (stored.does_case()) {
+    case plan_pb::Operator::kScan:
+      return op::Scan{.input = stored.scan().input()};
+    case plan_pb::Operator::kValues:
+      return load_values(stored.values());
+    case plan_pb::Operator::kMap:
+      return load_map(stored.map());
+    case plan_pb::Operator::kUnionAll:
+      return op::Union{.from = load_places(stored.union_all().from())};
+    case plan_pb::Operator::kJoin:
+      return load_join(stored.join());
+    case plan_pb::Operator::kAggregate:
+      return load_aggregate(stored.aggregate());
+    case plan_pb::Operator::kTop:
+      return load_top(stored.top());
+    case plan_pb::Operator::DOES_NOT_SET:
+      break;
+  }
+  return fail(ErrorCode::corrupt, "a plan has an unknown operator");
+}
+
+}  // namespace
+
+Bytes encode_plan(const Plan& plan) {
+  plan_pb::Plan stored;
+  for (const Input& input : plan.inputs) {
+    plan_pb::Input& out = *stored.add_inputs();
+    out.set_relation(input.relation);
+    out.set_part(std::to_underlying(input.part));
+    out.set_only_appends(input.only_appends);
+    for (const bool is_needed : input.needed) out.add_needed(is_needed);
+    append_row(input.prefix, *out.mutable_prefix());
+  }
+  for (const Operator& one : plan.operators) {
+    plan_pb::Operator& out = *stored.add_operators();
+    for (const Type type : one.types) out.add_types(std::to_underlying(type));
+    std::visit([&](const auto& does) { store_operator(does, out); }, one.does);
+  }
+  return stored.SerializeAsString();
+}
+
+Result<Plan> decode_plan(BytesView bytes) {
+  plan_pb::Plan stored;
+  if (!std::in_range<int>(bytes.size()) || !stored.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
+    return fail(ErrorCode::corrupt, "a plan does not parse");
+  Plan plan;
+  for (const plan_pb::Input& stored_input : stored.inputs()) {
+    Input& input = plan.inputs.emplace_back();
+    input.relation = stored_input.relation();
+    TRY(input.part, load_enum(stored_input.part(), Input::Part::errors));
+    input.only_appends = stored_input.only_appends();
+    input.needed.assign(stored_input.needed().begin(), stored_input.needed().end());
+    TRY(input.prefix, load_plan_row(stored_input.prefix()));
+  }
+  for (const plan_pb::Operator& stored_operator : stored.operators()) {
+    Operator& one = plan.operators.emplace_back();
+    TRY(one.does, load_operator(stored_operator));
+    for (const uint32_t type : stored_operator.types()) {
+      TRY(one.types.emplace_back(), load_enum(type, Type::uuid));
+    }
+  }
+  TRY_STATUS(check_plan(plan));
+  return plan;
+}
+
+}  // namespace asterism::streams

@@ -1,0 +1,208 @@
+#include "services/streams/dataflow/step.h"
+
+#include "engine/base/assert.h"
+#include "engine/base/utf8.h"
+#include "services/streams/dataflow/graph.h"
+#include "services/streams/types/formats.h"
+
+namespace asterism::streams {
+
+namespace {
+
+/// Of an error's message, and of its row's text.
+constexpr size_t error_text_bytes_max = 1024;
+
+std::unexpected<SqlError> weight_overflow() {
+  return sql_error(sqlstate::program_limit_exceeded, "the number of rows is out of range for bigint");
+}
+
+/// As in the details of PostgreSQL's errors: "(1, null, text)".
+std::string failing_row_text(const Row& row, std::span<const Type> types) {
+  ASSERT(row.size() == types.size());
+  std::string text = "(";
+  for (size_t column = 0; column < row.size() && text.size() < error_text_bytes_max; ++column) {
+    if (column > 0) text += ", ";
+    if (is_null(row[column]))
+      text += "null";
+    else
+      append_text(types[column], row[column], text);
+  }
+  text += ')';
+  return std::string(cut_utf8(text, error_text_bytes_max));
+}
+
+/// The least key after all that begin with the prefix.
+Bytes end_of_prefix(BytesView prefix) {
+  const size_t last = prefix.find_last_not_of('\xff');
+  ASSERT(last != BytesView::npos);  // the operator's varint ends with a lower byte
+  Bytes end(prefix.substr(0, last + 1));
+  end.back() = static_cast<char>(static_cast<uint8_t>(end.back()) + 1);
+  return end;
+}
+
+}  // namespace
+
+SqlResult<int64_t> add_weights(int64_t left, int64_t right) {
+  int64_t sum = 0;
+  if (__builtin_add_overflow(left, right, &sum) || sum == INT64_MIN) return weight_overflow();
+  return sum;
+}
+
+SqlResult<int64_t> multiply_weights(int64_t left, int64_t right) {
+  int64_t product = 0;
+  if (__builtin_mul_overflow(left, right, &product) || product == INT64_MIN) return weight_overflow();
+  return product;
+}
+
+SqlResult<int64_t> change_count(int64_t count, int64_t weight) {
+  TRY(const int64_t sum, add_weights(count, weight));
+  if (sum < 0) return sql_error(sqlstate::internal_error, "a row was retracted more often than it was added");
+  return sum;
+}
+
+std::unexpected<SqlError> corrupt_state() {
+  return sql_error(sqlstate::data_corrupted, "the stored state of a query is corrupt");
+}
+
+int64_t read_count(ByteReader& in) {
+  const uint64_t count = in.varint();
+  if (std::in_range<int64_t>(count)) return static_cast<int64_t>(count);
+  in.fail();
+  return 0;
+}
+
+SqlResult<int64_t> decode_count(BytesView value) {
+  ByteReader in(value);
+  const int64_t count = read_count(in);
+  if (in.failed() || !in.at_end()) return corrupt_state();
+  return count;
+}
+
+SqlResult<Row> decode_stored_row(BytesView bytes, std::span<const Type> types) {
+  ByteReader in(bytes);
+  TRY(Row row, read_row(in));
+  if (!in.at_end() || !is_of_types(row, types)) return corrupt_state();
+  return row;
+}
+
+SqlError too_many_bytes(uint64_t bytes_max) {
+  return sql_error(sqlstate::program_limit_exceeded, "one step of the query holds more than {} bytes", bytes_max)
+      .error();
+}
+
+SqlStatus StepBudget::work(uint64_t rows) {
+  work_ += rows;
+  if (work_ <= limits_.work_max) return {};
+  return sql_error(sqlstate::program_limit_exceeded, "one step of the query reads or joins more than {} rows",
+                   limits_.work_max);
+}
+
+SqlStatus StepBudget::hold(uint64_t bytes) {
+  bytes_ += bytes;
+  if (bytes_ > limits_.bytes_max) return std::unexpected(too_many_bytes(limits_.bytes_max));
+  return {};
+}
+
+OperatorState::OperatorState(OrderedMap& map, StepBudget& budget, Options options)
+    : map_(map), budget_(budget), options_(options) {
+  ByteWriter(prefix_).varint(options.place);
+}
+
+SqlResult<std::optional<Bytes>> OperatorState::get(BytesView key) const {
+  if (options_.is_empty) return std::nullopt;
+  TRY(std::optional<Bytes> value, map_.get(key));
+  return value;
+}
+
+SqlStatus OperatorState::scan(BytesView prefix, const Visit& visit, BytesView from) const {
+  if (options_.is_empty) return {};
+  const auto visit_entry = [&](BytesView key, BytesView value) -> SqlResult<bool> {
+    TRY_STATUS(budget_.work(1));
+    return visit(key.substr(prefix.size()), value);
+  };
+  SqlResult<bool> goes_on = true;
+  const OrderedMap& map = map_with(prefix);
+  TRY_STATUS(map.scan(Bytes(prefix).append(from), end_of_prefix(prefix), [&](BytesView key, BytesView value) {
+    goes_on = visit_entry(key, value);
+    return goes_on.value_or(false);
+  }));
+  TRY_STATUS(std::move(goes_on));
+  return {};
+}
+
+SqlStatus OperatorState::keep_if_few(BytesView prefix, size_t entries_max) {
+  constexpr size_t kept_bytes_max = 1 << 20;
+  if (options_.is_empty) return {};
+  std::vector<OrderedMap::Change> entries;
+  size_t bytes = 0;
+  const auto are_few = [&] { return entries.size() <= entries_max && bytes <= kept_bytes_max; };
+  TRY_STATUS(map_.scan(prefix, end_of_prefix(prefix), [&](BytesView key, BytesView value) {
+    entries.push_back({.key = Bytes(key), .value = Bytes(value)});
+    bytes += key.size() + value.size();
+    return are_few();
+  }));
+  if (!are_few()) return {};
+  kept_.push_back({.prefix = Bytes(prefix), .entries = {}});
+  TRY_STATUS(kept_.back().entries.apply(entries));
+  return {};
+}
+
+const OrderedMap& OperatorState::map_with(BytesView prefix) const {
+  for (const Kept& kept : kept_)
+    if (prefix.starts_with(kept.prefix)) return kept.entries;
+  return map_;
+}
+
+SqlStatus OperatorState::put(Bytes key, std::optional<Bytes> value) {
+  if (options_.has_ended) return {};
+  TRY_STATUS(budget_.hold(sizeof(OrderedMap::Change) + key.size() + (value ? value->size() : 0)));
+  writes_.push_back({.key = std::move(key), .value = std::move(value)});
+  return {};
+}
+
+SqlResult<int64_t> OperatorState::get_count(BytesView key) const {
+  TRY(const std::optional<Bytes> value, get(key));
+  if (!value) return 0;
+  return decode_count(*value);
+}
+
+SqlStatus OperatorState::put_count(Bytes key, int64_t count) {
+  ASSERT(count >= 0);
+  std::optional<Bytes> value;
+  if (count > 0) ByteWriter(value.emplace()).varint(count);
+  return put(std::move(key), std::move(value));
+}
+
+SqlStatus OperatorState::flush() {
+  if (!writes_.empty()) TRY_STATUS(map_.apply(writes_));
+  writes_.clear();
+  return {};
+}
+
+SqlStatus OperatorOutput::add(Row row, int64_t weight) {
+  if (weight == 0) return {};
+  const size_t bytes = memory_of(row) + sizeof weight;
+  TRY_STATUS(budget_.hold(bytes));
+  bytes_ += bytes;
+  rows_.push_back({.row = std::move(row), .weight = weight});
+  return {};
+}
+
+SqlStatus OperatorOutput::add_error(const SqlError& error, const Row& row, std::span<const Type> types,
+                                    int64_t weight) {
+  if (weight == 0) return {};
+  Row described{error.state, std::string(cut_utf8(error.message, error_text_bytes_max)), failing_row_text(row, types)};
+  TRY_STATUS(budget_.hold(memory_of(described) + sizeof weight));
+  errors_.push_back({.row = std::move(described), .weight = weight});
+  return {};
+}
+
+SqlResult<bool> all_hold(std::span<const Expression> conditions, const Row& row) {
+  for (const Expression& condition : conditions) {
+    TRY(const bool is_true, holds(condition, row));
+    if (!is_true) return false;
+  }
+  return true;
+}
+
+}  // namespace asterism::streams

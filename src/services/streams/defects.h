@@ -1,0 +1,26 @@
+// Planted bugs of streams: see engine/base/defects.h.
+#pragma once
+
+#include "engine/base/defects.h"
+
+namespace asterism::streams::defect {
+
+/// A replica applies a step that was computed from an earlier version.
+inline constexpr Defect apply_stale_step{"apply_stale_step"};
+/// A write that a node sends again takes effect again.
+inline constexpr Defect repeat_write{"repeat_write"};
+/// A view that is being filled also takes the changes of rows that it has yet to scan.
+inline constexpr Defect fill_without_cursor{"fill_without_cursor"};
+/// A flow's new leader writes to the output topic as a new producer.
+inline constexpr Defect new_sink_producer{"new_sink_producer"};
+/// Readers do not wait for the rest of a step that has several parts.
+inline constexpr Defect read_half_step{"read_half_step"};
+/// A write commits although another has changed a row that it has updated to the same values.
+inline constexpr Defect ignore_rewritten_rows{"ignore_rewritten_rows"};
+/// A new view computes the views that it reads in other flows again, from what their topics still have.
+inline constexpr Defect replay_other_views{"replay_other_views"};
+
+inline constexpr Defect all[] = {replay_other_views, apply_stale_step, repeat_write,         fill_without_cursor,
+                                 new_sink_producer,  read_half_step,   ignore_rewritten_rows};
+
+}  // namespace asterism::streams::defect

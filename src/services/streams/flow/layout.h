@@ -1,0 +1,46 @@
+// The keys of a flow's map, format 1. Numbers have 64 bits in big-endian order. Pure.
+#pragma once
+
+#include "services/streams/catalog/schema.h"
+
+namespace asterism::streams::layout {
+
+inline Bytes numbered(Bytes key, uint64_t number) {
+  ByteWriter(key).u64_be(number);
+  return key;
+}
+
+/// The first key behind all that begin with the prefix, which has a byte other than ff.
+inline Bytes end_of(BytesView prefix) {
+  Bytes end(prefix.substr(0, prefix.find_last_not_of('\xff') + 1));
+  end.back() = static_cast<char>(static_cast<uint8_t>(end.back()) + 1);
+  return end;
+}
+
+/// proto::Head.
+inline Bytes head() { return "h"; }
+/// A pair list that is staged.
+inline Bytes part(uint32_t number) { return numbered("t", number); }
+/// proto::Writer.
+inline Bytes writer(uint64_t process) { return numbered("w", process); }
+/// proto::Progress. A store has it from before its first other key until after its last.
+inline constexpr BytesView all_progress = "p";
+inline Bytes progress(StoreId store) { return numbered(Bytes(all_progress), store); }
+/// proto::SinkState.
+inline Bytes sink(StoreId store) { return numbered("k", store); }
+
+/// The prefix of the next four.
+inline Bytes data(StoreId store) { return numbered("d", store); }
+/// Followed by the key of a row, and of an error: see row_list.h.
+inline Bytes rows(StoreId store) { return data(store) + 'r'; }
+inline Bytes errors(StoreId store) { return data(store) + 'e'; }
+/// Followed by the keys of the operators' state.
+inline Bytes state(StoreId store) { return data(store) + 's'; }
+/// Followed by the number of a proto::Outgoing.
+inline Bytes outbox(StoreId store) { return data(store) + 'o'; }
+inline Bytes outgoing(StoreId store, uint64_t number) { return numbered(outbox(store), number); }
+
+/// Of the prefixes rows() and errors().
+inline constexpr size_t row_prefix_bytes = 10;
+
+}  // namespace asterism::streams::layout

@@ -1,0 +1,51 @@
+#include "services/streams/flow/step.h"
+
+#include "services/streams/flow/step_sources.h"
+#include "services/streams/flow/step_writes.h"
+
+namespace asterism::streams {
+
+namespace {
+
+SqlResult<StepResult> try_step(const StepOrder& order, const std::optional<SqlError>& refusal, StepState& state) {
+  StepResult result{.wave_rows = std::min(2 * order.wave_rows, wave_rows_max)};
+  for (const auto& [view, reason] : order.news.failures) state.fail_view(state.views.at(view), reason);
+  if (order.writes.empty()) {
+    TRY_STATUS(read_sources(order, state));
+  } else {
+    TRY(result.outcomes, take_writes(order, refusal, state));
+  }
+  TRY(result.published, state.finish(order.now));
+  result.parts = state.overlay.parts(order.part_bytes);
+  return result;
+}
+
+}  // namespace
+
+SqlResult<StepResult> compute_step(StepOrder order, const OrderedMap& snapshot) {
+  constexpr size_t wave_shrinks_by = 16;
+  std::optional<SqlError> refusal;  // of the one write
+  while (true) {
+    StepState state(*order.schema, order.flow, snapshot, order.progress, order.defects);
+    SqlResult<StepResult> result = try_step(order, refusal, state);
+    if (result) return result;
+    SqlError& error = result.error();
+    const Entry* culprit = order.schema->find(state.culprit());
+    const bool is_limit = error.state == sqlstate::program_limit_exceeded;
+    const bool is_broken = culprit != nullptr && !is_limit;
+
+    if (order.writes.size() > 1 && !is_broken) {
+      order.writes.resize(1);
+    } else if (order.writes.size() == 1 && !is_broken) {
+      if (refusal) return result;  // not even the refusal can be stored
+      if (culprit != nullptr) error.message = fmt::format("in view {}: {}", culprit->relation->name, error.message);
+      refusal = error;
+    } else if (is_limit && order.wave_rows > 1) {
+      order.wave_rows = std::max<size_t>(1, order.wave_rows / wave_shrinks_by);
+    } else if (culprit == nullptr || !order.news.failures.try_emplace(state.culprit(), error.message).second) {
+      return result;  // nothing is left to give up
+    }
+  }
+}
+
+}  // namespace asterism::streams

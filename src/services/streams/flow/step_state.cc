@@ -1,0 +1,188 @@
+#include "services/streams/flow/step_state.h"
+
+#include "engine/base/contains.h"
+#include "engine/storage/prefixed_map.h"
+#include "services/streams/defects.h"
+#include "services/streams/flow/layout.h"
+#include "services/streams/flow/limits.h"
+#include "services/streams/flow/outbox.h"
+#include "services/streams/flow/row_list.h"
+
+namespace asterism::streams {
+
+static SortedWeights sorted(const StepState::Weights& weights) {
+  SortedWeights all(weights.begin(), weights.end());
+  std::ranges::sort(all, {}, &SortedWeights::value_type::first);
+  return all;
+}
+
+StepState::StepState(const Schema& of, uint32_t flow, const OrderedMap& snapshot, const AllProgress& stored,
+                     const Defects& defects)
+    : schema(of), overlay(snapshot), stored_(stored), defects_(defects) {
+  for (const Entry* entry : views_of(schema, flow)) {
+    Stored& view = views[entry->relation->id] = {.entry = entry};
+    const auto found = stored.find(view.store());
+    view.is_started = found != stored.end();
+    if (view.is_started) view.progress = found->second;
+    while (std::cmp_less(view.progress.inputs_size(), view.plan().inputs.size())) view.progress.add_inputs();
+  }
+}
+
+SqlStatus StepState::pass(Wave wave) {
+  for (auto& [id, view] : views) {
+    if (view.has_failed()) continue;
+    culprit_ = id;
+    TRY_STATUS(pass_through(view, wave));
+  }
+  culprit_ = 0;
+  return {};
+}
+
+/// The scan of a view that is being filled will find the other rows as they are then.
+Changes StepState::scanned_part(const Relation& relation, const Changes& changes, BytesView scanned_to) const {
+  if (defects_.has(defect::fill_without_cursor)) return changes;
+  Changes scanned;
+  for (const Change& change : changes)
+    if (key_of_row(relation, change.row) < scanned_to) scanned.push_back(change);
+  return scanned;
+}
+
+SqlStatus StepState::pass_through(Stored& view, Wave& wave) {
+  const RelationId id = view.entry->relation->id;
+  const Plan& plan = view.plan();
+  std::vector<StepInput> inputs(plan.inputs.size());
+  std::vector<Changes> parts(plan.inputs.size());
+  bool has_work = !view.is_started;
+  for (size_t i = 0; i < inputs.size(); ++i) {
+    const Entry& read = *schema.find(plan.inputs[i].relation);
+    const auto fed = wave.fed.find({id, i});
+    const auto changed = wave.changed.find(read.relation->id);
+    if (fed != wave.fed.end()) {
+      inputs[i].changes = fed->second;
+    } else if (changed != wave.changed.end() && view.input(i).is_read()) {
+      inputs[i].changes = changed->second;
+    } else if (changed != wave.changed.end()) {
+      parts[i] = scanned_part(*read.relation, changed->second, view.input(i).scanned_to());
+      inputs[i].changes = parts[i];
+    }
+    inputs[i].has_ended = read.reads_files() && view.input(i).is_read();
+    has_work |= !inputs[i].changes.empty();
+  }
+  if (!has_work) return {};
+
+  PrefixedMap state(overlay, layout::state(view.store()));
+  TRY(StepOutput output, run_step(plan, inputs, !view.is_started, state, wave_limits));
+  view.is_started = true;
+  TRY_STATUS(add_weights(view.rows, output.rows));
+  TRY_STATUS(add_weights(view.errors, output.errors));
+  if (!output.rows.empty()) wave.changed[id] = std::move(output.rows);
+  return {};
+}
+
+SqlStatus StepState::add_weights(Weights& weights, const Changes& changes) {
+  constexpr size_t row_overhead_bytes = 100;
+  Bytes encoded;
+  for (const Change& change : changes) {
+    encoded.clear();
+    append_row(change.row, encoded);
+    if (encoded.size() > row_bytes_max)
+      return sql_error(sqlstate::program_limit_exceeded, "a row has more than {} MiB", row_bytes_max >> 20);
+    const auto [at, is_new] = weights.try_emplace(encoded);
+    if (is_new) pending_bytes_ += row_overhead_bytes + encoded.size();
+    if (__builtin_add_overflow(at->second, change.weight, &at->second))
+      return sql_error(sqlstate::program_limit_exceeded, "a row has too many copies");
+    if (at->second != 0) continue;
+    pending_bytes_ -= row_overhead_bytes + encoded.size();
+    weights.erase(at);
+  }
+  if (bytes() > Overlay::bytes_max)
+    return sql_error(sqlstate::program_limit_exceeded, "one step changes more than {} MiB", Overlay::bytes_max >> 20);
+  return {};
+}
+
+void StepState::add_errors(Stored& view, const Changes& errors) {
+  // These rows are short, and the step's limit is checked again in the next wave.
+  (void)add_weights(view.errors, errors);
+}
+
+void StepState::note_table_change(const Entry& table, int64_t rows, BytesView row_list) {
+  const StoreId store = table.definition.store();
+  const auto [progress, is_first] = tables_.try_emplace(store);
+  if (is_first && stored_.contains(store)) progress->second = stored_.at(store);
+  progress->second.set_rows(progress->second.rows() + rows);
+  published_[store].emplace_back(row_list);
+}
+
+void StepState::fail_view(Stored& view, std::string reason) {
+  if (view.has_failed()) return;
+  view.progress.set_failure(std::move(reason));
+  const Relation& failed = *view.entry->relation;
+  for (auto& [id, other] : views)
+    if (contains(other.plan().inputs, failed.id, &Input::relation))
+      fail_view(other, fmt::format("it reads view {}, which has failed", failed.name));
+}
+
+/// Returns by how much the sum of all weights has changed.
+SqlResult<int64_t> StepState::store_weights(const Bytes& prefix, const SortedWeights& weights) {
+  int64_t sum = 0;
+  for (const auto& [row, change] : weights) {
+    Bytes key;
+    key.reserve(prefix.size() + row.size());
+    key.append(prefix).append(row);
+    TRY(const std::optional<Bytes> before, overlay.get(key));
+    int64_t weight = before ? static_cast<int64_t>(ByteReader(*before).varint()) : 0;
+    if (__builtin_add_overflow(weight, change, &weight) || __builtin_add_overflow(sum, change, &sum))
+      return sql_error(sqlstate::program_limit_exceeded, "a row has too many copies");
+    if (weight < 0) return sql_error(sqlstate::data_corrupted, "the view retracts a row that it does not have");
+    TRY_STATUS(overlay.put(std::move(key),
+                           weight == 0 ? std::nullopt : std::optional(stored_value(static_cast<uint64_t>(weight)))));
+  }
+  return sum;
+}
+
+void StepState::publish(StoreId store, const SortedWeights& rows) {
+  if (rows.empty()) return;
+  std::vector<Bytes>& lists = published_[store];
+  for (const auto& [row, weight] : rows) {
+    if (lists.empty() || lists.back().size() >= page_bytes) lists.emplace_back();
+    append_change(weight, row, lists.back());
+  }
+}
+
+Status StepState::store_progress(StoreId store, const proto::Progress& progress) {
+  Bytes encoded = progress.SerializeAsString();
+  const auto before = stored_.find(store);
+  if (before != stored_.end() && before->second.SerializeAsString() == encoded) return {};
+  return overlay.put(layout::progress(store), std::move(encoded));
+}
+
+SqlStatus StepState::finish_view(Stored& view, WallTime now) {
+  const SortedWeights changes = sorted(view.rows);
+  TRY(const int64_t rows, store_weights(layout::rows(view.store()), changes));
+  TRY(const int64_t errors, store_weights(layout::errors(view.store()), sorted(view.errors)));
+  int64_t all_rows = 0;
+  if (__builtin_add_overflow(view.progress.rows(), rows, &all_rows))
+    return sql_error(sqlstate::program_limit_exceeded, "the view has too many rows");
+  view.progress.set_rows(all_rows);
+  view.progress.set_errors(view.progress.errors() + errors);
+  if (view.entry->definition.has_sink()) {
+    if (!stored_.contains(view.store())) TRY_STATUS(overlay.put(layout::sink(view.store()), Bytes()));
+    TRY_STATUS(fill_outbox(*view.entry, changes, now, view.progress, overlay));
+  }
+  publish(view.store(), changes);
+  return store_progress(view.store(), view.progress);
+}
+
+SqlResult<StepState::Published> StepState::finish(WallTime now) {
+  for (auto& [id, view] : views) {
+    // A stored progress says that the view is started.
+    if (!view.is_started && !view.has_failed()) continue;
+    culprit_ = id;
+    TRY_STATUS(finish_view(view, now));
+  }
+  culprit_ = 0;
+  for (const auto& [store, progress] : tables_) TRY_STATUS(store_progress(store, progress));
+  return std::move(published_);
+}
+
+}  // namespace asterism::streams

@@ -1,0 +1,88 @@
+// The tables and views of a flow while one step changes them. Pure.
+#pragma once
+
+#include <boost/unordered/unordered_flat_map.hpp>
+
+#include "engine/base/defects.h"
+#include "engine/base/hash.h"
+#include "engine/base/time.h"
+#include "services/streams/dataflow/dataflow.h"
+#include "services/streams/flow/outbox.h"
+#include "services/streams/flow/progress.h"
+
+namespace asterism::streams {
+
+struct WeightHash {
+  size_t operator()(const Bytes& row) const { return xxh3(row); }
+};
+
+/// A step passes any number of waves through the views. Readers see only the state after the last one. After an error
+/// the whole step must be dropped.
+class StepState {
+ public:
+  using Weights = boost::unordered_flat_map<Bytes, int64_t, WeightHash>;
+  struct Stored {
+    const Entry* entry = nullptr;
+    proto::Progress progress{};
+    bool is_started = false;  // a view has had its first wave
+    /// The changes of weights by append_row(), which finish() stores.
+    Weights rows{}, errors{};
+
+    const Plan& plan() const { return *entry->relation->plan; }
+    StoreId store() const { return entry->definition.store(); }
+    bool has_failed() const { return !progress.failure().empty(); }
+    proto::InputProgress& input(size_t number) { return *progress.mutable_inputs(static_cast<int>(number)); }
+  };
+  struct Wave {
+    /// For one input of one view, by the view's id and the input's number.
+    std::map<std::pair<RelationId, size_t>, std::span<const Change>> fed{};
+    /// Of tables and views, for all that read them.
+    std::map<RelationId, Changes> changed{};
+  };
+  /// The changes of a relation in one step, as row lists of a page's size.
+  using Published = std::map<StoreId, std::vector<Bytes>>;
+
+  /// The arguments must outlive it. `stored` is what the snapshot has.
+  StepState(const Schema& schema, uint32_t flow, const OrderedMap& snapshot, const AllProgress& stored,
+            const Defects& defects);
+
+  /// It also starts the views that are new. After an error culprit() is set.
+  SqlStatus pass(Wave wave);
+  /// For records that yield no row.
+  void add_errors(Stored& view, const Changes& errors);
+  /// The caller stores the table's rows itself.
+  void note_table_change(const Entry& table, int64_t rows, BytesView row_list);
+  /// Also the views that read it take no more steps.
+  void fail_view(Stored& view, std::string reason);
+  /// Stores rows, outboxes and progress. Errors: as pass().
+  SqlResult<Published> finish(WallTime now);
+
+  /// An estimate of the memory of the changes so far.
+  size_t bytes() const { return overlay.bytes() + pending_bytes_; }
+  /// The view that was worked on when an error came; else 0.
+  RelationId culprit() const { return culprit_; }
+  /// Makes it the culprit until the next pass().
+  void blame(const Stored& view) { culprit_ = view.entry->relation->id; }
+
+  const Schema& schema;
+  Overlay overlay;
+  std::map<RelationId, Stored> views;
+
+ private:
+  SqlStatus pass_through(Stored& view, Wave& wave);
+  Changes scanned_part(const Relation& relation, const Changes& changes, BytesView scanned_to) const;
+  SqlStatus add_weights(Weights& weights, const Changes& changes);
+  SqlResult<int64_t> store_weights(const Bytes& prefix, const SortedWeights& weights);
+  SqlStatus finish_view(Stored& view, WallTime now);
+  Status store_progress(StoreId store, const proto::Progress& progress);
+  void publish(StoreId store, const SortedWeights& rows);
+
+  const AllProgress& stored_;
+  const Defects& defects_;
+  AllProgress tables_;
+  Published published_;
+  size_t pending_bytes_ = 0;
+  RelationId culprit_ = 0;
+};
+
+}  // namespace asterism::streams

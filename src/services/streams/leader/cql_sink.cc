@@ -1,0 +1,78 @@
+#include "services/streams/leader/cql_sink.h"
+
+#include <fmt/ranges.h>
+
+#include <boost/json.hpp>
+#include <set>
+
+#include "engine/base/ascii.h"
+#include "engine/base/utf8.h"
+
+namespace asterism::streams {
+
+namespace {
+
+constexpr size_t refusal_part_bytes_max = 200;
+
+Result<TableAccess::Statement> cql_for(const proto::Definition& view, const proto::Outgoing::Record& record,
+                                       int64_t time_us) {
+  const std::string& table = view.sink().cql_table();
+  if (record.has_value())
+    return TableAccess::Statement{.text = fmt::format("INSERT INTO {} JSON ? USING TIMESTAMP ?", table),
+                                  .values = {record.value(), std::to_string(time_us)}};
+  boost::json::error_code error;
+  const boost::json::value key = boost::json::parse(record.key(), error);
+  if (error || !key.is_object()) return fail(ErrorCode::corrupt, "a key in the outbox is malformed");
+  TableAccess::Statement removal{.text = fmt::format("DELETE FROM {} USING TIMESTAMP ?", table),
+                                 .values = {std::to_string(time_us)}};
+  for (const auto& [name, value] : key.get_object()) {
+    // Unquoted, as the names in INSERT JSON are. CREATE has checked their characters.
+    removal.text +=
+        fmt::format(" {} {} = fromJson(?)", removal.values.size() == 1 ? "WHERE" : "AND", std::string_view(name));
+    removal.values.emplace_back(boost::json::serialize(value));
+  }
+  return removal;
+}
+
+}  // namespace
+
+Task<Status> check_cql_table(TableAccess& tables, const proto::Definition& view) {
+  const std::string table = folded(view.sink().cql_table());
+  const size_t dot = table.find('.');
+  TableAccess::Statement question{
+      .text = "SELECT column_name, kind FROM system_schema.columns WHERE keyspace_name = ? AND table_name = ?",
+      .values = {table.substr(0, dot), table.substr(dot + 1)}};
+  std::set<std::string> columns, key, wanted_key;
+  do {
+    CO_TRY(TableAccess::Rows page, co_await tables.execute(view.owner(), question));
+    for (const std::vector<TableAccess::Value>& row : page.rows) {
+      columns.insert(row[0].value_or(""));
+      if (row[1] == "partition_key" || row[1] == "clustering") key.insert(row[0].value_or(""));
+    }
+    question.page = std::move(page.next);
+  } while (question.page);
+
+  if (columns.empty()) co_return fail(ErrorCode::invalid_argument, "the CQL table {} must exist", table);
+  for (const proto::Column& column : view.columns())
+    if (!columns.contains(folded(column.name())))
+      co_return fail(ErrorCode::invalid_argument, "the CQL table {} needs the column {}", table, column.name());
+  for (const uint32_t column : view.sink().key())
+    wanted_key.insert(folded(view.columns(static_cast<int>(column)).name()));
+  if (key != wanted_key)
+    co_return fail(ErrorCode::invalid_argument, "the view's key must be the primary key of {}: {}", table,
+                   fmt::join(key, ", "));
+  co_return Status();
+}
+
+Task<Status> write_cql_row(TableAccess& tables, const proto::Definition& view, const proto::Outgoing::Record& record,
+                           int64_t time_us, std::vector<std::string>& refusals) {
+  CO_TRY(TableAccess::Statement statement, cql_for(view, record, time_us));
+  const auto written = co_await tables.execute(view.owner(), std::move(statement));
+  if (written) co_return Status();
+  if (written.error().code != ErrorCode::invalid_argument) co_return fail(written.error());
+  refusals.push_back(fmt::format("{}: {}", cut_utf8(record.key(), refusal_part_bytes_max),
+                                 cut_utf8(to_utf8(written.error().message), refusal_part_bytes_max)));
+  co_return Status();
+}
+
+}  // namespace asterism::streams

@@ -1,0 +1,189 @@
+#include "services/streams/leader/leaders.h"
+
+#include "engine/runtime/timeout.h"
+#include "services/streams/defects.h"
+#include "services/streams/flow/layout.h"
+
+namespace asterism::streams {
+
+namespace {
+
+proto::Reply refusal_for(const SqlError& error) {
+  proto::Reply reply;
+  reply.mutable_refusal()->set_state(error.state);
+  reply.mutable_refusal()->set_message(error.message);
+  return reply;
+}
+
+std::unexpected<Error> led_elsewhere() { return fail(ErrorCode::not_leader, "the flow is led elsewhere"); }
+
+}  // namespace
+
+FlowLeaders::FlowLeaders(Flows& flows) : flows_(flows), tasks_(flows.context.executor) {
+  flows.context.member.rpc.handle(flow_leader_rpc, [this](RpcRequest call) { return serve(std::move(call)); });
+}
+
+void FlowLeaders::start() {
+  is_running_ = true;
+  flows_.on_change = [this](uint32_t flow) { wake(flow); };
+  tasks_.spawn(follow_metadata());
+}
+
+void FlowLeaders::stop() {
+  is_running_ = false;
+  flows_.on_change = [](uint32_t) {};
+  tasks_.cancel();
+  runners_.clear();
+  cursors_.stop();
+}
+
+void FlowLeaders::wake(uint32_t flow) { runners_.try_emplace(flow, flows_, cursors_, flow).first->second.wake(); }
+
+Task<void> FlowLeaders::follow_metadata() {
+  while (true) {
+    for (const uint32_t flow : flows_.groups.existing()) wake(flow);
+    co_await flows_.context.member.news.wait();
+  }
+}
+
+void FlowLeaders::report(MetricsPage& page) const {
+  uint64_t steps = 0;
+  for (const auto& [flow, runner] : runners_) steps += runner.steps();
+  page.counter("asterism_stream_steps_total", "Steps of flows that this node has computed.", steps);
+  page.gauge("asterism_stream_cursors", "Snapshots and feeds that queries read from this node.",
+             static_cast<double>(cursors_.size()));
+}
+
+Task<Result<Bytes>> FlowLeaders::serve(RpcRequest call) {
+  proto::Request request;
+  CO_TRY_STATUS(group_set::parse(std::exchange(call.payload, {}), request));
+  if (request.flow() >= flow_count) co_return fail(ErrorCode::invalid_argument, "there is no flow {}", request.flow());
+  if (!is_running_) co_return fail(ErrorCode::unavailable, "the flow's leader does not serve streams");
+  CO_TRY(const proto::Reply reply, co_await answer(request, call.deadline));
+  co_return reply.SerializeAsString();
+}
+
+Task<Result<proto::Reply>> FlowLeaders::answer(proto::Request& request, Instant deadline) {
+  const uint32_t flow = request.flow();
+  CO_TRY_STATUS(co_await flows_.catalog.reach(request.catalog_version()));
+  proto::Reply reply;
+  switch (request.kind_case()) {
+    case proto::Request::kOpen:
+      co_return co_await open(request, deadline);
+    case proto::Request::kRead: {
+      SqlResult<proto::Reply::Page> page = cursors_.read(request.read().cursor(), request.read().range());
+      if (!page) co_return refusal_for(page.error());
+      *reply.add_pages() = std::move(*page);
+      co_return reply;
+    }
+    case proto::Request::kFollow: {
+      SqlResult<proto::Reply> changes = co_await cursors_.follow(request.follow());
+      co_return changes ? std::move(*changes) : refusal_for(changes.error());
+    }
+    case proto::Request::kClose:
+      cursors_.close(request.close());
+      co_return reply;
+    case proto::Request::kWrite: {
+      if (!is_running_ || !flows_.groups.is_leader(flow)) co_return led_elsewhere();
+      wake(flow);
+      auto write = std::make_shared<const proto::Write>(std::move(*request.mutable_write()));
+      CO_TRY(const SqlStatus outcome, co_await runners_.at(flow).write(std::move(write)));
+      co_return outcome ? reply : refusal_for(outcome.error());
+    }
+    case proto::Request::kReport:
+      co_return co_await report(flow, request.report(), deadline);
+    case proto::Request::KIND_NOT_SET:
+      break;
+  }
+  co_return fail(ErrorCode::unsupported, "a request of an unknown kind");
+}
+
+/// Afterwards the replica has every step that was committed before the call, and no part of another; and the catalog is
+/// not older than the replica.
+Task<Status> FlowLeaders::reach_latest(uint32_t flow, Instant deadline) {
+  if (!flows_.groups.is_leader(flow)) co_return led_elsewhere();
+  CO_TRY_STATUS(
+      co_await with_deadline(deadline, flows_.context.member.local_groups.read_barrier(flows_.groups.id(flow))));
+  while (true) {
+    const FlowMachine* replica = flows_.replica(flow);
+    if (replica == nullptr || !flows_.groups.is_leader(flow)) co_return led_elsewhere();
+    if (flows_.catalog.schema()->version < replica->head().catalog_version()) {
+      CO_TRY_STATUS(co_await flows_.catalog.reach(replica->head().catalog_version()));
+    } else if (replica->head().is_applying() && !flows_.context.defects.has(defect::read_half_step)) {
+      (void)co_await with_timeout(1s, woken(flows_.changes[flow]));
+    } else {
+      co_return Status();
+    }
+    if (flows_.context.executor.now() >= deadline)
+      co_return fail(ErrorCode::timeout, "the flow is applying a large step");
+  }
+}
+
+Task<Result<proto::Reply>> FlowLeaders::open(const proto::Request& request, Instant deadline) {
+  const uint32_t flow = request.flow();
+  const proto::Request::Open& wanted = request.open();
+  CO_TRY_STATUS(co_await reach_latest(flow, deadline));
+  CO_TRY(proto::Reply reply, report_stores(flow, wanted.stores()));
+  if (reply.has_refusal()) co_return reply;
+  for (int i = 0; i < wanted.stores_size() && !wanted.takes_filling(); ++i) {
+    const bool is_table = flows_.catalog.schema()->by_store.at(wanted.stores(i))->is_table();
+    if (!is_table && !reply.stores(i).progress().is_filled()) co_return reply;
+  }
+  const std::shared_ptr<FlowSnapshot> snapshot = flows_.snapshot(flow);
+  bool needs_cursor = wanted.follows();
+  size_t bytes = 0;
+  for (const proto::KeyRange& range : wanted.ranges()) {
+    proto::Reply::Page& page = *reply.add_pages();
+    page.set_next(range.from());
+    if (bytes < 4 * page_bytes) {
+      CO_TRY(page, read_page(*snapshot, range));
+    }
+    bytes += page.pairs().size();
+    needs_cursor |= !page.next().empty();
+  }
+  if (!needs_cursor) co_return reply;
+  const Result<uint64_t> cursor =
+      cursors_.open(flow, snapshot, wanted.follows() ? std::optional(wanted.stores(0)) : std::nullopt);
+  if (!cursor) co_return refusal_for(cursor.error());
+  reply.set_cursor(*cursor);
+  co_return reply;
+}
+
+Task<Result<proto::Reply>> FlowLeaders::report(uint32_t flow, const proto::Request::Report& wanted, Instant deadline) {
+  if (wanted.has_after_change() && flows_.changes_seen[flow] == wanted.after_change())
+    (void)co_await with_timeout(1s, woken(flows_.changes[flow]));
+  CO_TRY_STATUS(co_await reach_latest(flow, deadline));
+  CO_TRY(proto::Reply reply, report_stores(flow, wanted.stores()));
+  for (int i = 0; i < reply.stores_size() && wanted.measures(); ++i) {
+    const Bytes data = layout::data(wanted.stores(i));
+    reply.mutable_stores(i)->set_disk_bytes(flows_.disk_bytes(flow, data, layout::end_of(data)));
+  }
+  co_return reply;
+}
+
+Result<proto::StoreReport> FlowLeaders::report_store(uint32_t flow, StoreId store) const {
+  const OrderedMap& state = flows_.replica(flow)->state();
+  const Entry& entry = *flows_.catalog.schema()->by_store.at(store);
+  proto::StoreReport report;
+  TRY(const bool is_started, group_set::read_record(state, layout::progress(store), *report.mutable_progress()));
+  if (!is_started) report.clear_progress();
+  if (entry.definition.has_sink())
+    TRY_STATUS(group_set::read_record(state, layout::sink(store), *report.mutable_sink()));
+  if (!entry.is_table() && runners_.contains(flow)) report.set_problem(runners_.at(flow).problem(entry));
+  return report;
+}
+
+Result<proto::Reply> FlowLeaders::report_stores(uint32_t flow,
+                                                const google::protobuf::RepeatedField<uint64_t>& stores) const {
+  proto::Reply reply;
+  reply.set_version(flows_.replica(flow)->head().version());
+  reply.set_change(flows_.changes_seen[flow]);
+  for (const StoreId store : stores) {
+    if (!flows_.catalog.schema()->by_store.contains(store))
+      return refusal_for(SqlError(sqlstate::undefined_table, "a relation was dropped meanwhile"));
+    TRY(*reply.add_stores(), report_store(flow, store));
+  }
+  return reply;
+}
+
+}  // namespace asterism::streams

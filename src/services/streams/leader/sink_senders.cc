@@ -1,0 +1,187 @@
+#include "services/streams/leader/sink_senders.h"
+
+#include "engine/base/utf8.h"
+#include "engine/runtime/timeout.h"
+#include "front/service/neighbours.h"
+#include "services/streams/defects.h"
+#include "services/streams/flow/layout.h"
+#include "services/streams/leader/cql_sink.h"
+
+namespace asterism::streams {
+
+namespace {
+
+constexpr Duration sink_pause = 300ms;
+constexpr size_t sink_calls_at_once = 32, refused_record_bytes_shown = 4096;
+
+Task<void> run_calls_in_turn(std::deque<Task<Status>>& calls, Status& outcome) {
+  while (!calls.empty() && outcome) {
+    Task<Status> call = std::move(calls.front());
+    calls.pop_front();
+    if (Status done = co_await std::move(call); !done) outcome = std::move(done);
+  }
+}
+
+/// Several at a time, up to the first error.
+Task<Status> run_calls(Executor& executor, std::deque<Task<Status>> calls) {
+  Status outcome;
+  TaskGroup callers(executor);
+  while (callers.size() < std::min(calls.size(), sink_calls_at_once)) callers.spawn(run_calls_in_turn(calls, outcome));
+  co_await callers.join();
+  co_return outcome;
+}
+
+}  // namespace
+
+void SinkSenders::start(const Schema& schema, const AllProgress& progress) {
+  for (const auto& [store, each] : progress) {
+    const auto view = schema.by_store.find(store);
+    if (each.outbox_end() == 0 || view == schema.by_store.end() || sending_.contains(store)) continue;
+    sending_[store];
+    tasks_.spawn(send_all(schema.entries.at(view->second->relation->id)));
+  }
+}
+
+std::string SinkSenders::problem(StoreId store) const { return sending_.contains(store) ? sending_.at(store) : ""; }
+
+Result<std::optional<SinkSenders::Next>> SinkSenders::next_of(StoreId store) const {
+  const FlowMachine* replica = flows_.replica(flow_);
+  // The entries of a dropped view are deleted in any order.
+  const bool is_live = flows_.catalog.schema()->by_store.contains(store);
+  if (replica == nullptr || !flows_.groups.is_leader(flow_) || !is_live) return std::nullopt;
+  Next next;
+  TRY(const bool has_sink, group_set::read_record(replica->state(), layout::sink(store), next.state));
+  TRY(const bool has_entry,
+      group_set::read_record(replica->state(), layout::outgoing(store, next.state.next_entry()), next.entry));
+  if (!has_sink || !has_entry) return std::nullopt;
+  proto::Progress progress;
+  TRY_STATUS(group_set::read_record(replica->state(), layout::progress(store), progress));
+  next.is_refused = progress.has_refused_entry() && progress.refused_entry() == next.state.next_entry();
+  return next;
+}
+
+Task<void> SinkSenders::send_all(std::shared_ptr<const Entry> view) {
+  const StoreId store = view->definition.store();
+  while (true) {
+    Result<std::optional<Next>> next = next_of(store);
+    if (next && !*next) break;
+    Status sent;
+    if (next)
+      sent = co_await send(*view, std::move(**next));
+    else
+      sent = fail(next.error());
+    sending_[store] = sent ? "" : fmt::format("the output is not written: {}", sent.error().message);
+    if (!sent) co_await sleep_for(sink_pause);
+  }
+  sending_.erase(store);
+  refusals_.erase(store);
+}
+
+Task<Status> SinkSenders::commit(StoreId store, proto::SinkState state) {
+  proto::Command command;
+  state.set_revision(state.revision() + 1);
+  command.mutable_sent()->set_store(store);
+  *command.mutable_sent()->mutable_state() = std::move(state);
+  co_return co_await flows_.propose(flow_, command);
+}
+
+Task<Status> SinkSenders::send(const Entry& view, Next next) {
+  const StoreId store = view.definition.store();
+  const bool awaits_step = refusals_.contains(store) && refusals_.at(store).entry == next.state.next_entry();
+  if (awaits_step && !next.is_refused) {
+    (void)co_await with_timeout(sink_pause, woken(flows_.changes[flow_]));
+    co_return Status();
+  }
+  refusals_.erase(store);
+  if (next.is_refused) {
+    // The topic may have taken the record from an earlier leader, so the sequence is unknown: a new producer goes on.
+    next.state.clear_topic_id();
+  } else if (view.definition.sink().topic().empty()) {
+    CO_TRY_STATUS(co_await send_to_table(view, next));
+  } else if (const Status sent = co_await send_to_topic(view, next); !sent) {
+    // Several records are at most a page, and wait until the topic takes such batches.
+    if (sent.error().code != ErrorCode::too_large || next.entry.records_size() > 1) co_return sent;
+    note_refusal(view, next);
+    co_return Status();
+  }
+  next.state.set_next_entry(next.state.next_entry() + 1);
+  next.state.set_sent_records(next.state.sent_records() + static_cast<uint64_t>(next.entry.records_size()));
+  co_return co_await commit(store, std::move(next.state));
+}
+
+void SinkSenders::note_refusal(const Entry& view, const Next& next) {
+  const proto::Outgoing::Record& record = next.entry.records(0);
+  const std::string reason =
+      fmt::format("a row of {} bytes is not written to topic {}: it is larger than max.message.bytes",
+                  record.key().size() + record.value().size(), view.definition.sink().topic());
+  const std::string shown(cut_utf8(record.has_value() ? record.value() : record.key(), refused_record_bytes_shown));
+  refusals_[view.definition.store()] = {.entry = next.state.next_entry(),
+                                        .error = {std::string(sqlstate::program_limit_exceeded), reason, shown}};
+  wake_();
+}
+
+/// Leaves the state for the entry after this one in `next`.
+Task<Status> SinkSenders::send_to_topic(const Entry& view, Next& next) {
+  TopicAccess& topics = *flows_.context.neighbours.topics;
+  const std::string &name = view.definition.sink().topic(), &user = view.relation->owner;
+  proto::SinkState& state = next.state;
+  CO_TRY(TopicAccess::Description topic, co_await topics.describe(user, name, Permission::write));
+  if (topic.id != state.topic_id()) {
+    // This node may be the one that knows an earlier topic of this name.
+    CO_TRY_STATUS(co_await flows_.catalog.sync());
+    CO_TRY(topic, co_await topics.describe(user, name, Permission::write));
+  }
+  if (topic.id != state.topic_id()) {
+    CO_TRY(const int64_t producer, co_await topics.new_producer());
+    state.set_topic_id(topic.id);
+    state.set_producer(producer);
+    state.clear_sequences();
+    state.mutable_sequences()->Resize(topic.partitions, 0);
+    CO_TRY_STATUS(co_await commit(view.definition.store(), state));
+    state.set_revision(state.revision() + 1);
+  }
+  if (flows_.context.defects.has(defect::new_sink_producer) && !own_producer_) {
+    CO_TRY(own_producer_, co_await topics.new_producer());
+  }
+
+  std::map<int32_t, std::vector<TopicAccess::Record>> by_partition;
+  for (const proto::Outgoing::Record& record : next.entry.records()) {
+    const bool has_key = !record.key().empty();
+    const int32_t partition =
+        has_key ? topics.partition_of(record.key(), state.sequences_size())
+                : static_cast<int32_t>(record.spread() % static_cast<uint32_t>(state.sequences_size()));
+    by_partition[partition].push_back({.key = has_key ? std::optional(record.key()) : std::nullopt,
+                                       .value = record.has_value() ? std::optional(record.value()) : std::nullopt,
+                                       .timestamp_ms = next.entry.time_us() / 1000});
+  }
+  std::deque<Task<Status>> appends;
+  for (auto& [partition, records] : by_partition) {
+    const int32_t first = state.sequences(partition);
+    state.set_sequences(partition, static_cast<int32_t>((static_cast<size_t>(first) + records.size()) & INT32_MAX));
+    appends.push_back(topics.append_once(user, name,
+                                         {.partition = partition,
+                                          .producer = own_producer_.value_or(state.producer()),
+                                          .first_sequence = first,
+                                          .records = std::move(records)}));
+  }
+  if (topic.partitions > state.sequences_size()) state.mutable_sequences()->Resize(topic.partitions, 0);
+  co_return co_await run_calls(flows_.context.executor, std::move(appends));
+}
+
+/// Counts the rows that the table refuses in `next`.
+Task<Status> SinkSenders::send_to_table(const Entry& view, Next& next) {
+  TableAccess& tables = *flows_.context.neighbours.tables;
+  std::vector<std::string> refusals;
+  std::deque<Task<Status>> writes;
+  for (const proto::Outgoing::Record& record : next.entry.records())
+    writes.push_back(write_cql_row(tables, view.definition, record, next.entry.time_us(), refusals));
+  CO_TRY_STATUS(co_await run_calls(flows_.context.executor, std::move(writes)));
+  if (refusals.empty()) co_return Status();
+  // If the fault is the table's, the entry waits until that is mended.
+  CO_TRY_STATUS(co_await check_cql_table(tables, view.definition));
+  next.state.set_refused_records(next.state.refused_records() + refusals.size());
+  next.state.set_latest_refusal(refusals.back());
+  co_return Status();
+}
+
+}  // namespace asterism::streams

@@ -1,0 +1,49 @@
+// Sends the outboxes of a flow's views to their topics and tables, while this node leads the flow.
+#pragma once
+
+#include "services/streams/flow/flows.h"
+#include "services/streams/flow/step.h"
+
+namespace asterism::streams {
+
+/// An entry is sent, and then removed from the outbox; only then is the next one sent. So a new leader repeats at most
+/// the latest batch of each partition, which the log recognises. A table's rows carry the entry's time. Used by one
+/// core.
+class SinkSenders {
+ public:
+  /// `wake` is called when there is a new refusal. The flows must outlive it.
+  SinkSenders(Flows& flows, uint32_t flow, std::function<void()> wake)
+      : flows_(flows), flow_(flow), wake_(std::move(wake)), tasks_(flows.context.executor) {}
+
+  /// Starts a sender for each view whose outbox has an entry.
+  void start(const Schema& schema, const AllProgress& progress);
+  /// Empty if the view's latest entry was sent.
+  std::string problem(StoreId store) const;
+  /// Records that are too large for their topics. Their senders wait until a step has put them among the errors.
+  const std::map<StoreId, SourceNews::Refusal>& refusals() const { return refusals_; }
+
+ private:
+  struct Next {
+    proto::SinkState state;
+    proto::Outgoing entry;
+    bool is_refused = false;  // a step has put its record among the errors
+  };
+
+  Result<std::optional<Next>> next_of(StoreId store) const;
+  Task<void> send_all(std::shared_ptr<const Entry> view);
+  Task<Status> send(const Entry& view, Next next);
+  void note_refusal(const Entry& view, const Next& next);
+  Task<Status> send_to_topic(const Entry& view, Next& next);
+  Task<Status> send_to_table(const Entry& view, Next& next);
+  Task<Status> commit(StoreId store, proto::SinkState state);
+
+  Flows& flows_;
+  const uint32_t flow_;
+  const std::function<void()> wake_;
+  std::map<StoreId, SourceNews::Refusal> refusals_;
+  std::map<StoreId, std::string> sending_;  // each with its problem
+  std::optional<int64_t> own_producer_;     // for a planted bug
+  TaskGroup tasks_;
+};
+
+}  // namespace asterism::streams

@@ -1,0 +1,246 @@
+#include "services/streams/postgres/messages.h"
+
+#include <algorithm>
+
+#include "engine/base/utf8.h"
+#include "services/streams/types/formats.h"
+
+namespace asterism::streams::postgres {
+
+namespace {
+
+constexpr size_t length_bytes = 4;
+/// Of each text in an error.
+constexpr size_t report_bytes_max = 8 << 10;
+
+template <class Decoded>
+SqlResult<Decoded> if_whole(const ByteReader& in, std::string_view what, Decoded decoded) {
+  if (in.failed() || !in.at_end()) return sql_error(sqlstate::protocol_violation, "invalid {} message", what);
+  return decoded;
+}
+
+std::string_view read_name(ByteReader& in) {
+  const std::string_view name = read_text(in);
+  if (name.size() > object_name_bytes_max) in.fail();
+  return name;
+}
+
+std::vector<bool> read_formats(ByteReader& in) {
+  std::vector<bool> is_binary;
+  for (size_t left = in.u16_be(); left > 0 && !in.failed(); --left) {
+    const uint16_t format = in.u16_be();
+    if (format > 1) in.fail();
+    is_binary.push_back(format == 1);
+  }
+  return is_binary;
+}
+
+SqlResult<std::optional<Message>> first_frame(BytesView bytes, size_t type_bytes, size_t body_bytes_max) {
+  if (bytes.size() < type_bytes + length_bytes) return std::nullopt;
+  const size_t length = load_big_endian<uint32_t>(bytes.data() + type_bytes);
+  if (length < length_bytes || length - length_bytes > body_bytes_max)
+    return sql_error(sqlstate::protocol_violation, "invalid message length {}: the limit is {} bytes", length,
+                     body_bytes_max);
+  if (bytes.size() < type_bytes + length) return std::nullopt;
+  return Message{.type = type_bytes > 0 ? bytes[0] : '\0',
+                 .body = bytes.substr(type_bytes + length_bytes, length - length_bytes),
+                 .size = type_bytes + length};
+}
+
+/// Spaces separate the words, unless a backslash precedes them.
+std::vector<std::string> option_words(std::string_view options) {
+  std::vector<std::string> words(1);
+  for (size_t i = 0; i < options.size(); ++i) {
+    if (options[i] == '\\' && i + 1 < options.size())
+      words.back() += options[++i];
+    else if (options[i] != ' ')
+      words.back() += options[i];
+    else if (!words.back().empty())
+      words.emplace_back();
+  }
+  return words;
+}
+
+}  // namespace
+
+std::string_view read_text(ByteReader& in) {
+  const std::string_view text = in.raw(in.rest().find('\0'));
+  in.u8();
+  return text;
+}
+
+std::optional<BytesView> read_value(ByteReader& in) {
+  const uint32_t length = in.u32_be();
+  if (length == null_length) return std::nullopt;
+  return in.raw(length);
+}
+
+SqlResult<std::optional<Message>> first_message(BytesView bytes, size_t body_bytes_max) {
+  return first_frame(bytes, 1, body_bytes_max);
+}
+
+SqlResult<std::optional<Message>> first_start_packet(BytesView bytes) {
+  return first_frame(bytes, 0, login_message_bytes_max);
+}
+
+SqlResult<StartPacket> StartPacket::decode(BytesView body) {
+  ByteReader in(body);
+  StartPacket packet{.code = in.u32_be()};
+  if (packet.code == cancel_request_code) packet.key = {.process_id = in.u32_be(), .secret = in.u32_be()};
+  if (packet.code == cancel_request_code || packet.code == tls_request_code || packet.code == gss_request_code)
+    return if_whole(in, "request", std::move(packet));
+  // Another major version has another layout, and is refused by its code.
+  if (packet.code >> 16 != protocol_3_0 >> 16) return packet;
+  for (std::string_view name = read_text(in); !name.empty(); name = read_text(in))
+    packet.parameters.emplace_back(name, read_text(in));
+  if (!is_utf8(body.substr(sizeof packet.code))) in.fail();
+  return if_whole(in, "start-up", std::move(packet));
+}
+
+SqlResult<std::vector<std::pair<std::string, std::string>>> decode_options(std::string_view options) {
+  std::vector<std::pair<std::string, std::string>> settings;
+  for (std::string_view word : option_words(options)) {
+    if (word.starts_with("-c") || word.starts_with("--")) word.remove_prefix(2);
+    if (word.empty()) continue;
+    const size_t equals = word.find('=');
+    if (equals == std::string_view::npos)
+      return sql_error(sqlstate::protocol_violation, "invalid command-line argument for server process: {}", word);
+    settings.emplace_back(word.substr(0, equals), word.substr(equals + 1));
+    std::ranges::replace(settings.back().first, '-', '_');
+  }
+  return settings;
+}
+
+SqlResult<SaslStart> SaslStart::decode(BytesView body) {
+  ByteReader in(body);
+  const SaslStart start{.mechanism = read_text(in), .response = read_value(in).value_or("")};
+  return if_whole(in, "SASL", start);
+}
+
+SqlResult<std::string_view> decode_text(BytesView body) {
+  ByteReader in(body);
+  const std::string_view text = read_text(in);
+  return if_whole(in, "text", text);
+}
+
+SqlResult<Parse> Parse::decode(BytesView body) {
+  ByteReader in(body);
+  Parse parse{.statement = read_name(in), .text = read_text(in)};
+  for (size_t left = in.u16_be(); left > 0 && !in.failed(); --left) parse.parameter_oids.push_back(in.u32_be());
+  return if_whole(in, "Parse", std::move(parse));
+}
+
+SqlResult<Bind> Bind::decode(BytesView body) {
+  ByteReader in(body);
+  Bind bind{.portal = read_name(in), .statement = read_name(in), .binary_parameters = read_formats(in)};
+  for (size_t left = in.u16_be(); left > 0 && !in.failed(); --left) bind.values.push_back(read_value(in));
+  bind.binary_results = read_formats(in);
+  TRY(bind.binary_parameters, formats_for(std::move(bind.binary_parameters), bind.values.size()));
+  return if_whole(in, "Bind", std::move(bind));
+}
+
+SqlResult<std::vector<bool>> formats_for(std::vector<bool> sent, size_t count) {
+  if (sent.size() <= 1) return std::vector<bool>(count, !sent.empty() && sent[0]);
+  if (sent.size() == count) return sent;
+  return sql_error(sqlstate::protocol_violation, "bind message has {} formats for {} values", sent.size(), count);
+}
+
+SqlResult<Target> Target::decode(BytesView body) {
+  ByteReader in(body);
+  const uint8_t kind = in.u8();
+  if (kind != 'P' && kind != 'S') in.fail();
+  const Target target{.is_portal = kind == 'P', .name = read_name(in)};
+  return if_whole(in, "Describe or Close", target);
+}
+
+SqlResult<Execute> Execute::decode(BytesView body) {
+  ByteReader in(body);
+  Execute execute{.portal = read_name(in)};
+  if (const auto rows = static_cast<int32_t>(in.u32_be()); rows > 0) execute.rows_max = rows;
+  return if_whole(in, "Execute", execute);
+}
+
+MessageWriter::MessageWriter(Bytes& out, char type) : ByteWriter(out), length_at_(out.size() + (type != 0 ? 1 : 0)) {
+  if (type != 0) u8(type);
+  u32_be(0);
+}
+
+MessageWriter::~MessageWriter() {
+  store_big_endian(buffer().data() + length_at_, static_cast<uint32_t>(size() - length_at_));
+}
+
+void MessageWriter::text(std::string_view value) {
+  raw(value.substr(0, value.find('\0')));
+  u8(0);
+}
+
+void append_message(Bytes& out, char type, BytesView body) { MessageWriter(out, type).raw(body); }
+
+void append_authentication(Bytes& out, Authentication step, BytesView data) {
+  MessageWriter message(out, backend::authentication);
+  message.u32_be(static_cast<uint32_t>(step));
+  message.raw(data);
+}
+
+void append_report(Bytes& out, Severity severity, const SqlError& error) {
+  static constexpr std::string_view names[] = {"NOTICE", "WARNING", "ERROR", "FATAL"};
+  MessageWriter message(out, severity >= Severity::error ? backend::error : backend::notice);
+  const auto field = [&](char code, std::string_view value) {
+    message.u8(code);
+    message.text(to_utf8(value.substr(0, report_bytes_max)));
+  };
+  field('S', names[static_cast<size_t>(severity)]);
+  field('V', names[static_cast<size_t>(severity)]);
+  field('C', error.state);
+  field('M', error.message);
+  if (!error.hint.empty()) field('H', error.hint);
+  if (error.position > 0) field('P', std::to_string(error.position));
+  // Drivers prepare a statement again if its error names this routine of PostgreSQL.
+  if (error.message.starts_with("cached plan must not change")) field('R', "RevalidateCachedQuery");
+  message.u8(0);
+}
+
+void append_row_description(Bytes& out, const Columns& columns, const std::vector<bool>& is_binary) {
+  constexpr uint32_t no_table = 0, no_modifier = 0xFFFFFFFF;
+  MessageWriter message(out, backend::row_description);
+  message.u16_be(static_cast<uint16_t>(columns.size()));
+  for (size_t i = 0; i < columns.size(); ++i) {
+    message.text(columns[i].name);
+    message.u32_be(no_table);
+    message.u16_be(no_table);
+    message.u32_be(oid_of(columns[i].type));
+    message.u16_be(static_cast<uint16_t>(size_of(columns[i].type)));
+    message.u32_be(no_modifier);
+    message.u16_be(!is_binary.empty() && is_binary[i] ? 1 : 0);
+  }
+}
+
+void append_data_row(Bytes& out, const Columns& columns, const std::vector<bool>& is_binary, const Row& row) {
+  MessageWriter message(out, backend::data_row);
+  message.u16_be(static_cast<uint16_t>(columns.size()));
+  for (size_t i = 0; i < columns.size(); ++i) {
+    message.u32_be(null_length);
+    if (is_null(row[i])) continue;
+    const size_t value_at = out.size();
+    if (!is_binary.empty() && is_binary[i])
+      append_binary(columns[i].type, row[i], out);
+    else
+      append_text(columns[i].type, row[i], out);
+    store_big_endian(out.data() + value_at - length_bytes, static_cast<uint32_t>(out.size() - value_at));
+  }
+}
+
+void append_parameter_description(Bytes& out, std::span<const uint32_t> oids) {
+  MessageWriter message(out, backend::parameter_description);
+  message.u16_be(static_cast<uint16_t>(oids.size()));
+  for (const uint32_t oid : oids) message.u32_be(oid);
+}
+
+void append_copy_response(Bytes& out, char type, bool is_binary, size_t columns) {
+  MessageWriter message(out, type);
+  message.u8(is_binary ? 1 : 0);
+  message.u16_be(static_cast<uint16_t>(columns));
+  for (size_t i = 0; i < columns; ++i) message.u16_be(is_binary ? 1 : 0);
+}
+
+}  // namespace asterism::streams::postgres

@@ -1,0 +1,31 @@
+// Rows as JSON objects, with a member for each column. docs/sql.md says which JSON values fit which types.
+#pragma once
+
+#include <memory>
+
+#include "services/streams/types/value.h"
+
+namespace asterism::streams {
+
+/// Reads one record after the other. Any one thread may use it.
+class JsonRowReader {
+ public:
+  /// `needed` has an entry for each column. Whether a record is bad does not depend on it.
+  JsonRowReader(Columns columns, const std::vector<bool>& needed);
+  JsonRowReader(JsonRowReader&&) noexcept;
+  JsonRowReader& operator=(JsonRowReader&&) noexcept;
+  ~JsonRowReader();
+
+  /// Any bytes may be given. The row has all columns; those that are not needed may be null. Errors:
+  /// invalid_text_representation for what is no JSON object, and errors that name a column whose value does not fit.
+  SqlResult<Row> read(BytesView json);
+
+ private:
+  struct Parser;
+  std::unique_ptr<Parser> parser_;
+};
+
+/// JsonRowReader reads the same row back, except that the jsonb value null becomes SQL's null.
+void append_json_object(const Columns& columns, const Row& row, std::string& out);
+
+}  // namespace asterism::streams

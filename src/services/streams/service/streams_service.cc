@@ -1,0 +1,89 @@
+#include "services/streams/service/streams_service.h"
+
+#include "services/streams/database/backup.h"
+#include "services/streams/database/cluster_database.h"
+#include "services/streams/defects.h"
+#include "services/streams/leader/leaders.h"
+#include "services/streams/postgres/server.h"
+#include "services/streams/service/routes.h"
+#include "services/streams/simulation/workload.h"
+
+namespace asterism::streams {
+
+namespace {
+
+class StreamsService final : public Service {
+ public:
+  explicit StreamsService(ServiceContext context) : context_(std::move(context)) {}
+
+  Status listen(std::string_view, const Address& address) override { return server_.listen(address); }
+  void start() override { leaders_.start(); }
+
+  void stop() override {
+    server_.stop();
+    leaders_.stop();
+    flows_.room.stop();
+  }
+
+  void report(MetricsPage& page) const override {
+    server_.report(page);
+    leaders_.report(page);
+  }
+
+  Task<Result<Holdings>> holdings(Instant) override {
+    const Schema& schema = *flows_.catalog.schema();
+    const auto views = static_cast<uint64_t>(std::ranges::count_if(
+        schema.by_name, [](const auto& each) { return each.second->kind == Relation::Kind::materialized_view; }));
+    co_return Holdings{.counts = {{"views", views}, {"other_relations", schema.by_name.size() - views}}};
+  }
+
+  Task<Status> report_cluster(MetricsPage& page, Instant) override {
+    const Requester anyone{.role = std::nullopt, .notify = [](const SqlError&) {}};
+    const auto statuses = co_await database_.statuses(anyone);
+    if (!statuses) co_return fail(ErrorCode::unavailable, "{}", statuses.error().message);
+    for (const RelationStatus& status : *statuses) {
+      if (status.relation->kind != Relation::Kind::materialized_view) continue;
+      const MetricLabels view{{"view", status.relation->name}};
+      page.gauge("asterism_view_running", "1 if the view is filled and follows its sources.", status.state == "running",
+                 view);
+      page.gauge("asterism_view_lag_records", "Offsets of its topics that the view has not read.",
+                 static_cast<double>(status.lag), view);
+      page.gauge("asterism_view_errors", "Records and rows that the view leaves out because of errors.",
+                 static_cast<double>(status.errors), view);
+    }
+    co_return Status();
+  }
+
+  std::vector<ServiceRoute> routes() override { return stream_routes(context_.http_guard, server_.sessions()); }
+  ServiceBackup* backup() override { return &backup_; }
+  Task<std::vector<std::string>> verify(Instant deadline) override { return flows_.groups.verify(deadline); }
+  std::map<std::string, std::string> scope_names() const override { return {{"flows/", "SQL's tables and views"}}; }
+
+ private:
+  const ServiceContext context_;
+  Flows flows_{context_};
+  FlowLeaders leaders_{flows_};
+  FlowClient client_{flows_};
+  ClusterDatabase database_{flows_, client_};
+  StreamsBackup backup_{flows_, client_};
+  PostgresServer server_{context_, database_};
+};
+
+}  // namespace
+
+ServiceDescriptor describe_streams() {
+  return {.name = "streams",
+          .ports = {{.name = "sql",
+                     .standard = 6875,
+                     .clients = "PostgreSQL clients",
+                     .example = "psql postgres://{}",
+                     .use = "opens a prompt for SQL views over topics"}},
+          .resources = {relation_resources},
+          .things = "views",
+          .data_folder = "streams",
+          .defects = defect::all,
+          .make = make_service<StreamsService>,
+          .make_workload = make_streams_workload};
+}
+
+}  // namespace asterism::streams

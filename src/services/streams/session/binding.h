@@ -1,0 +1,41 @@
+// Parses and binds statements: small ones on the core, and others on another thread.
+#pragma once
+
+#include "services/streams/session/context.h"
+#include "services/streams/session/settings.h"
+#include "services/streams/sql/bind.h"
+
+namespace asterism::streams::session {
+
+/// A client's text, and its statements.
+struct Script {
+  explicit Script(Context& context) : held(&context.memory) {}
+
+  std::string text;
+  std::vector<std::shared_ptr<const Syntax>> statements;
+  bool is_translated = false;  // the statements are those of translate_catalog_query()
+  bool takes_oids = false;
+  /// It is long, or names a function that can take long for small arguments.
+  bool is_costly = false;
+  MemoryShare::Hold held;
+};
+
+/// The positions of errors count characters, here and in bind_statement().
+Task<SqlResult<std::shared_ptr<const Script>>> parse_script(Context& context, std::string text);
+
+/// All that a computation touches.
+struct Binding {
+  std::shared_ptr<const Syntax> syntax;
+  Parameters parameters;
+  SessionFacts facts;
+  std::shared_ptr<const SettingValues> settings;
+
+  Statement statement{};
+  uint64_t bytes = 0;  // an estimate of the statement's memory
+  bool is_costly = false;
+};
+
+/// Fills in the statement. After an error it brings the node's relations up to date, and binds again if they changed.
+Task<SqlResult<std::shared_ptr<const Binding>>> bind_statement(Context& context, const Script& script, Binding binding);
+
+}  // namespace asterism::streams::session

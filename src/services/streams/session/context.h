@@ -1,0 +1,40 @@
+// What all sessions of a node share.
+#pragma once
+
+#include "engine/ports/compute.h"
+#include "engine/ports/random.h"
+#include "engine/runtime/channel.h"
+#include "front/clients/memory_share.h"
+#include "services/streams/database/database.h"
+#include "services/streams/session/limits.h"
+
+namespace asterism::streams::session {
+
+/// It must outlive its sessions. Used by one core.
+struct Context {
+  Database& database;
+  Executor& executor;
+  Compute& compute;
+  Random& random;
+  MemoryShare memory{held_bytes_max};
+  /// Shared, because a computation keeps its query's turn, and may outlive the context.
+  std::shared_ptr<Semaphore> large_queries = std::make_shared<Semaphore>(large_queries_max);
+  std::shared_ptr<Semaphore> scans = std::make_shared<Semaphore>(scans_max);
+};
+
+inline std::unexpected<SqlError> node_lacks_memory() {
+  return sql_error(sqlstate::out_of_memory, "the sessions of this node hold more than {} bytes", held_bytes_max);
+}
+
+/// Sets what a holder counts against Context::memory. Errors: out_of_memory.
+inline SqlStatus hold(MemoryShare::Hold& holder, uint64_t bytes) {
+  const bool grows = bytes > holder.bytes();
+  holder.set(bytes);
+  if (grows && bytes > unchecked_bytes_max && holder.share_is_used_up()) return node_lacks_memory();
+  return {};
+}
+
+/// Runs pure work on another thread. The work owns all that it touches: see run_computation().
+Task<SqlStatus> compute(Context& context, std::move_only_function<SqlStatus()> work);
+
+}  // namespace asterism::streams::session

@@ -1,0 +1,102 @@
+#include "services/streams/session/feed_rows.h"
+
+namespace asterism::streams::session {
+
+namespace {
+
+/// A page of at most so many changes is evaluated on the core.
+constexpr size_t small_page_changes_max = 64;
+
+/// All that a computation touches.
+struct FeedWork {
+  std::shared_ptr<const statement::Follow> follow;
+  uint64_t rows_left = 0;  // of the LIMIT
+  ChangeFeed::Page page{};
+  size_t next_change = 0;
+  Rows results{};
+
+  /// Evaluates changes of the page until the results are a batch.
+  SqlStatus evaluate_some() {
+    size_t bytes = 0;
+    while (next_change < page.changes.size() && rows_left > 0 && bytes < batch_bytes) {
+      Change& change = page.changes[next_change++];
+      Row row{static_cast<int64_t>(page.step), change.weight};
+      row.insert(row.end(), std::move_iterator(change.row.begin()), std::move_iterator(change.row.end()));
+      TRY(const bool is_wanted, matches(row));
+      if (!is_wanted) continue;
+      TRY(results.emplace_back(), outputs_of(row));
+      bytes += memory_of(results.back());
+      --rows_left;
+    }
+    return {};
+  }
+
+  SqlResult<bool> matches(const Row& row) const {
+    for (const Expression& condition : follow->conditions) {
+      TRY(const bool is_true, holds(condition, row));
+      if (!is_true) return false;
+    }
+    return true;
+  }
+
+  SqlResult<Row> outputs_of(const Row& row) const {
+    Row outputs;
+    size_t bytes = 0;
+    for (const Expression& output : follow->outputs) {
+      TRY(outputs.emplace_back(), evaluate(output, row));
+      if (const auto* text = std::get_if<std::string>(&outputs.back())) bytes += text->size();
+      if (bytes > scan_bytes_max)
+        return sql_error(sqlstate::out_of_memory, "a row of the feed has more than {} bytes", scan_bytes_max);
+    }
+    return outputs;
+  }
+};
+
+class FeedRows final : public RowSource {
+ public:
+  FeedRows(Context& context, std::unique_ptr<ChangeFeed> feed, FeedWork work, bool is_costly)
+      : context_(context),
+        feed_(std::move(feed)),
+        work_(std::make_shared<FeedWork>(std::move(work))),
+        is_costly_(is_costly),
+        ready_(context) {}
+
+  Task<SqlResult<Rows>> next(uint64_t rows_max) override {
+    while (ready_.empty() && work_->rows_left > 0) CO_TRY_STATUS(co_await advance());
+    if (work_->rows_left == 0) feed_.reset();
+    co_return ready_.pop(rows_max);
+  }
+  bool is_feed() const override { return true; }
+
+ private:
+  Task<SqlStatus> advance() {
+    if (work_->next_change == work_->page.changes.size()) {
+      CO_TRY(work_->page, co_await feed_->next());
+      work_->next_change = 0;
+    }
+    if (work_->page.changes.empty()) co_return SqlStatus();
+    if (is_costly_ || work_->page.changes.size() > small_page_changes_max)
+      CO_TRY_STATUS(co_await compute(context_, [work = work_] { return work->evaluate_some(); }));
+    else
+      CO_TRY_STATUS(work_->evaluate_some());
+    for (Row& row : std::exchange(work_->results, {})) CO_TRY_STATUS(ready_.push(std::move(row)));
+    co_return SqlStatus();
+  }
+
+  Context& context_;
+  std::unique_ptr<ChangeFeed> feed_;  // null once the LIMIT is reached
+  std::shared_ptr<FeedWork> work_;
+  bool is_costly_;
+  RowQueue ready_;
+};
+
+}  // namespace
+
+Task<SqlResult<std::unique_ptr<RowSource>>> open_feed(Context& context, const Requester& requester,
+                                                      std::shared_ptr<const statement::Follow> follow, bool is_costly) {
+  CO_TRY(auto feed, co_await context.database.follow(requester, follow->relation));
+  FeedWork work{.follow = follow, .rows_left = follow->limit.value_or(UINT64_MAX)};
+  co_return std::make_unique<FeedRows>(context, std::move(feed), std::move(work), is_costly);
+}
+
+}  // namespace asterism::streams::session

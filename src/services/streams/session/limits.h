@@ -1,0 +1,42 @@
+// The bounds of sessions and of their queries.
+#pragma once
+
+#include "engine/base/time.h"
+
+namespace asterism::streams::session {
+
+/// Of a node's messages, statements, portals and uncommitted changes together.
+inline constexpr uint64_t held_bytes_max = 1 << 30;
+/// A holder of less is not refused, so that small statements run while large ones use up held_bytes_max.
+inline constexpr uint64_t unchecked_bytes_max = 256 << 10;
+
+/// A query that joins, groups or sorts, and how many of them a node runs at once.
+inline constexpr uint64_t large_query_bytes_max = 256 << 20, large_queries_max = 4;
+/// A query that only filters and maps rows, and how many of them a node runs at once.
+inline constexpr uint64_t scan_bytes_max = 64 << 20, scans_max = 32;
+/// A query fails after waiting so long for its turn.
+inline constexpr Duration query_wait_max = 30s;
+
+/// Work within these bounds stays on the core, and waits for no turn.
+inline constexpr size_t small_text_bytes_max = 2 << 10, small_input_bytes_max = 64 << 10;
+inline constexpr uint64_t small_query_bytes_max = 512 << 10, small_query_work_max = 4000;
+
+/// Rows go to a client in batches of this size, by memory_of().
+inline constexpr size_t batch_bytes = 128 << 10;
+/// A loop on the core lets other work run after so many rows.
+inline constexpr size_t rows_per_turn = 512;
+
+/// A running statement's permissions are checked so often, and before each batch of rows.
+inline constexpr Duration permission_recheck = 1s;
+
+/// A write outside a transaction is retried for so long.
+inline constexpr Duration retry_time_max = 10s, retry_pause_max = 200ms;
+/// In a transaction, so many new keys of a statement, and of all its statements, are looked up in their tables.
+inline constexpr size_t statement_lookups_max = 8, transaction_lookups_max = 64;
+
+/// Of one session.
+inline constexpr size_t statements_max = 10'000, portals_max = 1000, savepoints_max = 10'000;
+inline constexpr size_t setting_bytes_max = 256, settings_max = 128;
+inline constexpr size_t copy_line_bytes_max = 16 << 20;
+
+}  // namespace asterism::streams::session

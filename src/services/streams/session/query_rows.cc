@@ -1,0 +1,213 @@
+#include "services/streams/session/query_rows.h"
+
+#include <algorithm>
+
+#include "engine/runtime/timeout.h"
+#include "services/streams/dataflow/answer.h"
+#include "services/streams/session/system_relations.h"
+
+namespace asterism::streams::session {
+
+namespace {
+
+struct OpenInput {
+  size_t place = 0;  // in Plan::inputs
+  bool is_source = false;
+  std::unique_ptr<RowReader> reader{};  // null after the last page
+};
+
+struct InputPage {
+  size_t place = 0;
+  RowReader::Page page;
+};
+
+/// All that a computation touches. It keeps the query's turn until a computation that nobody awaits has ended too.
+struct QueryWork {
+  std::shared_ptr<const Query> query;
+  uint64_t bytes_max = small_query_bytes_max, work_max = small_query_work_max;
+  std::shared_ptr<Semaphore> turns{};
+  Semaphore::Permit turn{};
+  std::optional<Answer> answer{};
+  bool is_finished = false;
+
+  SqlStatus feed(std::span<const InputPage> pages, bool are_last) {
+    if (!answer) {
+      answer.emplace(query->plan, Answer::Options{.order = query->order,
+                                                  .visible_columns = query->columns.size(),
+                                                  .bytes_max = bytes_max,
+                                                  .inputs_only_append = true,
+                                                  .work_max = work_max});
+    }
+    for (const InputPage& each : pages) TRY_STATUS(answer->add(each.place, each.page.rows, each.page.is_last));
+    is_finished = are_last || answer->is_complete();
+    return is_finished ? answer->finish() : SqlStatus();
+  }
+};
+
+bool keeps_no_state(const Query& query) {
+  return query.order.empty() && std::ranges::all_of(query.plan.operators, [](const Operator& each) {
+           if (const auto* top = std::get_if<op::Top>(&each.does)) return top->order.empty() && top->partition.empty();
+           return !std::holds_alternative<op::Join>(each.does) && !std::holds_alternative<op::Aggregate>(each.does) &&
+                  !std::holds_alternative<op::Values>(each.does);
+         });
+}
+
+Task<Result<Semaphore::Permit>> take_turn(Semaphore& turns) { co_return co_await turns.acquire(); }
+
+class QueryRows final : public RowSource {
+ public:
+  QueryRows(Context& context, std::shared_ptr<const Query> query, std::vector<OpenInput> inputs)
+      : context_(context), query_(std::move(query)), inputs_(std::move(inputs)), ready_(context) {}
+
+  /// Runs a small query to its end on the core. Any other one waits for its turn, and takes its first pages.
+  Task<SqlStatus> start(bool is_costly) {
+    std::vector<InputPage> pages;
+    size_t bytes = 0;
+    while (!has_read_all() && bytes <= small_input_bytes_max) {
+      CO_TRY(pages.emplace_back(), co_await read_page());
+      bytes += sizeof(InputPage);
+      for (const Change& change : pages.back().page.rows) bytes += memory_of(change.row);
+    }
+    if (!is_costly && bytes <= small_input_bytes_max) {
+      work_ = std::make_shared<QueryWork>(QueryWork{.query = query_});
+      const SqlStatus status = work_->feed(pages, true);
+      if (status) co_return take_rows();
+      const std::string& state = status.error().state;
+      if (state != sqlstate::out_of_memory && state != sqlstate::program_limit_exceeded) co_return status;
+    }
+    CO_TRY_STATUS(co_await wait_for_turn());
+    co_return co_await feed(std::move(pages));
+  }
+
+  Task<SqlResult<Rows>> next(uint64_t rows_max) override {
+    if (ready_.empty()) CO_TRY_STATUS(take_rows());
+    while (ready_.empty() && work_ != nullptr) {
+      std::vector<InputPage> pages;
+      CO_TRY(pages.emplace_back(), co_await read_page());
+      CO_TRY_STATUS(co_await feed(std::move(pages)));
+    }
+    co_return ready_.pop(rows_max);
+  }
+
+ private:
+  bool has_read_all() const { return reading_ == inputs_.size(); }
+
+  Task<SqlResult<InputPage>> read_page() {
+    ASSERT(!has_read_all());
+    OpenInput& input = inputs_[reading_];
+    CO_TRY(RowReader::Page page, co_await input.reader->next());
+    if (page.is_last) {
+      input.reader.reset();
+      ++reading_;
+    }
+    co_return InputPage{.place = input.place, .page = std::move(page)};
+  }
+
+  Task<SqlStatus> wait_for_turn() {
+    // The catalog is small, and psql's \d must not wait for open cursors.
+    const std::vector<Input>& read = query_->plan.inputs;
+    const bool reads_catalog = !read.empty() && std::ranges::all_of(read, is_system, &Input::relation);
+    const bool is_scan = reads_catalog || keeps_no_state(*query_);
+    work_ = std::make_shared<QueryWork>(QueryWork{.query = query_,
+                                                  .bytes_max = is_scan ? scan_bytes_max : large_query_bytes_max,
+                                                  .work_max = StepLimits().work_max,
+                                                  .turns = is_scan ? context_.scans : context_.large_queries});
+    Result<Semaphore::Permit> turn = co_await with_timeout(query_wait_max, take_turn(*work_->turns));
+    if (!turn)
+      co_return sql_error(sqlstate::configuration_limit_exceeded,
+                          "too many large queries and cursors are open on this node; try again later");
+    work_->turn = std::move(*turn);
+    co_return SqlStatus();
+  }
+
+  Task<SqlStatus> feed(std::vector<InputPage> pages) {
+    auto job = [work = work_, owned = std::move(pages), are_last = has_read_all()]() mutable {
+      // The pages are freed here, and not on the core.
+      return work->feed(std::exchange(owned, {}), are_last);
+    };
+    CO_TRY_STATUS(co_await compute(context_, std::move(job)));
+    if (work_->is_finished) {
+      inputs_.clear();
+      reading_ = 0;
+    }
+    co_return take_rows();
+  }
+
+  /// Takes a batch ahead, so that a query with few rows ends its turn without waiting for its client.
+  SqlStatus take_rows() {
+    while (work_ != nullptr && ready_.bytes() < batch_bytes) {
+      // One at a time, because the Answer holds many copies of a large row as one.
+      Rows taken = work_->answer->take(1);
+      if (taken.empty()) {
+        if (work_->is_finished) work_.reset();
+        break;
+      }
+      TRY_STATUS(ready_.push(std::move(taken[0])));
+    }
+    return {};
+  }
+
+  Context& context_;
+  std::shared_ptr<const Query> query_;
+  std::vector<OpenInput> inputs_;  // in the order of reading
+  size_t reading_ = 0;
+  std::shared_ptr<QueryWork> work_;  // null once its last row is taken
+  RowQueue ready_;
+};
+
+bool is_buffered(const WriteBuffer& buffer, const Input& input) {
+  return input.part == Input::Part::rows && buffer.has(input.relation);
+}
+
+/// Sources come last: they are the largest, and a join keeps nothing of its last side.
+void order_inputs(const Relations& relations, const Plan& plan, std::vector<OpenInput>& inputs) {
+  if (inputs.size() < 2) return;
+  for (const auto& [name, relation] : relations) {
+    if (relation->kind != Relation::Kind::source) continue;
+    for (OpenInput& input : inputs)
+      if (plan.inputs[input.place].relation == relation->id) input.is_source = true;
+  }
+  std::ranges::sort(inputs, {}, [&](const OpenInput& input) {
+    return std::tuple(input.is_source, plan.inputs[input.place].prefix.empty(), input.place);
+  });
+}
+
+}  // namespace
+
+Task<SqlResult<std::unique_ptr<RowSource>>> open_query(Context& context, const Requester& requester,
+                                                       const WriteBuffer& buffer, std::shared_ptr<const Query> query,
+                                                       bool is_costly) {
+  const Plan& plan = query->plan;
+  std::vector<Input> stored;
+  for (const Input& input : plan.inputs) {
+    if (is_system(input.relation)) continue;
+    stored.push_back(input);
+    if (is_buffered(buffer, input)) stored.back().needed.assign(input.needed.size(), true);
+  }
+  if (stored.size() < plan.inputs.size()) CO_TRY_STATUS(co_await context.database.sync());
+  RowReaders readers;
+  if (!stored.empty()) {
+    CO_TRY(readers, co_await context.database.read(requester, std::move(stored)));
+  }
+
+  std::vector<OpenInput> inputs;
+  auto next_reader = readers.begin();
+  for (const Input& input : plan.inputs) {
+    std::unique_ptr<RowReader> reader;
+    if (is_system(input.relation)) {
+      CO_TRY(reader, co_await read_system_relation(context, requester, input));
+    } else {
+      reader = std::move(*next_reader++);
+    }
+    if (is_buffered(buffer, input)) {
+      CO_TRY(reader, co_await buffer.overlay(input, std::move(reader)));
+    }
+    inputs.push_back({.place = inputs.size(), .reader = std::move(reader)});
+  }
+  order_inputs(*context.database.relations(), plan, inputs);
+  auto rows = std::make_unique<QueryRows>(context, std::move(query), std::move(inputs));
+  CO_TRY_STATUS(co_await rows->start(is_costly));
+  co_return std::move(rows);
+}
+
+}  // namespace asterism::streams::session

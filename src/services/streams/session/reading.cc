@@ -1,0 +1,187 @@
+// A session's statements that read: SELECT, feeds, COPY TO, cursors and EXPLAIN.
+#include <algorithm>
+
+#include "services/streams/session/copy_format.h"
+#include "services/streams/session/feed_rows.h"
+#include "services/streams/session/query_rows.h"
+#include "services/streams/session/session.h"
+
+namespace asterism::streams::session {
+
+namespace {
+
+/// The rows of one FETCH. It does not keep its cursor open.
+class FetchedRows final : public RowSource {
+ public:
+  FetchedRows(const std::shared_ptr<Portal>& cursor, uint64_t count)
+      : cursor_(cursor), is_feed_(cursor->is_feed()), rows_left_(count) {}
+
+  Task<SqlResult<Rows>> next(uint64_t rows_max) override {
+    const std::shared_ptr<Portal> cursor = cursor_.lock();
+    if (cursor == nullptr || cursor->rows == nullptr || rows_left_ == 0) co_return Rows();
+    if (cursor->state == Portal::State::running)
+      co_return sql_error(sqlstate::object_not_in_prerequisite_state, "the cursor has failed");
+    cursor->state = Portal::State::running;
+    CO_TRY(Rows rows, co_await cursor->rows->next(std::min(rows_max, rows_left_)));
+    cursor->state = Portal::State::suspended;
+    if (rows.empty()) cursor->rows.reset();
+    // A feed's next rows may never come.
+    rows_left_ = is_feed_ ? 0 : rows_left_ - rows.size();
+    co_return rows;
+  }
+  bool is_feed() const override { return is_feed_; }
+
+ private:
+  std::weak_ptr<Portal> cursor_;
+  bool is_feed_;
+  uint64_t rows_left_;
+};
+
+}  // namespace
+
+SqlStatus Session::check_readable(const std::vector<std::shared_ptr<const Relation>>& relations) const {
+  for (const auto& relation : relations)
+    if (relation->kind != Relation::Kind::system)
+      TRY_STATUS(context_.database.check(requester_, Permission::read, *relation));
+  return {};
+}
+
+/// For a statement that has begun: its role may have been dropped since, or have lost a permission.
+SqlStatus Session::check_still_permitted(const Statement& bound) const {
+  if (identity_.role && !identity_.role->rights().login)
+    return sql_error(sqlstate::insufficient_privilege, "role \"{}\" is not permitted to log in",
+                     identity_.role->role());
+  const auto* select = std::get_if<statement::Select>(&bound);
+  const auto* follow = std::get_if<statement::Follow>(&bound);
+  const auto* declare = std::get_if<statement::Declare>(&bound);
+  if (const auto* fetch = std::get_if<statement::Fetch>(&bound); fetch != nullptr && portals_.contains(fetch->cursor))
+    declare = std::get_if<statement::Declare>(&portals_.at(fetch->cursor)->binding->statement);
+  if (declare != nullptr) {
+    select = std::get_if<statement::Select>(&declare->rows);
+    follow = std::get_if<statement::Follow>(&declare->rows);
+  }
+  if (select != nullptr) return check_readable(select->query.uses);
+  if (follow != nullptr) return check_readable({follow->relation});
+  if (const auto* create = std::get_if<statement::Create>(&bound)) return check_readable(create->uses);
+  if (const auto* refresh = std::get_if<statement::Refresh>(&bound)) return check_readable({refresh->view});
+  if (const auto* copy = std::get_if<statement::CopyIn>(&bound))
+    return context_.database.check(requester_, Permission::write, *copy->table);
+  const auto* write = std::get_if<statement::Write>(&bound);
+  if (write == nullptr) return {};
+  TRY_STATUS(context_.database.check(requester_, Permission::write, *write->table));
+  return check_readable(write->query.uses);
+}
+
+/// For relations that the database is not asked about at once, so that it cannot tell that they are out of date.
+Task<SqlStatus> Session::check_current(std::vector<std::shared_ptr<const Relation>> relations) {
+  if (!transaction().has_synced) CO_TRY_STATUS(co_await context_.database.sync());
+  transaction().has_synced = true;
+  const std::shared_ptr<const Relations> current = context_.database.relations();
+  for (const auto& relation : relations) {
+    const auto found = current->find(relation->name);
+    if (found == current->end() || found->second->id != relation->id)
+      co_return sql_error(sqlstate::undefined_table, "relation \"{}\" does not exist", relation->name);
+  }
+  co_return SqlStatus();
+}
+
+/// The query is a part of the portal's statement.
+Task<SqlResult<std::unique_ptr<RowSource>>> Session::open_rows(const Portal& portal, const Query& query) {
+  CO_TRY_STATUS(check_readable(query.uses));
+  std::vector<std::shared_ptr<const Relation>> views;
+  for (const auto& relation : query.uses)
+    if (relation->kind == Relation::Kind::view) views.push_back(relation);
+  // The text does not show what a view computes.
+  const bool is_costly = portal.binding->is_costly || !views.empty();
+  if (!views.empty()) CO_TRY_STATUS(co_await check_current(std::move(views)));
+  std::shared_ptr<const Query> shared(portal.binding, &query);
+  co_return co_await open_query(context_, requester_, transaction().changes, std::move(shared), is_costly);
+}
+
+Task<SqlStatus> Session::select(Portal& portal, const statement::Select& select) {
+  CO_TRY(portal.rows, co_await open_rows(portal, select.query));
+  if (select.copy) co_return co_await copy_out(portal, *select.copy, select.query.columns);
+  portal.tag = "SELECT";
+  portal.tag_counts_rows = true;
+  co_return SqlStatus();
+}
+
+Task<SqlStatus> Session::follow(Portal& portal, const statement::Follow& follow) {
+  CO_TRY_STATUS(check_readable({follow.relation}));
+  std::shared_ptr<const statement::Follow> shared(portal.binding, &follow);
+  CO_TRY(portal.rows, co_await open_feed(context_, requester_, std::move(shared), portal.binding->is_costly));
+  if (follow.copy) co_return co_await copy_out(portal, *follow.copy, follow.columns);
+  portal.tag = "SELECT";
+  portal.tag_counts_rows = true;
+  co_return SqlStatus();
+}
+
+Task<SqlStatus> Session::copy_out(Portal& portal, const CopyFormat& format, const Columns& columns) {
+  const bool is_binary = format.kind == CopyFormat::Kind::binary;
+  portal.tag = "COPY";
+  CO_TRY_STATUS(client_.begin_copy(Client::Copy::out, is_binary, columns.size()));
+  Bytes data = copy_header(format, columns);
+  // Clients expect the binary header in one message with the first row.
+  if (!is_binary && !data.empty()) CO_TRY_STATUS(co_await client_.take_copy_data(std::exchange(data, {})));
+  uint64_t count = 0;
+  while (true) {
+    CO_TRY(const Rows rows, co_await next_rows(portal, UINT64_MAX));
+    if (rows.empty()) break;
+    for (const Row& row : rows) {
+      append_copy_row(format, columns, row, data);
+      CO_TRY_STATUS(co_await client_.take_copy_data(std::exchange(data, {})));
+    }
+    count += rows.size();
+    co_await yield_now();
+  }
+  data += copy_trailer(format);
+  if (!data.empty()) CO_TRY_STATUS(co_await client_.take_copy_data(std::move(data)));
+  client_.end_copy_out();
+  portal.rows.reset();
+  portal.tag = fmt::format("COPY {}", count);
+  co_return SqlStatus();
+}
+
+Task<SqlStatus> Session::declare(Portal& portal, const statement::Declare& declare) {
+  auto cursor = std::make_shared<Portal>(context_);
+  cursor->script = portal.script;
+  cursor->binding = portal.binding;
+  cursor->outlives_transaction = transaction().state == Transaction::State::implicit;
+  CO_TRY_STATUS(hold(cursor->held, portal.held.bytes()));
+  if (const auto* query = std::get_if<statement::Select>(&declare.rows)) {
+    cursor->columns = query->query.columns;
+    CO_TRY_STATUS(co_await select(*cursor, *query));
+  } else {
+    const auto& feed = std::get<statement::Follow>(declare.rows);
+    cursor->columns = feed.columns;
+    CO_TRY_STATUS(co_await follow(*cursor, feed));
+  }
+  cursor->state = Portal::State::suspended;
+  portal.tag = "DECLARE CURSOR";
+  co_return add_portal(declare.cursor, std::move(cursor));
+}
+
+SqlStatus Session::fetch(Portal& portal, const statement::Fetch& fetch) {
+  TRY(const std::shared_ptr<Portal> cursor, find_portal(fetch.cursor));
+  // Other portals have not started, or could fetch from one another.
+  if (!std::holds_alternative<statement::Declare>(cursor->binding->statement) || !cursor->columns)
+    return sql_error(sqlstate::invalid_cursor_name, "portal \"{}\" was not opened by DECLARE", fetch.cursor);
+  // The cursor may have been declared again since the FETCH was bound.
+  if (portal.columns != cursor->columns)
+    return sql_error(sqlstate::feature_not_supported, "cached plan must not change result type");
+  portal.rows = std::make_unique<FetchedRows>(cursor, fetch.count.value_or(UINT64_MAX));
+  portal.tag = "FETCH";
+  portal.tag_counts_rows = true;
+  return {};
+}
+
+SqlStatus Session::explain(Portal& portal, const statement::Explain& explain) {
+  TRY_STATUS(check_readable(explain.uses));
+  auto lines = std::make_unique<RowQueue>(context_);
+  for (const std::string& line : explain.lines) TRY_STATUS(lines->push({line}));
+  portal.rows = std::move(lines);
+  portal.tag = "EXPLAIN";
+  return {};
+}
+
+}  // namespace asterism::streams::session

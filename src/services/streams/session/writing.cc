@@ -1,0 +1,190 @@
+// A session's statements that change rows or relations.
+#include <algorithm>
+
+#include "engine/base/retry.h"
+#include "services/streams/session/copy_format.h"
+#include "services/streams/session/session.h"
+#include "services/streams/session/table_writer.h"
+
+namespace asterism::streams::session {
+
+namespace {
+
+/// A retry sees the row that won the race for a key, so further failures are most likely the statement's own.
+constexpr size_t unique_retries_max = 5;
+
+std::string_view command_of(const statement::Write& write) {
+  using Kind = statement::Write::Kind;
+  if (write.kind == Kind::insert) return "INSERT";
+  if (write.kind == Kind::update) return "UPDATE";
+  return write.kind == Kind::remove ? "DELETE" : "TRUNCATE TABLE";
+}
+
+std::string tag_of(const statement::Write& write, uint64_t count) {
+  using Kind = statement::Write::Kind;
+  if (write.kind == Kind::truncate) return std::string(command_of(write));
+  return fmt::format("{} {}{}", command_of(write), write.kind == Kind::insert ? "0 " : "", count);
+}
+
+std::string_view noun_of(Relation::Kind kind) {
+  if (kind == Relation::Kind::materialized_view) return "MATERIALIZED VIEW";
+  return kind == Relation::Kind::view ? "VIEW" : "TABLE";
+}
+
+/// `change` is a row of statement::Write::query.
+SqlStatus apply_change(const statement::Write& write, Row change, TableWriter& writer, RowQueue& returned) {
+  const size_t width = write.table->columns.size();
+  const auto part = [&](size_t first, size_t count) {
+    const auto from = std::move_iterator(change.begin() + static_cast<ptrdiff_t>(first));
+    return Row(from, from + static_cast<ptrdiff_t>(count));
+  };
+  const size_t removes_at = 0, adds_at = 1 + width, returning_at = 2 * (1 + width);
+  if (std::get<bool>(change[removes_at])) TRY_STATUS(writer.remove(part(removes_at + 1, width)));
+  if (std::get<bool>(change[adds_at])) TRY_STATUS(writer.add(part(adds_at + 1, width)));
+  if (write.returning.empty()) return {};
+  return returned.push(part(returning_at, write.returning.size()));
+}
+
+/// Adds the rows that are whole, and yields their number.
+Task<SqlResult<uint64_t>> add_decoded(CopyDecoder& decoder, TableWriter& writer) {
+  for (uint64_t count = 0;; ++count) {
+    CO_TRY(const std::optional<Row> row, decoder.next());
+    if (!row) co_return count;
+    CO_TRY_STATUS(writer.add(*row));
+    if ((count + 1) % rows_per_turn == 0) co_await yield_now();
+  }
+}
+
+}  // namespace
+
+SqlStatus Session::check_not_read_only(std::string_view command) const {
+  if (!settings_.is_read_only()) return {};
+  return sql_error(sqlstate::read_only_sql_transaction, "cannot execute {} in a read-only transaction", command);
+}
+
+Task<SqlStatus> Session::write(Portal& portal, const statement::Write& write, bool is_last) {
+  CO_TRY_STATUS(check_not_read_only(command_of(write)));
+  Transaction& open = transaction();
+  CO_TRY_STATUS(context_.database.check(requester_, Permission::write, *write.table));
+  if (is_last && open.state == Transaction::State::implicit && open.changes.empty()) {
+    const SqlStatus written = co_await write_alone(portal, write);
+    // Nothing has taken effect, so the statement may be bound again.
+    if (!written) portal.tag.clear();
+    co_return written;
+  }
+  CO_TRY_STATUS(co_await check_current({write.table}));
+  co_return co_await buffer_changes(portal, write, open.lookups_left);
+}
+
+/// Runs and commits the statement, again and again while other sessions change the rows that it has read.
+Task<SqlStatus> Session::write_alone(Portal& portal, const statement::Write& write) {
+  const Instant deadline = context_.executor.now() + retry_time_max;
+  const bool reads_table = std::ranges::count(write.query.plan.inputs, write.table->id, &Input::relation) > 0;
+  size_t unique_retries_left = write.kind == statement::Write::Kind::insert && reads_table ? unique_retries_max : 0;
+  for (Backoff pauses(2ms, retry_pause_max);;) {
+    size_t lookups_left = 0;
+    SqlStatus status = co_await buffer_changes(portal, write, lookups_left);
+    const bool was_buffered = status.has_value();
+    if (was_buffered) status = co_await write_changes();
+    transaction().changes.clear();
+    // The error may be that of a table that was dropped and created again.
+    if (!was_buffered) CO_TRY_STATUS(co_await check_current({write.table}));
+    if (status || context_.executor.now() >= deadline) co_return status;
+    if (was_buffered && status.error().state == sqlstate::unique_violation && unique_retries_left > 0)
+      --unique_retries_left;
+    else if (status.error().state != sqlstate::serialization_failure)
+      co_return status;
+    co_await sleep_for(Duration(context_.random.between(0, pauses.next().count())));
+  }
+}
+
+Task<SqlStatus> Session::buffer_changes(Portal& portal, const statement::Write& write, size_t& lookups_left) {
+  CO_TRY(const auto changes, co_await open_rows(portal, write.query));
+  portal.tag = command_of(write);
+  TableWriter writer(context_, transaction().changes, write.table);
+  auto returned = std::make_unique<RowQueue>(context_);
+  uint64_t count = 0;
+  while (true) {
+    CO_TRY(Rows rows, co_await changes->next(rows_per_turn));
+    if (rows.empty()) break;
+    if (count > 0) co_await yield_now();
+    count += rows.size();
+    for (Row& change : rows) CO_TRY_STATUS(apply_change(write, std::move(change), writer, *returned));
+  }
+  CO_TRY_STATUS(co_await writer.check_keys(requester_, lookups_left));
+  portal.rows = std::move(returned);
+  portal.tag = tag_of(write, count);
+  co_return SqlStatus();
+}
+
+Task<SqlStatus> Session::copy_in(Portal& portal, const statement::CopyIn& copy) {
+  CO_TRY_STATUS(check_not_read_only("COPY FROM"));
+  CO_TRY_STATUS(context_.database.check(requester_, Permission::write, *copy.table));
+  CO_TRY_STATUS(co_await check_current({copy.table}));
+  portal.tag = "COPY";
+  const bool is_binary = copy.format.kind == CopyFormat::Kind::binary;
+  CO_TRY_STATUS(client_.begin_copy(Client::Copy::in, is_binary, copy.columns.size()));
+  TableWriter writer(context_, transaction().changes, copy.table);
+  CopyDecoder decoder(copy);
+  MemoryShare::Hold held(&context_.memory);
+  uint64_t count = 0;
+  for (bool has_ended = false; !has_ended;) {
+    CO_TRY(const std::optional<Bytes> data, co_await client_.next_copy_data());
+    has_ended = !data;
+    if (has_ended)
+      decoder.end_input();
+    else
+      decoder.add(*data);
+    CO_TRY_STATUS(hold(held, decoder.buffered_bytes()));
+    CO_TRY(const uint64_t added, co_await add_decoded(decoder, writer));
+    count += added;
+  }
+  portal.tag = fmt::format("COPY {}", count);
+  co_return co_await writer.check_keys(requester_, transaction().lookups_left);
+}
+
+/// Writes the transaction's changes. The statement cannot be interrupted from then on, unless that fails.
+Task<SqlStatus> Session::write_changes() {
+  if (transaction().changes.empty()) co_return SqlStatus();
+  std::vector<TableChanges> tables = co_await transaction().changes.collect();
+  is_committing_ = true;
+  const SqlStatus written = co_await context_.database.write(requester_, std::move(tables));
+  if (!written) {
+    is_committing_ = false;
+    supervisor_.wake_all();
+  }
+  co_return written;
+}
+
+/// CREATE, DROP, ALTER and REFRESH take effect at once, also in a transaction.
+Task<SqlStatus> Session::define(Portal& portal) {
+  const Statement& bound = portal.binding->statement;
+  Database& database = context_.database;
+  CO_TRY_STATUS(check_not_read_only("a statement that changes relations"));
+  if (const auto* refresh = std::get_if<statement::Refresh>(&bound)) {
+    CO_TRY_STATUS(co_await database.refresh(requester_, *refresh));
+    portal.tag = "REFRESH MATERIALIZED VIEW";
+    co_return SqlStatus();
+  }
+  const auto* create = std::get_if<statement::Create>(&bound);
+  // A cancellation cannot take back a proposed change of the catalog. It may end the long wait for a view's rows.
+  is_committing_ = create == nullptr || create->relation.kind != Relation::Kind::materialized_view;
+  if (create != nullptr) {
+    CO_TRY_STATUS(check_readable(create->uses));
+    CO_TRY_STATUS(co_await database.create(requester_, *create));
+    portal.tag = fmt::format("CREATE {}", noun_of(create->relation.kind));
+  } else if (const auto* rename = std::get_if<statement::Rename>(&bound)) {
+    CO_TRY_STATUS(co_await database.rename(requester_, *rename));
+    transaction().changes.rename_table(rename->relation->id, rename->name);
+    portal.tag = fmt::format("ALTER {}", noun_of(rename->relation->kind));
+  } else {
+    const auto& drop = std::get<statement::Drop>(bound);
+    CO_TRY_STATUS(co_await database.drop(requester_, drop));
+    portal.tag = fmt::format("DROP {}", noun_of(drop.kind));
+    for (const std::string& name : drop.names) transaction().changes.drop_table(name);
+  }
+  ++transaction().definitions_changed;
+  co_return SqlStatus();
+}
+
+}  // namespace asterism::streams::session

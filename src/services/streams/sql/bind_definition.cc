@@ -1,0 +1,281 @@
+// Binds CREATE, DROP, ALTER and REFRESH.
+#include <algorithm>
+#include <set>
+
+#include "services/streams/sql/binder.h"
+#include "services/streams/sql/tokens.h"
+
+namespace asterism::streams::sql {
+
+namespace {
+
+SqlStatus check_schema(std::string_view schema) {
+  if (schema.empty() || schema == "public") return {};
+  if (schema == "pg_catalog" || schema == "information_schema")
+    return sql_error(sqlstate::insufficient_privilege, "permission denied for schema {}", schema);
+  return error_at({}, sql_error(sqlstate::invalid_schema_name, "schema \"{}\" does not exist", schema),
+                  "All relations are in the schema public.");
+}
+
+/// `name` is a RangeVar.
+SqlResult<Relation> new_relation(Relation::Kind kind, const Node& name, const Node& options) {
+  TRY_STATUS(name.expect_only({"schemaname", "relname", "inh", "relpersistence"}));
+  TRY_STATUS(located(name, check_schema(name["schemaname"].text())));
+  if (name["relpersistence"].text() != "p") return unsupported(name, "a TEMPORARY or UNLOGGED relation");
+  Relation relation{.kind = kind, .name = std::string(name["relname"].text())};
+  for (const Node& option : options.items()) {
+    std::string key(option["defname"].text());
+    if (option["defnamespace"]) key = fmt::format("{}.{}", option["defnamespace"].text(), key);
+    TRY(std::string value, option_text(option));
+    if (!relation.options.emplace(key, std::move(value)).second)
+      return error_at(option,
+                      sql_error(sqlstate::invalid_parameter_value, "parameter \"{}\" specified more than once", key));
+  }
+  return relation;
+}
+
+SqlStatus check_unique_names(const Columns& columns) {
+  std::set<std::string_view> names;
+  for (const Column& column : columns)
+    if (!names.insert(column.name).second)
+      return sql_error(sqlstate::duplicate_column, "column \"{}\" specified more than once", column.name);
+  return {};
+}
+
+/// From the start of the first token to the end of the last.
+std::string text_between(std::string_view first, std::string_view last) {
+  return {first.data(), last.data() + last.size()};
+}
+
+int nesting_change(std::string_view token) {
+  if (token == "(" || token == "[") return 1;
+  return token == ")" || token == "]" ? -1 : 0;
+}
+
+/// The expression of a column's DEFAULT constraint. The tree tells only where constraints begin.
+std::string default_text(std::string_view text, const Node& column, const Node& constraint) {
+  std::vector<Node> clauses = column["constraints"].items();
+  clauses.push_back(column["collClause"]);
+  for (const Node& clause : clauses)
+    if (clause.position() > constraint.position()) text = text.substr(0, clause.position() - 1);
+  Tokens tokens(text, constraint.position() - 1);
+  std::string_view token = tokens.next();
+  while (!token.empty() && !is_keyword(token, "default")) token = tokens.next();
+
+  const std::string_view first = tokens.next();
+  std::string_view last = first;
+  int depth = nesting_change(first);
+  for (token = tokens.next(); !token.empty(); token = tokens.next()) {
+    depth += nesting_change(token);
+    if (depth < 0 || (depth == 0 && token == ",")) break;
+    last = token;
+  }
+  return text_between(first, last);
+}
+
+/// What follows the AS behind the view's name, without WITH DATA.
+std::string query_text(std::string_view text, const Node& name) {
+  Tokens tokens(text, name.position() - 1);
+  std::string_view previous;
+  std::string_view token = tokens.next();
+  for (int depth = 0; !token.empty(); previous = std::exchange(token, tokens.next())) {
+    depth += nesting_change(token);
+    if (depth == 0 && previous != "." && is_keyword(token, "as")) break;
+  }
+  const std::string_view first = tokens.next();
+  std::array<std::string_view, 3> last{first, first, first};
+  for (token = tokens.next(); !token.empty(); token = tokens.next()) last = {last[1], last[2], token};
+  const bool ends_with_data = is_keyword(last[1], "with") && is_keyword(last[2], "data");
+  return text_between(first, ends_with_data ? last[0] : last[2]);
+}
+
+std::unexpected<SqlError> unsupported_constraint(const Node& constraint) {
+  const std::string_view type = constraint["contype"].text().substr(std::string_view("CONSTR_").size());
+  return unsupported(constraint, fmt::format("a constraint of the kind {}", type == "FOREIGN" ? "REFERENCES" : type),
+                     "Tables have NOT NULL, DEFAULT and PRIMARY KEY.");
+}
+
+SqlStatus set_primary_key(Relation& table, const Node& constraint, const std::vector<std::string_view>& names) {
+  TRY_STATUS(constraint.expect_only({"contype", "conname", "keys"}));
+  if (!table.primary_key.empty())
+    return sql_error(sqlstate::invalid_table_definition, "multiple primary keys for table \"{}\" are not allowed",
+                     table.name);
+  for (const std::string_view name : names) {
+    const auto column = std::ranges::find(table.columns, name, &Column::name);
+    if (column == table.columns.end())
+      return sql_error(sqlstate::undefined_column, "column \"{}\" named in key does not exist", name);
+    const auto place = static_cast<uint32_t>(column - table.columns.begin());
+    if (std::ranges::count(table.primary_key, place) > 0)
+      return sql_error(sqlstate::duplicate_column, "column \"{}\" appears twice in primary key constraint", name);
+    table.primary_key.push_back(place);
+    column->not_null = true;
+  }
+  return {};
+}
+
+SqlStatus add_column(Context& context, Relation& table, const Node& definition, std::string_view text) {
+  TRY_STATUS(definition.expect_only({"colname", "typeName", "is_local", "constraints", "collClause"}));
+  if (table.columns.size() == columns_max)
+    return sql_error(sqlstate::too_many_columns, "tables can have at most {} columns", columns_max);
+  if (definition["collClause"]) TRY_STATUS(check_collation(definition["collClause"]));
+  TRY(const LimitedType type, type_of(definition["typeName"]));
+  const std::string_view name = definition["colname"].text();
+  table.columns.push_back({.name = std::string(name), .type = type.type, .limit = type.limit});
+  table.defaults.emplace_back();
+
+  std::set<std::string_view> seen;
+  for (const Node& constraint : definition["constraints"].items()) {
+    const std::string_view kind = constraint["contype"].text();
+    const bool is_repeated = !seen.insert(kind).second;
+    if ((is_repeated && kind == "CONSTR_DEFAULT") || (seen.contains("CONSTR_NULL") && seen.contains("CONSTR_NOTNULL")))
+      return error_at(constraint, sql_error(sqlstate::syntax_error, "conflicting constraints for column \"{}\"", name));
+    if (kind == "CONSTR_NOTNULL") {
+      table.columns.back().not_null = true;
+    } else if (kind == "CONSTR_PRIMARY") {
+      TRY_STATUS(located(constraint, set_primary_key(table, constraint, {name})));
+    } else if (kind == "CONSTR_DEFAULT") {
+      table.defaults.back() = default_text(text, definition, constraint);
+      TRY_STATUS(located(constraint, default_of(context, table, table.columns.size() - 1)));
+    } else if (kind != "CONSTR_NULL") {
+      return unsupported_constraint(constraint);
+    }
+  }
+  return {};
+}
+
+/// The place of the argument that a function works on, if its other arguments only say how: a zone, a unit, a pattern.
+std::optional<size_t> subject_of(std::string_view function) {
+  static constexpr std::string_view takes_it_second[] = {"timezone", "date_trunc", "date_part", "extract"};
+  static constexpr std::string_view takes_it_first[] = {"to_char",       "~", "~*", "!~", "!~*", "regexp_like",
+                                                        "regexp_replace"};
+  if (std::ranges::count(takes_it_second, function) > 0) return 1;
+  if (std::ranges::count(takes_it_first, function) > 0) return 0;
+  return std::nullopt;
+}
+
+/// A call whose constant zone, unit or pattern is invalid fails for every row, so its view would stay empty.
+SqlStatus check_constant_options(const Expression& expression) {
+  for (const Expression& argument : expression.arguments) TRY_STATUS(check_constant_options(argument));
+  if (expression.kind != Kind::call) return {};
+  const std::optional<size_t> subject = subject_of(expression.function->name);
+  if (!subject) return {};
+  Expressions arguments;
+  for (const Expression& argument : expression.arguments) {
+    const bool is_subject = arguments.size() == *subject;
+    if (!is_subject && argument.kind != Kind::constant) return {};
+    Value value = argument.value;
+    if (is_subject) value = int64_t{0};
+    if (is_subject && argument.type == Type::text) value = std::string();
+    if (is_subject && argument.type == Type::interval) value = Interval();
+    arguments.push_back(constant(argument.type, std::move(value)));
+  }
+  TRY_STATUS(evaluate(call_of(*expression.function, std::move(arguments)), {}));
+  return {};
+}
+
+SqlResult<Relation::Kind> kind_named(const Node& statement, std::string_view object) {
+  if (object == "OBJECT_TABLE") return Relation::Kind::table;
+  if (object == "OBJECT_VIEW") return Relation::Kind::view;
+  if (object == "OBJECT_MATVIEW") return Relation::Kind::materialized_view;
+  return unsupported(statement, "this statement for anything but a table or a view");
+}
+
+}  // namespace
+
+SqlResult<Statement> bind_create_table(Context& context, const Node& create, std::string_view text) {
+  TRY_STATUS(create.expect_only({"relation", "tableElts", "options", "oncommit", "if_not_exists"}));
+  if (create["oncommit"].text() != "ONCOMMIT_NOOP") return unsupported(create, "ON COMMIT");
+  TRY(Relation table, new_relation(Relation::Kind::table, create["relation"], create["options"]));
+  const std::vector<Node> elements = create["tableElts"].items();
+  for (const Node& element : elements) {
+    if (element.kind() == "TableLikeClause") return unsupported(element["relation"], "LIKE in CREATE TABLE");
+    if (element.kind() == "ColumnDef") TRY_STATUS(add_column(context, table, element, text));
+  }
+  TRY_STATUS(check_unique_names(table.columns));
+  for (const Node& element : elements) {
+    if (element.kind() != "Constraint") continue;
+    if (element["contype"].text() != "CONSTR_PRIMARY") return unsupported_constraint(element);
+    std::vector<std::string_view> names;
+    for (const Node& key : element["keys"].items()) names.push_back(key.text());
+    TRY_STATUS(located(element, set_primary_key(table, element, names)));
+  }
+  if (std::ranges::all_of(table.defaults, &std::string::empty)) table.defaults.clear();
+  return statement::Create{.relation = std::move(table), .if_not_exists = static_cast<bool>(create["if_not_exists"])};
+}
+
+SqlResult<Statement> bind_create_view(Context& context, const Node& create, std::string_view text) {
+  const bool is_plain = create.kind() == "ViewStmt";
+  if (!is_plain && create["objtype"].text() != "OBJECT_MATVIEW")
+    return unsupported(create, "CREATE TABLE AS",
+                       "Use CREATE MATERIALIZED VIEW, or CREATE TABLE and INSERT with SELECT.");
+  if (is_plain && create["withCheckOption"].text() != "NO_CHECK_OPTION")
+    return unsupported(create, "WITH CHECK OPTION");
+  TRY_STATUS(create.expect_only(
+      {"view", "aliases", "query", "options", "withCheckOption", "into", "objtype", "if_not_exists"}));
+  const Node into = create["into"];
+  TRY_STATUS(into.expect_only({"rel", "colNames", "options", "onCommit"}));
+  const Node name = is_plain ? create["view"] : into["rel"];
+  const Relation::Kind kind = is_plain ? Relation::Kind::view : Relation::Kind::materialized_view;
+  TRY(Relation view, new_relation(kind, name, (is_plain ? create : into)["options"]));
+
+  context.purpose = is_plain ? Context::Purpose::view : Context::Purpose::materialized_view;
+  TRY(Rows rows, bind_query(context, create["query"]));
+  view.columns = std::move(rows.columns);
+  if (!rename_columns(view.columns, is_plain ? create["aliases"] : into["colNames"], "view"))
+    return sql_error(sqlstate::syntax_error, "too many column names were specified");
+  TRY_STATUS(check_unique_names(view.columns));
+  if (is_plain) view.order = rows.order;
+  if (view.order.empty()) rows.at = context.graph.select(rows.at, places_from(0, view.columns.size()));
+  TRY(Plan plan, context.take_plan(rows.at));
+  for (Operator& each : plan.operators)
+    for (const Expression* expression : expressions_of(each)) TRY_STATUS(check_constant_options(*expression));
+  view.only_appends = only_appends(plan);
+  view.plan = std::make_shared<const Plan>(std::move(plan));
+  view.definition = query_text(text, name);
+  for (const std::shared_ptr<const Relation>& used : context.uses) view.uses.push_back(used->id);
+  return statement::Create{
+      .relation = std::move(view), .if_not_exists = static_cast<bool>(create["if_not_exists"]), .uses = context.uses};
+}
+
+SqlResult<Statement> bind_drop(const Node& drop) {
+  if (drop["removeType"].text() == "OBJECT_INDEX")
+    return statement::Ignored{.tag = "DROP INDEX", .notice = "there are no indexes, so none is dropped"};
+  statement::Drop result{.names = {},
+                         .if_exists = static_cast<bool>(drop["missing_ok"]),
+                         .cascade = drop["behavior"].text() == "DROP_CASCADE"};
+  TRY(result.kind, kind_named(drop, drop["removeType"].text()));
+  for (const Node& object : drop["objects"].items()) {
+    const std::vector<Node> parts = object.items();
+    if (parts.size() > 2) return unsupported(drop, "a reference to a database");
+    if (parts.size() == 2) TRY_STATUS(check_schema(parts[0].text()));
+    result.names.emplace_back(parts.back().text());
+  }
+  return result;
+}
+
+SqlResult<Statement> bind_rename(Context& context, const Node& rename) {
+  TRY(const Relation::Kind kind, kind_named(rename, rename["renameType"].text()));
+  const auto relation = context.find(rename["relation"]);
+  if (!relation && rename["missing_ok"]) {
+    static constexpr const char* tags[] = {"ALTER TABLE", "", "ALTER VIEW", "ALTER MATERIALIZED VIEW"};
+    return statement::Ignored{.tag = tags[std::to_underlying(kind)], .notice = relation.error().message + ", skipping"};
+  }
+  if (!relation) return std::unexpected(relation.error());
+  const Relation& found = **relation;
+  if (found.kind == Relation::Kind::system)
+    return sql_error(sqlstate::insufficient_privilege, "permission denied: \"{}\" is a system catalog", found.name);
+  // ALTER TABLE renames every kind, as in PostgreSQL.
+  if (kind != Relation::Kind::table && kind != found.kind)
+    return sql_error(sqlstate::wrong_object_type, "\"{}\" is not a {}view", found.name,
+                     kind == Relation::Kind::view ? "" : "materialized ");
+  return statement::Rename{.relation = *relation, .name = std::string(rename["newname"].text())};
+}
+
+SqlResult<Statement> bind_refresh(Context& context, const Node& refresh) {
+  TRY_STATUS(refresh.expect_only({"relation", "concurrent"}));
+  TRY(const auto view, context.find(refresh["relation"]));
+  if (view->kind == Relation::Kind::materialized_view) return statement::Refresh{.view = view};
+  return sql_error(sqlstate::wrong_object_type, "\"{}\" is not a materialized view", view->name);
+}
+
+}  // namespace asterism::streams::sql

@@ -1,0 +1,241 @@
+// Binds the FROM clause: relations, subqueries and joins.
+#include <algorithm>
+
+#include "services/streams/sql/binder.h"
+#include "services/streams/sql/pipeline.h"
+
+namespace asterism::streams::sql {
+
+namespace {
+
+/// Of all items of one FROM clause together.
+constexpr size_t joined_columns_max = 4 * columns_max;
+
+SqlResult<Source> bind_from_item(Context& context, const Node& item, Enclosing enclosing);
+
+/// The names of both sides, in rows that have the left side's columns first.
+SqlResult<Scope> joined_scope(const Graph& graph, Source& left, Source& right) {
+  const uint32_t shift = graph.width(left.rows);
+  if (shift + graph.width(right.rows) > joined_columns_max)
+    return sql_error(sqlstate::too_many_columns, "joins can have at most {} columns", joined_columns_max);
+  Scope scope = std::move(left.scope);
+  for (Range& range : right.scope.ranges) {
+    if (std::ranges::count(scope.ranges, range.name, &Range::name) > 0)
+      return sql_error(sqlstate::duplicate_alias, "table name \"{}\" specified more than once", range.name);
+    for (Field& field : range.fields) field.place += shift;
+    for (uint32_t& place : range.primary_key) place += shift;
+    scope.ranges.push_back(std::move(range));
+  }
+  for (const Field& field : right.scope.fields)
+    scope.fields.push_back({.column = field.column, .place = field.place + shift});
+  return scope;
+}
+
+/// The conditions of a join, for its sides exchanged.
+Expressions mirrored(Expressions conditions, uint32_t left_width, uint32_t right_width) {
+  for (Expression& condition : conditions) {
+    for_columns(condition, [&](Expression& reference) {
+      reference.column = reference.column < left_width ? reference.column + right_width : reference.column - left_width;
+    });
+  }
+  return conditions;
+}
+
+/// `type` is the parser's. The result has the left side's columns first.
+uint32_t add_outer_join(Graph& graph, std::string_view type, op::Join join) {
+  join.kind = JoinKind::left;
+  if (type == "JOIN_LEFT") return graph.join(std::move(join));
+  const uint32_t left_width = graph.width(join.left), right_width = graph.width(join.right);
+  op::Join reverse{.kind = type == "JOIN_RIGHT" ? JoinKind::left : JoinKind::mark,
+                   .left = join.right,
+                   .right = join.left,
+                   .conditions = mirrored(join.conditions, left_width, right_width)};
+  Expressions outputs = columns_at(graph.types(join.left), right_width);
+  append_all(outputs, graph.columns(join.right));
+  const uint32_t reversed = graph.join(std::move(reverse));
+  if (type == "JOIN_RIGHT") return graph.map(reversed, {}, std::move(outputs));
+
+  for (uint32_t i = 0; i < left_width; ++i) outputs[i] = constant(outputs[i].type);
+  const uint32_t unmatched =
+      graph.map(reversed, list_of(negated(column_at(right_width, Type::boolean))), std::move(outputs));
+  return graph.unite({graph.join(std::move(join)), unmatched});
+}
+
+class JoinBinder {
+ public:
+  JoinBinder(Context& context, const Node& node, Enclosing enclosing)
+      : node_(node), type_(node["jointype"].text()), block_{.context = context, .enclosing = enclosing} {}
+
+  SqlResult<Source> bind_sides(Source left, Source right) {
+    Graph& graph = block_.context.graph;
+    left_count_ = left.scope.fields.size();
+    TRY(block_.scope, joined_scope(graph, left, right));
+    block_.clause = {.name = type_ == "JOIN_INNER" ? "JOIN/ON" : "the condition of an outer join",
+                     .allows_subqueries = type_ == "JOIN_INNER"};
+    TRY(conditions_, bind_conjuncts(block_, node_["quals"]));
+    for (const std::string& name : common_names()) TRY_STATUS(merge_column(name));
+
+    op::Join join{.left = left.rows, .right = right.rows};
+    const bool has_subqueries = !block_.subqueries.empty();
+    if (!has_subqueries) join.conditions = std::exchange(conditions_, {});
+    const uint32_t joined = type_ == "JOIN_INNER" ? graph.join(join) : add_outer_join(graph, type_, std::move(join));
+    Pipeline pipeline(block_, joined);
+    TRY_STATUS(pipeline.filter(std::move(conditions_)));
+    return named(with_merged_columns(pipeline.rows()));
+  }
+
+ private:
+  std::span<const Field> side(bool is_left) const {
+    const std::span<const Field> fields = block_.scope.fields;
+    return is_left ? fields.first(left_count_) : fields.subspan(left_count_);
+  }
+
+  std::vector<std::string> common_names() const {
+    std::vector<std::string> names;
+    for (const Node& name : node_["usingClause"].items()) names.emplace_back(name.text());
+    if (!node_["isNatural"]) return names;
+    for (const Field& left : side(true)) {
+      const auto matches = [&](const Field& right) {
+        return !left.column.is_hidden && !right.column.is_hidden && left.column.name == right.column.name;
+      };
+      if (std::ranges::any_of(side(false), matches)) names.push_back(left.column.name);
+    }
+    return names;
+  }
+
+  SqlResult<Expression> common_column(const std::string& name, bool is_left) const {
+    const std::string_view table = is_left ? "left" : "right";
+    std::optional<Expression> found;
+    for (const Field& field : side(is_left)) {
+      if (field.column.name != name) continue;
+      if (found)
+        return sql_error(sqlstate::ambiguous_column, "common column name \"{}\" appears more than once in {} table",
+                         name, table);
+      found = column_at(field.place, field.column.type);
+    }
+    if (found) return *found;
+    return sql_error(sqlstate::undefined_column, "column \"{}\" specified in USING clause does not exist in {} table",
+                     name, table);
+  }
+
+  SqlStatus merge_column(const std::string& name) {
+    if (std::ranges::count(merged_.columns, name, &Column::name) > 0)
+      return sql_error(sqlstate::duplicate_column, "column name \"{}\" appears more than once in USING clause", name);
+    TRY(const Expression left, common_column(name, true));
+    TRY(const Expression right, common_column(name, false));
+    Expressions pair = list_of(left, right);
+    TRY(const Type type, unify(block_.context, pair, "JOIN/USING"));
+    TRY(conditions_.emplace_back(), apply_comparison(block_.context, "=", left, right));
+    merged_.columns.push_back({.name = name, .type = type});
+    merged_.values.push_back(type_ == "JOIN_FULL" ? compound(Kind::coalesce, type, pair)
+                                                  : pair[type_ == "JOIN_RIGHT" ? 1 : 0]);
+    return {};
+  }
+
+  /// The columns of USING come first, and hide those that they are merged from.
+  Source with_merged_columns(uint32_t rows) {
+    Graph& graph = block_.context.graph;
+    Fields merged;
+    Expressions computed;
+    for (size_t i = 0; i < merged_.columns.size(); ++i) {
+      const Expression& value = merged_.values[i];
+      const auto appended = static_cast<uint32_t>(graph.width(rows) + computed.size());
+      merged.push_back({.column = merged_.columns[i], .place = value.kind == Kind::column ? value.column : appended});
+      if (value.kind != Kind::column) computed.push_back(value);
+    }
+    Scope scope = std::move(block_.scope);
+    std::erase_if(scope.fields, [&](const Field& field) {
+      return std::ranges::count(merged_.columns, field.column.name, &Column::name) > 0;
+    });
+    scope.fields.insert(scope.fields.begin(), merged.begin(), merged.end());
+    if (const Node alias = node_["join_using_alias"])
+      scope.ranges.push_back({.name = std::string(alias["aliasname"].text()), .fields = merged});
+    return {.rows = graph.extend(rows, std::move(computed)), .scope = std::move(scope)};
+  }
+
+  /// An alias of the join hides the names of its tables.
+  SqlResult<Source> named(Source source) const {
+    if (!node_["alias"]) return source;
+    Table table;
+    std::vector<uint32_t> places;
+    for (const Field& field : source.scope.fields) {
+      table.columns.push_back(field.column);
+      places.push_back(field.place);
+    }
+    table.rows = block_.context.graph.select(source.rows, places);
+    return with_alias(std::move(table), node_["alias"]);
+  }
+
+  Node node_;
+  std::string_view type_;
+  Block block_;
+  size_t left_count_ = 0;  // of the scope's fields
+  Expressions conditions_;
+  Outputs merged_;  // by USING or NATURAL
+};
+
+SqlResult<Source> bind_join(Context& context, const Node& join, Enclosing enclosing) {
+  TRY(Source left, bind_from_item(context, join["larg"], enclosing));
+  TRY(Source right, bind_from_item(context, join["rarg"], enclosing));
+  return std::make_unique<JoinBinder>(context, join, enclosing)->bind_sides(std::move(left), std::move(right));
+}
+
+SqlResult<Table> bind_table_item(Context& context, const Node& item, Enclosing enclosing) {
+  if (item.kind() == "RangeFunction") return bind_table_function(context, item);
+  if (item.kind() == "RangeVar") {
+    if (item["catalogname"]) TRY_STATUS(context.find(item));
+    return located(item, bind_table(context, item["schemaname"].text(), item["relname"].text()));
+  }
+  if (item.kind() != "RangeSubselect") return unsupported(item, "TABLESAMPLE or XMLTABLE");
+  TRY_STATUS(item.expect_only({"subquery", "alias"}));
+  TRY(Rows rows, bind_query(context, item["subquery"], enclosing));
+  return Table{.rows = rows.at, .name = {}, .columns = std::move(rows.columns), .order = rows.order};
+}
+
+SqlResult<Source> bind_from_item(Context& context, const Node& item, Enclosing enclosing) {
+  TRY_STATUS(context.check_size());
+  if (item.kind() == "JoinExpr") return bind_join(context, item, enclosing);
+  TRY(Table table, bind_table_item(context, item, enclosing));
+  return with_alias(std::move(table), item["alias"]);
+}
+
+}  // namespace
+
+SqlResult<Table> bind_table(Context& context, std::string_view schema, std::string_view name) {
+  for (auto table = context.common_tables.rbegin(); schema.empty() && table != context.common_tables.rend(); ++table)
+    if (table->name == name)
+      return Table{.rows = table->rows, .name = table->name, .columns = table->columns, .order = table->order};
+  TRY(const std::shared_ptr<const Relation> relation, context.find(schema, name));
+  context.note_use(relation);
+  return Table{.rows = context.rows_of(relation),
+               .name = std::string(name),
+               .columns = relation->columns,
+               .primary_key = relation->primary_key,
+               .order = relation->order};
+}
+
+SqlResult<Source> with_alias(Table table, const Node& alias) {
+  if (alias) table.name = alias["aliasname"].text();
+  TRY_STATUS(rename_columns(table.columns, alias["colnames"], fmt::format("table \"{}\"", table.name)));
+  Source source = source_of(table.rows, table.name, table.columns);
+  source.scope.ranges[0].primary_key = std::move(table.primary_key);
+  source.order = std::move(table.order);
+  return source;
+}
+
+SqlResult<Source> bind_from(Context& context, const Node& items, Enclosing enclosing) {
+  std::optional<Source> product;
+  for (const Node& item : items.items()) {
+    TRY(Source next, bind_from_item(context, item, enclosing));
+    if (product) {
+      TRY(next.scope, joined_scope(context.graph, *product, next));
+      next.rows = context.graph.join({.left = product->rows, .right = next.rows});
+      next.order.clear();
+    }
+    product = std::move(next);
+  }
+  if (!product) return Source{.rows = context.graph.unit()};
+  return std::move(*product);
+}
+
+}  // namespace asterism::streams::sql

@@ -1,0 +1,132 @@
+// The functions that bind each kind of node. They call one another as the grammar nests.
+#pragma once
+
+#include "services/streams/sql/block.h"
+
+namespace asterism::streams::sql {
+
+// bind_expression.cc
+
+SqlResult<Expression> bind_expression(Block& block, const Node& node);
+SqlResult<Expressions> bind_list(Block& block, const Node& list);
+/// A boolean; `construct` names its place for errors.
+SqlResult<Expression> bind_condition(Block& block, const Node& node, std::string_view construct);
+/// The conjuncts of the block's current clause, which may be absent.
+SqlResult<Expressions> bind_conjuncts(Block& block, const Node& node);
+/// The index of a ParamRef in Context::parameters, which grow to have it.
+SqlResult<size_t> parameter_index(Context& context, const Node& reference);
+/// The name of a function or an operator, from a list in which pg_catalog may precede it.
+SqlResult<std::string_view> built_in_name(const Node& names);
+/// Accepts the collations that sort by bytes.
+SqlStatus check_collation(const Node& clause);
+
+// bind_operator.cc and bind_array.cc
+
+/// Of an A_Expr.
+SqlResult<Expression> bind_operator(Block& block, const Node& node);
+/// The fields of a row constructor, or else the one value.
+SqlResult<Expressions> bind_row(Block& block, const Node& node);
+/// Compares two results of bind_row().
+SqlResult<Expression> compare_rows(Context& context, std::string_view name, Expressions left, Expressions right);
+/// value IN (items).
+SqlResult<Expression> is_among(Context& context, const Expression& value, Expressions items);
+/// The elements of the right side of ANY or ALL; none for a null array.
+SqlResult<std::optional<Expressions>> bind_array(Block& block, const Node& node);
+
+// bind_call.cc and session_functions.cc
+
+/// Of a FuncCall.
+SqlResult<Expression> bind_call(Block& block, const Node& call);
+/// Of a SortBy.
+SqlResult<Direction> direction_of(const Node& sort);
+/// Of an SQLValueFunction.
+SqlResult<Expression> bind_value_function(Context& context, const Node& node);
+/// None if no session function has that name and number of arguments.
+SqlResult<std::optional<Expression>> session_function(Context& context, std::string_view name,
+                                                      const Expressions& arguments);
+
+// bind_from.cc and table_functions.cc
+
+SqlResult<Source> bind_from(Context& context, const Node& items, Enclosing enclosing);
+/// A relation or a WITH query, before it gets its alias.
+struct Table {
+  uint32_t rows = 0;
+  std::string name;
+  Columns columns;
+  std::vector<uint32_t> primary_key{};
+  std::vector<SortKey> order{};  // see Source::order
+};
+SqlResult<Table> bind_table(Context& context, std::string_view schema, std::string_view name);
+/// `alias` may be absent.
+SqlResult<Source> with_alias(Table table, const Node& alias);
+/// Of a RangeFunction.
+SqlResult<Table> bind_table_function(Context& context, const Node& item);
+/// The argument of changes(), if that is the only item of a SelectStmt's FROM clause; else null.
+SqlResult<std::shared_ptr<const Relation>> followed_relation(Context& context, const Node& select);
+
+// bind_select.cc
+
+struct Outputs {
+  Expressions values;
+  Columns columns;  // of the first values
+};
+/// Binds a select list, or that of RETURNING. Literals keep the type unknown.
+SqlResult<Outputs> bind_outputs(Block& block, const Node& list);
+/// A SelectStmt that is neither VALUES nor a set operation.
+SqlResult<Rows> bind_select(Context& context, const Node& select, Enclosing enclosing);
+/// Applies the ORDER BY, LIMIT and OFFSET of VALUES or of a set operation.
+SqlResult<Rows> sort_and_limit(Context& context, Rows rows, const Node& select, Enclosing enclosing);
+/// The argument of "LIMIT" or "OFFSET"; none if it is absent or null.
+SqlResult<std::optional<uint64_t>> bind_count(Context& context, const Node& node, std::string_view construct);
+
+// bind_query.cc
+
+/// Any SelectStmt.
+SqlResult<Rows> bind_query(Context& context, const Node& select, Enclosing enclosing = {});
+/// Adds the queries of a WithClause, which may be absent, to Context::common_tables.
+SqlStatus bind_with(Context& context, const Node& clause, Enclosing enclosing);
+/// Of a SubLink.
+SqlResult<Expression> bind_subquery(Block& block, const Node& link);
+/// Collects rows of expressions without columns, and yields their operator.
+class ValuesBuilder {
+ public:
+  ValuesBuilder(Block& block, std::vector<Type> types) : block_(block), types_(std::move(types)) {}
+  SqlStatus add(Expressions row);
+  uint32_t finish();
+
+ private:
+  Block& block_;
+  std::vector<Type> types_;
+  std::vector<Row> constant_rows_;
+  std::vector<uint32_t> computed_rows_;  // operators, for rows with subqueries
+};
+
+// The statements: bind.cc chooses among these.
+
+/// SELECT: a statement::Select or a statement::Follow.
+SqlResult<Statement> bind_reading(Context& context, const Node& select);
+SqlResult<Statement> bind_insert(Context& context, const Node& insert);
+/// UPDATE and DELETE.
+SqlResult<Statement> bind_change(Context& context, const Node& change);
+SqlResult<Statement> bind_truncate(Context& context, const Node& truncate);
+SqlResult<Statement> bind_copy(Context& context, const Node& copy);
+/// `text` is Syntax::text.
+SqlResult<Statement> bind_create_table(Context& context, const Node& create, std::string_view text);
+SqlResult<Statement> bind_create_view(Context& context, const Node& create, std::string_view text);
+SqlResult<Statement> bind_drop(const Node& drop);
+SqlResult<Statement> bind_rename(Context& context, const Node& rename);
+SqlResult<Statement> bind_refresh(Context& context, const Node& refresh);
+SqlResult<Statement> bind_transaction(const Node& transaction);
+SqlResult<Statement> bind_set(const Node& set);
+SqlResult<Statement> bind_fetch(const Node& fetch);
+
+// What statements that write have in common: write_targets.cc.
+
+/// `action` is for the error: "insert into". Errors: undefined_table, wrong_object_type.
+SqlResult<std::shared_ptr<const Relation>> writable_table(Context& context, const Node& name, std::string_view action);
+/// The places of a list of ResTarget or String; those of all visible columns if it is absent.
+SqlResult<std::vector<uint32_t>> target_columns(const Relation& table, const Node& list);
+/// The column's DEFAULT, or null.
+SqlResult<Expression> default_of(Context& context, const Relation& table, size_t place);
+
+}  // namespace asterism::streams::sql

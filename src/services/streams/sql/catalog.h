@@ -1,0 +1,60 @@
+// The relations that statements can name.
+#pragma once
+
+#include <map>
+#include <memory>
+
+#include "services/streams/dataflow/plan.h"
+
+namespace asterism::streams {
+
+/// Those of WITH (name = value). A name alone has the value "true".
+using RelationOptions = std::map<std::string, std::string, std::less<>>;
+
+struct Relation {
+  enum class Kind : uint8_t {
+    table,              // changed by INSERT, UPDATE, DELETE and COPY
+    source,             // a topic or files
+    view,               // its plan takes its place in each query
+    materialized_view,  // its rows are kept up to date
+    system,             // of pg_catalog or information_schema
+  };
+
+  RelationId id = 0;
+  Kind kind = Kind::table;
+  std::string name;
+  /// Hidden ones come last.
+  Columns columns{};
+  /// Of a table.
+  std::vector<uint32_t> primary_key{};
+  /// Of a table: by column, the SQL text of its DEFAULT, or nothing. Empty if no column has one.
+  std::vector<std::string> defaults{};
+  /// Of both kinds of view, and of a source that upserts. For all but a materialized view the planner puts it in the
+  /// relation's place, and does not resolve its inputs again: a source's plan reads that source's records.
+  std::shared_ptr<const Plan> plan{};
+  /// The ORDER BY of a plain view, whose plan yields what only this needs behind the columns.
+  std::vector<SortKey> order{};
+  /// Rows are never retracted.
+  bool only_appends = false;
+  /// The relations that a view's text names.
+  std::vector<RelationId> uses{};
+  RelationOptions options{};
+  std::string definition{};  // of a view: the text of its query
+  std::string owner{};
+};
+
+class Catalog {
+ public:
+  /// Null if there is none. `schema` is empty where the statement names none.
+  virtual std::shared_ptr<const Relation> find(std::string_view schema, std::string_view name) const = 0;
+  /// For the relations that a statement reads through a view. Where it yields null, they get no Input::prefix.
+  virtual std::shared_ptr<const Relation> with_id(RelationId) const { return nullptr; }
+
+ protected:
+  ~Catalog() = default;
+};
+
+/// Of names of relations and columns. The parser cuts longer ones, as PostgreSQL does.
+inline constexpr size_t name_bytes_max = 63;
+
+}  // namespace asterism::streams

@@ -1,0 +1,77 @@
+#include "services/streams/sql/context.h"
+
+#include "services/streams/sql/optimizer.h"
+
+namespace asterism::streams::sql {
+
+Source source_of(uint32_t rows, std::string name, const Columns& columns, uint32_t first) {
+  Source source{.rows = rows};
+  for (const Column& column : columns) source.scope.fields.push_back({.column = column, .place = first++});
+  source.scope.ranges.push_back({.name = std::move(name), .fields = source.scope.fields});
+  return source;
+}
+
+SqlStatus rename_columns(Columns& columns, const Node& names, std::string_view owner) {
+  const std::vector<Node> aliases = names.items();
+  size_t renamed = 0;
+  for (Column& column : columns)
+    if (!column.is_hidden && renamed < aliases.size()) column.name = aliases[renamed++].text();
+  if (renamed == aliases.size()) return {};
+  return sql_error(sqlstate::invalid_column_reference, "{} has {} columns available but {} columns specified", owner,
+                   renamed, aliases.size());
+}
+
+SqlResult<std::shared_ptr<const Relation>> Context::find(const Node& name) const {
+  if (name["catalogname"] && name["catalogname"].text() != session.database)
+    return unsupported(name, "a reference to another database");
+  return located(name, find(name["schemaname"].text(), name["relname"].text()));
+}
+
+SqlResult<std::shared_ptr<const Relation>> Context::find(std::string_view schema, std::string_view name) const {
+  if (std::shared_ptr<const Relation> relation = catalog.find(schema, name)) return relation;
+  return sql_error(sqlstate::undefined_table, "relation \"{}{}{}\" does not exist", schema, schema.empty() ? "" : ".",
+                   name);
+}
+
+uint32_t Context::rows_of(const std::shared_ptr<const Relation>& relation) {
+  if (const auto known = read_.find(relation->id); known != read_.end()) return known->second.second;
+  uint32_t rows = 0;
+  if (relation->plan != nullptr && relation->kind != Relation::Kind::materialized_view)
+    rows = graph.insert(*relation->plan);
+  else
+    rows = graph.scan({.relation = relation->id, .only_appends = relation->only_appends}, types_of(relation->columns));
+  read_[relation->id] = {relation, rows};
+  return rows;
+}
+
+void Context::note_use(const std::shared_ptr<const Relation>& relation) {
+  if (std::ranges::find(uses, relation->id, &Relation::id) == uses.end()) uses.push_back(relation);
+}
+
+std::shared_ptr<const Relation> Context::relation_with(RelationId id) const {
+  if (const auto known = read_.find(id); known != read_.end()) return known->second.first;
+  const auto named = std::ranges::find(uses, id, &Relation::id);
+  return named != uses.end() ? *named : catalog.with_id(id);
+}
+
+SqlStatus Context::check_size() const {
+  if (graph.plan.operators.size() > built_operators_max || graph.bytes() > binding_bytes_max)
+    return sql_error(sqlstate::statement_too_complex, "statement is too complex: it needs too many operators");
+  return budget.check();
+}
+
+SqlResult<Plan> Context::take_plan(uint32_t root) {
+  TRY_STATUS(check_size());
+  TRY(Plan plan, optimize(std::exchange(graph, {}).plan, root, !lacks_values));
+  // A view's operators get every change of their inputs.
+  if (is_for_view()) return plan;
+  for (size_t i = 0; i < plan.inputs.size(); ++i) {
+    const std::shared_ptr<const Relation> relation = relation_with(plan.inputs[i].relation);
+    if (relation == nullptr) continue;
+    if (relation->kind == Relation::Kind::table || relation->kind == Relation::Kind::materialized_view)
+      find_prefix(plan, *relation);
+  }
+  return plan;
+}
+
+}  // namespace asterism::streams::sql

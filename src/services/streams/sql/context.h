@@ -1,0 +1,93 @@
+// What is known while one statement is bound: its parameters, its relations, and the operators built so far.
+#pragma once
+
+#include "services/streams/sql/graph.h"
+#include "services/streams/sql/syntax.h"
+
+namespace asterism::streams::sql {
+
+/// A column as a query can name it.
+struct Field {
+  Column column;
+  uint32_t place = 0;  // in the rows of the FROM clause
+};
+using Fields = std::vector<Field>;
+
+/// What `name.column` and `name.*` refer to.
+struct Range {
+  std::string name;
+  Fields fields{};
+  std::vector<uint32_t> primary_key{};  // places
+};
+
+struct Scope {
+  std::vector<Range> ranges{};
+  Fields fields{};  // what unqualified names and `*` refer to
+};
+
+/// A bound FROM clause, or an item of one.
+struct Source {
+  uint32_t rows = 0;  // an operator
+  Scope scope{};
+  /// Of one subquery, WITH query or plain view with ORDER BY, by places in `rows`.
+  std::vector<SortKey> order{};
+};
+
+/// The operator's columns from place `first` on, under one name.
+Source source_of(uint32_t rows, std::string name, const Columns& columns, uint32_t first = 0);
+/// Gives the first visible columns the names of an alias list. `owner` is for the error: "table \"t\"".
+SqlStatus rename_columns(Columns& columns, const Node& names, std::string_view owner);
+
+struct CommonTable {
+  std::string name;
+  uint32_t rows = 0;
+  Columns columns;
+  std::vector<SortKey> order;
+};
+
+/// Bounds what a statement builds before it is optimized.
+inline constexpr size_t binding_bytes_max = 256 << 20;
+inline constexpr size_t built_operators_max = 4 * operators_max;
+/// Bounds the stack that queries within queries take.
+inline constexpr size_t query_depth_max = 100;
+
+class Context {
+ public:
+  enum class Purpose : uint8_t { query, write, view, materialized_view };
+
+  Context(const Catalog& relations, Parameters& given, const SessionFacts& facts)
+      : catalog(relations), parameters(given), session(facts) {}
+
+  bool is_for_view() const { return purpose == Purpose::view || purpose == Purpose::materialized_view; }
+
+  /// Looks a relation up; `name` is a RangeVar. Errors: undefined_table.
+  SqlResult<std::shared_ptr<const Relation>> find(const Node& name) const;
+  SqlResult<std::shared_ptr<const Relation>> find(std::string_view schema, std::string_view name) const;
+  /// The operator for a relation's rows: its scan, or the plan that takes its place.
+  uint32_t rows_of(const std::shared_ptr<const Relation>& relation);
+  /// Adds the relation to `uses`, once.
+  void note_use(const std::shared_ptr<const Relation>& relation);
+  /// A relation that the plan reads. Null if the catalog does not tell.
+  std::shared_ptr<const Relation> relation_with(RelationId id) const;
+
+  /// Call it in each loop that adds operators. Errors: statement_too_complex.
+  SqlStatus check_size() const;
+  /// Takes the operators and optimizes them. `root` yields the result.
+  SqlResult<Plan> take_plan(uint32_t root);
+
+  const Catalog& catalog;
+  Parameters& parameters;
+  const SessionFacts& session;
+  Purpose purpose = Purpose::query;
+  Graph graph;
+  Budget budget{binding_bytes_max};
+  std::vector<std::shared_ptr<const Relation>> uses;
+  std::vector<CommonTable> common_tables;  // those in scope, the innermost last
+  size_t expression_depth = 0, query_depth = 0;
+  bool lacks_values = false;  // nulls stand for parameters
+
+ private:
+  std::map<RelationId, std::pair<std::shared_ptr<const Relation>, uint32_t>> read_;  // each with its operator
+};
+
+}  // namespace asterism::streams::sql

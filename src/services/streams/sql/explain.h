@@ -1,0 +1,14 @@
+// A plan as text, for EXPLAIN.
+#pragma once
+
+#include <map>
+
+#include "services/streams/dataflow/plan.h"
+
+namespace asterism::streams::sql {
+
+/// A line for each operator, with its sources indented below it. #n is column n of an operator's source, from 0.
+/// Relations without a name appear with their ids.
+std::vector<std::string> explain(const Plan& plan, const std::map<RelationId, std::string>& names);
+
+}  // namespace asterism::streams::sql

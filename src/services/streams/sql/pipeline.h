@@ -1,0 +1,55 @@
+// Adds the operators of one block in the order in which SQL evaluates its clauses.
+#pragma once
+
+#include "services/streams/sql/block.h"
+
+namespace asterism::streams::sql {
+
+/// It takes the block's expressions, and resolves their placeholders (see Slot). A subquery is joined when the first
+/// expression needs it. Columns keep their places until group() or project().
+class Pipeline {
+ public:
+  Pipeline(Block& block, uint32_t from) : block_(block), graph_(block.context.graph), rows_(from) {}
+
+  uint32_t rows() const { return rows_; }
+
+  /// Pairs each row with each combination of the block's outer values. The later steps keep these apart.
+  void correlate(Correlation& correlation);
+  SqlStatus filter(Expressions conditions);
+  /// Aggregates. `later` are all expressions that the following steps will get, which then read the groups.
+  /// Errors: grouping_error.
+  SqlStatus group(Expressions keys, const std::vector<Expression*>& later);
+  /// Computes the block's windows.
+  SqlStatus number_rows();
+  /// Leaves these columns, followed by the outer values.
+  SqlStatus project(Expressions outputs);
+  void drop_duplicates() { rows_ = graph_.distinct(rows_); }
+  void keep_top(op::Top top);
+
+ private:
+  SqlStatus resolve(Expression& expression);
+  /// Appends the values that are not columns already, and returns the places of all.
+  SqlResult<std::vector<uint32_t>> compute(Expressions values);
+  std::vector<uint32_t> outer_places() const { return places_from(outer_at_, outer_count_); }
+  void add_empty_groups(const std::vector<op::Aggregate::Call>& calls);
+
+  // subquery_joins.cc
+  /// `only_filters`: the result is a conjunct of a condition, so null may become false.
+  SqlStatus join_subquery(Subquery& subquery, bool only_filters);
+  Expression join_scalar(const Rows& rows, Expressions conditions);
+  SqlResult<Expression> join_any(const Subquery& subquery, Expressions conditions);
+  /// Joins `right`, whose columns the conditions name as Slot::inner, and returns the first column that is added.
+  Expression join(JoinKind kind, uint32_t right, Expressions conditions);
+
+  Block& block_;
+  Graph& graph_;
+  uint32_t rows_;
+  uint32_t domain_ = 0;
+  uint32_t outer_at_ = 0, outer_count_ = 0, aggregates_at_ = 0;
+  std::vector<uint32_t> window_places_;
+};
+
+/// The expressions of a subquery that are in the terms of the block that has it.
+std::vector<Expression*> outer_terms(Subquery& subquery);
+
+}  // namespace asterism::streams::sql

@@ -1,0 +1,150 @@
+// Statements whose names and types are resolved, and whose queries are planned.
+#pragma once
+
+#include "services/streams/sql/catalog.h"
+
+namespace asterism::streams {
+
+struct Query {
+  /// It yields `columns`, and behind them what only `order` needs. LIMIT and OFFSET are among its operators.
+  Plan plan;
+  Columns columns;
+  std::vector<SortKey> order{};
+  /// The relations that the text names, for which the user needs the permission to read.
+  std::vector<std::shared_ptr<const Relation>> uses{};
+};
+
+struct CopyFormat {
+  enum class Kind : uint8_t { text, csv, binary };
+  Kind kind = Kind::text;
+  char delimiter = '\t', quote = '"', escape = '"';
+  std::string null = "\\N";
+  bool has_header = false;
+};
+
+namespace statement {
+
+/// A text without a statement.
+struct Empty {};
+
+struct Select {
+  Query query;
+  std::optional<CopyFormat> copy{};  // COPY … TO STDOUT
+};
+
+/// SELECT … FROM changes(name), which never ends. The rows of changes() are `step` and `diff`, both bigint, and the
+/// relation's columns.
+struct Follow {
+  std::shared_ptr<const Relation> relation;
+  std::vector<Expression> conditions, outputs;  // over those rows
+  Columns columns;
+  std::optional<uint64_t> limit{};
+  std::optional<CopyFormat> copy{};
+};
+
+/// INSERT, UPDATE, DELETE and TRUNCATE of one table. Each row of the query is one row's change: a boolean for whether a
+/// row is removed, that row; a boolean for whether one is added, that row; and the values of RETURNING. Added values
+/// have their columns' types and limits. Constraints are the caller's to check. Query::uses has the table
+/// if the statement reveals its rows: by WHERE, RETURNING or DO UPDATE.
+struct Write {
+  enum class Kind : uint8_t { insert, update, remove, truncate };
+  Kind kind = Kind::insert;
+  std::shared_ptr<const Relation> table;
+  Query query;
+  Columns returning{};
+};
+
+/// COPY … FROM STDIN.
+struct CopyIn {
+  std::shared_ptr<const Relation> table;
+  std::vector<uint32_t> columns;  // those of the table that each line has
+  Row defaults;                   // for all columns of the table
+  CopyFormat format;
+};
+
+/// CREATE TABLE, VIEW and MATERIALIZED VIEW. The relation has no id and no owner yet. A table is of the kind `table`
+/// whatever its options are, and these are not checked.
+struct Create {
+  Relation relation;
+  bool if_not_exists = false;
+  std::vector<std::shared_ptr<const Relation>> uses{};
+};
+
+/// Names are not looked up.
+struct Drop {
+  Relation::Kind kind = Relation::Kind::table;
+  std::vector<std::string> names;
+  bool if_exists = false, cascade = false;
+};
+
+/// ALTER TABLE, VIEW or MATERIALIZED VIEW … RENAME TO.
+struct Rename {
+  std::shared_ptr<const Relation> relation;
+  std::string name;
+};
+
+/// REFRESH MATERIALIZED VIEW.
+struct Refresh {
+  std::shared_ptr<const Relation> view;
+};
+
+/// Its one column is "QUERY PLAN".
+struct Explain {
+  std::vector<std::string> lines;
+  /// The lines show the plans of these relations, so the user needs the permission to read them.
+  std::vector<std::shared_ptr<const Relation>> uses{};
+};
+
+struct Transaction {
+  enum class Kind : uint8_t { begin, commit, rollback, savepoint, release, rollback_to, set };
+  Kind kind = Kind::begin;
+  std::string savepoint{};
+  std::string isolation{};  // in lower case, as it is written; empty if it is not
+  std::optional<bool> is_read_only{};
+};
+
+/// SET and RESET. An empty name is RESET ALL.
+struct Set {
+  std::string name;
+  std::optional<std::string> value{};  // none: the default
+  bool is_local = false;
+};
+
+struct Show {
+  std::string name;
+};
+
+/// DECLARE … CURSOR FOR.
+struct Declare {
+  std::string cursor;
+  std::variant<Select, Follow> rows;
+};
+
+/// FETCH, forward only.
+struct Fetch {
+  std::string cursor;
+  std::optional<uint64_t> count{};  // none: all
+};
+
+/// CLOSE and DEALLOCATE, where an empty name means all; and DISCARD ALL.
+struct Release {
+  enum class Kind : uint8_t { cursor, statement, everything };
+  Kind kind = Kind::cursor;
+  std::string name{};
+};
+
+/// It has nothing to do here, and succeeds: ANALYZE, VACUUM, UNLISTEN, and CREATE INDEX without UNIQUE.
+struct Ignored {
+  std::string tag;     // of CommandComplete
+  std::string notice;  // may be empty
+};
+
+}  // namespace statement
+
+using Statement =
+    std::variant<statement::Empty, statement::Select, statement::Follow, statement::Write, statement::CopyIn,
+                 statement::Create, statement::Drop, statement::Rename, statement::Refresh, statement::Explain,
+                 statement::Transaction, statement::Set, statement::Show, statement::Declare, statement::Fetch,
+                 statement::Release, statement::Ignored>;
+
+}  // namespace asterism::streams

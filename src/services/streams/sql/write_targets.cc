@@ -1,0 +1,71 @@
+// The table and the columns that a statement writes to.
+#include "services/streams/sql/binder.h"
+
+namespace asterism::streams::sql {
+
+SqlResult<std::shared_ptr<const Relation>> writable_table(Context& context, const Node& name, std::string_view action) {
+  TRY(std::shared_ptr<const Relation> relation, context.find(name));
+  const auto refuse = [&](std::string_view kind, std::string_view hint) {
+    return error_at(name, sql_error(sqlstate::wrong_object_type, "cannot {} {} \"{}\"", action, kind, relation->name),
+                    hint);
+  };
+  switch (relation->kind) {
+    case Relation::Kind::table:
+      break;
+    case Relation::Kind::source:
+      return refuse("source", "Its rows come from a topic or from files. Write to those.");
+    case Relation::Kind::view:
+      return refuse("view", "Change the relations that the view reads.");
+    case Relation::Kind::materialized_view:
+      return refuse("materialized view", "Change the relations that the view reads. It follows by itself.");
+    case Relation::Kind::system:
+      return refuse("system relation", "It describes the other relations. Use CREATE, ALTER and DROP.");
+  }
+  return relation;
+}
+
+SqlResult<std::vector<uint32_t>> target_columns(const Relation& table, const Node& list) {
+  std::vector<uint32_t> places;
+  for (uint32_t place = 0; !list && place < table.columns.size(); ++place)
+    if (!table.columns[place].is_hidden) places.push_back(place);
+  for (const Node& item : list.items()) {
+    TRY_STATUS(item.expect_only({"sval", "name", "val"}));
+    const std::string_view name = item.kind() == "String" ? item.text() : item["name"].text();
+    const auto place =
+        static_cast<uint32_t>(std::ranges::find(table.columns, name, &Column::name) - table.columns.begin());
+    if (place == table.columns.size())
+      return error_at(item, sql_error(sqlstate::undefined_column, "column \"{}\" of relation \"{}\" does not exist",
+                                      name, table.name));
+    const bool is_repeated = std::ranges::count(places, place) > 0;
+    if (is_repeated && item["val"])
+      return error_at(item, sql_error(sqlstate::syntax_error, "multiple assignments to same column \"{}\"", name));
+    if (is_repeated)
+      return error_at(item, sql_error(sqlstate::duplicate_column, "column \"{}\" specified more than once", name));
+    places.push_back(place);
+  }
+  return places;
+}
+
+SqlResult<Expression> default_of(Context& context, const Relation& table, size_t place) {
+  const Column& column = table.columns[place];
+  if (place >= table.defaults.size() || table.defaults[place].empty()) return constant(column.type);
+  const auto bind_text = [&]() -> SqlResult<Expression> {
+    TRY(const auto statements, parse_sql("SELECT " + table.defaults[place]));
+    const std::vector<Node> targets = statements[0]->root["targetList"].items();
+    if (targets.size() != 1) return sql_error(sqlstate::syntax_error, "the default of \"{}\" is invalid", column.name);
+    // A default outlives the statement's parameters.
+    Parameters none{.values = Row()};
+    Context own(context.catalog, none, context.session);
+    Block block{.context = own, .clause = {.name = "DEFAULT expressions", .allows_subqueries = false}};
+    TRY(Expression value, bind_expression(block, targets[0]["val"]));
+    context.budget.spend(bytes_of(value));
+    TRY_STATUS(context.budget.check());
+    return assigned(own, std::move(value), column);
+  };
+  SqlResult<Expression> value = bind_text();
+  // The position is not one in the statement's text.
+  if (!value) value.error().position = 0;
+  return value;
+}
+
+}  // namespace asterism::streams::sql

@@ -1,0 +1,87 @@
+#include "services/tables/cql/system_rows.h"
+#include "services/tables/cql/system_views.h"
+#include "services/tables/cql/values.h"
+#include "services/tables/schema/index_rules.h"
+#include "services/tables/view/keeper.h"
+
+namespace asterism::cql {
+
+namespace {
+
+struct IndexBuild {
+  const tables::Table& table;
+  const tables::Index& index;
+  bool built = false;
+  double progress = 0;
+};
+
+std::vector<IndexBuild> index_builds(const tables::Schema& schema, const tables::StoredIndexes& indexes) {
+  std::vector<IndexBuild> builds;
+  for (const auto& [keyspace_name, keyspace] : schema.keyspaces()) {
+    for (const auto& [name, table] : keyspace.tables) {
+      for (const tables::Index& index : table->indexes) {
+        const bool needs_no_build = is_vector_index(*table, index);
+        builds.push_back(
+            {.table = *table, .index = index, .built = needs_no_build, .progress = needs_no_build ? 1.0 : 0.0});
+        if (needs_no_build) continue;
+        const tables::IndexState* state = indexes.find(tables::TermMaker(*table, index));
+        if (state == nullptr) continue;  // the build has not begun
+        builds.back().built = state->built();
+        builds.back().progress = state->progress();
+      }
+    }
+  }
+  return builds;
+}
+
+/// As in Cassandra, the column table_name holds the keyspace.
+std::vector<VirtualRow> built_index_rows(std::span<const IndexBuild> builds, const tables::Table& of) {
+  std::vector<VirtualRow> rows;
+  for (const IndexBuild& build : builds)
+    if (build.built)
+      rows.push_back(RowMaker(of).text("table_name", build.table.keyspace).text("index_name", build.index.name).take());
+  return rows;
+}
+
+std::vector<VirtualRow> index_progress_rows(std::span<const IndexBuild> builds, const tables::Table& of) {
+  std::vector<VirtualRow> rows;
+  for (const IndexBuild& build : builds) {
+    RowMaker row(of);
+    row.text("keyspace_name", build.table.keyspace)
+        .text("index_name", build.index.name)
+        .text("table_name", build.table.name)
+        .text("column_name", build.index.column)
+        .boolean("is_building", !build.built)
+        .raw("progress", store_float(build.progress, TypeKind::double_));
+    rows.push_back(row.take());
+  }
+  return rows;
+}
+
+}  // namespace
+
+void add_index_views(VirtualTables& tables, const tables::Schema& schema, const tables::StoredIndexes& indexes) {
+  const auto builds = [&schema, &indexes] { return index_builds(schema, indexes); };
+  tables.add(function_table("system", "IndexInfo", {"p table_name text", "c index_name text", "value blob"},
+                            [builds](const tables::Table& of) { return built_index_rows(builds(), of); }));
+  if (!tables.has_keyspace("system_views")) return;  // users have a keyspace of that name
+  tables.add(function_table("system_views", "indexes",
+                            {"p keyspace_name text", "c index_name text", "column_name text", "is_building boolean",
+                             "progress double", "table_name text"},
+                            [builds](const tables::Table& of) { return index_progress_rows(builds(), of); }));
+}
+
+void add_built_views(VirtualTables& tables, const tables::Schema& schema, const tables::Replica& replica) {
+  const auto built = [&schema, &replica](const tables::Table& of) {
+    std::vector<VirtualRow> rows;
+    for (const auto& [keyspace_name, keyspace] : schema.keyspaces())
+      for (const auto& [name, view] : keyspace.views)
+        if (is_view_built(replica, view->number))
+          rows.push_back(RowMaker(of).text("keyspace_name", keyspace_name).text("view_name", name).take());
+    return rows;
+  };
+  tables.add(function_table("system", "built_views",
+                            {"p keyspace_name text", "c view_name text", "status_replicated boolean"}, built));
+}
+
+}  // namespace asterism::cql

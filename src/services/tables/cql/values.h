@@ -1,0 +1,69 @@
+// Serialized values as the numbers, times and elements that functions compute with.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "engine/base/calendar.h"
+#include "services/tables/language/timeuuid.h"
+#include "services/tables/language/type.h"
+
+namespace asterism::cql {
+
+using tables::DataType;
+using tables::TypeKind;
+
+using MaybeBytes = std::optional<Bytes>;
+using MaybeView = std::optional<BytesView>;
+
+using tables::uuid_epoch_ticks;
+
+inline constexpr TypeKind number_kinds[] = {TypeKind::tinyint, TypeKind::smallint, TypeKind::int_,   TypeKind::bigint,
+                                            TypeKind::float_,  TypeKind::double_,  TypeKind::varint, TypeKind::decimal};
+
+/// tinyint to bigint; not varint.
+bool is_integer(TypeKind kind);
+bool is_float(TypeKind kind);
+bool is_number(TypeKind kind);
+inline bool is_text(TypeKind kind) { return kind == TypeKind::text || kind == TypeKind::ascii; }
+/// Null, or empty in a type where that encodes no value, such as int.
+inline bool is_missing(TypeKind kind, MaybeView value) {
+  return !value || (value->empty() && !is_text(kind) && kind != TypeKind::blob);
+}
+
+/// The value of a tinyint to bigint: 1 to 8 bytes.
+int64_t load_integer(BytesView value);
+int64_t load_long(BytesView value);
+/// Keeps as many low bytes as the type has.
+Bytes store_integer(int64_t value, TypeKind kind);
+Bytes long_value(int64_t value);
+Bytes int_value(int32_t value);
+
+double load_float(TypeKind kind, BytesView value);
+Bytes store_float(double value, TypeKind kind);
+/// As a Java narrowing conversion: saturates, NaN is 0.
+int64_t saturate(double value, TypeKind to);
+
+/// Milliseconds since 1970 of a timestamp, date or timeuuid.
+int64_t load_ms(TypeKind kind, BytesView value);
+Bytes date_of_ms(int64_t ms);
+
+/// The text that Java prints for the value: 1.0E30, and IPv6 addresses that are never shortened.
+std::string cast_to_text(TypeKind from, BytesView value);
+
+/// The elements of a serialized list, set, vector or map (keys and values in turn) or the fields of a tuple or
+/// user-defined type.
+std::vector<MaybeView> split_collection(const DataType& type, BytesView value);
+
+/// The inverse of split_collection(), except for vectors. It neither sorts nor validates.
+Bytes join_collection(TypeKind kind, std::span<const MaybeView> items);
+Bytes join_collection(TypeKind kind, std::span<const MaybeBytes> items);
+/// The same for a vector. No item may be null.
+Bytes join_vector(const DataType& type, std::span<const MaybeBytes> items);
+
+/// Removes null fields, other than the first, from the end of each tuple and user-defined type in a valid value. Equal
+/// values then have equal bytes, whether they were written before or after ALTER TYPE ADD.
+Bytes without_trailing_nulls(const DataType& type, BytesView value);
+
+}  // namespace asterism::cql

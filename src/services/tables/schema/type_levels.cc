@@ -1,0 +1,78 @@
+#include "services/tables/schema/type_levels.h"
+
+#include <algorithm>
+
+#include "services/tables/language/lexer.h"
+#include "services/tables/schema/keyspace_types.h"
+#include "services/tables/schema/schema.pb.h"
+
+namespace asterism::tables {
+
+namespace {
+
+constexpr int earlier_max_type_depth = 16;
+
+/// frozen<> counts as a level, as it does in DataType::parse().
+bool is_spelled_too_deep(std::string_view type) {
+  using Kind = cql::Token::Kind;
+  cql::Lexer lexer(type);
+  int depth = 1;
+  for (cql::Token token = lexer.next(); token.kind != Kind::end && token.kind != Kind::bad; token = lexer.next()) {
+    if (token.is('<')) ++depth;
+    if (token.is('>')) --depth;
+    if (depth > earlier_max_type_depth) return true;
+  }
+  return false;
+}
+
+/// `levels_around`: 1 for a field, 0 for a column.
+bool is_later_type(const std::string& text, const UserTypes& known, int levels_around) {
+  const auto type = DataType::parse(text, &known);
+  if (!type) return false;  // refused at every level
+  if (type->mentions(TypeKind::vector) || type->depth() + levels_around > earlier_max_type_depth) return true;
+  return is_spelled_too_deep(text) || is_spelled_too_deep(type->to_string());
+}
+
+bool has_later_type(const auto& declarations, const UserTypes& known, int levels_around) {
+  return std::ranges::any_of(declarations,
+                             [&](const auto& each) { return is_later_type(each.type(), known, levels_around); });
+}
+
+/// A new field also deepens the types and columns that contain its type.
+bool adds_later_field(const pb::SchemaCommand::AlterType& alter, const Schema& schema) {
+  const Keyspace* keyspace = schema.keyspace(alter.keyspace());
+  if (keyspace == nullptr || !alter.has_add()) return false;
+  if (is_later_type(alter.add().type(), keyspace->types, 1)) return true;
+  const FieldDefinition field{.name = alter.add().name(), .type = alter.add().type()};
+  const auto altered = with_altered_type(*keyspace, {.keyspace = alter.keyspace(), .name = alter.name(), .add = field});
+  if (!altered) return false;  // refused at every level
+  int depth = 0;
+  for (const auto& [name, type] : altered->types) depth = std::max(depth, type.depth());
+  for (const auto& [name, table] : altered->tables)
+    for (const Column& column : table->columns) depth = std::max(depth, column.type.depth());
+  return depth > earlier_max_type_depth;
+}
+
+bool declares_later_type(const pb::SchemaCommand& command, const Schema& schema) {
+  switch (command.command_case()) {
+    case pb::SchemaCommand::kCreateTable:
+      return has_later_type(command.create_table().columns(), schema.types(command.create_table().keyspace()), 0);
+    case pb::SchemaCommand::kAlterTable:
+      return has_later_type(command.alter_table().add(), schema.types(command.alter_table().keyspace()), 0);
+    case pb::SchemaCommand::kCreateType:
+      return has_later_type(command.create_type().fields(), schema.types(command.create_type().keyspace()), 1);
+    case pb::SchemaCommand::kAlterType:
+      return adds_later_field(command.alter_type(), schema);
+    default:
+      return false;
+  }
+}
+
+}  // namespace
+
+Status check_type_levels(const pb::SchemaCommand& command, const Schema& schema) {
+  if (schema.cluster().level() >= vectors_feature_level || !declares_later_type(command, schema)) return {};
+  return schema.cluster().check_active(vectors_feature_level);
+}
+
+}  // namespace asterism::tables

@@ -1,0 +1,58 @@
+// The stories of `asterism sim --story`: each shows one idea in a run of real nodes.
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "engine/base/defects.h"
+#include "engine/base/time.h"
+
+namespace asterism::simulation {
+
+/// What happened in one run. Times count from the story's beginning; machines are indexes into `machines`.
+struct Story {
+  struct Machine {
+    std::string name;
+    bool is_client = false;
+  };
+  struct Line {
+    Duration at{};
+    std::string text;
+  };
+  struct Fault {
+    /// A cut has the two ends of a link, a death has one machine, and healing ends all cuts.
+    enum class Kind : uint8_t { cut, heal, death };
+    Duration at{};
+    Kind kind{};
+    std::vector<size_t> machines;
+  };
+  struct Message {
+    Duration at{};
+    size_t from = 0, to = 0;
+    std::string what;
+    bool is_blocked = false;  // it was sent into a cut, or to a dead machine
+  };
+
+  std::vector<Machine> machines;
+  std::vector<Line> lines;
+  std::vector<Fault> faults;
+  std::vector<Message> messages;
+  std::string failure;  // why the story's point did not come about; empty where it did
+};
+
+struct StoryEntry {
+  std::string_view name, idea;
+  /// Computes for up to some seconds, so a node must not call it. The same arguments give the same story.
+  Story (*run)(uint64_t seed, Defects defects);
+};
+
+std::span<const StoryEntry> all_stories();
+/// Null where there is none.
+const StoryEntry* find_story(std::string_view name);
+
+/// One line each, in the formats of docs/stories.md.
+std::string stories_as_json();
+std::string story_as_json(std::string_view name, uint64_t seed, const Story& story);
+
+}  // namespace asterism::simulation

@@ -1,6 +1,0 @@
-find_library(PG_QUERY_ARCHIVE libpg_query.a REQUIRED)
-find_library(UTF8PROC_LIBRARY utf8proc REQUIRED)
-pkg_check_modules(re2 REQUIRED re2)
-
-asterism_folder(stream DEPENDS gateway LIBRARIES protobuf::libprotobuf-lite PkgConfig::gmp ${PG_QUERY_ARCHIVE}
-                ${UTF8PROC_LIBRARY} ${re2_LIBRARIES})
