@@ -1,0 +1,90 @@
+"""A program that was built with keys and tables alone, beside the whole one. It is built in build/keys."""
+
+import hashlib
+import subprocess
+
+import pytest
+import redis
+
+import cluster as lib
+from cluster import PORT_OFFSET, ROOT, Cluster, command, is_alive, wait_until
+
+WHOLE = lib.ASTERISM
+
+
+@pytest.fixture(scope="module")
+def small():
+    build = ROOT / "build/keys"
+    subprocess.run(["cmake", "--preset", "release", "-B", build, "-DASTERISM_BUILD_SERVICES=keys"], cwd=ROOT, check=True)
+    subprocess.run(["ninja", "-C", build, "asterism"], check=True)
+    return str(build / "asterism")
+
+
+@pytest.fixture
+def use(monkeypatch):
+    return lambda program: monkeypatch.setattr(lib, "ASTERISM", program)
+
+
+def keys_of(cluster):
+    return redis.Redis(cluster.nodes[0]["address"], cluster.nodes[0]["redis"])
+
+
+def succeed(cluster, *words):
+    done = command(*words, "--data", cluster.data)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def stored(data):
+    return {path: hashlib.sha256(path.read_bytes()).digest() for path in data.glob("n*/data/**/*") if path.is_file()}
+
+
+def test_it_says_how_to_get_a_service_that_it_lacks(small, use, tmp_path):
+    use(small)
+    refused = command("up", "--services", "log", "--data", tmp_path / "data")
+    assert refused.returncode != 0
+    assert "ASTERISM_BUILD_SERVICES" in refused.stderr
+    assert "topic" not in command("--help").stdout.split()
+
+
+def test_the_whole_program_goes_on_with_its_data(small, use, tmp_path):
+    use(small)
+    with Cluster(tmp_path / "data") as cluster:
+        assert "kafka" not in cluster.nodes[0]
+        keys_of(cluster).set("visits", 41)
+    use(WHOLE)
+    with Cluster(tmp_path / "data") as cluster:
+        assert keys_of(cluster).incr("visits") == 42
+        succeed(cluster, "topic", "create", "orders")
+
+
+def test_it_refuses_data_of_another_service_and_deletes_nothing(small, use, tmp_path):
+    data, lines = tmp_path / "data", tmp_path / "lines"
+    lines.write_text("first\nsecond\n")
+    with Cluster(data) as cluster:
+        succeed(cluster, "topic", "create", "orders")
+        succeed(cluster, "produce", "orders", lines)
+    before = stored(data)
+    use(small)
+    refused = command("up", "--data", data, "--port-offset", PORT_OFFSET)
+    assert refused.returncode != 0
+    assert "ASTERISM_BUILD_SERVICES" in refused.stderr + cluster.log_tails()
+    assert before and stored(data) == before
+    use(WHOLE)
+    with Cluster(data) as cluster:
+        assert sorted(succeed(cluster, "consume", "orders").split()) == ["first", "second"]
+
+
+def test_its_node_stops_when_the_others_use_a_service_that_it_lacks(small, use, tmp_path):
+    use(small)
+    with Cluster(tmp_path / "data") as cluster:
+        keys_of(cluster).set("visits", 41)
+        use(WHOLE)
+        for i in (0, 1):
+            cluster.kill(i)
+            cluster.start(i)
+        succeed(cluster, "topic", "create", "orders")
+        wait_until(lambda: not is_alive(cluster.nodes[2]["pid"]), 20, "the node without the log to stop")
+        assert "ASTERISM_BUILD_SERVICES" in cluster.log(2)
+        cluster.start(2)
+        assert redis.Redis(cluster.nodes[2]["address"], cluster.nodes[2]["redis"]).get("visits") == b"41"
