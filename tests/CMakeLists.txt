@@ -18,6 +18,8 @@ function(quick_test services name)
   endforeach()
   python_test(${name} ${ARGN})
   set_property(TEST ${name} APPEND PROPERTY LABELS quick)
+  list(JOIN lacking_services , lacking)
+  set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT ASTERISM_LACKING=${lacking})
 endfunction()
 
 # With the unit tests: for each service simulated runs, a real client and a kill. They need only

@@ -56,6 +56,14 @@ def pytest_make_collect_report():
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "long: runs only in the configuration `long`, see CMakeLists.txt")
+    config.addinivalue_line("markers", "needs(service, ...): deselected in a build that lacks one of these services")
+
+
+def pytest_collection_modifyitems(config, items):
+    lacking = set(os.environ.get("ASTERISM_LACKING", "").split(","))
+    left_out = [item for item in items if any(lacking & set(mark.args) for mark in item.iter_markers("needs"))]
+    config.hook.pytest_deselected(items=left_out)
+    items[:] = [item for item in items if item not in left_out]
 
 
 @pytest.fixture(scope="module")

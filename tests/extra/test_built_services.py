@@ -7,7 +7,7 @@ import pytest
 import redis
 
 import cluster as lib
-from cluster import PORT_OFFSET, ROOT, Cluster, command, is_alive, wait_until
+from cluster import PORT_OFFSET, ROOT, Cluster, answers, command, wait_until
 
 WHOLE = lib.ASTERISM
 
@@ -75,7 +75,7 @@ def test_it_refuses_data_of_another_service_and_deletes_nothing(small, use, tmp_
         assert sorted(succeed(cluster, "consume", "orders").split()) == ["first", "second"]
 
 
-def test_its_node_stops_when_the_others_use_a_service_that_it_lacks(small, use, tmp_path):
+def test_its_node_stops_serving_when_the_others_use_a_service_that_it_lacks(small, use, tmp_path):
     use(small)
     with Cluster(tmp_path / "data") as cluster:
         keys_of(cluster).set("visits", 41)
@@ -83,8 +83,13 @@ def test_its_node_stops_when_the_others_use_a_service_that_it_lacks(small, use, 
         for i in (0, 1):
             cluster.kill(i)
             cluster.start(i)
-        succeed(cluster, "topic", "create", "orders")
-        wait_until(lambda: not is_alive(cluster.nodes[2]["pid"]), 20, "the node without the log to stop")
+        # As the leader of the metadata it would answer the command with an error.
+        cluster.freeze(2)
+        wait_until(lambda: command("topic", "create", "orders", "--data", cluster.data).returncode == 0, 60, "the topic")
+        cluster.thaw(2)
+        wait_until(lambda: "cannot start again" in cluster.log(2), 20, "the node without the log to stop")
         assert "ASTERISM_BUILD_SERVICES" in cluster.log(2)
+        assert not answers(cluster.nodes[2]["address"], cluster.nodes[2]["redis"])
+        cluster.kill(2)
         cluster.start(2)
         assert redis.Redis(cluster.nodes[2]["address"], cluster.nodes[2]["redis"]).get("visits") == b"41"

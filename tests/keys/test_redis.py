@@ -181,6 +181,7 @@ def test_bad_input_and_limits_end_no_more_than_their_connection(cluster):
     assert client.delete("large", "a b") == 2
 
 
+@pytest.mark.needs("applications")
 def test_applications_have_the_module_keys(cluster):
     deploy(cluster, "scores", """local keys = require "keys"
         return {add = function(name)

@@ -3,6 +3,8 @@
 import hashlib
 import json
 
+import pytest
+
 from cluster import command
 from ethereum import ask
 
@@ -11,6 +13,7 @@ def proof(cluster, action, file):
     return command("proof", action, file, "--json", "--data", cluster.data)
 
 
+@pytest.mark.needs("content")
 def test_a_directory_by_its_cid(cluster, tmp_path):
     def cid_with(text):
         (tmp_path / "terms").write_text(text)

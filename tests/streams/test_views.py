@@ -83,6 +83,7 @@ def test_windows_leave_out_and_count_late_rows(cluster, sql):
     assert sql.status("tumbling", "late_rows") == (1,) and sql("SELECT count(*) FROM taps") == [(4,)]
 
 
+@pytest.mark.needs("jobs")
 def test_a_view_unites_the_output_of_a_job_with_a_topic(cluster, sql, tmp_path):
     def run_job(lines):
         put(cluster, tmp_path, "/old.csv", lines)
