@@ -95,6 +95,16 @@ TEST(Sandbox, EndsAsManySmallProcessesAtOnceAsTheMemoryNeeds) {
   )");
 }
 
+TEST(Sandbox, DoesNotBlameAProcessForTheTableOfTermsThatItHasMadeGrow) {
+  expect_passes(R"(
+    local function hold() local kept = ("x"):rep(200000) process.sleep() end
+    local references = {}
+    for i = 1, 9000 do references[i] = process.reference() end
+    references = nil
+    for _ = 1, 60 do process.spawn(hold) process.sleep(1) end
+  )");
+}
+
 TEST(Sandbox, FailsAsAWholeWhenEndedCallsHaveKeptTheMemory) {
   Rig rig(R"(local kept = {}
     local server = process.spawn(process.serve, {keep = function() kept[#kept + 1] = ("x"):rep(1 << 18) end})

@@ -136,6 +136,7 @@ void Sandbox::refuse(size_t type, std::string_view why) {
 void* Sandbox::allocate(void* self, void* block, size_t old_size, size_t size) {
   Sandbox& sandbox = *static_cast<Sandbox*>(self);
   const size_t type = block == nullptr ? old_size : LUA_TNIL;
+  const Heap::Share share = std::exchange(sandbox.next_block_is_shared_, false) ? 0 : sandbox.current_->share;
   if (type == LUA_TSTRING && size > string_bytes_max + string_overhead_bytes) {
     sandbox.refuse(type, "a string has at most 2 MiB");
     return nullptr;
@@ -144,13 +145,19 @@ void* Sandbox::allocate(void* self, void* block, size_t old_size, size_t size) {
     sandbox.refuse(type, "one step has computed for too long, as in a cycle of __call");
     return nullptr;
   }
-  void* allocated = sandbox.heap_.reallocate(block, old_size, size, sandbox.current_->share);
+  void* allocated = sandbox.heap_.reallocate(block, old_size, size, share);
   if (allocated == nullptr && size != 0)
     sandbox.refuse(type,
                    fmt::format("not enough memory: the application has {} MiB", sandbox.limits_.memory_bytes >> 20));
   if (type == LUA_TSTRING && size >= large_block_bytes && sandbox.running_ != nullptr)
     lua_sethook(sandbox.running_, on_count, LUA_MASKCOUNT, 1);
   return allocated;
+}
+
+void Sandbox::set_in_shared_table(lua_State* state, int index) {
+  of(state).next_block_is_shared_ = true;
+  lua_rawset(state, index);
+  of(state).next_block_is_shared_ = false;
 }
 
 /// One step can compare two strings, so the clock is read more often while there are long ones.

@@ -76,6 +76,9 @@ class Sandbox {
   void stop(std::string why);
   size_t memory_bytes() const { return heap_.bytes(); }
 
+  /// As lua_rawset, for a table of all processes: if it grows, its memory does not count for the one that runs. Raises.
+  static void set_in_shared_table(lua_State* state, int index);
+
  private:
   static Sandbox& of(lua_State* state);
   static void* allocate(void* self, void* block, size_t old_size, size_t size);
@@ -128,6 +131,7 @@ class Sandbox {
   // Of the turn that runs.
   Coroutine between_turns_;
   Coroutine* current_ = &between_turns_;
+  bool next_block_is_shared_ = false;
   lua_State* running_ = nullptr;  // its thread, or one of the user's that it has resumed
   Duration spent_{};
   Duration counted_{};  // the work clock at the latest hook

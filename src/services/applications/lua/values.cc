@@ -3,6 +3,7 @@
 #include <cmath>
 
 #include "services/applications/erlang/external.h"
+#include "services/applications/lua/sandbox.h"
 
 namespace asterism::applications::lua {
 
@@ -111,7 +112,7 @@ void push_interned(lua_State* state, BytesView encoded) {
     lua_setmetatable(state, -2);
     lua_pushvalue(state, -2);
     lua_pushvalue(state, -2);
-    lua_rawset(state, -5);
+    Sandbox::set_in_shared_table(state, -5);
   }
   lua_replace(state, -3);
   lua_pop(state, 1);
