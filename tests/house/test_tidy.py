@@ -13,15 +13,17 @@ SOURCES = ["src/base/a.cc", "bench/load.cc"]
 
 
 class Project:
-    def __init__(self, folder):
+    def __init__(self, folder, build):
         self.folder = folder
-        for name in "cmake/tidy", ".clang-tidy":
+        self.build = build
+        for name in "cmake/tidy", "cmake/tidy_plugin.cc", ".clang-tidy":
             (folder / name).parent.mkdir(exist_ok=True)
             shutil.copy(ROOT / name, folder / name)
         commands = [{"directory": str(folder), "file": str(folder / name), "command": f"clang++ -c {name}"}
                     for name in SOURCES]
+        (build / "compile_commands.json").write_text(json.dumps(commands))
         self.git("init")
-        self.commit({"build/compile_commands.json": json.dumps(commands), **dict.fromkeys(SOURCES, "")})
+        self.commit({".gitignore": "/cmake\n", **dict.fromkeys(SOURCES, "")})
 
     def git(self, *arguments):
         subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@example.test", *arguments], cwd=self.folder,
@@ -35,21 +37,35 @@ class Project:
         self.git("commit", "--allow-empty", "--message", "change")
 
     def finds_error(self, selection):
-        done = subprocess.run([self.folder / "cmake/tidy", self.folder / "build", selection], capture_output=True, text=True)
+        done = subprocess.run([self.folder / "cmake/tidy", self.build, selection], capture_output=True, text=True)
         assert done.returncode == ("bugprone-integer-division" in done.stdout), done
         return done.returncode == 1
 
 
+@pytest.fixture(scope="module")
+def build(tmp_path_factory):
+    """One for all projects, so that the plugin is compiled once."""
+    return tmp_path_factory.mktemp("build")
+
+
 @pytest.mark.parametrize("name", [*SOURCES, "src/base/a.h", "src/ports/alone.h", "tests/equipment.h"])
-def test_an_error_is_found_in_any_file(tmp_path, name):
-    project = Project(tmp_path)
+def test_an_error_is_found_in_any_file(tmp_path, build, name):
+    project = Project(tmp_path, build)
     assert not project.finds_error("--all")
     project.commit({name: WRONG})
     assert project.finds_error("--recent")
 
 
-def test_the_last_twenty_commits_count_and_a_pure_rename_does_not(tmp_path):
-    project = Project(tmp_path)
+def test_an_error_is_found_in_a_template_that_only_a_system_header_uses(tmp_path, build):
+    project = Project(tmp_path, build)
+    project.commit({"src/base/a.cc": """#include <algorithm>
+        struct Half { template <class T> double operator()(T whole) const { return 2.0 * (whole / 2); } };
+        void halve(int* from, double* to) { std::transform(from, from + 1, to, Half()); }"""})
+    assert project.finds_error("--recent")
+
+
+def test_the_last_twenty_commits_count_and_a_pure_rename_does_not(tmp_path, build):
+    project = Project(tmp_path, build)
     project.commit({"src/base/old.h": WRONG})
     for _ in range(19):
         project.commit({})
