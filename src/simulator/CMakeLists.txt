@@ -1,2 +1,4 @@
 # A directory with the name of a service has the runs that need that service.
-asterism_folder(simulator DEPENDS node WITHOUT ${lacking_services})
+asterism_folder(simulator DEPENDS node WITHOUT ${lacking_services}
+                COLD applications backup_load datacenters definitions disk_damage emergencies jobs keys keyspace_definition
+                     ledgers log metadata_requests operator run stories streams)

@@ -1,5 +1,5 @@
 asterism_folder(files DEPENDS command LIBRARIES protobuf::libprotobuf-lite OpenSSL::Crypto ${fuse3_LIBRARIES}
-                COLD cli service simulation mount/mount mount/principals
+                COLD cli service simulation mount/mount mount/principals hdfs/digest_login lost_files trash_emptier
                 HOT service/files_backup service/files_restore)
 
 # Built only when named: files in memory, to try HDFS's protocols with real clients.

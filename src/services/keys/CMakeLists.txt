@@ -11,6 +11,6 @@ add_custom_command(
 
 find_library(LZF_LIBRARY lzf REQUIRED)
 asterism_folder(keys DEPENDS command LIBRARIES OpenSSL::Crypto protobuf::libprotobuf-lite ${lua51_archive} ${LZF_LIBRARY}
-                COLD cli service simulation
+                COLD cli service simulation redis/routes zookeeper/routes zookeeper/words
                 HOT cli/rdb_input cli/rdb_packed cli/rdb_reader cli/rdb_stream)
 target_sources(asterism_keys PRIVATE ${lua51_names})

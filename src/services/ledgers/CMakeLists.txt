@@ -1,5 +1,7 @@
 asterism_folder(ledgers DEPENDS command LIBRARIES OpenSSL::Crypto PkgConfig::gmp PkgConfig::secp256k1
-                COLD cli service simulation)
+                COLD cli service simulation bitcoin/psbt bitcoin/rpc/key_methods bitcoin/rpc/label_methods
+                     bitcoin/rpc/network_methods bitcoin/rpc/psbt_methods ethereum/genesis_file ledger_service_peers
+                     ledger_service_routes)
 
 # Built only when named: the runners of official tests, whose files are not here, and how fast loops run.
 if(NOT ASTERISM_FUZZERS)

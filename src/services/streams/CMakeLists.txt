@@ -4,4 +4,5 @@ pkg_check_modules(re2 REQUIRED re2)
 
 asterism_folder(streams DEPENDS command LIBRARIES protobuf::libprotobuf-lite PkgConfig::gmp ${PG_QUERY_ARCHIVE}
                 ${UTF8PROC_LIBRARY} ${re2_LIBRARIES}
-                COLD cli service simulation)
+                COLD cli service simulation database/cluster_database_ddl sql/bind_copy sql/bind_definition
+                     sql/bind_session sql/explain)
