@@ -62,14 +62,16 @@ Task<SqlResult<FlowClient::Answer>> FlowClient::call_leader(uint32_t flow, proto
   const Instant until = context.executor.now() + limit;
   // A node that is behind does not know a new flow yet.
   while (!flows_.groups.id(flow) && context.executor.now() < until) co_await sleep_for(leader_poll);
+  if (!flows_.groups.id(flow)) co_return sql_error(sqlstate::cannot_connect_now, "flow {} is not known here", flow);
   NodeId asked;
   bool may_have_arrived = false;
-  const auto attempt = [&](NodeId node) -> Task<Result<Bytes>> {
-    if (!flows_.leader(flow)) co_return fail(ErrorCode::unavailable, "no majority of its replicas is up");
-    asked = node;
+  // A request waits long for its answer, so it goes to no replica but the leader, whichever the client would try.
+  const auto attempt = [&](NodeId) -> Task<Result<Bytes>> {
+    asked = flows_.leader(flow);
+    if (!asked) co_return fail(ErrorCode::unavailable, "no majority of its replicas is up");
     const Instant deadline = context.executor.now() + (writes ? write_answer_limit : std::min(limit, answer_limit));
     Result<Bytes> answer =
-        co_await context.member.rpc.call_shared(node, flow_leader_rpc, payload, deadline, RpcPriority::request);
+        co_await context.member.rpc.call_shared(asked, flow_leader_rpc, payload, deadline, RpcPriority::request);
     may_have_arrived |= !answer && may_have_happened(answer.error());
     co_return answer;
   };
