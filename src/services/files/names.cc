@@ -35,8 +35,8 @@ Status check_unlink(const Names::Caller& caller, const Names::Entry& directory, 
 }  // namespace
 
 Result<Names::Entry> Names::find(const Caller& caller, BytesView path) const {
-  TRY(const Place found, place(caller, path));
-  return found.record.entry;
+  TRY(Walk found, walk_to(caller, path));
+  return std::move(found.last().record.entry);
 }
 
 Result<Names::Page> Names::list(const Caller& caller, BytesView path, BytesView after, size_t max) const {

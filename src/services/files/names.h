@@ -238,6 +238,7 @@ class Names {
   Result<std::vector<Bytes>> other_names(const Place& file) const;
   Result<Walk> walk_to(const Caller& caller, BytesView path) const;
   Result<Place> place(const Caller& caller, BytesView path) const;
+  Status fill(Place& place, BytesView value) const;
   Result<Place> load(Bytes key, BytesView value) const;
   Result<uint64_t> next_id() const;
   Result<uint64_t> further_owners(uint64_t piece) const;

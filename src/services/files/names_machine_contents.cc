@@ -78,8 +78,13 @@ Result<NamesMachine::Answer> NamesMachine::create(const Names::Caller& caller, c
     TRY_STATUS(check_unwritten(found->id, path, caller.now));
     TRY_STATUS(names_.write(caller, path, {}));
   } else {
-    if (wanted.parents()) TRY_STATUS(names_.make_directory(caller, parent_of(path), 0755, true));
-    TRY(std::ignore, names_.make_file(caller, path, static_cast<uint16_t>(wanted.mode()), {}));
+    const auto make = [&] { return names_.make_file(caller, path, static_cast<uint16_t>(wanted.mode()), {}); };
+    Result<Names::Entry> file = make();
+    if (!file && file.error().code == ErrorCode::not_found && wanted.parents()) {
+      TRY_STATUS(names_.make_directory(caller, parent_of(path), 0755, true));
+      file = make();
+    }
+    TRY(std::ignore, std::move(file));
   }
   const Names::Caller owner = as_administrator(caller);
   if (wanted.copies() != 0) TRY_STATUS(names_.set_copies(owner, path, static_cast<uint8_t>(wanted.copies())));

@@ -122,10 +122,9 @@ uint64_t usual_links(const Names::Entry& entry) {
   return entry.kind == Names::Kind::directory && entry.children == 0 ? 2 : 1;
 }
 
-Names::Entry take_entry(ByteReader& in) {
+static void decode_entry(ByteReader& in, Names::Entry& entry) {
   const uint8_t format = in.u8();
   if (format < Names::first_format || format > Names::blocks_format) in.fail();
-  Names::Entry entry;
   entry.kind = static_cast<Names::Kind>(in.u8());
   if (entry.kind < Names::Kind::directory || entry.kind > Names::Kind::block_device) in.fail();
   entry.id = in.varint();
@@ -143,6 +142,11 @@ Names::Entry take_entry(ByteReader& in) {
   if (entry.links == 0) entry.remover = in.sized();
   entry.has_quota = format == Names::steps_format;
   if (format == Names::blocks_format) entry.block_bytes = in.varint();
+}
+
+Names::Entry take_entry(ByteReader& in) {
+  Names::Entry entry;
+  decode_entry(in, entry);
   return entry;
 }
 
@@ -182,17 +186,16 @@ Bytes Names::Record::encode() const {
   return bytes;
 }
 
-Result<Names::Record> Names::Record::decode(BytesView key, BytesView bytes) {
+Status Names::Record::decode(BytesView key, BytesView bytes) {
   ByteReader in(bytes);
-  Record record;
-  record.entry = take_entry(in);
+  decode_entry(in, entry);
   for (uint64_t left = in.varint(); left > 0 && !in.failed(); --left) {
     const BytesView name = in.sized();
-    record.attributes.emplace(name, in.sized());
+    attributes.emplace(name, in.sized());
   }
-  record.content = Content::decode(in);
+  content = Content::decode(in);
   if (in.failed()) return malformed(key);
-  return record;
+  return {};
 }
 
 void Names::Record::count(int64_t by, bool directory, const Caller& caller) {
@@ -324,49 +327,51 @@ Result<Names::Walk> Names::walk(const Caller& caller, BytesView path) const {
   return walk;
 }
 
-/// What is stored under an entry's key. A further name leads to the file.
+/// Fills a place that has only its key with what is stored there. A further name leads to the file.
+Status Names::fill(Place& place, BytesView value) const {
+  if (!is_link(value)) return place.record.decode(place.key, value);
+  TRY(const auto first, map_.get(key_of('i', ByteReader(value.substr(1)).varint())));
+  if (!first) return malformed(place.key);
+  place.link = std::exchange(place.key, "e" + *first);
+  TRY(const auto stored, map_.get(place.key));
+  if (!stored || is_link(*stored)) return malformed(place.link);
+  return place.record.decode(place.key, *stored);
+}
+
 Result<Names::Place> Names::load(Bytes key, BytesView value) const {
-  if (!is_link(value)) {
-    TRY(Record record, Record::decode(key, value));
-    return Place{std::move(key), std::move(record)};
-  }
-  TRY(const auto place, map_.get(key_of('i', ByteReader(value.substr(1)).varint())));
-  if (!place) return malformed(key);
-  Bytes first = "e" + *place;
-  TRY(const auto stored, map_.get(first));
-  if (!stored || is_link(*stored)) return malformed(key);
-  TRY(Record record, Record::decode(first, *stored));
-  return Place{std::move(first), std::move(record), std::move(key)};
+  Place place{.key = std::move(key), .record = {}};
+  TRY_STATUS(fill(place, value));
+  return place;
 }
 
 Result<Names::Walk> Names::descend(const Caller& caller, BytesView path, const std::vector<Bytes>& names) const {
+  // Every call comes this way, often several times, and moving a place costs as much as decoding it.
   Walk walk;
+  walk.found.reserve(names.size() + 1);
+  Place& first = walk.found.emplace_back();
   if (!names.empty() && names.front().contains('\0')) {  // it is in no directory
-    Bytes key = key_of('e', nowhere_id, names.front());
-    TRY(const auto value, map_.get(key));
+    first.key = key_of('e', nowhere_id, names.front());
+    TRY(const auto value, map_.get(first.key));
     if (!value || names.size() > 1) return fail(ErrorCode::not_found, "{} does not exist", path);
-    TRY(Record record, Record::decode(key, *value));
+    TRY_STATUS(first.record.decode(first.key, *value));
     // If the remover is unknown, the mode alone decides.
-    if (caller.format >= steps_format && record.entry.links == 0 && !keeps(caller, record.entry))
+    if (caller.format >= steps_format && first.record.entry.links == 0 && !keeps(caller, first.record.entry))
       return denied(caller, path, "use it, as it was removed");
-    walk.found.push_back({std::move(key), std::move(record)});
     return walk;
   }
   if (!names.empty() && names.front() == services_name && !caller.administrator)
     return denied(caller, path, "use the files of services");
-  const Bytes root_key = key_of('e', nowhere_id);
-  TRY(const auto root, map_.get(root_key));
-  Place at{root_key, {}};
+  first.key = key_of('e', nowhere_id);
+  TRY(const auto root, map_.get(first.key));
   if (root) {
-    TRY(at.record, Record::decode(root_key, *root));
+    TRY_STATUS(first.record.decode(first.key, *root));
   } else {
-    Entry& entry = at.record.entry;
+    Entry& entry = first.record.entry;
     entry.id = root_id;
     entry.mode = root_mode_;
     entry.owner = entry.group = "root";
     entry.links = usual_links(entry);
   }
-  walk.found.push_back(std::move(at));
   for (size_t i = 0; i < names.size(); ++i) {
     const Entry& directory = walk.last().record.entry;
     if (directory.kind != Kind::directory)
@@ -378,8 +383,9 @@ Result<Names::Walk> Names::descend(const Caller& caller, BytesView path, const s
       walk.missing.assign(names.begin() + static_cast<ptrdiff_t>(i), names.end());
       break;
     }
-    TRY(Place next, load(std::move(key), *value));
-    walk.found.push_back(std::move(next));
+    Place& next = walk.found.emplace_back();
+    next.key = std::move(key);
+    TRY_STATUS(fill(next, *value));
   }
   return walk;
 }

@@ -61,7 +61,8 @@ struct Names::Record {
   bool is_directory() const { return entry.kind == Kind::directory; }
   static Record make(const Caller& caller, Kind kind, uint64_t id, uint16_t mode, const Entry& directory);
   Bytes encode() const;
-  static Result<Record> decode(BytesView key, BytesView bytes);
+  /// Into a record that is new.
+  Status decode(BytesView key, BytesView bytes);
   /// An entry came or went: a directory, or something else.
   void count(int64_t by, bool directory, const Caller& caller);
 };
