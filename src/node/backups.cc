@@ -3,6 +3,7 @@
 #include <ranges>
 
 #include "front/service/request_parts.h"
+#include "front/service/services.h"
 #include "node/node_rpc.h"
 
 namespace asterism {
@@ -176,6 +177,7 @@ BackupMessage Backups::list_services() const {
   for (const auto& [id, node] : member_.cluster.nodes()) members.emplace_back(to_hex(node.host_id));
   return {.head = {{"services", std::move(names)},
                    {"last", std::move(last)},
+                   {"not_built", boost::json::array(lacking_services().begin(), lacking_services().end())},
                    {"cluster", cluster_name_},
                    {"members", std::move(members)},
                    {"restores", std::move(restores)}}};

@@ -7,7 +7,7 @@ import pytest
 import redis
 
 import cluster as lib
-from cluster import PORT_OFFSET, ROOT, Cluster, answers, command, wait_until
+from cluster import ROOT, Cluster, answers, command, wait_until
 
 WHOLE = lib.ASTERISM
 
@@ -58,21 +58,40 @@ def test_the_whole_program_goes_on_with_its_data(small, use, tmp_path):
         succeed(cluster, "topic", "create", "orders")
 
 
+def refusal_of(small, use, data, fill):
+    """What it says about a folder of its own after the whole program has filled it."""
+    use(small)
+    with Cluster(data):
+        settings = {path: path.read_text() for path in data.glob("n*/node.toml")}
+    use(WHOLE)
+    with Cluster(data) as cluster:
+        fill(cluster)
+    for path, text in settings.items():
+        path.write_text(text)
+    use(small)
+    before = stored(data)
+    refused = command("up", "--data", data)
+    assert refused.returncode != 0
+    use(WHOLE)
+    return refused.stderr + cluster.log_tails(), before
+
+
 def test_it_refuses_data_of_another_service_and_deletes_nothing(small, use, tmp_path):
     data, lines = tmp_path / "data", tmp_path / "lines"
     lines.write_text("first\nsecond\n")
-    with Cluster(data) as cluster:
-        succeed(cluster, "topic", "create", "orders")
-        succeed(cluster, "produce", "orders", lines)
-    before = stored(data)
-    use(small)
-    refused = command("up", "--data", data, "--port-offset", PORT_OFFSET)
-    assert refused.returncode != 0
-    assert "ASTERISM_BUILD_SERVICES" in refused.stderr + cluster.log_tails()
+    words, before = refusal_of(small, use, data, lambda cluster: succeed(cluster, "produce", "orders", lines))
+    assert "has data of the service log" in words and "ASTERISM_BUILD_SERVICES" in words
     assert before and stored(data) == before
-    use(WHOLE)
     with Cluster(data) as cluster:
         assert sorted(succeed(cluster, "consume", "orders").split()) == ["first", "second"]
+
+
+def test_it_refuses_data_that_lies_in_groups_and_in_the_metadata(small, use, tmp_path):
+    data = tmp_path / "data"
+    words, _ = refusal_of(small, use, data, lambda cluster: succeed(cluster, "fs", "mkdir", "/kept"))
+    assert "the cluster has data of a service that this program lacks" in words
+    with Cluster(data) as cluster:
+        assert "kept" in succeed(cluster, "fs", "ls", "/")
 
 
 def test_its_node_stops_serving_when_the_others_use_a_service_that_it_lacks(small, use, tmp_path):

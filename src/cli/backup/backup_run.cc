@@ -62,6 +62,10 @@ Task<Status> BackupRun::run(bool is_new_cluster) {
   if (has_open_restore(cluster) || has_open_restore((co_await client_.connect()).value_or(cluster)))
     manifest_.lacking.emplace_back(
         "a restore has not ended, so a part of its data may be missing: see asterism status");
+  // Chains that are mined leave no trace in the metadata, so a node without ledgers serves beside those that have one.
+  if (const std::vector<std::string> not_built = texts_in(cluster, "not_built"); !not_built.empty())
+    notes_.push_back(fmt::format("the node that was asked was built without {}, so no backup of those was tried",
+                                 fmt::join(not_built, ", ")));
   note_lost_data();
   bar_.show(1, "syncing " + folder_.path());
   const Status written = folder_.write_manifest(manifest_);

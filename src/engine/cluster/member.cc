@@ -97,7 +97,7 @@ Member::Member(MemberPorts its_ports, MemberSetup setup)
   metadata.state().add_section(ClusterState::section_name, cluster);
   metadata.state().set_guard([this] { return cluster.check_level(); });
   if (!options.lacking_services.empty()) {
-    metadata.state().keep_foreign_sections();
+    metadata.state().stop_at_foreign_sections();
     metadata.state().on_change([this] { look_for_foreign_groups(); });
   }
   metadata.relay_among(cluster, liveness, options.defects);
@@ -131,7 +131,7 @@ void Member::look_for_foreign_groups() {
 /// Whether this program can follow the metadata log.
 Status Member::check_metadata() const {
   TRY_STATUS(cluster.check_level());
-  const std::string& section = metadata.state().foreign_command();
+  const std::string& section = metadata.state().foreign_section();
   if (section.empty() && foreign_scope_.empty()) return {};
   return fail(ErrorCode::unsupported,
               "the cluster has data of a service that this program lacks ({}): it was built without {}. Nothing was "
@@ -311,9 +311,9 @@ Task<Status> Member::join(std::function<Status()> may_wait) {
     co_await sleep_for(member_poll);
   }
   CO_TRY_STATUS(check_membership());
-  if (Status current = co_await metadata.barrier(ports.executor.now() + metadata_patience); !current)
-    options.log.warning("no leader of the metadata log answers; going on with what was known");
+  const Status current = co_await metadata.barrier(ports.executor.now() + metadata_patience);
   CO_TRY_STATUS(check_metadata());
+  if (!current) options.log.warning("no leader of the metadata log answers; going on with what was known");
   follow_metadata();
   keeper.start();
   group_repair_->start();

@@ -11,13 +11,13 @@ void MetadataState::add_section(const std::string& name, MetadataSection& sectio
 }
 
 Status MetadataState::check_guard() const {
-  if (!foreign_command_.empty())
-    return fail(ErrorCode::unsupported, "this program lacks the metadata section '{}'", foreign_command_);
+  if (!foreign_section_.empty())
+    return fail(ErrorCode::unsupported, "this program lacks the metadata section '{}'", foreign_section_);
   return guard_ ? guard_() : Status();
 }
 
 void MetadataState::note_foreign(const std::string& section) {
-  if (keeps_foreign_ && foreign_command_.empty() && !sections_.contains(section)) foreign_command_ = section;
+  if (stops_at_foreign_ && foreign_section_.empty() && !sections_.contains(section)) foreign_section_ = section;
 }
 
 Result<Bytes> MetadataState::apply(uint64_t index, BytesView record) {
@@ -50,7 +50,6 @@ Bytes MetadataState::snapshot() const {
   // Versions of the program that lack a section can read this as long as the section is empty.
   for (const auto& [name, section] : sections_)
     if (Bytes content = section->snapshot(); !content.empty()) (*out.mutable_sections())[name] = std::move(content);
-  for (const auto& [name, content] : foreign_sections_) (*out.mutable_sections())[name] = content;
   return out.SerializeAsString();
 }
 
@@ -58,11 +57,10 @@ Status MetadataState::restore(BytesView snapshot) {
   meta::Snapshot in;
   if (!in.ParseFromArray(snapshot.data(), static_cast<int>(snapshot.size())))
     return fail(ErrorCode::corrupt, "malformed metadata snapshot");
-  foreign_sections_.clear();
   for (const auto& [name, bytes] : in.sections()) {
     if (sections_.contains(name)) continue;
-    if (!keeps_foreign_) return fail(ErrorCode::unsupported, "metadata section '{}' is not known here", name);
-    foreign_sections_[name] = bytes;
+    if (!stops_at_foreign_) return fail(ErrorCode::unsupported, "metadata section '{}' is not known here", name);
+    note_foreign(name);
   }
   for (const auto& [name, section] : sections_) {
     auto it = in.sections().find(name);

@@ -33,12 +33,14 @@ class MetadataState {
 
   /// Asked before each record: where it fails, this node cannot apply what follows, and nothing changes any more.
   void set_guard(std::function<Status()> guard) { guard_ = std::move(guard); }
+  /// Fails once records are no longer applied: by the guard, or because of a foreign section.
+  Status check_guard() const;
 
-  /// For a program that lacks services. Sections of a snapshot that are not registered pass on unchanged to later
-  /// snapshots. A command to such a section cannot be applied, and nothing changes any more from there on.
-  void keep_foreign_sections() { keeps_foreign_ = true; }
-  /// The section of that command; empty while there was none.
-  const std::string& foreign_command() const { return foreign_command_; }
+  /// For a program that lacks services: no record is applied after a command to a section that is not registered, or
+  /// after a snapshot that has one.
+  void stop_at_foreign_sections() { stops_at_foreign_ = true; }
+  /// The name of that section; empty while there was none.
+  const std::string& foreign_section() const { return foreign_section_; }
 
   /// Applies one record (metadata.proto). Errors are outcomes, as above.
   Result<Bytes> apply(uint64_t index, BytesView record);
@@ -56,7 +58,6 @@ class MetadataState {
 
  private:
   Result<Bytes> apply_one(uint64_t index, const std::string& section, BytesView command);
-  Status check_guard() const;
   void note_foreign(const std::string& section);
   void changed();
 
@@ -64,9 +65,8 @@ class MetadataState {
   std::vector<std::function<void()>> listeners_;
   std::function<Status()> guard_;
   uint64_t applied_ = 0;
-  bool keeps_foreign_ = false;
-  std::map<std::string, Bytes> foreign_sections_;
-  std::string foreign_command_;
+  bool stops_at_foreign_ = false;
+  std::string foreign_section_;
 };
 
 }  // namespace asterism

@@ -20,26 +20,29 @@ struct ForeignSections : testing::Test {
     whole.add_section("own", whole_own);
     whole.add_section("foreign", foreign);
     lacking.add_section("own", own);
-    lacking.keep_foreign_sections();
+    lacking.stop_at_foreign_sections();
   }
 
   Text whole_own, foreign, own;
   MetadataState whole, lacking;
 };
 
-TEST_F(ForeignSections, PassThroughItsSnapshots) {
-  ASSERT_TRUE(whole.apply(1, MetadataState::encode_record("foreign", "kept")));
+TEST_F(ForeignSections, ASnapshotWithOneStopsTheLog) {
+  ASSERT_TRUE(whole.apply(1, MetadataState::encode_record("own", "first")));
   ASSERT_TRUE(lacking.restore(whole.snapshot()));
-  ASSERT_TRUE(lacking.apply(2, MetadataState::encode_record("own", "new")));
-  ASSERT_TRUE(whole.restore(lacking.snapshot()));
-  EXPECT_EQ(foreign.text, "kept");
-  EXPECT_EQ(whole_own.text, "new");
+  EXPECT_TRUE(lacking.check_guard());
+
+  ASSERT_TRUE(whole.apply(2, MetadataState::encode_record("foreign", "second")));
+  ASSERT_TRUE(lacking.restore(whole.snapshot()));
+  EXPECT_EQ(lacking.foreign_section(), "foreign");
+  EXPECT_FALSE(lacking.apply(3, MetadataState::encode_record("own", "later")));
+  EXPECT_EQ(own.text, "first");
 }
 
 TEST_F(ForeignSections, ACommandToOneStopsTheLog) {
   EXPECT_FALSE(lacking.apply(1, MetadataState::encode_records("own", "first", "foreign", "second")));
   EXPECT_FALSE(lacking.apply(2, MetadataState::encode_record("own", "later")));
-  EXPECT_EQ(lacking.foreign_command(), "foreign");
+  EXPECT_EQ(lacking.foreign_section(), "foreign");
   EXPECT_EQ(lacking.applied_index(), 0U);
   EXPECT_EQ(own.text, "");
 }

@@ -208,12 +208,17 @@ Task<Status> MetadataService::barrier_loop() {
 
 Task<Status> MetadataService::barrier(Instant deadline) {
   CO_TRY_STATUS(co_await with_deadline(deadline, barrier_loop()));
+  // Raft counts the records that were refused as applied.
+  CO_TRY_STATUS(state_.check_guard());
   knows_past_ = true;
   co_return Status{};
 }
 
 Task<void> MetadataService::know_past() {
-  while (!knows_past_) (void)co_await barrier(executor_.now() + barrier_limit);
+  while (!knows_past_) {
+    const Status done = co_await barrier(executor_.now() + barrier_limit);
+    if (!done && done.error().code == ErrorCode::unsupported) co_await sleep_for(barrier_limit);
+  }
 }
 
 }  // namespace asterism

@@ -48,7 +48,7 @@ class MetadataService final : public group::StateMachine {
   /// As propose, but returns once this node has applied it: for changes that other nodes need not see at once.
   Task<Result<Bytes>> tell(std::string section, Bytes command, Instant deadline);
   /// Completes when this node has applied every command that was agreed on before the call. Errors: unavailable,
-  /// timeout.
+  /// timeout; unsupported: this program cannot apply one of them.
   Task<Status> barrier(Instant deadline);
   /// Completes when a barrier has succeeded since this node started. Before that, what the metadata does not name may
   /// be new instead of gone, and nothing that is stored for it may be deleted.

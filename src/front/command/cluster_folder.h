@@ -5,8 +5,7 @@
 //   node.secret  made by its process: commands that show it can read the folder
 //   audit.log  logins, and changes of schemas and users
 //   core2/, core3/, …  the folders of the machine's further nodes (front/config/further_nodes.h), without node.toml.
-//   One that
-//                      was added later has node.id
+//                      One that was added later has node.id
 // A node that left the cluster has node.toml.left instead of node.toml, and is not counted any more.
 #pragma once
 
