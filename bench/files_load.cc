@@ -3,7 +3,7 @@
 //   files_load KIND HOST:PORT FOLDER SECONDS CLIENTS   for KIND see `workloads`; the address is that of WebHDFS for put
 //   files_load fill HOST:PORT[,…] FOLDER FILES DIRECTORIES CLIENTS   files of 1 KB, spread over directories
 //   files_load list HOST:PORT FOLDER                   of one directory, page by page
-// Each client has one operation under way.
+// Each client has one operation under way. A second run of stat in the same FOLDER uses the files of the first.
 #include <fmt/format.h>
 
 #include <cstdio>
@@ -82,13 +82,17 @@ Task<void> create(Worker& worker, uint64_t number) {
   must(co_await worker.client->create(worker.path(number), worker.content, worker.run.deadline()));
 }
 
+Task<bool> exists(Worker& worker, uint64_t number) {
+  hdfs::GetFileInfo::Request request;
+  request.set_path(worker.path(number));
+  co_return must(co_await worker.client->ask<hdfs::GetFileInfo>(std::move(request), worker.run.deadline()))
+      .has_status();
+}
+
 // What is timed.
 
 Task<void> ask_status(Worker& worker) {
-  hdfs::GetFileInfo::Request request;
-  request.set_path(worker.path(worker.done % files_read));
-  if (!must(co_await worker.client->ask<hdfs::GetFileInfo>(std::move(request), worker.run.deadline())).has_status())
-    give_up("a file is gone");
+  if (!co_await exists(worker, worker.done % files_read)) give_up("a file is gone");
 }
 
 Task<void> make_next_directory(Worker& worker) { return make_directory(worker, worker.path(worker.done)); }
@@ -153,6 +157,7 @@ constexpr Workload workloads[] = {
 Task<void> prepare(Worker& worker, const Workload& workload) {
   if (!workload.hdfs) co_return;
   co_await connect(worker);
+  if (workload.step == ask_status && co_await exists(worker, files_read - 1)) co_return;
   co_await make_directory(worker, worker.folder);
   for (uint64_t i = 0; i < workload.files; ++i) co_await create(worker, i);
 }

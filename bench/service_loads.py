@@ -244,8 +244,9 @@ def sqs_messages(target: Target) -> int:
 
 def file_operations(kind: str) -> Load:
     def load(target: Target) -> int:
+        folder = kind if kind == "stat" else next(NAMES)  # creating its files would outweigh the timed requests
         told = output(target.build / "files_load", kind, target.address("webhdfs" if kind == "put" else "hdfs"),
-                      f"/{next(NAMES)}", 3, 1 if "large" in kind else 32)
+                      f"/{folder}", 3, 1 if "large" in kind else 32)
         return int(json.loads(told)["operations"])
     return load
 
