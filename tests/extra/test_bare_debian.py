@@ -20,7 +20,7 @@ from cluster import ROOT, wait_until
 from cql import connect, keyspace
 from debian_root import make_debian_root
 
-BUILD_MINUTES = 10
+BUILD_MINUTES = 15  # as the README says
 # Mounts as a booted machine has them. The root is a mount of its own, or else `ip netns exec` cannot make it private.
 ENTER = """
 root=$1; shift

@@ -3,6 +3,7 @@
 import hashlib
 import subprocess
 
+import pika
 import pytest
 import redis
 
@@ -27,6 +28,11 @@ def use(monkeypatch):
 
 def keys_of(cluster):
     return redis.Redis(cluster.nodes[0]["address"], cluster.nodes[0]["redis"])
+
+
+def declare_queue(cluster, passive):
+    with pika.BlockingConnection(pika.ConnectionParameters(cluster.nodes[0]["address"], cluster.nodes[0]["amqp"])) as connection:
+        return connection.channel().queue_declare("kept", durable=True, passive=passive).method
 
 
 def succeed(cluster, *words):
@@ -58,8 +64,8 @@ def test_the_whole_program_goes_on_with_its_data(small, use, tmp_path):
         succeed(cluster, "topic", "create", "orders")
 
 
-def refusal_of(small, use, data, fill):
-    """What it says about a folder of its own after the whole program has filled it."""
+def fill_with_the_whole_program(small, use, data, fill):
+    """The folder keeps the settings of the small program, which would refuse those of the other services first."""
     use(small)
     with Cluster(data):
         settings = {path: path.read_text() for path in data.glob("n*/node.toml")}
@@ -68,30 +74,35 @@ def refusal_of(small, use, data, fill):
         fill(cluster)
     for path, text in settings.items():
         path.write_text(text)
-    use(small)
-    before = stored(data)
-    refused = command("up", "--data", data)
-    assert refused.returncode != 0
-    use(WHOLE)
-    return refused.stderr + cluster.log_tails(), before
+
+
+def refusal_of(small, data):
+    refused = subprocess.run([small, "up", "--data", data], capture_output=True, text=True, timeout=60)
+    assert refused.returncode != 0 and "ASTERISM_BUILD_SERVICES" in refused.stderr
+    return refused.stderr
 
 
 def test_it_refuses_data_of_another_service_and_deletes_nothing(small, use, tmp_path):
     data, lines = tmp_path / "data", tmp_path / "lines"
     lines.write_text("first\nsecond\n")
-    words, before = refusal_of(small, use, data, lambda cluster: succeed(cluster, "produce", "orders", lines))
-    assert "has data of the service log" in words and "ASTERISM_BUILD_SERVICES" in words
+    fill_with_the_whole_program(small, use, data, lambda cluster: succeed(cluster, "produce", "orders", lines))
+    before = stored(data)
+    assert "has data of the service log" in refusal_of(small, data)
     assert before and stored(data) == before
     with Cluster(data) as cluster:
         assert sorted(succeed(cluster, "consume", "orders").split()) == ["first", "second"]
 
 
-def test_it_refuses_data_that_lies_in_groups_and_in_the_metadata(small, use, tmp_path):
+def test_it_refuses_a_service_that_only_the_metadata_names(small, use, tmp_path):
+    """As on a node that has no replica of that service."""
     data = tmp_path / "data"
-    words, _ = refusal_of(small, use, data, lambda cluster: succeed(cluster, "fs", "mkdir", "/kept"))
-    assert "the cluster has data of a service that this program lacks" in words
+    fill_with_the_whole_program(small, use, data, lambda cluster: declare_queue(cluster, passive=False))
+    hidden = {folder: folder.rename(folder.parents[1] / "hidden") for folder in list(data.glob("n*/data/queues"))}
+    assert "the cluster has data of a service that this program lacks" in refusal_of(small, data)
+    for folder, elsewhere in hidden.items():
+        elsewhere.rename(folder)
     with Cluster(data) as cluster:
-        assert "kept" in succeed(cluster, "fs", "ls", "/")
+        assert declare_queue(cluster, passive=True).queue == "kept"
 
 
 def test_its_node_stops_serving_when_the_others_use_a_service_that_it_lacks(small, use, tmp_path):
