@@ -80,8 +80,8 @@ Status give_room_back(BackupFolder& folder, const Error& full) {
               full.message, folder.path());
 }
 
-Result<BackupRetention> keep_newest(BackupFolder& folder, size_t count) {
-  TRY(BackupRetention retention, plan_retention(folder, count));
+Result<BackupRetention> keep_newest(BackupFolder& folder, size_t count, std::span<const std::string> not_built) {
+  TRY(BackupRetention retention, plan_retention(folder, count, not_built));
   TRY_STATUS(folder.remove(retention.deleted));
   return retention;
 }
@@ -111,7 +111,8 @@ Status take_backup(const BackupOptions& options) {
   if (!*done && done->error().code == ErrorCode::no_space) return give_room_back(folder, done->error());
   TRY_STATUS(*done);
   const bool deletes = options.keep > 0 && run.manifest().lacking.empty();
-  const Result<BackupRetention> retention = deletes ? keep_newest(folder, options.keep) : BackupRetention();
+  const Result<BackupRetention> retention =
+      deletes ? keep_newest(folder, options.keep, run.not_built()) : BackupRetention();
   print_backup(options, run, retention.value_or(BackupRetention()), core.executor().now() - begun);
   for (const std::string& what : run.manifest().lacking) print_error("not saved: " + printable(what));
   if (!run.manifest().lacking.empty())

@@ -97,14 +97,15 @@ Result<std::vector<const BackupManifest::Part*>> BackupRestore::choose_parts(
     const std::vector<std::string>& services) const {
   const auto is_known = [&](const std::string& service) { return std::ranges::count(services, service) > 0; };
   if (!choice_.service.empty() && !is_known(choice_.service))
-    return fail(ErrorCode::invalid_argument, "backups hold no service {}: choose among {}", choice_.service,
-                fmt::join(services, ", "));
+    return fail(ErrorCode::invalid_argument, "the cluster restores no service {}: choose among {}{}", choice_.service,
+                fmt::join(services, ", "), lacking_services_hint());
   std::vector<const Part*> chosen;
   for (const Part& part : std::views::reverse(manifest_.parts)) {
     if (!choice_.service.empty() && part.service != choice_.service) continue;
     if (!is_known(part.service))
-      return fail(ErrorCode::unsupported, "the cluster lacks the service {}: upgrade it, or choose with --service",
-                  part.service);
+      return fail(ErrorCode::unsupported,
+                  "the cluster lacks the service {}: upgrade it, or restore each of {} with --service{}", part.service,
+                  fmt::join(services, ", "), lacking_services_hint());
     chosen.push_back(&part);
   }
   return chosen;

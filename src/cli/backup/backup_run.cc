@@ -48,12 +48,17 @@ void BackupRun::note_lost_data() {
   for (const auto& [id, what] : before_.unreplicated())
     if (!present.contains(id))
       notes_.push_back(fmt::format("{} is not in this backup: restore it from backup {}", what, before_.number));
+  for (const std::string& service : not_built_)
+    if (std::ranges::count(before_.parts, service, &BackupManifest::Part::service) > 0)
+      notes_.push_back(fmt::format("the service {} is in backup {} and not in this one: the node was built without it",
+                                   service, before_.number));
 }
 
 Task<Status> BackupRun::run(bool is_new_cluster) {
   CO_TRY(const boost::json::object cluster, co_await client_.connect());
   manifest_.cluster = text_or_empty(cluster, "cluster");
   manifest_.members = texts_in(cluster, "members");
+  not_built_ = texts_in(cluster, "not_built");
   manifest_.taken_us = core_.clock().wall_now().us;
   CO_TRY_STATUS(read_backup_before(is_new_cluster));
   // A service is saved before those that it refers to: a torrent before its files.
@@ -62,10 +67,6 @@ Task<Status> BackupRun::run(bool is_new_cluster) {
   if (has_open_restore(cluster) || has_open_restore((co_await client_.connect()).value_or(cluster)))
     manifest_.lacking.emplace_back(
         "a restore has not ended, so a part of its data may be missing: see asterism status");
-  // Chains that are mined leave no trace in the metadata, so a node without ledgers serves beside those that have one.
-  if (const std::vector<std::string> not_built = texts_in(cluster, "not_built"); !not_built.empty())
-    notes_.push_back(fmt::format("the node that was asked was built without {}, so no backup of those was tried",
-                                 fmt::join(not_built, ", ")));
   note_lost_data();
   bar_.show(1, "syncing " + folder_.path());
   const Status written = folder_.write_manifest(manifest_);

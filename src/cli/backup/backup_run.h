@@ -24,6 +24,8 @@ class BackupRun {
   /// The bytes that the folder lacked, by service.
   const std::map<std::string, uint64_t>& copied() const { return copied_; }
   const std::vector<std::string>& notes() const { return notes_; }
+  /// The services that the program of the node that was asked lacks.
+  const std::vector<std::string>& not_built() const { return not_built_; }
 
  private:
   /// What one attempt has saved of a service.
@@ -50,7 +52,7 @@ class BackupRun {
   std::set<std::string> checked_;     // chunks that the folder has whole
   std::map<std::string, uint64_t> copied_;
   uint64_t seen_bytes_ = 0;
-  std::vector<std::string> notes_;
+  std::vector<std::string> notes_, not_built_;
   std::optional<Error> folder_failure_;  // no other attempt helps
   ProgressBar bar_;
 };
