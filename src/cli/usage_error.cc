@@ -6,6 +6,7 @@
 #include "cli/commands.h"
 #include "engine/base/ascii.h"
 #include "front/command/output.h"
+#include "front/service/services.h"
 
 namespace asterism {
 namespace {
@@ -105,7 +106,10 @@ std::string command_path(const CLI::App& command) {
 
 std::string explain_unknown_command(const CLI::App& parent, const std::string& word) {
   const std::string typed = printable(word.substr(0, typed_bytes_max));
-  return fmt::format("'{}' is no command of {}. {}", typed, command_path(parent), command_advice(parent, typed));
+  // It may be the command of a service that is not built.
+  const std::string hint = parent.get_parent() == nullptr ? lacking_services_hint() : "";
+  return fmt::format("'{}' is no command of {}{}. {}", typed, command_path(parent), hint,
+                     command_advice(parent, typed));
 }
 
 std::optional<std::string> explain_unknown_word(const CLI::App& app) {

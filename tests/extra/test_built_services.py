@@ -51,6 +51,32 @@ def test_it_says_how_to_get_a_service_that_it_lacks(small, use, tmp_path):
     assert refused.returncode != 0
     assert "ASTERISM_BUILD_SERVICES" in refused.stderr
     assert "topic" not in command("--help").stdout.split()
+    assert "ASTERISM_BUILD_SERVICES" in command("topic", "list").stderr
+
+
+def test_it_opens_a_folder_in_which_the_other_services_are_off(small, use, tmp_path):
+    with Cluster(tmp_path / "data", services="keys") as cluster:
+        keys_of(cluster).set("visits", 41)
+    use(small)
+    with Cluster(tmp_path / "data") as cluster:
+        assert keys_of(cluster).incr("visits") == 42
+
+
+def test_it_keeps_the_last_backup_of_another_service(small, use, tmp_path):
+    backups, lines = tmp_path / "backups", tmp_path / "lines"
+    lines.write_text("first\n")
+    with Cluster(tmp_path / "whole") as cluster:
+        succeed(cluster, "produce", "orders", lines)
+        succeed(cluster, "backup", backups)
+    use(small)
+    with Cluster(tmp_path / "small") as cluster:
+        assert "ASTERISM_BUILD_SERVICES" in command("restore", backups, "--data", cluster.data).stderr
+        for _ in range(2):
+            succeed(cluster, "backup", backups, "--new-cluster", "--keep", "1")
+    use(WHOLE)
+    with Cluster(tmp_path / "restored") as cluster:
+        succeed(cluster, "restore", backups, "--backup", "1")
+        assert succeed(cluster, "consume", "orders").split() == ["first"]
 
 
 def test_the_whole_program_goes_on_with_its_data(small, use, tmp_path):

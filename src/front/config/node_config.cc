@@ -104,13 +104,19 @@ class TableReader {
   }
   Status no_others() const {
     for (auto&& [key, node] : table_)
-      if (!known_.contains(key.str()))
-        return fail(ErrorCode::invalid_argument, "node.toml line {}: unknown setting {}{}", line(node), key.str(),
-                    lacking_services_hint());
+      if (!known_.contains(key.str()) && !turns_off_what_is_lacking(key.str(), node))
+        return fail(ErrorCode::invalid_argument, "node.toml line {}: unknown setting {}{}{}", line(node), key.str(),
+                    lacking_services_hint(), lacking_services().empty() ? "" : ", or delete their settings");
     return {};
   }
 
  private:
+  /// As a program with more services writes them for --services.
+  static bool turns_off_what_is_lacking(std::string_view key, const toml::node& node) {
+    if (lacking_services().empty()) return false;
+    if (key.ends_with("_port")) return node.value_exact<int64_t>() == 0;
+    return key.starts_with("serve_") && node.value_exact<bool>() == false;
+  }
   static uint32_t line(const toml::node& node) { return node.source().begin.line; }
   Result<const toml::node*> find(std::string_view key) {
     known_.emplace(key);
