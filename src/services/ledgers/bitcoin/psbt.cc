@@ -1,5 +1,7 @@
 #include "services/ledgers/bitcoin/psbt.h"
 
+#include <algorithm>
+
 #include "services/ledgers/bitcoin/output_form.h"
 #include "services/ledgers/bitcoin/script.h"
 
