@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/cluster/member.h"
+#include "engine/raft/types.h"
 
 namespace asterism {
 
