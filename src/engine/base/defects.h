@@ -16,6 +16,7 @@ struct Defect {
 class Defects {
  public:
   void plant(Defect defect) { planted_.push_back(defect); }
+  bool empty() const { return planted_.empty(); }
   bool has(Defect defect) const { return !planted_.empty() && std::ranges::find(planted_, defect) != planted_.end(); }
 
  private:

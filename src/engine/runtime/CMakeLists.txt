@@ -1,2 +1,2 @@
 asterism_folder(runtime DEPENDS ports LIBRARIES Boost::headers OpenSSL::SSL ${ROCKSDB_LIBRARY} UNWINDS)
-target_link_libraries(asterism_runtime PRIVATE PkgConfig::libedit)
+target_link_libraries(asterism_runtime PRIVATE Boost::context PkgConfig::libedit)

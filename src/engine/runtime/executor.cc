@@ -16,6 +16,7 @@ void Ready::unqueue() {
 void Timer::arm(Instant at, std::move_only_function<void()> function) {
   cancel();
   function_ = std::move(function);
+  account_ = thread_work.account;
   executor_.insert(*this, at);
 }
 
@@ -62,6 +63,7 @@ Executor::Line& Executor::next_line() {
 void Executor::run_first(Line& line) {
   Ready& first = *line.next_;
   first.unqueue();
+  meter_.charge(first.account_);
   first.run();
 }
 
@@ -76,7 +78,9 @@ size_t Executor::run(size_t most) {
   running_ = true;
   size_t ran = 0;
   const bool looked = !last_.empty();  // since they were posted
-  fire_due_timers();
+  const Instant began = clock_.now();
+  meter_.begin_turn(began);
+  fire_due_timers(began);
   for (size_t steps = 0; steps < most && !(line_.empty() && behind_.empty()); ++ran) {
     if (line_.empty()) ran += run_last();
     Line& line = next_line();
@@ -88,6 +92,7 @@ size_t Executor::run(size_t most) {
     run_first(long_);
     ++ran;
   }
+  meter_.end_turn();
   running_ = false;
   return ran;
 }
@@ -97,12 +102,11 @@ std::optional<Instant> Executor::next_deadline() const {
   return heap_.front().at;
 }
 
-void Executor::fire_due_timers() {
-  if (heap_.empty()) return;
-  const Instant now = clock_.now();
+void Executor::fire_due_timers(Instant now) {
   while (!heap_.empty() && heap_.front().at <= now) {
     Timer& timer = *heap_.front().timer;
     erase(timer);
+    meter_.charge(timer.account_);
     // Moved out first, because the function may arm or destroy its own timer.
     auto function = std::exchange(timer.function_, nullptr);
     function();

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "engine/runtime/agreed_clock.h"
+#include "engine/runtime/loop_meter.h"
 
 namespace asterism {
 
@@ -32,6 +33,7 @@ class Ready {
 
   Ready* next_ = nullptr;
   Ready* previous_ = nullptr;
+  const LoopAccount account_ = thread_work.account;
 };
 
 /// Calls a function once at or after an instant, unless it is cancelled, armed anew or destroyed before.
@@ -55,6 +57,7 @@ class Timer {
   Executor& executor_;
   std::move_only_function<void()> function_;
   size_t index_ = not_armed;
+  LoopAccount account_ = 0;
 };
 
 /// Runs ready work, first in first out in each of four queues, and keeps the timers. Driven by a runtime; used by
@@ -70,6 +73,7 @@ class Executor {
   const Clock& clock() const { return clock_; }
   AgreedClock& agreed_clock() { return clock_; }
   Instant now() const { return clock_.now(); }
+  LoopMeter& meter() { return meter_; }
 
   /// Queues `ready`, which must not be queued already.
   void post(Ready& ready);
@@ -87,6 +91,12 @@ class Executor {
   /// wait, and the runtime looks for new work before the next.
   void post_long(Ready& ready);
 
+  /// Long work gives way after this time, or after as many units of work as take so long (engine/base/work.h).
+  static constexpr Duration slice_time = 1ms;
+  uint64_t slice_work() const { return slice_work_; }
+  /// For tests: with a small number, fibers give way wherever they can.
+  void set_slice_work(uint64_t units) { slice_work_ = units; }
+
   /// Whether nothing that was posted waits for its turn.
   bool alone() const { return line_.empty(); }
 
@@ -102,6 +112,7 @@ class Executor {
   void on_work(std::move_only_function<void()> wake) { wake_ = std::move(wake); }
 
  private:
+  friend class Fiber;
   friend class Timer;
   struct Armed {
     Instant at;
@@ -119,9 +130,9 @@ class Executor {
 
   Line& next_line();
   void add(Line& line, Ready& ready);
-  static void run_first(Line& line);
+  void run_first(Line& line);
   size_t run_last();
-  void fire_due_timers();
+  void fire_due_timers(Instant now);
   void insert(Timer& timer, Instant at);
   void erase(Timer& timer);
   void place(size_t index, Armed armed);
@@ -132,6 +143,9 @@ class Executor {
   }
 
   AgreedClock clock_;
+  LoopMeter meter_{clock_};
+  uint64_t slice_work_ = slice_time / work_unit;
+  const SuspendableWork* holder_of_much_memory_ = nullptr;
   Line line_, last_, behind_, long_;
   size_t since_behind_ = 0;
   std::vector<Armed> heap_;

@@ -191,6 +191,12 @@ void Machine::arm_timer() {
   });
 }
 
+void Machine::charge_work(Duration work) {
+  longest_turn_ = std::max(longest_turn_, work);
+  // CpuCost stands for the work of short steps.
+  if (work >= Executor::slice_time) charge(work);
+}
+
 void Machine::turn() {
   turn_event_ = {};
   in_turn_ = true;
@@ -201,7 +207,9 @@ void Machine::turn() {
     completions_.pop_front();
     completion();
   }
+  const uint64_t counted_before = thread_work.counted;
   ran += executor_.run(options_.cpu.items_max);
+  charge_work(work_unit * static_cast<int64_t>(thread_work.counted - counted_before));
   disk_->wait_for_background();
   in_turn_ = false;
   charged_ += options_.cpu.item * static_cast<int64_t>(ran);

@@ -115,6 +115,8 @@ class Machine {
   bool frozen() const { return simulation_.now() < frozen_until_; }
   /// How often it was started; tells processes of one machine apart.
   uint64_t incarnation() const { return incarnation_; }
+  /// The most work that one turn of its loop has counted (engine/base/work.h).
+  Duration longest_turn() const { return longest_turn_; }
   Process* process() { return process_.get(); }
   /// Runs a task beside the process; it is destroyed with the process. For tests and clients without a class.
   void spawn(Task<void> task) { tasks_->spawn(std::move(task)); }
@@ -141,6 +143,7 @@ class Machine {
 
   void schedule_turn();
   void turn();
+  void charge_work(Duration work);
   void arm_timer();
   void end_process();
 
@@ -163,7 +166,7 @@ class Machine {
   bool running_ = false, powered_ = false, in_turn_ = false, stopping_ = false;
   uint64_t incarnation_ = 0;
   Instant busy_until_{0}, frozen_until_{0};
-  Duration charged_{0};
+  Duration charged_{0}, longest_turn_{0};
   EventId turn_event_, timer_event_;
   Instant turn_at_{0}, timer_at_{0};
 };
