@@ -29,6 +29,7 @@ KeyValueStore::Iterator KeyValueStore::iterate(Bounds bounds) const {
   read.iterate_lower_bound = &state->lower_slice;
   read.iterate_upper_bound = &state->upper_slice;
   read.fill_cache = bounds.fill_cache;
+  read.max_skippable_internal_keys = bounds.skips_max;
   const FailedReads watch(state->failure);
   state->iterator.reset(engine_->database->NewIterator(read));
   return Iterator(std::move(state));
@@ -71,6 +72,13 @@ void KeyValueStore::Iterator::previous() {
 bool KeyValueStore::Iterator::valid() const { return state_->iterator->Valid() && state_->failure.ok(); }
 BytesView KeyValueStore::Iterator::key() const { return view(state_->iterator->key()); }
 BytesView KeyValueStore::Iterator::value() const { return view(state_->iterator->value()); }
+std::optional<Bytes> KeyValueStore::Iterator::paused_at() const {
+  if (!state_->failure.ok() || !state_->iterator->status().IsIncomplete()) return std::nullopt;
+  Bytes key;
+  const rocksdb::Status told = state_->iterator->GetProperty("rocksdb.iterator.internal-key", &key);
+  ASSERT(told.ok());
+  return key;
+}
 Status KeyValueStore::Iterator::status() const {
   return state_->engine->read_status(state_->failure.ok() ? state_->iterator->status() : state_->failure);
 }

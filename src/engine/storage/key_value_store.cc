@@ -226,16 +226,22 @@ Task<Status> KeyValueStore::flush() {
   co_return Status{};
 }
 
-Task<Status> KeyValueStore::compact() {
-  co_return co_await run_blocking(disk_, [engine = engine_] {
+Task<Status> KeyValueStore::compact() { return compact({.first = {}, .last = {}}, LargeValues::rewritten); }
+
+Task<Status> KeyValueStore::compact(Range range, LargeValues large_values) {
+  co_return co_await run_blocking(disk_, [engine = engine_, range = std::move(range), large_values] {
     rocksdb::CompactRangeOptions options;
     options.exclusive_manual_compaction = false;
     options.allow_write_stall = true;
     options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-    // Other compactions delete a blob file only when none of its values is left.
-    options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
-    options.blob_garbage_collection_age_cutoff = 1;
-    return to_status(engine->database->CompactRange(options, nullptr, nullptr), engine->options.path);
+    if (large_values == LargeValues::rewritten) {
+      options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
+      options.blob_garbage_collection_age_cutoff = 1;
+    }
+    const rocksdb::Slice first = slice(range.first), last = slice(range.last);
+    const rocksdb::Status done =
+        engine->database->CompactRange(options, first.empty() ? nullptr : &first, last.empty() ? nullptr : &last);
+    return to_status(done, engine->options.path);
   });
 }
 
@@ -256,9 +262,10 @@ uint64_t KeyValueStore::approximate_memory() const {
 }
 
 uint64_t KeyValueStore::file_bytes() const {
-  uint64_t bytes = 0;
-  (void)engine_->database->GetIntProperty(rocksdb::DB::Properties::kTotalSstFilesSize, &bytes);
-  return bytes;
+  uint64_t rows = 0, large_values = 0;
+  (void)engine_->database->GetIntProperty(rocksdb::DB::Properties::kTotalSstFilesSize, &rows);
+  (void)engine_->database->GetIntProperty(rocksdb::DB::Properties::kTotalBlobFileSize, &large_values);
+  return rows + large_values;
 }
 
 uint64_t KeyValueStore::file_bytes_between(BytesView from, BytesView to) const {

@@ -115,6 +115,8 @@ class KeyValueStore {
     BytesView key() const;
     BytesView value() const;
     Status status() const;
+    /// Of one that is not valid: the key at which it has paused for Bounds::skips_max, if it has. Seek there to go on.
+    std::optional<Bytes> paused_at() const;
 
    private:
     friend class KeyValueStore;
@@ -126,6 +128,8 @@ class KeyValueStore {
     Bytes lower;             // inclusive
     Bytes upper;             // exclusive; empty: no bound
     bool fill_cache = true;  // false for scans that should not push out what others read
+    /// A move forward pauses when it has passed so many deleted or replaced values, 100 at least. 0: never.
+    uint64_t skips_max = 0;
   };
   /// Positioned nowhere: seek first.
   Iterator iterate(Bounds bounds) const;
@@ -135,6 +139,13 @@ class KeyValueStore {
   Task<Status> flush();
   /// Rewrites all files into the fewest. Applying and reading may go on meanwhile.
   Task<Status> compact();
+  struct Range {
+    Bytes first, last;  // both inclusive; empty: no bound
+  };
+  enum class LargeValues : uint8_t { stay, rewritten };
+  /// Rewrites only the files that have keys of the range. Large values lie in files of their own, each of which goes
+  /// when none of its values is left.
+  Task<Status> compact(Range range, LargeValues large_values);
   /// The records up to and including this position are in the files: replay the write-ahead log after it.
   Position flushed_position() const;
   Position applied_position() const { return applied_; }
@@ -143,9 +154,9 @@ class KeyValueStore {
 
   /// Bytes of memory in memtables, block cache, and readers of open files.
   uint64_t approximate_memory() const;
-  /// Bytes of its files of rows on the disk.
+  /// Bytes of its files of rows and of large values on the disk.
   uint64_t file_bytes() const;
-  /// Of these the bytes between two keys, about; what is in no file yet does not count.
+  /// Of these the bytes between two keys, about; large values and what is in no file yet do not count.
   uint64_t file_bytes_between(BytesView from, BytesView to) const;
   bool should_flush() const;
   /// Memory that others leave to the memtable for now: both limits of Options::memtable_bytes rise by it, and by no

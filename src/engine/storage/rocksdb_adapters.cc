@@ -195,7 +195,8 @@ rocksdb::Options make_options(rocksdb::Env* env, const KeyValueStore::Options& o
   out.file_checksum_gen_factory = std::make_shared<FileChecksums>();
 
   // The owner flushes at memtable_bytes and is refused at 2.5 times that; RocksDB itself would flush only later.
-  out.write_buffer_size = options.memtable_bytes * 8;
+  // An owner that is never refused decides alone what a flush holds.
+  out.write_buffer_size = options.refuses ? options.memtable_bytes * 8 : size_t{64} << 30;
   // Smaller blocks would share the allocator's pages and leave holes there; much larger ones are a full memtable to
   // RocksDB.
   out.arena_block_size = std::min<size_t>(256u << 10, options.memtable_bytes);

@@ -63,11 +63,12 @@ class StagedMap : public OrderedMap {
   }
 
   const Changes& changes() const { return changes_; }
-  /// In the order of their keys, with room for one more. None is staged afterwards.
-  std::vector<Change> take_changes() {
+  /// The first ones in the order of their keys, with room for one more. They are not staged afterwards.
+  std::vector<Change> take_changes(size_t most = SIZE_MAX) {
+    const size_t count = std::min(most, changes_.size());
     std::vector<Change> all;
-    all.reserve(changes_.size() + 1);
-    while (!changes_.empty()) {
+    all.reserve(count + 1);
+    while (all.size() < count) {
       auto change = changes_.extract(changes_.begin());
       all.push_back({.key = std::move(change.key()), .value = std::move(change.mapped())});
     }

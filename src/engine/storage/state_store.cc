@@ -1,8 +1,19 @@
 #include "engine/storage/state_store.h"
 
+#include "engine/base/work.h"
 #include "engine/runtime/one_shot.h"
 
 namespace asterism {
+
+/// Tombstones wait for more of their kind. The pause grows with the time that their compaction takes.
+constexpr Duration deleted_pause_least = 20s, deleted_pause_most = 40s;
+constexpr int deleted_pause_per_compaction_time = 10;
+/// A compaction of a large store takes minutes, and a change in parts does not wait so long.
+constexpr Duration parts_patience = 3s;
+
+static DeletedRanges::BytesBetween bytes_between_in(const KeyValueStore& store) {
+  return [&store](BytesView from, BytesView to) { return store.file_bytes_between(from, to); };
+}
 
 Task<Result<std::unique_ptr<StateStore>>> StateStore::open(Disk& disk, Executor& executor,
                                                            KeyValueStore::Options options) {
@@ -18,6 +29,29 @@ void StateStore::apply(KeyValueStore::Batch& batch) {
   if (failure_) return;
   if (Status applied = store_->apply(batch); !applied) failure_ = applied.error();
   if (store_->should_flush()) start_flushing();
+  if (deleted_.has_many() && !std::exchange(tends_deleted_, true)) tasks_.spawn(compact_deleted());
+}
+
+bool StateStore::begin_parts() {
+  SuspendableWork* const work = thread_work.suspendable;
+  if (work == nullptr) return false;
+  const Instant until = tasks_.executor().now() + parts_patience;
+  const auto wait = [&] { return tasks_.executor().now() < until && work->wait(); };
+  while (has_parts_)
+    if (!wait()) return false;
+  has_parts_ = true;
+  while (writers_ > 0) {
+    if (wait()) continue;
+    end_parts();
+    return false;
+  }
+  return true;
+}
+
+void StateStore::end_parts() {
+  ASSERT(has_parts_);
+  has_parts_ = false;
+  parts_ended_.wake_all();
 }
 
 void StateStore::sync(Callback<void> done) {
@@ -25,9 +59,47 @@ void StateStore::sync(Callback<void> done) {
   start_flushing();
 }
 
-Task<Status> StateStore::reclaim() {
-  CO_TRY_STATUS(co_await async<void>([this](auto done) { sync(std::move(done)); }));
-  co_return co_await store_->compact();
+Task<Status> StateStore::synced() {
+  co_return co_await async<void>([this](auto done) { sync(std::move(done)); });
+}
+
+Task<Status> StateStore::reclaim() { return reclaim({{.first = {}, .last = {}}}); }
+
+Task<Status> StateStore::reclaim(std::vector<KeyValueStore::Range> ranges) {
+  CO_TRY_STATUS(co_await synced());
+  ranges = DeletedRanges::joined(std::move(ranges), bytes_between_in(*store_));
+  co_return co_await compact(std::move(ranges), KeyValueStore::LargeValues::rewritten);
+}
+
+/// In a task of its own, because a compaction goes on when its caller is cancelled.
+Task<Status> StateStore::compact(std::vector<KeyValueStore::Range> ranges, KeyValueStore::LargeValues large_values) {
+  const auto run = [](StateStore& self, auto all, auto large, OneShot<void>::Sender outcome) -> Task<void> {
+    Status done;
+    for (auto range = all.begin(); done && range != all.end(); ++range) {
+      while (self.has_parts_) co_await self.parts_ended_.wait();
+      ++self.writers_;
+      done = co_await self.store_->compact(std::move(*range), large);
+      --self.writers_;
+    }
+    outcome.send(std::move(done));
+  };
+  OneShot<void> outcome;
+  tasks_.spawn(run(*this, std::move(ranges), large_values, outcome.sender()));
+  co_return co_await outcome.receive();
+}
+
+Task<void> StateStore::compact_deleted() {
+  const Executor& executor = tasks_.executor();
+  for (Duration pause = deleted_pause_least; deleted_.has_many();) {
+    co_await sleep_for(pause);
+    const Instant began = executor.now();
+    if (!co_await synced()) break;
+    // After an error the tombstones stay until other writes cause a compaction.
+    (void)co_await compact(deleted_.take(bytes_between_in(*store_)), KeyValueStore::LargeValues::stay);
+    const Duration took = executor.now() - began;
+    pause = std::clamp(took * deleted_pause_per_compaction_time, deleted_pause_least, deleted_pause_most);
+  }
+  tends_deleted_ = false;
 }
 
 void StateStore::start_flushing() {
@@ -37,9 +109,12 @@ void StateStore::start_flushing() {
 
 Task<void> StateStore::flush() {
   do {
+    while (has_parts_) co_await parts_ended_.wait();
     std::vector<Callback<void>> waiting = std::exchange(waiting_, {});
+    ++writers_;
     Status flushed = failure_ ? Status(fail(*failure_)) : co_await store_->flush();
     if (flushed && store_->should_compact()) flushed = co_await store_->compact();
+    --writers_;
     if (!flushed && !failure_) failure_ = flushed.error();
     for (auto& done : waiting) done(flushed);
   } while (!waiting_.empty() || (store_->should_flush() && !failure_));

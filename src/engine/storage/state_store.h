@@ -2,8 +2,9 @@
 #pragma once
 
 #include "engine/ports/disk.h"
+#include "engine/runtime/channel.h"
 #include "engine/runtime/task_group.h"
-#include "engine/storage/key_value_store.h"
+#include "engine/storage/deleted_ranges.h"
 
 namespace asterism {
 
@@ -19,21 +20,38 @@ class StateStore {
   void apply(KeyValueStore::Batch& batch);
   /// Calls back when everything that was applied before is durable.
   void sync(Callback<void> done);
-  /// Frees the disk of all that was deleted before, by writing the rest again. Otherwise only further writes free it.
-  /// Errors: io, no_space.
+  /// A batch removes this key. Ranges with many such keys are compacted within a minute, so that scans need not pass
+  /// them.
+  void note_removal(BytesView key) { deleted_.note(key); }
+  /// Frees the disk of all that was deleted before, by writing the rest again: of the whole store, or of ranges that do
+  /// not overlap. Errors: io, no_space.
   Task<Status> reclaim();
+  Task<Status> reclaim(std::vector<KeyValueStore::Range> ranges);
   /// Flushes lag behind: callers that propose changes should wait.
-  bool behind() const { return store_->should_flush() && flushing_; }
+  bool behind() const { return store_->should_flush() && flushing_ && !has_parts_; }
+
+  /// Lets a fiber apply one change as several batches, and give way between them: no flush holds only some of those up
+  /// to end_parts(). It waits for a flush that runs. False: the change must be one batch.
+  bool begin_parts();
+  void end_parts();
+
   const std::optional<Error>& failure() const { return failure_ ? failure_ : store_->damage(); }
 
  private:
   StateStore(Executor& executor, std::unique_ptr<KeyValueStore> store) : store_(std::move(store)), tasks_(executor) {}
   void start_flushing();
   Task<void> flush();
+  Task<Status> synced();
+  Task<Status> compact(std::vector<KeyValueStore::Range> ranges, KeyValueStore::LargeValues large_values);
+  Task<void> compact_deleted();
 
   std::unique_ptr<KeyValueStore> store_;
   std::vector<Callback<void>> waiting_;
-  bool flushing_ = false;
+  bool flushing_ = false, has_parts_ = false, tends_deleted_ = false;
+  /// Flushes and compactions that run. Both write the memtable to a file, at a moment that is not known here.
+  size_t writers_ = 0;
+  WaitQueue parts_ended_;
+  DeletedRanges deleted_;
   std::optional<Error> failure_;
   TaskGroup tasks_;
 };
